@@ -52,6 +52,10 @@ export class MemberInternals {
         if (record === undefined) done(false);
         else parts.pinger.ping(record, timeoutMs, (roundTripMs) => done(roundTripMs !== null));
       },
+      roundTripMsTo: (member) => {
+        const measuredMs = parts.roundTrips.msTo(parts.table.get(member)?.address.host ?? '');
+        return Math.min(measuredMs ?? parts.prober.roundTripMs, parts.config.probe.timeoutMs);
+      },
       pushPull: (member, done) => parts.pushPull.runNow(member, done),
       silentMembers: () => parts.rollCall.silentMembers(),
       overdue: (member) => void parts.prober.probeQuietly(member),

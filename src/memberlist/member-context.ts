@@ -8,6 +8,7 @@ import { localVersions } from './config/compatibility.ts';
 import type { MemberlistDelegates } from './delegates/delegates.ts';
 import { MemberEvents } from './events/events.ts';
 import { Refusals } from './health/refusals.ts';
+import { RoundTrips } from './health/round-trips.ts';
 import { Reachability } from './health/reachability.ts';
 import { Warnings } from './warnings.ts';
 import { hasStartIds, keyWearWatcher, knowsCircle, meansCommonPort } from './older/index.ts';
@@ -55,6 +56,7 @@ export class MemberContext {
   /** Makes nonces that carry the cluster's time, so that a receiver can reject old messages. */
   readonly datedNonces: EntropySource;
   readonly refusals: Refusals = new Refusals();
+  readonly roundTrips: RoundTrips = new RoundTrips();
   readonly warn: Warnings;
   /** Rate-limits warnings. */
   readonly throttle: WarningThrottle;

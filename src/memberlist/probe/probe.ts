@@ -29,6 +29,7 @@ type Context = Uses<
   | 'local'
   | 'ports'
   | 'reachability'
+  | 'roundTrips'
   | 'table'
   | 'throttle'
   | 'warn'
@@ -386,6 +387,7 @@ export class Prober {
     early.answered(record);
     if (!isIndirect) {
       this.roundTripMs = (this.roundTripMs + roundTripMs) / 2;
+      this.#context.roundTrips.note(record.address.host, roundTripMs);
       pathSize.answered(record);
       if (isSameProcess(probe)) holders.answered(record);
     }

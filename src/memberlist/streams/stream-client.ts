@@ -17,7 +17,15 @@ import { GREETING } from './greeting.ts';
 import { MessageStream } from './message-stream.ts';
 
 type Context = Uses<
-  'config' | 'counters' | 'listening' | 'ports' | 'reachability' | 'replays' | 'warn' | 'wire'
+  | 'config'
+  | 'counters'
+  | 'listening'
+  | 'ports'
+  | 'reachability'
+  | 'replays'
+  | 'roundTrips'
+  | 'warn'
+  | 'wire'
 > &
   KeysContext & {
     readonly neighbours: {
@@ -177,8 +185,10 @@ export class StreamClient {
     // Identify a process on this host (`join/neighbours.ts`) only once the connection is open. Until then, another
     // process could take over its port.
     const isNeighbour = neighbours.isNeighbour(to);
+    const dialledAt = ports.clock.now();
     const onOpen = (): void => {
       isConnected = true;
+      this.#context.roundTrips.note(to.host, ports.clock.now() - dialledAt);
       onConnected?.();
       if (isNeighbour) neighbours.identify(to, send);
     };

@@ -1,6 +1,8 @@
 import type { Links } from '../../links/links.ts';
 import type { Uses } from '../../replica/context.ts';
+import { oneWayMs } from '../../replica/peers/distance.ts';
 
+/** Each step ends after this long without an answer. It needs only one direction of its round trip. */
 const STEP_MS = 100;
 
 /**
@@ -14,9 +16,10 @@ export async function takeLastItems(
   const { bearings } = membership;
   const members = Object.keys(links.stats()).filter((member) => links.isOpen(member));
   if (bearings === undefined || members.length === 0) return;
+  const stepMs = (member: string): number => oneWayMs({ membership }, member, STEP_MS);
   const roundTrip = (member: string): Promise<undefined> => {
     const answered = waiters.create<undefined>('an answer');
-    bearings.roundTrip(member, STEP_MS, () => answered.resolve(undefined));
+    bearings.roundTrip(member, stepMs(member), () => answered.resolve(undefined));
     return answered.promise;
   };
   // Ping each member twice. The first round trip gives it time to hear of the leave. The second gives the items that it

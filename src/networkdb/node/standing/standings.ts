@@ -2,6 +2,7 @@ import { sample } from '../../../runtime/index.ts';
 import { knowsStanding } from '../../older/index.ts';
 import type { Uses } from '../../replica/context.ts';
 import type { OwnAttachment } from '../../replica/peers/attachments.ts';
+import { oneWayMs } from '../../replica/peers/distance.ts';
 import { isNameHeld } from '../../replica/peers/membership.ts';
 import type { ClusterGossip } from '../../replication/gossip/cluster-gossip.ts';
 import { othersOn } from '../../replication/repair/peers.ts';
@@ -20,7 +21,7 @@ interface Parts extends Pick<StandingParts, 'bulkSync'> {
 const MAX_ROUND_TRIPS = 8;
 /**
  * How long `whenHeard` waits for an answer to a ping. It is short because packets may be lost or blocked, and gossip
- * tells the members anyway.
+ * tells the members anyway. A distant member gets the time that the news needs to reach it.
  */
 const ROUND_TRIP_MS = 100;
 
@@ -132,7 +133,7 @@ export class Standings {
     const heard = state.waiters.create<null>('the members to hear that this one is ready');
     heard.promise.then(done, done);
     for (const member of [...open]) {
-      bearings.roundTrip(member, ROUND_TRIP_MS, () => {
+      bearings.roundTrip(member, oneWayMs(state, member, ROUND_TRIP_MS), () => {
         if (open.delete(member) && open.size === 0) heard.resolve(null);
       });
     }

@@ -2,6 +2,7 @@ import type { Timer } from '../../../runtime/index.ts';
 import { LATE_STATUS_MS } from '../../links/link.ts';
 import type { Links } from '../../links/links.ts';
 import type { Uses } from '../../replica/context.ts';
+import { distanceMs } from '../../replica/peers/distance.ts';
 import type { TableLane } from './table-lane.ts';
 
 /*
@@ -13,7 +14,7 @@ import type { TableLane } from './table-lane.ts';
  * would then only put more copies into the same queue.
  */
 
-type Context = Uses<'clock' | 'life'>;
+type Context = Uses<'clock' | 'life' | 'membership'>;
 
 /** By lane. */
 export type LaneKeys = Map<TableLane, string[]>;
@@ -21,7 +22,7 @@ export type LaneKeys = Map<TableLane, string[]>;
 /**
  * A member counts as silent if it is not heard within these times: after a dial, after a write that would otherwise
  * have gone in a packet, after the mark of a flush, and after other writes on an open link. The stall that a member
- * reports is added, up to the longest of these times.
+ * reports is added, up to the longest of these times. Or its distance is added, if that gives it longer.
  */
 export const OPENING_MS = 500;
 export const PROMPT_MS = 200;
@@ -154,7 +155,9 @@ export class SilenceWatch {
   #excusedUntil(): number {
     const [links, askedAt] = [this.#links, this.#askedAt];
     const answerMs = this.#askedPatienceMs + links.memberStallMs(this.#member);
-    const patienceMs = Math.min(answerMs, ACKNOWLEDGEMENT_MS);
+    const tripCount = links.isOpen(this.#member) ? 1 : 2;
+    const distantMs = this.#askedPatienceMs + tripCount * distanceMs(this.#state, this.#member);
+    const patienceMs = Math.max(Math.min(answerMs, ACKNOWLEDGEMENT_MS), distantMs);
     const uplinkMs = UPLINK_DELAYS * links.uplinkDelayMs(askedAt);
     return askedAt + Math.max(patienceMs + links.stallMs(askedAt), uplinkMs);
   }

@@ -9,6 +9,7 @@ import { MAX_COMPARED_IDS, MAX_COMPARED_RANGES } from '../../../../codec/index.t
 import type { Timer } from '../../../../runtime/index.ts';
 import { sample } from '../../../../runtime/index.ts';
 import type { Uses } from '../../../replica/context.ts';
+import { distanceMs } from '../../../replica/peers/distance.ts';
 import { comparedSpaces } from '../peers.ts';
 import type { ComparisonClient, Request } from './client.ts';
 import {
@@ -47,10 +48,18 @@ import {
  */
 
 type Context = Uses<
-  'attachments' | 'counters' | 'life' | 'localName' | 'nodes' | 'random' | 'slices' | 'store'
+  | 'attachments'
+  | 'counters'
+  | 'life'
+  | 'localName'
+  | 'membership'
+  | 'nodes'
+  | 'random'
+  | 'slices'
+  | 'store'
 >;
 
-/** A request that went by packet is repeated at this interval. */
+/** A request that went by packet is repeated at this interval. Both waits grow with the peer's distance. */
 const RESEND_MS = 200;
 
 /** In a repair that a caller waits for, this repeat of a request goes by stream, because UDP may be blocked. */
@@ -58,6 +67,12 @@ const STREAM_REPEAT = 2;
 
 /** A repair is abandoned after this long without an answer or entries. */
 const TIMEOUT_MS = 2_000;
+
+/** The round trips from a request to its first entries, if both take a new stream. */
+const TRIPS_TO_ENTRIES = 3;
+
+/** The round trips from the last entries to the answer: the peer waits for the end of their stream, and may dial anew. */
+const TRIPS_TO_ANSWER = 2;
 
 /** Maximum number of requests. Five 16-way splits are enough for a million entries. */
 const MAX_ROUNDS = 12;
@@ -125,7 +140,7 @@ export class Repair {
   received(isLast: boolean): void {
     if (this.#round === null) return;
     this.#round.hasEntries ||= isLast;
-    this.#wait(TIMEOUT_MS);
+    this.#wait();
     this.#proceed();
   }
 
@@ -159,20 +174,23 @@ export class Repair {
     };
     const isPacket = send();
     this.#resend = isPacket ? send : null;
-    this.#wait(TIMEOUT_MS);
+    this.#wait();
   }
 
-  #wait(leftMs: number): void {
+  #wait(waitedMs = 0): void {
+    const perTripMs = distanceMs(this.#state, this.peer);
+    const stepMs = RESEND_MS + (this.#round?.hasEntries === true ? TRIPS_TO_ANSWER : 1) * perTripMs;
+    const leftMs = TIMEOUT_MS + TRIPS_TO_ENTRIES * perTripMs - waitedMs;
     this.#timer?.cancel();
-    this.#timer = this.#state.life.after(RESEND_MS, () => {
+    this.#timer = this.#state.life.after(stepMs, () => {
       // The peer sends its answer after the entries. If only the entries have come, we take the
       // answer for lost. The peer would ignore a repeat of this request, so the repair ends as
       // partial.
       const isAnswerLost = this.#round?.hasEntries === true;
       this.isPartial ||= isAnswerLost;
-      if (isAnswerLost || leftMs <= RESEND_MS) return this.finish();
+      if (isAnswerLost || leftMs <= stepMs) return this.finish();
       if (this.#round?.answer === undefined) this.#resend?.();
-      this.#wait(leftMs - RESEND_MS);
+      this.#wait(waitedMs + stepMs);
     });
   }
 

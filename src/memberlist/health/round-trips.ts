@@ -1,0 +1,26 @@
+/*
+ * Estimates how far away each host is, from the answers to probes and from TCP handshakes. A new process has only the
+ * handshakes. A stall or a retransmission makes a single round trip look long, so the shorter of the last two counts.
+ */
+
+/** The hosts that were measured longest ago are forgotten beyond this number. */
+const MAX_HOSTS = 256;
+
+/** The recent round trips to other hosts. */
+export class RoundTrips {
+  readonly #byHost = new Map<string, { readonly latestMs: number; readonly estimateMs: number }>();
+
+  note(host: string, latestMs: number): void {
+    const estimateMs = Math.min(latestMs, this.#byHost.get(host)?.latestMs ?? Infinity);
+    this.#byHost.delete(host);
+    this.#byHost.set(host, { latestMs, estimateMs });
+    if (this.#byHost.size <= MAX_HOSTS) return;
+    const [oldest = ''] = this.#byHost.keys();
+    this.#byHost.delete(oldest);
+  }
+
+  /** Undefined if the host has not been measured lately. */
+  msTo(host: string): number | undefined {
+    return this.#byHost.get(host)?.estimateMs;
+  }
+}
