@@ -60,6 +60,8 @@ type Outcome =
   | 'unclear'
   | { readonly refusal: string };
 
+const FAILED_THERE = ', and a member of this network has failed there';
+
 /** The oldest outcomes are forgotten beyond this. They would be asked again. */
 const MAX_OUTCOMES = 8_192;
 
@@ -220,6 +222,22 @@ export class SeedSurvey {
     return [...refusals, ...ofNames, ...ofRegistry, ...ofHosts, ...ofWorkers];
   }
 
+  /** The reasons why members that have failed at some addresses may still run there. */
+  doubtsAboutFailed(failedAt: readonly Address[]): SeedDoubt[] {
+    if (failedAt.length === 0 || !this.hasAny) return [];
+    const { config, local } = this.#context;
+    const ofSeeds = this.#targets.flatMap((target) =>
+      this.#hostsOf(target).flatMap((host) => this.#doubtsAboutFailedOn(target, host, failedAt)),
+    );
+    const range = config.bindPorts === null ? [] : portsOf(config.bindPorts);
+    const workers = failedAt
+      .filter(({ host, port }) => host === local.address.host && range.includes(port))
+      .map(({ port }) => ({ host: workersHost(config), port }))
+      .filter((it) => this.mayHideWorker(it));
+    // Without an answer to a lookup, nobody knows whether those hosts are still seeds.
+    return [...this.#failedLookups(), ...ofSeeds, ...workers.map(unheardWorker)];
+  }
+
   /** Why the process at an address refused the latest contact, or null if it did not. */
   refusalAt(address: Address): string | null {
     const outcome = this.#outcomes.get(formatAddress(address));
@@ -244,6 +262,33 @@ export class SeedSurvey {
       return hosts.length > 0 && hosts.every((host) => host === own);
     };
     return this.#targets.length > 0 && this.#targets.every(isOurs);
+  }
+
+  #doubtsAboutFailedOn(
+    target: JoinTarget,
+    host: string,
+    failedAt: readonly Address[],
+  ): SeedDoubt[] {
+    const { config, local } = this.#context;
+    const isOwn = isOwnHost(this.#context, host);
+    const here = failedAt.filter((it) => it.host === (isOwn ? local.address.host : host));
+    if (here.length === 0) return [];
+    const ofHost = this.#doubtAboutHost(target, host, []);
+    if (ofHost?.silentHost !== undefined) return [{ ...ofHost, text: ofHost.text + FAILED_THERE }];
+    // Another service may answer for the host, so the failed members' own ports decide.
+    const ports = this.#portsOf(target);
+    const asked = isOwn && ports.length > 1 ? workersHost(config) : host;
+    return here.flatMap((address): SeedDoubt[] => {
+      if (!ports.includes(address.port)) return [];
+      const [seed, dialled] = [formatAddress(address), { host: asked, port: address.port }];
+      const outcome = this.#outcomes.get(formatAddress(dialled));
+      // A member that wakes from a pause answers before it has refuted its failure.
+      if (outcome === 'answered' || outcome === 'astray')
+        return [{ kind: 'unheard', text: `the seed ${seed} answers, but is no member again yet` }];
+      // A frozen process accepts connections only until its backlog is full, and then drops them.
+      if (outcome !== 'silent' && !this.mayHideWorker(dialled)) return [];
+      return [{ kind: 'silent', text: `the seed ${seed} has not answered${FAILED_THERE}` }];
+    });
   }
 
   #record(address: Address, error: GossipError | null, isAstray = false): void {

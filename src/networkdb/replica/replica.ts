@@ -9,6 +9,7 @@ import { Expiry, outlastsOf } from './expiry.ts';
 import type { NodeServices } from './node-services.ts';
 import type { Attachment } from './peers/attachments.ts';
 import { Attachments } from './peers/attachments.ts';
+import { FailureReports } from './peers/failure-reports.ts';
 import type { NodeRecord } from './peers/nodes.ts';
 import { NodeTable } from './peers/nodes.ts';
 import { LamportClock, ReaperClock, startOfClocks } from '../store/clocks.ts';
@@ -76,6 +77,7 @@ export class Replica {
   readonly attachments: Attachments = new Attachments();
   readonly nodes: NodeTable = new NodeTable();
   readonly countdown: ReaperClock = new ReaperClock();
+  readonly failureReports: FailureReports = new FailureReports(this);
   readonly forgotten: ForgottenDeletes = new ForgottenDeletes();
   /** By owner: a snapshot of the entries that its recent restart dropped. */
   readonly formerEntries: Map<string, { tables: readonly FrozenTable[]; expiry: Timer }> =
@@ -216,6 +218,7 @@ export class Replica {
       heardAt: null,
     };
     this.nodes.add(record);
+    this.failureReports.met(record);
     this.watches.notifyNode('nodeJoin', record);
     this.#dropEntriesOf(name); // as in `activate`
   }
@@ -234,6 +237,7 @@ export class Replica {
   /** Reactivates a node that had failed or left. Its entries stay hidden until {@link show} is called. */
   activate(record: NodeRecord): void {
     this.nodes.setState(record, 'active');
+    this.failureReports.met(record);
     record.expiresAt = 0;
     this.watches.notifyNode('nodeJoin', record);
     for (const network of this.attachments.networksOf(record.name)) {

@@ -1,5 +1,5 @@
 import { listed } from '../../../memberlist/index.ts';
-import type { Timer, Waiter, WaitOptions } from '../../../runtime/index.ts';
+import type { Address, Timer, Waiter, WaitOptions } from '../../../runtime/index.ts';
 import { formatAddress, sameAddress, sample, StateError } from '../../../runtime/index.ts';
 import { isDraining } from '../../ownership/candidates.ts';
 import type { Uses } from '../../replica/context.ts';
@@ -42,6 +42,7 @@ export type StandingContext = Uses<
   | 'nodes'
   | 'options'
   | 'random'
+  | 'replica'
   | 'store'
   | 'waiters'
   | 'warn'
@@ -53,6 +54,8 @@ export interface StandingParts {
   readonly bulkSync: Pick<BulkSync, 'request'>;
   /** Whether the network's first sync, or one that catches up, runs or is due. */
   isSyncing(network: string): boolean;
+  /** The members that are listed, but have not yet said whether they are on the network. */
+  mayBeOn(network: string): readonly string[];
   /** Tells the cluster of a changed attachment. */
   announce(own: OwnAttachment): void;
   askSeedsAgain(): void;
@@ -73,6 +76,7 @@ export const RETRY_MS = 1_000;
 /** The seeds are asked this many more times before a wait of `dns.cacheMs` ends, however long it has lasted. */
 const MIN_RETRIES = 3;
 const MAX_SEEN = 64;
+const MAX_FAILED = 4_096;
 
 /** This node's standing on one network, from its join to its leave. */
 export class NetworkStanding {
@@ -92,6 +96,8 @@ export class NetworkStanding {
   #elder: string | null = null;
   /** The ready members that this node has seen while it joined, and whether each is known to have ended. */
   readonly #seen = new Map<string, boolean>();
+  /** Where members of this network have failed. Kept here, because the wait for them outlasts the day for which they are remembered. */
+  readonly #failedAt = new Map<string, Address>();
   #fetchingFrom: string | null = null;
   #mayFetch = true;
   /** How long no ready member has been in reach. Counted in retries, so that a frozen process waits too. */
@@ -237,7 +243,11 @@ export class NetworkStanding {
     if (unasked.length > 0 && this.#asked.size < MAX_OTHERS) return waitingFor(unasked);
     const isAlone = this.#others().length === 0;
     const knowsReadyMember = this.#knowsReadyMember();
-    const doubts = bearings?.seedDoubts({ network, isAlone, knowsReadyMember }) ?? [];
+    const failedAt = this.#noteFailedMembers();
+    const back = this.#returningMember();
+    if (back !== undefined)
+      return { cause: 'tables', text: `${back} has not yet said whether it has the tables` };
+    const doubts = bearings?.seedDoubts({ network, isAlone, knowsReadyMember, failedAt }) ?? [];
     const refusal = doubts.find(({ kind }) => kind === 'refused');
     if (refusal !== undefined) return { cause: 'refused', text: refusal.text };
     const silence = longestSilence(doubts, state.options.silentSeeds, this.#hasSavedEntries);
@@ -250,15 +260,39 @@ export class NetworkStanding {
   }
 
   #obstacleOnSmallerSide(): Obstacle | null {
-    const { membership, nodes, options } = this.#parts.state;
+    const { membership, nodes, options, replica } = this.#parts.state;
     if (options.silentSeeds !== 'wait') return null;
     const readyHosts = this.#readyOthers().flatMap((name) => nodes.get(name)?.address.host ?? []);
     // Ignore silent seeds on this node's own host. They may not have answered yet, but they cannot be behind a
     // partition.
     const ownHost = membership.bearings?.ownAddress().host;
-    const doubts = membership.bearings?.seedDoubts().filter((it) => it.silentHost !== ownHost);
+    // Nor can a host that is known to have had only members of other networks hide this one's latest writes.
+    const ignored = new Set(replica.failureReports.addresses().map(({ host }) => host));
+    for (const { host } of this.#noteFailedMembers()) ignored.delete(host);
+    for (const name of this.#others()) ignored.delete(nodes.get(name)?.address.host ?? '');
+    const doubts = membership.bearings
+      ?.seedDoubts()
+      .filter(({ silentHost = '' }) => silentHost !== ownHost && !ignored.has(silentHost));
     const silence = outnumberingSilence(doubts ?? [], readyHosts);
     return silence && { cause: 'seeds', ...silence };
+  }
+
+  /** @returns where members of this network have failed. Only `silentSeeds: 'wait'` waits for those */
+  #noteFailedMembers(): readonly Address[] {
+    const { options, replica } = this.#parts.state;
+    if (options.silentSeeds !== 'wait') return [];
+    for (const address of replica.failureReports.addresses(this.#own.network))
+      if (this.#failedAt.size < MAX_FAILED) this.#failedAt.set(formatAddress(address), address);
+    return [...this.#failedAt.values()];
+  }
+
+  /** A member at a failed one's address whose networks are not known yet. */
+  #returningMember(): string | undefined {
+    if (this.#failedAt.size === 0) return undefined;
+    return this.#parts.mayBeOn(this.#own.network).find((name) => {
+      const address = this.#parts.state.nodes.get(name)?.address;
+      return address !== undefined && this.#failedAt.has(formatAddress(address));
+    });
   }
 
   /** Caps the time that counts as waited, so that the seeds are still asked a few times before the wait is over. */
@@ -355,6 +389,7 @@ export class NetworkStanding {
     this.#hasBeenReady = true;
     this.#asked = new Set();
     this.#seen.clear();
+    this.#failedAt.clear();
     this.#elder = null;
     this.#change(clock.now());
     if (silence !== null) warn.readyAlone(this.#own.network, afterMs, silence.text);

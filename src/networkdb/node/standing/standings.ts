@@ -15,6 +15,7 @@ interface Parts extends Pick<StandingParts, 'bulkSync'> {
   readonly state: StandingContext & Uses<'networkClock'>;
   readonly clusterGossip: Pick<ClusterGossip, 'announceNetwork'>;
   readonly inbound: { readonly isMerging: boolean };
+  readonly unknown: Pick<StandingParts, 'mayBeOn'>;
   readonly rounds: Pick<SyncRounds, 'isSyncing' | 'joinSync'>;
 }
 
@@ -42,6 +43,7 @@ export class Standings {
       bulkSync,
       // Attachments that wait to be merged may name ready members.
       isSyncing: (network) => rounds.isSyncing(network) || inbound.isMerging,
+      mayBeOn: (network) => parts.unknown.mayBeOn(network),
       announce: (own) => {
         if (own.readyAt === null) this.#warnings.watch(own.network);
         else this.#warnings.end(own.network);

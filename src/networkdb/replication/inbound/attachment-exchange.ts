@@ -1,13 +1,14 @@
-import type { AttachmentEntry } from '../../../codec/index.ts';
+import type { AttachmentEntry, FailedMemberEntry } from '../../../codec/index.ts';
 import {
   decodeGossip,
   encodeAttachments,
+  encodeFailedMembers,
   GOSSIP_TYPE,
   joinNetworkPushPull,
   MAX_ATTACHMENTS,
   MAX_USER_STATE_BYTES,
-  networkPushPullEntries,
   NO_BYTES,
+  readPushPull,
   wrapGossip,
 } from '../../../codec/index.ts';
 import type { Uses } from '../../replica/context.ts';
@@ -28,6 +29,7 @@ import { handleNetworkEvent, handleNodeEvent } from './handlers.ts';
  */
 
 type Context = Uses<'attachments' | 'clock' | 'counters' | 'drop' | 'localName' | 'networkClock'>;
+type FailureContext = Uses<'membership' | 'replica'>;
 
 /** Space reserved for the local name, the clock and the envelope. */
 const FRAME_BYTES = 1_024;
@@ -71,11 +73,11 @@ function peersToSend(state: Context, theirs: Uint8Array): Iterable<string> {
  * Encodes our own attachments and those that a peer may lack.
  *
  * @param join - whether a node is joining the cluster. If so, local attachments get a new time, so that
- * a peer that still considers us gone accepts them.
+ * a peer that still considers us gone accepts them. The failed members go along too (`failure-reports.ts`).
  * @param peerSum - the peer's {@link attachmentSum}, if it sent one
  */
 export function localPushPull(
-  state: Context,
+  state: Context & FailureContext,
   join: boolean,
   peerSum: Uint8Array = NO_BYTES,
 ): Uint8Array {
@@ -85,9 +87,9 @@ export function localPushPull(
     const time = networkClock.increment();
     for (const attachment of own) attachments.stampOwn(attachment, time);
   }
-  const runs = [encodedOwn(state)];
+  const runs = [encodedOwn(state), ...(join ? encodedFailures(state) : [])];
   let count = own.length;
-  let sizeBytes = FRAME_BYTES + (runs[0] ?? NO_BYTES).length;
+  let sizeBytes = runs.reduce((sum, { length }) => sum + length, FRAME_BYTES);
   for (const node of peersToSend(state, peerSum)) {
     const run = encodedPeer(state, node);
     count += attachments.networkCountOf(node) + attachments.leftBy(node).size;
@@ -134,7 +136,8 @@ export function* mergePushPull(
     return null;
   }
   const changed = new Set<string>();
-  const walk = networkPushPullEntries(data);
+  const failed: FailedMemberEntry[] = [];
+  const walk = readPushPull(data, failed);
   let step = walk.next();
   for (; step.done !== true; step = walk.next()) {
     const { isJoining, isLeaving, network, node, readyMs, time } = step.value;
@@ -148,6 +151,7 @@ export function* mergePushPull(
     changed.add(node);
     yield ENTRY_BYTES;
   }
+  state.replica.failureReports.merge(failed);
   // Treat the message as its sender's cluster join event. The handler needs an event's bytes only
   // to relay it, and it never relays a join.
   handleNodeEvent(parts, { kind: 'join', ...step.value }, NO_BYTES);
@@ -162,6 +166,12 @@ function encodedOwn({ attachments, clock, localName }: Context): Uint8Array {
   return encodeAttachments(
     attachments.ownList().map((own) => entryOf(localName, own.network, asSent(own, clock.now()))),
   );
+}
+
+function encodedFailures({ membership, replica }: FailureContext): Uint8Array[] {
+  const isSuspect = (member: string): boolean =>
+    (membership.bearings?.accusedSince(member) ?? Infinity) < Infinity;
+  return encodeFailedMembers(replica.failureReports.list(isSuspect));
 }
 
 function encodedPeer({ attachments }: Context, node: string): Uint8Array {

@@ -1,0 +1,32 @@
+import { encodeBody } from '../bytes/protobuf.ts';
+import { networkdb as schema } from '../generated/networkdb.js';
+
+/** A member that a push/pull's sender suspects or counts as failed. Go and releases before 1.4 skip it. */
+export interface FailedMemberEntry {
+  readonly node: string;
+  readonly host: string;
+  readonly port: number;
+  /** The networks that it was on. */
+  readonly networks: readonly string[];
+  /** For how much longer the sender would remember it. */
+  readonly keptSeconds: number;
+}
+
+/** The failed members of one push/pull take at most this many bytes. A reader skips those beyond. */
+export const MAX_FAILED_MEMBERS_BYTES = 262_144;
+
+/** Encodes as many of the members as fit, in their order, as a run for `joinNetworkPushPull`. */
+export function encodeFailedMembers(members: Iterable<FailedMemberEntry>): Uint8Array[] {
+  const runs: Uint8Array[] = [];
+  let room = MAX_FAILED_MEMBERS_BYTES;
+  for (const { node, host, port, networks, keptSeconds } of members) {
+    // A name takes at least a byte beside its tag and length, so this spares encoding most of what cannot fit.
+    if (3 * networks.length > room) continue;
+    const failed = [{ nodeName: node, host, port, networkIds: [...networks], keptSeconds }];
+    const run = encodeBody(schema.NetworkPushPull, { failed });
+    if (run.length > room) continue;
+    room -= run.length;
+    runs.push(run);
+  }
+  return runs;
+}

@@ -1,0 +1,129 @@
+import type { FailedMemberEntry } from '../../../codec/index.ts';
+import { MAX_FAILED_MEMBERS_BYTES } from '../../../codec/index.ts';
+import type { Address } from '../../../runtime/index.ts';
+import { canonicalHost, sameAddress } from '../../../runtime/index.ts';
+import { NODE_RETENTION_MS } from '../../config.ts';
+import type { ReaperClock } from '../../store/clocks.ts';
+import type { Attachments } from './attachments.ts';
+import type { NodeRecord, NodeTable } from './nodes.ts';
+
+/*
+ * Knows where members have failed, and which networks they were on. A silent seed there may hold the only copy of those
+ * networks' tables (`node/standing/`).
+ *
+ * The membership never lists a member that was suspect or failed before this node came. So the push/pull of a join
+ * reports those members, and a node passes on the reports that it got, because their witnesses may all be replaced. A report
+ * ends when its member or a successor at its address appears, or when the witnesses would have forgotten the member.
+ */
+
+interface ReportSources {
+  readonly attachments: Attachments;
+  readonly countdown: ReaperClock;
+  readonly nodes: NodeTable;
+}
+
+interface Report {
+  readonly address: Address;
+  readonly networks: ReadonlySet<string>;
+  readonly expiresAt: number;
+  /** About the size of its names. */
+  readonly bytes: number;
+}
+
+/** The most reports that are kept or sent. */
+const MAX_REPORTS = 1_024;
+/** Each hop shortens a report's life by this much, so that reports cannot keep each other alive. */
+const HOP_MS = 60_000;
+
+/** The failed members that this node has seen, and those that it was told of. */
+export class FailureReports {
+  readonly #state: ReportSources;
+  /** By member. */
+  readonly #reports = new Map<string, Report>();
+  #bytes = 0;
+
+  constructor(state: ReportSources) {
+    this.#state = state;
+  }
+
+  /** Takes the reports of a push/pull. Beyond the limits, those of the earliest failures are dropped. */
+  merge(entries: readonly FailedMemberEntry[]): void {
+    for (const entry of entries.slice(0, MAX_REPORTS)) this.#add(entry);
+    const isOver = (): boolean =>
+      this.#reports.size > MAX_REPORTS || this.#bytes > MAX_FAILED_MEMBERS_BYTES;
+    if (!isOver()) return;
+    for (const [node] of [...this.#reports].sort(([, a], [, b]) => a.expiresAt - b.expiresAt))
+      if (isOver()) this.#remove(node);
+  }
+
+  /** Call when a member has become active. */
+  met({ name, address }: Pick<NodeRecord, 'name' | 'address'>): void {
+    for (const [node, report] of this.#reports)
+      if (node === name || sameAddress(report.address, address)) this.#remove(node);
+  }
+
+  /** The addresses at which members of a network have failed, or else of any network. */
+  addresses(network?: string): Address[] {
+    const { attachments, nodes } = this.#state;
+    const wasOn = (name: string): boolean =>
+      network === undefined
+        ? attachments.networkCountOf(name) > 0
+        : attachments.peer(name, network)?.isLeaving === false;
+    const seen = [...nodes.inactive()].filter((it) => it.state === 'failed' && wasOn(it.name));
+    const told = [...this.#current().values()].filter(
+      ({ networks }) => network === undefined || networks.has(network),
+    );
+    return [...seen, ...told].map(({ address }) => address);
+  }
+
+  /** What to tell a peer, the latest failures first. */
+  list(isSuspect: (member: string) => boolean): FailedMemberEntry[] {
+    const { attachments, countdown, nodes } = this.#state;
+    const entries = new Map<string, FailedMemberEntry>();
+    const add = (node: string, { host, port }: Address, networks: string[], ms: number): void => {
+      if (networks.length > 0 && ms > 0)
+        entries.set(node, { node, host, port, networks, keptSeconds: Math.floor(ms / 1_000) });
+    };
+    for (const [node, { address, networks, expiresAt }] of this.#current())
+      add(node, address, [...networks], countdown.leftMs(expiresAt));
+    for (const node of attachments.peers()) {
+      const record = nodes.get(node);
+      const isFailed = record?.state === 'failed';
+      if (record === undefined || !(isFailed || isSuspect(node))) continue;
+      const networks = attachments.networksOf(node).slice(0, attachments.networkCountOf(node));
+      const keptMs = isFailed ? countdown.leftMs(record.expiresAt) : NODE_RETENTION_MS;
+      add(node, record.address, networks, keptMs);
+    }
+    return [...entries.values()]
+      .sort((a, b) => b.keptSeconds - a.keptSeconds)
+      .slice(0, MAX_REPORTS);
+  }
+
+  #add({ node, host, port, networks, keptSeconds }: FailedMemberEntry): void {
+    const { attachments, countdown, nodes } = this.#state;
+    const address = { host, port };
+    if (canonicalHost(host) !== host) return;
+    // What this node has seen itself counts for more, unless it never learnt the failed member's networks.
+    const record = nodes.get(node);
+    if (record !== undefined && (record.state !== 'failed' || attachments.networkCountOf(node) > 0))
+      return;
+    if (nodes.allAt(address).some(({ state }) => state === 'active')) return;
+    const expiresAt = countdown.after(Math.min(1_000 * keptSeconds, NODE_RETENTION_MS) - HOP_MS);
+    if (expiresAt <= (this.#reports.get(node)?.expiresAt ?? countdown.after(0))) return;
+    const bytes = networks.reduce((sum, { length }) => sum + length + 2, node.length);
+    this.#remove(node);
+    this.#reports.set(node, { address, networks: new Set(networks), expiresAt, bytes });
+    this.#bytes += bytes;
+  }
+
+  #current(): ReadonlyMap<string, Report> {
+    for (const [node, { expiresAt }] of this.#reports)
+      if (this.#state.countdown.leftMs(expiresAt) <= 0) this.#remove(node);
+    return this.#reports;
+  }
+
+  #remove(node: string): void {
+    this.#bytes -= this.#reports.get(node)?.bytes ?? 0;
+    this.#reports.delete(node);
+  }
+}

@@ -1,0 +1,162 @@
+// With `silentSeeds: 'wait'`, what another service in the cluster shows about a network's tables, and what it does not.
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+
+import type { Network, NetworkDBOptions, Table } from '../../../../src/index.ts';
+import { NetworkDB, utf8 } from '../../../../src/index.ts';
+import type { SimProcess, World } from '../../../../src/simulator/index.ts';
+import { simulate } from '../../../../src/simulator/index.ts';
+import { hasRelease, loadRelease } from '../../../../testkit/released.ts';
+import { slow } from '../../../support/slow.ts';
+import { hostOf } from './replicas.ts';
+
+const OPTIONS: NetworkDBOptions = {
+  silentSeeds: 'wait',
+  bindPorts: { from: 7946, to: 7948 },
+  dns: { cacheMs: 5_000 },
+};
+
+interface Service {
+  readonly process: SimProcess;
+  readonly db: NetworkDB;
+  readonly network: Network;
+  readonly rates: Table<string>;
+}
+
+/** Starts a replica whose seed is a name that lists these hosts. */
+async function start(
+  world: World,
+  name: string,
+  at: number,
+  hosts: readonly number[],
+  release: Pick<typeof NetworkDB, 'create'> = NetworkDB,
+): Promise<Service> {
+  world.names.set('members', hosts.map(hostOf));
+  return new Promise((resolve) => {
+    const main = async (process: SimProcess): Promise<void> => {
+      const { host: bindAddress, runtime } = process;
+      const db = await release.create({ ...OPTIONS, bindAddress, runtime });
+      db.on('warning', () => undefined);
+      await db.join(['members']).catch(() => undefined);
+      const network = await db.joinNetwork(name, { waitForSync: false });
+      const rates = network.table('rates', utf8(), { lifetime: 'network' });
+      resolve({ process, db, network, rates });
+    };
+    world.start(`${name} on ${at} at ${world.now}`, main, { host: hostOf(at) });
+  });
+}
+
+/** Starts the only replica of billing on host 1, and one of shop. */
+async function startBoth(world: World, shopAt = 2): Promise<[billing: Service, shop: Service]> {
+  const billing = await start(world, 'billing', 1, [1]);
+  await billing.network.ready();
+  billing.rates.set('vat', '19');
+  const shop = await start(world, 'shop', shopAt, [1, shopAt]);
+  await shop.network.ready();
+  await world.sleep(2_000);
+  return [billing, shop];
+}
+
+async function ratesOnceReady({ network, rates }: Service): Promise<string | undefined> {
+  await network.ready({ timeoutMs: 120_000 });
+  return rates.get('vat');
+}
+
+const HOSTS = [
+  ['three hosts', 2, 3],
+  ['the host of the other service', 1, 3],
+  ['one host', 1, 1],
+] as const;
+
+for (const [where, shopAt, nextAt] of HOSTS) {
+  test(`another service does not end the wait for a frozen replica, on ${where}`, async () => {
+    await simulate({ seed: 1 }, async (world) => {
+      const [old, shop] = await startBoth(world, shopAt);
+      old.process.pause(50_000);
+      await world.until(() => shop.db.members().length === 1);
+      const next = await start(world, 'billing', nextAt, [1, shopAt, nextAt]);
+      await world.sleep(15_000);
+      assert.match(
+        next.db.stats().tables.networks['billing']?.joiningReason ?? '',
+        /seed 10\.1\.0\.1.* has not answered/,
+      );
+      assert.equal(await ratesOnceReady(next), '19');
+    });
+  });
+}
+
+test('a successor also waits for a replica that the other service only suspects', async () => {
+  await simulate({ seed: 1 }, async (world) => {
+    const [old, shop] = await startBoth(world);
+    old.process.pause(30_000);
+    await world.until(() => shop.db.member(old.db.name)?.state === 'suspect');
+    assert.equal(await ratesOnceReady(await start(world, 'billing', 3, [1, 2, 3])), '19');
+  });
+});
+
+test('the wait for a cut-off replica outlasts a deploy of the other service and an outage of DNS', async () => {
+  await simulate({ seed: 1 }, async (world) => {
+    const [, shop] = await startBoth(world);
+    world.partition([[hostOf(1)]]);
+    await world.until(() => shop.db.members().length === 1);
+    await (await start(world, 'shop', 4, [1, 2, 4])).network.ready();
+    await shop.db.stop();
+    const next = await start(world, 'billing', 3, [1, 3, 4]);
+    world.names.setFailing(true);
+    await world.sleep(15_000);
+    assert.equal(next.network.standing, 'joining');
+    world.names.setFailing(false);
+    world.heal();
+    assert.equal(await ratesOnceReady(next), '19');
+  });
+});
+
+test('a crashed replica delays nobody if its port is closed or its host is no seed, and never another network', async () => {
+  for (const isHostOff of [false, true]) {
+    await simulate({ seed: 1 }, async (world) => {
+      const [old, shop] = await startBoth(world);
+      await (await start(world, 'shop', 4, [1, 2, 4])).network.ready();
+      if (isHostOff) world.partition([[hostOf(1)]]);
+      old.process.crash();
+      await world.until(() => shop.db.members().length === 2);
+      await (await shop.db.joinNetwork('tenant')).ready({ timeoutMs: 1_000 });
+      const next = await start(world, 'billing', 3, isHostOff ? [2, 3] : [1, 2, 3]);
+      await next.network.ready({ timeoutMs: 2_000 });
+    });
+  }
+});
+
+test("the dead hosts of another service do not outnumber a network's ready one, but its own do", async () => {
+  for (const [dead, standing] of [
+    ['shop', 'ready'],
+    ['billing', 'joining'],
+  ] as const) {
+    await simulate({ seed: 1 }, async (world) => {
+      const old = await start(world, 'billing', 1, [1]);
+      await start(world, dead, 2, [1, 2]);
+      await start(world, dead, 3, [1, 2, 3]);
+      await world.sleep(2_000);
+      world.partition([[hostOf(2), hostOf(3)]]);
+      await world.until(() => old.db.members().length === 1);
+      const next = await start(world, 'billing', 4, [1, 2, 3, 4]);
+      await world.sleep(3_000);
+      assert.equal(next.network.standing, standing);
+    });
+  }
+});
+
+for (const release of ['0.5', '1.3'] as const) {
+  slow(`a member of ${release} joins one that reports a failed member`, async (t) => {
+    if (!hasRelease(release)) return t.skip('this checkout has no history');
+    const { NetworkDB: Released } = await loadRelease(release);
+    await simulate({ seed: 1 }, async (world) => {
+      const [old, shop] = await startBoth(world);
+      shop.rates.set('vat', '7');
+      old.process.crash();
+      await world.until(() => shop.db.members().length === 1);
+      const older = await start(world, 'shop', 3, [2, 3], Released);
+      assert.equal(await ratesOnceReady(older), '7');
+      assert.deepEqual(older.db.knownNetworks(), ['shop']);
+    });
+  });
+}
