@@ -49,8 +49,8 @@ interface Remembered extends TablePlace {
 export class ForgottenDeletes {
   /** How often a space was dropped. Entries that were held before that may be gone. */
   dropCount = 0;
-  /** Whether a file has said that tombstones were evicted before this process started. */
-  hasSavedCutoffs = false;
+  /** The spaces of which a file has said that tombstones were evicted before this process started. */
+  readonly savedCutoffs: Set<Space> = new Set();
   readonly #tables = new TableMap<Remembered>();
   /** The number of ranges. A table without any counts as one. */
   #size = 0;
@@ -180,6 +180,7 @@ export class ForgottenDeletes {
   /** Forgets a space whose entries this node drops without a delete. */
   drop(space: Space): void {
     this.dropCount += 1;
+    this.savedCutoffs.delete(space);
     for (const remembered of this.#tables.values(space)) this.#close(remembered);
     this.#news?.drop(space);
   }

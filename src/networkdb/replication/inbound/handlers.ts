@@ -354,7 +354,7 @@ function isOutdated(parts: HandlerParts, write: Write, version: EntryVersion): b
     // same sync then look doubtful. That is no reason to warn, unless our tables file shows that
     // tombstones were evicted before this process started.
     const isNewcomer =
-      attachments.joined(network)?.isSynced === false && !forgotten.hasSavedCutoffs;
+      attachments.joined(network)?.isSynced === false && !forgotten.savedCutoffs.has(space);
     if (!isNewcomer) warn.entryMayHaveReturned({ network, table, key });
   }
   return absence === 'deleted';

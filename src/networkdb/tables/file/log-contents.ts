@@ -104,9 +104,9 @@ export class LogContents {
         await this.#inSlices(this.#restore(reader, lines, total));
       }
       forgotten.noteDate(expiry.now());
-      const memory = reader.memory(startOfClocks(clock) - options.reapEntryMs);
-      forgotten.hasSavedCutoffs ||= memory.some(({ cutoff }) => cutoff > 0);
-      forgotten.adopt(this.#stillKnown(memory));
+      const memory = this.#stillKnown(reader.memory(startOfClocks(clock) - options.reapEntryMs));
+      for (const { cutoff, space } of memory) if (cutoff > 0) forgotten.savedCutoffs.add(space);
+      forgotten.adopt(memory);
     } catch (error) {
       if (!(error instanceof SyntaxError)) throw error;
       const { path } = this.#file;

@@ -5,7 +5,7 @@ import { test } from 'node:test';
 import type { Network, NetworkDB, Table } from '../../../../src/index.ts';
 import { utf8 } from '../../../../src/index.ts';
 import { simulate } from '../../../../src/simulator/index.ts';
-import { Disk, PATH, saved, start, withNode } from './disk.ts';
+import { churn, Disk, PATH, saved, start, withNode } from './disk.ts';
 
 const NOTHING = { keys: [], seenCount: 0 };
 const open = (network: Network): Table<string> =>
@@ -100,6 +100,31 @@ test('a node that returns to a forgotten network gets its entries again, and del
       await world.sleep(5_000);
       assert.deepEqual([worker.table.size, theirs.size], [5, 5]);
     }
+  });
+});
+
+test("the evicted tombstones of one network raise no warning in another's first sync", async () => {
+  await simulate({ seed: 1 }, async (world) => {
+    const disk = new Disk();
+    const before = await start(world, disk, { maxTombstones: 2 });
+    churn(before.table, 5);
+    await before.node.stop();
+    // The sync sends each writer's entries in turn, so the newer tombstones arrive before the older entry.
+    const [deleter, writer] = [await world.spawn(), await world.spawn()];
+    const [deleting, writing] = [
+      open(await deleter.db.joinNetwork('other')),
+      open(await writer.db.joinNetwork('other')),
+    ];
+    deleting.set('first', 'v');
+    await world.sleep(500);
+    writing.set('old', 'v');
+    await world.sleep(500);
+    churn(deleting, 5);
+    await writer.stop();
+    const { db, warnings } = await start(world, disk, { maxTombstones: 2 });
+    assert.equal(open(await db.joinNetwork('other')).get('old'), 'v');
+    await world.sleep(10);
+    assert.doesNotMatch(warnings.join(), /delete it again/);
   });
 });
 
