@@ -4,6 +4,7 @@ import type { TablesOptions } from '../config.ts';
 import { Failures } from './failures.ts';
 import { Lifecycle } from './lifecycle.ts';
 import { Operations } from './operations.ts';
+import { JoinPackets } from './peers/join-packets.ts';
 import type { Membership } from './peers/membership.ts';
 import { LimitWarnings } from '../store/limit-warnings.ts';
 import { TableWarnings } from '../warnings.ts';
@@ -45,6 +46,7 @@ export interface NodeServices {
   readonly logger: Logger;
   readonly failures: Failures;
   readonly membership: Membership;
+  readonly joinPackets: JoinPackets;
   readonly life: Lifecycle;
   readonly slices: SliceScheduler;
   readonly waiters: Waiters;
@@ -76,6 +78,7 @@ export function nodeServices(
     logger,
     failures: new Failures({ clock, counters, logger, operations, warn, onListenerThrow }),
     membership,
+    joinPackets: new JoinPackets(clock, membership),
     life: new Lifecycle(clock),
     slices: new SliceScheduler(clock),
     waiters: new Waiters(clock),

@@ -107,7 +107,7 @@ export class Reaper {
     for (const tombstone of store.tombstones.expiringBy(countdown.after(LAST_SECOND_MS)))
       yield reap(tombstone);
     for (const tombstone of store.tombstones.nearExpiry(countdown.after(options.reapEntryMs / 6))) {
-      tombstone.group.entries.uncount(tombstone);
+      store.uncount(tombstone);
       yield REMOVAL_BYTES;
     }
     yield* this.#state.replica.evictions.trim();
@@ -132,8 +132,8 @@ export class Reaper {
   #reapOwn(): void {
     const state = this.#state;
     const { attachments, countdown } = state;
-    for (const own of attachments.ownList()) {
-      if (!own.isLeaving || countdown.leftMs(own.expiresAt) > 0) continue;
+    for (const own of attachments.ownLeaving()) {
+      if (countdown.leftMs(own.expiresAt) > 0) continue;
       attachments.dropOwn(own.network);
       this.#router.closeNetwork(own.network);
       for (const space of spacesFor(own.network, 'owner'))

@@ -1,5 +1,6 @@
 import type { Space } from '../../codec/index.ts';
 import type { SliceScheduler } from '../../runtime/index.ts';
+import { ChangeLog } from './change-log.ts';
 import { DeadlineQueue } from './deadlines.ts';
 import type { NewVersion, StoredEntry, TableKey, TimedEntry } from './entry.ts';
 import { isTimed, isVisible, lapsedEntry, newEntry, OwnerGroup, Tombstone } from './entry.ts';
@@ -78,7 +79,10 @@ export class EntryStore {
   readonly deadlines: DeadlineQueue<TimedEntry> = new DeadlineQueue();
   readonly bytes: TableBytes = new TableBytes();
   readonly tombstones: Tombstones = new Tombstones();
+  /** The spaces whose entries, their visibility or their checksum have changed. */
+  readonly changes: ChangeLog<Space> = new ChangeLog();
   readonly #spaces = new Map<Space, SpaceContents>();
+  readonly #hidden = new Set<OwnerGroup>();
   readonly #retired = new Set<OwnerGroup>();
   readonly #slices: SliceScheduler | undefined;
 
@@ -128,6 +132,7 @@ export class EntryStore {
     if (group === undefined) {
       group = new OwnerGroup(space, owner, state);
       contents.groups.set(owner, group);
+      if (state === 'hidden') this.#hidden.add(group);
       contents.present = null;
     }
     return group;
@@ -158,7 +163,11 @@ export class EntryStore {
     if (group.state === 'gone') return;
     group.state = state;
     this.#contentsOf(group.space).present = null;
+    this.changes.note(group.space);
     if (state === 'hidden') group.failureCount += 1;
+    if (state === 'hidden' && this.findGroup(group.space, group.owner) === group)
+      this.#hidden.add(group);
+    else this.#hidden.delete(group);
     if (state === 'gone') {
       this.#dropGroup(group);
       if (this.#retired.size === 0) this.#slices?.run(this.sweep());
@@ -213,6 +222,12 @@ export class EntryStore {
     if (tree?.isEmpty === true) tables.delete(table);
     if (group.entries.size === 0) this.#dropGroup(group);
     if (group.state !== 'gone') for (const watcher of this.watchers) watcher.removed?.(entry);
+  }
+
+  /** Excludes a stored tombstone from the checksums. */
+  uncount(entry: StoredEntry): void {
+    entry.group.entries.uncount(entry);
+    this.changes.note(entry.space);
   }
 
   /** Frees the entries of retired groups, one per step. */
@@ -292,10 +307,8 @@ export class EntryStore {
   }
 
   /** Groups of failed owners. */
-  *hiddenGroups(): Generator<OwnerGroup, void> {
-    for (const { groups } of this.#spaces.values()) {
-      for (const group of groups.values()) if (group.state === 'hidden') yield group;
-    }
+  hiddenGroups(): Iterable<OwnerGroup> {
+    return this.#hidden;
   }
 
   /** Entries in some spaces: live, hidden and tombstones. Linear in the number of owners. */
@@ -343,6 +356,7 @@ export class EntryStore {
   /** Updates the counts and the tombstone index for an entry that enters or leaves its group. */
   #count(entry: StoredEntry, change: 1 | -1): void {
     const { group, table } = entry;
+    this.changes.note(group.space);
     this.bytes.count(entry, change);
     for (const watcher of this.watchers) watcher.counted?.(entry, change);
     if (entry instanceof Tombstone) {
@@ -362,6 +376,7 @@ export class EntryStore {
   #dropGroup(group: OwnerGroup): void {
     const contents = this.#contentsOf(group.space);
     if (contents.groups.get(group.owner) === group) contents.groups.delete(group.owner);
+    this.#hidden.delete(group);
     contents.present = null;
     if (contents.groups.size === 0 && contents.tables.size === 0) this.#spaces.delete(group.space);
   }

@@ -1,7 +1,7 @@
 import type { Space } from '../../codec/index.ts';
 import { StateError } from '../../runtime/index.ts';
 import type { Uses } from '../replica/context.ts';
-import { isExpiring, isLasting, spacesOf } from '../store/spaces.ts';
+import { isExpiring, isLasting, networkOf, spacesOf } from '../store/spaces.ts';
 
 /*
  * A table has one kind: a lifetime, and whether its entries expire. Each kind is stored in a space of its own, so a
@@ -19,9 +19,13 @@ export class TableKinds {
   readonly #state: Context;
   /** By network, the space of each table. */
   readonly #opened = new Map<string, Map<string, Space>>();
+  readonly #changedSpaces: () => readonly Space[];
+  /** The networks in which the last check found a clash. Its warning is repeated while it lasts. */
+  readonly #clashing = new Set<string>();
 
   constructor(state: Context) {
     this.#state = state;
+    this.#changedSpaces = state.store.changes.reader();
   }
 
   /** The space of a table: the one it was opened in, or else one in which it has entries. */
@@ -40,9 +44,11 @@ export class TableKinds {
     throw new StateError('ERR_TABLE_LIFETIME', text, fields);
   }
 
-  /** Warns of each opened table that has entries of another kind. */
+  /** Warns of each opened table that has entries of another kind. Only a change of its entries can cause that. */
   check(): void {
-    this.#state.slices.start(this.#findClashes());
+    const networks = new Set([...this.#clashing, ...this.#changedSpaces().map(networkOf)]);
+    this.#clashing.clear();
+    if (networks.size > 0) this.#state.slices.start(this.#findClashes(networks));
   }
 
   /** This node has left a network. */
@@ -57,11 +63,12 @@ export class TableKinds {
     );
   }
 
-  *#findClashes(): Generator<number, void> {
-    for (const [network, opened] of this.#opened) {
-      for (const [table, ours] of opened) {
+  *#findClashes(networks: Iterable<string>): Generator<number, void> {
+    for (const network of networks) {
+      for (const [table, ours] of this.#opened.get(network) ?? []) {
         const theirs = this.#spaceWithEntries(network, table, ours);
         if (theirs !== undefined) {
+          this.#clashing.add(network);
           const kinds = { ours: kindText(ours, theirs), theirs: kindText(theirs, ours) };
           this.#state.warn.tableKindsDiffer({ network, table, ...kinds });
         }

@@ -103,10 +103,9 @@ test('a member that was wrongly marked as left is active again after 10 s, and i
 test('what a node keeps for sending on a network is freed once its leave has been remembered long enough', () => {
   const { node, state, tick } = withEntries(0);
   node.set('k');
-  Object.assign(state.attachments.requireJoined('prod'), {
-    isLeaving: true,
-    expiresAt: state.countdown.after(2 * PERIOD_MS),
-  });
+  const own = state.attachments.requireJoined('prod');
+  state.attachments.stampOwn(own, own.time, true);
+  own.expiresAt = state.countdown.after(2 * PERIOD_MS);
   tick();
   assert.equal(node.router.numbers.latest('prod'), 1);
   tick();

@@ -330,13 +330,7 @@ export class NetworkStanding {
 
   /** Whether another member is ready on another network. */
   #knowsReadyMember(): boolean {
-    const { attachments, localName } = this.#parts.state;
-    const isOther = (network: string): boolean => network !== this.#own.network;
-    const hasReady = (network: string): boolean =>
-      attachments
-        .participants(network)
-        .some((it) => it !== localName && attachments.isReady(network, it));
-    return attachments.populatedNetworks().filter(isOther).some(hasReady);
+    return this.#parts.state.attachments.hasReadyPeerOutside(this.#own.network);
   }
 
   #gotReadyTables(member: string): void {

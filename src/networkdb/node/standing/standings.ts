@@ -12,7 +12,7 @@ import type { StandingContext, StandingParts } from './network-standing.ts';
 import { NetworkStanding, RETRY_MS } from './network-standing.ts';
 
 interface Parts extends Pick<StandingParts, 'bulkSync'> {
-  readonly state: StandingContext & Uses<'networkClock'>;
+  readonly state: StandingContext & Uses<'joinPackets' | 'networkClock'>;
   readonly clusterGossip: Pick<ClusterGossip, 'announceNetwork'>;
   readonly inbound: { readonly isMerging: boolean };
   readonly unknown: Pick<StandingParts, 'mayBeOn'>;
@@ -135,7 +135,7 @@ export class Standings {
     const heard = state.waiters.create<null>('the members to hear that this one is ready');
     heard.promise.then(done, done);
     for (const member of [...open]) {
-      bearings.roundTrip(member, oneWayMs(state, member, ROUND_TRIP_MS), () => {
+      state.joinPackets.roundTrip(member, oneWayMs(state, member, ROUND_TRIP_MS), () => {
         if (open.delete(member) && open.size === 0) heard.resolve(null);
       });
     }

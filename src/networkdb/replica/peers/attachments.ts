@@ -1,6 +1,7 @@
 import type { AttachmentStanding } from '../../../codec/index.ts';
 import { asSpace } from '../../../codec/index.ts';
 import { StateError } from '../../../runtime/index.ts';
+import { ChangeLog } from '../../store/change-log.ts';
 import { tally } from '../../store/map-keys.ts';
 import type { Sum } from '../../store/sums.ts';
 import { addSum, hashOf, noSum } from '../../store/sums.ts';
@@ -59,7 +60,10 @@ export class Attachments {
   watcher: AttachmentObserver | null = null;
   /** Called when a node joins or leaves a network's participants, or its metadata or standing changes. */
   onChange: ((network: string, node: string | null) => void) | null = null;
+  /** The networks for which `onChange` is called. */
+  readonly changes: ChangeLog<string> = new ChangeLog();
   readonly #own = new Map<string, OwnAttachment>();
+  readonly #ownLeaving = new Map<string, OwnAttachment>();
   /** By peer name: its current networks, and the networks it has left, oldest first. */
   readonly #peers = new Map<string, ByNetwork>();
   readonly #left = new Map<string, ByNetwork>();
@@ -72,12 +76,12 @@ export class Attachments {
   /** Sums and number of the attachments of the peers that are participants. */
   readonly #peerSums = Array.from({ length: SUM_BUCKETS }, noSum);
   #summedCount = 0;
+  /** The sum of our own attachments, until one changes. */
+  #ownSum: Sum | null = null;
 
   /** Number of networks that we are on. */
   get joinedCount(): number {
-    let count = 0;
-    for (const { isLeaving } of this.#own.values()) if (!isLeaving) count += 1;
-    return count;
+    return this.#own.size - this.#ownLeaving.size;
   }
 
   /** Number of networks that peers are on. */
@@ -114,6 +118,11 @@ export class Attachments {
     return sortedTexts(this.#own.keys()).map((network) => this.#own.get(network) as OwnAttachment);
   }
 
+  /** Our attachments to the networks that we have left. */
+  ownLeaving(): readonly OwnAttachment[] {
+    return [...this.#ownLeaving.values()];
+  }
+
   /** Names of the networks we are on. */
   joinedNetworks(): readonly string[] {
     return sortedTexts([...this.#own.values()].filter((a) => !a.isLeaving).map((a) => a.network));
@@ -121,6 +130,7 @@ export class Attachments {
 
   setOwn(attachment: OwnAttachment): void {
     this.#own.set(attachment.network, attachment);
+    this.#ownChanged(attachment.network);
     this.watcher?.announced(attachment.network, attachment);
   }
 
@@ -128,6 +138,7 @@ export class Attachments {
   stampOwn(own: OwnAttachment, time: number, isLeaving: boolean = own.isLeaving): void {
     own.time = time;
     own.isLeaving = isLeaving;
+    this.#ownChanged(own.network);
     this.watcher?.announced(own.network, own);
   }
 
@@ -142,8 +153,18 @@ export class Attachments {
     return attachment?.isJoining !== true && this.isParticipant(network, node);
   }
 
+  /** Whether a peer is ready on any network but this one. The first attachment nearly always settles it. */
+  hasReadyPeerOutside(network: string): boolean {
+    for (const [node, networks] of this.#peers) {
+      for (const other of networks.keys())
+        if (other !== network && this.isReady(other, node)) return true;
+    }
+    return false;
+  }
+
   dropOwn(network: string): void {
     this.#own.delete(network);
+    this.#ownChanged(network);
   }
 
   /** A peer's attachment to a network, leaving or not. */
@@ -297,17 +318,27 @@ export class Attachments {
   /** The number of attachments of all participants, including this node, and their sums by {@link bucketOf}. */
   sums(localName: string): { readonly count: number; readonly buckets: readonly Sum[] } {
     const buckets = this.#peerSums.map((sum) => ({ ...sum }));
-    const ours = buckets[bucketOf(localName)] as Sum;
-    for (const { network, time, isLeaving } of this.#own.values()) {
-      if (!isLeaving) addSum(ours, hashAttachment(localName, network, time));
+    if (this.#ownSum === null) {
+      this.#ownSum = noSum();
+      for (const { network, time, isLeaving } of this.#own.values())
+        if (!isLeaving) addSum(this.#ownSum, hashAttachment(localName, network, time));
     }
+    addSum(buckets[bucketOf(localName)] as Sum, this.#ownSum);
     return { count: this.#summedCount + this.joinedCount, buckets };
   }
 
   /** @param node - null for this one */
   #changed(network: string, node: string | null): void {
     this.#sorted.delete(network);
+    this.changes.note(network);
     this.onChange?.(network, node);
+  }
+
+  #ownChanged(network: string): void {
+    const own = this.#own.get(network);
+    this.#ownSum = null;
+    if (own?.isLeaving === true) this.#ownLeaving.set(network, own);
+    else this.#ownLeaving.delete(network);
   }
 
   #noteIfDeserted(network: string): void {

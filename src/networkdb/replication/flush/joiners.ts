@@ -28,6 +28,7 @@ import { OwnJoins, sendNotePacket } from './own-joins.ts';
 type Context = Uses<
   | 'attachments'
   | 'clock'
+  | 'joinPackets'
   | 'life'
   | 'localName'
   | 'membership'

@@ -11,7 +11,15 @@ import { othersOn } from '../repair/peers.ts';
  */
 
 type Context = Uses<
-  'attachments' | 'life' | 'localName' | 'membership' | 'nodes' | 'options' | 'random' | 'warn'
+  | 'attachments'
+  | 'joinPackets'
+  | 'life'
+  | 'localName'
+  | 'membership'
+  | 'nodes'
+  | 'options'
+  | 'random'
+  | 'warn'
 >;
 
 /** Sends a note over the link to a member. */
@@ -42,14 +50,13 @@ const UNHEARD_MS = 200;
 
 /** Sends a note in a packet. @param time - names the join that it is about */
 export function sendNotePacket(
-  { localName: node, membership }: Uses<'localName' | 'membership'>,
+  { joinPackets, localName: node }: Uses<'joinPackets' | 'localName'>,
   members: readonly string[],
   about: { readonly network: string; readonly time: number },
   note: number,
 ): void {
   const body = encodeJoinNote({ node, network: about.network, time: about.time, note });
-  if (members.length > 0)
-    membership.sender.sendToMembers(members, wrapGossip(GOSSIP_TYPE.joinNote, body));
+  joinPackets.send(members, wrapGossip(GOSSIP_TYPE.joinNote, body));
 }
 
 /** This node's running calls of `joinNetwork()`. */

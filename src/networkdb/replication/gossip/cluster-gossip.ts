@@ -1,4 +1,7 @@
 import {
+  compoundMessageBytes,
+  compoundPartBytes,
+  encodeCompoundMessage,
   encodeNetworkEvent,
   encodeNodeEvent,
   GOSSIP_TYPE,
@@ -19,6 +22,7 @@ import { tupleKey } from '../../store/map-keys.ts';
 type Context = Uses<
   | 'attachments'
   | 'clock'
+  | 'joinPackets'
   | 'limits'
   | 'localName'
   | 'membership'
@@ -30,6 +34,12 @@ type Context = Uses<
 
 /** Maximum number of members notified directly when we join or leave a network. */
 const MAX_NOTIFIED = 128;
+
+/** With more events queued than this, those of one packet are sent as one message. */
+const MAX_SEPARATE_EVENTS = 16;
+
+/** A larger message would be handled like one from a stream. */
+const MAX_COMPOUND_BYTES = 2_048;
 
 /** The queue of node and network events. */
 export class ClusterGossip {
@@ -50,7 +60,7 @@ export class ClusterGossip {
 
   /** Tells the cluster that we joined or left a network. */
   announceNetwork(kind: 'join' | 'leave', network: string, time: number): void {
-    const { attachments, localName, membership, pacer, random } = this.#state;
+    const { attachments, joinPackets, localName, pacer, random } = this.#state;
     const own = attachments.joined(network);
     const standing = own && asSent(own, this.#state.clock.now());
     const inner = encodeNetworkEvent({ ...standing, kind, time, node: localName, network });
@@ -61,7 +71,7 @@ export class ClusterGossip {
     const message = wrapGossip(GOSSIP_TYPE.networkEvent, inner);
     const others = attachments.participants(network).filter((name) => name !== localName);
     const members = sample(random, others, MAX_NOTIFIED);
-    membership.sender.sendToMembers(members, message);
+    joinPackets.send(members, message);
     pacer.spend(message.length * members.length);
   }
 
@@ -91,8 +101,21 @@ export class ClusterGossip {
     this.#queue({ message, key: null, finished });
   }
 
-  /** Takes events for a membership packet. */
+  /**
+   * Takes events for a membership packet. The receiver's queue counts messages, so a backlog goes in compounds. Otherwise
+   * a few dozen packets with the joins of hundreds of networks would overflow it.
+   */
   take(overheadBytes: number, limitBytes: number, freshOnly: boolean): Uint8Array[] {
+    if (this.#events.length <= MAX_SEPARATE_EVENTS)
+      return this.#take(overheadBytes, limitBytes, freshOnly);
+    const mostBytes = Math.min(limitBytes - overheadBytes, MAX_COMPOUND_BYTES);
+    const headerBytes = compoundMessageBytes(MAX_COMPOUND_BYTES) - MAX_COMPOUND_BYTES;
+    const partBytes = compoundPartBytes(MAX_COMPOUND_BYTES) - MAX_COMPOUND_BYTES;
+    const events = this.#take(partBytes, mostBytes - headerBytes, freshOnly);
+    return events.length > 1 ? [encodeCompoundMessage(events)] : events;
+  }
+
+  #take(overheadBytes: number, limitBytes: number, freshOnly: boolean): Uint8Array[] {
     if (freshOnly) return this.#events.takeFresh(overheadBytes, limitBytes);
     return this.#events.getBroadcasts(overheadBytes, limitBytes);
   }

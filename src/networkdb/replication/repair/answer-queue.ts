@@ -24,8 +24,13 @@ const ANNOUNCEMENT_MS = 5_000;
 /** A queued answer keeps the numbers of this many requests, the latest. A joiner sends one per network. */
 const MAX_NUMBERS = 4_096;
 
-/** An answer that has not started yet. `expiry` runs while its receiver has no address. */
-type Queued = SyncContent & { expiry?: Timer };
+/** An answer that has not started yet. Its sets grow in place, because a joiner may add thousands of requests. */
+interface Queued extends Omit<SyncContent, 'networks' | 'numbers'> {
+  readonly networks: Set<string>;
+  readonly numbers: Set<number>;
+  /** Runs while the receiver has no address. */
+  expiry?: Timer;
+}
 
 interface Started {
   readonly answer: SyncContent;
@@ -70,10 +75,19 @@ export class AnswerQueue {
     }
     queued?.expiry?.cancel();
     const joined = networks.filter((name) => attachments.joined(name) !== undefined);
+    const merged = {
+      networks: queued?.networks ?? new Set<string>(),
+      numbers: queued?.numbers ?? new Set<number>(),
+    };
+    for (const name of joined) merged.networks.add(name);
+    for (const number of numbers) merged.numbers.add(number);
+    for (const oldest of merged.numbers) {
+      if (merged.numbers.size <= MAX_NUMBERS) break;
+      merged.numbers.delete(oldest);
+    }
     this.#queued.set(peer, {
       peer,
-      networks: [...new Set([...(queued?.networks ?? []), ...joined])],
-      numbers: [...new Set([...(queued?.numbers ?? []), ...numbers])].slice(-MAX_NUMBERS),
+      ...merged,
       readsBrotli: request.readsBrotli === true && queued?.readsBrotli !== false,
       absent: absentNetworks(this.#state, [...(queued?.absent ?? []), ...absent]),
       scope: queued?.scope === 'all' ? 'all' : scope,
@@ -87,7 +101,7 @@ export class AnswerQueue {
   /** Call when gossip has announced a node. */
   nodeJoined(node: string): void {
     const queued = this.#queued.get(node);
-    if (queued?.expiry !== undefined) return this.add(queued);
+    if (queued?.expiry !== undefined) return this.add(contentOf(queued));
     const [recent, address] = [this.#recent.get(node), addressOf(this.#state, node)];
     if (recent === undefined || this.#state.clock.now() - recent.at >= ANNOUNCEMENT_MS) return;
     if (address === undefined || (sameAddress(recent.address, address) && !recent.hasFailed))
@@ -108,7 +122,7 @@ export class AnswerQueue {
       if (this.running.size >= this.#pace.answersAtOnce) return;
       if (this.running.has(peer) || answer.expiry !== undefined) continue;
       const address = addressOf(this.#state, peer);
-      if (address !== undefined) this.#start(answer, address);
+      if (address !== undefined) this.#start(contentOf(answer), address);
       else {
         answer.expiry = life.after(ANNOUNCEMENT_MS, () => {
           this.#queued.delete(peer);
@@ -137,6 +151,10 @@ export class AnswerQueue {
       this.#pumpAnswers();
     });
   }
+}
+
+function contentOf(queued: Queued): SyncContent {
+  return { ...queued, networks: [...queued.networks], numbers: [...queued.numbers] };
 }
 
 /** The choice of lasting entries that satisfies two requests. */

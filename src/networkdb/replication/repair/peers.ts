@@ -1,10 +1,7 @@
 import type { Space } from '../../../codec/index.ts';
 import type { Address } from '../../../runtime/index.ts';
-import { compares, knowsSpace, spacesWith } from '../../older/index.ts';
+import { compares, spacesWith } from '../../older/index.ts';
 import type { Uses } from '../../replica/context.ts';
-import { spacesOf } from '../../store/spaces.ts';
-import type { Sum } from '../../store/sums.ts';
-import { addSum, noSum } from '../../store/sums.ts';
 
 type Context = Uses<'attachments' | 'localName' | 'nodes'>;
 
@@ -33,34 +30,18 @@ export function comparingOn(state: Context, networks: readonly string[]): string
 }
 
 /** The networks that this node and a peer are both on. */
-export function sharedNetworks({ attachments }: Context, peer: string): string[] {
-  return attachments
-    .networksOf(peer)
-    .filter(
-      (name) => attachments.isParticipant(name, peer) && attachments.joined(name) !== undefined,
-    );
+export function sharedNetworks(state: Context, peer: string): string[] {
+  return state.attachments.networksOf(peer).filter((name) => isShared(state, peer, name));
+}
+
+/** Whether this node and a peer are both on a network. */
+export function isShared({ attachments }: Context, peer: string, network: string): boolean {
+  return attachments.isParticipant(network, peer) && attachments.joined(network) !== undefined;
 }
 
 /** The spaces that are compared with a peer. */
 export function comparedSpaces(state: Context, peer: string): Space[] {
   return comparedNetworks(state, peer).flatMap((name) => spacesWith(state, peer, name));
-}
-
-/**
- * The checksum of these networks, over the spaces that the peer's release knows. Every probe needs it, so it skips the
- * empty spaces, which are the majority.
- */
-export function comparedSum(
-  state: Context & Uses<'store'>,
-  peer: string,
-  networks: readonly string[],
-): Sum {
-  const { store } = state;
-  const sum = noSum();
-  for (const space of networks.flatMap(spacesOf)) {
-    if (store.has(space) && knowsSpace(state, peer, space)) addSum(sum, store.sumOf(space));
-  }
-  return sum;
 }
 
 /** The shared networks whose initial sync has ended. Only those are compared. */

@@ -60,7 +60,7 @@ export function scene() {
       },
       attachments: {
         joined: () => own,
-        populatedNetworks: () => ['n'],
+        hasReadyPeerOutside: () => false,
         participants: () => ['self', ...cluster.members.keys()],
         participantCount: () => 1 + cluster.members.size,
         isParticipant: (_: string, name: string) => cluster.members.has(name),

@@ -2,6 +2,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
+import { compoundParts, decodeGossip, GOSSIP_TYPE } from '../../../../src/codec/index.ts';
 import { ClusterGossip } from '../../../../src/networkdb/replication/gossip/cluster-gossip.ts';
 import { BareNode, recipientsOf } from '../bare-node.ts';
 import { withLimits } from '../inbound/bench.ts';
@@ -37,4 +38,22 @@ test('announcements beyond maxQueuedEvents are dropped with a warning', () => {
   gossip.announceNetwork('join', 'z', 1);
   assert.equal(gossip.length, 2);
   assert.deepEqual(node.warnings, ['WARN_LIMIT']);
+});
+
+test('a backlog of announcements goes as one message per packet, which fits', () => {
+  const gossip = new ClusterGossip(new BareNode().state);
+  const announce = (count: number): void => {
+    for (let at = 0; at < count; at += 1) gossip.announceNetwork('join', `network-${at}`, 1);
+  };
+  announce(3);
+  assert.equal(gossip.take(3, 1_400, true).length, 3);
+  announce(500);
+  let taken = 0;
+  for (let limitBytes = 100; taken < 500; limitBytes += 37) {
+    const [message = assert.fail(`only ${taken}`), ...others] = gossip.take(3, limitBytes, true);
+    assert.deepEqual([others, message.length + 3 <= limitBytes], [[], true]);
+    const { type, data } = decodeGossip(message);
+    taken += type === GOSSIP_TYPE.compound ? [...compoundParts(data)].length : 1;
+  }
+  assert.equal(taken, 500);
 });

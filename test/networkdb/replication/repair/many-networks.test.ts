@@ -4,7 +4,6 @@ import { test } from 'node:test';
 
 import type { Network } from '../../../../src/index.ts';
 import { NetworkDB, utf8 } from '../../../../src/index.ts';
-import type { World } from '../../../../src/simulator/index.ts';
 import { simulate } from '../../../../src/simulator/index.ts';
 import { loadRelease } from '../../../../testkit/released.ts';
 import { needs } from '../../../support/releases.ts';
@@ -27,24 +26,17 @@ async function fill(holder: NetworkDB, count: number): Promise<void> {
   for (const name of names(count)) plans(await holder.joinNetwork(name)).set('plan', 'gold');
 }
 
-/** Fills the holder's networks, and starts the members that will join them. */
-async function joinersOf(world: World, holder: NetworkDB, networks: number, count: number) {
-  await fill(holder, networks);
-  const joiners = await world.spawnMany(count);
-  await world.sleep(5_000);
-  return joiners.map(({ db }) => db);
-}
-
 const WHOLE = { empty: 0, warnings: [] };
 
 test('three members that each join 200 networks at once get all their tables, over a few connections', async () => {
   await simulate({ nodes: 1 }, async (world) => {
     const { db } = world.node('n1');
-    const joiners = await joinersOf(world, db, 200, 3);
+    await fill(db, 200);
+    const joiners = (await world.spawnMany(3)).map((node) => node.db);
+    await world.sleep(5_000);
     const accepted = (): number => db.stats().membership.counters['streams.accepted'] ?? 0;
     const before = accepted();
-    const { empty, warnings } = await joinAll(db, joiners, 200);
-    assert.deepEqual([empty, warnings.includes('WARN_SYNC_INCOMPLETE')], [0, false]);
+    assert.deepEqual(await joinAll(db, joiners, 200), WHOLE);
     assert.ok(accepted() - before < 60, `${accepted() - before} connections`);
   });
 });

@@ -7,7 +7,7 @@ import type { StoredEntry } from '../../../store/entry.ts';
 import { isLapsed } from '../../../store/entry.ts';
 import { isLasting, networkOf } from '../../../store/spaces.ts';
 import type { BulkSync } from '../bulk-sync.ts';
-import { sharedNetworks } from '../peers.ts';
+import { isShared } from '../peers.ts';
 import type { Route } from './client.ts';
 import { sendComparison } from './client.ts';
 import { LagTracker } from './lag.ts';
@@ -104,9 +104,9 @@ export class ComparisonServer {
     };
     // A join may be waiting for a flusher that needs this repair (`flush/evicted-deletes.ts`), so do not wait for its end.
     const isServed = (network: string): boolean =>
-      !isRepair || state.attachments.joined(network)?.hasFetched === true;
-    const shared = new Set(sharedNetworks(state, node).filter(isServed));
-    const spaces = request.spaces.filter(({ name }) => shared.has(networkOf(name)));
+      isShared(state, node, network) &&
+      (!isRepair || state.attachments.joined(network)?.hasFetched === true);
+    const spaces = request.spaces.filter(({ name }) => isServed(networkOf(name)));
     if (spaces.length === 0) {
       // We compare none of these spaces with the sender. An empty answer would mean that the sums
       // match, so we tell a check that every space differs. A repair gets no answer, and asks
@@ -211,12 +211,12 @@ export class ComparisonServer {
         const [listed, late] = [idsOf(range.hashes), idsOf(range.late)];
         for (const entry of entriesIn(store, name, within)) {
           const id = idOf(entry.hashA, entry.hashB);
-          if (late.has(id)) entry.group.entries.uncount(entry);
+          if (late.has(id)) this.#state.store.uncount(entry);
           else if (entry.isCounted && entry.time <= newest && !listed.has(id)) {
             if (entry.time >= (arrivesFrom.get(entry.owner) ?? Infinity))
               findings.withheldCount += 1;
             else missing.push(entry);
-            if (this.#isNeverKept(peer, entry)) entry.group.entries.uncount(entry);
+            if (this.#isNeverKept(peer, entry)) this.#state.store.uncount(entry);
           }
           yield ENTRY_BYTES;
         }

@@ -1,0 +1,96 @@
+import type { Space } from '../../../../codec/index.ts';
+import { knowsSpace } from '../../../older/index.ts';
+import type { Uses } from '../../../replica/context.ts';
+import { networkOf, spacesOf } from '../../../store/spaces.ts';
+import type { Sum } from '../../../store/sums.ts';
+import { addSum, noSum } from '../../../store/sums.ts';
+
+/*
+ * Every probe carries the checksum of all networks that are compared with its peer (`comparedNetworks`). This keeps a
+ * running total for each peer, and corrects it only for the networks that have changed, so a quiet network costs nothing.
+ *
+ * There is a total for each kind of space, because a peer's release may not know all kinds, and may change.
+ */
+
+type Context = Uses<'attachments' | 'nodes' | 'store'>;
+
+/** A space of each kind, in the order of the sums. */
+const KINDS: readonly Space[] = spacesOf('any');
+
+/** What a network has added to the totals. */
+interface Counted {
+  readonly members: readonly string[];
+  /** Empty spaces, which are the majority, have none. */
+  readonly sums: readonly (Sum | null)[];
+}
+
+interface Total {
+  networkCount: number;
+  readonly sums: readonly Sum[];
+}
+
+/** The checksums of the networks that this node shares with each peer. */
+export class PeerSums {
+  readonly #state: Context;
+  readonly #changedSpaces: () => readonly Space[];
+  readonly #changedNetworks: () => readonly string[];
+  readonly #counted = new Map<string, Counted>();
+  readonly #totals = new Map<string, Total>();
+  /** The networks to count anew. One stays listed until its initial sync has ended. */
+  readonly #stale: Set<string>;
+
+  constructor(state: Context) {
+    this.#state = state;
+    this.#changedSpaces = state.store.changes.reader();
+    this.#changedNetworks = state.attachments.changes.reader();
+    this.#stale = new Set(state.attachments.joinedNetworks());
+  }
+
+  /** The checksum over the spaces that the peer's release knows, or null if no network is compared with it. */
+  sumFor(peer: string): Sum | null {
+    this.update();
+    const total = this.#totals.get(peer);
+    if (total === undefined) return null;
+    const sum = noSum();
+    for (const [at, kind] of KINDS.entries())
+      if (knowsSpace(this.#state, peer, kind)) addSum(sum, total.sums[at] as Sum);
+    return sum;
+  }
+
+  /** Applies the changes so far. Call it periodically too, since they pile up on a node that nobody probes. */
+  update(): void {
+    for (const space of this.#changedSpaces()) this.#stale.add(networkOf(space));
+    for (const network of this.#changedNetworks()) this.#stale.add(network);
+    for (const network of this.#stale) this.#recount(network);
+  }
+
+  #recount(network: string): void {
+    const { attachments, store } = this.#state;
+    const former = this.#counted.get(network);
+    const own = attachments.joined(network);
+    if (own?.isSynced !== false) this.#stale.delete(network);
+    if (own?.isSynced === true) {
+      const sums = spacesOf(network).map((space) => (store.has(space) ? store.sumOf(space) : null));
+      const counted = { members: attachments.participants(network), sums };
+      this.#counted.set(network, counted);
+      this.#add(counted, 1);
+    } else this.#counted.delete(network);
+    if (former !== undefined) this.#add(former, -1);
+  }
+
+  #add({ members, sums }: Counted, sign: 1 | -1): void {
+    for (const member of members) {
+      let total = this.#totals.get(member);
+      if (total === undefined) {
+        total = { networkCount: 0, sums: KINDS.map(noSum) };
+        this.#totals.set(member, total);
+      }
+      total.networkCount += sign;
+      if (total.networkCount === 0) this.#totals.delete(member);
+      for (let at = 0; at < sums.length; at += 1) {
+        const sum = sums[at];
+        if (sum) addSum(total.sums[at] as Sum, sum, sign);
+      }
+    }
+  }
+}

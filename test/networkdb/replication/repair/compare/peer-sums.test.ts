@@ -1,0 +1,99 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+
+import {
+  comparedNetworks,
+  comparedSpaces,
+} from '../../../../../src/networkdb/replication/repair/peers.ts';
+import { spacesOf } from '../../../../../src/networkdb/store/spaces.ts';
+import type { Sum } from '../../../../../src/networkdb/store/sums.ts';
+import { addSum, noSum } from '../../../../../src/networkdb/store/sums.ts';
+import { randomBelow, SeededRandom } from '../../../../../src/runtime/index.ts';
+import { names, OLD, ScriptedNode } from '../scripted-node.ts';
+
+/** The checksum for a peer, added up from all entries' groups. */
+function recounted({ state }: ScriptedNode, peer: string): Sum | null {
+  if (comparedNetworks(state, peer).length === 0) return null;
+  const sum = noSum();
+  for (const space of comparedSpaces(state, peer)) addSum(sum, state.store.sumOf(space));
+  return sum;
+}
+
+test('the running checksum for each peer equals a recount, whatever has changed', () => {
+  const random = new SeededRandom(1);
+  const pick = <T>(items: readonly T[]): T => items[randomBelow(random, items.length)] as T;
+  const [peers, networks] = [['a', 'b', 'old'], names(3, 'network-')];
+  const node = new ScriptedNode();
+  const { attachments, networkClock, replica, store } = node.state;
+  for (const peer of peers) node.list(peer, peer === 'old' ? OLD : {});
+  const ownedSpace = (network: string) => spacesOf(network)[0] ?? assert.fail();
+  const anyEntry = (network: string) =>
+    store.get(pick(spacesOf(network).slice(0, 2)), 't', pick(names(4)));
+  const changes: readonly ((network: string, peer: string) => void)[] = [
+    (network) => {
+      if (attachments.joined(network) !== undefined) return;
+      node.join(network);
+      attachments.requireJoined(network).isSynced = false;
+    },
+    (network) => void Object.assign(attachments.joined(network) ?? {}, { isSynced: true }),
+    (network) => {
+      const own = attachments.joined(network);
+      if (own === undefined || randomBelow(random, 4) > 0) return;
+      attachments.stampOwn(own, networkClock.increment(), true);
+      node.state.slices.start(replica.leaveNetwork(network, pick([true, false])));
+    },
+    (network, peer) => node.attach(peer, network),
+    (network, peer) => replica.detach(peer, network, networkClock.increment()),
+    (_, peer) => {
+      const record = node.record(peer);
+      if (record.state === 'active') replica.fail(record);
+      else replica.activate(record);
+    },
+    (_, peer) => replica.show(peer),
+    (network, owner) => {
+      const space = pick(spacesOf(network).slice(0, 2));
+      const version = { owner, time: node.state.tableClock.increment(), value: 'x' };
+      const isDeleted = space === ownedSpace(network) && randomBelow(random, 2) === 0;
+      const group = store.group(space, owner, 'present');
+      store.put(group, { table: 't', key: pick(names(4)) }, { ...version, isDeleted }, 1e9);
+    },
+    (network) => {
+      const entry = anyEntry(network);
+      if (entry !== undefined) store.remove(entry);
+    },
+    (network) => {
+      for (const key of names(4)) {
+        const entry = store.get(ownedSpace(network), 't', key);
+        if (entry !== undefined) store.uncount(entry);
+      }
+    },
+  ];
+  const seen = new Set<number | undefined>();
+  for (let step = 0; step < 4_000; step += 1) {
+    pick(changes)(pick(networks), pick(peers));
+    if (randomBelow(random, 2) === 0) continue;
+    for (const peer of peers) {
+      const sum = recounted(node, peer);
+      assert.deepEqual(node.comparison.sums.sumFor(peer), sum, `step ${step}, ${peer}`);
+      seen.add(sum?.hashA);
+    }
+  }
+  assert.ok(seen.size > 50, `only ${seen.size} different sums`);
+});
+
+test('a probe reads only the networks that have changed since the last one', (t) => {
+  const node = new ScriptedNode();
+  node.list('a');
+  for (const network of names(100)) {
+    node.join(network);
+    node.attach('a', network);
+    node.put('key', { space: spacesOf(network)[0] ?? assert.fail() });
+  }
+  const before = node.comparison.sumFor('a');
+  const { mock } = t.mock.method(node.state.store, 'sumOf');
+  node.comparison.heardSum('a', before);
+  assert.equal(mock.callCount(), 0);
+  node.put('other', { space: spacesOf('m7')[0] ?? assert.fail() });
+  assert.notDeepEqual(node.comparison.sumFor('a'), before);
+  assert.equal(mock.callCount(), 1);
+});
