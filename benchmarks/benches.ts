@@ -11,6 +11,7 @@ import { get } from './networkdb/get.bench.ts';
 import { memory } from './networkdb/memory.bench.ts';
 import { writes } from './networkdb/writes.bench.ts';
 import { TODAY } from './networkdb/engine.ts';
+import { idleNetworks, joinsAtOnce, joinsInTurn } from './clusters/networks.bench.ts';
 import { idle, killed } from './clusters/quiet.bench.ts';
 import { LOAD_BENCHES } from './brokers/workloads.ts';
 import { manyCreates, oneCreate } from './clusters/spread.bench.ts';
@@ -55,6 +56,9 @@ export const CLUSTER_BENCHES: readonly AnyBench[] = [
   manyCreates,
   killed,
   idle,
+  idleNetworks,
+  joinsInTurn,
+  joinsAtOnce,
 ];
 
 export const BENCHES: readonly AnyBench[] = [

@@ -189,6 +189,24 @@ const clusterRows = (size: number): Row[] => [
   ]),
 ];
 
+const joinRows = (how: string, bench: string): Row[] =>
+  rowsOf({ bench, size: 1_000, runs: 1, unit: 'ms' }, [
+    [`join 1,000 networks ${how}`, 'ms', 1],
+    [`join 1,000 networks ${how}, processor time of both members`, 'cpu-ms', null, 'ms cpu'],
+  ]);
+
+const networkRows: readonly Row[] = [
+  ...rowsOf({ bench: 'idle-networks', size: 1, runs: 1, unit: 'ms cpu/s' }, [
+    ['idle member on 1 network, processor time', 'cpu-ms-per-s', null],
+  ]),
+  ...rowsOf({ bench: 'idle-networks', size: 1_000, runs: 1, unit: 'ms cpu/s' }, [
+    ['idle member on 1,000 networks, processor time', 'cpu-ms-per-s', 1],
+    ['idle member on 1,000 networks, bytes sent', 'bytes-per-s', 1, 'bytes/s'],
+  ]),
+  ...joinRows('in turn', 'joins-in-turn'),
+  ...joinRows('at once', 'joins-at-once'),
+];
+
 const clusters: readonly Row[] = [
   ...syncRows('10,000', 10_000),
   ...coldRow('10,000', 10_000),
@@ -214,6 +232,7 @@ const clusters: readonly Row[] = [
     ['idle member of 50, processor time', 'cpu-ms-per-s', null],
     ['idle member of 50, bytes sent', 'bytes-per-s', null, 'bytes/s'],
   ]),
+  ...networkRows,
 ];
 
 /** All rows, in run order. */

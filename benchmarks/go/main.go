@@ -44,6 +44,9 @@ var plays = map[string]Play{
 	"many-creates":    manyCreates,
 	"killed":          killed,
 	"idle":            idle,
+	"idle-networks":   idleNetworks,
+	"joins-in-turn":   joinsPlay((*member).joinInTurn),
+	"joins-at-once":   joinsPlay((*member).joinAtOnce),
 }
 
 func main() {
