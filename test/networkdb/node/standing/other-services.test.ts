@@ -14,6 +14,8 @@ const OPTIONS: NetworkDBOptions = {
   silentSeeds: 'wait',
   bindPorts: { from: 7946, to: 7948 },
   dns: { cacheMs: 5_000 },
+  // Only the contact of a seed finds a failed member again, as when many have failed.
+  rejoin: { reconnectIntervalMs: false },
 };
 
 interface Service {
@@ -91,6 +93,39 @@ test('a successor also waits for a replica that the other service only suspects'
     old.process.pause(30_000);
     await world.until(() => shop.db.member(old.db.name)?.state === 'suspect');
     assert.equal(await ratesOnceReady(await start(world, 'billing', 3, [1, 2, 3])), '19');
+  });
+});
+
+test('a successor that hears of the replica from a third member waits until it knows its networks', async () => {
+  await simulate({ seed: 1 }, async (world) => {
+    const [old, shop] = await startBoth(world);
+    old.process.pause(25_000);
+    await world.until(() => shop.db.members().length === 1);
+    world.partition([[hostOf(1)]]);
+    const next = await start(world, 'billing', 3, [1, 2, 3]);
+    world.heal();
+    world.cut(hostOf(1), hostOf(3));
+    const rates = ratesOnceReady(next);
+    await world.until(() => next.db.members().length === 3);
+    await world.sleep(2_000);
+    world.heal();
+    assert.equal(await rates, '19');
+  });
+});
+
+test('a running member that joins the network waits until a returning replica has refuted its failure', async () => {
+  await simulate({ seed: 1, network: { latencyMs: 50 } }, async (world) => {
+    const [old, shop] = await startBoth(world);
+    await (await start(world, 'shop', 3, [1, 2, 3])).network.ready();
+    world.partition([[old.process.host]]);
+    await world.until(() => shop.db.members().length === 2);
+    await world.sleep(15_000);
+    const network = await shop.db.joinNetwork('billing');
+    world.heal();
+    // Without packets, the replica answers as a seed well before its refutation arrives.
+    world.partition([[old.process.host]], 'packets');
+    await network.ready({ timeoutMs: 60_000 });
+    assert.equal(network.table('rates', utf8(), { lifetime: 'network' }).get('vat'), '19');
   });
 });
 
