@@ -19,7 +19,10 @@ import {
   encodeCompoundMessage,
   encodeDirectPacket,
   encodeNetworkEvent,
+  encodeFailedMembers,
   encodeNetworkPushPull,
+  joinNetworkPushPull,
+  readPushPull,
   encodeNodeEvent,
   encodeReceipt,
   encodeTableEvent,
@@ -70,6 +73,10 @@ const tableEvents = [
   { ...lasting, network: 'prod\0', value: utf8('v'), residualReapSeconds: 0, serial: 2 ** 52 },
 ].map(encodeTableEvent);
 const pushPull = encodeNetworkPushPull(NETWORK_PUSH_PULL);
+const withFailedMember = joinNetworkPushPull(
+  NETWORK_PUSH_PULL,
+  encodeFailedMembers([{ node: 'a', host: '10.0.0.1', port: 1, networks: ['n'], keptSeconds: 60 }]),
+);
 
 function wrapped(type: GossipType, bodies: readonly Uint8Array[]): Uint8Array[] {
   return bodies.map((body) => wrapGossip(type, body));
@@ -162,8 +169,11 @@ export function tableTargets(): FuzzTarget[] {
     { name: 'table event', seeds: tableEvents, run: decodeTableEvent },
     {
       name: 'network push/pull',
-      seeds: [pushPull],
-      run: decodeNetworkPushPull,
+      seeds: [pushPull, withFailedMember],
+      run: (data) => {
+        Array.from(readPushPull(data, []));
+        return decodeNetworkPushPull(data);
+      },
     },
     { name: 'bulk sync', seeds: bulkSyncs, run: decodeBulkSync },
     // An empty range takes two bytes, and a record of six fields in memory.
