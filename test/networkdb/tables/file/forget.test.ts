@@ -10,7 +10,7 @@ import { churn, Disk, PATH, saved, start, withNode } from './disk.ts';
 const NOTHING = { keys: [], seenCount: 0 };
 const open = (network: Network): Table<string> =>
   network.table('t', utf8(), { lifetime: 'network' });
-const used = (db: NetworkDB): number | undefined => db.stats().tables.limits.maxEntries?.used;
+const used = (db: NetworkDB): number => db.stats().tables.limits.maxEntries.used;
 
 test('a forgotten network leaves memory and the file, and one that was only left stays', async () => {
   await withNode(async ({ world, disk, db, network, save }) => {
