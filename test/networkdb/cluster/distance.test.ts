@@ -58,6 +58,19 @@ test('a flushed write goes to a distant member once', async () => {
   });
 });
 
+slow(
+  'distant members confirm the copy of a joiner in packets, without a sync of their own',
+  async () => {
+    await apart(150, async (world, a, b) => {
+      fill(a.table, 3);
+      await world.sleep(3_000);
+      const before = counted([a, b], 'tables.sync.answered');
+      await memberOf(await world.spawn());
+      assert.equal(counted([a, b], 'tables.sync.answered') - before, 1);
+    });
+  },
+);
+
 slow('distant members agree on the owners of keys when a join resolves', async () => {
   await apart(150, async (world, a) => {
     const { network } = await memberOf(await world.spawn());

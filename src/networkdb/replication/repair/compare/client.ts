@@ -8,6 +8,7 @@ import {
 } from '../../../../codec/index.ts';
 import type { Address } from '../../../../runtime/index.ts';
 import type { Uses } from '../../../replica/context.ts';
+import { distanceMs } from '../../../replica/peers/distance.ts';
 
 type Context = Uses<'counters' | 'localName' | 'membership'>;
 
@@ -124,6 +125,11 @@ export class ComparisonClient {
       },
       cancel: () => this.#pending.delete(number),
     };
+  }
+
+  /** How long to wait for a peer's answer in a packet, if `localMs` is enough on a local network. */
+  answerMs(peer: string, localMs: number): number {
+    return localMs + distanceMs(this.#state, peer);
   }
 
   /** Whether the events of earlier requests are still on their way to a peer, and are enough to fill a slow path. */
