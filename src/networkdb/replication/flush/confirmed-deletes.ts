@@ -86,8 +86,9 @@ export class ConfirmedDeletes {
 
   participantAdded(network: string, member: string): void {
     const ledger = this.#ledgers.get(network);
-    if (ledger !== undefined && !this.#state.attachments.isReady(network, member))
-      this.#of(ledger, member).confirmedUpTo = ledger.confirmedUpTo;
+    if (ledger === undefined || this.#state.attachments.isReady(network, member)) return;
+    const progress = this.#of(ledger, member);
+    progress.confirmedUpTo = progress.askedUpTo = ledger.confirmedUpTo;
   }
 
   leaveNetwork(network: string): void {

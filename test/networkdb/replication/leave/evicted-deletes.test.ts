@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
-import type { World } from '../../../../src/simulator/index.ts';
+import { TableComparison } from '../../../../src/networkdb/replication/repair/compare/comparison.ts';
 import { simulate } from '../../../../src/simulator/index.ts';
 import { slow } from '../../../support/slow.ts';
 import type { Member } from '../outboxes/members.ts';
@@ -27,12 +27,6 @@ function churn({ lasting, node }: Member): () => void {
     if (!isOver) lasting.delete(`${node.name}-${(count += 1)}`, { ifPresent: true });
   });
   return () => (isOver = true);
-}
-
-async function stopMs(world: World, { node }: Member): Promise<number> {
-  const startedAt = world.now;
-  await node.db.stop();
-  return world.now - startedAt;
 }
 
 test('a stop delivers the deletes that neither the queue nor the tombstones had room for', async () => {
@@ -145,28 +139,30 @@ slow("one member's confirmation does not count for another that was cut off", as
   );
 });
 
-slow('a stop at the limit takes no search, also if a new member takes over', async () => {
-  const play = async (maxTombstones: number, isReplaced: boolean): Promise<number> => {
-    const setup = { seed: 1, nodes: 2, config: { limits: { maxTombstones } } };
-    const { value } = await simulate({ ...setup, network: { latencyMs: 50 } }, async (world) => {
+slow('a stop at the limit waits for no search, also if a new member takes over', async (t) => {
+  for (const isReplaced of [false, true]) {
+    const config = { limits: { maxTombstones: 150 } };
+    await simulate({ seed: 1, nodes: 2, config, network: { latencyMs: 50 } }, async (world) => {
       const [leaver, other] = (await Promise.all(world.nodes.map(memberOf))) as [Member, Member];
+      const auditsIn = async (ms: number): Promise<number> => {
+        const before = counted([leaver], 'tables.audits');
+        await world.sleep(ms);
+        return counted([leaver], 'tables.audits') - before;
+      };
       await world.sleep(1_000);
-      const before = counted([leaver], 'tables.audits');
       const endChurn = churn(leaver);
-      await world.sleep(15_000);
-      const audits = counted([leaver], 'tables.audits') - before;
-      assert.ok(audits <= (maxTombstones < 1_000 ? 4 : 0), `${audits} audits`);
+      // The limit is reached after 6 s, which is then the life of a tombstone.
+      assert.equal(await auditsIn(5_000), 0);
+      assert.ok((await auditsIn(10_000)) <= 4);
       if (isReplaced) {
         await memberOf(await world.spawn());
-        await other.node.db.stop();
+        void other.node.db.stop();
       }
       endChurn();
-      return stopMs(world, leaver);
+      // From now on no search ends, so a stop that needed one would time out.
+      const search = t.mock.method(TableComparison.prototype, 'searchForDeleted', () => undefined);
+      await assert.doesNotReject(leaver.node.db.stop());
+      search.mock.restore();
     });
-    return value;
-  };
-  for (const isReplaced of [false, true]) {
-    const [below, at] = [await play(1_000, isReplaced), await play(150, isReplaced)];
-    assert.ok(at < below + 50, `${at} ms at the limit, ${below} ms below`);
   }
 });
