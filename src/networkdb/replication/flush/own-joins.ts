@@ -8,6 +8,10 @@ import { othersOn } from '../repair/peers.ts';
 /*
  * The joiner's side of the agreement in `joiners.ts`: it promises to catch up with the flushes that go on without it,
  * and keeps that promise before `joinNetwork()` resolves.
+ *
+ * A flusher can stop or crash before it has said that this node has its writes. The members that it did wait for have
+ * them, but may have answered the sync earlier. So they are asked again. One such round is enough: it begins when the
+ * remaining flushers wait for this node again, so no later flush goes on without it.
  */
 
 type Context = Uses<
@@ -25,6 +29,9 @@ type Context = Uses<
 /** Sends a note over the link to a member. */
 export type SendNote = (member: string, network: string, note: number) => void;
 
+/** Fetches what some members hold and this node lacks. `done` is called when each has answered or failed to. */
+export type FetchFrom = (members: readonly string[], done: () => void) => void;
+
 interface Join {
   /** The Lamport time of the attachment that began this join. Notes in packets name the join by it. */
   readonly time: number;
@@ -32,6 +39,11 @@ interface Join {
   readonly flushers: Map<string, 'packet' | 'link'>;
   /** The flushers that the sync could not reach, and that have not answered a packet since. */
   readonly unheard: Set<string>;
+  /** The members that have let a sync or a closing note fail. Asking them again would only repeat that wait. */
+  readonly silent: Set<string>;
+  /** Whether a flusher has gone or fallen silent since the members were last asked for their entries. */
+  hasLostFlusher: boolean;
+  readonly fetchFrom: FetchFrom;
   /** Whether members are told without having asked. */
   isPromising: boolean;
   /** Set once the sync has ended. Ends the join if no flusher is left. */
@@ -76,12 +88,15 @@ export class OwnJoins {
    *
    * @returns the function to call when its sync has ended. That calls `done` once the flushers' writes are here
    */
-  begin(network: string): (done: () => void) => void {
+  begin(network: string, fetchFrom: FetchFrom): (done: () => void) => void {
     const { time } = this.#state.attachments.requireJoined(network);
     const join: Join = {
       time,
       flushers: new Map(),
       unheard: new Set(),
+      silent: new Set(),
+      hasLostFlusher: false,
+      fetchFrom,
       isPromising: false,
       proceed: null,
     };
@@ -99,6 +114,8 @@ export class OwnJoins {
 
   participantAdded(network: string, member: string): void {
     const join = this.#joins.get(network);
+    // A flusher that has restarted, or has left the network meanwhile, no longer knows what it flushed.
+    if (join?.flushers.has(member) === true) join.hasLostFlusher = true;
     if (join?.isPromising === true) this.#promiseTo([member], network, join);
   }
 
@@ -108,8 +125,13 @@ export class OwnJoins {
    */
   unreachable(network: string, members: readonly string[]): void {
     const join = this.#joins.get(network);
-    for (const member of members)
-      if (join?.flushers.get(member) === 'packet') join.unheard.add(member);
+    if (join === undefined) return;
+    for (const member of members) {
+      join.silent.add(member);
+      if (join.flushers.get(member) !== 'packet') continue;
+      join.unheard.add(member);
+      join.hasLostFlusher = true;
+    }
   }
 
   /** A flusher says that it has writes for this node. @param time - the join that its packet names */
@@ -161,20 +183,38 @@ export class OwnJoins {
 
   #close(network: string, join: Join, done: () => void): void {
     const { attachments, life, membership, options, warn } = this.#state;
-    const { flushers, time, unheard } = join;
+    const { flushers, silent, time, unheard } = join;
     // The time that we have waited for the flushing members. It adds up the rounds instead of reading the clock, so
     // that time in which this process was frozen does not count towards the timeout.
     let waitedMs = 0;
     let timer: Timer | null = null;
+    let isFetching = false;
+    const isRunning = (): boolean => this.#joins.get(network) === join;
+    const fetchAgain = (): void => {
+      [join.hasLostFlusher, isFetching] = [false, true];
+      const members = othersOn(this.#state, network).filter((member) => !silent.has(member));
+      join.fetchFrom(members, () => {
+        isFetching = false;
+        if (isRunning()) proceed();
+      });
+    };
     const proceed = (): void => {
+      if (isRunning() && !life.isClosed) {
+        if (isFetching) return;
+        // The unheard flushers have probably crashed, so the round does not wait until they are given up.
+        if (join.hasLostFlusher && [...flushers.keys()].every((member) => unheard.has(member)))
+          return fetchAgain();
+      }
       if (flushers.size > 0) return;
       timer?.cancel();
-      if (this.#joins.get(network) === join) this.#joins.delete(network);
+      if (isRunning()) this.#joins.delete(network);
       done();
     };
     const round = (waitMs: number): void => {
       for (const member of flushers.keys()) {
-        if (!attachments.isParticipant(network, member)) flushers.delete(member);
+        if (attachments.isParticipant(network, member)) continue;
+        flushers.delete(member);
+        join.hasLostFlusher ||= !unheard.has(member);
       }
       if (waitedMs >= UNHEARD_MS + membership.roundTripMs) {
         const given = [...unheard].filter((member) => flushers.delete(member));
@@ -183,10 +223,10 @@ export class OwnJoins {
       // A node that has refused writes may never hold all of a flusher's. So after a few tries it ends the join, and
       // tells the flushers to wait for it again. It has warned of the refused writes already.
       const isFull = attachments.joined(network)?.hasRefusedWrites === true;
-      if (isFull && waitMs === MAX_REPEAT_MS && this.#joins.get(network) === join)
-        return this.release(network);
+      if (isFull && waitMs === MAX_REPEAT_MS && isRunning()) return this.release(network);
       if (flushers.size > 0 && waitedMs >= options.bulkSyncTimeoutMs) {
         warn.joinedWithoutTables(network, [...flushers.keys()]);
+        for (const member of flushers.keys()) silent.add(member);
         flushers.clear();
       }
       const byPacket = [...flushers.keys()].filter((member) => flushers.get(member) === 'packet');

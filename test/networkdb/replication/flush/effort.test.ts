@@ -84,7 +84,7 @@ test('a flush asks a new member for its networks at once', async () => {
 
 test('a flush goes on without a joiner that has sent no promise unasked, and does not audit it', async () => {
   const { cluster, a, b, audits } = pair();
-  b.engine.joiners.own.begin('prod');
+  b.engine.joiners.own.begin('prod', (_, done) => done());
   const flushed = flush(a.engine, 'prod');
   cluster.clock.runFor(1_000);
   assert.deepEqual([(await flushed).missing, audits()], [['b'], 0]);

@@ -66,6 +66,36 @@ test('a joiner waits for a flushed write that a broken path has held up', async 
   });
 });
 
+const writerGoes = slowAfterFirst();
+for (const how of ['stops', 'crashes', 'restarts', 'leaves the network'] as const) {
+  writerGoes(
+    `a joiner that stalls has what a writer flushed before it went: it ${how}`,
+    async () => {
+      // The stall begins at another step of the join each time, and either member may be the writer.
+      for (const round of [0, 1, 2, 3, 4, 5]) {
+        await simulate({ nodes: 2, network: { latencyMs: 1 } }, async (world) => {
+          const writer = world.nodes[round % 2]!;
+          const networks = await Promise.all(world.nodes.map(({ db }) => db.joinNetwork('n')));
+          const network = networks[round % 2]!;
+          const joiner = await world.spawn();
+          const joining = joiner.db.joinNetwork('n');
+          await world.sleep(2 + 3 * (round >> 1));
+          joiner.pause(2_000);
+          await world.sleep(10);
+          tableOf(network).set('login', new Uint8Array(5_000));
+          assert.deepEqual((await network.flush()).missing, [joiner.name]);
+          const hasWrite = joining.then((joined) => tableOf(joined).has('login'));
+          if (how === 'stops') await writer.db.stop();
+          else if (how === 'leaves the network') await network.leave();
+          else writer.crash();
+          if (how === 'restarts') await (await world.restart(writer)).db.joinNetwork('n');
+          assert.ok(await hasWrite, `round ${round}`);
+        });
+      }
+    },
+  );
+}
+
 const behindFirewall = slowAfterFirst();
 for (const firewall of ['refuses', 'drops'] as const) {
   behindFirewall(

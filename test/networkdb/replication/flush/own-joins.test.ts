@@ -9,11 +9,15 @@ import { ScriptedJoins } from './scripted-joins.ts';
 function joining(...flushers: string[]) {
   const joiner = new ScriptedJoins(...flushers);
   const { own } = joiner.joiners;
-  const afterSync = own.begin('prod');
+  const fetches: { members: readonly string[]; end: () => void }[] = [];
+  const afterSync = own.begin('prod', (members, end) => {
+    if (members.length === 0) end();
+    else fetches.push({ members, end });
+  });
   own.promise('prod');
   joiner.sent();
   const join = { ends: 0, endSync: () => afterSync(() => (join.ends += 1)) };
-  return { joiner, own, join };
+  return { fetches, joiner, own, join };
 }
 
 test('a join ends once, when all flushers that it promised to have answered', () => {
@@ -103,6 +107,46 @@ test('a join does not wait for a flusher that has failed', () => {
   join.endSync();
   joiner.remove('a', 'fail');
   joiner.clock.runFor(1_000);
+  assert.equal(join.ends, 1);
+});
+
+for (const how of ['fails', 'restarts', 'cannot be reached'] as const) {
+  test(`if a flusher ${how}, the others are asked again once their flushes wait for the joiner`, () => {
+    const { fetches, joiner, own, join } = joining('lost', 'stays');
+    if (how === 'cannot be reached') own.unreachable('prod', ['lost']);
+    else joiner.remove('lost', 'fail');
+    if (how === 'restarts') joiner.add('lost');
+    join.endSync();
+    if (how === 'restarts') joiner.byPacket('lost', 'caughtUp');
+    assert.equal(fetches.length, 0);
+    joiner.byPacket('stays', 'caughtUp');
+    const asked = how === 'restarts' ? ['lost', 'stays'] : ['stays'];
+    assert.deepEqual(fetches[0]?.members, asked);
+    joiner.clock.runFor(5_000);
+    assert.equal(join.ends, 0);
+    fetches[0].end();
+    assert.deepEqual([join.ends, fetches.length], [1, 1]);
+  });
+}
+
+test('a flusher that goes after its answer costs no further round', () => {
+  const { fetches, joiner, join } = joining('a', 'b');
+  join.endSync();
+  joiner.byPacket('a', 'caughtUp');
+  joiner.remove('a', 'fail');
+  joiner.clock.runFor(1_000);
+  joiner.byPacket('b', 'caughtUp');
+  assert.deepEqual([join.ends, fetches], [1, []]);
+});
+
+test('a join that is released while it asks the members again ends at once, and only once', () => {
+  const { fetches, joiner, own, join } = joining('lost', 'stays');
+  joiner.remove('lost', 'fail');
+  join.endSync();
+  joiner.byPacket('stays', 'caughtUp');
+  own.release('prod');
+  assert.equal(join.ends, 1);
+  fetches[0]!.end();
   assert.equal(join.ends, 1);
 });
 
