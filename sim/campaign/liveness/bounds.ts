@@ -1,6 +1,5 @@
 import { suspicionMinMs } from '../../../src/memberlist/members/formulas.ts';
 import { resolveNetworkDBConfig } from '../../../src/networkdb/index.ts';
-import { SYNC_TIMEOUT_MS } from '../run/options.ts';
 import type { Settings } from '../run/settings.ts';
 import type { Liveness, Sickness } from './settings.ts';
 
@@ -42,8 +41,6 @@ export interface Bounds {
   readonly everybodyMs: number;
   /** What shards and tasks may take on top, because a member that gets no packets notices a failure only by itself. */
   readonly deafMs: number;
-  /** What a join may take on top. A sync's answer has a connection of its own, so only a timeout shows that it was reset. */
-  readonly lostSyncMs: number;
   /** For healing what the random faults have left: partitions, and members that are not ready. */
   readonly regroupMs: number;
 }
@@ -61,8 +58,6 @@ const BUSY_PROMPT_FACTOR = 5;
 const PAUSES = 6;
 /** For how many dials that time out, where a member stays alive but no connection reaches it. */
 const DIALS = 2;
-/** The published sizes for a copy from a member that stutters: its first chunk, and the least that it shrinks them to. */
-const CHUNK_BYTES = { first: 262_144, least: 32_768 } as const;
 
 export function boundsOf({ profile }: Settings, { busy, core, sick }: Liveness): Bounds {
   const { awareness, limits, probe, suspicion } = resolveNetworkDBConfig({ profile }).memberlist;
@@ -104,14 +99,8 @@ export function boundsOf({ profile }: Settings, { busy, core, sick }: Liveness):
     suspectMs: isOneDead && sick.length === 1 ? factor * intervalMs : null,
     everybodyMs: killedMs + Math.max(...sick.map(delayOf)),
     deafMs: sick.length > 1 && sick.some(isDeaf) ? silentMs : 0,
-    lostSyncMs: sick.some(({ kind }) => kind === 'resetting proxy') ? SYNC_TIMEOUT_MS : 0,
     regroupMs: silentMs + 120 * intervalMs,
   };
-}
-
-/** What a join may take on top, if a member with pauses of `pauseMs` sends so many bytes of the copy. */
-export function slowCopyMs(bytes: number, pauseMs: number): number {
-  return Math.ceil(Math.max(0, bytes - CHUNK_BYTES.first) / CHUNK_BYTES.least) * PAUSES * pauseMs;
 }
 
 function changesAddress(it: Sickness): boolean {

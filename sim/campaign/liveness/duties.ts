@@ -1,10 +1,8 @@
-import type { SimNode } from '../../../src/simulator/index.ts';
 import { SHARDS } from '../history/events.ts';
 import { nth } from '../service/caller.ts';
-import { slowCopyMs } from './bounds.ts';
 import type { Cluster, Dead } from './cluster.ts';
 import { primaryOf } from './cluster.ts';
-import type { Referee, Work } from './referee.ts';
+import type { Referee } from './referee.ts';
 import type { Replica } from './replica.ts';
 
 /** The referee ends a wait, and not the call's own timeout. */
@@ -54,27 +52,7 @@ export class Duties {
       cluster.core.push(vessel);
       this.#employ(replica);
     };
-    const { lostSyncMs } = this.#referee.bounds;
-    const slowSourceMs = this.#meterSlowSources();
-    const work: Work = {
-      ...{ duty: 'admits', what: 'a join', needsEverybody: true },
-      get extraMs() {
-        return lostSyncMs + slowSourceMs();
-      },
-    };
-    this.#referee.time(work, join());
-  }
-
-  /** Returns a function that gives the time for what stuttering members have sent in syncs since now, up to one copy. */
-  #meterSlowSources(): () => number {
-    const { stuttering, tableBytes } = this.#cluster;
-    const sentBy = ({ db }: SimNode): number =>
-      db.stats().tables.counters['tables.sync.bytes'] ?? 0;
-    const meters = [...stuttering].map(([node, { forMs }]) => {
-      const before = sentBy(node);
-      return (): number => slowCopyMs(Math.min(sentBy(node) - before, tableBytes), forMs);
-    });
-    return () => Math.max(0, ...meters.map((meter) => meter()));
+    this.#referee.time({ duty: 'admits', what: 'a join', needsEverybody: true }, join());
   }
 
   /** Rotates the key. Every healthy member must then encrypt with another one. */

@@ -5,7 +5,7 @@ import type { WireTime } from '../bytes/wire-time.ts';
 import { fromWireTime, toWireTime } from '../bytes/wire-time.ts';
 import { requireName } from '../field-checks.ts';
 import { malformedError, requireWithin } from '../errors.ts';
-import { MAX_COMPARED_IDS, MAX_COMPARED_RANGES } from '../limits.ts';
+import { MAX_BULK_SYNC_NETWORKS, MAX_COMPARED_IDS, MAX_COMPARED_RANGES } from '../limits.ts';
 import { networkdb as schema } from '../generated/networkdb.js';
 import type { SpaceMemory } from './memory.ts';
 import { memoriesOf, memoryFields } from './memory.ts';
@@ -81,6 +81,14 @@ export interface Comparison {
   readonly wantsOffer?: boolean;
   /** In a request for a member's own entries: which lasting entries the answer covers. Absent for the default. */
   readonly lasting?: 'none' | 'all' | undefined;
+  /** uint32. In a bulk sync request: the answer should stop if it carries fewer bytes per second. Absent for 0. */
+  readonly minRate?: number | undefined;
+  /** In a reply without a request: the numbers of the bulk sync requests whose answer has ended early. Absent for none. */
+  readonly unfinished?: readonly number[];
+  /** uint32. With that: the bytes per second of an answer that was too slow. Absent for 0, which means that it has failed. */
+  readonly slowRate?: number;
+  /** In an offer that is too large for a packet: the reply may still take one. Absent for false. */
+  readonly replyByPacket?: boolean;
 }
 
 /** What the receiver of an offer says of a range's sum. */
@@ -96,6 +104,8 @@ export function encodeComparison({ settled, spaces, ...message }: Comparison): U
     memories: (message.memories ?? []).map(memoryFields),
     lacks: (message.lacks ?? []) as number[],
     lasting: LASTING.indexOf(message.lasting),
+    minRate: message.minRate ?? 0,
+    unfinished: (message.unfinished ?? []) as number[],
     settled: toWireTime(settled),
     spaces: spaces.map(({ ranges, arriving = [], ...space }) => ({
       ...space,
@@ -128,9 +138,10 @@ export function decodeComparison(data: Uint8Array): Comparison {
   });
   const [node, settled] = [requireName(m.node), fromWireTime(m.settled)];
   const { isAnswer, number, hasEntries, hasWithheld, wantsMemory } = m;
-  const { isOffer, lacks, storeId, wantsOffer } = m;
+  const { isOffer, lacks, storeId, wantsOffer, minRate, unfinished, slowRate, replyByPacket } = m;
   const lasting = LASTING[m.lasting];
   requireWithin('ranges of a comparison', lacks.length, MAX_COMPARED_RANGES);
+  requireWithin('unfinished requests', unfinished.length, MAX_BULK_SYNC_NETWORKS);
   return {
     ...{ node, isAnswer, number, settled, spaces },
     ...(hasEntries && { hasEntries }),
@@ -142,6 +153,10 @@ export function decodeComparison(data: Uint8Array): Comparison {
     ...(storeId > 0 && { storeId }),
     ...(wantsOffer && { wantsOffer }),
     ...(lasting !== undefined && { lasting }),
+    ...(minRate > 0 && { minRate }),
+    ...(unfinished.length > 0 && { unfinished }),
+    ...(slowRate > 0 && { slowRate }),
+    ...(replyByPacket && { replyByPacket }),
   };
 }
 

@@ -106,6 +106,7 @@ const end = { owner: '', time: Number.MAX_SAFE_INTEGER, hash: 0xffff_ffff };
 const comparisons = [
   encodeComparison({
     ...{ node: 'n1', isAnswer: false, number: 3, settled: 7, isOffer: true, wantsOffer: true },
+    ...{ minRate: 500_000, unfinished: [1, 0xffff_ffff], slowRate: 9, replyByPacket: true },
     lasting: 'all',
     spaces: [
       { name: asSpace('prod'), ranges: [{ ...end, kind: 'sum', hashes: [1, -1], late: [] }] },

@@ -235,10 +235,10 @@ export class Inbound {
         return parts.joiners.packetArrived(decodeJoinNote(data));
       case GOSSIP_TYPE.comparison:
         if (source.chunk !== undefined) {
-          const { spaces, memories, lasting, wantsOffer = false } = decodeComparison(data);
+          const { spaces, memories, lasting, minRate, wantsOffer = false } = decodeComparison(data);
           const summary = data.length <= MAX_SUMMARY_BYTES ? spaces : [];
           if (memories !== undefined) source.chunk.memories = memories;
-          else source.wishes = { summary, lasting, wantsOffer };
+          else source.wishes = { summary, lasting, minRate, wantsOffer };
           return;
         }
         return parts.comparison.message(data, from === undefined ? 'stream' : 'packets');

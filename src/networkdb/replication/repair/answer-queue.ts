@@ -93,6 +93,8 @@ export class AnswerQueue {
       scope: queued?.scope === 'all' ? 'all' : scope,
       lasting: wider((queued ?? request).lasting, request.lasting),
       wantsOffer: request.wantsOffer === true || queued?.wantsOffer === true,
+      // An answer stops only if every request that it covers allows that.
+      minRate: Math.min((queued ?? request).minRate ?? 0, request.minRate ?? 0),
       summary,
     });
     this.#pumpAnswers();

@@ -96,9 +96,9 @@ export function coversLasting({ store }: Context, content: SyncContent): boolean
 
 /** Whose network-owned entries a sync covers. @param count - how many this node holds */
 function lastingWriters(content: SyncContent, count: number): 'all' | 'own' | 'none' {
-  const { isRequest = false, lasting, scope } = content;
+  const { isPush = false, isRequest = false, lasting, scope } = content;
   if (scope === 'all') return 'all';
-  if (isRequest) return lasting === 'none' ? 'none' : 'own';
+  if (isRequest || isPush) return lasting === 'none' ? 'none' : 'own';
   return lasting ?? (count <= MAX_LASTING_IN_EVERY_ANSWER ? 'all' : 'own');
 }
 

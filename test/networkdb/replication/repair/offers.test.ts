@@ -113,6 +113,26 @@ test('on a distant path, a small range that differs is sent without a further qu
   assert.deepEqual([node.comparisons(), contentOf(only(node.syncs())).length], [[], 33]);
 });
 
+test('on a distant path, many ranges that differ are listed at once, and the reply takes a packet', () => {
+  for (const roundTripMs of [1, 200]) {
+    const [sender, receiver] = pair();
+    for (let at = 0; at < 2_000; at += 1) {
+      sender.put(`key-${at}`, { value: 'x'.repeat(200) });
+      receiver.put(`key-${at}`, { value: (at % 100 === 0 ? 'y' : 'x').repeat(200) });
+    }
+    sender.bulkSync.request('a', ['prod'], 'all');
+    const [first] = sender.comparisons(roundTripMs);
+    receiver.receiveComparison('a', { ...first, node: 'a' });
+    sender.receiveComparison('a', { ...only(receiver.comparisons()), node: 'a' });
+    const second = only(sender.comparisons());
+    receiver.bulkSync.offered({ ...second, node: 'a' }, 'stream');
+    assert.deepEqual(
+      [second.spaces[0]?.ranges.at(-1)?.kind, only(receiver.comparisons()).route],
+      roundTripMs === 1 ? ['sum', 'stream'] : ['ids', 'packets'],
+    );
+  }
+});
+
 test('an offer that overtakes the news of its sender is answered at that news', () => {
   const receiver = nodeWith([]);
   receiver.receiveComparison('a', { ...only(waitingOffer().node.comparisons()), node: 'a' });

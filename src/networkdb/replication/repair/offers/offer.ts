@@ -40,6 +40,9 @@ const ENTRY_OVERHEAD_BYTES = 40;
 /** A differing range up to this size is listed. Its hashes take no more room than the sums of sixteen parts. */
 const MAX_LISTED = 3 * MAX_COMPARED_IDS;
 
+/** About what a range takes in a message, what an entry takes in a list, and what fits into a packet. */
+const MESSAGE_BYTES = { range: 32, entry: 8, packet: 1_300 } as const;
+
 /** Keeps a message below about 150 KB. */
 const MAX_RANGES_AT_ONCE = 512;
 
@@ -115,18 +118,20 @@ export class Offer {
 
   /** Takes the receiver's answer to the latest message: a number for each described range. */
   judge(lacks: readonly number[], roundTripMs: number): void {
-    const narrower = this.#open.splice(0, this.askedCount).flatMap((piece, index) => {
+    const differing = this.#open.splice(0, this.askedCount).flatMap((piece, index) => {
       const { of, start, end, kind } = piece;
       const answer = lacks[index];
       if (answer === undefined) return [];
       if (kind === 'ids')
         for (let at = start; at < end; at += 1) of.held[at] = ~(answer >>> (at - start)) & 1;
       else if (answer === OFFERED_SUM.same) of.held.fill(1, start, end);
-      else if (answer === OFFERED_SUM.differs) return divide(piece);
+      else if (answer === OFFERED_SUM.differs) return [piece];
       return [];
     });
-    this.#open = narrower.concat(this.#open);
-    if (!exceeds(this.#open, bytesPerRoundTrip(roundTripMs))) this.#open = [];
+    this.#open = narrowed(differing, roundTripMs).concat(this.#open);
+    // A stream takes a further round trip to connect.
+    const roundTrips = needsStream(this.#open) ? 2 : 1;
+    if (!exceeds(this.#open, roundTrips * bytesPerRoundTrip(roundTripMs))) this.#open = [];
   }
 
   /**
@@ -174,10 +179,29 @@ function exceeds(
   return false;
 }
 
+/**
+ * The next question about pieces that differ. Sums that exceed a packet need a stream, as lists do. So the pieces are
+ * listed at once if that takes only a fraction of the round trip that it saves.
+ */
+function narrowed(differing: readonly Piece[], roundTripMs: number): Piece[] {
+  const parts = differing.flatMap((piece) => divide(piece));
+  const listBytes =
+    MESSAGE_BYTES.entry * differing.reduce((sum, { start, end }) => sum + end - start, 0);
+  const isListed = needsStream(parts) && 4 * listBytes <= bytesPerRoundTrip(roundTripMs);
+  return isListed ? differing.flatMap((piece) => divide(piece, Infinity)) : parts;
+}
+
+function needsStream(pieces: readonly Piece[]): boolean {
+  const { entry, packet, range } = MESSAGE_BYTES;
+  const bytesOf = ({ start, end, kind }: Piece): number =>
+    range + (kind === 'ids' ? entry * (end - start) : 0);
+  return pieces.reduce((bytes, piece) => bytes + bytesOf(piece), 0) > packet;
+}
+
 /** Divides a piece into lists if it is short, and otherwise into parts with a sum each. */
-function divide({ of, start, end }: Piece): Piece[] {
-  const kind = end - start <= MAX_LISTED ? 'ids' : 'sum';
-  const size = Math.max(MAX_COMPARED_IDS, Math.ceil((end - start) / PARTS));
+function divide({ of, start, end }: Piece, maxListed: number = MAX_LISTED): Piece[] {
+  const kind = end - start <= maxListed ? 'ids' : 'sum';
+  const size = Math.max(MAX_COMPARED_IDS, kind === 'ids' ? 0 : Math.ceil((end - start) / PARTS));
   const isTied = (at: number): boolean =>
     compareSpacePlaces(entryAt(of.entries, at - 1), entryAt(of.entries, at)) === 0;
   const pieces: Piece[] = [];

@@ -39,9 +39,10 @@ export class OfferReceiver {
     this.answer(early, 'packets');
   }
 
-  answer(offer: Comparison, route: Route): void {
+  answer(offer: Comparison, arrivedBy: Route): void {
     const state = this.#state;
     const { node, number, spaces } = offer;
+    const route = offer.replyByPacket === true ? 'packets' : arrivedBy;
     if (addressOf(state, node) === undefined) return void (this.#early = offer);
     const id = `${number} ${node}`;
     if (this.#running.has(id)) return;

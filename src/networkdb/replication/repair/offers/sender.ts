@@ -31,6 +31,9 @@ type Context = Uses<
 const MIN_REPEAT_MS = 50;
 const MAX_REPEAT_MS = 1_600;
 
+/** From this round trip on, the connection of a reply takes long enough to ask for a packet instead. */
+const DISTANT_MS = 20;
+
 /** Receives the entries that are left to send, or why the sync cannot go on. */
 type Done = (result: Selection | Error) => void;
 
@@ -40,7 +43,8 @@ interface Running {
   readonly done: Done;
   route: Route;
   roundTripMs: number;
-  askedAt: number;
+  /** When the message that awaits its answer was sent in a packet. Null if it took a stream, which is no measure of the path. */
+  askedAt: number | null;
   /** The number of the message that awaits its answer, or null while the next one is prepared. */
   number: number | null;
   /** From the receiver's first answer. */
@@ -67,7 +71,7 @@ export class OfferSender {
       done,
       route: 'packets',
       roundTripMs: this.#state.membership.roundTripMs,
-      askedAt: 0,
+      askedAt: null,
       number: null,
     };
     this.#running.add(run);
@@ -84,7 +88,8 @@ export class OfferSender {
       // Packets get through, so return to them even if a repeat has used a stream. Also measure the round trip, because
       // a node that has just started has no estimate from probes.
       run.route = route;
-      run.roundTripMs = Math.min(this.#state.clock.now() - run.askedAt, MAX_REPEAT_MS);
+      if (run.askedAt !== null)
+        run.roundTripMs = Math.min(this.#state.clock.now() - run.askedAt, MAX_REPEAT_MS);
     }
     // After a rollback, an earlier release may answer. It judges no range, so all entries are sent.
     run.storeId ??= storeId ?? 0;
@@ -100,14 +105,14 @@ export class OfferSender {
   }
 
   #proceed(run: Running): void {
-    const { clock, random, slices } = this.#state;
+    const { random, slices } = this.#state;
     if (run.offer.askedCount === 0) return slices.run(this.#finish(run));
     const spaces: ComparedSpace[] = [];
     slices.start(run.offer.describe(spaces), () => {
       if (!this.#running.has(run)) return;
       // The number is random, so that neither another comparison nor our former process has it.
       run.number = random.uint32();
-      run.askedAt = clock.now();
+      run.askedAt = null;
       this.#send(run, { isOffer: true, number: run.number, spaces }, 0);
     });
   }
@@ -118,18 +123,20 @@ export class OfferSender {
 
   /** @param waitedMs - the waits so far. A sum, so that time in which this process was frozen does not count */
   #send(run: Running, message: Partial<Comparison>, waitedMs: number): void {
-    const { life, options } = this.#state;
+    const { clock, life, options } = this.#state;
     const { peer } = run;
     const timeoutMs = options.bulkSyncTimeoutMs;
     if (waitedMs >= timeoutMs) {
       const text = `${peer} did not answer a bulk sync`;
       return this.#end(run, new TimeoutError('ERR_TIMEOUT', text, { peer, timeoutMs }));
     }
+    const replyByPacket = run.route === 'packets' && run.roundTripMs >= DISTANT_MS;
     const done = (error: Error | null, route: Route): void => {
       if (run.number !== message.number) return;
       if (error !== null) return this.#end(run, error);
+      if (route === 'packets') run.askedAt = clock.now();
       // A stream to a receiver that has answered before is hardly ever lost.
-      const isSure = route === 'stream' && run.storeId !== undefined;
+      const isSure = route === 'stream' && !replyByPacket && run.storeId !== undefined;
       const backoffMs = isSure ? MAX_REPEAT_MS : Math.min(MIN_REPEAT_MS + waitedMs, MAX_REPEAT_MS);
       const waitMs = backoffMs + 2 * run.roundTripMs;
       run.timer = life.after(waitMs, () => {
@@ -137,7 +144,8 @@ export class OfferSender {
         this.#send(run, message, waitedMs + waitMs);
       });
     };
-    sendComparison(this.#state, recipientOf(this.#state, peer), run.route, message, {
+    const question = { ...message, replyByPacket };
+    sendComparison(this.#state, recipientOf(this.#state, peer), run.route, question, {
       events: [],
       done,
       sendStream: (bytes, sent) => this.#streams.send(peer, bytes, sent),

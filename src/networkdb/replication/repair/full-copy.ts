@@ -1,0 +1,94 @@
+import type { GossipError } from '../../../runtime/index.ts';
+import { takesOffers } from '../../older/index.ts';
+import type { Uses } from '../../replica/context.ts';
+import type { BulkSync } from './bulk-sync.ts';
+import { isWorthPushing, requestAndPush } from './parallel-push.ts';
+import { othersOn } from './peers.ts';
+import { slowRateOf } from './unfinished-answers.ts';
+
+/*
+ * A joiner's exchange of all entries with one member, its source.
+ *
+ * The request names a lowest rate if other members could take over. A source that falls behind it stops
+ * (`unfinished-answers.ts`), and the next one sends only what is still lacking. So a change costs one offer. If all that
+ * were tried are slow, the fastest sends the rest.
+ *
+ * If our entries are pushed beside the request (`parallel-push.ts`), the answer cannot show what the source has made of
+ * them, such as a new tombstone for an entry that it had deleted. The source is therefore asked again along with the
+ * other members. Without other members that would be a further step, so the entries stay in the request.
+ */
+
+type Context = Uses<'attachments' | 'forgotten' | 'localName' | 'membership' | 'nodes' | 'store'>;
+
+/** Below this many bytes per second, 4 Mbit/s, another member is worth a try. */
+const MIN_RATE = 500_000;
+
+/** The joiner's own path may be what is slow, so it tries no more members than this. */
+const MAX_SOURCES = 4;
+
+/** @param isOutdated - whether the answer may have been made before the source had our entries */
+export type CopyDone = (error: GossipError | null, isOutdated: boolean) => void;
+
+/** The requests for the full copy in one join. */
+export class FullCopy {
+  readonly #state: Context;
+  readonly #bulkSync: BulkSync;
+  readonly #network: string;
+  /** The sources that were too slow, with their bytes per second. */
+  readonly #slowRates = new Map<string, number>();
+  /** Whether one of them has our entries. */
+  #hasSentEntries = false;
+
+  constructor(state: Context, bulkSync: BulkSync, network: string) {
+    this.#state = state;
+    this.#bulkSync = bulkSync;
+    this.#network = network;
+  }
+
+  /**
+   * @param usable - the members that could take over
+   * @param done - called once and never synchronously
+   */
+  request(peer: string, usable: readonly string[], done: CopyDone): void {
+    const [state, networks] = [this.#state, [this.#network]];
+    const minRate = this.#minRateFor(peer, usable);
+    const request = { peer, networks, scope: 'all', minRate } as const;
+    const hasOthers = othersOn(state, this.#network).length > 1;
+    const pushes = !this.#hasSentEntries && hasOthers && isWorthPushing(state, request);
+    const end = (error: GossipError | null, hasSentEntries = true): void => {
+      const slowRate = slowRateOf(error);
+      if (slowRate !== undefined) {
+        this.#slowRates.set(peer, slowRate);
+        this.#hasSentEntries = hasSentEntries;
+      }
+      done(error, pushes);
+    };
+    if (pushes) return requestAndPush(this.#bulkSync, request, end);
+    this.#bulkSync.request(peer, networks, 'all', end, {
+      minRate,
+      ...(this.#hasSentEntries && { entries: [] }),
+    });
+  }
+
+  /** Chooses the member that takes over from a slow source. @param usable - the best guess first */
+  nextSource(usable: readonly string[]): string | undefined {
+    const rateOf = (peer: string): number => this.#slowRates.get(peer) ?? 0;
+    const [untried] = this.#slowRates.size < MAX_SOURCES ? this.#untried(usable) : [];
+    const slow = usable.filter((peer) => this.#slowRates.has(peer));
+    return untried ?? slow.sort((a, b) => rateOf(b) - rateOf(a))[0];
+  }
+
+  #minRateFor(peer: string, usable: readonly string[]): number | undefined {
+    const rates = this.#slowRates;
+    if (rates.has(peer) || rates.size >= MAX_SOURCES) return undefined;
+    const hasNext = this.#untried(usable).some((other) => other !== peer);
+    if (hasNext && rates.size + 1 < MAX_SOURCES) return MIN_RATE;
+    // The last member to be tried is kept, unless it is clearly slower than an earlier one.
+    return rates.size === 0 ? undefined : Math.ceil(Math.max(...rates.values()) / 2);
+  }
+
+  /** A member that makes no offers would start from the beginning. */
+  #untried(usable: readonly string[]): string[] {
+    return usable.filter((peer) => !this.#slowRates.has(peer) && takesOffers(this.#state, peer));
+  }
+}

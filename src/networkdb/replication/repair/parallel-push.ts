@@ -1,0 +1,45 @@
+import type { GossipError } from '../../../runtime/index.ts';
+import { takesOffers } from '../../older/index.ts';
+import type { Uses } from '../../replica/context.ts';
+import type { BulkSync } from './bulk-sync.ts';
+import { isWorthOffering } from './offers/offer.ts';
+import type { SyncContent } from './sync-content.ts';
+import { select } from './sync-selection.ts';
+
+/*
+ * A joiner that starts from a file has many entries to offer. In a request they precede the answer, so the round trips
+ * of the two offers add up. Instead the request can go out empty, while the entries are pushed beside it.
+ */
+
+type Context = Uses<'forgotten' | 'localName' | 'membership' | 'nodes' | 'store'>;
+
+type Request = Pick<SyncContent, 'peer' | 'networks' | 'scope' | 'lasting' | 'minRate'>;
+
+/** Whether the entries of a request would need an offer. */
+export function isWorthPushing(state: Context, request: Request): boolean {
+  if (!takesOffers(state, request.peer)) return false;
+  const selection = select(state, { ...request, isRequest: true });
+  return isWorthOffering(selection, state.membership.roundTripMs);
+}
+
+/**
+ * Sends a request without entries, and pushes those at the same time. The push stops if the request fails.
+ *
+ * @param done - called when both have ended, with the first error and whether the peer has the entries
+ */
+export function requestAndPush(
+  bulkSync: BulkSync,
+  { peer, networks, scope, lasting, minRate }: Request,
+  done: (error: GossipError | null, isPushed: boolean) => void,
+): void {
+  const errors: { request?: GossipError | null; push?: GossipError | null } = {};
+  const endOf = (part: keyof typeof errors) => (error: GossipError | null) => {
+    errors[part] = error;
+    const { request, push } = errors;
+    if (request !== undefined && push !== undefined) done(request ?? push, push === null);
+  };
+  bulkSync.request(peer, networks, scope, endOf('request'), { entries: [], lasting, minRate });
+  const afterChunk = (): GossipError | null => errors.request ?? null;
+  const push = { peer, networks, scope, lasting, afterChunk, isPush: true, wantsOffer: true };
+  bulkSync.tell(push, endOf('push'));
+}
