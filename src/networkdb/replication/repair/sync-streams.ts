@@ -1,6 +1,6 @@
 import { encodeCompoundMessage } from '../../../codec/index.ts';
 import type { Timer } from '../../../runtime/index.ts';
-import { GossipError, randomFraction } from '../../../runtime/index.ts';
+import { atEndOfTurn, GossipError, randomFraction } from '../../../runtime/index.ts';
 import { readsSyncBatches } from '../../older/index.ts';
 import type { Uses } from '../../replica/context.ts';
 import { recipientOf } from './peers.ts';
@@ -9,8 +9,8 @@ import { recipientOf } from './peers.ts';
  * Bounds the connections of bulk syncs. Each message needs one, and a peer resets those beyond its `maxInboundStreams`.
  *
  * Every peer has its own queues, so a slow or frozen peer delays no sync with another. It has one queue for each kind of
- * message, so that neither a small request nor an answer waits behind large uploads. Small messages that wait for a
- * connection share the next one, so a thousand joins take about as many round trips as one.
+ * message, so that neither a small request nor an answer waits behind large uploads. Beyond the first few, small
+ * messages share their connections, so a thousand joins take about as many round trips as one.
  *
  * Several nodes can still fill one peer together. After a reset, a queue therefore pauses, sends the message again, and
  * goes on with one connection, plus one for each that succeeds. A message that arrives twice does no harm. A proxy also
@@ -18,10 +18,13 @@ import { recipientOf } from './peers.ts';
  * Other failures are not retried, because another member may answer sooner.
  */
 
-type Context = Uses<'counters' | 'life' | 'membership' | 'nodes' | 'random'>;
+type Context = Uses<'clock' | 'counters' | 'life' | 'membership' | 'nodes' | 'random'>;
 
 /** The most connections to one peer, by kind of message. Peers that read no batches get `large` ones for all requests. */
-const MAX_CONNECTIONS = { small: 8, large: 64, answer: 2 } as const;
+const MAX_CONNECTIONS = { small: 16, large: 64, answer: 2 } as const;
+
+/** With this many connections open, small messages wait for the end of the event loop turn, to form a batch. */
+const UNBATCHED_CONNECTIONS = 8;
 
 /** This is below the smallest chunk, so a sync's last message is the only one that can be in a batch. */
 const MAX_SMALL_BYTES = 16_384;
@@ -60,6 +63,7 @@ interface Queue {
   sentCount: number;
   hasAnsweredPing: boolean;
   pause: Timer | null;
+  endOfTurn: Timer | null;
 }
 
 /** Sends the stream messages of bulk syncs. */
@@ -82,7 +86,11 @@ export class SyncStreams {
     const queue = this.#queues[kind].get(peer) ?? emptyQueue(peer, kind);
     this.#queues[kind].set(peer, queue);
     queue.waiting.push({ ...traits, bytes, done, retries: 0 });
-    this.#pump(queue);
+    if (kind !== 'small' || queue.openCount < UNBATCHED_CONNECTIONS) return this.#pump(queue);
+    queue.endOfTurn ??= atEndOfTurn(this.#state.clock, () => {
+      queue.endOfTurn = null;
+      this.#pump(queue);
+    });
   }
 
   /** Fails the messages that wait for one peer, or for all. */
@@ -179,6 +187,7 @@ function emptyQueue(peer: string, kind: Kind): Queue {
     sentCount: 0,
     hasAnsweredPing: false,
     pause: null,
+    endOfTurn: null,
   };
 }
 

@@ -54,25 +54,23 @@ function queues(announced: Announced = {}) {
   return { opened, peer, resetAll, results, send, streams };
 }
 
-test('small messages that wait for a connection share the next one, in their order', () => {
+test('beyond the first few, the small messages of a turn share a connection, in their order', () => {
   const { opened, results, send } = queues();
   send(200);
   const first = opened();
-  assert.equal(first.length, 8);
-  for (const { end } of first) end(null);
-  const batch = only(opened());
+  assert.equal(first.length, 9);
+  const batch = first.at(-1) ?? assert.fail();
   const order = [...compoundParts(decodeGossip(batch.bytes).data)].map(([at]) => at);
   assert.deepEqual(order, [...Array(200).keys()].slice(8));
-  batch.end(null);
+  for (const { end } of first) end(null);
   assert.deepEqual(results, Array(200).fill(null));
 });
 
-test('a batch has a bounded size', () => {
+test('batches are bounded in size and number', () => {
   const { opened, send } = queues();
-  send(100, { sizeBytes: 16_000 });
-  for (const { end } of opened()) end(null);
+  send(200, { sizeBytes: 16_000 });
   const sizes = opened().map(({ bytes }) => bytes.length);
-  assert.ok(sizes.length > 1 && Math.max(...sizes) < 263_000, sizes.join());
+  assert.ok(sizes.length === 16 && Math.max(...sizes) < 263_000, sizes.join());
 });
 
 test('a Go member gets each message on its own connection, and only so many at once', () => {
@@ -130,9 +128,9 @@ test('a proxy in front of an ended process is given only the time of a ping', ()
 test('a closed port or a timeout is not retried, and also fails the messages that wait', () => {
   for (const error of [dialRefused(ADDRESS), new TimeoutError('ERR_TIMEOUT', 'timed out')]) {
     const { opened, results, send } = queues();
-    send(20);
+    send(100, { sizeBytes: LARGE_BYTES });
     for (const { end } of opened()) end(error);
-    assert.deepEqual([results, opened(5_000)], [Array(20).fill(error), []]);
+    assert.deepEqual([results, opened(5_000)], [Array(100).fill(error), []]);
   }
 });
 
