@@ -107,6 +107,13 @@ export class Joiners {
     return (this.#announced.get(network)?.get(member)?.heardAt ?? -Infinity) > after;
   }
 
+  /** Whether a member's announced join is still open. The note that closes it can be lost, so this ends after a timeout. */
+  isJoining(network: string, member: string): boolean {
+    const { clock, options } = this.#state;
+    const isRecent = this.hasAnnounced(network, member, clock.now() - options.bulkSyncTimeoutMs);
+    return isRecent && this.#hasPromised(network, member);
+  }
+
   /** Asks the members that may still be joining. Call this when a flush begins. */
   ask(network: string): void {
     const { attachments, clock } = this.#state;

@@ -70,6 +70,19 @@ test('a joiner with a low maxInboundStreams gets the answers of several members 
   });
 });
 
+test('a lone holder starts no syncs of its own with a joiner whose requests are late', async () => {
+  await simulate({ nodes: 2, network: { latencyMs: 400 } }, async (world) => {
+    const [holder, joiner] = [world.node('n1').db, world.node('n2').db];
+    await fill(holder, 20);
+    await world.sleep(10_000);
+    const syncs = (): number => holder.stats().tables.counters['tables.sync.ok'] ?? 0;
+    const before = syncs();
+    assert.equal((await joinAll(holder, [joiner], 20)).empty, 0);
+    await world.sleep(10_000);
+    assert.equal(syncs(), before);
+  });
+});
+
 test('over real sockets, joins at a member with a low maxInboundStreams bring all tables', async (t) => {
   const local = { bindAddress: '127.0.0.1', bindPort: 0, encryption: { keys: ['ab'.repeat(32)] } };
   const holder = await NetworkDB.create({ ...local, limits: { maxInboundStreams: 2 } });
