@@ -6,7 +6,8 @@ import type { Network, NetworkDBOptions, Table } from '../../../../src/index.ts'
 import { NetworkDB, utf8 } from '../../../../src/index.ts';
 import type { SimProcess, World } from '../../../../src/simulator/index.ts';
 import { simulate } from '../../../../src/simulator/index.ts';
-import { hasRelease, loadRelease } from '../../../../testkit/released.ts';
+import { loadRelease } from '../../../../testkit/released.ts';
+import { needs } from '../../../support/releases.ts';
 import { slow } from '../../../support/slow.ts';
 import { hostOf } from './replicas.ts';
 
@@ -181,17 +182,20 @@ test("the dead hosts of another service do not outnumber a network's ready one, 
 });
 
 for (const release of ['0.5', '1.3'] as const) {
-  slow(`a member of ${release} joins one that reports a failed member`, async (t) => {
-    if (!hasRelease(release)) return t.skip('this checkout has no history');
-    const { NetworkDB: Released } = await loadRelease(release);
-    await simulate({ seed: 1 }, async (world) => {
-      const [old, shop] = await startBoth(world);
-      shop.rates.set('vat', '7');
-      old.process.crash();
-      await world.until(() => shop.db.members().length === 1);
-      const older = await start(world, 'shop', 3, [2, 3], Released);
-      assert.equal(await ratesOnceReady(older), '7');
-      assert.deepEqual(older.db.knownNetworks(), ['shop']);
-    });
-  });
+  slow(
+    `a member of ${release} joins one that reports a failed member`,
+    needs(release),
+    async () => {
+      const { NetworkDB: Released } = await loadRelease(release);
+      await simulate({ seed: 1 }, async (world) => {
+        const [old, shop] = await startBoth(world);
+        shop.rates.set('vat', '7');
+        old.process.crash();
+        await world.until(() => shop.db.members().length === 1);
+        const older = await start(world, 'shop', 3, [2, 3], Released);
+        assert.equal(await ratesOnceReady(older), '7');
+        assert.deepEqual(older.db.knownNetworks(), ['shop']);
+      });
+    },
+  );
 }
