@@ -233,6 +233,11 @@ export class Joiners {
 
   #catchUp(network: string, member: string): void {
     if (!this.#state.attachments.isParticipant(network, member)) return;
+    // A busy joiner repeats its closing notes by link, for all its networks. Most have never seen a flush.
+    if (!this.#flushedAt.has(network) && !this.#spared.has(network)) {
+      this.#endPromise(network, member);
+      return this.#send(member, network, JOIN_NOTE.caughtUp);
+    }
     const members = this.#membersOf(network);
     const known = members.get(member) ?? unknown();
     if (known.isCatchingUp) return;

@@ -143,6 +143,13 @@ test('a late packet neither reopens a closed join nor closes a newer one', () =>
   assert.ok(goesOn(newer));
 });
 
+test('a member that has never flushed confirms nothing if a closing note comes by link', () => {
+  const flusher = promised('packet');
+  flusher.byLink('j', 'closing');
+  assert.deepEqual([flusher.sent(), flusher.confirming.size], [['caughtUp to j by link'], 0]);
+  assert.ok(!goesOn(flusher));
+});
+
 test('a joiner that has not confirmed in time is not told that it has caught up, and can try again', () => {
   const flusher = promised('link');
   flusher.byLink('j', 'closing');
