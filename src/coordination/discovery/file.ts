@@ -1,10 +1,13 @@
-import type { Seeds } from '../../memberlist/index.ts';
+import type { Seeker, Seeds } from '../../memberlist/index.ts';
 import { checkFields, StateError, TransportError } from '../../runtime/index.ts';
 import { nodeFiles } from '../../runtime/node/index.ts';
 import { checkInterval, every } from './every.ts';
 import { readableSeeds, splitSeeds } from './written-seeds.ts';
 
+/** A wrong file would otherwise raise a warning for each of its words, at every read. */
 const MAX_WARNINGS = 20;
+/** A longer file is parsed only if this much of it looks like a list of seeds. */
+const START_LENGTH = 32_768;
 
 /** How to follow a file. */
 export interface FileOptions {
@@ -34,20 +37,34 @@ export function file(path: string, options: FileOptions = {}): Seeds {
   return (node, signal) => {
     const find = async (): Promise<readonly string[]> => {
       const text = await readText(path, (doubt) => node.warn(doubt, { source: path }), files);
-      // A wrong file would otherwise raise a warning for each of its words, at every read.
-      let faults = 0;
-      const warn: typeof node.warn = (...fault) => {
-        if ((faults += 1) <= MAX_WARNINGS) node.warn(...fault);
-      };
-      const seeds = readableSeeds(splitSeeds(text), path, { ...node, warn });
-      if (faults > MAX_WARNINGS)
-        node.warn(`${path} has ${faults} invalid entries: is it a list of seeds?`, {
-          source: path,
-        });
-      return seeds;
+      return seedsIn(text, path, node);
     };
     return every(everyMs, find)(node, signal);
   };
+}
+
+/** @throws TransportError with `ERR_FILE` if a long file is no list of seeds */
+function seedsIn(text: string, path: string, node: Seeker): readonly string[] {
+  const parse = (
+    part: string,
+  ): { seeds: readonly string[]; faults: Parameters<Seeker['warn']>[] } => {
+    const faults: Parameters<Seeker['warn']>[] = [];
+    const warn: Seeker['warn'] = (...fault) => void faults.push(fault);
+    return { seeds: readableSeeds(splitSeeds(part), path, { ...node, warn }), faults };
+  };
+  if (text.length > START_LENGTH && parse(text.slice(0, START_LENGTH)).faults.length > MAX_WARNINGS)
+    throw new TransportError(
+      'ERR_FILE',
+      `${path} is not a list of seeds: it starts with many invalid entries`,
+      { path },
+    );
+  const { seeds, faults } = parse(text);
+  for (const fault of faults.slice(0, MAX_WARNINGS)) node.warn(...fault);
+  if (faults.length > MAX_WARNINGS)
+    node.warn(`${path} has ${faults.length} invalid entries: is it a list of seeds?`, {
+      source: path,
+    });
+  return seeds;
 }
 
 /**
