@@ -274,7 +274,8 @@ export class LogContents {
   async *#pieces(changes: Iterable<Change>): AsyncGenerator<Piece, void> {
     const all = changes[Symbol.iterator]();
     const writer = new LogWriter();
-    for (let isLast = false; !isLast; writer.clear()) {
+    for (let isLast = false; !isLast;) {
+      writer.clear();
       const piece: Piece = { writer, changes: [], isLast };
       await this.#inSlices(fill(piece, all, this.#needed));
       ({ isLast } = piece);

@@ -123,7 +123,7 @@ slow(
     await simulate({ nodes: 0 }, async (world) => {
       const files = new SlowDisk();
       const lines = [1, 2, 3, 4].flatMap((time) =>
-        [...'abcdef'].map((key) => entryOf(key, LARGE, time)),
+        ['a', 'b', 'c', 'd', 'e', 'f'].map((key) => entryOf(key, LARGE, time)),
       );
       files.set(PATH, logHead('') + lines.join(''));
       const { node, table } = await start(world, files);
