@@ -33,7 +33,7 @@ import { AgentRecords } from './agents.ts';
 import { COMPARE } from './grpc/api.ts';
 import { EtcdClient } from './grpc/client.ts';
 import { compactEvery } from './compact.ts';
-import { follow } from './follow.ts';
+import { follow, staleWarning } from './follow.ts';
 import type { HeartbeatOptions } from './heartbeat.ts';
 import { resolveHeartbeat } from './heartbeat.ts';
 import { lead } from './lead.ts';
@@ -131,6 +131,8 @@ export class Etcd implements AsyncDisposable {
   /**
    * Yields all values under a key prefix, now and after every change. Keys have the prefix stripped.
    *
+   * If the prefix outgrows a limit later, the store warns with `WARN_LIMIT`, and yields again once the prefix fits.
+   *
    * @param prefix - a non-empty etcd key prefix; the store's own prefix is not added
    * @throws StateError with `ERR_ARGUMENT_INVALID` or `ERR_CLOSED`
    * @throws TransportError with `ERR_STORE_REFUSED` or `ERR_STORE_FAILED`, before anything was yielded
@@ -138,7 +140,13 @@ export class Etcd implements AsyncDisposable {
   follow(prefix: string, options: EndOptions = {}): AsyncIterable<ReadonlyMap<string, string>> {
     checkFields('follow', options, ['signal']);
     checkName('prefix', prefix);
-    return this.#tasks.iterate(options.signal, (signal) => follow(this.#parts, prefix, signal));
+    const onStale = (error: unknown): void => {
+      const { code, text } = staleWarning(prefix, error);
+      this.#parts.warn?.(code, text);
+    };
+    return this.#tasks.iterate(options.signal, (signal) =>
+      follow(this.#parts, prefix, signal, onStale),
+    );
   }
 
   /**
@@ -365,6 +373,10 @@ export const etcd: {
     onProblem: (error) => {
       const code = error instanceof GossipError ? error.code : null;
       logger.warn({ code, error }, 'etcd failed, trying again');
+    },
+    warn: (code, text) => {
+      if (options.logger === undefined) emitProcessWarning(code, printable(text));
+      else logger.warn({ code }, text);
     },
   };
   const print = (text: string): void => emitProcessWarning('WARN_USAGE', printable(text));

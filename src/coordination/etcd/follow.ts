@@ -1,6 +1,12 @@
 import { isAborted } from '../leadership/index.ts';
 import type { Clock, Random } from '../../runtime/index.ts';
-import { GossipError, randomFraction, sleep, TransportError } from '../../runtime/index.ts';
+import {
+  GossipError,
+  randomFraction,
+  readThrown,
+  sleep,
+  TransportError,
+} from '../../runtime/index.ts';
 import type { Rpc } from './grpc/api.ts';
 import { apply, list, rangeOf } from './directory.ts';
 
@@ -13,6 +19,8 @@ export interface StoreParts {
   readonly prefix: string;
   /** Called for failures that will be retried. */
   readonly onProblem: (error: unknown) => void;
+  /** Tells the application of a problem that a retry will not cure, even if it has no logger. */
+  readonly warn?: (code: string, text: string) => void;
 }
 
 /**
@@ -21,18 +29,25 @@ export interface StoreParts {
  * A watch delivers the changes. If it ends (server restart, lost quorum or compaction), the prefix
  * is listed again, and the result is yielded only if it has changed.
  *
+ * @param onStale - called if a later listing fails permanently, as when the prefix has outgrown a limit. The loop keeps
+ * trying, and calls it again only after a listing has succeeded
  * @throws TransportError with `ERR_STORE_REFUSED` or `ERR_STORE_FAILED` if the first listing fails permanently
  */
 export async function* follow(
   { rpc, clock, random, onProblem }: Omit<StoreParts, 'prefix'>,
   prefix: string,
   signal: AbortSignal,
+  onStale?: (error: unknown) => void,
 ): AsyncGenerator<ReadonlyMap<string, string>, void, undefined> {
   let known: ReadonlyMap<string, string> | null = null;
+  let isStale = false;
   for (let tries = 0; !signal.aborted; tries += 1) {
+    let isListed = false;
     let isWatching = false;
     try {
       const { revision, values } = await list(rpc, prefix, { signal });
+      isListed = true;
+      isStale = false;
       if (known === null || !isSame(known, values)) yield (known = new Map(values));
       const create = { ...rangeOf(prefix), startRevision: revision + 1n };
       for await (const answer of rpc.watch({ create }, signal)) {
@@ -45,12 +60,26 @@ export async function* follow(
       }
     } catch (error) {
       if (isAborted(signal)) return;
-      if (known === null && (isRefused(error) || codeOf(error) === 'ERR_STORE_FAILED')) throw error;
+      if (!isListed && (isRefused(error) || codeOf(error) === 'ERR_STORE_FAILED')) {
+        if (known === null) throw error;
+        if (!isStale) onStale?.(error);
+        isStale = true;
+      }
       // Proxies end idle watches. If etcd is really away, the next listing says so.
       if (!isWatching) onProblem(error);
     }
     await sleep(clock, retryMs(random, tries), signal).catch(() => undefined);
   }
+}
+
+/** The warning for `onStale` of {@link follow}. */
+export function staleWarning(prefix: string, error: unknown): { code: string; text: string } {
+  const isLimit = !isRefused(error);
+  const cure = isLimit
+    ? 'delete keys, or follow a longer prefix'
+    : 'correct the credentials or the role of this client';
+  const text = `follow(${JSON.stringify(prefix)}) yields no changes until it can read that prefix from etcd again: ${readThrown(error).message}; ${cure}`;
+  return { code: isLimit ? 'WARN_LIMIT' : 'WARN_USAGE', text };
 }
 
 function cancelled(reason: string): TransportError {

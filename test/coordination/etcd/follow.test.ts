@@ -2,12 +2,13 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
 import { apply, list } from '../../../src/coordination/etcd/directory.ts';
+import { Etcd } from '../../../src/coordination/etcd/etcd.ts';
 import type { Rpc } from '../../../src/coordination/etcd/grpc/api.ts';
-import { utf8 } from '../../../src/runtime/index.ts';
+import { TransportError, utf8 } from '../../../src/runtime/index.ts';
 import { AWAY, REFUSED, VirtualStore } from '../../support/etcd/virtual-store.ts';
 
 /** Follows `shop/`, and records the keys of each state. */
-function follow({ store }: VirtualStore) {
+function follow({ store }: Pick<VirtualStore, 'store'>) {
   const seen: string[] = [];
   const ended = (async () => {
     for await (const values of store.follow('shop/')) seen.push([...values.keys()].join());
@@ -69,4 +70,35 @@ test('a prefix with more than 65,536 keys fails instead of showing a part of the
   const counts = { createRevision: 1n, modRevision: 1n, version: 1n, lease: 0n };
   const kv = { key: utf8('shop/another'), value: utf8(''), ...counts };
   assert.throws(() => apply(values, 'shop/', { events: [{ type: 0, kv }] }), tooMany);
+});
+
+test('follow() warns once each time it can no longer list its prefix, and goes on afterwards', async () => {
+  const tooLarge = new TransportError('ERR_STORE_FAILED', 'there are more than 65536 keys');
+  for (const [error, expected] of [
+    [tooLarge, /^WARN_LIMIT follow\("shop\/"\) yields no changes .* more than 65536 keys; delete/],
+    [REFUSED, /^WARN_USAGE follow\("shop\/"\) yields no changes .* credentials/],
+    [AWAY, null],
+  ] as const) {
+    const at = new VirtualStore();
+    const warnings: string[] = [];
+    const store = new Etcd({ ...at.parts, warn: (code, text) => warnings.push(`${code} ${text}`) });
+    const endOfWatch = [{ canceled: true, compactRevision: 9n }];
+    at.nextWatch = endOfWatch;
+    // Two listings succeed, and the watch after each ends at once.
+    let listings = 0;
+    at.onAnswer = () => (listings += 1);
+    let allowed = 1;
+    at.fault = (call) => (call === 'range' && listings >= allowed ? error : null);
+    const { seen } = follow({ store });
+    await at.pass(30);
+    assert.equal(warnings.length, expected === null ? 0 : 1);
+    at.fake.put('shop/a', '1');
+    at.nextWatch = endOfWatch;
+    allowed = 2;
+    await at.pass(30);
+    assert.deepEqual(seen, ['', 'a']);
+    assert.equal(warnings.length, expected === null ? 0 : 2);
+    for (const warning of warnings) assert.match(warning, expected!);
+    store.close();
+  }
 });
