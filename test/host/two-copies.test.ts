@@ -127,6 +127,7 @@ const PRIVATE_STATE = {
     'codec/ciphers/secretbox.ts',
     'codec/lzw/encoder.ts',
     'codec/node-metadata.ts',
+    'codec/protobuf-wire/brotli.ts',
     'codec/tables/table-event.ts',
     'memberlist/members/member.ts',
     'networkdb/ownership/candidates.ts',

@@ -1,6 +1,6 @@
 import { brotliCompressSync, brotliDecompressSync, constants } from 'node:zlib';
 
-import { NO_BYTES, plainBytes } from '../bytes/bytes.ts';
+import { concatBytes, NO_BYTES, plainBytes } from '../bytes/bytes.ts';
 import { malformedError, requireWithin } from '../errors.ts';
 import { MAX_FRAME_BYTES } from '../limits.ts';
 
@@ -15,6 +15,9 @@ const QUALITY = 1;
 const WINDOW_BITS = 18;
 /** With a byte to spare, Node needs only one output buffer. */
 const OUTPUT_BYTES = MAX_FRAME_BYTES + 1;
+const OUTPUT = { chunkSize: OUTPUT_BYTES, maxOutputLength: MAX_FRAME_BYTES };
+/** The header of four uncompressed bytes, and two of them. */
+const TRUNCATED = Uint8Array.of(0x8b, 0x01, 0x80, 1, 2);
 
 /** Compresses at most 64 KiB. */
 export function compressBrotli(data: Uint8Array): Uint8Array {
@@ -34,14 +37,39 @@ export function decompressBrotli(compressed: Uint8Array): Uint8Array {
   throw malformedError('a Brotli frame is damaged or empty, or holds more than 64 KiB');
 }
 
-/** Returns no bytes for damaged input. Deno does that by itself, whereas Node and Bun throw. */
+/** Whether the runtime returns the data of a truncated input, as Deno does. Node and Bun throw. */
+let acceptsTruncated: boolean | undefined;
+
+/** Returns no bytes for damaged input. */
 function inflate(compressed: Uint8Array): Uint8Array {
+  acceptsTruncated ??= orNothing(inflatePlainly, TRUNCATED).length > 0;
+  return orNothing(acceptsTruncated ? inflateToEnd : inflatePlainly, compressed);
+}
+
+function orNothing(read: (compressed: Uint8Array) => Uint8Array, input: Uint8Array): Uint8Array {
   try {
-    const options = { chunkSize: OUTPUT_BYTES, maxOutputLength: MAX_FRAME_BYTES };
-    return plainBytes(brotliDecompressSync(compressed, options));
+    return plainBytes(read(input));
   } catch {
     return NO_BYTES;
   }
+}
+
+function inflatePlainly(compressed: Uint8Array): Uint8Array {
+  return brotliDecompressSync(compressed, OUTPUT);
+}
+
+/** A decoder stops at the end of a whole input. So if it also takes a byte that was appended, the input was truncated. */
+function inflateToEnd(compressed: Uint8Array): Uint8Array {
+  const options = { ...OUTPUT, info: true };
+  const padded = concatBytes([compressed, Uint8Array.of(0)]);
+  const { buffer, engine } = brotliDecompressSync(padded, options) as unknown as Inflated;
+  return engine.bytesWritten <= compressed.length ? buffer : NO_BYTES;
+}
+
+/** What the option `info` returns. `bytesWritten` counts the input that the decoder has taken. */
+interface Inflated {
+  readonly buffer: Uint8Array;
+  readonly engine: { readonly bytesWritten: number };
 }
 
 /** An upper bound for the window in the header, which is exact from 18 bits up (RFC 7932, section 9.1). */

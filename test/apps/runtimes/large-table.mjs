@@ -47,4 +47,11 @@ const open = (body) =>
 assert.equal(open(zeros(65_536))[0].length, 65_536);
 for (const body of [zeros(65_537), zeros(65_536).subarray(0, -2)])
   assert.throws(() => open(body), { code: 'ERR_CODEC_MALFORMED' });
+// Deno returns the data of a truncated frame as far as it goes, which for zeros is nothing.
+const text = brotliCompressSync(value.slice(0, 200), {
+  params: { [constants.BROTLI_PARAM_LGWIN]: 18 },
+});
+assert.equal(open(text)[0].length, 200);
+for (let length = 0; length < text.length; length += 1)
+  assert.throws(() => open(text.subarray(0, length)), { code: 'ERR_CODEC_MALFORMED' });
 console.log('a large table works');
