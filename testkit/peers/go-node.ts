@@ -56,7 +56,7 @@ export class GoNode {
     return seen;
   }
 
-  /** Drops a failed node's attachments and entries, as Go does up to Docker 29.6. */
+  /** Drops a failed node's attachments and entries, as Docker 29.7.2 does. */
   forget(node: string): void {
     this.attached.delete(node);
     for (const [key, { owner }] of this.entries) if (owner === node) this.entries.delete(key);

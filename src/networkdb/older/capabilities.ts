@@ -3,7 +3,7 @@ import { readFeatures } from '../../codec/index.ts';
 /*
  * A node announces its optional features in its metadata (`codec/node-metadata.ts`).
  *
- * Its leading byte is for Go. Its NetworkDB announced nothing up to Docker 29.6, and a one-byte level since.
+ * Its leading byte is for Go. Its NetworkDB announces nothing as of Docker 29.7.2, and a one-byte level in later source.
  * At level 1 the attachment relay queue compares Lamport times, so an older attachment from a bulk sync
  * cannot evict a newer one. Without this byte, Go would read our first byte as level 247. It is sent only
  * on the memberlist wire, and the decoder accepts both forms.

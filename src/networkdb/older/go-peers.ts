@@ -7,7 +7,7 @@ import type { Push, Syncs } from './ports.ts';
  *
  *   visits      Go spreads entries too large for a packet only by bulk sync with a random peer. So each
  *               of our sync rounds also visits one Go node, round-robin.
- *   reminders   Up to Docker 29.6, Go drops a failed member's entries and attachments, and rejects
+ *   reminders   As of Docker 29.7.2, Go drops a failed member's entries and attachments, and rejects
  *               entries without an attachment. When the member returns, we resend both.
  *
  * On each network, every Go node is assigned by rank to one non-Go member. While members disagree on

@@ -9,7 +9,7 @@ import { join, resolve } from 'node:path';
 
 export type Family = 'memberlist' | 'networkdb';
 
-/** Generations of NetworkDB, oldest first: Docker 28, Docker 29 up to 29.6.0, and later versions. */
+/** Generations of NetworkDB, oldest first: Docker 28, Docker 29 as of 29.7.2, and Moby's later source. */
 export type Generation = 'G23' | 'G29' | 'G26';
 
 /** One build of a Go program. */

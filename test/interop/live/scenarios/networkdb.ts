@@ -102,8 +102,8 @@ async function crashes(cluster: Cluster, acting: Kind): Promise<string> {
 }
 
 /**
- * A hung member's entries are hidden everywhere and reappear when it returns. By then Go up to
- * Docker 29.6 has forgotten the entries and the member's networks, so our members resend them.
+ * A hung member's entries are hidden everywhere and reappear when it returns. By then Go, as of
+ * Docker 29.7.2, has forgotten the entries and the member's networks, so our members resend them.
  */
 async function hidesAndRestores(cluster: Cluster, acting: Kind): Promise<string> {
   const [actor, second] = actorAndRest(await growAttached(cluster, acting, 4));

@@ -46,7 +46,7 @@ const ofType = (sync: readonly GossipMessage[], type: number): readonly GossipMe
   sync.filter((part) => part.type === type);
 
 const kinds: readonly (readonly [string, Uint8Array, boolean])[] = [
-  ['of Go that announces nothing, as up to Docker 29.6', NO_BYTES, false],
+  ['of Go that announces nothing, as Docker 29.7.2 does', NO_BYTES, false],
   ['of Go at level 0', Uint8Array.of(0), false],
   ['of Go at level 1', Uint8Array.of(1), true],
   ['of Go at a later level', Uint8Array.of(2), true],
