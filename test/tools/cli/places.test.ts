@@ -232,6 +232,21 @@ test('a missing key is no problem on loopback, but letting other machines join w
   assert.match(open, /DEGRADED[^]*WARN_UNENCRYPTED/);
 });
 
+test('an advertised loopback address is a note, unless a member is on another machine', async () => {
+  const shop = new Shop();
+  const [host, encryption] = ['127.0.0.1', { keys: [KEY] }];
+  await shop.spawnDb({ encryption, bindAddress: '0.0.0.0' }, host);
+  const status = async (): Promise<string> => {
+    const command = ['status', '--seed', host, '--key-file', '-'];
+    const { output, told } = await runCommand(shop, command, { host, piped: KEY });
+    return output + told.join();
+  };
+  assert.match(await status(), /: OK, 1 member\n[^]*loopback is advertised/);
+  const other = await shop.spawnDb({ encryption }, '10.3.0.2');
+  await shop.settle(other.db.join([host]));
+  assert.match(await status(), /DEGRADED[^]*WARN_ADVERTISE_LOOPBACK/);
+});
+
 test('the command finds workers on the later ports of a host, and in a range that it is given', async () => {
   const shop = new Shop();
   const encryption = { keys: [KEY] };

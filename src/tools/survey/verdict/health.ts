@@ -1,4 +1,4 @@
-import { byteSize, duration, EXPOSED_FILE } from '../../../runtime/index.ts';
+import { byteSize, duration, EXPOSED_FILE, isLocalScope } from '../../../runtime/index.ts';
 import { groupBy, MAX_NAMED, named } from '../asking.ts';
 import type { PastWarning, Status } from '../status.ts';
 import type { Answered } from '../surveyed.ts';
@@ -149,7 +149,7 @@ export function findWarnings(members: readonly Answered[]): Finding[] {
   const recent = members
     .flatMap((member) => member.status.warnings.map((warning) => ({ member, ...warning })))
     .filter(({ warning, agoMs }) => agoMs <= RECENT_MS && !COVERED.has(warning))
-    .filter((past) => !isExposure(past))
+    .filter((past) => !isHarmless(past, members))
     .filter(({ member, path }) => !member.status.files.some((file) => file.path === path))
     .sort((a, b) => a.agoMs - b.agoMs);
   const causes = groupBy(recent, (one) => `${one.warning} ${one.message.replace(/:\d+\b/g, '')}`);
@@ -165,19 +165,24 @@ export function findWarnings(members: readonly Answered[]): Finding[] {
 
 /**
  * Warnings that are worth knowing, although the cluster works: files that other users can read, members without a key
- * on loopback, and recent mistakes of the application.
+ * on loopback, a cluster on a machine without a network, and recent mistakes of the application.
  */
 export function warningNotes(members: readonly Answered[]): string[] {
   const all = (select: (status: Answered['status']) => readonly { message: string }[]) =>
     members.flatMap(({ name, status }) => select(status).map(({ message }) => ({ name, message })));
-  const exposures = all(({ warnings }) => warnings.filter(isExposure));
+  const harmless = all(({ warnings }) => warnings.filter((past) => isHarmless(past, members)));
   const mistakes = all(({ notes }) => notes.filter(({ agoMs }) => agoMs <= RECENT_MS).reverse());
-  return [...groupBy([...exposures, ...mistakes], ({ message }) => message)]
+  return [...groupBy([...harmless, ...mistakes], ({ message }) => message)]
     .slice(0, MAX_NAMED)
     .map(([message, some]) => `${named([...new Set(some.map(({ name }) => name))])}: ${message}`);
 }
 
-function isExposure({ warning, message, host }: PastWarning): boolean {
+function isHarmless(
+  { warning, message, host }: PastWarning,
+  members: readonly Answered[],
+): boolean {
+  if (warning === 'WARN_ADVERTISE_LOOPBACK')
+    return members.every(({ address }) => isLocalScope(address.host));
   // The warning names a host only if other machines can reach the member.
   const isKeylessOnLoopback = warning === 'WARN_UNENCRYPTED' && host === null;
   return isKeylessOnLoopback || message.startsWith(EXPOSED_FILE);
