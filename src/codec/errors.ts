@@ -1,5 +1,5 @@
 import type { ErrorCode, ErrorDetails } from '../runtime/errors.ts';
-import { CodecError, CryptoError, GossipError } from '../runtime/errors.ts';
+import { CodecError, CryptoError, GossipError, isInternalError } from '../runtime/errors.ts';
 
 /* The ways in which the codec rejects input. */
 
@@ -41,9 +41,16 @@ export function keyMismatchError(what: 'packet' | 'stream', fields: ErrorDetails
   return new CryptoError('ERR_KEY_MISMATCH', `no installed key decrypts the ${what}`, fields);
 }
 
-/** Converts an exception from protobufjs, which throws RangeError only when it runs past the end. */
+/**
+ * Converts an exception from a decoder. protobufjs throws a RangeError when it runs past the end, and a plain Error for
+ * other damage. A fault of the decoder itself becomes `ERR_INTERNAL`, so that nobody blames the sender.
+ */
 export function asCodecError(what: string, error: unknown): GossipError {
   if (error instanceof GossipError) return error;
+  if (isInternalError(error)) {
+    const text = `${what}: the decoder has a fault: ${(error as Error).message}`;
+    return new CodecError('ERR_INTERNAL', text, { cause: error });
+  }
   if (error instanceof RangeError) return truncatedError(what, error);
   return malformedError(`${what} cannot be read`, error);
 }

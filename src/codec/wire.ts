@@ -1,3 +1,4 @@
+import { requireProtobufjs } from './bytes/protobufjs-version.ts';
 import { CodecError } from '../runtime/errors.ts';
 import { cachedDecoder, cachedEncoder } from './bytes/cache.ts';
 import { SECRETBOX_KEY_LENGTHS } from './ciphers/secretbox.ts';
@@ -75,8 +76,10 @@ export function wireStreamLimits(name: WireName): WireStreamLimits {
  * Creates the codec for a wire.
  *
  * @throws CodecError `ERR_CODEC_UNSUPPORTED` for an unknown wire, `ERR_CODEC_LIMIT` for too long a label
+ * @throws ConfigError `ERR_CONFIG_INVALID` if the installed protobufjs is too old
  */
 export function createWire(name: WireName, options: StreamEnvelopeOptions): Wire {
+  requireProtobufjs();
   const { format, inflate, Packets, Streams } = wireOf(name);
   return {
     name,

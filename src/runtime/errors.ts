@@ -1,3 +1,4 @@
+import { isBytes } from './bytes.ts';
 import { printable } from './text.ts';
 
 /**
@@ -142,8 +143,8 @@ export class Withheld {
 
   constructor(value: unknown) {
     const isList = Array.isArray(value);
-    this.type = value instanceof Uint8Array ? 'Uint8Array' : isList ? 'array' : typeof value;
-    if (typeof value === 'string' || value instanceof Uint8Array || isList) {
+    this.type = isBytes(value) ? 'Uint8Array' : isList ? 'array' : typeof value;
+    if (typeof value === 'string' || isBytes(value) || isList) {
       this.length = value.length;
     }
   }
@@ -200,6 +201,15 @@ export class TimeoutError extends GossipError {
   static override readonly name: string = 'TimeoutError';
 }
 
+/**
+ * Whether an error shows a fault in this package or in a dependency, so that it must not be blamed on the input.
+ * Decoders refuse input with other kinds of errors. The name is compared because the error may come from another realm.
+ */
+export function isInternalError(error: unknown): boolean {
+  const { code, name } = Object(error) as { code?: unknown; name?: unknown };
+  return code === 'ERR_INTERNAL' || name === 'TypeError' || name === 'ReferenceError';
+}
+
 /** Creates the error for a call on a closed node. */
 export function closedError(): StateError {
   return new StateError('ERR_CLOSED', 'this node is closed');
@@ -213,7 +223,7 @@ export function constructorError(name: string): StateError {
 
 function show(value: unknown): string {
   if (value instanceof Withheld) return String(value);
-  if (value instanceof Uint8Array) return `${value.length} bytes`;
+  if (isBytes(value)) return `${value.length} bytes`;
   if (typeof value === 'string') return JSON.stringify(value);
   if (typeof value === 'bigint') return `${value}n`;
   if (typeof value === 'object' && value !== null) {

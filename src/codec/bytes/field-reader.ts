@@ -1,5 +1,7 @@
 import $protobuf from 'protobufjs/minimal.js';
 
+import { decodeName } from './cache.ts';
+
 /**
  * Reads protobuf from a plain array. `tag` and `pass` read one-byte varints themselves, because
  * the methods of protobufjs are not small enough to inline. `asCodecError` converts the errors.
@@ -29,6 +31,11 @@ export class FieldReader extends $protobuf.Reader {
     this.pos += length;
     if (this.pos > this.len) throw new RangeError('a field is longer than its message');
     return start;
+  }
+
+  /** Interns the text. For bytes that are not UTF-8, protobufjs would throw a TypeError, which counts as our own fault. */
+  override stringVerify(): string {
+    return decodeName(this.buf, this.pass(), this.pos);
   }
 
   /** Skips the value of an unknown field. */

@@ -2,20 +2,15 @@ import $protobuf from 'protobufjs/minimal.js';
 
 import { asCodecError } from '../errors.ts';
 import { copyBytes, copyRange } from './bytes.ts';
-import { decodeName } from './cache.ts';
 import { FieldReader } from './field-reader.ts';
 import { requireText } from './text.ts';
 
 /* Runs the generated code. Text is strict UTF-8 in both directions. */
 
-/** Copies bytes and interns names, so that a decoded message shares no memory with its input. */
+/** Copies bytes, so that a decoded message shares no memory with its input. */
 export class CopyingReader extends FieldReader {
   override bytes(): Uint8Array {
     return copyRange(this.buf, this.pass(), this.pos);
-  }
-
-  override stringVerify(): string {
-    return decodeName(this.buf, this.pass(), this.pos);
   }
 }
 

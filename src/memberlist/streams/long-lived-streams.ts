@@ -8,7 +8,7 @@ import {
 } from '../../codec/index.ts';
 import type { ErrorMessage, RecordKey, StandingMessage } from '../../codec/index.ts';
 import type { Address, StreamConnection, StreamHandlers } from '../../runtime/index.ts';
-import { CodecError, CryptoError } from '../../runtime/index.ts';
+import { CodecError, CryptoError, isInternalError } from '../../runtime/index.ts';
 import type { Uses } from '../member-context.ts';
 import { callHook } from '../member-context.ts';
 import { isQuery } from '../delegates/query.ts';
@@ -251,7 +251,7 @@ export class LongLivedStreams {
           handlers.onRecord(record);
         }
       } catch (error) {
-        counters.add('streams.rejected.record');
+        counters.add(`streams.rejected.${isInternalError(error) ? 'ERR_INTERNAL' : 'record'}`);
         ports.logger.warn({ ...connection.remote, error }, 'a stream was dropped');
         connection.destroy();
       }

@@ -6,7 +6,7 @@ import type {
   StreamConnection,
   StreamHandlers,
 } from '../../runtime/index.ts';
-import { CodecError, CryptoError, StateError } from '../../runtime/index.ts';
+import { CodecError, CryptoError, isInternalError, StateError } from '../../runtime/index.ts';
 import type { Uses } from '../member-context.ts';
 import type { KeysContext } from '../keys/cluster-keys.ts';
 import { keyDatagramReader } from '../keys/key-stream.ts';
@@ -80,11 +80,14 @@ export class StreamServer {
       for (const run of closers.splice(0)) run();
     };
     const refuse = (error: GossipError): void => {
-      const { code } = error;
+      const code = isInternalError(error) ? 'ERR_INTERNAL' : error.code;
       stream.stopReading();
       const isRoutine = code === 'ERR_REPLAYED' && asksForTime(codec.request.nonce);
       if (isOtherService) counters.add('streams.rejected.otherService');
-      else if (!isRoutine) {
+      else if (code === 'ERR_INTERNAL') {
+        counters.add('streams.rejected.ERR_INTERNAL');
+        ports.logger.error({ error }, 'a stream handler threw');
+      } else if (!isRoutine) {
         counters.add(`streams.rejected.${code}`);
         clusterKeys.foreign.refused('streams', connection.remote, new Refusal(code, () => error));
       }
@@ -197,6 +200,7 @@ const REASONS: { readonly [Code in ErrorCode]?: RefusalReason } = {
   ERR_SEALED: 'key',
   ERR_STREAM_LIMIT: 'busy',
   ERR_REPLAYED: 'refused',
+  ERR_INTERNAL: 'refused',
 };
 
 /** One slot in this many is kept free for new streams, by evicting unauthenticated ones. */

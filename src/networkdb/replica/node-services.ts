@@ -1,5 +1,11 @@
-import type { Clock, Logger, Memory, Random } from '../../runtime/index.ts';
-import { Counters, silentLogger, SliceScheduler, Waiters } from '../../runtime/index.ts';
+import type { Clock, CodecError, Logger, Memory, Random } from '../../runtime/index.ts';
+import {
+  Counters,
+  isInternalError,
+  silentLogger,
+  SliceScheduler,
+  Waiters,
+} from '../../runtime/index.ts';
 import type { TablesOptions } from '../config.ts';
 import { Failures } from './failures.ts';
 import { Lifecycle } from './lifecycle.ts';
@@ -58,6 +64,8 @@ export interface NodeServices {
   readonly reloadLeaks: ReloadLeaks;
   /** Counts a dropped event or message. */
   readonly drop: (reason: DropReason) => void;
+  /** Counts an event or message that could not be decoded, by the fault of its sender or of the decoder. */
+  readonly dropUndecoded: (error: CodecError) => void;
 }
 
 /** Creates the services of one node. */
@@ -88,5 +96,10 @@ export function nodeServices(
     warn,
     reloadLeaks: new ReloadLeaks(warn),
     drop: (reason) => counters.add(`tables.dropped.${reason}`),
+    dropUndecoded: (error) => {
+      if (!isInternalError(error)) return counters.add('tables.dropped.malformed');
+      counters.add('tables.dropped.internal');
+      logger.error({ error }, 'tables: a decoder threw');
+    },
   };
 }

@@ -1,6 +1,6 @@
 import $protobuf from 'protobufjs/minimal.js';
 
-import { CodecError } from '../../../runtime/index.ts';
+import { CodecError, isInternalError } from '../../../runtime/index.ts';
 
 /*
  * A table-driven protobuf codec for the few etcd messages we use. 64-bit integers are bigints,
@@ -82,7 +82,7 @@ export function decode<S extends Shape>(shape: S, bytes: Uint8Array): Message<S>
   try {
     return read(shape, reader, reader.len) as Message<S>;
   } catch (cause) {
-    if (cause instanceof CodecError) throw cause;
+    if (cause instanceof CodecError || isInternalError(cause)) throw cause;
     throw new CodecError('ERR_CODEC_MALFORMED', 'a response from etcd cannot be read', { cause });
   }
 }

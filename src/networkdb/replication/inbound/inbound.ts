@@ -51,7 +51,7 @@ const DIRECT: Source = { path: 'direct' };
 type Done = (isHandled: boolean) => void;
 
 type Parts = HandlerParts & {
-  readonly state: Uses<'life' | 'slices'>;
+  readonly state: Uses<'dropUndecoded' | 'life' | 'slices'>;
   readonly joiners: Joiners;
   readonly unknown: UnknownMembers;
 };
@@ -141,7 +141,7 @@ export class Inbound {
       if (merged.isQuestion) this.#parts.unknown.answer(merged.sender);
       this.#parts.unknown.heardFrom(merged.sender);
     } catch (error) {
-      this.#dropMalformed(error);
+      this.#dropUndecoded(error);
     }
   }
 
@@ -169,7 +169,7 @@ export class Inbound {
       if (message.type !== GOSSIP_TYPE.compound) this.#dispatch(message.type, message.data, source);
       return message;
     } catch (error) {
-      this.#dropMalformed(error);
+      this.#dropUndecoded(error);
       return null;
     }
   }
@@ -191,7 +191,7 @@ export class Inbound {
         } else yield* this.#read(part.view(), source, depth + 1);
       }
     } catch (error) {
-      this.#dropMalformed(error);
+      this.#dropUndecoded(error);
       if (depth > 0) yield PART_BYTES + data.length;
     }
   }
@@ -200,13 +200,13 @@ export class Inbound {
     try {
       handleTableEvent(this.#parts, this.#event.read(bytes, start, end), source);
     } catch (error) {
-      this.#dropMalformed(error);
+      this.#dropUndecoded(error);
     }
   }
 
-  #dropMalformed(error: unknown): void {
+  #dropUndecoded(error: unknown): void {
     if (!(error instanceof CodecError)) throw error;
-    this.#parts.state.drop('malformed');
+    this.#parts.state.dropUndecoded(error);
   }
 
   #dispatch(type: number, data: Uint8Array, source: MessageSource): void {

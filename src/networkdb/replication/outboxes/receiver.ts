@@ -42,7 +42,7 @@ type Context = Uses<
   | 'attachments'
   | 'clock'
   | 'countdown'
-  | 'drop'
+  | 'dropUndecoded'
   | 'expiry'
   | 'life'
   | 'options'
@@ -179,7 +179,7 @@ export class WriteReceiver {
       }
     } catch (error) {
       if (!(error instanceof CodecError)) throw error;
-      state.drop('malformed');
+      state.dropUndecoded(error);
       if (position < MAX_ITEM_EVENTS) lacking.push(position);
     }
     this.#event.releaseInput();
