@@ -82,6 +82,8 @@ export type {
   PublishOptions,
   Resync,
   Schema,
+  SchemaCodec,
+  SchemaTable,
   ServeOptions,
   Service,
   ServiceCodec,

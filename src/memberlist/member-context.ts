@@ -1,6 +1,6 @@
 import type { EntropySource, Wire } from '../codec/index.ts';
 import { createWire, Keyring, NO_BYTES, wireKeyLengths } from '../codec/index.ts';
-import { Counters, quietLogger, StateError, WarningThrottle } from '../runtime/index.ts';
+import { Counters, isBytes, quietLogger, StateError, WarningThrottle } from '../runtime/index.ts';
 import { AllowedNetworks } from './config/allowed-networks.ts';
 import { Awareness } from './health/awareness.ts';
 import { BroadcastQueue, retransmitLimit } from './queues/broadcast-queue.ts';
@@ -202,7 +202,7 @@ export function hookFailed(
  * @throws StateError with `ERR_ARGUMENT_INVALID`; inside {@link callHook} that counts as a failed hook
  */
 export function requireBytes(value: unknown, what: string): Uint8Array {
-  if (value instanceof Uint8Array) return value;
+  if (isBytes(value)) return value;
   throw new StateError('ERR_ARGUMENT_INVALID', `${what} must be a Uint8Array`, {
     type: typeof value,
   });

@@ -1,6 +1,6 @@
 import type { Refusal } from '../codec/index.ts';
 import type { Address, ErrorCode, Exposure, GossipError, Transport } from '../runtime/index.ts';
-import { exposedVolumeText, formatAddress, NO_DESCRIPTORS } from '../runtime/index.ts';
+import { excerpt, exposedVolumeText, formatAddress, NO_DESCRIPTORS } from '../runtime/index.ts';
 import { listed, messageOf, Warner } from './warner.ts';
 
 type Way = 'packets' | 'streams';
@@ -15,6 +15,22 @@ export class Warnings extends Warner {
   probeInSeconds(intervalMs: number): void {
     const text = `probe.intervalMs is ${intervalMs} ms, so healthy members may be declared failed: if you meant seconds, set it to ${Math.round(1_000 * intervalMs)}`;
     this.usage(text, { option: 'probe.intervalMs', intervalMs }, { isNote: true });
+  }
+
+  /** A note, because the other seeds may work. Each kind of mistake is raised once a minute. */
+  mistakenSeed(seed: string, mistake: string): void {
+    if (!this.throttle.isDue('WARN_SEEDS', mistake)) return;
+    // What stands before an `@` may be a password.
+    const shown = excerpt(seed.slice(seed.lastIndexOf('@') + 1));
+    const text = `the seed ${JSON.stringify(shown)} ${mistake}`;
+    this.raise('WARN_SEEDS', text, { seed: shown }, { isNote: true });
+  }
+
+  firstKeyBesidePeers(): void {
+    const text =
+      'this member had no key, so it now encrypts, and is cut off from each member that lacks the new key: ' +
+      'to turn on encryption without a split, restart the members as in docs/reference/keys.md#turn-on-encryption';
+    this.usage(text, {}, { isNote: true });
   }
 
   // Addresses and paths

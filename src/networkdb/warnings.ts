@@ -4,8 +4,10 @@ import type { Clock, Exposure, LogFields } from '../runtime/index.ts';
 import {
   byteSize,
   codecFailureOf,
+  excerpt,
   exposedVolumeText,
   GossipError,
+  StateError,
   TokenBucket,
 } from '../runtime/index.ts';
 
@@ -96,17 +98,20 @@ export class TableWarnings extends Warner {
   // Codecs
 
   /** @param from - the member that wrote the value */
-  unreadableValue(place: Place, from: string, error: GossipError): void {
+  unreadableValue(place: Place, from: string, error: GossipError, key?: string): void {
     const { kind, network, name } = place;
     // `status` shows the text, and a field's path can contain the key of a record.
-    const part = this.hidesKeysOf(network, name) ? 'it' : partOf(error);
+    const isSecret = this.hidesKeysOf(network, name);
+    const part = isSecret ? 'it' : partOf(error);
+    const fields = unreadableFields(place, from, error);
+    const isNamed = key !== undefined && !isSecret;
     const problem =
       bugOf(error) ??
       `could not read ${part}: let the codec accept what is stored, as in docs/use/schemas.md`;
     this.failure(
       { code: 'WARN_USAGE', group: kind, what: kind, isNote: true },
-      `a value in the ${kind} ${name} reads as absent, because its codec ${problem}`,
-      unreadableFields(place, from, error),
+      `a value in the ${kind} ${name} reads as absent, because its codec ${problem}${isNamed ? ` (key ${shortKey(key)})` : ''}`,
+      isNamed ? Object.assign(fields, { key }) : fields,
     );
   }
 
@@ -408,6 +413,20 @@ export function unreadableFields(place: Place, from: string, error: GossipError)
     placeFields(place),
     field === undefined ? { from, error } : { from, field, error },
   );
+}
+
+/** Adds the entry to the error of a value that a table's codec has refused to write. */
+export function withEntry(
+  { code, message, fields, cause }: GossipError,
+  entry: Readonly<Record<'network' | 'table' | 'key', string>>,
+): StateError {
+  const text = `${message} (key ${shortKey(entry.key)} in the table ${entry.table})`;
+  return new StateError(code, text, { ...fields, ...entry, cause });
+}
+
+/** Quotes a key for a message. */
+function shortKey(key: string): string {
+  return JSON.stringify(excerpt(key));
 }
 
 function bugOf(error: GossipError): string | null {

@@ -1,3 +1,4 @@
+import { isBytes } from './bytes.ts';
 import type { ConfigProblem } from './errors.ts';
 import { ConfigError, withheld } from './errors.ts';
 import { adviceForGoName, optionForGoName } from './go-options.ts';
@@ -81,7 +82,7 @@ export class Validator {
    */
   knownKeys(path: string, value: unknown, known: readonly string[]): boolean {
     if (value === undefined) return true;
-    const isList = Array.isArray(value) || value instanceof Uint8Array;
+    const isList = Array.isArray(value) || isBytes(value);
     if (typeof value !== 'object' || value === null || isList) {
       return this.checkSecret(false, path === '' ? 'options' : path, value, 'an object');
     }
@@ -89,7 +90,8 @@ export class Validator {
     for (const key of Object.keys(value)) {
       if (known.includes(key)) continue;
       const prefix = path === '' ? '' : `${path}.`;
-      const rule = `a known option${this.#hint(prefix, key, known)}`;
+      const hint = this.#problems.length < MAX_HINTS ? this.#hint(prefix, key, known) : '';
+      const rule = `a known option${hint}`;
       holds = this.checkSecret(false, prefix + key, (value as Record<string, unknown>)[key], rule);
     }
     return holds;
@@ -132,6 +134,9 @@ export function withTextHint(rule: string, value: unknown): string {
     typeof value === 'string' && /^(a number|an integer|milliseconds)\b/.test(rule);
   return isMistaken ? `${rule}; pass a number, not text` : rule;
 }
+
+/** A hint takes milliseconds to find, and a wrong object, such as `process.env`, can have very many fields. */
+const MAX_HINTS = 16;
 
 /** Names for which the nearest spelling is not the option that is meant. */
 const MEANT: ReadonlyMap<string, string> = new Map([

@@ -1,3 +1,4 @@
+import { isBytes } from './bytes.ts';
 import type { Validator } from './config.ts';
 
 /*
@@ -85,7 +86,7 @@ export function requireGroup(options: unknown, validator: Validator): void {
 }
 
 export function isGroup(value: unknown): value is Readonly<Record<string, unknown>> {
-  const isList = Array.isArray(value) || value instanceof Uint8Array;
+  const isList = Array.isArray(value) || isBytes(value);
   return typeof value === 'object' && value !== null && !isList;
 }
 

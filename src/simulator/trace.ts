@@ -1,3 +1,4 @@
+import { isBytes } from '../runtime/index.ts';
 import type { Address, LogFields, Logger } from '../runtime/index.ts';
 import type { RunningHash } from '../runtime/node/index.ts';
 import { nodeSha256 } from '../runtime/node/index.ts';
@@ -280,7 +281,7 @@ function shownFields(fields: LogFields): string {
 /** Formats a value without stack traces, which differ between Node versions. */
 function shown(value: unknown): string {
   if (value instanceof Error) return JSON.stringify(value.message);
-  if (value instanceof Uint8Array) return `${value.length} bytes`;
+  if (isBytes(value)) return `${value.length} bytes`;
   return JSON.stringify(value, (_key, inner: unknown) =>
     inner instanceof Error ? inner.message : typeof inner === 'bigint' ? String(inner) : inner,
   );

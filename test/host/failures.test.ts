@@ -96,8 +96,8 @@ test('each distinct failure of a subscriber is reported with its place, and repe
 test('an unreadable value is reported with its place, field and frames, and is never logged itself', () =>
   withLogger(async ({ db, network, sleep, lines, warnings }) => {
     const strict = json(checkCard);
-    network.table('cards', json()).set(SECRET, SECRET);
-    for (let read = 0; read < 3; read += 1) network.table('cards', strict).get(SECRET);
+    network.table('cards', json()).set('ann', SECRET);
+    for (let read = 0; read < 3; read += 1) network.table('cards', strict).get('ann');
     network.presence('buyers', json()).track('ann', SECRET);
     assert.deepEqual([...network.presence('buyers', strict).entries()], []);
     network.channel('sales', strict).subscribe(() => undefined, { local: true });
@@ -129,7 +129,10 @@ test('a failure that reaches the caller or onUnreadable is reported nowhere else
     const table = network.table('cards', json<unknown>(checkCard), {
       onUnreadable: ({ error }) => void heard.push(error.fields['field']),
     });
-    assert.throws(() => table.set('key', 1), /the field card\.number$/);
+    assert.throws(
+      () => table.set('key', 1),
+      /the field card\.number \(key "key" in the table cards\)$/,
+    );
     network.table('cards', json()).set('key', 1);
     table.get('key');
     assert.deepEqual([heard, lines], [['card.number'], []]);

@@ -1,3 +1,4 @@
+import { isBytes } from '../../runtime/bytes.ts';
 import { fromDigits } from '../bytes/bytes.ts';
 
 /*
@@ -21,7 +22,7 @@ export type ReadKey =
 export function readKey(given: unknown, lengths: readonly number[]): ReadKey {
   const found = typeof given === 'string' ? keysInText(given) : [given];
   const [bytes, other] = found.filter(
-    (each) => each instanceof Uint8Array && lengths.includes(each.length),
+    (each) => isBytes(each) && lengths.includes(each.length),
   ) as Uint8Array[];
   if (bytes === undefined) return { bytes: null, rule: keyRule(lengths) };
   if (other === undefined) return { bytes: new Uint8Array(bytes), rule: null };

@@ -1,5 +1,6 @@
 import nacl from 'tweetnacl';
 
+import { isBytes } from '../../runtime/bytes.ts';
 import { CryptoError, withheld } from '../../runtime/errors.ts';
 import { concatBytes, copyBytes, equalBytes, toHex } from '../bytes/bytes.ts';
 import { readKey } from './key-input.ts';
@@ -78,7 +79,7 @@ export class Keyring {
   ) {
     this.#allowedLengths = [...allowedLengths];
     this.#onSealed = onSealed;
-    for (const key of keys) this.add(key);
+    this.install(Array.from(keys, (key) => this.#read(key)));
   }
 
   /** Number of keys. */
@@ -204,15 +205,24 @@ export class Keyring {
     if (!Array.isArray(given)) throw new CryptoError('ERR_KEY_INVALID', 'keys must be an array');
     const wanted = keys.map((key) => this.#read(key));
     const first = this.#read(primary);
-    const isWanted = (key: Uint8Array): boolean => wanted.some((each) => equalBytes(each, key));
-    if (!isWanted(first)) {
+    if (!wanted.some((key) => equalBytes(key, first))) {
       throw new CryptoError('ERR_KEY_UNKNOWN', 'the primary key is not among the new keys', {
         fingerprint: keyFingerprint(first),
       });
     }
-    for (const key of wanted) this.add(key);
-    this.use(first);
-    for (const { bytes } of this.#entries) if (!isWanted(bytes)) this.remove(bytes);
+    const ids = new Set(wanted.map((key) => toHex(key)));
+    const kept = this.#entries.map(({ bytes }) => bytes).filter((key) => ids.has(toHex(key)));
+    this.install([first, ...kept, ...wanted]);
+  }
+
+  /** Makes these valid keys the ring, in this order and each once. A key that stays keeps its entry. @internal */
+  install(keys: readonly Uint8Array[]): void {
+    const installed = new Map(this.#entries.map((entry) => [toHex(entry.bytes), entry]));
+    const distinct = new Map(keys.map((key) => [toHex(key), key]));
+    this.#entries = Object.freeze(
+      Array.from(distinct, ([id, key]) => installed.get(id) ?? ringKeyOf(key)),
+    );
+    if (installed.size === 0 && this.isEnabled) this.onEnabled?.();
   }
 
   #find(key: Uint8Array): RingKey | undefined {
@@ -228,6 +238,6 @@ function requireKey(key: Uint8Array | string, allowedLengths: readonly number[])
   const { bytes, rule } = readKey(key, allowedLengths);
   if (bytes !== null) return bytes;
   const text = `the key must be ${rule} (got ${String(withheld(key))})`;
-  const sizeBytes = (key as unknown) instanceof Uint8Array ? key.length : null;
+  const sizeBytes = isBytes(key) ? key.length : null;
   throw new CryptoError('ERR_KEY_INVALID', text, { sizeBytes, allowedLengths });
 }

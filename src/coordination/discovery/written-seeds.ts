@@ -1,5 +1,5 @@
 import type { Seeker } from '../../memberlist/index.ts';
-import { parseJoinTarget } from '../../memberlist/index.ts';
+import { parseJoinTarget, seedMistake } from '../../memberlist/index.ts';
 import { excerpt } from '../../runtime/index.ts';
 
 /** One entry of a seed list in text form. */
@@ -54,7 +54,7 @@ export function readableSeeds(
     const mistake = portMistake(text, seeds[at - 1]?.text);
     if (mistake === null && isAddress(text, node.port)) return [text];
     const shown = maySecretBeIn(text) ? 'a URL' : JSON.stringify(excerpt(text));
-    const problem = mistake ?? `${shown} is not an address`;
+    const problem = mistake ?? `${shown} ${seedMistake(text) ?? 'is not an address'}`;
     node.warn(`${source}, line ${line}: ${problem}`, { source, line });
     return [];
   });

@@ -1,3 +1,5 @@
+import { types } from 'node:util';
+
 import { Buffer } from 'node:buffer';
 
 import type { BroadcastFlags } from 'socket.io-adapter';
@@ -121,7 +123,7 @@ export function isSendable(value: unknown): boolean {
 function cutOut(value: unknown, path: (string | number)[], parts: Part[], depth: number): unknown {
   if (typeof value !== 'object' || value === null) return value;
   if (depth === 0) throw new RangeError('a value is nested too deeply');
-  if (value instanceof ArrayBuffer || ArrayBuffer.isView(value)) {
+  if (types.isArrayBuffer(value) || ArrayBuffer.isView(value)) {
     parts.push({ path: [...path], bytes: bufferOf(value) });
     return null;
   }
@@ -151,7 +153,7 @@ function putBack(message: unknown, path: Path, bytes: Buffer): void {
 }
 
 function bufferOf(value: ArrayBuffer | ArrayBufferView): Buffer {
-  if (value instanceof ArrayBuffer) return Buffer.from(value);
+  if (!ArrayBuffer.isView(value)) return Buffer.from(value);
   return Buffer.from(value.buffer, value.byteOffset, value.byteLength);
 }
 

@@ -1,5 +1,6 @@
 import {
   canonicalHost,
+  isBytes,
   isLinkLocalV6,
   isReachableHost,
   LINK_LOCAL_PROBLEM,
@@ -74,7 +75,7 @@ export function queueBroadcast(
   const { key, finished } = options;
   const isKey = key === undefined || typeof key === 'string';
   const isNotice = finished === undefined || typeof finished === 'function';
-  if (!(message instanceof Uint8Array) || !isKey || !isNotice) {
+  if (!isBytes(message) || !isKey || !isNotice) {
     const text = 'a broadcast must be a Uint8Array; key must be a string and finished a function';
     throw new StateError('ERR_ARGUMENT_INVALID', text, { key });
   }

@@ -20,6 +20,7 @@ import {
   parseJoinTarget,
   resolveJoinTarget,
 } from './join-targets.ts';
+import { RankedQueue } from './ranked-queue.ts';
 import type { SeedSurvey } from './seed-survey.ts';
 import { isOwnAddress } from './seed-survey.ts';
 
@@ -94,7 +95,8 @@ interface Search {
 export class Joiner {
   readonly #context: JoinContext;
   readonly #hooks: JoinerHooks;
-  readonly #waiting: Step[];
+  /** Lookups and named ports come first. Of a range the low ports are the likely ones, so all hosts' go before any high one. */
+  readonly #waiting = new RankedQueue<Step>();
   readonly #running = new Set<Step>();
   readonly #slots = new Map<Step, Timer>();
   readonly #failures: JoinFailure[] = [];
@@ -112,7 +114,7 @@ export class Joiner {
     this.#context = context;
     this.#hooks = hooks;
     this.#isPartial = hooks.isPartial ?? false;
-    this.#waiting = targets.map((target) => ({ target, to: null }));
+    for (const target of targets) this.#waiting.push({ target, to: null }, 0);
   }
 
   /** Whether this node has turned out to be among the targets. */
@@ -125,8 +127,9 @@ export class Joiner {
     // A lookup may end, and add steps, before it returns.
     if (this.#isStarting || this.#isOver) return;
     this.#isStarting = true;
-    while (this.#slots.size < SLOT_COUNT && this.#waiting.length > 0) {
-      const step = this.#waiting.shift() as Step;
+    while (this.#slots.size < SLOT_COUNT) {
+      const step = this.#waiting.shift();
+      if (step === undefined) break;
       const isKnown = step.search?.hasPeer === true;
       if (step.to !== null && (isKnown || this.#hooks.isWanted?.(step.to) === false)) {
         if (step.search !== undefined) step.search.open -= 1;
@@ -168,12 +171,11 @@ export class Joiner {
           ports.length === 0
             ? undefined
             : { open: 1 + ports.length, error: null, isFound: false, hasPeer: false };
-        for (const port of [to.port, ...ports]) {
-          this.#waiting.push({ target: step.target, to: { host: to.host, port }, search });
+        for (const [at, port] of [to.port, ...ports].entries()) {
+          const contact = { target: step.target, to: { host: to.host, port }, search };
+          this.#waiting.push(contact, search === undefined ? 0 : 1 + at);
         }
       }
-      // The low ports are the likely ones, so every host's come before any host's high ones.
-      if (ports.length > 0) this.#waiting.sort((a, b) => (a.to?.port ?? 0) - (b.to?.port ?? 0));
       this.#end(step, error);
     });
   }

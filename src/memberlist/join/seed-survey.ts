@@ -16,6 +16,7 @@ import { commonPort } from '../member-context.ts';
 import { isMember } from '../members/member.ts';
 import type { JoinTarget } from './join-targets.ts';
 import { hasPort, parseJoinTarget } from './join-targets.ts';
+import { seedMistake } from './seed-mistakes.ts';
 import type { ListOrigin } from './seed-source.ts';
 
 /*
@@ -100,6 +101,7 @@ export class SeedSurvey {
   setTargets(targets: readonly JoinTarget[]): void {
     this.#targets = [...targets];
     const names = targets.map((target) => this.#endpointOf(target).host).filter(isDnsName);
+    this.#warnOfMistakes(names.filter((name) => !this.#answers.has(name)));
     this.#answers = new Map(names.map((name) => [name, this.#answers.get(name) ?? null]));
     for (const name of this.#failures.keys())
       if (!this.#answers.has(name)) this.#failures.delete(name);
@@ -289,6 +291,14 @@ export class SeedSurvey {
       if (outcome !== 'silent' && !this.mayHideWorker(dialled)) return [];
       return [{ kind: 'silent', text: `the seed ${seed} has not answered${FAILED_THERE}` }];
     });
+  }
+
+  /** Such a name is still looked up, because a resolver of the application may know it. */
+  #warnOfMistakes(names: readonly string[]): void {
+    for (const name of names) {
+      const mistake = seedMistake(name);
+      if (mistake !== null) this.#context.warn.mistakenSeed(name, mistake);
+    }
   }
 
   #record(address: Address, error: GossipError | null, isAstray = false): void {

@@ -1,5 +1,6 @@
 import type { RingKey } from '../../codec/index.ts';
 import { equalBytes } from '../../codec/index.ts';
+import { KeySet } from './key-set.ts';
 import type { Revocations, RotationState } from './key-state.ts';
 import { isUnderWay, NO_ROTATION } from './key-state.ts';
 import type { KeyRole } from './key-table.ts';
@@ -213,7 +214,8 @@ export function isSameList(a: readonly RingKey[], b: readonly RingKey[]): boolea
 
 /** The keys of a list that another list lacks. */
 export function without(keys: readonly RingKey[], others: readonly RingKey[]): RingKey[] {
-  return keys.filter((key) => !includesKey(others, key));
+  const known = new KeySet(others);
+  return keys.filter((key) => !known.has(key));
 }
 
 /** The fingerprints of keys. */

@@ -1,4 +1,5 @@
 import type { RingKey } from '../../codec/index.ts';
+import { KeySet } from './key-set.ts';
 import type { Revocations } from './key-state.ts';
 import { isUnderWay, newest } from './key-state.ts';
 import type { KeyCause, KeyRole } from './key-table.ts';
@@ -27,6 +28,19 @@ import {
 
 /** Applies one row of `key-table.ts` to each of some keys. */
 export function move(keys: MemberKeys, cause: KeyCause, moved: readonly RingKey[]): MemberKeys {
+  const role = nextRole('absent', cause, false);
+  if (role !== 'own' && role !== 'added') return moveEach(keys, cause, moved);
+  // Each single move copies the held keys. Once the operator has a key, further new ones are only appended, so a long
+  // list needs one copy.
+  const known = new KeySet([...keys.held.map(({ key }) => key), ...keys.sendable]);
+  const isNew = moved.map((key) => known.add(key) && !isRevoked(keys, key.fingerprint));
+  const firstNew = isNew.lastIndexOf(false) + 1;
+  const begun = moveEach(keys, cause, moved.slice(0, firstNew + 1));
+  const rest = moved.slice(firstNew + 1).map((key) => ({ key, role }));
+  return rest.length === 0 ? begun : { ...begun, held: [...begun.held, ...rest] };
+}
+
+function moveEach(keys: MemberKeys, cause: KeyCause, moved: readonly RingKey[]): MemberKeys {
   return moved.reduce((before, key) => {
     const role = roleOf(before, key);
     const next = nextRole(role, cause, isSendable(before, key));
@@ -84,7 +98,7 @@ export function addFetchedToRing(keys: MemberKeys, fetched: RingKey): MemberKeys
  * second key is always the one that encrypted before.
  */
 export function setRing(keys: MemberKeys, wanted: readonly RingKey[], { now }: Moment): MemberKeys {
-  const kept = keys.ring.filter((key) => includesKey(wanted, key));
+  const kept = without(keys.ring, without(keys.ring, wanted));
   const ring = distinct([...wanted.slice(0, 1), ...kept, ...wanted]);
   const isSwitch = ring[0] !== undefined && !isSameKey(ring[0], keys.ring[0]);
   return isSwitch ? { ...keys, ring, usedSince: now, isByHand: false } : { ...keys, ring };
@@ -170,7 +184,7 @@ function placed(
   const others = held.filter((each) => !isSameKey(each.key, key));
   if (role === 'absent') return others;
   if (isOperators(before))
-    return held.map((each) => (others.includes(each) ? each : { key, role }));
+    return held.map((each) => (isSameKey(each.key, key) ? { key, role } : each));
   const all = [...others, { key, role }];
   const learnt = all.filter((each) => each.role === 'learnt');
   const kept = newest(learnt, MAX_LEARNT_KEYS);
@@ -198,7 +212,8 @@ function withCount(keys: MemberKeys, fingerprint: string, count: number): Member
 }
 
 function distinct(keys: readonly RingKey[]): RingKey[] {
-  return keys.filter((key, at) => !includesKey(keys.slice(0, at), key));
+  const seen = new KeySet();
+  return keys.filter((key) => seen.add(key));
 }
 
 function isOperators(role: KeyRole): boolean {

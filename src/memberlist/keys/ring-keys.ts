@@ -13,7 +13,7 @@ import type { Uses } from '../member-context.ts';
 import { isMember } from '../members/member.ts';
 import type { KeysContext } from './cluster-keys.ts';
 
-type Context = Uses<'config' | 'endpoints' | 'keyring' | 'ports' | 'table'> & KeysContext;
+type Context = Uses<'config' | 'endpoints' | 'keyring' | 'ports' | 'table' | 'warn'> & KeysContext;
 
 /** Describes a key without exposing the key itself. */
 export interface RingKeyInfo {
@@ -51,7 +51,8 @@ export class RingKeys {
 
   /**
    * Adds a key for decryption only. It is never sent to another member. Adding a key twice has no effect. If the member had no keys, this
-   * one becomes the primary key and encryption starts.
+   * one becomes the primary key and encryption starts. That cuts it off from members without the key, so it raises
+   * `WARN_USAGE` if it has peers.
    *
    * @param key - copied
    * @throws CryptoError with `ERR_KEY_INVALID`
@@ -136,7 +137,7 @@ export class RingKeys {
   }
 
   #apply(call: KeyringCall): void {
-    const { clusterKeys, ports } = this.#context;
+    const { clusterKeys, ports, table, warn } = this.#context;
     const before = clusterKeys.shared.keys;
     const { keys } = clusterKeys.shared.apply(call);
     const isSame =
@@ -145,6 +146,7 @@ export class RingKeys {
     const names = namesOf(keys.ring);
     const fields = { change: call.type, primary: names[0], keys: names };
     ports.logger.info(fields, 'the keyring was changed by hand');
+    if (before.ring.length === 0 && table.memberCount() > 1) warn.firstKeyBesidePeers();
   }
 
   /** After a rotation the operator's key no longer encrypts, but every start still needs it. */

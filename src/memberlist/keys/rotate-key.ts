@@ -4,6 +4,7 @@ import {
   checkFields,
   checkWait,
   CryptoError,
+  isBytes,
   StateError,
   TimeoutError,
 } from '../../runtime/index.ts';
@@ -41,7 +42,7 @@ export async function rotateKey(
   waiters: Waiters,
   options: RotateKeyOptions,
 ): Promise<KeyRotationResult> {
-  if (options instanceof Uint8Array || typeof (options as unknown) === 'string') {
+  if (isBytes(options) || typeof (options as unknown) === 'string') {
     const text =
       'rotateKey takes options: call rotateKey({ key }), or rotateKey() for a random key';
     throw new StateError('ERR_ARGUMENT_INVALID', text, { argument: 'options' });

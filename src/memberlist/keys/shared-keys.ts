@@ -106,13 +106,8 @@ export class SharedKeys {
   #fillKeyring(): void {
     const { keyring } = this.#context;
     const { ring } = this.#keys;
-    const [primary] = ring;
-    if (primary !== undefined && !isSameList(ring, keyring.entries())) {
-      const all = ring.map(({ bytes }) => bytes);
-      keyring.replace(all, primary.bytes);
-      // Each `use` moves a key to the front, so this leaves the keys in our order.
-      for (const bytes of all.toReversed()) keyring.use(bytes);
-    }
+    if (ring.length > 0 && !isSameList(ring, keyring.entries()))
+      keyring.install(ring.map(({ bytes }) => bytes));
     keyring.alsoOpen(without(decryptingKeys(this.#keys), ring));
   }
 

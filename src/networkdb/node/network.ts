@@ -17,10 +17,11 @@ import { Service } from '../messages/services/service.ts';
 import { spaceOf, spacesOf } from '../store/spaces.ts';
 import type { FlushOptions, FlushResult } from '../replication/flush/flush.ts';
 import { flush } from '../replication/flush/flush.ts';
+import type { NameIfInputDiffers, SchemaTable } from '../tables/schema-table.ts';
 import type { TableOptions } from '../tables/table.ts';
 import { Table } from '../tables/table.ts';
 import { TRACING } from '../tracing/events.ts';
-import type { TableCodec } from '../replica/values/codecs.ts';
+import type { SchemaCodec, TableCodec } from '../replica/values/codecs.ts';
 import { bytes } from '../replica/values/codecs.ts';
 import type { Change } from '../replica/watch/change.ts';
 import { readBytes } from '../replica/watch/change.ts';
@@ -143,6 +144,12 @@ export class Network {
    * differs in whether it has `ttlMs`
    */
   table(name: string): Table<Uint8Array>;
+  /** Opens a table whose schema has defaults or transforms, so that writes take the schema's input type. */
+  table<T, Input>(
+    name: NameIfInputDiffers<T, Input>,
+    codec: SchemaCodec<T, Input>,
+    options?: TableOptions,
+  ): SchemaTable<T, Input>;
   /** Opens a table whose values are encoded with `codec`. */
   table<T>(name: string, codec: TableCodec<T>, options?: TableOptions): Table<T>;
   table(

@@ -53,13 +53,13 @@ export class Failures {
   }
 
   /** Counts and reports a value, message or request that a codec could not read. @param from - its writer */
-  unreadable(place: Place, from: string, error: GossipError): void {
+  unreadable(place: Place, from: string, error: GossipError, key?: string): void {
     this.countUnreadable(place);
     if (place.kind === 'service') {
       const text = `the service ${place.name} could not read a request`;
       this.#serviceLog.error(unreadableFields(place, from, error), text);
     } else if (place.kind === 'channel') this.#parts.warn.unreadableMessage(place, from, error);
-    else this.#parts.warn.unreadableValue(place, from, error);
+    else this.#parts.warn.unreadableValue(place, from, error, key);
   }
 
   /** Counts an unreadable value. Call it directly if the error goes to a local caller or to `onUnreadable`. */

@@ -123,8 +123,9 @@ function mixBytes(bytes: Uint8Array, start: number, end: number): void {
 
 function mixValue(value: KeptBytes | BytePlace): void {
   if (typeof value === 'string') return void mixText(value, left, right);
-  const { bytes, start, end } =
-    value instanceof Uint8Array ? { bytes: value, start: 0, end: value.length } : value;
+  const { bytes, start, end } = ArrayBuffer.isView(value)
+    ? { bytes: value, start: 0, end: value.length }
+    : value;
   if (end - start <= MAX_TEXT_BYTES) return mixBytes(bytes, start, end);
   // A long value is never stored as text, so it can be hashed four bytes at a time.
   const view = new DataView(bytes.buffer, bytes.byteOffset, end);

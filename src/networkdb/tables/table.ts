@@ -25,6 +25,7 @@ import type { Subscription } from '../replica/watch/subscription.ts';
 import { subscribe } from '../replica/watch/subscription.ts';
 import type { Watch } from '../replica/watch/watch.ts';
 import type { Writer, WritersPolicy } from '../replication/local-writes/writer.ts';
+import { withEntry } from '../warnings.ts';
 import { cached } from './table-cache.ts';
 import type { KeyRange, TableEntry } from './table-snapshot.ts';
 import { checkRange, GET_FIELDS, readEntry, scan, TableSnapshot } from './table-snapshot.ts';
@@ -201,7 +202,8 @@ export class Table<T> {
       onUnreadable &&
       guarded(onUnreadable, (error) => failures.listenerThrew('onUnreadable', error, place));
     const read = readWith(codec, (unreadable) => {
-      if (tell === undefined) return failures.unreadable(place, unreadable.owner, unreadable.error);
+      const { owner, error, key } = unreadable;
+      if (tell === undefined) return failures.unreadable(place, owner, error, key);
       failures.countUnreadable(place);
       tell(unreadable);
     });
@@ -214,7 +216,7 @@ export class Table<T> {
    * @throws StateError `ERR_ENTRY_EXISTS`, and what {@link Table.set} throws
    */
   create(key: string, value: T, options?: WriteOptions): void {
-    this.#parts.writer.create(this.#at(key), this.#encode(value, options));
+    this.#parts.writer.create(this.#at(key), this.#encode(key, value, options));
   }
 
   /**
@@ -223,7 +225,7 @@ export class Table<T> {
    * @throws StateError `ERR_ENTRY_NOT_FOUND`, and what {@link Table.set} throws
    */
   update(key: string, value: T, options?: WriteOptions): void {
-    this.#parts.writer.update(this.#at(key), this.#encode(value, options), this.#writers);
+    this.#parts.writer.update(this.#at(key), this.#encode(key, value, options), this.#writers);
   }
 
   /**
@@ -235,7 +237,7 @@ export class Table<T> {
    * `ERR_CLOSED`; the table is left unchanged
    */
   set(key: string, value: T, options?: WriteOptions): void {
-    this.#parts.writer.set(this.#at(key), this.#encode(value, options), this.#writers);
+    this.#parts.writer.set(this.#at(key), this.#encode(key, value, options), this.#writers);
   }
 
   /**
@@ -460,8 +462,8 @@ export class Table<T> {
   }
 
   /** Encodes a value as it is stored. */
-  #encode(value: T, options: WriteOptions | undefined): Uint8Array {
-    const bytes = encodeMessage(this.#codec, value);
+  #encode(key: string, value: T, options: WriteOptions | undefined): Uint8Array {
+    const bytes = this.#bytesOf(key, value);
     if (hasReturnedNothing(this.#codec))
       this.#parts.state.warn.schemaReturnsNothing(networkOf(this.#space), this.name);
     refuseBareTime('write', options);
@@ -470,6 +472,16 @@ export class Table<T> {
       if (options?.ttlMs === undefined && options?.expiresAt === undefined) return bytes;
     } else if (options !== undefined) checkOptions('write', options, WRITE_RULES);
     return withDeadline(bytes, this.#deadline('write', options));
+  }
+
+  #bytesOf(key: string, value: T): Uint8Array {
+    try {
+      return encodeMessage(this.#codec, value);
+    } catch (error) {
+      const entry = { network: networkOf(this.#space), table: this.name, key };
+      const isSecret = this.#parts.state.warn.hidesKeysOf(entry.network, entry.table);
+      throw isSecret ? error : withEntry(error as StateError, entry);
+    }
   }
 
   /** The deadline that checked options ask for. */

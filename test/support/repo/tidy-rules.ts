@@ -80,6 +80,7 @@ function directionProblem(edge: ImportEdge): string | null {
   }
   if (doorOf(edge.from) === doorOf(edge.to)) return null;
   if (from === 'codec' && edge.to === 'src/runtime/errors.ts') return null;
+  if (from === 'codec' && edge.to === 'src/runtime/bytes.ts') return null;
   if (from === 'codec' && edge.to === 'src/runtime/random.ts' && edge.isTypeOnly) return null;
   if (!LAYERS.includes(from)) return `the folder ${from} has no rule`;
   const below = MAY_ONLY_USE[from] ?? LAYERS.slice(LAYERS.indexOf(from));

@@ -1,6 +1,7 @@
 import type { KeptBytes } from '../../../codec/index.ts';
 import { arrayOf, bytesOf, NO_BYTES, slabText } from '../../../codec/index.ts';
 import {
+  isBytes,
   isThenable,
   refusePromise,
   StateError,
@@ -23,10 +24,16 @@ export interface TableCodec<T> {
   decode(bytes: Uint8Array): T;
 }
 
+/** The codec of a schema that declares its input type `Input`. Reads return its output type `T`. */
+export type SchemaCodec<T, Input> = TableCodec<T> & {
+  /** Carries the type, and is never set. */
+  readonly '~input'?: Input;
+};
+
 /** The default codec, for raw bytes. */
 export const bytes: TableCodec<Uint8Array> = Object.freeze({
   encode: (value: Uint8Array): Uint8Array => {
-    if (value instanceof Uint8Array) return value;
+    if (isBytes(value)) return value;
     throw new StateError(
       'ERR_TABLE_CODEC',
       'a value must be bytes unless its table or channel has a codec, such as json()',
@@ -86,16 +93,32 @@ type YupValidator<T> = {
   validateSync(value: unknown): T;
 };
 
+/** How a Standard Schema declares what it accepts and returns. */
+type DeclaresTypes<Input, Output> = {
+  readonly '~standard': {
+    readonly types?: { readonly input: Input; readonly output: Output } | undefined;
+  };
+};
+
+// All overloads have the same type parameters, or TypeScript would infer no parameters for a fake of this function.
+// The second names Ajv's type too, so that a wrapper that takes only that still has this type.
 // The overloads are those of a method, so that a wrapper that takes only a `Schema` has this type too. Ajv's type is
 // written out, because an interface would give a generic argument, as in `json(load())`, no type to infer from.
 /* eslint-disable @typescript-eslint/unified-signatures -- one signature would infer `T` from any type guard, as if it were Ajv's */
+/* eslint-disable @typescript-eslint/no-unnecessary-type-parameters, @typescript-eslint/no-unused-vars -- see above for `_Input` */
 /** @function */
 export const json: {
   /** Creates a codec for JSON values that a compiled validator of Ajv checks. */
-  call<T>(schema: {
+  call<T, _Input = never>(schema: {
     (value: unknown): value is T;
     readonly schema: object | boolean;
   }): TableCodec<T>;
+  /** Creates a codec for JSON values that a Standard Schema checks. A table then also takes the schema's input type. */
+  call<T, Input = never>(
+    schema:
+      | (Schema<T> & DeclaresTypes<Input, T>)
+      | { (value: unknown): value is T; readonly schema: object | boolean },
+  ): SchemaCodec<T, Input>;
   /**
    * Creates a codec for JSON values, stored as UTF-8.
    *
@@ -103,9 +126,9 @@ export const json: {
    * result. Without a schema, values are parsed but not checked against `T`
    * @throws StateError `ERR_ARGUMENT_INVALID` if the schema has an unsupported form
    */
-  call<T>(schema?: Schema<T> | YupValidator<T>): TableCodec<T>;
+  call<T, _Input = never>(schema?: Schema<T> | YupValidator<T>): TableCodec<T>;
   /** The same, for a wrapper that passes on any of them. */
-  call<T>(
+  call<T, _Input = never>(
     schema?:
       | Schema<T>
       | YupValidator<T>
@@ -113,13 +136,13 @@ export const json: {
   ): TableCodec<T>;
   /** The same as a value. TypeScript infers no `T` in `schemas.map(json)`, so write `json<T>` to have it checked. */
   // eslint-disable-next-line @typescript-eslint/no-explicit-any -- programs assign the result to codecs of their own types
-  call<T>(schema?: Schema<T>): TableCodec<unknown extends T ? any : T>;
+  call<T, _Input = never>(schema?: Schema<T>): TableCodec<unknown extends T ? any : T>;
 }['call'] = function json<T>(schema?: object): TableCodec<T> {
   return schema === undefined
     ? (PLAIN_JSON as TableCodec<T>)
     : createJson(checkOf(schema as Schema<T>), typeof schema === 'function');
 };
-/* eslint-enable @typescript-eslint/unified-signatures */
+/* eslint-enable @typescript-eslint/unified-signatures, @typescript-eslint/no-unnecessary-type-parameters, @typescript-eslint/no-unused-vars */
 
 /** Whether a codec runs code of the application: it is the application's own, or has a schema. */
 export function runsHostCode(codec: TableCodec<unknown>): boolean {
@@ -192,7 +215,7 @@ export function encodeMessage<T>(codec: TableCodec<T>, value: T): Uint8Array {
 export function encodeValue<T>(codec: TableCodec<T>, value: T): Uint8Array {
   try {
     const encoded: unknown = refusePromise('encode', codec.encode(value));
-    if (encoded instanceof Uint8Array) return encoded;
+    if (isBytes(encoded)) return encoded;
     throw new TypeError(`a codec's encode must return a Uint8Array, got ${typeof encoded}`);
   } catch (error) {
     throw codecError('encode', error);
