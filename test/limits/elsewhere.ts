@@ -58,6 +58,11 @@ export const ELSEWHERE: Readonly<Record<string, readonly Test[]>> = {
   links: [[PARTS, 'keeps 4,096 links']],
   // Every member gets its stream.
   'streams to members without a link': [[PARTS, '32 streams at once']],
+  // The messages that waited or were reset are sent, and the joins have their tables.
+  'connections of bulk syncs to one peer': [
+    ['networkdb/replication/repair/sync-streams', 'only so many at once'],
+    ['networkdb/replication/repair/many-networks', 'joiners take turns'],
+  ],
   // All members show all entries, and nothing waits.
   'corrections waiting after a conflict or restart': [[OWNERS, 'thousands of pending rewrites']],
   // The owner rewrites every entry in the end.
