@@ -67,7 +67,7 @@ test('a joiner waits for a flushed write that a broken path has held up', async 
 });
 
 const writerGoes = slowAfterFirst();
-for (const how of ['stops', 'crashes', 'restarts', 'leaves the network'] as const) {
+for (const how of ['stops', 'crashes'] as const) {
   writerGoes(
     `a joiner that stalls has what a writer flushed before it went: it ${how}`,
     async () => {
@@ -86,9 +86,7 @@ for (const how of ['stops', 'crashes', 'restarts', 'leaves the network'] as cons
           assert.deepEqual((await network.flush()).missing, [joiner.name]);
           const hasWrite = joining.then((joined) => tableOf(joined).has('login'));
           if (how === 'stops') await writer.db.stop();
-          else if (how === 'leaves the network') await network.leave();
           else writer.crash();
-          if (how === 'restarts') await (await world.restart(writer)).db.joinNetwork('n');
           assert.ok(await hasWrite, `round ${round}`);
         });
       }

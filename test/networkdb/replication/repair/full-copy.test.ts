@@ -2,10 +2,11 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
+import { Sidecar } from '../../../../sim/clusters/sidecar.ts';
 import type { SimNode, World } from '../../../../src/simulator/index.ts';
 import { simulate } from '../../../../src/simulator/index.ts';
 import { atMost } from '../../../support/costs.ts';
-import { slow } from '../../../support/slow.ts';
+import { slow, slowAfterFirst } from '../../../support/slow.ts';
 import type { Member } from '../outboxes/members.ts';
 import { counted, fill, memberOf, withMembers } from '../outboxes/members.ts';
 
@@ -57,22 +58,20 @@ function stutter(node: SimNode): void {
   node.pause(400);
 }
 
+const stutters = slowAfterFirst();
 for (const sickCount of [1, 2]) {
-  (sickCount === 1 ? test : slow)(
-    `a joiner leaves sources that stutter for a faster one: ${sickCount} of 3`,
-    async () => {
-      await withTables(3, async (world, members) => {
-        const tookMs = await timeJoin(
-          world,
-          members,
-          ...Array.from({ length: sickCount }, () => stutter),
-        );
-        atMost(tookMs, 2_000 + 4_000 * sickCount, 'ms');
-        assert.equal(counted(members, 'tables.sync.tooSlow'), sickCount);
-        assert.equal(counted(members, 'tables.sync.answerFailed'), 0);
-      });
-    },
-  );
+  stutters(`a joiner leaves sources that stutter for a faster one: ${sickCount} of 3`, async () => {
+    await withTables(3, async (world, members) => {
+      const tookMs = await timeJoin(
+        world,
+        members,
+        ...Array.from({ length: sickCount }, () => stutter),
+      );
+      atMost(tookMs, 2_000 + 4_000 * sickCount, 'ms');
+      assert.equal(counted(members, 'tables.sync.tooSlow'), sickCount);
+      assert.equal(counted(members, 'tables.sync.answerFailed'), 0);
+    });
+  });
 }
 
 slow(
@@ -110,7 +109,10 @@ slow('a source that is only distant is kept', async () => {
 
 test('a joiner waits for no timeout if the connections of its answer are reset', async () => {
   await withTables(2, async (world, members) => {
-    const tookMs = await timeJoin(world, members, (node) => node.runtime.transport.resetStreams());
+    const tookMs = await timeJoin(world, members, (node) => {
+      const endsAt = world.now + 100;
+      new Sidecar(node).resets = () => world.now < endsAt;
+    });
     atMost(tookMs, 1_000, 'ms');
   });
 });
