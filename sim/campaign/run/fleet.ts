@@ -214,10 +214,9 @@ export class Fleet {
    * Joins the cluster, retrying until it succeeds or the process ends.
    *
    * @param from - chooses the seeds
-   * @param onRefused - hears for how long the seeds have refused the process's keys, once the faults have ended
    * @throws the last error, if the seeds still refuse the process's keys minutes after the faults have ended
    */
-  async join(vessel: Vessel, from = 0, onRefused?: (forMs: number) => void): Promise<void> {
+  async join(vessel: Vessel, from = 0): Promise<void> {
     const { world, settings, vessels } = this;
     let refusedSince: number | null = null;
     for (let at = from; vessels.includes(vessel); at = 0) {
@@ -235,7 +234,6 @@ export class Fleet {
         if (this.#isCalm && isRefusedForKey(error)) {
           refusedSince ??= world.now;
           if (world.now - refusedSince > MAX_REFUSED_MS) throw error;
-          onRefused?.(world.now - refusedSince);
         }
         await world.sleep(JOIN_AGAIN_MS);
       }

@@ -1,4 +1,3 @@
-import { keyFingerprint } from '../../../src/codec/public.ts';
 import type { Table } from '../../../src/networkdb/index.ts';
 import { NetworkDB, utf8 } from '../../../src/networkdb/index.ts';
 import { randomBelow, randomFraction, SeededRandom } from '../../../src/runtime/index.ts';
@@ -28,8 +27,6 @@ const VAULT = 'vault';
 const STEP_MS = 3_000;
 /** The manual's half a minute. */
 const WORTHLESS_MS = 30_000;
-/** The operator looks into a join that has been refused for this long. */
-const NOTICED_MS = 30_000;
 const MAX_LOSS_RATE = 0.1;
 /** In each step, about this many members are disturbed, however large the cluster is. */
 const DISTURBED = 1.5;
@@ -149,33 +146,12 @@ class KeyChange {
       disk.hasReadOnlyKeys = this.#happens(1 / 2);
       disk.set(KEY_FILE, keys.map(textOf).join(''));
     }
-    const hasSavedKeys = disk.get(KEY_FILE)?.includes('networkdb-keys 2') === true;
     const vessel = await fleet.start({ disk, keys });
-    await fleet.join(vessel, 0, (forMs) => {
-      if (way === 'files' && hasSavedKeys && forMs >= NOTICED_MS) this.#catchUpWith(vessel, keys);
-    });
+    await fleet.join(vessel, 0);
     for (const network of fleet.networks) fleet.enter(vessel, network, 0);
     await vaultOf(vessel.node.db);
     if (overlaps) await this.#end(member);
     return vessel;
-  }
-
-  /**
-   * The cure for "A restart while step 2 waits" in docs/reference/keys.md: step 3 in the other members' files. It is
-   * applied only to that case, so that any other lasting refusal fails the run.
-   */
-  #catchUpWith(restarted: Vessel, [first, second]: Keys): void {
-    if (first === this.#old || second !== undefined) return;
-    const fleet = this.#fleet;
-    const [old, next] = [keyFingerprint(this.#old), keyFingerprint(first)];
-    const others = fleet.vessels.filter((vessel) => vessel !== restarted);
-    const waitsUnderRotatedKey = (vessel: Vessel): boolean => {
-      const [primary, ...accepted] = ringOf(vessel);
-      return primary !== old && accepted.includes(next);
-    };
-    if (ringOf(restarted).join() !== next || !others.every(waitsUnderRotatedKey)) return;
-    fleet.world.note(`step 3 is taken in all key files, because ${restarted.node.name} is refused`);
-    for (const { disk } of others) disk.set(KEY_FILE, textOf(first));
   }
 
   /** A member crashes only if the others have all writes, so that none may be lost. */
@@ -208,10 +184,6 @@ class KeyChange {
   #happens(share: number): boolean {
     return randomFraction(this.#random) < share;
   }
-}
-
-function ringOf({ node }: Vessel): readonly string[] {
-  return node.db.keyring.list().map(({ fingerprint }) => fingerprint);
 }
 
 function callKeyring({ node: { db } }: Vessel, before: readonly Uint8Array[], keys: Keys): void {

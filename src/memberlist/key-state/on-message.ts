@@ -203,11 +203,12 @@ function heeds(keys: MemberKeys, { message, seal }: Heard): boolean {
 }
 
 /**
- * Whether a member has started without the old key while step 2 in our key file still waits for somebody. That member
- * cannot read us, and shows that the operator has gone on to step 3.
+ * Whether a member has finished the change, or has started without the old key, while step 2 in our key file still waits
+ * for somebody. That member cannot read us and cannot go back, so we must go on to step 3 too.
  */
 function showsLastStep(keys: MemberKeys, { message, seal }: Heard): boolean {
   if (!isSameKey(seal, targetKey(keys)) || !includesKey(operatorKeys(keys), seal)) return false;
+  if (message.state.step === 'removed' && message.state.newKey === seal.fingerprint) return true;
   const old = primaryKey(keys);
   return (
     !isSendable(keys, old) && message.inventory?.operatorKeys.includes(old.fingerprint) === false

@@ -3,10 +3,10 @@ import { test } from 'node:test';
 
 import { MemoryFiles } from '../../../src/simulator/index.ts';
 import type { KeyNode } from '../../support/key-cluster.ts';
-import { assertRing, countOf, KEY_FILE, KeyCluster, listOf } from '../../support/key-cluster.ts';
+import { assertRing, KEY_FILE, KeyCluster, listOf } from '../../support/key-cluster.ts';
 import { NEW, OLD } from '../../support/key-events.ts';
 
-/* The limit "A restart while step 2 waits" in docs/reference/keys.md, and its cure. */
+/* "A restart while step 2 waits" in docs/reference/keys.md: the restarted member has finished the change alone. */
 
 const READ_MS = 3000;
 const STEP_2 = listOf(NEW, OLD);
@@ -14,9 +14,8 @@ const STEP_3 = listOf(NEW);
 
 interface Scene {
   readonly cluster: KeyCluster;
-  /** The member that keeps running, and its disk. */
+  /** The member that keeps running. */
   readonly seed: KeyNode;
-  readonly seedFiles: MemoryFiles;
   /** The member that restarts, and its disk. */
   readonly node: KeyNode;
   readonly files: MemoryFiles;
@@ -40,7 +39,7 @@ async function waitAtStep2({ isRotated }: { isRotated: boolean }): Promise<Scene
   cluster.runFor(READ_MS);
   edit(listOf(OLD, NEW));
   edit(STEP_2);
-  return { cluster, seed, seedFiles, node, files, holder };
+  return { cluster, seed, node, files, holder };
 }
 
 async function restartAfterUnheardStep3({ cluster, files, node }: Scene): Promise<KeyNode> {
@@ -50,7 +49,7 @@ async function restartAfterUnheardStep3({ cluster, files, node }: Scene): Promis
   cluster.runFor(READ_MS);
   await cluster.settle(node.member.close());
   const restarted = await cluster.start([], { files });
-  // Time to look up the seeds. A join that begins before the first timer still has the rotated key, and succeeds.
+  // Time to look up the seeds. A join that begins before the first timer still has the rotated key.
   cluster.runFor(10);
   return restarted;
 }
@@ -67,34 +66,19 @@ for (const [how, restart] of [
   ['stopped before its step 3 was heard', restartAfterUnheardStep3],
   ['ran alone after a restart at step 2', restartAndStayAlone],
 ] as const) {
-  test(`a member that ${how} is refused under a rotated key, until the others take step 3`, async () => {
-    const scene = await waitAtStep2({ isRotated: true });
-    const { cluster, holder, seed, seedFiles } = scene;
-    const restarted = await restart(scene);
-    const join = () => cluster.settle(restarted.member.join([seed.host]));
-    await assert.rejects(join(), /this node is at another step/);
-    cluster.runFor(60_000);
-    await assert.rejects(join(), /this node is at another step/);
-    assert.ok(countOf(seed.warnings, new RegExp(`^WARN_KEY_ROTATION .*${holder.member.name}`)) > 0);
-
-    seedFiles.set(KEY_FILE, STEP_3);
-    cluster.runFor(READ_MS);
-    await join();
-    cluster.runFor(30_000);
-    for (const each of [seed, restarted]) assertRing(each, NEW);
-    await assert.rejects(cluster.settle(holder.member.join([seed.host])));
-    await cluster.close();
-  });
-
-  test(`a member that ${how} joins if the others have not rotated`, async () => {
-    const scene = await waitAtStep2({ isRotated: false });
-    const { cluster, seed } = scene;
-    const restarted = await restart(scene);
-    await cluster.settle(restarted.member.join([seed.host]));
-    cluster.runFor(30_000);
-    for (const each of [seed, restarted]) assertRing(each, NEW);
-    await cluster.close();
-  });
+  for (const isRotated of [true, false]) {
+    const key = isRotated ? 'a rotated key' : 'the old key';
+    test(`a member that ${how} joins while step 2 waits under ${key}`, async () => {
+      const scene = await waitAtStep2({ isRotated });
+      const { cluster, holder, seed } = scene;
+      const restarted = await restart(scene);
+      await cluster.settle(restarted.member.join([seed.host]));
+      cluster.runFor(30_000);
+      for (const each of [seed, restarted]) assertRing(each, NEW);
+      await assert.rejects(cluster.settle(holder.member.join([seed.host])));
+      await cluster.close();
+    });
+  }
 }
 
 test('a process whose file has only the new key joins while step 2 waits under a rotated key', async () => {
