@@ -1,4 +1,5 @@
 import type { RingKey } from '../../codec/index.ts';
+import { equalBytes } from '../../codec/index.ts';
 import type { GossipError, Timer } from '../../runtime/index.ts';
 import { randomFraction, StateError } from '../../runtime/index.ts';
 import { listed } from '../warner.ts';
@@ -40,7 +41,7 @@ interface Order extends NewRotation {
  *
  * Invariant: no member takes a step until all have taken the previous one, so members can always
  * decrypt each other's traffic. Only the rotations that `#patienceMs()` names go on without a silent member.
- * A process that joins in the middle of a long step is told of it, but not waited for, or a crash loop would hold the step for ever.
+ * A process that joins or restarts in the middle of a long step is told of it, but not waited for, or a crash loop would hold the step for ever.
  *
  * One member drives. It sends its state to each member until that member echoes it, then takes the next step.
  * There is no election: any member takes over if the driver is silent for a few seconds. Two drivers are
@@ -56,8 +57,8 @@ export class RotationDriver {
   readonly #tokens = new Map<MemberRecord, number>();
   /** Tokens of the members that have reached our state. */
   readonly #followed = new Set<number>();
-  /** The step waits for the members whose tokens are below this. */
-  #awaitedTokens: number | null = null;
+  /** The processes for which the step waits: the start id of each member. */
+  #awaited: ReadonlyMap<MemberRecord, Uint8Array> | null = null;
   /** Members still to contact in this round. */
   #round: MemberRecord[] = [];
   /** The streams of this step to members that did not answer packets, each with its start and its end. */
@@ -117,7 +118,7 @@ export class RotationDriver {
     this.#takeoverJitter = 1 + randomFraction(random);
     this.#round = [];
     this.#rounds = 0;
-    this.#awaitedTokens = null;
+    this.#awaited = null;
     this.#endStreams();
     const { step } = this.#shared.keys.state;
     for (const order of this.#orders) {
@@ -210,9 +211,9 @@ export class RotationDriver {
     const isOverdue = this.#stepAgeMs() >= this.#patienceMs();
     // In a rotation by file, a new process may lack the key, and nobody may send it.
     const isOpen = isByFile || this.#stepAgeMs() < LATECOMER_MS;
-    const awaited = isOpen ? this.#tokens.size : (this.#awaitedTokens ?? this.#tokens.size);
-    this.#awaitedTokens = awaited;
-    const isWaiting = late.some((record) => (this.#tokens.get(record) ?? 0) < awaited);
+    if (isOpen || this.#awaited === null)
+      this.#awaited = new Map([...this.#tokens.keys()].map((record) => [record, record.startId]));
+    const isWaiting = late.some((record) => this.#isAwaited(record));
     if ((isWaiting || isBlocked) && !isOverdue) return this.#sendState(able, late);
     if (this.#shared.isRotating) {
       this.#shared.apply({ type: 'advance' });
@@ -325,6 +326,11 @@ export class RotationDriver {
   #late(): readonly MemberRecord[] {
     const all = [...this.#tokens.keys()];
     return all.filter((record) => this.#isLate(record) && record.state !== 'left');
+  }
+
+  #isAwaited(record: MemberRecord): boolean {
+    const startId = this.#awaited?.get(record);
+    return startId !== undefined && equalBytes(startId, record.startId);
   }
 
   #isLate(record: MemberRecord): boolean {

@@ -69,6 +69,7 @@ export class Namesake {
     if (address === null || !isMember(listed)) return this.#release();
     if (isOurStart || sameAddress(address, local.address)) {
       if (this.#isAsked(dialled)) this.#release();
+      if (!isOurStart && this.holder === null) this.#context.delegates.bearings?.onPredecessor();
       return;
     }
     const isAlone = !nodes.some((node) => node !== listed && isMember(node));

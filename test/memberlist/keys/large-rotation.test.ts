@@ -16,7 +16,8 @@ const COUNT = 500;
 function driverOfMany() {
   const clock = new VirtualClock();
   const members = Array.from({ length: COUNT }, (_, at) => {
-    return { name: `n${at}`, address: { host: `n${at}` }, state: 'alive', isLocal: false };
+    const [name, startId] = [`n${at}`, new Uint8Array(4)];
+    return { name, address: { host: name }, startId, state: 'alive', isLocal: false };
   });
   const context = {
     delegates: {},

@@ -121,6 +121,7 @@ export function delegatesOf(
         // While the name was held, `hasBroadcasts` hid the queue, and gossip asks again only after a nudge.
         if (!isNameHeld(state.membership)) state.membership.nudge();
       },
+      onPredecessor: () => parts.refuter.predecessorEnded(),
       onSilence: (heard) => ownership.reviewAll(heard),
       onSuspect: () => reconsiderFlushes(parts),
       onRejoin: (witnesses) => parts.rejoined(witnesses),

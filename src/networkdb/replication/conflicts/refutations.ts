@@ -45,6 +45,9 @@ const ANSWERS = { perSecond: 1_000, burst: 4_000 };
 const MAX_HELD = 4_096;
 const MAX_HELD_BYTES = 8_388_608;
 
+/** A program that joins its network right after its cluster does so within this time, and then announces no leave. */
+const REJOIN_MS = 1;
+
 /** Slice budget charged per answer. */
 const ANSWER_BYTES = 1_024;
 
@@ -54,16 +57,17 @@ export class StaleStateRefuter {
   readonly #writer: Writer;
   readonly #clusterGossip: ClusterGossip;
   readonly #limit: TokenBucket;
+  readonly #heldWrites: HeldAnswers;
+  readonly #heldAttachments: HeldAnswers;
   #suspendedUntil = -Infinity;
-  #held: (() => void)[] | null = null;
-  #heldBytes = 0;
-  #holdTimer: Timer | null = null;
 
   constructor(state: Context, writer: Writer, clusterGossip: ClusterGossip) {
     this.#state = state;
     this.#writer = writer;
     this.#clusterGossip = clusterGossip;
     this.#limit = new TokenBucket(state.clock, ANSWERS);
+    this.#heldWrites = new HeldAnswers(state);
+    this.#heldAttachments = new HeldAnswers(state);
   }
 
   /** Answers nothing for `durationMs`, because another process uses our name. */
@@ -73,19 +77,21 @@ export class StaleStateRefuter {
 
   /** Defers answers for `durationMs`, then sends them unless another process uses our name. */
   hold(durationMs: number): void {
-    this.#holdTimer?.cancel();
-    this.#held ??= [];
-    this.#holdTimer = this.#state.life.after(durationMs, () => {
-      const held = this.#held ?? [];
-      this.#held = null;
-      this.#heldBytes = 0;
-      this.#state.slices.start(stepsOf(held));
-    });
+    this.#heldWrites.holdFor(durationMs);
+    this.#heldAttachments.holdFor(durationMs);
+  }
+
+  /**
+   * The process that the cluster lists under our name had our address, so it has ended, and its networks are left now.
+   * In a crash loop, no process might outlive the hold, and the member would keep its keys and hold up flushes.
+   */
+  predecessorEnded(): void {
+    this.#heldAttachments.holdFor(REJOIN_MS);
   }
 
   /** Answers a write attributed to this node. `time` must already be validated. */
   refuteWrite(event: ReadTableEvent, time: number): void {
-    if (this.#isHeld(event.value.length, () => this.refuteWrite(event, time))) return;
+    if (this.#heldWrites.defers(event.value.length, () => this.refuteWrite(event, time))) return;
     const state = this.#state;
     const { space, table, key, owner, value } = event;
     if (state.attachments.joined(networkOf(space)) === undefined) return;
@@ -109,7 +115,7 @@ export class StaleStateRefuter {
 
   /** Answers a join or leave attributed to this node. `time` must already be validated and witnessed. */
   refuteAttachment(event: NetworkEvent, time: number): void {
-    if (this.#isHeld(0, () => this.refuteAttachment(event, time))) return;
+    if (this.#heldAttachments.defers(0, () => this.refuteAttachment(event, time))) return;
     const state = this.#state;
     const own = state.attachments.own(event.network);
     const isJoined = own?.isLeaving === false;
@@ -133,7 +139,38 @@ export class StaleStateRefuter {
     replica.write(event, tombstone, countdown.after(leftMs), 'remote');
   }
 
-  #isHeld(bytes: number, answer: () => void): boolean {
+  #mayAnswer(): boolean {
+    if (this.#state.clock.now() >= this.#suspendedUntil && this.#limit.tryTake()) return true;
+    this.#state.counters.add('tables.ghosts.unanswered');
+    return false;
+  }
+}
+
+/** Answers that wait for the end of a hold. */
+class HeldAnswers {
+  readonly #state: Context;
+  #held: (() => void)[] | null = null;
+  #heldBytes = 0;
+  #timer: Timer | null = null;
+
+  constructor(state: Context) {
+    this.#state = state;
+  }
+
+  /** Begins a hold, or moves its end. */
+  holdFor(durationMs: number): void {
+    this.#timer?.cancel();
+    this.#held ??= [];
+    this.#timer = this.#state.life.after(durationMs, () => {
+      const held = this.#held ?? [];
+      this.#held = null;
+      this.#heldBytes = 0;
+      this.#state.slices.start(stepsOf(held));
+    });
+  }
+
+  /** Keeps an answer for later, if it fits. @returns false if there is no hold */
+  defers(bytes: number, answer: () => void): boolean {
     if (this.#held === null) return false;
     const hasRoom = this.#held.length < MAX_HELD && this.#heldBytes + bytes <= MAX_HELD_BYTES;
     if (hasRoom) {
@@ -141,12 +178,6 @@ export class StaleStateRefuter {
       this.#held.push(answer);
     } else this.#state.counters.add('tables.ghosts.unanswered');
     return true;
-  }
-
-  #mayAnswer(): boolean {
-    if (this.#state.clock.now() >= this.#suspendedUntil && this.#limit.tryTake()) return true;
-    this.#state.counters.add('tables.ghosts.unanswered');
-    return false;
   }
 }
 
