@@ -57,19 +57,18 @@ export class BrokenLinks {
   }
 
   /**
-   * A link has closed, and the layer above did not ask for that.
+   * A link has closed, and this node did not close it.
    *
    * @param wasDialled - only the end that had dialled accuses a silent member, as in all releases. More accusers would
    * bring the verdict forward
-   * @param isOwnDoing - whether this node has closed it, for a change of keys
    */
-  broke(name: string, wasDialled: boolean, isOwnDoing: boolean): void {
+  broke(name: string, wasDialled: boolean): void {
     const { config, prober, table } = this.#context;
     const { intervalMs } = config.probe;
     const record = table.get(name);
     if (intervalMs === false || record === undefined || !isMember(record)) return;
-    const isProbed = wasDialled ? prober.probeNow(name) : !isOwnDoing && prober.probeQuietly(name);
-    if (!isOwnDoing && !this.#checks.has(record)) this.#check(record, intervalMs, isProbed);
+    const isProbed = wasDialled ? prober.probeNow(name) : prober.probeQuietly(name);
+    if (!this.#checks.has(record)) this.#check(record, intervalMs, isProbed);
   }
 
   #check(record: MemberRecord, intervalMs: number, mayDial: boolean): void {

@@ -50,7 +50,7 @@ interface Context extends Uses<'config' | 'counters' | 'delegates' | 'keyring' |
     accept(greeting: Uint8Array, stream: LongLivedStream, asker: Asker): AcceptedStream;
   };
   readonly prober: { readonly roundTripMs: number };
-  readonly brokenLinks: { broke(node: string, wasDialled: boolean, isOwnDoing: boolean): void };
+  readonly brokenLinks: { broke(node: string, wasDialled: boolean): void };
 }
 
 /** Who is at the other end of a stream, and when its last whole record arrived. */
@@ -210,18 +210,17 @@ export class LongLivedStreams {
     const keysNow = (): unknown =>
       isForQuery ? clusterKeys.shared.withdrawals : keyring.openers();
     const keysAtStart = keysNow();
+    const isOutdated = (): boolean => keysNow() !== keysAtStart || sealer.isSpent;
     let isBroken = false;
-    // A stream that closes unexpectedly is an early sign of a dead member.
+    // A stream that closes is an early sign of a dead member. An outdated one is not, because the first end to use it closes it.
     const noteBreak = (): void => {
-      if (isBroken || origin.node === undefined || !this.#open.has(end)) return;
+      if (isBroken || origin.node === undefined || !this.#open.has(end) || isOutdated()) return;
       isBroken = true;
-      brokenLinks.broke(origin.node, node !== undefined, isOwnDoing);
+      brokenLinks.broke(origin.node, node !== undefined);
     };
-    let isOwnDoing = false;
     const mayCarry = (): boolean => {
       if (!this.#open.has(end)) return false;
-      if (keysNow() === keysAtStart && !sealer.isSpent) return true;
-      isOwnDoing = true;
+      if (!isOutdated()) return true;
       // Unlike `close`, this notifies the layer above.
       connection.destroy();
       return false;

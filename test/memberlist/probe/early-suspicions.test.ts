@@ -113,10 +113,41 @@ for (const release of [null, '1.1'] as const) {
   );
 }
 
+const KEYED = { encryption: { keys: [new Uint8Array(32).fill(7)] } };
+
+test('the links that a key rotation closes start no probes', async () => {
+  await simulate({ nodes: 4, config: KEYED }, async (world) => {
+    await link(world);
+    const probes = (): number =>
+      world.nodes.reduce(
+        (sum, { db }) => sum + (db.stats().membership.counters['probes.started'] ?? 0),
+        0,
+      );
+    const before = probes();
+    const measured = world.sleep(2_000);
+    await world.nodes[0]!.db.rotateKey();
+    for (const node of world.nodes) await write(node);
+    await measured;
+    // Each member probes once a second in any case.
+    assert.equal(probes() - before, 8);
+  });
+});
+
+test('a flush skips a member that froze before its link was reopened for a new key', async () => {
+  await simulate({ nodes: 8, config: KEYED }, async (world) => {
+    const [writer, frozen] = world.nodes as [SimNode, SimNode];
+    await link(world);
+    await writer.db.rotateKey();
+    frozen.pause(60_000);
+    const { missing, tookMs } = await write(writer, SKIP);
+    assert.deepEqual(missing, [frozen.name]);
+    assert.ok(tookMs < 1_300, `${tookMs} ms`);
+  });
+});
+
 slow('busy members suspect nobody in key rotations and graceful stops', async () => {
   for (const seed of seedsUpTo(3)) {
-    const config = { encryption: { keys: [new Uint8Array(32).fill(7)] } };
-    await simulate({ seed, nodes: 5, config }, async (world) => {
+    await simulate({ seed, nodes: 5, config: KEYED }, async (world) => {
       const events = await link(world);
       for (const [at, node] of world.nodes.entries()) {
         node.every(700 + 50 * at, () => node.pause(250));

@@ -105,12 +105,16 @@ export class SilenceWatch {
     this.#checkIn(withinMs);
   }
 
-  /** Counts the member as silent from now on, if an answer is expected. */
-  stopWaiting(): void {
+  /**
+   * The connection has closed. If an answer is expected, the member counts as silent from now on. It is probed only if
+   * the next connection brings no answer either, because a change of keys closes every link of a healthy cluster.
+   */
+  interrupted(): void {
     if (this.#check === null) return;
-    this.#silentSince = this.#state.clock.now();
-    this.#reported = this.stop();
-    this.#onSilent(this.#reported);
+    this.#fallSilent();
+    this.#state.life.after(RECEIPT_MS, () => {
+      if (this.isSilent) this.#probe();
+    });
   }
 
   /** Returns and forgets all keys that a silent member may lack. Returns none if the member is not silent. */
@@ -146,6 +150,16 @@ export class SilenceWatch {
     this.#check = check;
   }
 
+  #fallSilent(): void {
+    this.#silentSince = this.#state.clock.now();
+    this.#reported = this.stop();
+    this.#onSilent(this.#reported);
+  }
+
+  #probe(): void {
+    this.#state.membership.bearings?.overdue(this.#member);
+  }
+
   #forgetUnanswered(): void {
     this.#reported = [];
     this.#whileSilent = new Map();
@@ -175,7 +189,8 @@ export class SilenceWatch {
     } else {
       const excusedMs = this.#excusedUntil() - clock.now();
       if (excusedMs >= 1) return this.#checkIn(Math.min(excusedMs, RECHECK_MS));
-      this.stopWaiting();
+      this.#probe();
+      this.#fallSilent();
     }
   }
 }
