@@ -57,7 +57,8 @@ export interface EventFields {
   /** `members` is the answer of `members()` afterwards. */
   left: Ended & { members: readonly string[] };
   closing: object;
-  warned: { code: string };
+  /** `about` is set if the warning names an entry. */
+  warned: { code: string; about?: { network: string; key: string } };
   /** It has begun or ceased to list a name at the address of an earlier process, although a later one runs elsewhere. */
   mistook: { name: string; isMistaken: boolean };
   /** The answer of `peers()` has changed. */
@@ -123,7 +124,7 @@ export interface EventFields {
   sending: OnChannel & { id: string; to: string | null };
   sent: Ended & { id: string };
   received: OnChannel & { id: string; from: string };
-  lost: { from: string; to: string };
+  lost: { from: string; to: string; reason: string };
   /** A sender has dropped messages, because their receiver was too far behind. */
   shed: object;
   subscribed: OnChannel & { subscription: string };

@@ -6,6 +6,8 @@ import { Sidecar } from '../../clusters/sidecar.ts';
 import type { Fleet, Start, Vessel } from '../run/fleet.ts';
 import type { Liveness, Sickness, Stalls } from './settings.ts';
 import { Replica } from './replica.ts';
+import type { Contents } from './without-tcp.ts';
+import { MemberWithoutTcp } from './without-tcp.ts';
 
 /** A process that the core must drop. */
 export interface Dead {
@@ -38,10 +40,7 @@ export class Cluster {
   taskRanAt = 0;
   /** How many processes it has started. */
   starts = 0;
-  /** How many rotations the core has begun. */
-  rotations = 0;
-  readonly #withoutTcp: SimNode[] = [];
-  readonly #withoutUdp: SimNode[] = [];
+  readonly #withoutTcp = new Map<Vessel, MemberWithoutTcp>();
   readonly #intervalMs: number;
   readonly #others: Vessel[] = [];
   /** Each cuts a sick member off from a host. */
@@ -64,11 +63,6 @@ export class Cluster {
     return Math.max(
       ...this.core.map(({ node }) => node.db.stats().tables.limits.memoryBytes?.used ?? 0),
     );
-  }
-
-  /** Whether a member's packets are lost while its connections work. */
-  get hasMemberWithoutUdp(): boolean {
-    return this.#withoutUdp.length > 0;
   }
 
   /** Brings the fleet to the planned size, picks the core at random, and starts the applications. */
@@ -144,24 +138,35 @@ export class Cluster {
 
   /** Each holder confirms directly and needs every write. Where one cannot, a flush to all is documented to time out. */
   canAllConfirm(writer: SimNode): boolean {
-    return (
-      !this.hasBrokenPath(writer) && !this.#hasUnrepairable && !this.#isUnknownWithoutTcp(writer)
-    );
+    const blocked = [...this.#withoutTcp.values()];
+    return !this.hasBrokenPath(writer) && blocked.every((it) => it.canConfirm(writer.name));
   }
 
-  /**
-   * Whether a member without TCP may need more than fits a packet: the request for a repair on a narrow path, or a large
-   * value that was on its way when the member fell sick.
-   */
-  get #hasUnrepairable(): boolean {
-    const { faults } = this.fleet.settings;
-    const needsTcp = faults.includes('mtu') || (faults.includes('large') && this.plan.isEarly);
-    return needsTcp && this.plan.sick.some(lacksTcp);
+  /** Call it before the core begins to write. Finds the members that need a repair, and lack TCP now or soon. */
+  compareContents(): void {
+    const { fleet, plan } = this;
+    const { faults } = fleet.settings;
+    // A large value can be missing only if it was on its way when the member fell sick.
+    const fitsPacket = !faults.includes('mtu') && !(faults.includes('large') && plan.isEarly);
+    const contentsOf = ({ node, service }: Vessel): Contents => ({
+      tables: service.site(fleet.networks[0])?.tables.read(),
+      tombstones: node.db.stats().tables.tombstones,
+    });
+    for (const [at, sickness] of plan.sick.entries()) {
+      if (!lacksTcp(sickness)) continue;
+      const vessel = this.#others[at] as Vessel;
+      this.#follow(vessel).compare(contentsOf(vessel), this.core.map(contentsOf), fitsPacket);
+    }
   }
 
-  /** Whether a member without TCP has missed the gossip of this one's join. It cannot fetch that in a push/pull. */
-  #isUnknownWithoutTcp({ name }: SimNode): boolean {
-    return this.#withoutTcp.some(({ db }) => db.members().every((it) => it.name !== name));
+  #follow(vessel: Vessel): MemberWithoutTcp {
+    const known = this.#withoutTcp.get(vessel);
+    if (known !== undefined) return known;
+    const { db } = vessel.node;
+    const member = new MemberWithoutTcp(db.members().map(({ name }) => name));
+    db.on('join', ({ name }) => member.lists(name));
+    this.#withoutTcp.set(vessel, member);
+    return member;
   }
 
   async #serve(vessel: Vessel): Promise<void> {
@@ -209,8 +214,7 @@ export class Cluster {
       case 'crash loop':
         return this.fleet.begin(this.#crashLoop(vessel, sickness));
       case 'cut one way':
-        if (lacksTcp(sickness)) this.#withoutTcp.push(node);
-        if (sickness.mode === 'packets') this.#withoutUdp.push(node);
+        if (lacksTcp(sickness)) this.#follow(vessel);
         return this.#cut(vessel, sickness);
     }
   }
@@ -263,10 +267,6 @@ export class Cluster {
         nothing: {},
       };
       vessel = await this.#start(kept[keeps]);
-      // Only by entering the network does a process of the same name show that the former one is gone. As with
-      // `joinCluster()`, the application that crashes runs after that.
-      while (keeps === 'address and name' && vessel.node.db.networks().length === 0)
-        await fleet.world.sleep(scale * 10);
       await fleet.world.sleep(scale * upMs);
     }
   }

@@ -64,7 +64,6 @@ export class Duties {
     const rotate = async (): Promise<void> => {
       await node.sleep(0);
       node.note('rotates the key');
-      this.#cluster.rotations += 1;
       const before = healthy.map((it) => primaryOf(it.node));
       await node.db.rotateKey(PATIENT);
       const late = healthy.find((replica, at) => primaryOf(replica.node) === before[at]);

@@ -95,6 +95,7 @@ async function work(cluster: Cluster, referee: Referee): Promise<void> {
   const { world } = fleet;
   const { intervalMs } = referee.bounds;
   world.note(`the core begins to work: ${cluster.core.map(({ node }) => node.name).join(' ')}`);
+  cluster.compareContents();
   const duties = new Duties(cluster, referee);
   await world.sleep(2 * intervalMs);
   if (!plan.isEarly) cluster.sicken();

@@ -16,6 +16,8 @@ const SAVED_MS = 3_000;
 /** A process that started beside the file's owner has taken the file over this long after the owner's end. */
 const TAKEN_OVER_MS = 60_000;
 const EARLY_WRITE_WARNING = 'WARN_BLIND_OVERWRITE';
+/** A member warns of a table once a minute, which takes this long on a clock at half speed. */
+const THROTTLED_MS = 120_000;
 
 export const LASTING_RULES: readonly Rule[] = [
   {
@@ -74,7 +76,6 @@ export const LASTING_RULES: readonly Rule[] = [
     promise: 'a warning tells when a write from before a member met its cluster replaces a setting',
     isEventual: true,
     *check(history) {
-      if (history.of('warned').some(({ code }) => code === EARLY_WRITE_WARNING)) return;
       for (const saw of history.of('saw')) {
         if (saw.table !== LASTING || saw.previous === null || saw.entry === null) continue;
         const writes = history.writesTo(saw);
@@ -84,6 +85,7 @@ export const LASTING_RULES: readonly Rule[] = [
         const [writer, reader] = [history.stayOf(write), history.stayOf(saw)];
         if (writer?.over !== null || reader?.over !== null || replaced.isAlone) continue;
         if (replaced.n > write.n || !keep('0.3', ...history.lives.values())) continue;
+        if (isWarnedOf(history, write, saw)) continue;
         yield `${write.life} was alone when it wrote ${placeText(write)}, which replaced '${saw.previous}' at ${saw.life} ${when(saw)}`;
       }
     },
@@ -107,6 +109,15 @@ export const LASTING_RULES: readonly Rule[] = [
     },
   },
 ];
+
+/** Whether a member warned of an early write, or had just warned of its table when it saw the write. */
+function isWarnedOf(history: History, write: Event<'wrote'>, saw: Event<'saw'>): boolean {
+  return history.of('warned').some(({ about, atMs, code, life, n }) => {
+    if (code !== EARLY_WRITE_WARNING || about?.network !== write.network) return false;
+    if (about.key === write.key && n > write.n) return true;
+    return life === saw.life && n < saw.n && atMs > write.atMs - THROTTLED_MS;
+  });
+}
 
 /** Describes each version that a read falls short of. */
 export function* lacks(

@@ -11,6 +11,8 @@ import { keep, KNOWN_MS, wasPaused, when } from './rule.ts';
 const PROMPT_MS = 3_000;
 /** A sender of 0.2 needs two checks of 2.5 s to replace a connection that a partition has left dead. */
 const REDIAL_OF_0_2_MS = 5_000;
+/** Drops are reported once a second, which takes two on a clock at half speed. */
+const REPORT_MS = 3_000;
 /** A call that never waits for a receiver may still yield to the event loop. */
 const TURN_MS = 1;
 
@@ -178,13 +180,44 @@ function isRefused(history: History, { id }: Event<'sending'>): boolean {
   return error !== null && error !== 'ERR_SESSION_LOST' && error !== 'ERR_CHANNEL_UNSUPPORTED';
 }
 
+/** Whether a life got a report that can be about this message. A report names no channel, so its reason and time must fit. */
 function isTold(history: History, life: Life, message: Event<'sending'>, to: string): boolean {
   const from = history.lifeOf(message).name;
-  return history
+  const fits = ({ reason }: Event<'lost'>): boolean =>
+    (reason !== 'full' || message.channel === TICKER) &&
+    (reason !== 'unread' || message.to !== null);
+  const first = history
     .of('lost')
-    .some(
-      (lost) => lost.life === life.id && lost.n > message.n && lost.from === from && lost.to === to,
+    .find(
+      (lost) =>
+        lost.life === life.id &&
+        lost.n > message.n &&
+        lost.from === from &&
+        lost.to === to &&
+        fits(lost),
     );
+  return first !== undefined && first.atMs <= reportDueMs(history, message, to);
+}
+
+/**
+ * When the report of a loss is overdue. The message is lost for good once a later one of its channel has arrived. Faults
+ * can delay the report, but not beyond the arrival of a message that was sent after it.
+ */
+function reportDueMs(history: History, message: Event<'sending'>, to: string): number {
+  const later = history
+    .of('sending')
+    .filter(({ life, n }) => life === message.life && n > message.n);
+  const firstArrival = (passes: (sent: Event<'sending'>) => boolean): Event | undefined => {
+    const ids = new Set(later.filter(passes).map(({ id }) => id));
+    return history.of('received').find((it) => ids.has(it.id) && history.lifeOf(it).name === to);
+  };
+  const overtaking = firstArrival(
+    ({ channel, network }) => channel === message.channel && network === message.network,
+  );
+  if (overtaking === undefined) return Infinity;
+  const reportedMs = overtaking.atMs + REPORT_MS;
+  if (history.hasLinksAt(overtaking)) return reportedMs;
+  return (firstArrival(({ atMs }) => atMs > reportedMs)?.atMs ?? Infinity) + REPORT_MS;
 }
 
 /** Whether the sender listed the receiver's name at the address of an earlier process. The receiver cannot notice that. */

@@ -101,11 +101,9 @@ export const OWNED_RULES: readonly Rule[] = [
         const last = writes.at(-1);
         if (last?.value !== saw.previous) continue;
         if (writes.filter(({ value }) => value === last.value).length > 1) continue;
-        // The leave of an earlier process with the owner's name may arrive late.
         const stay = history.stayOf(last);
-        if (stay === undefined || !lastsUntil(stay, saw.n) || isRestart(history, stay)) continue;
-        // So may the owner's own leave, after a write of its next stay. The entry then returns.
-        if (hasJustLeft(stay, saw)) continue;
+        if (stay === undefined || !lastsUntil(stay, saw.n)) continue;
+        if (mayBeLateLeave(history, stay, saw)) continue;
         yield `${placeText(saw)} vanished for ${saw.life} ${when(saw)}`;
       }
     },
@@ -163,7 +161,8 @@ function* returnsIn(history: History, stay: Stay): Generator<string> {
       const owner = last && history.stayOf(last);
       if (last?.value !== null || last.before?.value !== saw.previous || !owner) continue;
       const isThere = event.peers.includes(owner.life.name) && owner.over === null;
-      if (!isThere || isRestart(history, owner) || entryIn(event, saw) !== undefined) continue;
+      if (!isThere || mayBeLateLeave(history, owner, saw) || entryIn(event, saw) !== undefined)
+        continue;
       if (!hasLost(stay, owner, event.n)) deleted.add(`${id} ${last.before.time}`);
       vanished.delete(id);
     }
@@ -177,16 +176,21 @@ function hasLost(stay: Stay, owner: Stay, n: number): boolean {
   return isListed.lastIndexOf(false) > isListed.indexOf(true);
 }
 
-function isRestart({ lives }: History, { life }: Stay): boolean {
-  return [...lives.values()].some((other) => other !== life && other.name === life.name);
-}
-
-/** Whether the life of a stay left the same network so shortly before an event that the news may still travel. */
-function hasJustLeft({ life, network }: Stay, { n, atMs }: Event): boolean {
-  return life.stays.some(
-    ({ over, ...stay }) =>
-      stay.network === network && over !== null && over.n < n && atMs - over.atMs < KNOWN_MS,
-  );
+/**
+ * Whether an entry of a stay may have vanished because an earlier leave under its name arrived late, which is a known
+ * defect. On a healthy network that news takes a second at most. Faults can hold it up for as long as they last.
+ */
+function mayBeLateLeave(history: History, { entering, life, network }: Stay, saw: Event): boolean {
+  const leaves = life.stays.flatMap((stay) => (stay.network === network && stay.over) || []);
+  const isRestart = history
+    .of('start')
+    .some(({ n, name }) => name === life.name && n < life.start.n);
+  // The others may learn only from this stay that an earlier process has ended.
+  const ends = [...leaves.filter(({ n }) => n < entering.n), ...(isRestart ? [entering] : [])];
+  return ends.some((end) => {
+    const calm = history.isCalmAt(end) ? end : history.of('calm').find(({ n }) => n > end.n);
+    return saw.atMs < (calm?.atMs ?? Infinity) + KNOWN_MS;
+  });
 }
 
 function isFirstStay({ stays }: History, stay: Stay | undefined): boolean {

@@ -46,13 +46,16 @@ export class Service {
     });
     db.on('suspect', () => this.notePeers());
     db.on('fail', () => this.notePeers());
-    db.on('warning', ({ code }) => record({ kind: 'warned', code }));
+    db.on('warning', ({ code, fields: { key, network } }) => {
+      const namesEntry = typeof network === 'string' && typeof key === 'string';
+      record({ kind: 'warned', code, ...(namesEntry && { about: { network, key } }) });
+    });
     db.on('writeConflict', ({ network, table, key, time, winner, loser }) => {
       record({ kind: 'conflict', network, table, key, time, winner, loser });
     });
     if (release === '0.1') return;
     db.on('messagesLost', ({ from, to, reason }) => {
-      record({ kind: 'lost', from, to });
+      record({ kind: 'lost', from, to, reason });
       if (reason === 'full') record({ kind: 'shed' });
     });
   }

@@ -5,6 +5,7 @@ import { test } from 'node:test';
 import type { Duty } from '../../../sim/campaign/liveness/bounds.ts';
 import { DUTIES } from '../../../sim/campaign/liveness/bounds.ts';
 import type { Liveness, Sickness } from '../../../sim/campaign/liveness/settings.ts';
+import { MemberWithoutTcp } from '../../../sim/campaign/liveness/without-tcp.ts';
 import { replayLine } from '../../../sim/campaign/report.ts';
 import type { Outcome } from '../../../sim/campaign/run/outcome.ts';
 import { planOf, reduced } from '../../../sim/campaign/run/plan.ts';
@@ -57,6 +58,16 @@ slow(
   },
 );
 
+for (const upMs of [10, 100]) {
+  slow(
+    `a crash loop under a fixed name holds up no work, if each process lives ${upMs} ms`,
+    async () => {
+      const { problem } = await beside({ ...LOOP, upMs, keeps: 'address and name' }, null);
+      assert.equal(problem, null);
+    },
+  );
+}
+
 const FAULTS_OF_1_0: readonly (readonly [Duty, Sickness, Liveness['busy']])[] = [
   ['drops', { kind: 'vanished' }, BUSY],
   ['traffic', { kind: 'frozen' }, BUSY],
@@ -88,6 +99,28 @@ slow(
     assert.equal(signature, 'stays');
   },
 );
+
+test('a member without TCP is excused only from the flushes of a writer that it has never listed', () => {
+  const member = new MemberWithoutTcp(['old']);
+  member.lists('heard of');
+  const confirms = ['old', 'heard of', 'missed'].map((writer) => member.canConfirm(writer));
+  assert.deepEqual(confirms, [true, true, false]);
+});
+
+test('small packets excuse a member without TCP only if it needs a repair', () => {
+  const entry = { key: 'k', value: 'v', owner: 'writer', time: 1 };
+  const core = { tables: { t0: [entry] }, tombstones: 1 };
+  for (const [own, fitsPacket, confirms] of [
+    [core, false, true],
+    [{ ...core, tables: { t0: [] } }, true, true],
+    [{ ...core, tables: { t0: [] } }, false, false],
+    [{ ...core, tombstones: 0 }, false, false],
+  ] as const) {
+    const member = new MemberWithoutTcp(['writer']);
+    member.compare(own, [core], fitsPacket);
+    assert.equal(member.canConfirm('writer'), confirms);
+  }
+});
 
 test('the seeds that CI runs have every sickness, beside a quiet core and a busy one', () => {
   const pairs = Array.from({ length: 40 }, (_, at) => {

@@ -16,12 +16,16 @@ const ALL = ['a', 'b', 'c'];
 
 /** Writes a history, one event per millisecond. */
 class Story {
-  readonly history = new History({
-    ...{ reapEntryMs: 1_800_000, hasLinks: true, isCramped: false, isPrompt: true },
-  });
+  readonly history: History;
   #nowMs = 0;
 
-  constructor() {
+  constructor(isPrompt = true) {
+    this.history = new History({
+      reapEntryMs: 1_800_000,
+      hasLinks: true,
+      isCramped: false,
+      isPrompt,
+    });
     for (const life of ALL) this.start(life);
     this.wait(5_000);
   }
@@ -85,6 +89,24 @@ class Story {
   flush(members: 'all' | 'majority', holders: string[], peers = ['b', 'c']): void {
     this.tell('a', { kind: 'flushing', network, id: 'f', members });
     this.tell('a', { kind: 'flushed', id: 'f', error: null, holders, peers });
+  }
+
+  warnOfEarlyWrite(life: string, key: string): void {
+    this.tell(life, { kind: 'warned', code: 'WARN_BLIND_OVERWRITE', about: { network, key } });
+  }
+
+  /** Sender and receiver hear of a loss. */
+  reportLoss(reason = 'gone'): void {
+    this.tell('a', { kind: 'lost', from: 'a', to: 'b', reason });
+    this.tell('b', { kind: 'lost', from: 'a', to: 'b', reason: 'missed' });
+  }
+
+  /** A member stops, and a process with its name enters the network. */
+  restart(life: string): string {
+    this.tell(life, { kind: 'end', isKilled: false });
+    this.tell(`${life}~2`, { kind: 'start', name: life, release: '0.5', disk: null });
+    this.enter(`${life}~2`);
+    return `${life}~2`;
   }
 
   listen(life: string): void {
@@ -208,6 +230,25 @@ const STORIES: Readonly<Record<string, (s: Story, isKept: boolean) => void>> = {
     s.wait(isKept ? 10 : 2_000);
     s.saw('b', 't0', null, 'v');
   },
+  'steady: an entry vanishes long after its owner restarted': (s, isKept) => {
+    s.set(s.restart('a'), 't0', 'v');
+    s.wait(isKept ? 10 : 2_000);
+    s.saw('b', 't0', null, 'v');
+  },
+  'steady: an entry vanishes before its owner restarts': (s, isKept) => {
+    s.set('a', 't0', 'v');
+    if (!isKept) s.saw('b', 't0', null, 'v');
+    s.restart('a');
+  },
+  'deleted: an entry returns long after its owner restarted': (s, isKept) => {
+    const owner = s.restart('a');
+    s.wait(isKept ? 10 : 2_000);
+    const entry = s.set(owner, 't0', 'v');
+    s.delete(owner, 't0', entry);
+    s.saw('b', 't0', null, 'v');
+    s.read('b', { t0: [] });
+    s.saw('b', 't0', entry);
+  },
   'deleted: an old batch comes again': (s, isKept) => {
     const entry = s.set('a', 't0', 'v');
     s.delete('a', 't0', entry);
@@ -235,7 +276,18 @@ const STORIES: Readonly<Record<string, (s: Story, isKept: boolean) => void>> = {
   'early: a default replaces a setting in silence': (s, isKept) => {
     s.set('a', 'settings', 'off');
     s.saw('a', 'settings', s.set('b', 'settings', 'default', { isAlone: true }), 'off');
-    if (isKept) s.tell('b', { kind: 'warned', code: 'WARN_BLIND_OVERWRITE' });
+    if (isKept) s.warnOfEarlyWrite('b', 'k');
+  },
+  'early: the only warning is about another key': (s, isKept) => {
+    s.set('a', 'settings', 'off');
+    s.saw('a', 'settings', s.set('b', 'settings', 'default', { isAlone: true }), 'off');
+    s.warnOfEarlyWrite('c', isKept ? 'k' : 'other');
+  },
+  'early: the only warning is too old to have held back the next': (s, isKept) => {
+    s.set('a', 'settings', 'off');
+    s.warnOfEarlyWrite('a', 'k');
+    s.wait(isKept ? 30_000 : 300_000);
+    s.saw('a', 'settings', s.set('b', 'settings', 'default', { isAlone: true }), 'off');
   },
   'saved: the file lacks an old change': (s, isKept) => {
     s.set('a', 'settings', 'v');
@@ -350,24 +402,42 @@ const STORIES: Readonly<Record<string, (s: Story, isKept: boolean) => void>> = {
     s.send('1');
     s.tell('a', { kind: 'peers', network, names: ALL });
     for (const life of isKept ? ['a', 'b'] : ['b'])
-      s.tell(life, { kind: 'lost', from: 'a', to: 'b' });
+      s.tell(life, { kind: 'lost', from: 'a', to: 'b', reason: 'gone' });
   },
   'reported: only the sender is told, although it had the right address again': (s, isKept) => {
     s.listen('b');
     s.tell('a', { kind: 'mistook', name: 'b', isMistaken: true });
     if (!isKept) s.tell('a', { kind: 'mistook', name: 'b', isMistaken: false });
     s.send('1');
-    s.tell('a', { kind: 'lost', from: 'a', to: 'b' });
+    s.tell('a', { kind: 'lost', from: 'a', to: 'b', reason: 'gone' });
   },
   'reported: nobody is told of a message to an earlier process': (s, isKept) => {
     s.listen('b');
     s.tell('a', { kind: 'mistook', name: 'b', isMistaken: true });
     s.send('1');
-    if (isKept) s.tell('a', { kind: 'lost', from: 'a', to: 'b' });
+    if (isKept) s.tell('a', { kind: 'lost', from: 'a', to: 'b', reason: 'gone' });
+  },
+  'reported: the only report is of drops on another channel': (s, isKept) => {
+    s.listen('b');
+    s.send('1');
+    s.reportLoss(isKept ? 'silent' : 'full');
+  },
+  'reported: the only report is of an unread send()': (s, isKept) => {
+    s.listen('b');
+    s.send('1');
+    s.reportLoss(isKept ? 'silent' : 'unread');
+  },
+  'reported: the only report comes long after the next message': (s, isKept) => {
+    s.listen('b');
+    s.send('1');
+    s.send('2');
+    s.receive('2');
+    s.wait(isKept ? 1_000 : 10_000);
+    s.reportLoss();
   },
   'unread: the sender is not told': (s, isKept) => {
     s.send('1', 'b');
-    if (isKept) s.tell('a', { kind: 'lost', from: 'a', to: 'b' });
+    if (isKept) s.tell('a', { kind: 'lost', from: 'a', to: 'b', reason: 'gone' });
   },
   'prompt: a message takes a minute': (s, isKept) => {
     s.listen('b');
@@ -605,7 +675,7 @@ const STORIES: Readonly<Record<string, (s: Story, isKept: boolean) => void>> = {
     s.tell('a', { kind: 'sending', network, channel: TICKER, id: '1', to: null });
     s.tell('a', { kind: 'sent', id: '1', error: null });
     for (const life of isKept ? ['a', 'b'] : ['a'])
-      s.tell(life, { kind: 'lost', from: 'a', to: 'b' });
+      s.tell(life, { kind: 'lost', from: 'a', to: 'b', reason: 'gone' });
   },
   'consumed: a refused hit is counted': (s, isKept) => {
     const call = { network, key: 'ann', cost: 1, limit: 2, before: 2, hits: 3, retryAfterMs: 5 };
@@ -689,5 +759,21 @@ test('a process of 0.2 is not held to the promises of 0.3', () => {
       s.send('1', 'd');
     });
     assert.equal(isBroken, release === '0.3');
+  }
+});
+
+test('faults delay the report of a loss only until later messages get through', () => {
+  for (const getsThrough of [false, true]) {
+    const s = new Story(false);
+    s.listen('b');
+    for (const id of ['1', '2']) s.send(id);
+    s.receive('2');
+    s.wait(10_000);
+    s.send('3');
+    if (getsThrough) s.receive('3');
+    s.wait(10_000);
+    s.reportLoss();
+    const rules = RULES.filter(({ name }) => name === 'reported');
+    assert.equal(breachesOf(s.history, rules).length > 0, getsThrough);
   }
 });
