@@ -58,7 +58,7 @@ export function describe(
       agoMs: Math.round(at - then),
       ...sample,
     })),
-    tables: tablesOf(observation),
+    ...tablesOf(observation),
     backlogs: backlogsOf(survey)
       .slice(0, MAX_ROWS)
       .map((backlog) => ({ ...backlog, isStuck: isStuck(backlog) })),
@@ -177,17 +177,16 @@ function reachOf({ survey, tests }: Observation): ViewReach {
   return { nodes, paths: [...paths, ...lost] };
 }
 
-function tablesOf({ tables, tests }: Observation): readonly ViewTable[] {
-  // Lasting tables hold the settings, which operators look for most.
-  const inOrder = tables
-    .filter(({ table }) => table !== null)
-    .toSorted((a, b) => Number(b.isLasting) - Number(a.isLasting));
-  return inOrder.slice(0, MAX_TABLES).flatMap(({ network, table, entries, bytes, isLasting }) => {
+function tablesOf({ tables, tests }: Observation): Pick<View, 'tables' | 'omittedTables'> {
+  const all = tables.flatMap(({ network, table, entries, bytes, isLasting }): ViewTable[] => {
     if (table === null) return [];
     const differs = tests.differences.some((one) => one.network === network && one.table === table);
     const query = new URLSearchParams({ network, table }).toString();
     return [{ network, table, entries, bytes, isLasting, differs, query }];
   });
+  // Lasting tables hold the settings, which operators look for most.
+  all.sort((a, b) => Number(b.isLasting) - Number(a.isLasting));
+  return { tables: all.slice(0, MAX_TABLES), omittedTables: Math.max(0, all.length - MAX_TABLES) };
 }
 
 const ORDER: readonly ViewMember['state'][] = [

@@ -125,6 +125,8 @@ export interface View {
   /** Oldest first. */
   readonly history: readonly ViewSample[];
   readonly tables: readonly ViewTable[];
+  /** How many more tables there are. */
+  readonly omittedTables: number;
   readonly backlogs: readonly ViewBacklog[];
   readonly tasks: readonly ViewTask[];
   /** Newest first. */

@@ -136,3 +136,16 @@ test('tables names the keys that differ in every network', async () => {
   assert.equal(exitCode, 1);
   await cluster.close();
 });
+
+test('cron lists the tasks of over a thousand networks', async () => {
+  const { cluster, dbs } = await start(1);
+  const rows = Array.from({ length: 1_200 }, (_, at) => ({
+    kind: 'task',
+    network: `tenant-${at}`,
+    task: 'bill',
+  }));
+  dbs[0].node.report(() => rows);
+  const { output } = await runCommand(cluster, ['cron', ...withKey], typed);
+  assert.equal(output.match(/^tenant-\d+ +bill /gm)?.length, 1_200);
+  await cluster.close();
+});

@@ -181,3 +181,17 @@ test('the page names a revoked key that a read-only file still lists', async () 
   const { notes } = await viewOf(shop, diagnostics(db));
   assert.match(notes.join(), /file of d1 still lists the revoked key/);
 });
+
+slow('the page lists the tables of every service, and counts those beyond its limit', async () => {
+  const shop = await Shop.of(18);
+  for (const { db } of shop.dbs)
+    (await shop.settle(db.joinNetwork(`of-${db.name}`))).table('t', json()).set('k', 1);
+  const handler = diagnostics(shop.node(1).db);
+  const { tables, omittedTables } = await viewOf(shop, handler);
+  assert.deepEqual([tables.length, omittedTables], [18, 0]);
+  for (let at = 0; at < 1_000; at += 1)
+    shop.node(1).db.network('of-d1')!.table(`t${at}`, json()).set('k', 1);
+  const full = await viewOf(shop, handler);
+  assert.deepEqual([full.tables.length, full.omittedTables], [1_000, 18]);
+  await shop.close();
+});

@@ -235,6 +235,7 @@ const MAX_LEFT = 10_000;
 /** Limits of the lists in a status. */
 const MAX_LARGEST = 5;
 const MAX_ROWS = 100;
-const MAX_REPORTS = 1_000;
+/** Enough for several scheduled tasks on each of thousands of networks. */
+const MAX_REPORTS = 20_000;
 /** Beyond this many on one network, tools hide the keys of all its tables. */
 const MAX_SECRET_TABLES = 64;

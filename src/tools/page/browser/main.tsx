@@ -67,7 +67,11 @@ function App(): JSX.Element {
             <Reach reach={view.reach} />
             <Charts history={view.history} />
           </div>
-          <Tables tables={view.tables} showsValues={view.showsValues} />
+          <Tables
+            tables={view.tables}
+            omittedTables={view.omittedTables}
+            showsValues={view.showsValues}
+          />
           <Activity view={view} />
         </main>
       )}

@@ -8,7 +8,11 @@ import { Badge, count, Pager, Rows, Search, Section } from './parts.tsx';
 import { usePolled } from './polling.tsx';
 
 /** The list of tables, beside the entries of the chosen one. */
-export function Tables({ tables, showsValues }: Pick<View, 'tables' | 'showsValues'>): JSX.Element {
+export function Tables({
+  tables,
+  omittedTables,
+  showsValues,
+}: Pick<View, 'tables' | 'omittedTables' | 'showsValues'>): JSX.Element {
   const [filter, setFilter] = useState('');
   const [query, setQuery] = useState<string | null>(null);
   const found = tables.filter((one) => nameOf(one).toLowerCase().includes(filter.toLowerCase()));
@@ -51,6 +55,11 @@ export function Tables({ tables, showsValues }: Pick<View, 'tables' | 'showsValu
             </p>
           )}
         </div>
+      )}
+      {omittedTables > 0 && (
+        <p class="none">
+          Not listed: {count(omittedTables)} more. <code>networkdb tables</code> lists all.
+        </p>
       )}
     </Section>
   );
