@@ -10,6 +10,7 @@ import { planOf, reduced } from './run/plan.ts';
 import { FAULTS, isRecentRelease, PLAIN } from './run/settings.ts';
 import { rangesOf } from './report.ts';
 import { SHOP_PROMISES } from './shop/shop.ts';
+import { TENANT_PROMISES } from './tenants/platform.ts';
 
 /**
  * Parses the campaign's options into plain data, which `--break` can pass to another process. Rejects options that
@@ -96,15 +97,20 @@ function partOf(values: CommandValues, seed: number, variant: Variant): Part | n
   };
 }
 
-function variantOf({ large, liveness, mixed, old, release, shop, skip }: CommandValues): Variant {
+function variantOf(values: CommandValues): Variant {
+  const { large, liveness, mixed, old, release, shop, skip, tenants } = values;
   const oldest = old === true ? '0.4' : liveness === true ? '1.0' : '0.2';
-  const only = isRecentRelease(release) ? release : (shop ?? large) === true ? '1.3' : oldest;
+  const only = isRecentRelease(release)
+    ? release
+    : (shop ?? large ?? tenants) === true
+      ? '1.3'
+      : oldest;
   if (release !== undefined && (release !== only || mixed === true)) {
     throw new UsageError(
       '--release accepts 0.2, or 0.4 with --old, or 1.0 with --liveness, or 1.1 to 1.3 in each mode, and cannot be combined with --mixed',
     );
   }
-  const [mode, other] = Object.entries({ large, liveness, old, shop, mixed }).flatMap(
+  const [mode, other] = Object.entries({ large, liveness, old, shop, tenants, mixed }).flatMap(
     ([name, isOn]) => (isOn === true ? name : []),
   );
   if (other !== undefined && !((large ?? liveness) === true && other === 'mixed'))
@@ -114,6 +120,7 @@ function variantOf({ large, liveness, mixed, old, release, shop, skip }: Command
     releases,
     ...(old === true && { isAllOld: true }),
     ...(shop === true && { isAllShops: true }),
+    ...(tenants === true && { isAllTenants: true }),
     ...(large === true && { isAllLarge: true }),
     ...(liveness === true && { isLiveness: true }),
   } as const;
@@ -124,7 +131,14 @@ function variantOf({ large, liveness, mixed, old, release, shop, skip }: Command
       ? ['known']
       : liveness === true
         ? DUTIES
-        : [...new Set([...RULES.map(({ name }) => name), ...SHOP_PROMISES, ...LARGE_PROMISES])];
+        : [
+            ...new Set([
+              ...RULES.map(({ name }) => name),
+              ...SHOP_PROMISES,
+              ...LARGE_PROMISES,
+              ...TENANT_PROMISES,
+            ]),
+          ];
   const unknown = names.find((name) => !known.includes(name));
   if (unknown === undefined) return { ...variant, skip: names };
   throw new UsageError(`--skip accepts ${known.join(', ')}, not '${unknown}'`);

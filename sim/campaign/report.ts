@@ -17,6 +17,7 @@ export function replayLine(plan: Plan, broken: string | null = null): string {
   if (releases !== 'today') parts.push(releases === 'mixed' ? '--mixed' : `--release ${releases}`);
   if (isAllOld) parts.push('--old');
   if (settings.variant.isAllShops === true) parts.push('--shop');
+  if (settings.variant.isAllTenants === true) parts.push('--tenants');
   if (settings.variant.isAllLarge === true) parts.push('--large');
   if (isLiveness) parts.push('--liveness');
   if (skip.length > 0) parts.push(`--skip ${skip.join(',')}`);

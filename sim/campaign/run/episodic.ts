@@ -3,7 +3,7 @@ import { simulate } from '../../../src/simulator/index.ts';
 import { History } from '../history/history.ts';
 import type { Outcome, RunOptions } from './outcome.ts';
 
-/* Runs the kinds of seed that check their own promises: `old/`, `host/`, `turnover/`, `shop/` and `liveness/`. */
+/* Runs the kinds of seed that check their own promises: `old/`, `host/`, `turnover/`, `shop/`, `tenants/` and `liveness/`. */
 
 const TRACE_LINES = 60;
 

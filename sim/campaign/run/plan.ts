@@ -7,6 +7,7 @@ import { oldPlanOf } from '../old/plan.ts';
 import { featureOf, isAct } from '../service/acts.ts';
 import { FEATURES, WOVEN_FEATURES } from '../service/caller.ts';
 import { shopPlanOf } from '../shop/plan.ts';
+import { isTenantsSeed, tenantsPlanOf } from '../tenants/plan.ts';
 import { turnoverPlanOf } from '../turnover/plan.ts';
 import type { Below, Step, StepKind } from './script.ts';
 import { scriptOf } from './script.ts';
@@ -126,15 +127,17 @@ export function planOf(seed: number, variant: Variant = PLAIN): Plan {
   }
   if (variant.isAllShops === true) return shopPlanOf(settings, below, faultOf);
   if (variant.isAllLarge === true) return largePlanOf(settings, below, faultOf);
+  if (variant.isAllTenants === true) return tenantsPlanOf(settings, below, faultOf);
   const isOld = variant.releases === 'today' && seed % OLD_EVERY === FIRST_OLD_SEED;
   if (isOld || variant.isAllOld === true) return oldPlanOf(settings, below, faultOf);
   if (variant.releases === 'today' && seed % HOST_EVERY === FIRST_HOST_SEED)
     return hostPlanOf(settings, below, faultOf);
   if (variant.releases === 'today' && seed % TURNOVER_EVERY === FIRST_TURNOVER_SEED)
     return turnoverPlanOf(settings, below, faultOf);
-  const hasSessions = variant.releases === 'today' || isRecentRelease(variant.releases);
-  if (hasSessions && seed % SHOP_EVERY === FIRST_SHOP_SEED)
+  const isRecent = variant.releases === 'today' || isRecentRelease(variant.releases);
+  if (isRecent && seed % SHOP_EVERY === FIRST_SHOP_SEED)
     return shopPlanOf(settings, below, faultOf);
+  if (isRecent && isTenantsSeed(seed)) return tenantsPlanOf(settings, below, faultOf);
   if (variant.releases !== '0.2' && isLargeSeed(seed)) return largePlanOf(settings, below, faultOf);
   return ordinaryPlanOf(settings, below);
 }

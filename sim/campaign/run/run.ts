@@ -7,6 +7,7 @@ import { runOld } from '../old/run.ts';
 import { BreachError } from '../promises/index.ts';
 import { SLOW_READ_MS } from '../service/messages.ts';
 import { runShop } from '../shop/run.ts';
+import { runTenants } from '../tenants/run.ts';
 import { runTurnover } from '../turnover/run.ts';
 import type { Recovery } from './calm.ts';
 import { breachesIn, encore, outwaitJoins, recover, rest } from './calm.ts';
@@ -36,6 +37,7 @@ export async function run(plan: Plan, o: RunOptions = {}): Promise<Outcome> {
   if (settings.isSharedHost) return runSharedHost(plan, o);
   if (settings.isTurnover === true) return runTurnover(plan, o);
   if (settings.shop !== undefined) return runShop(plan, o);
+  if (settings.tenants !== undefined) return runTenants(plan, settings.tenants, o);
   if (settings.large !== undefined)
     return runLarge(plan, { ...settings.large, members: settings.nodes }, o);
   if (settings.liveness !== undefined) return runLiveness(plan, settings.liveness, o);

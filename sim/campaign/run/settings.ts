@@ -67,6 +67,8 @@ export interface Variant {
   readonly isAllShops?: boolean;
   /** Whether every seed is a large run. */
   readonly isAllLarge?: boolean;
+  /** Whether every seed has several services, and tenants that come and go (`tenants/plan.ts`). */
+  readonly isAllTenants?: boolean;
   /** Whether every seed is a liveness run. */
   readonly isLiveness?: boolean;
   /** Names of promises that are not checked. */
@@ -90,6 +92,8 @@ export interface Settings {
   readonly shop?: { readonly options: NetworkDBOptions; readonly waitMs: number };
   /** The size of the table, if this is a large run (`large/plan.ts`). It uses few of the other settings. */
   readonly large?: Omit<Size, 'members'>;
+  /** How many tenants there are at the start, if the run has any (`tenants/plan.ts`). It uses few of the other settings. */
+  readonly tenants?: number;
   /** Who stays sick after the steps, if this is a liveness run (`liveness/plan.ts`). */
   readonly liveness?: Liveness;
   readonly faults: readonly Fault[];

@@ -1,0 +1,74 @@
+import type { Network, Table } from '../../../src/networkdb/index.ts';
+import { utf8 } from '../../../src/networkdb/index.ts';
+import type { SimNode } from '../../../src/simulator/index.ts';
+
+/** The lasting entries of a network. */
+export type Contents = Map<string, string>;
+
+const TABLE = 'settings';
+
+/** The application in one process of a run with tenants. */
+export class Member {
+  readonly node: SimNode;
+  /** The service that it is a replica of, and the name of that service's network. */
+  readonly service: string;
+  /** The codes of its warnings. */
+  readonly warnings: string[] = [];
+  /** The members for which a message has waited until this one's patience ended. */
+  readonly waitedFor: string[] = [];
+  /** By network: the lasting entries, as one watch of all networks has reported them. */
+  readonly watched: Map<string, Contents> = new Map();
+
+  constructor(node: SimNode, service: string) {
+    this.node = node;
+    this.service = service;
+    node.db.on('warning', ({ code }) => this.warnings.push(code));
+    node.db.on('messagesLost', ({ to, reason }) => {
+      if (reason === 'silent') this.waitedFor.push(to);
+    });
+  }
+
+  get name(): string {
+    return this.node.name;
+  }
+
+  /** Returns a network that it is on. */
+  on(name: string): Network {
+    const network = this.node.db.network(name);
+    if (network === undefined) throw new Error(`${this.name} is not on ${name}`);
+    return network;
+  }
+
+  settingsOf(network: string): Table<string> {
+    return this.on(network).table(TABLE, utf8(), { lifetime: 'network' });
+  }
+
+  contentsOf(network: string): Contents {
+    const table = this.settingsOf(network);
+    return new Map([...table.keys()].map((key) => [key, table.get(key) as string]));
+  }
+
+  /** Leaves a network for good. Releases before 1.4 ignore the option. */
+  forget(network: string): void {
+    this.on(network).leave({ forget: true });
+  }
+
+  /** How many entries it stores that belong to none of its networks. */
+  countLeftovers(): number {
+    const { db } = this.node;
+    const sizes = db.networks().flatMap((name) => [...this.on(name).tables().values()]);
+    return db.stats().tables.limits.maxEntries.used - sizes.reduce((sum, size) => sum + size, 0);
+  }
+
+  /** Keeps `watched` up to date until the process ends. */
+  async watch(): Promise<void> {
+    const text = new TextDecoder();
+    for await (const change of this.node.db.watch({ network: '', table: TABLE, local: true })) {
+      if (!('owner' in change)) continue;
+      const contents = this.watched.get(change.network) ?? new Map<string, string>();
+      this.watched.set(change.network, contents);
+      if (change.kind === 'delete') contents.delete(change.key);
+      else contents.set(change.key, text.decode(change.value));
+    }
+  }
+}
