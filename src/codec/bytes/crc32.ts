@@ -14,8 +14,13 @@ const TABLE: Uint32Array = new Uint32Array(256).map((_, byte) => {
   return value;
 });
 
-/** CRC-32 of `bytes`, 0 to 2^32 - 1. @param before - the CRC of the bytes that precede them */
-export function crc32(bytes: Uint8Array, before: number = 0): number {
+/** CRC-32 of `bytes`, 0 to 2^32 - 1. */
+export function crc32(bytes: Uint8Array): number {
+  return continueCrc32(0, bytes);
+}
+
+/** CRC-32 of data that comes in pieces. @param before - the CRC of all earlier pieces */
+export function continueCrc32(before: number, bytes: Uint8Array): number {
   if (bytes.length > MAX_LOOP_BYTES && native !== undefined) return native(bytes, before);
   let crc = ~before;
   for (let i = 0; i < bytes.length; i += 1) {

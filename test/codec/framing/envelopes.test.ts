@@ -70,6 +70,7 @@ test('checksums match the recordings, and a wrong one is rejected', () => {
   }
   assert.equal(crc32(utf8('123456789')), 0xcbf43926);
   assert.equal(crc32(new Uint8Array(0)), 0);
+  assert.deepEqual([utf8(''), utf8('123456789')].map(crc32), [0, 0xcbf43926]);
   assert.equal(crc32(utf8(`-${'1234567890'.repeat(8)}`).subarray(1)), 0x7ca94a72);
   assert.throws(() => removeChecksum(Uint8Array.of(12, 1, 2, 3)), { code: 'ERR_CODEC_TRUNCATED' });
 });

@@ -1,4 +1,4 @@
-import { crc32 } from '../../../codec/index.ts';
+import { continueCrc32 } from '../../../codec/index.ts';
 import type { LineParts } from '../../../runtime/index.ts';
 import { splitLines, utf8 } from '../../../runtime/index.ts';
 import { claimedChecksum } from './tables-file-text.ts';
@@ -78,8 +78,9 @@ class LongLine {
     const whole = /[\ud800-\udbff]/.test(text.slice(-1)) ? text.slice(0, -1) : text;
     const body = whole.trimEnd();
     this.#half = text.slice(whole.length);
-    if (body !== '') this.#trimmedChecksum = this.#checksum = crc32(utf8(body), this.#checksum);
-    this.#checksum = crc32(utf8(whole.slice(body.length)), this.#checksum);
+    if (body !== '')
+      this.#trimmedChecksum = this.#checksum = continueCrc32(this.#checksum, utf8(body));
+    this.#checksum = continueCrc32(this.#checksum, utf8(whole.slice(body.length)));
   }
 }
 
