@@ -1,6 +1,9 @@
 // Members that join many networks at once, all from one holder.
 import assert from 'node:assert/strict';
+import { once } from 'node:events';
+import { connect } from 'node:net';
 import { test } from 'node:test';
+import { setTimeout as sleep } from 'node:timers/promises';
 
 import type { Network } from '../../../../src/index.ts';
 import { NetworkDB, utf8 } from '../../../../src/index.ts';
@@ -83,14 +86,24 @@ test('a lone holder starts no syncs of its own with a joiner whose requests are 
   });
 });
 
-test('over real sockets, joins at a member with a low maxInboundStreams bring all tables', async (t) => {
+test('over real sockets, joins wait for a member that has no room for a connection', async (t) => {
   const local = { bindAddress: '127.0.0.1', bindPort: 0, encryption: { keys: ['ab'.repeat(32)] } };
-  const holder = await NetworkDB.create({ ...local, limits: { maxInboundStreams: 2 } });
-  const joiners = [await NetworkDB.create(local), await NetworkDB.create(local)];
-  t.after(() => Promise.all([holder, ...joiners].map((db) => db.close())));
-  await fill(holder, 30);
-  for (const db of joiners) await db.join([`127.0.0.1:${holder.localMember.port}`]);
-  assert.equal((await joinAll(holder, joiners, 30)).empty, 0);
+  const holder = await NetworkDB.create({ ...local, limits: { maxInboundStreams: 1 } });
+  const joiner = await NetworkDB.create(local);
+  t.after(() => Promise.all([holder.close(), joiner.close()]));
+  await fill(holder, 5);
+  await holder.join([`127.0.0.1:${joiner.localMember.port}`]);
+  while (joiner.knownNetworks().length < 5) await sleep(5);
+  const idle = connect(holder.localMember.port, '127.0.0.1').on('error', () => undefined);
+  t.after(() => idle.destroy());
+  await once(idle, 'connect');
+  let hasEnded = false;
+  const joined = joinAll(holder, [joiner], 5).finally(() => (hasEnded = true));
+  const isRetrying = (): boolean => 'tables.sync.retried' in joiner.stats().tables.counters;
+  const isWaiting = (): boolean => !hasEnded && !isRetrying();
+  while (isWaiting()) await sleep(5);
+  idle.destroy();
+  assert.equal((await joined).empty, 0);
 });
 
 for (const release of ['0.3', '1.3'] as const) {
