@@ -170,7 +170,10 @@ export class ClusterWatch {
 
   async #take(stream: Stream, line: Parameters<OnChange>[0]): Promise<void> {
     if (!this.#streams.has(stream)) return;
-    if (line.change === 'resync') return this.#restarted(stream);
+    if (line.change === 'resync') {
+      this.#restarted(stream);
+      return;
+    }
     const network = field.text(line.network);
     if (line.change === 'left') {
       stream.skipped.delete(network);

@@ -68,8 +68,9 @@ test('an empty name of a network or table matches all, as in Docker', async () =
   const cluster = new Cluster();
   const [a] = await cluster.spawnJoinedDbs(2);
   assert.ok(a);
-  const write = async (network: string, table: string): Promise<void> =>
-    void (await cluster.settle(a.db.joinNetwork(network))).table(table, utf8()).set('k', 'v');
+  const write = async (network: string, table: string): Promise<void> => {
+    (await cluster.settle(a.db.joinNetwork(network))).table(table, utf8()).set('k', 'v');
+  };
   await write('n1', 't');
   const filters = [
     { network: '', table: '' },
