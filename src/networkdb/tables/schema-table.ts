@@ -1,21 +1,47 @@
 import type { Table, WriteOptions } from './table.ts';
 
-// The writes of `Table` come last, because mocks and `Parameters<>` take the last overload. The first ones take a `T`
-// too, so that a plain `Table<T>` can stand in for this type.
+/** Any value. As a constraint, it makes the compiler keep the literal types that `Hint` has. */
+// eslint-disable-next-line @typescript-eslint/no-empty-object-type -- unknown would swallow the hint
+type Hinted<Hint> = Hint | {} | null | undefined;
+
+type KeysOf<Union> = Union extends unknown ? keyof Union : never;
+
+/**
+ * A value `V` that is a schema's input without unknown fields, or else its output `T`.
+ *
+ * A plain `Input | T`, or an overload, would break the fakes and wrappers that pass a written value on as a `T`. They see
+ * this type while `V` is open, and the compiler then ignores the branch with `any`, so for them it is a `T`.
+ */
+type Written<V, T, Input> = V &
+  // eslint-disable-next-line @typescript-eslint/no-explicit-any -- see above
+  ([V, KeysOf<V>] extends [Input, KeysOf<Input>] ? any : T);
+
 /**
  * A table whose schema accepts other values than it returns, because it has defaults or transforms. A write is checked
  * as the schema's `Input`, and a read returns its output `T`.
  *
  * A write of a `T` compiles too, but throws `ERR_TABLE_CODEC` if the schema refuses it.
  */
-export type SchemaTable<T, Input> = {
+export interface SchemaTable<T, Input> extends Table<T> {
   /** Like {@link Table.create}, with the schema's input. */
-  create(key: string, value: Input | T, options?: WriteOptions): void;
+  create<V extends Hinted<Input | T>>(
+    key: string,
+    value: Written<V, T, Input>,
+    options?: WriteOptions,
+  ): void;
   /** Like {@link Table.update}, with the schema's input. */
-  update(key: string, value: Input | T, options?: WriteOptions): void;
+  update<V extends Hinted<Input | T>>(
+    key: string,
+    value: Written<V, T, Input>,
+    options?: WriteOptions,
+  ): void;
   /** Like {@link Table.set}, with the schema's input. */
-  set(key: string, value: Input | T, options?: WriteOptions): void;
-} & Table<T>;
+  set<V extends Hinted<Input | T>>(
+    key: string,
+    value: Written<V, T, Input>,
+    options?: WriteOptions,
+  ): void;
+}
 
 /**
  * `string` if a schema's input adds something to its output, and otherwise `never`, so that the compiler takes the next

@@ -36,6 +36,12 @@ test("a table takes its schema's input, and returns its output", async () => {
     assert.deepEqual(pools.get('web') satisfies string[] | undefined, ['a', 'b']);
     assert.throws(() => pools.set('web', ['a']), { code: 'ERR_TABLE_CODEC' });
 
+    const Plan = schemaOf((plan: { tier: 'free' | 'paid'; tags: string[]; seats?: number }) => ({
+      seats: 1,
+      ...plan,
+    }));
+    network.table('plans', json(Plan)).set('ann', { tier: 'free', tags: ['new'] });
+
     const counts = network.table('counts', json(schemaOf((value: unknown) => Number(value))));
     // @ts-expect-error -- an input of unknown must not turn off the check
     counts.set('n', {});
@@ -58,5 +64,24 @@ test('such a table and its codec still pass for those of the output type, and th
     pools = inferred;
     pools.set('web', ['b']);
     assert.deepEqual(network.table('pools', codec).get('web'), ['b']);
+  });
+});
+
+test('a fake of its writes gets the output type without an annotation', async () => {
+  await simulate({}, async (world) => {
+    const network = await (await world.spawn()).db.joinNetwork('shop');
+    const flags = network.table('flags', json(Flag));
+    const written: { on: boolean; percent: number }[] = [];
+    const record: typeof flags.set = (_key, flag) => void written.push(flag);
+    const set = flags.set.bind(flags);
+    flags.set = (key, flag, options) => {
+      record(key, flag);
+      assert.equal(flag.percent.toFixed(), '5');
+      set(key, flag, options);
+    };
+    flags.set('payouts', { on: true, percent: 5 });
+    assert.deepEqual(written, [flags.get('payouts')]);
+    // @ts-expect-error -- a misspelt field must not pass for an omitted one
+    set('payouts', { on: true, precent: 5 });
   });
 });
