@@ -51,6 +51,11 @@ const joins = new WeakMap<NetworkStanding, Join>();
 /** Handle of a joined network. */
 export class Network {
   readonly name: string;
+  /**
+   * Resolves when the initial sync ends, or rejects with `ERR_CLOSED` if the node closes first.
+   * It also resolves if no member could send the tables. To wait until this member has them, use {@link Network.ready}.
+   */
+  declare readonly synced: Promise<void>;
   readonly #engine: TableEngine;
   readonly #onLeave: (() => void) | undefined;
   readonly #firstJoin: Join;
@@ -76,20 +81,18 @@ export class Network {
     const standing = engine.joinNetwork(name, { done: settle });
     this.#firstJoin = { standing, synced, topics: new Topics(engine, name) };
     joins.set(standing, this.#firstJoin);
+    // An own property, because fakes copy a handle with `{ ...network }`.
+    Object.defineProperty(this, 'synced', {
+      enumerable: true,
+      configurable: true,
+      get: () => this.#join.synced,
+    });
   }
 
   /** The current join, or else one that has ended. */
   get #join(): Join {
     const standing = this.#engine.standings.of(this.name);
     return (standing && joins.get(standing)) ?? this.#firstJoin;
-  }
-
-  /**
-   * Resolves when the initial sync ends, or rejects with `ERR_CLOSED` if the node closes first.
-   * It also resolves if no member could send the tables. To wait until this member has them, use {@link Network.ready}.
-   */
-  get synced(): Promise<void> {
-    return this.#join.synced;
   }
 
   /**

@@ -20,6 +20,7 @@ test('an old handle reports the standing of a new join, and ends that join', asy
       ['joining', false, true],
     );
     await old.synced;
+    assert.ok(Object.keys(old).includes('synced'), 'a copy of the handle has it too');
     assert.ok(current.isSynced);
     await old.ready();
     assert.equal(old.standing, 'ready');
