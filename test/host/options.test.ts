@@ -160,6 +160,7 @@ const EXCEPTIONS = {
   'contextOf() only looks the object up': 'contextOf',
   'the object is a record, not options: any member fits as an address':
     'Memberlist.sendBestEffort BroadcastQueue.queue',
+  'it can be a listener, so the object may be any event': 'Network.leave',
   'express-rate-limit passes all its own options': 'ExpressStore.init',
   'only the node calls its ports': 'FileStore.read Transport.listen MemoryTransport.listen',
 };

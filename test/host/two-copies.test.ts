@@ -147,6 +147,7 @@ const PRIVATE_STATE = {
   'a node reports to a logger that its own copy has wrapped': ['runtime/host/host-logger.ts'],
   'each copy runs a lookup of its own': ['runtime/node/names/system-lookup.ts'],
   'each copy listens to a signal by itself': ['runtime/time/waiters.ts'],
+  'a handle belongs to the copy that made its node': ['networkdb/node/network.ts'],
   'the simulator looks only into nodes of its own copy': ['networkdb/node/inspector.ts'],
 };
 

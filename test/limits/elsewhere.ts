@@ -24,6 +24,20 @@ export const ELSEWHERE: Readonly<Record<string, readonly Test[]>> = {
   'deleted lasting entries': [
     ['networkdb/tables/file/tables-file-promises', 'forgotten deletes hold'],
   ],
+  // The earliest give way, and every report ends after a day.
+  'failed members that a newcomer is told of': [
+    ['networkdb/replica/peers/failure-reports', 'a limited number of reports'],
+    ['networkdb/replica/peers/failure-reports', 'a report ends when'],
+  ],
+  // The page counts anew at each refresh.
+  'The page lists 1,000 tables, and counts the rest': [
+    ['tools/page/page', 'counts those beyond its limit'],
+  ],
+  // The loop yields again once the prefix fits.
+  'A call fails with `ERR_STORE_FAILED` if its answer has more than 16 MiB or 65,536 keys': [
+    ['coordination/etcd/follow', 'a prefix with more than 65,536 keys fails'],
+    ['coordination/etcd/follow', 'can no longer list its prefix, and goes on afterwards'],
+  ],
   // A file with fewer tables is read.
   'One backup may have 100,000 tables': [['tools/cli/backup', 'too many tables']],
   // When a peer's memory closes the gaps, the ranges merge and the doubt ends.
