@@ -71,6 +71,8 @@ export interface LinkOwner {
 
 /** An acknowledged connection to one other process. */
 export class Link {
+  /** Whether a message, a call or a reply has arrived. */
+  hasReceivedMessages = false;
   readonly member: string;
   readonly outgoing: Outgoing;
   readonly connections: Connections;

@@ -79,6 +79,37 @@ slow('distant members agree on the owners of keys when a join resolves', async (
   });
 });
 
+test('a stop gives a distant member more time only if it has sent messages', async () => {
+  const stopMs: number[] = [];
+  for (const hasSent of [false, true]) {
+    await apart(400, async (world, a, b) => {
+      b.network.channel('news', utf8()).subscribe(() => undefined);
+      await world.sleep(3_000);
+      if (hasSent) void a.network.channel('news', utf8()).publish('x');
+      a.table.set('key', 'x');
+      await a.network.flush();
+      await world.sleep(3_000);
+      const began = world.now;
+      await b.node.db.stop();
+      stopMs.push(world.now - began);
+    });
+  }
+  const [quietMs = Infinity, senderMs = 0] = stopMs;
+  assert.ok(quietMs + 1_000 < senderMs, `${quietMs} and ${senderMs} ms`);
+});
+
+test('the first flush to a distant member that has joined later takes one round trip', async () => {
+  await simulate({ seed: 1, nodes: 1, network: { latencyMs: 100 } }, async (world) => {
+    const first = await memberOf(world.nodes[0]!);
+    await memberOf(await world.spawn());
+    await world.sleep(3_000);
+    const began = world.now;
+    first.table.set('key', 'x');
+    await first.network.flush();
+    assert.ok(world.now - began < 300, `${world.now - began} ms`);
+  });
+});
+
 slow('a stop takes the messages that a distant member sends until it hears of it', async () => {
   await apart(400, async (world, a, b) => {
     const losses: unknown[] = [];

@@ -2,7 +2,10 @@ import type { Links } from '../../links/links.ts';
 import type { Uses } from '../../replica/context.ts';
 import { oneWayMs } from '../../replica/peers/distance.ts';
 
-/** Each step ends after this long without an answer. It needs only one direction of its round trip. */
+/**
+ * Each step ends after this long without an answer. A distant member that has been sending messages or calls gets the
+ * time for one direction of its round trip. The others probably have nothing on the way, and must not delay a stop.
+ */
 const STEP_MS = 100;
 
 /**
@@ -11,12 +14,13 @@ const STEP_MS = 100;
  */
 export async function takeLastItems(
   { membership, waiters }: Uses<'membership' | 'waiters'>,
-  links: Pick<Links, 'drained' | 'isOpen' | 'stats'>,
+  links: Pick<Links, 'drained' | 'hasSentMessages' | 'isOpen' | 'stats'>,
 ): Promise<void> {
   const { bearings } = membership;
   const members = Object.keys(links.stats()).filter((member) => links.isOpen(member));
   if (bearings === undefined || members.length === 0) return;
-  const stepMs = (member: string): number => oneWayMs({ membership }, member, STEP_MS);
+  const stepMs = (member: string): number =>
+    links.hasSentMessages(member) ? oneWayMs({ membership }, member, STEP_MS) : STEP_MS;
   const roundTrip = (member: string): Promise<undefined> => {
     const answered = waiters.create<undefined>('an answer');
     bearings.roundTrip(member, stepMs(member), () => answered.resolve(undefined));

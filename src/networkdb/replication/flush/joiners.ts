@@ -78,6 +78,8 @@ export class Joiners {
   readonly #announced = new Map<string, Map<string, AnnouncedJoin>>();
   /** By network: the members that a flush has not waited for, until they have caught up. */
   readonly #spared = new Map<string, Set<string>>();
+  /** The members for which `#auditAhead` has run. */
+  readonly #auditedAhead = new Set<string>();
 
   constructor(state: Context, links: Links, confirmations: Confirmations) {
     this.#state = state;
@@ -139,6 +141,7 @@ export class Joiners {
   /** Call after a member has failed or left. If it returns, it may have ended its join without this node. */
   memberGone(member: string): void {
     const { attachments } = this.#state;
+    this.#auditedAhead.delete(member);
     for (const joins of this.#announced.values()) joins.delete(member);
     for (const [network, members] of this.#spared) {
       for (const name of members) if (!attachments.peer(name, network)) members.delete(name);
@@ -236,7 +239,8 @@ export class Joiners {
     // A busy joiner repeats its closing notes by link, for all its networks. Most have never seen a flush.
     if (!this.#flushedAt.has(network) && !this.#spared.has(network)) {
       this.#endPromise(network, member);
-      return this.#send(member, network, JOIN_NOTE.caughtUp);
+      this.#send(member, network, JOIN_NOTE.caughtUp);
+      return this.#auditAhead(network, member);
     }
     const members = this.#membersOf(network);
     const known = members.get(member) ?? unknown();
@@ -252,6 +256,16 @@ export class Joiners {
         this.#send(member, network, JOIN_NOTE.caughtUp);
       });
     });
+  }
+
+  /**
+   * Saves the first flush a round trip to a joiner that is distant enough to have opened a link. Nothing waits for this.
+   * It covers one network for each member, because that may be joining hundreds.
+   */
+  #auditAhead(network: string, member: string): void {
+    if (this.#auditedAhead.has(member)) return;
+    this.#auditedAhead.add(member);
+    this.#confirm(network, member, () => undefined);
   }
 
   /** Waits until a member holds our writes so far, or is gone, or has had the time of a sync. */

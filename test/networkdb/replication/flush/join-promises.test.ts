@@ -143,11 +143,17 @@ test('a late packet neither reopens a closed join nor closes a newer one', () =>
   assert.ok(goesOn(newer));
 });
 
-test('a member that has never flushed confirms nothing if a closing note comes by link', () => {
+test('a member that has never flushed answers closing notes by link at once, and audits the joiner only once', () => {
   const flusher = promised('packet');
-  flusher.byLink('j', 'closing');
-  assert.deepEqual([flusher.sent(), flusher.confirming.size], [['caughtUp to j by link'], 0]);
-  assert.ok(!goesOn(flusher));
+  for (const auditCount of [1, 0]) {
+    flusher.byLink('j', 'closing');
+    assert.deepEqual(
+      [flusher.sent(), flusher.confirming.size],
+      [['caughtUp to j by link'], auditCount],
+    );
+    assert.ok(!goesOn(flusher));
+    flusher.round('j');
+  }
 });
 
 test('a joiner that has not confirmed in time is not told that it has caught up, and can try again', () => {
