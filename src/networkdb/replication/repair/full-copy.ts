@@ -23,6 +23,9 @@ type Context = Uses<'attachments' | 'forgotten' | 'localName' | 'membership' | '
 /** Below this many bytes per second, 4 Mbit/s, another member is worth a try. */
 const MIN_RATE = 500_000;
 
+/** TCP's window limits a healthy source on a distant path, so no more than this is expected for each round trip. */
+const MIN_BYTES_PER_ROUND_TRIP = 32_768;
+
 /** The joiner's own path may be what is slow, so it tries no more members than this. */
 const MAX_SOURCES = 4;
 
@@ -82,7 +85,10 @@ export class FullCopy {
     const rates = this.#slowRates;
     if (rates.has(peer) || rates.size >= MAX_SOURCES) return undefined;
     const hasNext = this.#untried(usable).some((other) => other !== peer);
-    if (hasNext && rates.size + 1 < MAX_SOURCES) return MIN_RATE;
+    if (hasNext && rates.size + 1 < MAX_SOURCES) {
+      const roundTripMs = this.#state.membership.bearings?.roundTripMsTo(peer) ?? 0;
+      return Math.min(MIN_RATE, Math.ceil((1_000 * MIN_BYTES_PER_ROUND_TRIP) / roundTripMs));
+    }
     // The last member to be tried is kept, unless it is clearly slower than an earlier one.
     return rates.size === 0 ? undefined : Math.ceil(Math.max(...rates.values()) / 2);
   }

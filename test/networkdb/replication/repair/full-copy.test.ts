@@ -98,7 +98,7 @@ slow('a joiner returns to a slow source if the next one is slower still', async 
 });
 
 slow('a source that is only distant is kept', async () => {
-  await simulate({ nodes: 2, config: PLAIN, network: { latencyMs: 150 } }, async (world) => {
+  await simulate({ nodes: 2, config: PLAIN, network: { latencyMs: 250 } }, async (world) => {
     const members = await Promise.all(world.nodes.map(memberOf));
     fill(members[0]!.lasting, ENTRIES, 'x'.repeat(VALUE_BYTES));
     await members[0]!.network.flush();
