@@ -202,7 +202,10 @@ export class TablesFile {
     if (await this.#file.wasReplaced()) this.#isIncomplete = true;
     const hasMemory = this.#obstacle === null && this.#state.forgotten.hasNews;
     const mustForget = this.#obstacle !== 'locked' && this.#compaction.hasForgotten;
-    const obstacle = this.#hasUnsaved || hasMemory || mustForget ? await this.#saveAsHeir() : null;
+    // Only a pass reports damage, and a job that just reads may stop before the first.
+    const mustReport = this.#obstacle === null && !this.#isUnread && this.#damage.found !== null;
+    const isNeeded = this.#hasUnsaved || hasMemory || mustForget || mustReport;
+    const obstacle = isNeeded ? await this.#saveAsHeir() : null;
     this.#report();
     if (obstacle === null || (obstacle === 'locked' && this.#sharing.isSaved)) return;
     this.#state.warn.tablesFileUnsaved(this.#file.path, reasonOf(obstacle));

@@ -70,3 +70,19 @@ test('an empty file, a bare header and a file without its last line feed raise n
   for (const text of ['', head, head.replaceAll('\n', '\r\n'), whole.trimEnd()])
     assert.deepEqual((await runFrom(text)).warnings, [], text);
 });
+
+test('a job that only reads a damaged file and stops at once is warned, and leaves a copy', async () => {
+  const damaged = (await wholeFile()).replace('"a"', '"x"');
+  for (const stop of ['stop', 'close'] as const) {
+    const files = new MemoryFiles();
+    files.set(PATH, damaged);
+    const warnings: string[] = [];
+    await simulate({ config, nodes: 0 }, async (world) => {
+      const { db } = await world.spawn({ files });
+      db.on('warning', ({ message }) => warnings.push(message));
+      await db[stop]();
+    });
+    assert.match(warnings.join('\n'), /^the tables file \/tables: line \d is damaged.*$/, stop);
+    assert.equal(files.get(`${PATH}.damaged`), damaged);
+  }
+});
