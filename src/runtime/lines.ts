@@ -2,6 +2,9 @@ import { encodingOf } from './files.ts';
 
 /* Reads text of any length in bounded memory: bytes become pieces of text, and pieces become lines. */
 
+/** The piece that stands for each chunk of as many zero bytes. Comparing with it is cheaper than searching a piece. */
+export const ZEROS: string = '\0'.repeat(262_144);
+
 /**
  * Decodes UTF-8 or UTF-16 as it arrives, like `fileText`. Line endings stay as they are.
  *
@@ -39,6 +42,7 @@ class PieceDecoder {
   readonly #lenient: InstanceType<typeof TextDecoder>;
   /** Tells invalid bytes from a U+FFFD that was written on purpose. */
   readonly #strict: InstanceType<typeof TextDecoder> | null;
+  #followsZeros = false;
 
   constructor(encoding: string, isLog: boolean) {
     this.#encoding = encoding;
@@ -47,6 +51,13 @@ class PieceDecoder {
   }
 
   *decode(bytes: Uint8Array, hasMore: boolean): Generator<string, void> {
+    // The first chunk of a run goes through the decoder, which may hold the start of a character.
+    const followsZeros = this.#followsZeros;
+    this.#followsZeros = this.#encoding === 'utf-8' && isChunkOfZeros(bytes);
+    if (followsZeros && this.#followsZeros) {
+      yield ZEROS;
+      return;
+    }
     const text = this.#lenient.decode(bytes, { stream: hasMore });
     try {
       this.#strict?.decode(bytes, { stream: hasMore });
@@ -56,6 +67,13 @@ class PieceDecoder {
     }
     yield text;
   }
+}
+
+function isChunkOfZeros({ buffer, byteOffset, length }: Uint8Array): boolean {
+  if (length !== ZEROS.length) return false;
+  const view = new DataView(buffer, byteOffset, length);
+  for (let at = 0; at < length; at += 4) if (view.getInt32(at) !== 0) return false;
+  return true;
 }
 
 /** One piece of a text, split at its line endings. The first part continues the `rest` of the pieces before it. */

@@ -39,3 +39,20 @@ test('invalid bytes are refused with their line', async () => {
     );
   }
 });
+
+test('a run of zeros is not decoded, and the text around it stays as it is', async (context) => {
+  const zeros = Buffer.alloc(262_144);
+  const nearly = Buffer.from(zeros).fill('x', zeros.length - 1);
+  const cut = Buffer.from('abé').subarray(0, 3);
+  const run = Array.from({ length: 20 }, () => zeros);
+  const decode = context.mock.method(TextDecoder.prototype, 'decode');
+  for (const [encoding, chunks] of [
+    ['utf-8', [cut, ...run, nearly, zeros]],
+    ['utf-16le', [Buffer.from('a', 'utf16le'), zeros, zeros]],
+  ] as const) {
+    let text = '';
+    for await (const piece of decodePieces(Readable.from(chunks), true)) text += piece;
+    assert.ok(text === new TextDecoder(encoding).decode(Buffer.concat(chunks)), encoding);
+  }
+  assert.ok(decode.mock.callCount() < run.length);
+});

@@ -1,4 +1,5 @@
 import type { Stats } from 'node:fs';
+import { constants } from 'node:fs';
 import type { FileHandle } from 'node:fs/promises';
 import { open, realpath, rename, stat, unlink } from 'node:fs/promises';
 import { dirname, isAbsolute, resolve, sep } from 'node:path';
@@ -7,12 +8,13 @@ import type { GossipError } from '../errors.ts';
 import { TransportError } from '../errors.ts';
 import type { Exposure, FileStore, ReadingRules, TextPiece } from '../files.ts';
 import { encodingOf, EXPOSED_FILE, FILE_STREAMS, fileText } from '../files.ts';
-import { decodePieces } from '../lines.ts';
+import { decodePieces, ZEROS } from '../lines.ts';
 import { openDurable, syncDurable } from './durable-file.ts';
 import { editFile } from './edited-file.ts';
 import { NodeFileLock } from './file-lock.ts';
 import { finalPath } from './final-path.ts';
 import { explainMount } from './mounted-file.ts';
+import { realTimeout } from './timers.ts';
 import { systemCode } from './transport/sockets.ts';
 
 /*
@@ -106,9 +108,11 @@ async function readShared(
   if (stats.size > maxBytes) throw new Error(`the file is too large (${stats.size} bytes)`);
   const isTrusted = ownFile?.isVolumeTrusted === true;
   if (!isTrusted) refuseIfOpen(stats, ownFile === undefined ? '' : FIXED_MODES);
-  const file = await open(path);
+  // A blocking open would wait for a writer for ever, and even keep the process from exiting.
+  const isNamedPipe = stats.isFIFO() && !INHERITED.test(path);
+  const file = await open(path, isNamedPipe ? constants.O_RDONLY | constants.O_NONBLOCK : 'r');
   try {
-    const text = fileText(await readAtMost(file, maxBytes), isLog);
+    const text = fileText(await readAtMost(file, maxBytes, isNamedPipe), isLog);
     if (isTrusted || !isOpenFor(stats, READ_BY_ALL) || warnedPaths.has(path)) return { text };
     if (MOUNTED_SECRET.test(await realpath(path).catch(() => path))) return { text };
     warnedPaths.add(path);
@@ -119,15 +123,41 @@ async function readShared(
 }
 
 /** A pipe or a device reports no size, and may never end. */
-async function readAtMost(file: FileHandle, maxBytes: number): Promise<Uint8Array> {
+async function readAtMost(
+  file: FileHandle,
+  maxBytes: number,
+  isNamedPipe: boolean,
+): Promise<Uint8Array> {
   const chunks: Uint8Array[] = [];
+  const buffer = Buffer.allocUnsafe(CHUNK_BYTES);
   for (let bytes = 0; bytes <= maxBytes;) {
-    const { buffer, bytesRead } = await file.read(Buffer.allocUnsafe(CHUNK_BYTES));
+    const bytesRead = isNamedPipe
+      ? await readPipe(file, buffer, bytes === 0)
+      : (await file.read(buffer)).bytesRead;
     if (bytesRead === 0) return Buffer.concat(chunks);
     chunks.push(Buffer.from(buffer.subarray(0, bytesRead)));
     bytes += bytesRead;
   }
   throw new Error(`the file is too large (over ${maxBytes} bytes)`);
+}
+
+/**
+ * Reads from a pipe that does not block. A writer may take any time, but must have opened the pipe within a few seconds.
+ *
+ * @returns the number of bytes, or 0 at the end
+ */
+async function readPipe(file: FileHandle, buffer: Buffer, isFirst: boolean): Promise<number> {
+  for (let waitedMs = 0; waitedMs < WRITER_WAIT_MS;) {
+    try {
+      const { bytesRead } = await file.read(buffer);
+      if (bytesRead > 0 || !isFirst) return bytesRead;
+      waitedMs += PIPE_POLL_MS;
+    } catch (error) {
+      if (systemCode(error) !== 'EAGAIN') throw error;
+    }
+    await new Promise<void>((done) => realTimeout(PIPE_POLL_MS, done));
+  }
+  throw new Error('it is a pipe, and no process writes to it');
 }
 
 async function* readLog(
@@ -235,7 +265,8 @@ async function replace(
   try {
     try {
       made = await file.stat();
-      for await (const piece of pieces) await file.writeFile(piece);
+      for await (const piece of pieces)
+        await file.writeFile(piece === ZEROS ? Buffer.alloc(ZEROS.length) : piece);
       await syncDurable(file, 'sync');
     } finally {
       await file.close();
@@ -295,7 +326,11 @@ const FIXED_MODES =
   '. If its volume has fixed modes, as SMB does, mount that with file_mode=0600, or set tables.trustVolume';
 const MAX_FILE_BYTES = 1024 * 1024;
 const CHUNK_BYTES = 16_384;
-const PIECE_BYTES = 262_144;
+const PIECE_BYTES = ZEROS.length;
+/** A pipe that the process was started with has had its writer, so opening it does not wait. */
+const INHERITED = /^\/dev\/(?:stdin$|fd\/)|^\/proc\/\w+\/fd\//;
+const WRITER_WAIT_MS = 5_000;
+const PIPE_POLL_MS = 20;
 const PRIVATE = 0o600;
 const ANY_BY_OTHERS = 0o077;
 const WRITE_BY_ALL = 0o002;

@@ -1,4 +1,5 @@
 import assert from 'node:assert/strict';
+import { execFileSync } from 'node:child_process';
 import {
   chmodSync,
   lstatSync,
@@ -10,14 +11,17 @@ import {
   symlinkSync,
   writeFileSync,
 } from 'node:fs';
+import { open } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { test } from 'node:test';
+import { setTimeout as sleep } from 'node:timers/promises';
 
 import type { GossipError } from '../../../src/runtime/index.ts';
 import { FILE_STREAMS } from '../../../src/runtime/index.ts';
 import { nodeFiles } from '../../../src/runtime/node/index.ts';
 import { runReal } from '../../support/drivers.ts';
+import { slow } from '../../support/slow.ts';
 import { NEEDS_UNIX } from '../../support/systems.ts';
 
 test('appends go in order to a file that only its owner can read', NEEDS_UNIX, async () => {
@@ -189,3 +193,30 @@ test('a device without an end is refused, as a small file and as a log', NEEDS_U
   const pieces = files[FILE_STREAMS]!.read('/dev/zero', true)[Symbol.asyncIterator]();
   await assert.rejects(pieces.next(), { code: 'ERR_FILE', message: /not a regular file/ });
 });
+
+slow(
+  'a named pipe is refused without a writer, and read from a late and slow one',
+  NEEDS_UNIX,
+  async () => {
+    const folder = mkdtempSync(join(tmpdir(), 'networkdb-files-'));
+    const [unused, used] = [join(folder, 'unused'), join(folder, 'used')];
+    execFileSync('mkfifo', ['-m', '600', unused, used]);
+    const read = (path: string): Promise<string | null> =>
+      new Promise((done) => nodeFiles().read(path, (error, text) => done(error?.message ?? text)));
+    try {
+      const [refusal, text] = [read(unused), read(used)];
+      await sleep(100);
+      const writer = await open(used, 'r+');
+      await writer.write('one ');
+      const outcome = await Promise.race([refusal, sleep(20_000, 'it hangs', { ref: false })]);
+      await writer.write('two');
+      await writer.close();
+      assert.equal(await text, 'one two');
+      assert.match(outcome ?? '', /unused: it is a pipe, and no process writes to it/);
+    } finally {
+      // Ends a read that still waits.
+      await (await open(unused, 'r+')).close();
+      rmSync(folder, { recursive: true });
+    }
+  },
+);

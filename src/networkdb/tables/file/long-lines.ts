@@ -1,6 +1,6 @@
 import { continueCrc32 } from '../../../codec/index.ts';
 import type { LineParts } from '../../../runtime/index.ts';
-import { splitLines, utf8 } from '../../../runtime/index.ts';
+import { splitLines, utf8, ZEROS } from '../../../runtime/index.ts';
 import { claimedChecksum } from './tables-file-text.ts';
 
 /*
@@ -57,7 +57,7 @@ class LongLine {
 
   add(part: string): void {
     this.#length += part.length;
-    if (!this.#hasContent && CONTENT.test(part)) {
+    if (!this.#hasContent && part !== ZEROS && CONTENT.test(part)) {
       // The start alone would pass for a blank line, or for a file of zeros.
       this.#hasContent = true;
       this.#start += '?';

@@ -192,8 +192,9 @@ export class LogReader {
   #unreadable: number | null = null;
   #hasOnlyZeros = true;
   #last = '';
-  /** How much text has come before the version or the first entry. */
+  /** How much readable text has come before the version or the first entry. */
   #foreignLength = 0;
+  #foreignLines = 0;
 
   constructor(label: string) {
     this.#label = label;
@@ -215,16 +216,22 @@ export class LogReader {
   }
 
   /**
-   * Takes each piece of the text before its lines are read, so that a wrong file is not read to its end. Zeros do not
-   * count, because a power cut may have left any number of them before the entries.
+   * Takes each piece of the text before its lines are read, so that a wrong file is not read to its end. Only
+   * readable text counts. Zeros and invalid bytes may be damage, of any length, and have entries behind them.
    *
    * @throws SyntaxError if the file's start has neither a version nor an entry
    */
   checkStart(piece: string): void {
     if (this.#isRecognised) return;
-    if (this.#foreignLength > MAX_FOREIGN_LENGTH || this.#lines > MAX_FOREIGN_LINES)
-      throw wrongFormat(this.damaged[0] ?? this.#unreadable ?? this.#lines + 1);
-    if (/[^\0]/.test(piece)) this.#foreignLength += piece.length;
+    if (this.#foreignLength > MAX_FOREIGN_LENGTH || this.#foreignLines > MAX_FOREIGN_LINES) {
+      const { message } = wrongFormat(this.damaged[0] ?? this.#unreadable ?? this.#lines + 1);
+      throw new SyntaxError(
+        `${message}. This one starts with other text, so the rest was not read`,
+      );
+    }
+    if (/[\0\ufffd]/.test(piece)) return;
+    this.#foreignLength += piece.length;
+    this.#foreignLines += piece.split('\n').length - 1;
   }
 
   /**
@@ -471,7 +478,7 @@ const CUTOFF_MARK = '#cutoff ';
 const CUT_MARK = `${SPARE_MARK}cut`;
 const SEEN_MARK = '#seen ';
 const MAX_DAMAGED = 16;
-/** A file may start with this much damage. Even a line with the largest value of the default limits is shorter. */
+/** A file may start with this much other text. Even a line with the largest value of the default limits is shorter. */
 const MAX_FOREIGN_LENGTH = 8 * 2 ** 20;
 const MAX_FOREIGN_LINES = 100_000;
 /** Fits the longest label with all of its characters escaped. */

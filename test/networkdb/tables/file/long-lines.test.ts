@@ -104,9 +104,21 @@ test('a wrong file is refused at its beginning, with or without line feeds', asy
       withNode(async () => undefined, new WrongFile()),
       {
         code: 'ERR_FILE',
-        message: /line 1 is not in the tables file format/,
+        message: /line 1 is not in the tables file format.*the rest was not read/,
       },
     );
     assert.ok(count <= 10, `${count} pieces were read`);
+  }
+});
+
+slow('entries are restored behind any amount of damage that is not text', async () => {
+  // Erased flash, and random bytes, which have line feeds too.
+  for (const damage of ['\ufffd'.repeat(9 * MIB), 'a\0\ufffd\n'.repeat(200_000)]) {
+    const disk = new Disk();
+    disk.set(PATH, `${damage}\n${entryOf('k', 'v')}`);
+    await withNode(async ({ table, warnings }) => {
+      assert.equal(table.get('k'), 'v');
+      assert.match(warnings.join(), /line 1 .*is damaged/);
+    }, disk);
   }
 });
