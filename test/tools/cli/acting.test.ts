@@ -268,7 +268,7 @@ test('a bad line is named, and nothing before it is imported', async () => {
     [fileOf(good).replace('"version":1', '"version":2'), /line 1: .* only version 1/],
     [fileOf(good).replace('{"end":true}', ''), /it is cut short/],
     ['', /it is empty/],
-    [fileOf(good, flag('b', 'x'.repeat(101))), /line 3: .* too large/],
+    [fileOf(good, flag('b', 'x'.repeat(101))), /backup: line 3: .* too large/],
     [fileOf(good, flag('k'.repeat(2_000), '1')), /line 3: the name of a key/],
   ];
   for (const [input, told] of cases) {

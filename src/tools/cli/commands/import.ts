@@ -78,9 +78,13 @@ async function readFile({ options, terminal }: CommandContext): Promise<Backup> 
   try {
     return await readBackup(terminal.streamInput(path === '-' ? undefined : path), terminal);
   } catch (error) {
-    const source = path === '-' ? 'standard input' : path;
-    throw new Failure(EXIT.usage, `${source}: ${(error as Error).message}; nothing was imported`);
+    throw badFile(options, (error as Error).message);
   }
+}
+
+function badFile({ words: [path = '-'] }: CommandContext['options'], problem: string): Failure {
+  const source = path === '-' ? 'standard input' : path;
+  return new Failure(EXIT.usage, `${source}: ${problem}; nothing was imported`);
 }
 
 function sortedByName<T>(named: ReadonlyMap<string, T>): [string, T][] {
@@ -94,14 +98,14 @@ async function checkTables(
   tables: readonly BackupTable[],
 ): Promise<void> {
   const misfit = await actor.findMisfit(tables.map(({ first }) => first));
-  if (misfit !== null) throw badLine(misfit.change, misfit.problem);
+  if (misfit !== null) throw badLine(options, misfit.change, misfit.problem);
   for (const { notJson: odd } of options.flags.text === true ? [] : tables) {
     if (odd === undefined || (await contentOf(actor, odd.table)) !== 'json') continue;
     // The table may hold both, and the backup then has a value that is there already.
     let isHeld = false;
     for await (const { value } of actor.entries(odd.table, { key: odd.key }))
       isHeld = !isJson(value);
-    if (!isHeld) throw badLine(odd, `${NOT_JSON}: correct it, or add --text`);
+    if (!isHeld) throw badLine(options, odd, `${NOT_JSON}: correct it, or add --text`);
   }
 }
 
@@ -181,7 +185,9 @@ async function carryOut(
     for (const [index, line] of lines.entries()) {
       if (line.bad !== undefined) {
         const problem = field.text(line.problem);
-        throw isDryRun ? badLine(batch[field.number(line.bad)], problem) : new Refusal(problem);
+        throw isDryRun
+          ? badLine(options, batch[field.number(line.bad)], problem)
+          : new Refusal(problem);
       }
       counts[OUTCOMES.get(line.done) ?? outcomeElsewhere(batch[index])] += 1;
     }
@@ -200,9 +206,13 @@ function outcomeElsewhere(step: Step | undefined): keyof Counts {
   return step.value === null ? 'deleted' : 'updated';
 }
 
-function badLine(step: Step | undefined, problem: string): Failure {
+function badLine(
+  options: CommandContext['options'],
+  step: Step | undefined,
+  problem: string,
+): Failure {
   const where = step?.line === undefined ? '--prune' : `line ${step.line}`;
-  return new Failure(EXIT.usage, `${where}: ${problem}; nothing was imported`);
+  return badFile(options, `${where}: ${problem}`);
 }
 
 function resultText({ network, holders, members, missing, tooOld, ...counts }: Result): string {
