@@ -28,12 +28,13 @@ import {
   nodeRandom,
   nodeWallClock,
 } from '../../runtime/node/index.ts';
+import { MAX_ANSWER_BYTES } from '../../runtime/node/http2/index.ts';
 import type { RecordedAgent } from './agents.ts';
 import { AgentRecords } from './agents.ts';
 import { COMPARE } from './grpc/api.ts';
 import { EtcdClient } from './grpc/client.ts';
 import { compactEvery } from './compact.ts';
-import { follow, staleWarning } from './follow.ts';
+import { follow, staleWarning, warningOfSize } from './follow.ts';
 import type { HeartbeatOptions } from './heartbeat.ts';
 import { resolveHeartbeat } from './heartbeat.ts';
 import { lead } from './lead.ts';
@@ -145,7 +146,12 @@ export class Etcd implements AsyncDisposable {
       this.#parts.warn?.(code, text);
     };
     return this.#tasks.iterate(options.signal, (signal) =>
-      follow(this.#parts, prefix, signal, onStale),
+      warningOfSize(
+        follow(this.#parts, prefix, signal, onStale),
+        prefix,
+        MAX_ANSWER_BYTES,
+        this.#parts.warn,
+      ),
     );
   }
 

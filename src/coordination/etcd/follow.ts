@@ -6,6 +6,7 @@ import {
   readThrown,
   sleep,
   TransportError,
+  utf8Length,
 } from '../../runtime/index.ts';
 import type { Rpc } from './grpc/api.ts';
 import { apply, list, rangeOf } from './directory.ts';
@@ -72,6 +73,30 @@ export async function* follow(
   }
 }
 
+/**
+ * Passes on what {@link follow} yields, and warns each time it grows past what one listing can hold. The watch still
+ * delivers changes then, so there is time to act before the next listing fails.
+ */
+export async function* warningOfSize(
+  states: AsyncIterable<ReadonlyMap<string, string>>,
+  prefix: string,
+  maxBytes: number,
+  warn: StoreParts['warn'],
+): AsyncGenerator<ReadonlyMap<string, string>, void, undefined> {
+  const bytesPerKey = utf8Length(prefix) + MIN_FRAMING_BYTES;
+  let wasTooLarge = false;
+  for await (const values of states) {
+    let bytes = values.size * bytesPerKey;
+    for (const [key, value] of values) bytes += utf8Length(key) + utf8Length(value);
+    if (bytes > maxBytes && !wasTooLarge) {
+      const text = `follow(${JSON.stringify(prefix)}): the prefix has grown past ${maxBytes / 2 ** 20} MiB, so the loop will yield no changes after its next reconnect to etcd; delete keys, or follow a longer prefix`;
+      warn?.('WARN_LIMIT', text);
+    }
+    wasTooLarge = bytes > maxBytes;
+    yield values;
+  }
+}
+
 /** The warning for `onStale` of {@link follow}. */
 export function staleWarning(prefix: string, error: unknown): { code: string; text: string } {
   const isLimit = !isRefused(error);
@@ -106,6 +131,8 @@ function isSame(a: ReadonlyMap<string, string>, b: ReadonlyMap<string, string>):
   return a.size === b.size && [...a].every(([key, value]) => b.get(key) === value);
 }
 
+/** The tags, lengths and revisions that each key of a listing takes at least. */
+const MIN_FRAMING_BYTES = 10;
 const FIRST_RETRY_MS = 200;
 const MAX_RETRY_MS = 5_000;
 

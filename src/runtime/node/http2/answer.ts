@@ -160,7 +160,7 @@ export function framed(message: Uint8Array): Buffer {
 
 const FRAME_HEADER_BYTES = 5;
 /** Limit per response message. etcd accepts at most 1.5 MiB per request. */
-const MAX_ANSWER_BYTES = 16 * 1024 * 1024;
+export const MAX_ANSWER_BYTES: number = 16 * 1024 * 1024;
 /** An error code of HTTP/2. */
 const REFUSED_STREAM = 7;
 const PERMISSION_DENIED = 7;
