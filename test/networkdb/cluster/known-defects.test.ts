@@ -4,6 +4,7 @@ import { test } from 'node:test';
 import { utf8 } from '../../../src/index.ts';
 import { simulate } from '../../../src/simulator/index.ts';
 import { joinAll } from '../node/standing/replicas.ts';
+import { counted, fill, memberOf } from '../replication/outboxes/members.ts';
 
 /*
  * Shows the faults that "Known defects" in `docs/reference/guarantees.md` lists. If one of these tests fails because the defect
@@ -125,4 +126,47 @@ test('a member without TCP gets no repair whose request exceeds a packet', async
       assert.deepEqual([networks[2]!.peers(), copy!.get('k0')], [['n2', 'n3'], expected]);
     });
   }
+});
+
+test('a joiner that leaves the best of two slow sources takes twice as long as that one needs', async () => {
+  await simulate({ nodes: 2, config: { compression: false } }, async (world) => {
+    const members = await Promise.all(world.nodes.map(memberOf));
+    fill(members[0]!.lasting, 100, 'x'.repeat(10_000));
+    await members[0]!.network.flush();
+    // At this rate the megabyte takes five seconds.
+    for (const { host } of world.nodes) world.network.setBandwidth(host, 200_000);
+    const node = await world.spawn();
+    const began = world.now;
+    const before = members.map((member) => counted([member], 'tables.sync.bytes'));
+    const joining = memberOf(node);
+    const idle = () =>
+      members.filter((it, at) => counted([it], 'tables.sync.bytes') < before[at]! + 10_000);
+    await world.until(() => idle().length === 1);
+    world.network.setBandwidth(idle()[0]!.node.host, 25_000);
+    assert.equal((await joining).lasting.size, 100);
+    assert.ok(world.now - began > 10_000, `${world.now - began} ms`);
+  });
+});
+
+test('a joiner that stalls is ready with entries whose flushed deletes have lost their tombstones', async () => {
+  const config = { limits: { maxTombstones: 10 } };
+  await simulate({ nodes: 2, config, network: { latencyMs: 40 } }, async (world) => {
+    const writer = (await Promise.all(world.nodes.map(memberOf)))[1]!;
+    fill(writer.lasting, 100);
+    await writer.network.flush();
+    await world.sleep(1_500);
+    const node = await world.spawn();
+    const joining = memberOf(node);
+    // The source has answered by now, and the copy is on its way.
+    await world.sleep(200);
+    node.pause(1_000);
+    for (let at = 0; at < 60; at += 1) writer.lasting.delete(`key-${at}`);
+    assert.deepEqual((await writer.network.flush()).missing, [node.name]);
+    const stopping = writer.node.db.stop();
+    const { lasting, network } = await joining;
+    await network.ready();
+    assert.ok(lasting.size > 40, `${lasting.size} entries`);
+    await stopping;
+    await world.until(() => lasting.size === 40, { withinMs: 5_000 });
+  });
 });

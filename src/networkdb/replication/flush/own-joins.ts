@@ -3,6 +3,7 @@ import type { Timer } from '../../../runtime/index.ts';
 import { sample } from '../../../runtime/index.ts';
 import { takesJoinNotes } from '../../older/index.ts';
 import type { Uses } from '../../replica/context.ts';
+import { isNameHeld } from '../../replica/peers/membership.ts';
 import { othersOn } from '../repair/peers.ts';
 
 /*
@@ -11,7 +12,8 @@ import { othersOn } from '../repair/peers.ts';
  *
  * A flusher can stop or crash before it has said that this node has its writes. The members that it did wait for have
  * them, but may have answered the sync earlier. So they are asked again. One such round is enough: it begins when the
- * remaining flushers wait for this node again, so no later flush goes on without it.
+ * remaining flushers wait for this node again, so no later flush goes on without it. If no ready member is left to
+ * answer that round, the join ends with a warning. Waiting would have no end if they have all crashed.
  */
 
 type Context = Uses<
@@ -37,6 +39,8 @@ interface Join {
   readonly time: number;
   /** The members whose flushes may not wait for this node, and how each was told. */
   readonly flushers: Map<string, 'packet' | 'link'>;
+  /** All that have been flushers while they were ready. They may hold what another one has flushed. */
+  readonly holders: Set<string>;
   /** The flushers that the sync could not reach, and that have not answered a packet since. */
   readonly unheard: Set<string>;
   /** The members that have let a sync or a closing note fail. Asking them again would only repeat that wait. */
@@ -93,6 +97,7 @@ export class OwnJoins {
     const join: Join = {
       time,
       flushers: new Map(),
+      holders: new Set(),
       unheard: new Set(),
       silent: new Set(),
       hasLostFlusher: false,
@@ -160,7 +165,7 @@ export class OwnJoins {
   asked(network: string, member: string): void {
     const join = this.#joins.get(network);
     const isSyncing = join?.proceed === null;
-    if (isSyncing) join.flushers.set(member, 'link');
+    if (isSyncing) this.#addFlusher(network, join, member, 'link');
     this.#send(member, network, isSyncing ? JOIN_NOTE.joining : JOIN_NOTE.joined);
   }
 
@@ -177,8 +182,26 @@ export class OwnJoins {
     const untold = members.filter((it) => takesJoinNotes(state, it) && !join.flushers.has(it));
     const room = Math.max(0, MAX_PROMISES - join.flushers.size);
     const told = untold.length <= room ? untold : sample(state.random, untold, room);
-    for (const member of told) join.flushers.set(member, 'packet');
+    for (const member of told) this.#addFlusher(network, join, member, 'packet');
     sendNotePacket(state, told, { network, time: join.time }, JOIN_NOTE.joining);
+  }
+
+  #addFlusher(network: string, join: Join, member: string, way: 'packet' | 'link'): void {
+    join.flushers.set(member, way);
+    if (this.#state.attachments.isReady(network, member)) join.holders.add(member);
+  }
+
+  /** Warns if no ready member could send what a lost flusher has left with the others. */
+  #warnIfCutOff(network: string, { holders, silent }: Join): void {
+    const { attachments, membership, nodes, warn } = this.#state;
+    const others = othersOn(this.#state, network);
+    if (others.some((it) => attachments.isReady(network, it) && !silent.has(it))) return;
+    // A member that has left has handed its entries over, or warned of their loss.
+    const missed = [...holders].filter(
+      (it) => nodes.isFailed(it) || (silent.has(it) && attachments.isParticipant(network, it)),
+    );
+    if (missed.length > 0 && !isNameHeld(membership))
+      warn.joinedWithoutTables(network, missed.sort());
   }
 
   #close(network: string, join: Join, done: () => void): void {
@@ -195,6 +218,7 @@ export class OwnJoins {
       const members = othersOn(this.#state, network).filter((member) => !silent.has(member));
       join.fetchFrom(members, () => {
         isFetching = false;
+        if (isRunning() && !life.isClosed) this.#warnIfCutOff(network, join);
         if (isRunning()) proceed();
       });
     };

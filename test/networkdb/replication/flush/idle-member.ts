@@ -23,15 +23,15 @@ export class IdleMember {
     replica.joinNetwork(network);
   }
 
-  /** Lets a peer join a network at Lamport time 1. It has not said yet that it is ready. */
-  add(name: string, { network = 'prod', features = LOCAL_FEATURES } = {}): void {
+  /** Lets a peer join a network at Lamport time 1. By default it has not said yet that it is ready. */
+  add(name: string, { network = 'prod', features = LOCAL_FEATURES, isJoining = true } = {}): void {
     const { nodes, replica } = this.engine.state;
     const address = { host: '10.1.0.1', port: (this.#port += 1) };
     const metadata = encodeCapabilities(features, new Uint8Array(0));
     const record = nodes.get(name);
     if (record === undefined) replica.admit({ name, address, metadata });
     else if (record.state !== 'active') replica.activate(record);
-    replica.attach(name, network, 1, { isJoining: true });
+    replica.attach(name, network, 1, { isJoining });
   }
 
   /** Lets a peer fail, or leave the cluster. */

@@ -94,6 +94,41 @@ for (const how of ['stops', 'crashes'] as const) {
   );
 }
 
+/** Starts a join, and returns when the copy has arrived and the join has yet to end. */
+async function untilCopied(world: World) {
+  const networks = await Promise.all(world.nodes.map(({ db }) => db.joinNetwork('n')));
+  tableOf(networks[0]!).set('old', new Uint8Array(1));
+  await networks[0]!.flush();
+  const joiner = await world.spawn();
+  const warnings: string[] = [];
+  joiner.db.on('warning', ({ code }) => warnings.push(code));
+  const joining = joiner.db.joinNetwork('n');
+  await world.until(() => joiner.db.stats().tables.counters['tables.sync.ok'] === 1);
+  return { joiner, joining, network: networks[0]!, warnings };
+}
+
+test('a joiner that loses all members after its copy warns that it may lack writes', async () => {
+  await simulate({ nodes: 2, network: { latencyMs: 40 } }, async (world) => {
+    const [writer, holder] = world.nodes as [SimNode, SimNode];
+    const { joiner, joining, network, warnings } = await untilCopied(world);
+    for (const { name } of [writer, holder]) world.clog(joiner.name, name, 20_000, 'both');
+    tableOf(network).set('login', new Uint8Array(1));
+    assert.deepEqual((await network.flush()).missing, [joiner.name]);
+    await writer.db.stop();
+    assert.ok(!tableOf(await joining).has('login'));
+    assert.deepEqual(warnings, ['WARN_SYNC_INCOMPLETE']);
+  });
+});
+
+test('a joiner does not warn if the last other member stops after its copy', async () => {
+  await simulate({ nodes: 1, network: { latencyMs: 40 } }, async (world) => {
+    const { joining, warnings } = await untilCopied(world);
+    await world.nodes[0]!.db.stop();
+    assert.ok(tableOf(await joining).has('old'));
+    assert.deepEqual(warnings, []);
+  });
+});
+
 const behindFirewall = slowAfterFirst();
 for (const firewall of ['refuses', 'drops'] as const) {
   behindFirewall(

@@ -150,6 +150,36 @@ test('a join that is released while it asks the members again ends at once, and 
   assert.equal(join.ends, 1);
 });
 
+for (const [how, expected] of [
+  ['fail', [['WARN_SYNC_INCOMPLETE', ['a']]]],
+  ['depart', []],
+] as const) {
+  test(`a join whose last flusher goes warns only of a failure: ${how}`, () => {
+    const { joiner, join } = joining();
+    joiner.add('a', { isJoining: false });
+    joiner.remove('a', how);
+    join.endSync();
+    const { warnings } = joiner.engine.state.membership as FakeNode;
+    assert.equal(join.ends, 1);
+    assert.deepEqual(
+      warnings.map(({ code, fields }) => [code, fields['members']]),
+      expected,
+    );
+  });
+}
+
+test('a join does not warn of a failed flusher if a ready member stays, or if it was not ready', () => {
+  for (const isJoining of [false, true]) {
+    const { fetches, joiner, join } = joining();
+    for (const name of ['lost', 'stays']) joiner.add(name, { isJoining });
+    joiner.remove('lost', 'fail');
+    join.endSync();
+    joiner.byPacket('stays', 'caughtUp');
+    fetches[0]!.end();
+    assert.deepEqual([join.ends, (joiner.engine.state.membership as FakeNode).warnings], [1, []]);
+  }
+});
+
 test('a join gives up on a silent flusher after the time of a sync, and names it in a warning', () => {
   const { joiner, join } = joining('a', 'silent');
   const { membership, options } = joiner.engine.state;
