@@ -1,3 +1,4 @@
+import { profileOf } from '../../../codec/index.ts';
 import { knowsSpace } from '../../older/index.ts';
 import type { Uses } from '../../replica/context.ts';
 import type { OwnerGroup } from '../../store/entry.ts';
@@ -8,9 +9,12 @@ import { othersOn } from '../repair/peers.ts';
 /*
  * A node that leaves a network drops its lasting entries at once, so it must already know who else holds them. A ready
  * member does. One that is still joining holds only what this node has sent to it, or what it has confirmed in a flush.
+ *
+ * A draining member may be stopping, and may have handed its entries over to this very node. It may also stay, or find
+ * another taker. So a node that forgets a network beside draining members warns only if they then leave nobody behind.
  */
 
-type Context = Uses<'attachments' | 'localName' | 'nodes' | 'options' | 'store' | 'warn'>;
+type Context = Uses<'attachments' | 'clock' | 'localName' | 'nodes' | 'options' | 'store' | 'warn'>;
 
 /** The lasting entries that a joining member is known to hold. */
 interface Held {
@@ -20,11 +24,16 @@ interface Held {
   readonly ownTables: Set<string>;
 }
 
+/** A member that has handed over is gone within this time. One that hands over later finds out itself that nobody stays. */
+const STOPPING_MS = 30_000;
+
 /** Warns if this node is the last that holds some lasting entries. */
 export class LastHolder {
   readonly #state: Context;
   /** By network and member, for as long as that member is joining. */
   readonly #joiners = new Map<string, Map<string, Held>>();
+  /** By forgotten network: the number of entries that only draining members hold, and when it was forgotten. */
+  readonly #atRisk = new Map<string, { readonly entries: number; readonly since: number }>();
 
   constructor(state: Context) {
     this.#state = state;
@@ -43,6 +52,7 @@ export class LastHolder {
 
   /** Call when a network's members or their standings have changed. */
   changed(network: string): void {
+    this.#reviewRisk(network);
     const joiners = this.#joiners.get(network);
     if (joiners === undefined) return;
     for (const member of joiners.keys())
@@ -52,20 +62,48 @@ export class LastHolder {
 
   /** Call before this node drops the lasting entries of a network. Warns of those that no other member holds. */
   warnOfLoss(network: string): void {
-    const { attachments, options, store, warn } = this.#state;
+    const { attachments, clock, options, store, warn } = this.#state;
     const others = othersOn(this.#state, network);
     const joiners = new Set<string>();
     let entries = 0;
+    let atRisk = 0;
     for (const space of spacesFor(network, 'network')) {
       const takers = others.filter((name) => knowsSpace(this.#state, name, space));
-      if (takers.some((name) => attachments.isReady(network, name))) continue;
+      if (takers.some((name) => this.#stays(network, name))) continue;
+      if (takers.some((name) => attachments.isReady(network, name))) {
+        for (const group of store.groupsOf(space)) atRisk += this.#countUnheld(group, []);
+        continue;
+      }
       const held = takers.flatMap((name) => this.#joiners.get(network)?.get(name) ?? []);
       for (const group of store.groupsOf(space)) entries += this.#countUnheld(group, held);
       for (const name of takers) joiners.add(name);
     }
+    if (atRisk > 0 && options.file !== null)
+      this.#atRisk.set(network, { entries: atRisk, since: clock.now() });
     if (entries === 0) return;
     if (joiners.size > 0) warn.lastingEntriesUnsent(network, entries, [...joiners]);
     else warn.lastingEntriesLost(network, entries, options.file !== null);
+  }
+
+  #reviewRisk(network: string): void {
+    const risk = this.#atRisk.get(network);
+    if (risk === undefined) return;
+    const { attachments, clock, warn } = this.#state;
+    const others = othersOn(this.#state, network);
+    const isOver =
+      clock.now() - risk.since > STOPPING_MS ||
+      attachments.joined(network) !== undefined ||
+      others.some((name) => this.#stays(network, name));
+    if (!isOver && others.length > 0) return;
+    this.#atRisk.delete(network);
+    if (!isOver) warn.lastingEntriesLost(network, risk.entries, true);
+  }
+
+  #stays(network: string, member: string): boolean {
+    const { attachments, nodes } = this.#state;
+    if (!attachments.isReady(network, member)) return false;
+    const record = nodes.get(member);
+    return record === undefined || !profileOf(record.metadata).isDraining;
   }
 
   #countUnheld({ liveCounts, owner }: OwnerGroup, held: readonly Held[]): number {

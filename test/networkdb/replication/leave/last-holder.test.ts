@@ -35,6 +35,61 @@ test('the last member warns if it forgets the entries that its file had kept', a
   await withMembers(2, run, { tables: { file: '/tables' } });
 });
 
+/**
+ * Lets a worker with a file leave beside a service without one, which is the only other member and has just begun to drain.
+ *
+ * @returns the warnings of both
+ */
+async function leaveBesideDraining(
+  run: (world: World, worker: Member, service: Member) => Promise<void>,
+): Promise<string[]> {
+  const { value } = await simulate({ seed: 1, network: { latencyMs: 25 } }, async (world) => {
+    const service = await memberOf(await world.spawn());
+    const worker = await memberOf(await world.spawn({ config: { tables: { file: '/tables' } } }));
+    service.lasting.set('checkout', 'off');
+    await world.sleep(3_000);
+    service.node.db.drain();
+    await world.until(() => worker.node.db.member(service.node.name)?.isDraining === true);
+    await run(world, worker, service);
+    await world.sleep(3_000);
+    return [...worker.warnings, ...service.warnings];
+  });
+  return value;
+}
+
+test('a loss is reported whenever a node forgets a network during the stop of the only other member', async () => {
+  for (let delayMs = 0; delayMs <= 300; delayMs += 30) {
+    const warnings = await leaveBesideDraining(async (world, worker, service) => {
+      const stopped = service.node.db.stop();
+      await world.sleep(delayMs);
+      worker.network.leave({ forget: true });
+      await stopped;
+    });
+    assert.ok(warnings.includes('WARN_LASTING_LOST'), `after ${delayMs} ms`);
+  }
+});
+
+test('forgetting beside a draining member is quiet if that stays, or hands the entries over', async () => {
+  const sequels: Parameters<typeof leaveBesideDraining>[0][] = [
+    (world) => world.sleep(1_000),
+    async (world, _, service) => {
+      await memberOf(await world.spawn());
+      await service.node.db.stop();
+    },
+    async (_, worker, service) => {
+      await worker.node.db.joinNetwork('prod');
+      await service.node.db.stop();
+    },
+  ];
+  for (const sequel of sequels) {
+    const warnings = await leaveBesideDraining((world, worker, service) => {
+      worker.network.leave({ forget: true });
+      return sequel(world, worker, service);
+    });
+    assert.deepEqual(warnings, []);
+  }
+});
+
 const ENTRIES = 1_500;
 
 /**

@@ -4,7 +4,8 @@ import { test } from 'node:test';
 
 import type { Network, NetworkDB, Table } from '../../../../src/index.ts';
 import { utf8 } from '../../../../src/index.ts';
-import { simulate } from '../../../../src/simulator/index.ts';
+import { MemoryFiles, simulate } from '../../../../src/simulator/index.ts';
+import { memberOf, withMembers } from '../../replication/outboxes/members.ts';
 import { churn, Disk, PATH, saved, start, withNode } from './disk.ts';
 
 const NOTHING = { keys: [], seenCount: 0 };
@@ -138,4 +139,36 @@ test('the warning at the limit names the networks that were left, and the cure',
     assert.match(warnings.join(), /maxEntries.*is not on \(n\).*leave\(\{ forget: true \}\)/);
   };
   await withNode(run, new Disk(), { maxEntries: 2 });
+});
+
+// The tests below show faults that "Known defects" in `docs/reference/guarantees.md` lists.
+
+test('the last two members forget a network at once, and neither warns of the loss', async () => {
+  const run: Parameters<typeof withMembers>[1] = async (world, [a, b]) => {
+    a.lasting.set('checkout', 'off');
+    await a.network.flush();
+    for (const { network } of [a, b]) network.leave({ forget: true });
+    await world.sleep(10_000);
+    for (const { node } of [a, b]) await node.db.joinNetwork('prod');
+    assert.deepEqual([a.lasting.size, b.lasting.size, a.warnings, b.warnings], [0, 0, [], []]);
+  };
+  await withMembers(2, run, { tables: { file: PATH } });
+});
+
+test('a shared file loses a network that its saver forgets, and the replica that leaves it last does not warn', async () => {
+  await simulate({ seed: 1 }, async (world) => {
+    const options = { files: new MemoryFiles(), config: { tables: { file: PATH } } };
+    const saver = await memberOf(await world.spawn(options));
+    const other = await memberOf(await world.spawn(options));
+    other.lasting.set('checkout', 'off');
+    await world.sleep(3_000);
+    assert.match(options.files.get(PATH) ?? '', /checkout/);
+    saver.network.leave({ forget: true });
+    await world.sleep(2_000);
+    other.network.leave();
+    await world.sleep(10_000);
+    for (const { node } of [other, saver]) await node.stop();
+    const next = await memberOf(await world.spawn(options));
+    assert.deepEqual([next.lasting.size, saver.warnings, other.warnings], [0, [], []]);
+  });
 });
