@@ -40,6 +40,8 @@ export class GoNode {
   /** Drops matching events, to simulate loss. */
   isDeaf: ((event: TableEvent) => boolean) | null = null;
   tableClock = 0;
+  /** The types of the messages that only our nodes know. Go logs an error for each. */
+  readonly unknownTypes: number[] = [];
   readonly #cluster: MixedCluster;
 
   constructor(cluster: MixedCluster, name: string, address: Address) {
@@ -77,6 +79,7 @@ export class GoNode {
     else if (type === GOSSIP_TYPE.networkEvent) this.#networkEvent(data);
     else if (type === GOSSIP_TYPE.tableEvent) this.#tableEvent(decodeTableEvent(data));
     else if (type === GOSSIP_TYPE.bulkSync) this.#bulkSync(decodeBulkSync(data));
+    else if (type > GOSSIP_TYPE.nodeEvent) this.unknownTypes.push(type);
   }
 
   #networkEvent(data: Uint8Array): void {

@@ -47,6 +47,24 @@ function scene(
   return { cluster, ours, theirs };
 }
 
+test('a joiner that takes its copy from a Go node sends it no message of our own', () => {
+  const cluster = new MixedCluster({});
+  cluster.startOn('prod', ['a']);
+  const joiners = ['b', 'c', 'd'].map((name) => cluster.start(name));
+  for (const joiner of joiners) cluster.join(joiner);
+  const theirs = ['go1', 'go2', 'go3'].map((name) => cluster.startGo(name));
+  for (const go of theirs) go.write(go.name, 'x');
+  for (const joiner of joiners) {
+    joiner.engine.joinNetwork('prod');
+    cluster.clock.runFor(3_000);
+    assert.equal(Object.keys(view(joiner)).length, theirs.length);
+  }
+  assert.deepEqual(
+    theirs.flatMap((go) => go.unknownTypes),
+    [],
+  );
+});
+
 /** A member fails and immediately returns on `ours`, while the Go nodes in `theirs` forget it. */
 function failAndReturn(
   about: { name: string; clusterNode: Parameters<FakeNode['engine']['events']['nodeJoined']>[0] },

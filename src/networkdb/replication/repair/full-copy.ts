@@ -82,6 +82,8 @@ export class FullCopy {
   }
 
   #minRateFor(peer: string, usable: readonly string[]): number | undefined {
+    // The rate travels in a comparison, which Go logs as an unknown message.
+    if (!takesOffers(this.#state, peer)) return undefined;
     const rates = this.#slowRates;
     if (rates.has(peer) || rates.size >= MAX_SOURCES) return undefined;
     const hasNext = this.#untried(usable).some((other) => other !== peer);
