@@ -109,7 +109,8 @@ export const REPLICATION: Walks = {
         ];
         (await a.node.db.joinNetwork('x')).table('owned', utf8()).set('k', 'v');
         await world.sleep(1_000);
-        // The holder's answer goes astray, and empty chunks in its name stand for one that never ends.
+        // The holder's answer goes astray unnoticed, and empty chunks in its name stand for one that never ends.
+        world.network.dropDial = (_from, { host }) => host === '10.99.0.1';
         const { transport } = a.node.runtime;
         const dial = transport.dial.bind(transport);
         const astray = mock.method(transport, 'dial', (...[, ...rest]: Parameters<typeof dial>) =>
