@@ -7,7 +7,7 @@ import {
   longLivedSecret,
 } from '../../codec/index.ts';
 import type { ErrorMessage, RecordKey, StandingMessage } from '../../codec/index.ts';
-import type { Address, StreamConnection, StreamHandlers } from '../../runtime/index.ts';
+import type { Address, StreamConnection, StreamHandlers, Timer } from '../../runtime/index.ts';
 import { CodecError, CryptoError, isInternalError } from '../../runtime/index.ts';
 import type { Uses } from '../member-context.ts';
 import { callHook } from '../member-context.ts';
@@ -65,6 +65,8 @@ export class LongLivedStreams {
   hasReadAll = false;
   readonly #context: Context;
   readonly #open = new Map<LongLivedStream, Origin>();
+  /** By member: the wait for a stream in place of an outdated one that it has closed. */
+  readonly #reopenings = new Map<string, Timer>();
   readonly #inboundCounts = { links: 0, queries: 0 };
 
   constructor(context: Context) {
@@ -178,6 +180,21 @@ export class LongLivedStreams {
   /** Closes all streams without calling their handlers. */
   stop(): void {
     for (const end of [...this.#open.keys()]) end.close();
+    for (const timer of this.#reopenings.values()) timer.cancel();
+    this.#reopenings.clear();
+  }
+
+  /** A member closes an outdated stream when it wants to use it, and then opens another. If it does not, it may be dead. */
+  #awaitReopening(node: string, wasDialled: boolean): void {
+    const { brokenLinks, ports, prober } = this.#context;
+    if (this.#reopenings.has(node) && !wasDialled) return;
+    const check = (): void => {
+      this.#reopenings.delete(node);
+      const isReopened = [...this.#open.values()].some((origin) => origin.node === node);
+      if (!isReopened) brokenLinks.broke(node, wasDialled);
+    };
+    this.#reopenings.get(node)?.cancel();
+    this.#reopenings.set(node, ports.clock.schedule(REOPEN_MS + 3 * prober.roundTripMs, check));
   }
 
   /** Counts an inbound stream until it closes. @returns false if its kind is at the limit */
@@ -212,15 +229,17 @@ export class LongLivedStreams {
     const keysAtStart = keysNow();
     const isOutdated = (): boolean => keysNow() !== keysAtStart || sealer.isSpent;
     let isBroken = false;
-    // A stream that closes is an early sign of a dead member. An outdated one is not, because the first end to use it closes it.
+    // A stream that the other end closes is an early sign of a dead member.
     const noteBreak = (): void => {
-      if (isBroken || origin.node === undefined || !this.#open.has(end) || isOutdated()) return;
+      if (isBroken || origin.node === undefined || !this.#open.has(end)) return;
       isBroken = true;
-      brokenLinks.broke(origin.node, node !== undefined);
+      if (isOutdated()) this.#awaitReopening(origin.node, node !== undefined);
+      else brokenLinks.broke(origin.node, node !== undefined);
     };
     const mayCarry = (): boolean => {
       if (!this.#open.has(end)) return false;
       if (!isOutdated()) return true;
+      isBroken = true;
       // Unlike `close`, this notifies the layer above.
       connection.destroy();
       return false;
@@ -286,6 +305,8 @@ export class LongLivedStreams {
   }
 }
 
+/** How long a member may take to reopen an outdated stream, beyond the round trips of the handshake. */
+const REOPEN_MS = 50;
 /** Covers connecting and the handshake: two small round trips. */
 const DIAL_TIMEOUT_MS = 5_000;
 /** Far more than are answered at once, because a refused query stays open for its client to read why. */

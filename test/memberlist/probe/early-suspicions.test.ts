@@ -133,6 +133,23 @@ test('the links that a key rotation closes start no probes', async () => {
   });
 });
 
+test('a kill is noticed at once on links that have been idle since a key rotation', async () => {
+  await simulate({ nodes: 4, config: KEYED }, async (world) => {
+    const [observer, killed] = world.nodes as [SimNode, SimNode];
+    await link(world);
+    await world.sleep(2_000);
+    await observer.db.rotateKey();
+    const probes = (): number => observer.db.stats().membership.counters['probes.started'] ?? 0;
+    // Begin just after a periodic probe, so that the next is a second away.
+    const before = probes();
+    await world.until(() => probes() > before);
+    await world.sleep(10);
+    killed.crash();
+    await world.sleep(100);
+    assert.ok(probes() > before + 1, 'the closed links have started no probe');
+  });
+});
+
 test('a flush skips a member that froze before its link was reopened for a new key', async () => {
   await simulate({ nodes: 8, config: KEYED }, async (world) => {
     const [writer, frozen] = world.nodes as [SimNode, SimNode];
