@@ -51,7 +51,9 @@ class Path {
   timeUntil(event: string, stream: StreamLog): number {
     const since = this.clock.now();
     let at = Infinity;
-    stream.onEvent = (heard) => void (heard === event && (at = Math.min(at, this.clock.now())));
+    stream.onEvent = (heard) => {
+      if (heard === event) at = Math.min(at, this.clock.now());
+    };
     this.clock.runFor(9_000);
     return at - since;
   }

@@ -1,8 +1,7 @@
 import type { Table, WriteOptions } from './table.ts';
 
 /** Any value. As a constraint, it makes the compiler keep the literal types that `Hint` has. */
-// eslint-disable-next-line @typescript-eslint/no-empty-object-type -- unknown would swallow the hint
-type Hinted<Hint> = Hint | {} | null | undefined;
+type Hinted<Hint> = Hint | object | string | number | bigint | boolean | symbol | null | undefined;
 
 type KeysOf<Union> = Union extends unknown ? keyof Union : never;
 
