@@ -170,3 +170,21 @@ test('a joiner that stalls is ready with entries whose flushed deletes have lost
     await world.until(() => lasting.size === 40, { withinMs: 5_000 });
   });
 });
+
+test("a stop does not pass on another member's deletes whose tombstones were discarded", async () => {
+  await simulate({ nodes: 3, config: { limits: { maxTombstones: 10 } } }, async (world) => {
+    const members = await Promise.all(world.nodes.map(memberOf));
+    const [writer, heir, absent] = [members[0]!, members[1]!, members[2]!];
+    fill(absent.lasting, 100);
+    await absent.network.flush();
+    world.partition([[absent.node]]);
+    const healed = world.sleep(3_000).then(() => world.heal());
+    for (let at = 0; at < 60; at += 1) writer.lasting.delete(`key-${at}`);
+    await writer.node.db.stop();
+    await healed;
+    assert.equal(heir.lasting.size, 40);
+    await heir.node.db.stop();
+    await world.sleep(40_000);
+    assert.equal(absent.lasting.size, 90);
+  });
+});
