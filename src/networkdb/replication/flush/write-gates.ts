@@ -40,8 +40,8 @@ export class WriteGates {
   readonly #confirmed = new WeakMap<Evidence, Confirmed>();
   /** By network: the members whose confirmations start before the links next write. */
   readonly #due = new Map<string, string[]>();
-  /** The pairs of network and member with a confirmation that is due or running. */
-  readonly #busy = new Set<string>();
+  /** The pairs of network and member with a confirmation that is due or running, and the process that its item was queued for. */
+  readonly #busy = new Map<string, number | undefined>();
 
   constructor(state: Context, router: Router, confirmations: Confirmations) {
     this.#state = state;
@@ -58,9 +58,10 @@ export class WriteGates {
   readonly gateFor: GateFor = (network, member) => {
     const upTo = this.#router.numbers.latest(network);
     if (upTo === 0) return null;
+    const receiver = this.#links.processOf(member);
     const gate: Gate = {
       isOpen: () => upTo <= this.#confirmedUpTo(network, member),
-      request: () => this.#request(network, member),
+      request: () => this.#request(network, member, receiver),
     };
     if (!gate.isOpen()) gate.request();
     return gate;
@@ -74,10 +75,10 @@ export class WriteGates {
     return isSameJoin ? confirmed.upTo : 0;
   }
 
-  #request(network: string, member: string): void {
+  #request(network: string, member: string, receiver: number | undefined): void {
     const key = tupleKey(network, member);
     if (this.#busy.has(key)) return;
-    this.#busy.add(key);
+    this.#busy.set(key, receiver);
     const members = this.#due.get(network) ?? [];
     members.push(member);
     this.#due.set(network, members);
@@ -144,8 +145,12 @@ export class WriteGates {
    * list alone cannot tell: a caller that has joined again may reach this node before the news of its join.
    */
   #leaveCheck(network: string, member: string, onLeft: () => void): () => void {
+    const former = this.#busy.get(tupleKey(network, member));
+    // A restarted member leaves the networks of its former process, and probably joins them in a moment.
+    const hasRestarted = (): boolean =>
+      former !== undefined && former !== this.#links.processOf(member);
     const isListed = (): boolean =>
-      this.#state.attachments.peer(member, network)?.isLeaving === true;
+      this.#state.attachments.peer(member, network)?.isLeaving === true && !hasRestarted();
     let isAsking = false;
     return () => {
       if (isAsking || !isListed()) return;
