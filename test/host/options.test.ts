@@ -161,6 +161,8 @@ const EXCEPTIONS = {
   'the object is a record, not options: any member fits as an address':
     'Memberlist.sendBestEffort BroadcastQueue.queue',
   'it can be a listener, so the object may be any event': 'Network.leave',
+  'these are the methods of Table, with other types':
+    'SchemaTable.create SchemaTable.update SchemaTable.set',
   'express-rate-limit passes all its own options': 'ExpressStore.init',
   'only the node calls its ports': 'FileStore.read Transport.listen MemoryTransport.listen',
 };
