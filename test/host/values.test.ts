@@ -178,6 +178,8 @@ const ROWS: Record<string, Row> = {
 };
 
 const EXCEPTIONS = {
+  'these are the methods of Table, with other types':
+    'SchemaTable.create(value) SchemaTable.update(value) SchemaTable.set(value)',
   'contextOf() only looks the object up': 'ChannelMessage.message',
   'Keyv passes text': 'NetworkStore.set(value)',
   'nothing is kept or sent':
