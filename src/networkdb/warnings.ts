@@ -420,7 +420,8 @@ export function withEntry(
   { code, message, fields, cause }: GossipError,
   entry: Readonly<Record<'network' | 'table' | 'key', string>>,
 ): StateError {
-  const text = `${message} (key ${shortKey(entry.key)} in the table ${entry.table})`;
+  // Programs match the end of the message, which names the field.
+  const text = `cannot write the key ${shortKey(entry.key)} in the table ${entry.table}: ${message}`;
   return new StateError(code, text, { ...fields, ...entry, cause });
 }
 

@@ -131,7 +131,7 @@ test('a failure that reaches the caller or onUnreadable is reported nowhere else
     });
     assert.throws(
       () => table.set('key', 1),
-      /the field card\.number \(key "key" in the table cards\)$/,
+      /cannot write the key "key" in the table cards: .* the field card\.number$/,
     );
     network.table('cards', json()).set('key', 1);
     table.get('key');
