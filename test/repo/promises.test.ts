@@ -5,13 +5,13 @@ import { promisesOf, unshown } from '../runner/promises.ts';
 import { readFiles } from '../support/repo/source-files.ts';
 
 /*
- * Each documented guarantee or saving cites the tests that show it, as `<abbr title="name">file</abbr>`. They must exist, and
- * `npm test` fails unless it has run one for each guarantee.
+ * Each statement of a guarantee, claim or saving cites the tests that show it, as `<abbr title="name">file</abbr>`. They must exist,
+ * and `npm test` fails unless it has run one for each row of test/guarantees.md. That index must cover the manual's guarantees.
  * These are not links, because the package ships the pages without the tests.
  */
 
 const docs = readFiles(
-  ['docs/reference/guarantees.md', 'docs/internals/algorithms.md', 'SECURITY.md'],
+  ['test/guarantees.md', 'docs/internals/algorithms.md', 'SECURITY.md'],
   ['.md'],
 );
 const tests = readFiles(['test'], ['.test.ts']);
@@ -40,6 +40,38 @@ test('every promise and every claim names tests that exist', () => {
         );
       }
     }
+  }
+});
+
+/** Returns the text under each second-level heading of a page. */
+function sectionsOf(path: string): Map<string, string> {
+  const sections = (readFiles([path], ['.md'])[0]?.text ?? '').split(/^## /m).slice(1);
+  return new Map(sections.map((section) => [section.slice(0, section.indexOf('\n')), section]));
+}
+
+/** Returns the bold words with which each item of a list begins. An item without them is returned whole, so that it matches no row. */
+function titlesOf(section = ''): string[] {
+  const items = section.match(/(?<=^(?:-|\d+\.) +)\S.*/gm) ?? [];
+  return items.map((item) => /^\*\*(.+?)\.?\*\*/.exec(item)?.[1] ?? item);
+}
+
+const index = sectionsOf('test/guarantees.md');
+const EXCEPTIONS = new Map([
+  ['Rare cases', 'docs/reference/failures.md'],
+  ['Known defects', 'docs/reference/guarantees.md'],
+]);
+
+test('each promise of the manual has rows in the index of tests', () => {
+  const promises = titlesOf(sectionsOf('docs/reference/guarantees.md').get('Promises'));
+  assert.deepEqual([...promises, ...EXCEPTIONS.keys()], [...index.keys()]);
+  for (const promise of promises)
+    assert.ok(promisesOf(index.get(promise) ?? '').length > 0, `${promise} has no rows`);
+});
+
+test('the manual and the index of tests list the same rare cases and known defects', () => {
+  for (const [heading, page] of EXCEPTIONS) {
+    const rows = promisesOf(index.get(heading) ?? '').map(({ row }) => row.replace('|', '-'));
+    assert.deepEqual(titlesOf(sectionsOf(page).get(heading)), titlesOf(rows.join('\n')));
   }
 });
 

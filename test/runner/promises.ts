@@ -1,6 +1,6 @@
 import { readFileSync } from 'node:fs';
 
-/* Reads which tests the manual cites for its promises, as `<abbr title="name">file</abbr>`. */
+/* Reads which tests a page cites for its statements, as `<abbr title="name">file</abbr>`. */
 
 /** A row of a table with a column "shown by". */
 export interface Promised {
@@ -17,8 +17,9 @@ export function promisesOf(text: string): Promised[] {
   });
 }
 
+/** Returns the rows of the index that ties the manual's guarantees to tests. */
 export function readGuarantees(): Promised[] {
-  return promisesOf(readFileSync('docs/reference/guarantees.md', 'utf8').replaceAll('\r\n', '\n'));
+  return promisesOf(readFileSync('test/guarantees.md', 'utf8').replaceAll('\r\n', '\n'));
 }
 
 /** Returns the text of each promise for which no cited test has run. An ellipsis in a name stands for any text. */

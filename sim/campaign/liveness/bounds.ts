@@ -5,7 +5,7 @@ import type { Liveness, Sickness } from './settings.ts';
 
 /*
  * What the healthy members (the core) must still do while others are faulty (sick), and within what time.
- * docs/reference/guarantees.md states the same bounds for users.
+ * docs/reference/failures.md states the same bounds for users.
  */
 
 export const DUTIES = [

@@ -8,7 +8,7 @@ import { simulate } from '../../../src/simulator/index.ts';
 import { joinAll } from '../node/standing/replicas.ts';
 
 /*
- * Shows the outcomes that "Rare cases" in `docs/reference/guarantees.md` admits. If one of these tests fails because the case has
+ * Shows the outcomes that "Rare cases" in `docs/reference/failures.md` admits. If one of these tests fails because the case has
  * been fixed, remove it from that page too.
  */
 
