@@ -25,7 +25,7 @@ import type { Standings } from '../standing/standings.ts';
 import type { NodeRecord } from '../../replica/peers/nodes.ts';
 import type { Services } from '../../messages/services/services.ts';
 import type { SyncRounds } from '../../replication/repair/sync-rounds.ts';
-import type { Vacancies } from '../../replication/flush/vacancies.ts';
+import type { Vacancies } from '../../replication/flush/quorum-size.ts';
 
 /*
  * Handles calls from the membership layer: node changes, incoming messages and piggybacked data.

@@ -14,7 +14,7 @@ import { mayBeLater, Newcomers, SCALE_DOWN_MS } from './newcomers.ts';
  * needless alert costs less than a hidden failure. But a leave that had found no successor long before the failures
  * was a scale-down, and does not compete with them.
  *
- * Majorities do not use this list. `replication/flush/vacancies.ts` counts only newcomers that arrive after the
+ * Majorities do not use this list. `replication/flush/quorum-size.ts` counts only newcomers that arrive after the
  * failure, since a mistake there loses writes.
  */
 

@@ -12,7 +12,7 @@ import { isExpiring, spacesOf } from '../../store/spaces.ts';
 import type { UnknownMembers } from '../inbound/unknown-members.ts';
 import type { Writer } from '../local-writes/writer.ts';
 import type { OutgrownMajorities } from '../../replica/outgrown-majorities.ts';
-import type { Vacancies } from './vacancies.ts';
+import type { Vacancies } from './quorum-size.ts';
 import { othersOn } from '../repair/peers.ts';
 import type { Confirmations } from './confirmations.ts';
 import type { Joiners } from './joiners.ts';
