@@ -3,7 +3,7 @@ import type { StoredEntry } from '../../store/entry.ts';
 import { networkOf } from '../../store/spaces.ts';
 import type { Verdict } from '../outboxes/evidence.ts';
 import type { TableComparison } from '../repair/compare/comparison.ts';
-import type { Stay } from './stays.ts';
+import type { Stay } from './member-epochs.ts';
 
 /*
  * Audits and polls check the entries that this node stores. So they miss a delete whose tombstone has been evicted, and
