@@ -8,7 +8,7 @@ import { isLasting, spacesOf } from '../../store/spaces.ts';
 import type { ComparisonClient } from '../repair/compare/client.ts';
 import { summarizeOwners } from '../repair/compare/ranges.ts';
 import { EntryChecks } from './entry-checks.ts';
-import type { PollListener } from './inquiry.ts';
+import type { PollListener } from './shared-retries.ts';
 import type { OwnWrites } from './own-writes.ts';
 
 /*
