@@ -5,7 +5,7 @@ import type { StoredEntry } from '../../store/entry.ts';
 import { isLasting, networkOf, spacesOf } from '../../store/spaces.ts';
 import { othersOn } from '../repair/peers.ts';
 import type { EvictedDeletes } from './evicted-deletes.ts';
-import { FIRST_ASKED, inTurn } from './takers.ts';
+import { FIRST_ASKED, inTurn } from './hand-over-order.ts';
 
 /*
  * A hand-over must also deliver the deletes whose tombstones this node has evicted. That takes a search

@@ -5,7 +5,7 @@ import type { Uses } from '../../replica/context.ts';
 import { isLasting, spacesOf } from '../../store/spaces.ts';
 import { othersOn } from '../repair/peers.ts';
 import type { Confirmation, Confirmations } from '../flush/confirmations.ts';
-import { FIRST_ASKED, inTurn } from '../flush/takers.ts';
+import { FIRST_ASKED, inTurn } from '../flush/hand-over-order.ts';
 import type { BulkSync } from '../repair/bulk-sync.ts';
 
 /*
