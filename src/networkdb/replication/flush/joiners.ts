@@ -5,13 +5,13 @@ import { tellsOfJoining } from '../../older/index.ts';
 import type { Uses } from '../../replica/context.ts';
 import { othersOn } from '../repair/peers.ts';
 import type { Confirmations } from './confirmations.ts';
-import { OwnJoins, sendNotePacket } from './own-joins.ts';
+import { OwnJoins, sendNotePacket } from './join-barrier/joiner.ts';
 
 /*
  * A member that is still inside `joinNetwork()` serves nobody, and can confirm nothing until its copy has
  * arrived. So a flush does not wait for it. In return it waits for the flusher before its call resolves:
  *
- *   flusher                                  joiner (`own-joins.ts`)
+ *   flusher                                  joiner (`join-barrier/joiner.ts`)
  *   stops waiting for it   ◀─ joining ───    announces itself, and remembers whom it has told
  *                          ◀─ closing ───    its sync has ended
  *                          ─ catching up ▶   waits, even if the sync could not connect to this flusher

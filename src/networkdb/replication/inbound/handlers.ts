@@ -385,7 +385,7 @@ function refuseAtLimit(parts: HandlerParts, write: Write): false {
 
 /**
  * Records that a limit has refused a write. The comparison then reports that the tables differ, and
- * a join stops waiting for writes that this node cannot store (`own-joins.ts`).
+ * a join stops waiting for writes that this node cannot store (`join-barrier/joiner.ts`).
  */
 function noteRefusal({ comparison, state }: HandlerParts, { space }: Write): void {
   comparison.refused();

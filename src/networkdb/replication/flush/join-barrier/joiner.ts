@@ -1,10 +1,10 @@
-import { encodeJoinNote, GOSSIP_TYPE, JOIN_NOTE, wrapGossip } from '../../../codec/index.ts';
-import type { Timer } from '../../../runtime/index.ts';
-import { sample } from '../../../runtime/index.ts';
-import { takesJoinNotes } from '../../older/index.ts';
-import type { Uses } from '../../replica/context.ts';
-import { isNameHeld } from '../../replica/peers/membership.ts';
-import { othersOn } from '../repair/peers.ts';
+import { encodeJoinNote, GOSSIP_TYPE, JOIN_NOTE, wrapGossip } from '../../../../codec/index.ts';
+import type { Timer } from '../../../../runtime/index.ts';
+import { sample } from '../../../../runtime/index.ts';
+import { takesJoinNotes } from '../../../older/index.ts';
+import type { Uses } from '../../../replica/context.ts';
+import { isNameHeld } from '../../../replica/peers/membership.ts';
+import { othersOn } from '../../repair/peers.ts';
 
 /*
  * The joiner's side of the agreement in `joiners.ts`: it promises to catch up with the flushes that go on without it,

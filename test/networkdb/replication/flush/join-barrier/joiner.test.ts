@@ -2,8 +2,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
-import type { FakeNode } from '../../../../testkit/peers/fake-membership.ts';
-import { ScriptedJoins } from './scripted-joins.ts';
+import type { FakeNode } from '../../../../../testkit/peers/fake-membership.ts';
+import { ScriptedJoins } from '../scripted-joins.ts';
 
 /** A member whose join has begun and has been promised to `flushers`. */
 function joining(...flushers: string[]) {
