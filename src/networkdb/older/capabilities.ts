@@ -48,7 +48,7 @@ export const FEATURE = {
   links: 64,
   /** Leaves draining members out of `membersFor`. */
   draining: 512,
-  /** Knows touches and remnants, and says when it is still joining: see `expiry.ts` and `joiners.ts`. */
+  /** Knows touches and remnants, and says when it is still joining: see `expiry.ts` and `join-barrier/flusher.ts`. */
   touches: 8192,
   /** Acknowledges direct packets, and passes writes on to the recipients that their sender names. */
   forwarding: 32768,

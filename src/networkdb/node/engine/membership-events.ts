@@ -18,7 +18,7 @@ import type { Inbound } from '../../replication/inbound/inbound.ts';
 import type { UnknownMembers } from '../../replication/inbound/unknown-members.ts';
 import type { ReturningOwners } from '../../replication/returning-owners.ts';
 import type { Confirmations } from '../../replication/flush/confirmations.ts';
-import type { Joiners } from '../../replication/flush/joiners.ts';
+import type { Joiners } from '../../replication/flush/join-barrier/flusher.ts';
 import { isNameHeld } from '../../replica/peers/membership.ts';
 import type { Ownership } from '../../ownership/ownership.ts';
 import type { Standings } from '../standing/standings.ts';

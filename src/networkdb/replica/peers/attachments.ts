@@ -36,7 +36,7 @@ export interface OwnAttachment extends Attachment {
   readonly network: string;
   /** The initial sync has ended. Until then, only events that arrive in packets are relayed. */
   isSynced: boolean;
-  /** The initial sync has fetched the tables. It may still wait for flushers (`flush/joiners.ts`). */
+  /** The initial sync has fetched the tables. It may still wait for flushers (`flush/join-barrier/flusher.ts`). */
   hasFetched: boolean;
   /** We have synced with a peer, in either direction, since joining. */
   hasMetPeers: boolean;

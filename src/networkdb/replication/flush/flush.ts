@@ -15,7 +15,7 @@ import type { OutgrownMajorities } from '../../replica/outgrown-majorities.ts';
 import type { Vacancies } from './quorum-size.ts';
 import { othersOn } from '../repair/peers.ts';
 import type { Confirmations } from './confirmations.ts';
-import type { Joiners } from './joiners.ts';
+import type { Joiners } from './join-barrier/flusher.ts';
 
 /** The parts of the engine that a flush uses. */
 export interface FlushParts {

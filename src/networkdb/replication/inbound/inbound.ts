@@ -18,7 +18,7 @@ import { CodecError, SLICE_BYTES } from '../../../runtime/index.ts';
 import type { Uses } from '../../replica/context.ts';
 import type { SyncedChunk } from '../repair/memory-exchange.ts';
 import type { SyncWishes } from '../repair/sync-content.ts';
-import type { Joiners } from '../flush/joiners.ts';
+import type { Joiners } from '../flush/join-barrier/flusher.ts';
 import { mergePushPull } from './attachment-exchange.ts';
 import type { HandlerParts, Source } from './handlers.ts';
 import { handleNetworkEvent, handleNodeEvent, handleTableEvent, isPlausible } from './handlers.ts';

@@ -41,7 +41,7 @@ type Context = Uses<
 export interface UnknownMembersHooks {
   /** Calls back once the attachments that have arrived are merged. */
   readonly whenMerged: (run: () => void) => void;
-  /** Whether a member has told this node directly, by packet, of its join (`flush/joiners.ts`). */
+  /** Whether a member has told this node directly, by packet, of its join (`flush/join-barrier/flusher.ts`). */
   readonly hasAnnounced: (network: string, member: string) => boolean;
   /** A member is no longer unknown. `missed` are its networks on which a message was published without it. */
   readonly onKnown: (member: string, missed: readonly string[]) => void;

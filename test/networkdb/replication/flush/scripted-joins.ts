@@ -8,7 +8,7 @@ import {
 } from '../../../../src/codec/index.ts';
 import type { Links } from '../../../../src/networkdb/links/links.ts';
 import type { Task } from '../../../../src/networkdb/replication/flush/confirmations.ts';
-import { Joiners } from '../../../../src/networkdb/replication/flush/joiners.ts';
+import { Joiners } from '../../../../src/networkdb/replication/flush/join-barrier/flusher.ts';
 import { IdleMember } from './idle-member.ts';
 
 type Note = keyof typeof JOIN_NOTE;

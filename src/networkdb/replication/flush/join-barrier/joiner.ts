@@ -7,7 +7,7 @@ import { isNameHeld } from '../../../replica/peers/membership.ts';
 import { othersOn } from '../../repair/peers.ts';
 
 /*
- * The joiner's side of the agreement in `joiners.ts`: it promises to catch up with the flushes that go on without it,
+ * The joiner's side of the agreement in `join-barrier/flusher.ts`: it promises to catch up with the flushes that go on without it,
  * and keeps that promise before `joinNetwork()` resolves.
  *
  * A flusher can stop or crash before it has said that this node has its writes. The members that it did wait for have

@@ -1,11 +1,11 @@
-import type { JoinNote } from '../../../codec/index.ts';
-import { JOIN_NOTE, LANE, laneId } from '../../../codec/index.ts';
-import type { Links } from '../../links/links.ts';
-import { tellsOfJoining } from '../../older/index.ts';
-import type { Uses } from '../../replica/context.ts';
-import { othersOn } from '../repair/peers.ts';
-import type { Confirmations } from './confirmations.ts';
-import { OwnJoins, sendNotePacket } from './join-barrier/joiner.ts';
+import type { JoinNote } from '../../../../codec/index.ts';
+import { JOIN_NOTE, LANE, laneId } from '../../../../codec/index.ts';
+import type { Links } from '../../../links/links.ts';
+import { tellsOfJoining } from '../../../older/index.ts';
+import type { Uses } from '../../../replica/context.ts';
+import { othersOn } from '../../repair/peers.ts';
+import type { Confirmations } from '../confirmations.ts';
+import { OwnJoins, sendNotePacket } from './joiner.ts';
 
 /*
  * A member that is still inside `joinNetwork()` serves nobody, and can confirm nothing until its copy has

@@ -1,11 +1,11 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
-import type { Network } from '../../../../src/index.ts';
-import { bytes } from '../../../../src/index.ts';
-import type { SimNode, World } from '../../../../src/simulator/index.ts';
-import { simulate } from '../../../../src/simulator/index.ts';
-import { seedsUpTo, slowAfterFirst } from '../../../support/slow.ts';
+import type { Network } from '../../../../../src/index.ts';
+import { bytes } from '../../../../../src/index.ts';
+import type { SimNode, World } from '../../../../../src/simulator/index.ts';
+import { simulate } from '../../../../../src/simulator/index.ts';
+import { seedsUpTo, slowAfterFirst } from '../../../../support/slow.ts';
 
 const tableOf = (network: Network) => network.table('sessions', bytes, { lifetime: 'network' });
 
