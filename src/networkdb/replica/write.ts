@@ -13,7 +13,7 @@ export interface Write extends EntryPlace {
   readonly message: Uint8Array;
   /** When it was queued. */
   readonly at: number;
-  /** Its number among this node's writes to the network, if it is one of them. See `evidence.ts`. */
+  /** Its number among this node's writes to the network, if it is one of them. See `ack-progress.ts`. */
   readonly number?: number | undefined;
   /** Whether this node is the third member that takes it around a broken path. */
   readonly isLastLeg?: boolean;

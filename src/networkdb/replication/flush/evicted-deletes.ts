@@ -1,7 +1,7 @@
 import type { Uses } from '../../replica/context.ts';
 import type { StoredEntry } from '../../store/entry.ts';
 import { networkOf } from '../../store/spaces.ts';
-import type { Verdict } from '../outboxes/evidence.ts';
+import type { Verdict } from './ack-progress.ts';
 import type { TableComparison } from '../repair/compare/comparison.ts';
 import type { Stay } from './member-epochs.ts';
 

@@ -1,7 +1,7 @@
 import { PendingSet } from '../../../runtime/index.ts';
 import type { Links } from '../../links/links.ts';
 import type { Uses } from '../../replica/context.ts';
-import type { Verdict } from '../outboxes/evidence.ts';
+import type { Verdict } from './ack-progress.ts';
 
 /*
  * Asks one member on behalf of all the confirmations that wait for it, so that the cost of a member that does not

@@ -5,7 +5,7 @@ import { patienceMs } from '../../replica/peers/patience.ts';
 import type { Uses } from '../../replica/context.ts';
 import type { Attachment } from '../../replica/peers/attachments.ts';
 import { tupleKey } from '../../store/map-keys.ts';
-import type { Evidence } from '../outboxes/evidence.ts';
+import type { Evidence } from './ack-progress.ts';
 import { othersOn } from '../repair/peers.ts';
 import type { Router } from '../router.ts';
 import type { Confirmations } from './confirmations.ts';

@@ -4,7 +4,7 @@ import type { Uses } from '../../replica/context.ts';
 import type { StoreContext, Write } from '../../replica/write.ts';
 import { currentWrite, eventOf, messageOf } from '../../replica/write.ts';
 import type { StoredEntry } from '../../store/entry.ts';
-import type { Verdict } from './evidence.ts';
+import type { Verdict } from '../flush/ack-progress.ts';
 import type { Outbox } from './outbox.ts';
 import { countSent } from './table-lane.ts';
 

@@ -4,7 +4,7 @@ import { networkOf } from '../../store/spaces.ts';
 
 /*
  * Numbers the local writes of each network: 1, 2, 3 and so on. The numbers never leave this node. A flush uses them to
- * tell which writes a member's link has carried (`evidence.ts`).
+ * tell which writes a member's link has carried (`ack-progress.ts`).
  *
  * The keys of the latest writes that did not go over every link are kept. A flush confirms just those writes over the
  * links, which is cheaper than an audit.

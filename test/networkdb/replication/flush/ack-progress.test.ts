@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
-import { Evidence } from '../../../../src/networkdb/replication/outboxes/evidence.ts';
+import { Evidence } from '../../../../src/networkdb/replication/flush/ack-progress.ts';
 import { MAX_KEPT_WRITES } from '../../../../src/networkdb/replication/outboxes/write-numbers.ts';
 import { randomBelow, SeededRandom } from '../../../../src/runtime/index.ts';
 
