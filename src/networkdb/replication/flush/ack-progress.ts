@@ -5,7 +5,7 @@ import { MAX_KEPT_WRITES } from '../outboxes/write-numbers.ts';
  * What this node can show about the local writes that one member holds. Each local write has a number
  * (`write-numbers.ts`), and only three things count as evidence:
  *
- *   - An audit (`audit.ts`) covers all writes up to the number that was the latest when it began.
+ *   - An audit (`reconcile.ts`) covers all writes up to the number that was the latest when it began.
  *   - A write that was queued on the member's own link is covered once the member answers a mark behind it, or
  *     behind a later write to its key.
  *   - A large write that went through a forwarder is covered once the member confirms its key and version

@@ -24,7 +24,7 @@ import { isExpiring, isLasting, networkOf, NEVER } from '../../store/spaces.ts';
 import { compareText } from '../../store/text-order.ts';
 import type { Arrivals } from './arrivals.ts';
 import { checkRanges } from './audit-ranges.ts';
-import { sumFor } from './audit.ts';
+import { sumFor } from '../flush/reconcile.ts';
 import { digestOf } from './offers.ts';
 import type { Outboxes } from './outboxes.ts';
 

@@ -4,7 +4,7 @@ import { test } from 'node:test';
 
 import { WRITES_KIND } from '../../../../src/codec/index.ts';
 import { checkRanges } from '../../../../src/networkdb/replication/outboxes/audit-ranges.ts';
-import { Audit } from '../../../../src/networkdb/replication/outboxes/audit.ts';
+import { Audit } from '../../../../src/networkdb/replication/flush/reconcile.ts';
 import type { StoredEntry } from '../../../../src/networkdb/store/entry.ts';
 import { NEVER, spaceOf } from '../../../../src/networkdb/store/spaces.ts';
 import { randomBelow, SeededRandom } from '../../../../src/runtime/index.ts';

@@ -4,11 +4,11 @@ import { test } from 'node:test';
 
 import { WRITES_KIND } from '../../../../src/codec/index.ts';
 import { FEATURE, LOCAL_FEATURES } from '../../../../src/networkdb/older/capabilities.ts';
-import type { Audited } from '../../../../src/networkdb/replication/outboxes/audit.ts';
-import { Audit } from '../../../../src/networkdb/replication/outboxes/audit.ts';
+import type { Audited } from '../../../../src/networkdb/replication/flush/reconcile.ts';
+import { Audit } from '../../../../src/networkdb/replication/flush/reconcile.ts';
 import { spaceOf } from '../../../../src/networkdb/store/spaces.ts';
-import { BareOutboxes } from './bare-outboxes.ts';
-import type { Carried } from './scripted-links.ts';
+import { BareOutboxes } from '../outboxes/bare-outboxes.ts';
+import type { Carried } from '../outboxes/scripted-links.ts';
 
 const OWNED = spaceOf('prod', 'owner');
 

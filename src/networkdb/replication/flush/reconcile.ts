@@ -6,12 +6,12 @@ import type { OwnerGroup, StoredEntry } from '../../store/entry.ts';
 import { isLasting, spacesOf } from '../../store/spaces.ts';
 import type { FrozenTable } from '../../store/store.ts';
 import { addSum, encodeSum, noSum } from '../../store/sums.ts';
-import type { AuditRange } from './audit-ranges.ts';
-import { encodeRanges, narrow, rangesOf } from './audit-ranges.ts';
-import type { Verdict } from '../flush/ack-progress.ts';
-import type { OfferContext } from './offers.ts';
-import { Offers } from './offers.ts';
-import type { Outbox } from './outbox.ts';
+import type { AuditRange } from '../outboxes/audit-ranges.ts';
+import { encodeRanges, narrow, rangesOf } from '../outboxes/audit-ranges.ts';
+import type { Verdict } from './ack-progress.ts';
+import type { OfferContext } from '../outboxes/offers.ts';
+import { Offers } from '../outboxes/offers.ts';
+import type { Outbox } from '../outboxes/outbox.ts';
 
 /*
  * An audit makes sure that a member holds some of our entries, however they were sent so far. Every step uses its link.
