@@ -67,7 +67,7 @@ export const FEATURE = {
   repeats: 524288,
   /** Tells its add-ons of its broken links and of suspicions against it, so its session store can be skipped at once. */
   suspicions: 1048576,
-  /** Checks the sums of ranges that arrive over a link: see `audit-ranges.ts`. */
+  /** Checks the sums of ranges that arrive over a link: see `reconcile-ranges.ts`. */
   auditRanges: 4194304,
   /** Says which of a bulk sync's entries it lacks, and lets a request choose the lasting entries: see `offer.ts`. */
   offers: 8388608,

@@ -6,8 +6,8 @@ import type { OwnerGroup, StoredEntry } from '../../store/entry.ts';
 import { isLasting, spacesOf } from '../../store/spaces.ts';
 import type { FrozenTable } from '../../store/store.ts';
 import { addSum, encodeSum, noSum } from '../../store/sums.ts';
-import type { AuditRange } from '../outboxes/audit-ranges.ts';
-import { encodeRanges, narrow, rangesOf } from '../outboxes/audit-ranges.ts';
+import type { AuditRange } from './reconcile-ranges.ts';
+import { encodeRanges, narrow, rangesOf } from './reconcile-ranges.ts';
 import type { Verdict } from './ack-progress.ts';
 import type { OfferContext } from '../outboxes/offers.ts';
 import { Offers } from '../outboxes/offers.ts';
@@ -17,7 +17,7 @@ import type { Outbox } from '../outboxes/outbox.ts';
  * An audit makes sure that a member holds some of our entries, however they were sent so far. Every step uses its link.
  *
  *   1. If the member has the same sum for the whole network, it holds everything. In a quiet network it has.
- *   2. Otherwise the sums of ever smaller ranges show where the two differ (`audit-ranges.ts`).
+ *   2. Otherwise the sums of ever smaller ranges show where the two differ (`reconcile-ranges.ts`).
  *   3. This node lists its entries in those ranges, and sends the ones that the member lacks (`offers.ts`).
  *
  * Small tables skip step 2, and so does a member whose release lacks it. The entries come from a snapshot, so an audit

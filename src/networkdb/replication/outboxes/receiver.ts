@@ -23,7 +23,7 @@ import { tupleKey } from '../../store/map-keys.ts';
 import { isExpiring, isLasting, networkOf, NEVER } from '../../store/spaces.ts';
 import { compareText } from '../../store/text-order.ts';
 import type { Arrivals } from './arrivals.ts';
-import { checkRanges } from './audit-ranges.ts';
+import { checkRanges } from '../flush/reconcile-ranges.ts';
 import { sumFor } from '../flush/reconcile.ts';
 import { digestOf } from './offers.ts';
 import type { Outboxes } from './outboxes.ts';

@@ -3,14 +3,14 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
 import { WRITES_KIND } from '../../../../src/codec/index.ts';
-import { checkRanges } from '../../../../src/networkdb/replication/outboxes/audit-ranges.ts';
+import { checkRanges } from '../../../../src/networkdb/replication/flush/reconcile-ranges.ts';
 import { Audit } from '../../../../src/networkdb/replication/flush/reconcile.ts';
 import type { StoredEntry } from '../../../../src/networkdb/store/entry.ts';
 import { NEVER, spaceOf } from '../../../../src/networkdb/store/spaces.ts';
 import { randomBelow, SeededRandom } from '../../../../src/runtime/index.ts';
 import { seedsUpTo } from '../../../support/slow.ts';
 import { BareNode } from '../bare-node.ts';
-import { BareOutboxes } from './bare-outboxes.ts';
+import { BareOutboxes } from '../outboxes/bare-outboxes.ts';
 
 const SPACE = spaceOf('prod', 'network');
 
