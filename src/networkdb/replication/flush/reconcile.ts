@@ -9,8 +9,8 @@ import { addSum, encodeSum, noSum } from '../../store/sums.ts';
 import type { AuditRange } from './reconcile-ranges.ts';
 import { encodeRanges, narrow, rangesOf } from './reconcile-ranges.ts';
 import type { Verdict } from './ack-progress.ts';
-import type { OfferContext } from '../outboxes/offers.ts';
-import { Offers } from '../outboxes/offers.ts';
+import type { OfferContext } from './have-want.ts';
+import { Offers } from './have-want.ts';
 import type { Outbox } from '../outboxes/outbox.ts';
 
 /*
@@ -18,7 +18,7 @@ import type { Outbox } from '../outboxes/outbox.ts';
  *
  *   1. If the member has the same sum for the whole network, it holds everything. In a quiet network it has.
  *   2. Otherwise the sums of ever smaller ranges show where the two differ (`reconcile-ranges.ts`).
- *   3. This node lists its entries in those ranges, and sends the ones that the member lacks (`offers.ts`).
+ *   3. This node lists its entries in those ranges, and sends the ones that the member lacks (`have-want.ts`).
  *
  * Small tables skip step 2, and so does a member whose release lacks it. The entries come from a snapshot, so an audit
  * ends however busy the tables are.

@@ -25,7 +25,7 @@ import { compareText } from '../../store/text-order.ts';
 import type { Arrivals } from './arrivals.ts';
 import { checkRanges } from '../flush/reconcile-ranges.ts';
 import { sumFor } from '../flush/reconcile.ts';
-import { digestOf } from './offers.ts';
+import { digestOf } from '../flush/have-want.ts';
 import type { Outboxes } from './outboxes.ts';
 
 /*

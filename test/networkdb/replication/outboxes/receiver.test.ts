@@ -19,7 +19,7 @@ import type { TablesOptions } from '../../../../src/networkdb/index.ts';
 import { DEFAULT_TABLES_OPTIONS } from '../../../../src/networkdb/index.ts';
 import { messageOf } from '../../../../src/networkdb/replica/write.ts';
 import { sumFor } from '../../../../src/networkdb/replication/flush/reconcile.ts';
-import { digestOf } from '../../../../src/networkdb/replication/outboxes/offers.ts';
+import { digestOf } from '../../../../src/networkdb/replication/flush/have-want.ts';
 import { WriteReceiver } from '../../../../src/networkdb/replication/outboxes/receiver.ts';
 import { withDeadline } from '../../../../src/networkdb/store/deadlines.ts';
 import type { StoredEntry } from '../../../../src/networkdb/store/entry.ts';
