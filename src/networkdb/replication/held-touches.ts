@@ -1,6 +1,6 @@
 import type { Timer } from '../../runtime/index.ts';
 import type { Uses } from '../replica/context.ts';
-import type { KeptWrite } from './outboxes/write-numbers.ts';
+import type { KeptWrite } from './flush/write-numbers.ts';
 
 /*
  * Touches that are stored here, but not sent yet. Nobody waits for them, and waking a member costs more than applying

@@ -1,5 +1,5 @@
 import { ForwardedWrites } from '../outboxes/forwarded-writes.ts';
-import { MAX_KEPT_WRITES } from '../outboxes/write-numbers.ts';
+import { MAX_KEPT_WRITES } from './write-numbers.ts';
 
 /*
  * What this node can show about the local writes that one member holds. Each local write has a number

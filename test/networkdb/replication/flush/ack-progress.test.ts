@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
 import { Evidence } from '../../../../src/networkdb/replication/flush/ack-progress.ts';
-import { MAX_KEPT_WRITES } from '../../../../src/networkdb/replication/outboxes/write-numbers.ts';
+import { MAX_KEPT_WRITES } from '../../../../src/networkdb/replication/flush/write-numbers.ts';
 import { randomBelow, SeededRandom } from '../../../../src/runtime/index.ts';
 
 test('the last hole is the highest number that was never queued, in whatever order the others came', () => {
