@@ -1,4 +1,4 @@
-import { ForwardedWrites } from '../outboxes/forwarded-writes.ts';
+import { ForwardedWrites } from './forwarded-writes.ts';
 import { MAX_KEPT_WRITES } from './write-numbers.ts';
 
 /*

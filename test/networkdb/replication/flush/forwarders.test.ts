@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
 import { asSpace } from '../../../../src/codec/index.ts';
-import { ForwardedWrites } from '../../../../src/networkdb/replication/outboxes/forwarded-writes.ts';
+import { ForwardedWrites } from '../../../../src/networkdb/replication/flush/forwarded-writes.ts';
 import { MAX_KEPT_WRITES } from '../../../../src/networkdb/replication/flush/write-numbers.ts';
 import { counted, withMembers } from '../outboxes/members.ts';
 

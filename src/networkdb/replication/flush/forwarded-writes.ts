@@ -1,5 +1,5 @@
 import type { EntryPlace } from '../../store/entry.ts';
-import { MAX_KEPT_WRITES } from '../flush/write-numbers.ts';
+import { MAX_KEPT_WRITES } from './write-numbers.ts';
 
 /*
  * In a large network, a write reaches most members through a forwarder (`groups.ts`). A flush must still hear from each
