@@ -22,7 +22,7 @@ import type { EntryVersion } from '../../store/entry.ts';
 import { tupleKey } from '../../store/map-keys.ts';
 import { isExpiring, isLasting, networkOf, NEVER } from '../../store/spaces.ts';
 import { compareText } from '../../store/text-order.ts';
-import type { Arrivals } from './arrivals.ts';
+import type { Arrivals } from './link-watermarks.ts';
 import { checkRanges } from '../flush/reconcile-ranges.ts';
 import { sumFor } from '../flush/reconcile.ts';
 import { digestOf } from '../flush/have-want.ts';

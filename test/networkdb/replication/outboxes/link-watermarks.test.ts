@@ -3,7 +3,7 @@ import { test } from 'node:test';
 
 import { asSpace, MAX_ARRIVING } from '../../../../src/codec/index.ts';
 import { utf8 } from '../../../../src/index.ts';
-import { Arrivals } from '../../../../src/networkdb/replication/outboxes/arrivals.ts';
+import { Arrivals } from '../../../../src/networkdb/replication/outboxes/link-watermarks.ts';
 import { VirtualClock } from '../../../../src/simulator/time/clock.ts';
 import { atMost, timeUntil } from '../../../support/costs.ts';
 import { slow } from '../../../support/slow.ts';
