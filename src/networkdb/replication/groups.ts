@@ -1,5 +1,5 @@
 import type { Recipients } from '../../codec/index.ts';
-import type { Circle } from './circles.ts';
+import type { Circle } from './gossip-ring.ts';
 
 /*
  * Cuts a large network into groups, so that a writer needs few links and a write enters each zone only a few times.

@@ -5,7 +5,7 @@ import { test } from 'node:test';
 import { asSpace, encodeCapabilities, encodeProfile } from '../../../src/codec/index.ts';
 import { FEATURE, LOCAL_FEATURES } from '../../../src/networkdb/older/capabilities.ts';
 import { groupsOf, membersAmong } from '../../../src/networkdb/replication/groups.ts';
-import type { Circle } from '../../../src/networkdb/replication/circles.ts';
+import type { Circle } from '../../../src/networkdb/replication/gossip-ring.ts';
 import type { FakeNode } from '../../../testkit/peers/fake-membership.ts';
 import { FakeCluster } from '../../../testkit/peers/fake-membership.ts';
 import { slow } from '../../support/slow.ts';

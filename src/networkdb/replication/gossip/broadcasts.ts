@@ -5,8 +5,8 @@ import { sameAddress } from '../../../runtime/index.ts';
 import type { Uses } from '../../replica/context.ts';
 import type { EntryPlace } from '../../store/entry.ts';
 import { networkOf } from '../../store/spaces.ts';
-import type { Circle, Circles, Side } from '../circles.ts';
-import { SIDES } from '../circles.ts';
+import type { Circle, Circles, Side } from '../gossip-ring.ts';
+import { SIDES } from '../gossip-ring.ts';
 
 /*
  * The table events that wait to be gossiped to the members of one space. There are six lists:

@@ -6,7 +6,7 @@ import type { Uses } from '../../replica/context.ts';
 import { messageOf } from '../../replica/write.ts';
 import type { EntryPlace } from '../../store/entry.ts';
 import { networkOf } from '../../store/spaces.ts';
-import type { Circle, Circles } from '../circles.ts';
+import type { Circle, Circles } from '../gossip-ring.ts';
 import type { WaitingEvent } from './broadcasts.ts';
 import { Detours } from './detours.ts';
 
