@@ -155,7 +155,7 @@ export const BREAKAGES: readonly Breakage[] = [
     file: 'networkdb/replication/router.js',
     find: 'this.#lateJoiners.noteLargeWrite();',
     replace: 'return;',
-    noticedBy: 'networkdb/replication/gossip/large-events',
+    noticedBy: 'networkdb/replication/spread/gossip/large-events',
   },
   {
     name: 'witnessing a time does not move the clock',
@@ -222,17 +222,17 @@ export const BREAKAGES: readonly Breakage[] = [
   },
   {
     name: 'what waits for a neighbour that is gone waits for good',
-    file: 'networkdb/replication/gossip/broadcasts.js',
+    file: 'networkdb/replication/spread/gossip/broadcasts.js',
     find: 'joinSides() {',
     replace: 'joinSides() { return;',
-    noticedBy: 'networkdb/replication/gossip/gossip',
+    noticedBy: 'networkdb/replication/spread/gossip/gossip',
   },
   {
     name: 'queues of events have no cap',
-    file: 'networkdb/replication/gossip/broadcasts.js',
+    file: 'networkdb/replication/spread/gossip/broadcasts.js',
     find: 'if (this.length > this.#maxEvents) this.#dropOne();',
     replace: '',
-    noticedBy: 'networkdb/replication/gossip/event-list',
+    noticedBy: 'networkdb/replication/spread/gossip/event-list',
   },
   {
     name: 'lasting writes ignore the date',

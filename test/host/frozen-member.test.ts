@@ -6,8 +6,8 @@ import { utf8 } from '../../src/index.ts';
 import type { World } from '../../src/simulator/index.ts';
 import type { Store } from '../drivers/express-session/stores.ts';
 import { data, promised } from '../drivers/express-session/stores.ts';
-import type { Member } from '../networkdb/replication/outboxes/members.ts';
-import { withMembers } from '../networkdb/replication/outboxes/members.ts';
+import type { Member } from '../networkdb/replication/spread/outboxes/members.ts';
+import { withMembers } from '../networkdb/replication/spread/outboxes/members.ts';
 import { slow } from '../support/slow.ts';
 
 type Call = () => Promise<unknown>;

@@ -132,7 +132,7 @@ const PRIVATE_STATE = {
     'memberlist/members/member.ts',
     'networkdb/ownership/candidates.ts',
     'networkdb/replica/values/codecs.ts',
-    'networkdb/replication/groups.ts',
+    'networkdb/replication/spread/groups.ts',
     'networkdb/replication/repair/compare/ranges.ts',
     'networkdb/store/sums.ts',
     'networkdb/store/value-pages.ts',

@@ -6,7 +6,7 @@ import type { NodeRecord } from '../replica/peers/nodes.ts';
 import type { StoredEntry } from '../store/entry.ts';
 import { spacesFor } from '../store/spaces.ts';
 import { REMOVAL_BYTES } from '../store/store.ts';
-import type { Router } from './router.ts';
+import type { Router } from './spread/router.ts';
 
 /*
  * Removes expired tombstones, failed nodes' entries, left attachments and departed nodes. Each tick counts

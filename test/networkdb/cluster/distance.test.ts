@@ -7,8 +7,8 @@ import { utf8 } from '../../../src/networkdb/index.ts';
 import type { World } from '../../../src/simulator/index.ts';
 import { simulate } from '../../../src/simulator/index.ts';
 import { slow } from '../../support/slow.ts';
-import type { Member } from '../replication/outboxes/members.ts';
-import { counted, fill, memberOf } from '../replication/outboxes/members.ts';
+import type { Member } from '../replication/spread/outboxes/members.ts';
+import { counted, fill, memberOf } from '../replication/spread/outboxes/members.ts';
 
 /** Runs a test with two members. @param latencyMs - one way */
 async function apart(

@@ -4,7 +4,7 @@ import { test } from 'node:test';
 import { utf8 } from '../../../src/index.ts';
 import { simulate } from '../../../src/simulator/index.ts';
 import { joinAll } from '../node/standing/replicas.ts';
-import { counted, fill, memberOf } from '../replication/outboxes/members.ts';
+import { counted, fill, memberOf } from '../replication/spread/outboxes/members.ts';
 
 /*
  * Shows the faults that "Known defects" in `docs/reference/guarantees.md` lists. If one of these tests fails because the defect

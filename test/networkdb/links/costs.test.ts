@@ -5,8 +5,8 @@ import { test } from 'node:test';
 import { utf8 } from '../../../src/index.ts';
 import type { World } from '../../../src/simulator/index.ts';
 import { atMost, costOf, timeUntil } from '../../support/costs.ts';
-import type { Member } from '../replication/outboxes/members.ts';
-import { withMembers } from '../replication/outboxes/members.ts';
+import type { Member } from '../replication/spread/outboxes/members.ts';
+import { withMembers } from '../replication/spread/outboxes/members.ts';
 
 interface Pair {
   readonly sender: Member;

@@ -7,8 +7,8 @@ import type { World } from '../../../src/simulator/index.ts';
 import { simulate, VirtualClock } from '../../../src/simulator/index.ts';
 import { atMost, timeUntil } from '../../support/costs.ts';
 import { seedsUpTo, slow } from '../../support/slow.ts';
-import type { Member } from '../replication/outboxes/members.ts';
-import { counted, withMembers } from '../replication/outboxes/members.ts';
+import type { Member } from '../replication/spread/outboxes/members.ts';
+import { counted, withMembers } from '../replication/spread/outboxes/members.ts';
 
 function sentBytes({ node }: Member): number {
   return node.db.stats().membership.counters['streams.sentBytes'] ?? 0;

@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
 import { utf8 } from '../../../src/index.ts';
-import { withMembers } from '../replication/outboxes/members.ts';
+import { withMembers } from '../replication/spread/outboxes/members.ts';
 
 const NOT_JOINED = { code: 'ERR_NETWORK_NOT_JOINED' };
 

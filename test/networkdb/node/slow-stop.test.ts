@@ -5,8 +5,8 @@ import { test } from 'node:test';
 import type { World } from '../../../src/simulator/index.ts';
 import { simulate } from '../../../src/simulator/index.ts';
 import { slow } from '../../support/slow.ts';
-import type { Member } from '../replication/outboxes/members.ts';
-import { memberOf } from '../replication/outboxes/members.ts';
+import type { Member } from '../replication/spread/outboxes/members.ts';
+import { memberOf } from '../replication/spread/outboxes/members.ts';
 
 interface Receiver extends Member {
   /** The sizes of the messages that arrived on the channel `files`. */

@@ -8,8 +8,8 @@ import type { World } from '../../../src/simulator/index.ts';
 import { simulate } from '../../../src/simulator/index.ts';
 import { seedsUpTo, slow, slowAfterFirst } from '../../support/slow.ts';
 import { BareNode } from '../replication/bare-node.ts';
-import type { Member } from '../replication/outboxes/members.ts';
-import { fill, memberOf } from '../replication/outboxes/members.ts';
+import type { Member } from '../replication/spread/outboxes/members.ts';
+import { fill, memberOf } from '../replication/spread/outboxes/members.ts';
 
 const SHARDS = Array.from({ length: 24 }, (_, at) => `shard-${at}`);
 

@@ -6,7 +6,7 @@ import type { TableContext } from '../../../src/networkdb/replica/context.ts';
 import { tableContext } from '../../../src/networkdb/replica/context.ts';
 import { nodeServices } from '../../../src/networkdb/replica/node-services.ts';
 import type { NodeRecord } from '../../../src/networkdb/replica/peers/nodes.ts';
-import { Circles } from '../../../src/networkdb/replication/gossip-ring.ts';
+import { Circles } from '../../../src/networkdb/replication/spread/gossip-ring.ts';
 import { SeededRandom } from '../../../src/runtime/index.ts';
 import { VirtualClock } from '../../../src/simulator/index.ts';
 

@@ -5,8 +5,8 @@ import { test } from 'node:test';
 import { Stalls } from '../../../src/networkdb/links/stalls.ts';
 import { atMost } from '../../support/costs.ts';
 import { slow } from '../../support/slow.ts';
-import type { Member } from './outboxes/members.ts';
-import { counted, fill, withMembers } from './outboxes/members.ts';
+import type { Member } from './spread/outboxes/members.ts';
+import { counted, fill, withMembers } from './spread/outboxes/members.ts';
 
 function overload({ node }: Member, turnMs: number): void {
   node.every(1, () => node.pause(turnMs));

@@ -7,7 +7,7 @@ import { Reaper } from '../../../src/networkdb/replication/reaper.ts';
 import { withDeadline } from '../../../src/networkdb/store/deadlines.ts';
 import type { Tombstone } from '../../../src/networkdb/store/entry.ts';
 import { spaceOf } from '../../../src/networkdb/store/spaces.ts';
-import { BareRouter, placeOf } from './bare-router.ts';
+import { BareRouter, placeOf } from './spread/bare-router.ts';
 
 const PERIOD_MS = 2_000;
 

@@ -6,7 +6,7 @@ import { ReturningOwners } from '../../../src/networkdb/replication/returning-ow
 import { isVisible } from '../../../src/networkdb/store/entry.ts';
 import type { Announced } from './bare-node.ts';
 import { BareNode } from './bare-node.ts';
-import { GO, placeOf } from './bare-router.ts';
+import { GO, placeOf } from './spread/bare-router.ts';
 
 /** A node to which the owner `a` has just returned. The test answers its checks and syncs. */
 function afterReturn(announced: Announced = {}, isDeleted = false) {

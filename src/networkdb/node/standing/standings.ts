@@ -4,7 +4,7 @@ import type { Uses } from '../../replica/context.ts';
 import type { OwnAttachment } from '../../replica/peers/attachments.ts';
 import { oneWayMs } from '../../replica/peers/distance.ts';
 import { isNameHeld } from '../../replica/peers/membership.ts';
-import type { ClusterGossip } from '../../replication/gossip/cluster-gossip.ts';
+import type { ClusterGossip } from '../../replication/spread/gossip/cluster-gossip.ts';
 import { othersOn } from '../../replication/repair/peers.ts';
 import type { SyncRounds } from '../../replication/repair/sync-rounds.ts';
 import { JoiningWarnings } from './joining-warnings.ts';

@@ -5,7 +5,7 @@ import { eventOf } from '../../replica/write.ts';
 import type { Uses } from '../../replica/context.ts';
 import type { StoredEntry } from '../../store/entry.ts';
 import { placeKey, tupleKey } from '../../store/map-keys.ts';
-import type { Router } from '../router.ts';
+import type { Router } from '../spread/router.ts';
 import { Cooldown } from './cooldown.ts';
 
 /*

@@ -2,7 +2,7 @@ import type { NetworkEvent, ReadTableEvent } from '../../../codec/index.ts';
 import type { Timer } from '../../../runtime/index.ts';
 import { TokenBucket } from '../../../runtime/index.ts';
 import type { Uses } from '../../replica/context.ts';
-import type { ClusterGossip } from '../gossip/cluster-gossip.ts';
+import type { ClusterGossip } from '../spread/gossip/cluster-gossip.ts';
 import type { EntryVersion } from '../../store/entry.ts';
 import { compareVersions } from '../../store/entry.ts';
 import { networkOf } from '../../store/spaces.ts';

@@ -2,7 +2,7 @@ import type { EntryPlace } from '../../store/entry.ts';
 import { MAX_KEPT_WRITES } from './write-numbers.ts';
 
 /*
- * In a large network, a write reaches most members through a forwarder (`groups.ts`). A flush must still hear from each
+ * In a large network, a write reaches most members through a forwarder (`spread/groups.ts`). A flush must still hear from each
  * member that the write has arrived, and a second copy of a large one would be wasteful. So the flush offers it by key and
  * version (`have-want.ts`). This list has the writes for which one member has not confirmed such an offer yet.
  */

@@ -5,8 +5,8 @@ import type { StoreContext, Write } from '../../replica/write.ts';
 import { currentWrite, eventOf, messageOf } from '../../replica/write.ts';
 import type { StoredEntry } from '../../store/entry.ts';
 import type { Verdict } from './ack-progress.ts';
-import type { Outbox } from '../outboxes/outbox.ts';
-import { countSent } from '../outboxes/table-lane.ts';
+import type { Outbox } from '../spread/outboxes/outbox.ts';
+import { countSent } from '../spread/outboxes/table-lane.ts';
 
 /*
  * An offer lists the keys and versions of some entries, without their values. The member names those for which it has

@@ -11,7 +11,7 @@ import { encodeRanges, narrow, rangesOf } from './reconcile-ranges.ts';
 import type { Verdict } from './ack-progress.ts';
 import type { OfferContext } from './have-want.ts';
 import { Offers } from './have-want.ts';
-import type { Outbox } from '../outboxes/outbox.ts';
+import type { Outbox } from '../spread/outboxes/outbox.ts';
 
 /*
  * An audit makes sure that a member holds some of our entries, however they were sent so far. Every step uses its link.

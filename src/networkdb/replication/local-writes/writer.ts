@@ -7,7 +7,7 @@ import { tombstoneValue } from '../../replica/tombstone-values.ts';
 import { outlastsOf } from '../../replica/expiry.ts';
 import { payloadOf, withDeadline } from '../../store/deadlines.ts';
 import type { Uses } from '../../replica/context.ts';
-import type { Router } from '../router.ts';
+import type { Router } from '../spread/router.ts';
 import { Repeats } from './repeats.ts';
 import { blindnessOf, serialOf, stampOf } from './stamps.ts';
 import type { EntryPlace, EntryVersion, StoredEntry } from '../../store/entry.ts';

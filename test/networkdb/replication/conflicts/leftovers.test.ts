@@ -5,7 +5,7 @@ import { test } from 'node:test';
 import { utf8 } from '../../../../src/networkdb/index.ts';
 import { spaceOf } from '../../../../src/networkdb/store/spaces.ts';
 import { view } from '../../../../testkit/peers/fake-membership.ts';
-import { counted, memberOf, withMembers } from '../outboxes/members.ts';
+import { counted, memberOf, withMembers } from '../spread/outboxes/members.ts';
 import { at, count, receiveWrite, twoMembers } from './two-members.ts';
 
 test('a write survives if the former owner of its key leaves and joins again at that moment', async () => {

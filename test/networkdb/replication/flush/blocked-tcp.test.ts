@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
-import { fill, withMembers } from '../outboxes/members.ts';
+import { fill, withMembers } from '../spread/outboxes/members.ts';
 
 test('a burst that an open link took when TCP was cut arrives in packets, and is confirmed', async () => {
   await withMembers(2, async (world, [a, b]) => {

@@ -4,7 +4,7 @@ import { test } from 'node:test';
 
 import type { FlushResult } from '../../../../src/index.ts';
 import { utf8 } from '../../../../src/index.ts';
-import { counted, fill, memberOf, withMembers } from '../outboxes/members.ts';
+import { counted, fill, memberOf, withMembers } from '../spread/outboxes/members.ts';
 
 const TIMEOUT = { code: 'ERR_TIMEOUT' };
 

@@ -8,9 +8,9 @@ import { utf8 } from '../../../../src/networkdb/index.ts';
 import { simulate } from '../../../../src/simulator/index.ts';
 import { needs } from '../../../support/releases.ts';
 import { slow } from '../../../support/slow.ts';
-import { BareOutboxes } from '../outboxes/bare-outboxes.ts';
-import type { Member } from '../outboxes/members.ts';
-import { counted, fill, memberOf, withMembers } from '../outboxes/members.ts';
+import { BareOutboxes } from '../spread/outboxes/bare-outboxes.ts';
+import type { Member } from '../spread/outboxes/members.ts';
+import { counted, fill, memberOf, withMembers } from '../spread/outboxes/members.ts';
 
 type Run = Parameters<typeof withMembers>[1];
 

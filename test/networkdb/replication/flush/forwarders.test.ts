@@ -5,7 +5,7 @@ import { test } from 'node:test';
 import { asSpace } from '../../../../src/codec/index.ts';
 import { ForwardedWrites } from '../../../../src/networkdb/replication/flush/forwarded-writes.ts';
 import { MAX_KEPT_WRITES } from '../../../../src/networkdb/replication/flush/write-numbers.ts';
-import { counted, withMembers } from '../outboxes/members.ts';
+import { counted, withMembers } from '../spread/outboxes/members.ts';
 
 const MEMBERS = 34;
 const LARGE = 'x'.repeat(2_000);

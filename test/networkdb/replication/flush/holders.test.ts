@@ -8,8 +8,8 @@ import type { FlushOptions } from '../../../../src/networkdb/index.ts';
 import type { World } from '../../../../src/simulator/index.ts';
 import { needs } from '../../../support/releases.ts';
 import { slow } from '../../../support/slow.ts';
-import type { Member } from '../outboxes/members.ts';
-import { counted, fill, memberOf, withMembers } from '../outboxes/members.ts';
+import type { Member } from '../spread/outboxes/members.ts';
+import { counted, fill, memberOf, withMembers } from '../spread/outboxes/members.ts';
 
 const LARGE = 'x'.repeat(3_000);
 

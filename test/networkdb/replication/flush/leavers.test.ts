@@ -3,8 +3,8 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
 import type { World } from '../../../../src/simulator/index.ts';
-import type { Member } from '../outboxes/members.ts';
-import { fill, withMembers } from '../outboxes/members.ts';
+import type { Member } from '../spread/outboxes/members.ts';
+import { fill, withMembers } from '../spread/outboxes/members.ts';
 
 /** Begins a leave whose hand-over takes over a second. */
 function leaveSlowly(world: World, { node, lasting }: Member): Promise<void> {

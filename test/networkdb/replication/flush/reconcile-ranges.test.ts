@@ -10,7 +10,7 @@ import { NEVER, spaceOf } from '../../../../src/networkdb/store/spaces.ts';
 import { randomBelow, SeededRandom } from '../../../../src/runtime/index.ts';
 import { seedsUpTo } from '../../../support/slow.ts';
 import { BareNode } from '../bare-node.ts';
-import { BareOutboxes } from '../outboxes/bare-outboxes.ts';
+import { BareOutboxes } from '../spread/outboxes/bare-outboxes.ts';
 
 const SPACE = spaceOf('prod', 'network');
 

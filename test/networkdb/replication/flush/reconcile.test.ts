@@ -7,8 +7,8 @@ import { FEATURE, LOCAL_FEATURES } from '../../../../src/networkdb/older/capabil
 import type { Audited } from '../../../../src/networkdb/replication/flush/reconcile.ts';
 import { Audit } from '../../../../src/networkdb/replication/flush/reconcile.ts';
 import { spaceOf } from '../../../../src/networkdb/store/spaces.ts';
-import { BareOutboxes } from '../outboxes/bare-outboxes.ts';
-import type { Carried } from '../outboxes/scripted-links.ts';
+import { BareOutboxes } from '../spread/outboxes/bare-outboxes.ts';
+import type { Carried } from '../spread/outboxes/scripted-links.ts';
 
 const OWNED = spaceOf('prod', 'owner');
 

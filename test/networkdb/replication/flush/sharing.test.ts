@@ -6,8 +6,8 @@ import type { NetworkDBOptions } from '../../../../src/index.ts';
 import type { World } from '../../../../src/simulator/index.ts';
 import { atMost } from '../../../support/costs.ts';
 import { slow } from '../../../support/slow.ts';
-import type { Member } from '../outboxes/members.ts';
-import { counted, fill, withMembers } from '../outboxes/members.ts';
+import type { Member } from '../spread/outboxes/members.ts';
+import { counted, fill, withMembers } from '../spread/outboxes/members.ts';
 
 const QUERY_BYTES = 'tables.comparisons.bytes';
 

@@ -4,8 +4,8 @@ import { test } from 'node:test';
 import type { World } from '../../../../src/simulator/index.ts';
 import { simulate } from '../../../../src/simulator/index.ts';
 import { utf8 } from '../../../../src/index.ts';
-import type { Member } from '../outboxes/members.ts';
-import { fill, memberOf, withMembers } from '../outboxes/members.ts';
+import type { Member } from '../spread/outboxes/members.ts';
+import { fill, memberOf, withMembers } from '../spread/outboxes/members.ts';
 
 test('only the last member that leaves a network warns of its lasting entries, and none with a file', async () => {
   for (const hasFile of [false, true]) {

@@ -6,7 +6,7 @@ import { DEFAULT_TABLES_OPTIONS } from '../../../../src/networkdb/index.ts';
 import { withDeadline } from '../../../../src/networkdb/store/deadlines.ts';
 import type { EntryPlace, StoredEntry } from '../../../../src/networkdb/store/entry.ts';
 import { spaceOf } from '../../../../src/networkdb/store/spaces.ts';
-import { BareRouter, LARGE, placeOf } from '../bare-router.ts';
+import { BareRouter, LARGE, placeOf } from '../spread/bare-router.ts';
 
 const OWNED = placeOf('k');
 const LASTING = { ...OWNED, space: spaceOf('prod', 'network') };

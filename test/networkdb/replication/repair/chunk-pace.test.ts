@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
-import { fill, memberOf, withMembers } from '../outboxes/members.ts';
+import { fill, memberOf, withMembers } from '../spread/outboxes/members.ts';
 
 test('a joiner gets tables that are larger than limits.maxStreamMessageBytes', async () => {
   for (const maxStreamMessageBytes of [65_536, 524_288]) {

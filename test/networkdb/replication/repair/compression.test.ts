@@ -8,8 +8,8 @@ import { needs } from '../../../support/releases.ts';
 import type { SimNode, World } from '../../../../src/simulator/index.ts';
 import { simulate } from '../../../../src/simulator/index.ts';
 import { slow } from '../../../support/slow.ts';
-import type { Member } from '../outboxes/members.ts';
-import { fill, memberOf } from '../outboxes/members.ts';
+import type { Member } from '../spread/outboxes/members.ts';
+import { fill, memberOf } from '../spread/outboxes/members.ts';
 import { GO, nodeWith, only } from './scripted-node.ts';
 
 const ENTRIES = 400;

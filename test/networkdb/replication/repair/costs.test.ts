@@ -4,7 +4,7 @@ import { test } from 'node:test';
 
 import { inspect } from '../../../../src/networkdb/node/inspector.ts';
 import { atMost, costOf } from '../../../support/costs.ts';
-import { counted, fill, memberOf, withMembers } from '../outboxes/members.ts';
+import { counted, fill, memberOf, withMembers } from '../spread/outboxes/members.ts';
 
 test('members with equal tables exchange neither entries nor comparisons', async () => {
   await withMembers(3, async (world, members) => {

@@ -8,8 +8,8 @@ import { simulate } from '../../../../src/simulator/index.ts';
 import { atMost, costOf } from '../../../support/costs.ts';
 import { seedsUpTo, slow, slowAfterFirst } from '../../../support/slow.ts';
 import { needs } from '../../../support/releases.ts';
-import type { Member } from '../outboxes/members.ts';
-import { counted, fill, memberOf, withMembers } from '../outboxes/members.ts';
+import type { Member } from '../spread/outboxes/members.ts';
+import { counted, fill, memberOf, withMembers } from '../spread/outboxes/members.ts';
 
 const PLAIN = { compression: false };
 const WITH_FILE = { ...PLAIN, tables: { file: 'tables' } };

@@ -7,8 +7,8 @@ import type { SimNode, World } from '../../../../src/simulator/index.ts';
 import { simulate } from '../../../../src/simulator/index.ts';
 import { atMost } from '../../../support/costs.ts';
 import { slow, slowAfterFirst } from '../../../support/slow.ts';
-import type { Member } from '../outboxes/members.ts';
-import { counted, fill, memberOf, withMembers } from '../outboxes/members.ts';
+import type { Member } from '../spread/outboxes/members.ts';
+import { counted, fill, memberOf, withMembers } from '../spread/outboxes/members.ts';
 
 const PLAIN = { compression: false };
 const ENTRIES = 100;

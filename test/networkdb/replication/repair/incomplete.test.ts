@@ -5,7 +5,7 @@ import { test } from 'node:test';
 import { diagnostics } from '../../../../src/tools/diagnostics/index.ts';
 import type { NetworkDB } from '../../../../src/index.ts';
 import { slow } from '../../../support/slow.ts';
-import { memberOf, withMembers } from '../outboxes/members.ts';
+import { memberOf, withMembers } from '../spread/outboxes/members.ts';
 
 const handlers = new WeakMap<NetworkDB, ReturnType<typeof diagnostics>>();
 

@@ -18,7 +18,7 @@ import {
   NO_BYTES,
 } from '../../../../src/codec/index.ts';
 import type { TablesOptions } from '../../../../src/networkdb/index.ts';
-import { Arrivals } from '../../../../src/networkdb/replication/outboxes/link-watermarks.ts';
+import { Arrivals } from '../../../../src/networkdb/replication/spread/outboxes/link-watermarks.ts';
 import { BulkSync } from '../../../../src/networkdb/replication/repair/bulk-sync.ts';
 import { TableComparison } from '../../../../src/networkdb/replication/repair/compare/comparison.ts';
 import { SyncRounds } from '../../../../src/networkdb/replication/repair/sync-rounds.ts';

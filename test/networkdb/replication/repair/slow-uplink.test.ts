@@ -7,8 +7,8 @@ import { bytes } from '../../../../src/index.ts';
 import type { World } from '../../../../src/simulator/index.ts';
 import { simulate } from '../../../../src/simulator/index.ts';
 import { slow } from '../../../support/slow.ts';
-import type { Member } from '../outboxes/members.ts';
-import { memberOf } from '../outboxes/members.ts';
+import type { Member } from '../spread/outboxes/members.ts';
+import { memberOf } from '../spread/outboxes/members.ts';
 
 const BYTES_PER_MS = 125;
 

@@ -8,7 +8,7 @@ import { bytes, utf8 } from '../../../../src/index.ts';
 import { logHead } from '../../../../src/networkdb/tables/file/tables-file-text.ts';
 import { MemoryFiles, simulate } from '../../../../src/simulator/index.ts';
 import { slow, slowAfterFirst } from '../../../support/slow.ts';
-import { memberOf } from '../../replication/outboxes/members.ts';
+import { memberOf } from '../../replication/spread/outboxes/members.ts';
 import { churn, Disk, diskWith, PATH, saved, start, withNode } from './disk.ts';
 import { entryOf } from './lines.ts';
 

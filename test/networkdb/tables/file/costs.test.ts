@@ -5,7 +5,7 @@ import { test } from 'node:test';
 import type { Clock, FileStore } from '../../../../src/runtime/index.ts';
 import { MemoryFiles, simulate } from '../../../../src/simulator/index.ts';
 import { atMost } from '../../../support/costs.ts';
-import { fill, memberOf } from '../../replication/outboxes/members.ts';
+import { fill, memberOf } from '../../replication/spread/outboxes/members.ts';
 
 /** A disk that records the texts that are written or appended. */
 class RecordingDisk extends MemoryFiles {

@@ -5,7 +5,7 @@ import { test } from 'node:test';
 import type { Network, NetworkDB, Table } from '../../../../src/index.ts';
 import { utf8 } from '../../../../src/index.ts';
 import { MemoryFiles, simulate } from '../../../../src/simulator/index.ts';
-import { memberOf, withMembers } from '../../replication/outboxes/members.ts';
+import { memberOf, withMembers } from '../../replication/spread/outboxes/members.ts';
 import { churn, Disk, PATH, saved, start, withNode } from './disk.ts';
 
 const NOTHING = { keys: [], seenCount: 0 };

@@ -1,0 +1,124 @@
+import type { Space } from '../../../codec/index.ts';
+import { profileOf } from '../../../codec/index.ts';
+import { compares, forwards, hasLinks, knowsSpace } from '../../older/index.ts';
+import type { Uses } from '../../replica/context.ts';
+import { networkOf } from '../../store/spaces.ts';
+
+/*
+ * The members that hold a space form a circle, so nodes with the same member list see the same circle. Gossip goes
+ * to both neighbours and to random members. A node may stop sending an event once both neighbours have sent it.
+ * Random gossip alone needs about 14 copies per member to miss only one in a million. With the circle, a member is
+ * missed only if both neighbours fail to reach it.
+ *
+ * The order is by zone and then by name, so that few neighbours are in different zones. Earlier releases order by
+ * name alone. While one of them is in the circle, this node does the same, so that all agree on their neighbours.
+ */
+
+type Context = Uses<'attachments' | 'clock' | 'localName' | 'nodes'>;
+
+/** One of the two neighbours. */
+export type Side = 'next' | 'previous';
+
+/** Both sides, in sending order. */
+export const SIDES: readonly Side[] = ['next', 'previous'];
+
+/** The members of one space, as this node sees them. */
+export interface Circle {
+  readonly space: Space;
+  readonly network: string;
+  /** The network's member list that the circle was built from. */
+  readonly participants: readonly string[];
+  /** The other members in circle order, from `next` to `previous`. */
+  readonly peers: readonly string[];
+  /** The other members by their tag `zone`, which is empty if they have none. */
+  readonly zones: ReadonlyMap<string, readonly string[]>;
+  readonly ownZone: string;
+  /** Undefined if we are alone or have left the network. */
+  readonly next: string | undefined;
+  /** Also undefined in a circle of two, where it would equal `next`. */
+  readonly previous: string | undefined;
+  /** Whether all members compare tables, and so fetch missing entries themselves. */
+  readonly allCompare: boolean;
+  readonly allHaveLinks: boolean;
+  /** Whether all members acknowledge direct packets, and pass writes on when asked. */
+  readonly allForward: boolean;
+  /** When a member last arrived. Until some time after that, members may not all know each other. */
+  readonly grewAt: number;
+}
+
+/** The circles of a node. Each is rebuilt only when its members change. */
+export class Circles {
+  readonly #state: Context;
+  readonly #networks = new Map<string, { grewAt: number; circles: Map<Space, Circle> }>();
+
+  constructor(state: Context) {
+    this.#state = state;
+  }
+
+  of(space: Space): Circle {
+    const network = networkOf(space);
+    const participants = this.#state.attachments.participants(network);
+    const known = this.#networks.get(network);
+    const last = known?.circles.get(space);
+    if (last?.participants === participants) return last;
+    const circle = build(this.#state, space, participants, known?.grewAt ?? -Infinity);
+    known?.circles.set(space, circle);
+    return circle;
+  }
+
+  participantAdded(network: string): void {
+    const { attachments, clock } = this.#state;
+    if (attachments.own(network) === undefined) return;
+    this.#networks.set(network, { grewAt: clock.now(), circles: new Map() });
+  }
+
+  closeNetwork(network: string): void {
+    this.#networks.delete(network);
+  }
+}
+
+function build(
+  state: Context,
+  space: Space,
+  participants: readonly string[],
+  grewAt: number,
+): Circle {
+  const { localName, nodes } = state;
+  const zoneOf = (name: string): string => {
+    const record = nodes.get(name);
+    return (record && profileOf(record.metadata).tags['zone']) ?? '';
+  };
+  const members = participants.filter(
+    (name) => name === localName || knowsSpace(state, name, space),
+  );
+  const all = (can: typeof compares): boolean =>
+    members.every((name) => name === localName || can(state, name));
+  const zones = new Map<string, string[]>();
+  for (const name of members) {
+    const zone = zoneOf(name);
+    const names = zones.get(zone) ?? [];
+    if (names.push(name) === 1) zones.set(zone, names);
+  }
+  const allForward = all(forwards);
+  const order = allForward
+    ? [...zones.keys()].sort().flatMap((zone) => zones.get(zone) ?? [])
+    : members;
+  const at = order.indexOf(localName);
+  const peers = at < 0 ? order : order.slice(at + 1).concat(order.slice(0, at));
+  const ownZone = zoneOf(localName);
+  zones.set(ownZone, zones.get(ownZone)?.filter((name) => name !== localName) ?? []);
+  return {
+    space,
+    network: networkOf(space),
+    participants,
+    peers,
+    zones,
+    ownZone,
+    next: at >= 0 ? peers[0] : undefined,
+    previous: at >= 0 && peers.length > 1 ? peers.at(-1) : undefined,
+    allCompare: all(compares),
+    allHaveLinks: all(hasLinks),
+    allForward,
+    grewAt,
+  };
+}

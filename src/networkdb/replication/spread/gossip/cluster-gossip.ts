@@ -1,0 +1,129 @@
+import {
+  compoundMessageBytes,
+  compoundPartBytes,
+  encodeCompoundMessage,
+  encodeNetworkEvent,
+  encodeNodeEvent,
+  GOSSIP_TYPE,
+  wrapGossip,
+} from '../../../../codec/index.ts';
+import type { Broadcast } from '../../../../memberlist/index.ts';
+import { BroadcastQueue } from '../../../../memberlist/index.ts';
+import { sample } from '../../../../runtime/index.ts';
+import type { Uses } from '../../../replica/context.ts';
+import { asSent } from '../../../replica/peers/attachments.ts';
+import { tupleKey } from '../../../store/map-keys.ts';
+
+/*
+ * Gossips joins and leaves, of the cluster (node events) and of networks (network events). They go to the
+ * whole cluster in membership packets. Relayed events keep their bytes, so that unknown fields survive.
+ */
+
+type Context = Uses<
+  | 'attachments'
+  | 'clock'
+  | 'joinPackets'
+  | 'limits'
+  | 'localName'
+  | 'membership'
+  | 'nodes'
+  | 'options'
+  | 'pacer'
+  | 'random'
+>;
+
+/** Maximum number of members notified directly when we join or leave a network. */
+const MAX_NOTIFIED = 128;
+
+/** With more events queued than this, those of one packet are sent as one message. */
+const MAX_SEPARATE_EVENTS = 16;
+
+/** A larger message would be handled like one from a stream. */
+const MAX_COMPOUND_BYTES = 2_048;
+
+/** The queue of node and network events. */
+export class ClusterGossip {
+  readonly #events: BroadcastQueue;
+  readonly #state: Context;
+
+  constructor(state: Context) {
+    const { retransmitMult, limits } = state.options;
+    const nodeCount = (): number => state.nodes.activeCount;
+    const options = { nodeCount, retransmitMult, maxQueued: limits.maxQueuedEvents };
+    this.#events = new BroadcastQueue(options);
+    this.#state = state;
+  }
+
+  get length(): number {
+    return this.#events.length;
+  }
+
+  /** Tells the cluster that we joined or left a network. */
+  announceNetwork(kind: 'join' | 'leave', network: string, time: number): void {
+    const { attachments, joinPackets, localName, pacer, random } = this.#state;
+    const own = attachments.joined(network);
+    const standing = own && asSent(own, this.#state.clock.now());
+    const inner = encodeNetworkEvent({ ...standing, kind, time, node: localName, network });
+    this.relayNetworkEvent(network, localName, inner);
+    // Also notify the members directly, because gossip takes a tick or two to reach a few dozen. Until then,
+    // they keep showing our entries after a leave, and buffer or reject our writes after a join.
+    if (!pacer.hasCredit()) return;
+    const message = wrapGossip(GOSSIP_TYPE.networkEvent, inner);
+    const others = attachments.participants(network).filter((name) => name !== localName);
+    const members = sample(random, others, MAX_NOTIFIED);
+    joinPackets.send(members, message);
+    pacer.spend(message.length * members.length);
+  }
+
+  /** Queues a network event, replacing any older one for the same node and network. */
+  relayNetworkEvent(network: string, node: string, inner: Uint8Array): void {
+    const message = wrapGossip(GOSSIP_TYPE.networkEvent, inner);
+    this.#queue({ message, key: tupleKey(network, node) });
+  }
+
+  /** Tells the cluster that we joined or are leaving. Calls `finished` after the last transmission. */
+  announceNode(kind: 'join' | 'leave', time: number, finished?: () => void): void {
+    const { attachments, localName, membership, random } = this.#state;
+    const inner = encodeNodeEvent({ kind, time, node: localName });
+    this.relayNodeEvent(inner, finished);
+    if (kind === 'join') return;
+    // Directly too, so that members stop sending calls and messages while this node can still take the last ones.
+    const peers = new Set(
+      attachments.joinedNetworks().flatMap((it) => attachments.participants(it)),
+    );
+    peers.delete(localName);
+    const members = sample(random, [...peers], MAX_NOTIFIED);
+    membership.sender.sendToMembers(members, wrapGossip(GOSSIP_TYPE.nodeEvent, inner));
+  }
+
+  relayNodeEvent(inner: Uint8Array, finished?: () => void): void {
+    const message = wrapGossip(GOSSIP_TYPE.nodeEvent, inner);
+    this.#queue({ message, key: null, finished });
+  }
+
+  /**
+   * Takes events for a membership packet. The receiver's queue counts messages, so a backlog goes in compounds. Otherwise
+   * a few dozen packets with the joins of hundreds of networks would overflow it.
+   */
+  take(overheadBytes: number, limitBytes: number, freshOnly: boolean): Uint8Array[] {
+    if (this.#events.length <= MAX_SEPARATE_EVENTS)
+      return this.#take(overheadBytes, limitBytes, freshOnly);
+    const mostBytes = Math.min(limitBytes - overheadBytes, MAX_COMPOUND_BYTES);
+    const headerBytes = compoundMessageBytes(MAX_COMPOUND_BYTES) - MAX_COMPOUND_BYTES;
+    const partBytes = compoundPartBytes(MAX_COMPOUND_BYTES) - MAX_COMPOUND_BYTES;
+    const events = this.#take(partBytes, mostBytes - headerBytes, freshOnly);
+    return events.length > 1 ? [encodeCompoundMessage(events)] : events;
+  }
+
+  #take(overheadBytes: number, limitBytes: number, freshOnly: boolean): Uint8Array[] {
+    if (freshOnly) return this.#events.takeFresh(overheadBytes, limitBytes);
+    return this.#events.getBroadcasts(overheadBytes, limitBytes);
+  }
+
+  #queue(broadcast: Broadcast): void {
+    const { droppedCount } = this.#events;
+    this.#events.queue(broadcast);
+    if (this.#events.droppedCount > droppedCount) this.#state.limits.reached('maxQueuedEvents');
+    this.#state.membership.nudge();
+  }
+}

@@ -1,0 +1,77 @@
+import type { Clock } from '../../../../runtime/index.ts';
+
+/*
+ * Decides which members get direct packets by way of others too. That triples the packets, so it is done in two cases:
+ *
+ * - The member has missed a packet, and has acknowledged nothing by its own path since. That path may be broken.
+ * - Loss is heavy, on its path or on all paths together, and the member has missed a packet lately. Heavier loss
+ *   keeps the detours on for longer after that miss, up to 20 s. So a short run of bad luck costs little.
+ *
+ * Loss is judged by a score: a missed packet adds 1, and a packet that arrives without a detour takes a little off.
+ * Occasional loss keeps the score near 0. Loss of more than about one packet or acknowledgement in twenty drives it up.
+ * A write that takes a link in place of a packet is scored like that packet.
+ */
+
+interface Path {
+  missedAt: number;
+  isProven: boolean;
+  lossScore: number;
+}
+
+/** What the acknowledgements of direct packets have shown about the paths to the members. */
+export class Detours {
+  readonly #clock: Clock;
+  /** Only of members that have missed a packet. */
+  readonly #paths = new Map<string, Path>();
+  #lossScore = 0;
+
+  constructor(clock: Clock) {
+    this.#clock = clock;
+  }
+
+  areNeeded(member: string): boolean {
+    return this.#paths.get(member)?.isProven === false || this.isLossy(member);
+  }
+
+  /** Whether loss is heavy, and the member has missed a packet lately. */
+  isLossy(member: string): boolean {
+    const path = this.#paths.get(member);
+    if (path === undefined) return false;
+    const excess = Math.max(path.lossScore, this.#lossScore) - SLIGHT_SCORE;
+    return this.#clock.now() - path.missedAt < excess * DETOUR_MS_PER_POINT;
+  }
+
+  /** A member's acknowledgement is overdue. It may only be slow. */
+  overdue(member: string): void {
+    const { lossScore = 0 } = this.#paths.get(member) ?? {};
+    this.#paths.set(member, { missedAt: this.#clock.now(), isProven: false, lossScore });
+  }
+
+  /** An acknowledgement has come by the member's own path. */
+  proven(member: string): void {
+    const path = this.#paths.get(member);
+    if (path !== undefined) path.isProven = true;
+  }
+
+  /** Scores a packet that took no detour, by whether it had to be sent again. */
+  score(member: string, wasMissed: boolean): void {
+    const change = wasMissed ? 1 : -ARRIVAL_SCORE;
+    const path = this.#paths.get(member);
+    this.#lossScore = bounded(this.#lossScore + change);
+    if (path !== undefined) path.lossScore = bounded(path.lossScore + change);
+  }
+
+  forget(member: string): void {
+    this.#paths.delete(member);
+  }
+}
+
+function bounded(score: number): number {
+  return Math.max(0, Math.min(score, MAX_SCORE));
+}
+
+const ARRIVAL_SCORE = 0.05;
+/** Slight loss seldom gets above this score. */
+const SLIGHT_SCORE = 3;
+const MAX_SCORE = 7;
+const DETOUR_MS_PER_POINT = 5_000;

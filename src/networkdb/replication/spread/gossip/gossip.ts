@@ -1,0 +1,448 @@
+import type { Space } from '../../../../codec/index.ts';
+import type { Address, Timer } from '../../../../runtime/index.ts';
+import { atEndOfTurn, randomBelow, sample, Ticker } from '../../../../runtime/index.ts';
+import { GoPacing } from '../../../older/index.ts';
+import type { Uses } from '../../../replica/context.ts';
+import { PACKET_WINDOW_MS } from '../../../replica/peers/pacing.ts';
+import type { Write } from '../../../replica/write.ts';
+import { messageOf } from '../../../replica/write.ts';
+import type { EntryPlace } from '../../../store/entry.ts';
+import { spacesOf } from '../../../store/spaces.ts';
+import type { Circle, Circles } from '../gossip-ring.ts';
+import { SIDES } from '../gossip-ring.ts';
+import type { FreshList, RepeatList, WaitingEvent } from './broadcasts.ts';
+import { Broadcasts, EVENT_OVERHEAD_BYTES } from './broadcasts.ts';
+import type { OnUnanswered } from './direct.ts';
+import { DirectPackets } from './direct.ts';
+
+/*
+ * The gossip road: small writes in packets, from queues that limit retransmissions. Direct packets are in `gossip/direct.ts`.
+ * The others travel along the circle:
+ *
+ *   fresh      batched and sent within 4 ms to both neighbours and to random members, so that a few short hops
+ *              reach every member
+ *   ticker     retransmits local writes to random members, and relayed events to any neighbour that
+ *              has not sent them back. Each tick covers the whole queue as pacing allows. The ticker
+ *              sleeps while there is nothing to retransmit.
+ *
+ * Relaying stops once both neighbours have sent us the event. They are then responsible for their other
+ * neighbours. Without loss, each member sends an event once, to three peers. Local writes are always
+ * retransmitted, because members may not all know each other yet. A neighbour that never sends an event back may have
+ * missed it, or may have had it already. So the last retransmission also goes in a direct packet, which the neighbour
+ * must acknowledge.
+ *
+ * Two things are handed back: a backlog, which as packets would be slow and overrun buffers, and what a member does not
+ * acknowledge. Events that arrive by stream wait until the whole message is applied, to see whether they are a backlog.
+ */
+
+type Context = Uses<
+  | 'clock'
+  | 'counters'
+  | 'life'
+  | 'limits'
+  | 'localName'
+  | 'membership'
+  | 'nodes'
+  | 'options'
+  | 'pacer'
+  | 'random'
+>;
+
+/** Takes back what packets cannot deliver. */
+export interface GossipHandBack {
+  /**
+   * @returns the function to call with each write of a list that has grown too long, or null if they stay in packets
+   */
+  backlog(circle: Circle, list: FreshList): ((write: Write) => void) | null;
+  readonly unanswered: OnUnanswered;
+}
+
+const PROMPT_DELAY_MS = 4;
+/**
+ * A local write that comes more than this long after the previous one is sent at the end of the event loop turn,
+ * without `PROMPT_DELAY_MS`. Probably no other write would join it, and a timer would wake the process again. With a
+ * shorter pause, one packet for each write would exceed what a Go member may get.
+ */
+const PAUSE_MS = 8;
+const BACKLOG_BYTES = 65_536;
+const MIN_STREAM_BYTES = 16_384;
+const BATCH_BYTES = 262_144;
+
+/** A backlog is handed back in steps of this size. */
+const SHED_BYTES = 524_288;
+
+/** Yield to the event loop after this many packets, since there may be thousands of networks. */
+const TRIES_PER_TURN = 128;
+
+/** A local write is sent into at most this many other zones at once. The circle leads into the others. */
+const MAX_ZONES = 8;
+
+/** Sends writes in packets. */
+export class GossipRoad {
+  readonly direct: DirectPackets;
+  /** Received stream messages that are still being applied. */
+  incomingStreams = 0;
+  /** The queue of each space, from its first event on. */
+  readonly #queues = new Map<Space, Broadcasts>();
+  readonly #state: Context;
+  readonly #circles: Circles;
+  readonly #handBack: GossipHandBack;
+  /** The queues with events, so that idle ones are never scanned. Emptied ones are removed lazily. */
+  readonly #busy = new Set<Broadcasts>();
+  /** The queues that wait for their turn to send fresh events, and to retransmit. */
+  readonly #due = { fresh: new Set<Broadcasts>(), repeats: new Set<Broadcasts>() };
+  readonly #ticker: Ticker;
+  readonly #goPacing: GoPacing;
+  #prompt: Timer | null = null;
+  /** Continues the retransmission round that the last tick started. */
+  #restOfRound: Timer | null = null;
+  /** The round retransmits events last sent at or before this time. */
+  #sentUntil = 0;
+  /** Packets attempted in this event loop turn. */
+  #tries = 0;
+  #sentPackets = 0;
+  #ownAddedAt = -Infinity;
+  #isStarted = false;
+
+  constructor(
+    state: Context,
+    circles: Circles,
+    handBack: GossipHandBack,
+    isOverloaded: () => boolean,
+  ) {
+    this.#state = state;
+    this.#circles = circles;
+    this.#handBack = handBack;
+    this.direct = new DirectPackets(state, circles, handBack.unanswered, isOverloaded);
+    this.#goPacing = new GoPacing(state);
+    this.#ticker = new Ticker(state, {
+      intervalMs: () => state.options.gossipIntervalMs,
+      onTick: () => {
+        // Skip recent sends, which may still be confirmed. This also limits each event to one send per round.
+        this.#sentUntil = state.clock.now() - state.options.gossipIntervalMs / 2;
+        for (const queue of this.#busyQueues()) this.#due.repeats.add(queue);
+        if (this.#restOfRound === null) this.#repeat();
+      },
+      isIdle: () => !this.#busyQueues().some((queue) => queue.hasRepeats),
+    });
+  }
+
+  start(): void {
+    this.#isStarted = true;
+    this.#ticker.start();
+    this.sendSoon();
+  }
+
+  stop(): void {
+    this.#isStarted = false;
+    this.#ticker.stop();
+    this.#prompt?.cancel();
+    this.direct.stop();
+    this.#queues.clear();
+    for (const queues of [this.#busy, this.#due.fresh, this.#due.repeats]) queues.clear();
+  }
+
+  memberGone(member: string): void {
+    this.direct.memberGone(member);
+  }
+
+  /** Drops the queues of a network. */
+  closeNetwork(network: string): void {
+    for (const space of spacesOf(network)) this.#queues.delete(space);
+  }
+
+  /** Size of the largest table event that fits in a packet. */
+  get eventRoomBytes(): number {
+    return this.#state.membership.sender.packetRoomBytes - EVENT_OVERHEAD_BYTES;
+  }
+
+  /** The length of the longest list. */
+  get longest(): number {
+    const queues = [...this.#queues.values()];
+    return queues.reduce((most, { longest }) => Math.max(most, longest), this.direct.length);
+  }
+
+  relayLength(space: Space): number {
+    return this.#queues.get(space)?.relayLength ?? 0;
+  }
+
+  /** The events that wait to be sent or retransmitted. */
+  sizeOf(space: Space): { own: number; relay: number } {
+    const queue = this.#queues.get(space);
+    if (queue === undefined) return { own: 0, relay: 0 };
+    const own = queue.lists.own.length + queue.lists.direct.length + this.direct.lengthOf(space);
+    return { own, relay: queue.relayLength };
+  }
+
+  /** The same for all spaces. */
+  get size(): { own: number; relay: number } {
+    return [...this.#queues.keys()]
+      .map((space) => this.sizeOf(space))
+      .reduce((a, b) => ({ own: a.own + b.own, relay: a.relay + b.relay }), { own: 0, relay: 0 });
+  }
+
+  fitsDirect({ message }: Pick<Write, 'message'>, circle: Circle): boolean {
+    return message.length + this.direct.overheadBytes(circle) <= this.eventRoomBytes;
+  }
+
+  /** The members that have lately acknowledged no packet, by any way. */
+  unanswering(circle: Circle): readonly string[] {
+    return this.direct.unanswering(circle);
+  }
+
+  /** Whether that holds for both neighbours, so that our packets probably get nowhere. */
+  isCutOff(circle: Circle): boolean {
+    const { next = '', previous = next } = circle;
+    const unanswering = this.unanswering(circle);
+    return unanswering.includes(next) && unanswering.includes(previous);
+  }
+
+  /** Queues a write, in place of older ones to its key. @param from - the source of its packet */
+  add(list: FreshList, write: Write, from?: Address): void {
+    const queue = this.#queueOf(write.space);
+    const isOwn = list === 'own' || list === 'direct';
+    const isFirst = isOwn && write.at - this.#ownAddedAt > PAUSE_MS;
+    if (isOwn) this.#ownAddedAt = write.at;
+    queue.add(list, write, write.message, from);
+    this.#busy.add(queue);
+    this.sendSoon(this.#state.options.batchMs ?? (isFirst ? 0 : PROMPT_DELAY_MS));
+  }
+
+  /** Queues a write for retransmission only, so that it is not handed back as part of a backlog. */
+  retry(list: 'own' | 'relay', write: Write): void {
+    const queue = this.#queueOf(write.space);
+    queue.requeue(list, write);
+    this.#busy.add(queue);
+    this.#ticker.wake();
+  }
+
+  /** Drops the events for a key whose newer write takes another road. */
+  forget(place: EntryPlace): void {
+    this.#queues.get(place.space)?.forget(place);
+  }
+
+  /** Notes that a packet has brought a write that we hold. Its sender needs no retransmission. */
+  echoed(place: EntryPlace, from: Address): void {
+    this.#queues.get(place.space)?.acknowledge(place, from);
+  }
+
+  /** Schedules a send, unless one is scheduled or nothing is queued. */
+  sendSoon(delayMs: number = PROMPT_DELAY_MS): void {
+    if (this.#prompt !== null || !this.#isStarted || this.#busy.size === 0) return;
+    const { clock } = this.#state;
+    const send = (): void => this.#sendFresh();
+    if (delayMs > 0) this.#prompt = clock.schedule(delayMs, send);
+    else this.#prompt = atEndOfTurn(clock, send);
+  }
+
+  #queueOf(space: Space): Broadcasts {
+    let queue = this.#queues.get(space);
+    if (queue === undefined) {
+      queue = new Broadcasts(this.#state, space, this.#circles);
+      this.#queues.set(space, queue);
+    }
+    return queue;
+  }
+
+  #busyQueues(): readonly Broadcasts[] {
+    for (const queue of this.#busy) {
+      // With nobody to send to, the events would wait for ever. A later member fetches them.
+      if (queue.circle.peers.length === 0) this.#queues.delete(queue.space);
+      const isClosed = this.#queues.get(queue.space) !== queue;
+      if (isClosed || queue.longest === 0) this.#busy.delete(queue);
+    }
+    return [...this.#busy];
+  }
+
+  /**
+   * Serves queues for one event loop turn. A queue that defers events goes to the back. Those that sent
+   * packets go last, or one busy network would always use up a peer's window.
+   *
+   * @returns whether all are done
+   */
+  #takeTurns(due: Set<Broadcasts>, defers: (queue: Broadcasts) => boolean): boolean {
+    this.#tries = 0;
+    const served: Broadcasts[] = [];
+    for (const queue of [...due]) {
+      // The queues that got no credit are first next time.
+      if (this.#tries >= TRIES_PER_TURN || !this.#state.pacer.hasCredit()) break;
+      due.delete(queue);
+      const sentBefore = this.#sentPackets;
+      if (this.#queues.get(queue.space) !== queue || !defers(queue)) continue;
+      if (this.#sentPackets > sentBefore) served.push(queue);
+      else due.add(queue);
+    }
+    for (const queue of served) due.add(queue);
+    return due.size === 0;
+  }
+
+  #sendFresh(): void {
+    this.#prompt = null;
+    for (const queue of this.#busyQueues()) this.#due.fresh.add(queue);
+    if (this.#takeTurns(this.#due.fresh, (queue) => this.#sendFreshOf(queue))) return;
+    this.sendSoon(Math.max(PACKET_WINDOW_MS, this.#state.pacer.msUntilCredit()));
+  }
+
+  /** @returns whether any events were deferred */
+  #sendFreshOf(queue: Broadcasts): boolean {
+    const { direct, own, relay, streamed } = queue.lists;
+    // Local writes always go first.
+    if (this.#shed(queue, 'direct', BACKLOG_BYTES)) return true;
+    while (direct.freshBytes > 0) if (!this.#sendDirectPacket(queue)) return true;
+    if (this.#shed(queue, 'own', BACKLOG_BYTES)) return true;
+    while (own.freshBytes > 0) if (!this.#sendFreshPacket(queue)) return true;
+    if (this.#shed(queue, 'relay', BACKLOG_BYTES)) return true;
+    const isComplete = this.incomingStreams === 0;
+    if (this.#shed(queue, 'streamed', isComplete ? MIN_STREAM_BYTES : BATCH_BYTES)) return true;
+    // A remainder that is no backlog, or that has no other way, goes by packet.
+    if (isComplete && streamed.length > 0) {
+      for (const event of streamed.take()) relay.put(event);
+    }
+    while (relay.freshBytes > 0) if (!this.#sendFreshPacket(queue)) return true;
+    return false;
+  }
+
+  /**
+   * Hands back a batch of fresh events, if a list has more than `aboveBytes`.
+   *
+   * @returns whether enough remains for another batch, which waits for the next turn
+   */
+  #shed(queue: Broadcasts, list: FreshList, aboveBytes: number): boolean {
+    if (queue.lists[list].freshBytes <= aboveBytes) return false;
+    const send = this.#handBack.backlog(queue.circle, list);
+    if (send === null) return false;
+    const [{ space }, at] = [queue, this.#state.clock.now()];
+    for (const { table, key, message } of queue.takeBatch(list, SHED_BYTES)) {
+      send({ space, table, key, message, at });
+    }
+    return queue.lists[list].freshBytes > aboveBytes;
+  }
+
+  /** @returns false if the pace allows no packet */
+  #sendDirectPacket(queue: Broadcasts): boolean {
+    const { circle, lists } = queue;
+    if (!this.#state.pacer.hasCredit() || !this.#hasRoomFor(circle.peers)) return false;
+    this.#tries += 1;
+    const events = circle.allForward ? queue.takeDirect(this.direct.overheadBytes(circle)) : [];
+    // The members, or the room in a packet, have changed since these were queued.
+    if (events.length === 0) for (const event of lists.direct.take()) lists.own.put(event);
+    else this.direct.send(circle, circle.peers, events);
+    this.#sentPackets += 1;
+    return true;
+  }
+
+  /** Has a neighbour acknowledge events that it has not sent back. */
+  #ask(circle: Circle, neighbour: string, events: readonly WaitingEvent[]): void {
+    if (events.length === 0) return;
+    if (this.fitsDirect({ message: messageOf(events) }, circle)) {
+      this.direct.send(circle, [neighbour], events);
+    } else if (events.length === 1) this.direct.giveUp(neighbour, circle.space, events);
+    else {
+      this.#ask(circle, neighbour, events.slice(0, events.length / 2));
+      this.#ask(circle, neighbour, events.slice(events.length / 2));
+    }
+  }
+
+  /** @returns false if the pace allows no packet or no event fits */
+  #sendFreshPacket(queue: Broadcasts): boolean {
+    const { pacer } = this.#state;
+    if (!pacer.hasCredit()) return false;
+    this.#tries += 1;
+    const { circle } = queue;
+    // A neighbour that has the event gets it too. That acts as our acknowledgement.
+    const neighbours = [circle.next, circle.previous].filter((name) => name !== undefined);
+    const recipients = this.#choose(circle, neighbours);
+    if (queue.lists.own.freshBytes > 0) recipients.push(...this.#oneInEachZone(circle, recipients));
+    if (!this.#hasRoomFor(recipients) || !this.#send(recipients, queue.takeFresh())) return false;
+    if (queue.hasRepeats) this.#ticker.wake();
+    return true;
+  }
+
+  /** Retransmits queued events, least often sent first, over several event loop turns if needed. */
+  #repeat(): void {
+    const isDone = this.#takeTurns(this.#due.repeats, (queue) => {
+      const { circle } = queue;
+      if (circle.next !== undefined && circle.previous === undefined) queue.joinSides();
+      // Neighbours go first, because the circle guarantees that every member is reached.
+      const lists = [...SIDES.filter((side) => circle[side] !== undefined), 'own' as const];
+      return lists.map((list) => this.#repeatList(queue, list)).includes(true);
+    });
+    this.#restOfRound = isDone
+      ? null
+      : this.#state.life.after(PACKET_WINDOW_MS, () => this.#repeat());
+  }
+
+  /** Retransmits to a neighbour, or else to random members. @returns whether any events were deferred */
+  #repeatList(queue: Broadcasts, list: RepeatList): boolean {
+    const neighbour = list === 'own' ? undefined : queue.circle[list];
+    const { pacer } = this.#state;
+    while (queue.lists[list].repeatBytes > 0) {
+      this.#tries += 1;
+      const recipients = neighbour === undefined ? this.#choose(queue.circle, []) : [neighbour];
+      if (recipients.length === 0) return false;
+      if (!pacer.hasSpareCredit() || !this.#hasRoomFor(recipients)) return true;
+      const events = queue.takeRepeats(list, this.#sentUntil);
+      if (!this.#send(recipients, events)) return false;
+      if (neighbour !== undefined && queue.circle.allForward) {
+        this.#ask(queue.circle, neighbour, queue.lastSends(list, events));
+      }
+    }
+    return false;
+  }
+
+  /** Returns the neighbours and random others up to `gossipNodes`. A relay's others are in our zone. */
+  #choose(circle: Circle, neighbours: readonly string[]): string[] {
+    const { options, random } = this.#state;
+    const { peers } = circle;
+    const chosen = [...neighbours];
+    const wanted = options.gossipNodes - neighbours.length;
+    const near = circle.zones.get(circle.ownZone) ?? [];
+    if (neighbours.length > 0 && circle.allForward && near.length < peers.length) {
+      const others = near.filter((name) => !neighbours.includes(name));
+      if (others.length >= wanted)
+        return chosen.concat(sample(random, others, Math.max(0, wanted)));
+    }
+    // The neighbours' neighbours get the event with the next hop anyway. Skip them if enough others remain.
+    const skipped = neighbours.length === 2 && peers.length - 4 > wanted ? 4 : neighbours.length;
+    const first = Math.ceil(skipped / 2);
+    const others = peers.length - skipped;
+    // Floyd's sampling algorithm: one draw per result, whatever the size of the circle.
+    for (let last = Math.max(0, others - wanted); last < others; last += 1) {
+      const drawn = peers[first + randomBelow(random, last + 1)] as string;
+      chosen.push(chosen.includes(drawn) ? (peers[first + last] as string) : drawn);
+    }
+    return chosen;
+  }
+
+  /** A random member of each other zone that has no recipient yet, so that all zones start at once. */
+  #oneInEachZone({ allForward, ownZone, zones }: Circle, recipients: readonly string[]): string[] {
+    if (!allForward || zones.size === 1) return [];
+    const { random } = this.#state;
+    const unserved = [...zones].filter(
+      ([zone, names]) => zone !== ownZone && !names.some((name) => recipients.includes(name)),
+    );
+    return sample(random, unserved, MAX_ZONES).flatMap(([, names]) => sample(random, names, 1));
+  }
+
+  #hasRoomFor(peers: readonly string[]): boolean {
+    return this.#state.pacer.hasRoomFor(peers) && this.#goPacing.hasRoomFor(peers);
+  }
+
+  /** @returns false if there are no events */
+  #send(peers: readonly string[], events: readonly WaitingEvent[]): boolean {
+    if (events.length === 0) return false;
+    const { counters, membership, pacer } = this.#state;
+    const message = messageOf(events);
+    membership.sender.sendToMembers(peers, message);
+    this.#sentPackets += 1;
+    for (const peer of peers) {
+      pacer.notePacket(peer);
+      this.#goPacing.notePacket(peer);
+    }
+    pacer.spend(message.length * peers.length);
+    counters.add('tables.sent.packets', peers.length);
+    counters.add('tables.sent.events', events.length * peers.length);
+    counters.add('tables.sent.bytes', message.length * peers.length);
+    return true;
+  }
+}

@@ -1,0 +1,346 @@
+import type { Receipt, Recipients, WritesKind } from '../../../../codec/index.ts';
+import { encodeWritesItem, LANE, laneId, NO_BYTES, WRITES_KIND } from '../../../../codec/index.ts';
+import { PendingMap } from '../../../../runtime/index.ts';
+import type { Links } from '../../../links/links.ts';
+import type { Uses } from '../../../replica/context.ts';
+import type { OwnAttachment } from '../../../replica/peers/attachments.ts';
+import type { Write } from '../../../replica/write.ts';
+import type { EntryPlace } from '../../../store/entry.ts';
+import { Evidence } from '../../flush/ack-progress.ts';
+import type { LaneKeys } from './unanswered-writes.ts';
+import { ACKNOWLEDGEMENT_MS, OPENING_MS, PROMPT_MS, RECEIPT_MS, SilenceWatch } from './unanswered-writes.ts';
+import type { Errand, LaneKind, LaneOwner, OnReceipt } from './table-lane.ts';
+import { ITEM_BYTES, TableLane } from './table-lane.ts';
+import type { KeptWrite } from '../../flush/write-numbers.ts';
+import { MAX_KEPT_WRITES } from '../../flush/write-numbers.ts';
+
+/*
+ * What this node sends to one member on one network. There is one lane (an ordered queue on the link) for each table
+ * and errand, so that no table waits for another. The errand says whether the member only stores the writes, or also
+ * passes them on (`outboxes/table-lane.ts`).
+ *
+ * An item that a link has begun to send holds up its lane to the end. So large writes get a second lane, and the
+ * table's other writes pass them. That is safe for one key too, because the member keeps the later write in whatever
+ * order the two arrive.
+ *
+ * The outbox also collects the evidence on which a flush names the member as a holder (`ack-progress.ts`). It starts
+ * again without any when the link reports a loss, when the member says that it lacks something, and when this node
+ * joins the network anew.
+ */
+
+type Context = Uses<
+  | 'attachments'
+  | 'clock'
+  | 'countdown'
+  | 'counters'
+  | 'life'
+  | 'limits'
+  | 'membership'
+  | 'options'
+  | 'pacer'
+  | 'store'
+  | 'warn'
+>;
+
+/** Takes back what a link cannot deliver. */
+export interface LinkHandBack {
+  /** The member does not answer. Writes with the errand `keep` also stay queued, in case it answers again. */
+  silent(member: string, errand: Errand, places: readonly EntryPlace[]): void;
+  /**
+   * The member is silent, and a new connection to it has failed too. `places` are the writes with the errand `keep`
+   * that the member has not acknowledged.
+   */
+  lost(member: string, places: readonly EntryPlace[]): void;
+  /** The link cannot be opened, or the member is gone. */
+  refused(member: string, errand: Errand, writes: readonly Write[]): void;
+}
+
+/** What an outbox needs from the node. */
+export interface OutboxOwner {
+  readonly links: Links;
+  readonly handBack: LinkHandBack;
+  /** A number that no recent item has had. */
+  nextNumber(): number;
+  /** Has `watch` called periodically, for as long as the outbox has lanes. */
+  watch(outbox: Outbox): void;
+  /** Has a lane's writes sent soon, or after `delayMs`. */
+  schedule(outbox: Outbox, lane: TableLane, delayMs?: number): void;
+}
+
+/** A member that has not applied a write after this long is reported. */
+const BEHIND_MS = 5_000;
+
+/**
+ * If a lane has more bytes than this queued, its mark (a request for a receipt) does not start the `RECEIPT_MS`
+ * deadline: a healthy member may need longer to apply the writes ahead of the mark.
+ */
+const PROMPT_BYTES = 32_768;
+
+/** Put before the name of a lane, it names the lane for the large writes with the same table and errand. */
+const LARGE = 'L';
+
+/** The lanes to one member on one network. */
+export class Outbox implements LaneOwner {
+  readonly member: string;
+  readonly network: string;
+  readonly lanes: Map<string, TableLane> = new Map();
+  /**
+   * The network's size for a majority, as the member's latest receipt gave it. It is 0 unless it includes failed
+   * members.
+   */
+  fullSize: number = 0;
+  /** Whether the member's latest receipt said that it is leaving the cluster. */
+  isLeaving: boolean = false;
+  readonly #state: Context;
+  readonly #owner: OutboxOwner;
+  readonly #silence: SilenceWatch;
+  readonly #awaited = new PendingMap<number, OnReceipt>();
+  #evidence = new Evidence();
+  /** Spares small writes the search for a lane of large ones, which most outboxes never have. */
+  #hadLargeLane = false;
+  /** How many writes that were added with `isPrompt` have no receipt yet. */
+  #promptCount = 0;
+  /** The attachment of this node under which the evidence was collected. Each `joinNetwork()` makes a new one. */
+  #joined: OwnAttachment | undefined;
+
+  constructor(state: Context, owner: OutboxOwner, member: string, network: string) {
+    this.#state = state;
+    this.#owner = owner;
+    this.member = member;
+    this.network = network;
+    this.#joined = state.attachments.own(network);
+    this.#silence = new SilenceWatch(state, owner.links, member, (keys) => this.#handBack(keys));
+  }
+
+  /** Whether the member has stopped answering. If nothing is on its way to it, a ping finds out when that ends. */
+  get isSilent(): boolean {
+    if (!this.#silence.isSilent) return false;
+    if (this.#awaited.size === 0 && this.#owner.links.isUsable(this.member)) {
+      this.ping(() => undefined);
+    }
+    return true;
+  }
+
+  /** What shows which of our writes the member holds. A new object means that the earlier evidence is void. */
+  get evidence(): Evidence {
+    const joined = this.#state.attachments.own(this.network);
+    if (joined !== this.#joined) this.discardEvidence();
+    this.#joined = joined;
+    return this.#evidence;
+  }
+
+  /**
+   * Queues a write.
+   *
+   * @param name - the same for all writes with this space, table and errand
+   * @param isPrompt - whether to send it at once with a mark, so that a broken path shows as soon as a lost packet would
+   */
+  add(name: string, write: Write, errand: Errand, isPrompt: boolean): void {
+    const usual = this.lanes.get(name);
+    // If the key is queued in the usual lane, the write must take its place there: no queue may keep an outdated write.
+    const isForLarge = write.message.length > ITEM_BYTES && usual?.queue.has(write.key) !== true;
+    const known = isForLarge ? this.lanes.get(LARGE + name) : usual;
+    const lane =
+      known ?? this.#openLane(name, { space: write.space, table: write.table, errand, isForLarge });
+    if (lane.add(write)) {
+      if (this.#hadLargeLane && !isForLarge) this.lanes.get(LARGE + name)?.overtakenBy(write);
+      if (errand === 'keep' && write.number !== undefined) this.#evidence.queued(write.number);
+      if (write.isLastLeg !== true) this.#silence.note(lane, write.key);
+      if (!isPrompt) return this.#owner.schedule(this, lane);
+      this.#owner.watch(this);
+      this.#promptCount += 1;
+      return this.mark(lane, () => (this.#promptCount -= 1), PROMPT_MS);
+    }
+    this.#state.counters.add('tables.oversize.dropped');
+    this.#state.limits.reached('maxQueuedEvents', { network: this.network });
+  }
+
+  /** Records a write that went through a forwarder, so that the next flush of its table asks whether it has arrived. */
+  addForwarded(write: KeptWrite): void {
+    const { evidence } = this;
+    if (evidence.forwarded.add(write)) evidence.queued(write.number);
+    else this.discardEvidence();
+  }
+
+  /**
+   * Removes and returns the unsent writes that the member was to forward to a group. A long backlog stays, because it
+   * spreads sooner through forwarders.
+   *
+   * @param tables - undefined for all
+   */
+  takeBack(recipients: Recipients, tables: readonly string[] | undefined): Write[] {
+    return [...this.lanes.values()]
+      .filter(
+        ({ kind }) => isFor(kind.errand, recipients) && (tables?.includes(kind.table) ?? true),
+      )
+      .flatMap(({ queue }) => (queue.length > MAX_KEPT_WRITES ? [] : queue.clear()));
+  }
+
+  /** Has the link take a lane's writes, or hands them back if it cannot be opened. */
+  wake(lane: TableLane): void {
+    const { handBack, links } = this.#owner;
+    if (lane.queue.length === 0) return;
+    if (links.isUsable(this.member)) {
+      this.#silence.expect(links.isOpen(this.member) ? ACKNOWLEDGEMENT_MS : OPENING_MS);
+      return links.wake(this.member, lane.id, lane);
+    }
+    this.breakOff();
+    handBack.refused(this.member, lane.kind.errand, lane.queue.clear());
+  }
+
+  /**
+   * Call this when the connection has broken. A prompt write took the link in place of a packet, so it does not wait for
+   * the next connection.
+   */
+  interrupted(): void {
+    if (this.#promptCount > 0) this.#silence.interrupted();
+  }
+
+  /** Hands back what the link has taken since the member was last heard. Call this when a dial has failed. */
+  handBackLost(): void {
+    const places = this.#silence
+      .takeUnanswered()
+      .flatMap((byLane) => [...byLane])
+      .filter(([{ kind }]) => kind.errand === 'keep')
+      .flatMap(([{ kind }, keys]) =>
+        keys.map((key) => ({ space: kind.space, table: kind.table, key })),
+      );
+    if (places.length > 0) this.#owner.handBack.lost(this.member, places);
+  }
+
+  /** Drops all writes, because the member is gone. Those that it should have passed on are handed back. */
+  close(): void {
+    this.breakOff();
+    const unanswered = this.#silence.stop();
+    const lanes = [...this.lanes.values()];
+    this.lanes.clear();
+    const isErrand = (lane: TableLane): boolean => lane.kind.errand !== 'keep';
+    this.#handBack(unanswered.map((keys) => new Map([...keys].filter(([lane]) => isErrand(lane)))));
+    for (const lane of lanes) {
+      const writes = lane.queue.clear();
+      if (isErrand(lane)) this.#owner.handBack.refused(this.member, lane.kind.errand, writes);
+    }
+  }
+
+  /** Makes the next flush audit the member. */
+  discardEvidence(): void {
+    this.#evidence = new Evidence();
+  }
+
+  /**
+   * Discards the evidence, and calls everything that waits for a receipt with null. Call this when the link has
+   * failed or cannot be opened, or the member is gone.
+   */
+  breakOff(): void {
+    this.discardEvidence();
+    const awaited = [...this.#awaited.values()];
+    this.#awaited.clear();
+    for (const onReceipt of awaited) onReceipt(null);
+    for (const lane of this.lanes.values()) lane.dropMarks();
+  }
+
+  /** Sends a mark behind the writes in a lane, at once. */
+  mark(lane: TableLane, onReceipt: OnReceipt, withinMs: number = RECEIPT_MS): void {
+    if (lane.queue.bytes <= PROMPT_BYTES) this.#silence.expect(withinMs);
+    this.#mark(lane, onReceipt);
+  }
+
+  /** Sends an empty item that the member must answer with a receipt, which shows that it is still there. */
+  ping(onReceipt: OnReceipt): void {
+    this.ask('\0', WRITES_KIND.direct, NO_BYTES, onReceipt);
+  }
+
+  /** Sends an item that wants a receipt. @param topic - items on one topic share a lane */
+  ask(topic: string, kind: WritesKind, body: Uint8Array, onReceipt: OnReceipt): void {
+    const item = encodeWritesItem({ kind, number: this.expect(onReceipt), body });
+    this.#owner.links.send(this.member, laneId(LANE.writes, this.network, `?${topic}`), item);
+  }
+
+  expect(onReceipt: OnReceipt): number {
+    const number = this.#owner.nextNumber();
+    this.#awaited.set(number, onReceipt);
+    return number;
+  }
+
+  pause(lane: TableLane): void {
+    this.#owner.schedule(this, lane, this.#state.pacer.msUntilCredit());
+  }
+
+  received(receipt: Receipt): void {
+    this.fullSize = receipt.fullSize;
+    this.isLeaving = receipt.isLeaving;
+    // Nobody asked for this receipt: the member has refused a write, or may have dropped earlier ones.
+    if (receipt.number === 0) return this.discardEvidence();
+    const onReceipt = this.#awaited.get(receipt.number);
+    this.#awaited.delete(receipt.number);
+    onReceipt?.(receipt);
+  }
+
+  /**
+   * Runs periodically: frees idle lanes, marks others, and reports a member that falls behind.
+   *
+   * @param isDue - whether a lane is to be marked now
+   */
+  watch(isDue: (lane: TableLane) => boolean): void {
+    const { clock, warn } = this.#state;
+    const now = clock.now();
+    for (const [name, lane] of this.lanes) {
+      if (lane.watchedSince !== null) {
+        const behindMs = now - lane.watchedSince;
+        if (behindMs < BEHIND_MS) continue;
+        const { network, member } = this;
+        warn.memberBehind({ node: member, network, table: lane.kind.table, behindMs });
+      } else if (lane.isIdle) this.lanes.delete(name);
+      else if (this.#owner.links.isUsable(this.member)) {
+        if (!isDue(lane)) continue;
+        lane.watchedSince = now;
+        this.#mark(lane, () => (lane.watchedSince = null));
+      } else if (lane.queue.length === 0) {
+        // No mark can be sent, so the writes that this lane has carried stay unconfirmed.
+        this.lanes.delete(name);
+        this.discardEvidence();
+      }
+    }
+  }
+
+  #openLane(usualName: string, kind: LaneKind): TableLane {
+    const name = kind.isForLarge ? LARGE + usualName : usualName;
+    // Recipients can have long names, and the member needs only to tell the lanes apart.
+    const shortName =
+      typeof kind.errand === 'string' ? name : `f${this.#owner.nextNumber()}:${kind.table}`;
+    const lane = new TableLane(
+      this.#state,
+      this,
+      laneId(LANE.writes, this.network, shortName),
+      kind,
+    );
+    this.lanes.set(name, lane);
+    this.#hadLargeLane ||= kind.isForLarge;
+    return lane;
+  }
+
+  #mark(lane: TableLane, onReceipt: OnReceipt): void {
+    lane.mark(onReceipt);
+    this.#owner.links.wake(this.member, lane.id, lane);
+  }
+
+  /**
+   * Returns the writes that a silent member may lack to the router. Another member relays or forwards them in its
+   * place.
+   */
+  #handBack(unanswered: readonly LaneKeys[]): void {
+    for (const lane of new Set(unanswered.flatMap((keys) => [...keys.keys()]))) {
+      const { space, table, errand } = lane.kind;
+      const keys = new Set(unanswered.flatMap((each) => each.get(lane) ?? []));
+      if (errand !== 'keep') for (const { key } of lane.queue.clear()) keys.add(key);
+      const places = [...keys].map((key) => ({ space, table, key }));
+      this.#owner.handBack.silent(this.member, errand, places);
+    }
+  }
+}
+
+function isFor(errand: Errand, { zone, from, to }: Recipients): boolean {
+  return (
+    typeof errand === 'object' && errand.zone === zone && errand.from === from && errand.to === to
+  );
+}

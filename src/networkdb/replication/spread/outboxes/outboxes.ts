@@ -1,0 +1,237 @@
+import type { Space } from '../../../../codec/index.ts';
+import { decodeReceipt, LANE } from '../../../../codec/index.ts';
+import type { Timer } from '../../../../runtime/index.ts';
+import type { Links } from '../../../links/links.ts';
+import type { Uses } from '../../../replica/context.ts';
+import type { Write } from '../../../replica/write.ts';
+import { networkOf, spacesOf } from '../../../store/spaces.ts';
+import type { LinkHandBack, OutboxOwner } from './outbox.ts';
+import { Outbox } from './outbox.ts';
+import { SAME_MOMENT_MS, SendRate } from './send-rate.ts';
+import type { Errand, TableLane } from './table-lane.ts';
+
+/* The link road: one copy of a write for each member that it is sent to, at that member's pace. */
+
+type Context = Uses<
+  | 'attachments'
+  | 'clock'
+  | 'countdown'
+  | 'counters'
+  | 'life'
+  | 'limits'
+  | 'localName'
+  | 'membership'
+  | 'options'
+  | 'pacer'
+  | 'store'
+  | 'warn'
+>;
+
+/**
+ * Unless `tables.batchMs` is set, a node that sends often (`outboxes/send-rate.ts`) collects its writes for this long, because
+ * waking a member costs more than applying ten writes. The first write after a pause does not wait. A flush never does.
+ */
+const COLLECT_MS = 15;
+
+/**
+ * A lane with this many bytes is sent without waiting for more writes: they cost more to apply than waking the member
+ * does.
+ */
+const FULL_BYTES = 16_384;
+
+const WATCH_MS = 1_000;
+
+/** A lane without a backlog is marked in only one of so many rounds, because each mark costs a receipt. */
+const ROUNDS_PER_MARK = 5;
+
+/** Dials that keep failing for this long are reported. By then a member that has crashed counts as failed. */
+const NO_LINK_MS = 15_000;
+
+/** The outboxes of a node. */
+export class Outboxes implements OutboxOwner {
+  readonly links: Links;
+  readonly handBack: LinkHandBack;
+  readonly #state: Context;
+  /** By network, then by member. */
+  readonly #outboxes = new Map<string, Map<string, Outbox>>();
+  /** The lanes with new writes. */
+  readonly #due = new Map<TableLane, Outbox>();
+  /** The outboxes that have lanes. */
+  readonly #busy = new Set<Outbox>();
+  /** When the first of a member's failed dials ended. */
+  readonly #refusedSince = new Map<string, number>();
+  readonly #rate: SendRate;
+  #sendTimer: Timer | null = null;
+  #watchTimer: Timer | null = null;
+  #watchRounds = 0;
+  #sentAt = -Infinity;
+  #number = 0;
+  /** Most writes go to the same lane as the one before. */
+  #lastLane = { space: '', table: '', errand: 'keep' as Errand, network: '', name: '' };
+
+  constructor(state: Context, links: Links, handBack: LinkHandBack) {
+    this.#state = state;
+    this.#rate = new SendRate(state.clock);
+    this.links = links;
+    this.handBack = handBack;
+    links.handle(LANE.confirmations, {
+      receive: (from, { network }, item) => this.find(network, from)?.received(decodeReceipt(item)),
+      reset: (member) => this.linkFailed(member),
+    });
+  }
+
+  /** The length of each queue. */
+  get lengths(): number[] {
+    return [...this.#busy].flatMap(({ lanes }) => [...lanes.values()].map((l) => l.queue.length));
+  }
+
+  /** @param isPrompt - whether the write is not collected with others, and the member must answer it at once */
+  send(member: string, write: Write, errand: Errand, isPrompt = false): void {
+    const { space, table } = write;
+    let lane = this.#lastLane;
+    if (lane.space !== space || lane.table !== table || lane.errand !== errand) {
+      const name = laneName(space, table, errand);
+      this.#lastLane = lane = { space, table, errand, network: networkOf(space), name };
+    }
+    this.of(lane.network, member).add(lane.name, write, errand, isPrompt);
+  }
+
+  /** Whether a member has stopped answering the writes on a network. */
+  isSilent(network: string, member: string): boolean {
+    return this.find(network, member)?.isSilent ?? false;
+  }
+
+  /** Returns the outbox for a member, which is created if needed. */
+  of(network: string, member: string): Outbox {
+    const known = this.find(network, member);
+    if (known !== undefined) return known;
+    const outbox = new Outbox(this.#state, this, member, network);
+    const byMember = this.#outboxes.get(network) ?? new Map<string, Outbox>();
+    this.#outboxes.set(network, byMember.set(member, outbox));
+    return outbox;
+  }
+
+  find(network: string, member: string): Outbox | undefined {
+    return this.#outboxes.get(network)?.get(member);
+  }
+
+  /** Handles a dial that has failed, and warns if that goes on with a member that seems well. */
+  dialFailed(member: string, network: string): void {
+    const { attachments, clock, membership, warn } = this.#state;
+    const [now, first] = [clock.now(), this.#refusedSince.get(member)];
+    if (!attachments.isParticipant(network, member)) this.#refusedSince.delete(member);
+    else if (first === undefined || this.links.heardAt(member) > first) {
+      this.#refusedSince.set(member, now);
+    } else if (now - first >= NO_LINK_MS && !membership.isSuspect(member)) {
+      warn.noLink(this.#state.localName, member);
+    }
+    this.find(network, member)?.handBackLost();
+    this.linkFailed(member, network);
+  }
+
+  /** Handles a link that has ended, has lost items or cannot be opened. What is still queued is sent anew. */
+  linkFailed(member: string, network?: string): void {
+    for (const name of network === undefined ? [...this.#outboxes.keys()] : [network]) {
+      const outbox = this.find(name, member);
+      if (outbox === undefined) continue;
+      outbox.breakOff();
+      for (const lane of outbox.lanes.values()) {
+        // Not at once, because the link is in the middle of ending.
+        if (lane.queue.length > 0) this.schedule(outbox, lane, 1);
+      }
+    }
+  }
+
+  /**
+   * Discards the evidence about a member that has joined a network anew, because it may have dropped our writes. This
+   * is needed for earlier releases only: a current member reports it with an unrequested receipt (`receiver.ts`).
+   */
+  participantAdded(network: string, member: string): void {
+    this.find(network, member)?.discardEvidence();
+  }
+
+  /** Drops the outboxes for a member that has failed or left. */
+  memberGone(member: string): void {
+    this.#refusedSince.delete(member);
+    for (const byMember of [...this.#outboxes.values()]) {
+      const outbox = byMember.get(member);
+      if (outbox !== undefined) this.#drop(outbox);
+    }
+  }
+
+  closeNetwork(network: string): void {
+    for (const outbox of [...(this.#outboxes.get(network)?.values() ?? [])]) this.#drop(outbox);
+  }
+
+  stop(): void {
+    for (const each of [this.#outboxes, this.#due, this.#busy]) each.clear();
+  }
+
+  nextNumber(): number {
+    return (this.#number = (this.#number % 0xffff_ffff) + 1);
+  }
+
+  watch(outbox: Outbox): void {
+    this.#busy.add(outbox);
+    this.#watchTimer ??= this.#state.life.after(WATCH_MS, () => this.#watchAll());
+  }
+
+  schedule(outbox: Outbox, lane: TableLane, delayMs = 0): void {
+    const { clock, life, options } = this.#state;
+    this.watch(outbox);
+    const now = clock.now();
+    const isAdaptive = delayMs === 0 && options.batchMs === null;
+    if (isAdaptive && (this.#rate.count(now) === 'low' || lane.queue.bytes >= FULL_BYTES)) {
+      this.#due.delete(lane);
+      return outbox.wake(lane);
+    }
+    if (this.#sendTimer === null) {
+      const waitMs = Math.max(delayMs, options.batchMs ?? this.#sentAt + COLLECT_MS - now);
+      // All lanes that get a write at the same moment are woken at once. The link collects their items.
+      const isAtOnce = delayMs === 0 && (waitMs === 0 || now - this.#sentAt < SAME_MOMENT_MS);
+      if (waitMs === 0) this.#sentAt = now;
+      if (isAtOnce) return outbox.wake(lane);
+      this.#sendTimer = life.after(waitMs, () => this.#sendDue());
+    }
+    this.#due.set(lane, outbox);
+  }
+
+  #sendDue(): void {
+    this.#sendTimer = null;
+    this.#sentAt = this.#state.clock.now();
+    const due = [...this.#due];
+    this.#due.clear();
+    for (const [lane, outbox] of due) outbox.wake(lane);
+  }
+
+  #watchAll(): void {
+    const { attachments, life } = this.#state;
+    const isRoundForAll = (this.#watchRounds += 1) % ROUNDS_PER_MARK === 0;
+    // A mark would send the writes that are still being collected.
+    const isCollecting = (lane: TableLane): boolean =>
+      this.#due.has(lane) && (lane.queue.since ?? 0) >= this.#sentAt;
+    const isDue = (lane: TableLane): boolean =>
+      isRoundForAll || (lane.queue.length > 0 && !isCollecting(lane));
+    for (const outbox of this.#busy) {
+      if (attachments.isParticipant(outbox.network, outbox.member)) outbox.watch(isDue);
+      else this.#drop(outbox);
+      if (outbox.lanes.size === 0) this.#busy.delete(outbox);
+    }
+    this.#watchTimer = this.#busy.size === 0 ? null : life.after(WATCH_MS, () => this.#watchAll());
+  }
+
+  #drop(outbox: Outbox): void {
+    const byMember = this.#outboxes.get(outbox.network);
+    byMember?.delete(outbox.member);
+    if (byMember?.size === 0) this.#outboxes.delete(outbox.network);
+    this.#busy.delete(outbox);
+    outbox.close();
+  }
+}
+
+/** Returns the name of the lane for some writes. It never starts with `?`, as the lanes of `Outbox.ask` do. */
+function laneName(space: Space, table: string, errand: Errand): string {
+  const place = `${spacesOf(networkOf(space)).indexOf(space)}:${table}`;
+  if (typeof errand === 'string') return `${errand === 'relay' ? 'r' : 'd'}${place}`;
+  return `${JSON.stringify(errand)}${place}`;
+}

@@ -1,0 +1,279 @@
+import type { LaneId, Recipients, WritesItem } from '../../../../codec/index.ts';
+import {
+  compareKept,
+  CompoundReader,
+  decodeGossip,
+  decodeWritesItem,
+  encodeReceipt,
+  equalBytes,
+  GOSSIP_TYPE,
+  keepBytes,
+  LANE,
+  laneId,
+  MAX_ITEM_EVENTS,
+  TableEventReader,
+  WRITES_KIND,
+} from '../../../../codec/index.ts';
+import { CodecError } from '../../../../runtime/index.ts';
+import type { Uses } from '../../../replica/context.ts';
+import type { OwnAttachment } from '../../../replica/peers/attachments.ts';
+import type { Links } from '../../../links/links.ts';
+import type { EntryVersion } from '../../../store/entry.ts';
+import { tupleKey } from '../../../store/map-keys.ts';
+import { isExpiring, isLasting, networkOf, NEVER } from '../../../store/spaces.ts';
+import { compareText } from '../../../store/text-order.ts';
+import type { Arrivals } from './link-watermarks.ts';
+import { checkRanges } from '../../flush/reconcile-ranges.ts';
+import { sumFor } from '../../flush/reconcile.ts';
+import { digestOf } from '../../flush/have-want.ts';
+import type { Outboxes } from './outboxes.ts';
+
+/*
+ * Applies the writes that arrive over links, and answers with receipts. Items are applied at once, up to a
+ * budget per turn. The rest is applied in slices, in the order of its lane, and the sender gets no new credit
+ * for that lane meanwhile.
+ *
+ * A writer remembers which of its writes we have confirmed. We drop them if we leave the network or restart, and the
+ * writer may not have heard of that. So after each join, our first answer to a writer is an unrequested receipt, which
+ * makes it discard what it remembers.
+ */
+
+type Context = Uses<
+  | 'attachments'
+  | 'clock'
+  | 'countdown'
+  | 'dropUndecoded'
+  | 'expiry'
+  | 'life'
+  | 'options'
+  | 'slices'
+  | 'store'
+>;
+
+/** Merges a write into the tables. */
+export type ApplyWrite = (
+  event: TableEventReader,
+  source: { readonly path: 'link' | 'relay-link'; readonly sender?: string },
+) => void;
+
+/** What the receiver needs from the parts above it. */
+export interface ReceiverHooks {
+  readonly apply: ApplyWrite;
+  readonly arrivals: Pick<Arrivals, 'note'>;
+  /** Passes a write on, as its sender has asked. */
+  readonly forward: (event: TableEventReader, recipients: Recipients, sender: string) => void;
+  /** Calls back once a member's entries can be read here. A receipt must not be sent earlier. */
+  readonly whenShown: (member: string, run: () => void) => void;
+  /** The network's size for a majority if that includes failed members, or else 0. Every receipt carries it. */
+  readonly fullSize: (network: string) => number;
+}
+
+const RELAYED = { path: 'relay-link' } as const;
+
+/** What may be applied at once in one turn of the event loop. */
+const TURN_BYTES = 32_768;
+
+/** Slice budget charged per event, on top of its size. */
+const EVENT_BYTES = 32;
+
+/** The receiving side of `outboxes/outboxes.ts`. */
+export class WriteReceiver {
+  readonly #state: Context;
+  readonly #links: Links;
+  readonly #hooks: ReceiverHooks;
+  /** The items that wait to be applied, by sender and lane. */
+  readonly #backlogs = new Map<string, WritesItem[]>();
+  /** For each join of a network, the writers that have had their first answer. */
+  readonly #answered = new WeakMap<OwnAttachment, Set<string>>();
+  /** Charged since the budget was last renewed. */
+  #turnBytes = 0;
+  /** The current event. Safe to reuse because handlers never overlap. */
+  readonly #event = new TableEventReader('immutable');
+
+  constructor(state: Context, outboxes: Outboxes, hooks: ReceiverHooks) {
+    this.#state = state;
+    this.#links = outboxes.links;
+    this.#hooks = hooks;
+    outboxes.links.handle(LANE.writes, {
+      receive: (from, lane, item) => this.#receive(from, lane, item),
+      refused: (from, { network }) => this.#answer(from, network, 0, [0]),
+      lost: (member, { network }) => outboxes.linkFailed(member, network),
+      interrupted: (member, { network }) => outboxes.find(network, member)?.interrupted(),
+      unreachable: (member, { network }) => outboxes.dialFailed(member, network),
+    });
+  }
+
+  /** @throws CodecError if the item's header is malformed */
+  #receive(from: string, lane: LaneId, bytes: Uint8Array): void {
+    const { life, slices } = this.#state;
+    if (life.isClosed) return;
+    const item = decodeWritesItem(bytes);
+    const keyOf = (): string => tupleKey(from, tupleKey(lane.network, lane.name));
+    const backlog = this.#backlogs.size === 0 ? undefined : this.#backlogs.get(keyOf());
+    if (backlog !== undefined) return void backlog.push(item);
+    if (this.#fitsInTurn(item)) {
+      const steps = this.#handle(from, lane.network, item);
+      while (steps.next().done !== true);
+      return;
+    }
+    const [key, items] = [keyOf(), [item]];
+    this.#backlogs.set(key, items);
+    slices.run(this.#handleBacklog(from, lane.network, key, items), this.#links.hold(from, lane));
+  }
+
+  /** Whether an item can be applied at once. If so, it is charged to this turn. */
+  #fitsInTurn({ kind, body }: WritesItem): boolean {
+    // Always check ranges in slices, because a small item can ask for the checksum of a whole table.
+    if (kind === WRITES_KIND.ranges) return false;
+    // One event cannot be sliced, however large it is. Its bytes cost far less than as many in small events.
+    const isOneEvent = body[1] === GOSSIP_TYPE.tableEvent;
+    const cost = isOneEvent
+      ? Math.min(4 * EVENT_BYTES + body.length / 16, TURN_BYTES / 2)
+      : body.length;
+    const before = this.#turnBytes;
+    if (before + cost > TURN_BYTES) return false;
+    this.#turnBytes += cost;
+    // Most turns stay far below the budget, and need no timer of their own.
+    if (before < TURN_BYTES / 2 && this.#turnBytes >= TURN_BYTES / 2) {
+      this.#state.clock.afterPendingInput(() => (this.#turnBytes = 0));
+    }
+    return true;
+  }
+
+  *#handleBacklog(
+    from: string,
+    network: string,
+    key: string,
+    backlog: WritesItem[],
+  ): Generator<number, void> {
+    while (backlog.length > 0) {
+      for (const item of backlog.splice(0)) {
+        yield* this.#handle(from, network, item);
+        yield EVENT_BYTES;
+      }
+    }
+    this.#backlogs.delete(key);
+  }
+
+  /** Handles one event per step, and then sends the receipt if one is due. */
+  *#handle(from: string, network: string, item: WritesItem): Generator<number, void> {
+    const state = this.#state;
+    const { kind, number, body } = item;
+    const lacking: number[] = [];
+    let position = 0;
+    try {
+      if (kind === WRITES_KIND.sumOfAll || kind === WRITES_KIND.sumOfLasting) {
+        if (!equalBytes(body, sumFor(state, network, kind))) lacking.push(0);
+      } else if (kind === WRITES_KIND.ranges) yield* checkRanges(state, body, lacking);
+      else if (body.length > 0) {
+        const { type, data } = decodeGossip(body);
+        if (type === GOSSIP_TYPE.compound) {
+          for (const part = new CompoundReader(data); part.next(); position += 1) {
+            if (position === MAX_ITEM_EVENTS || !part.enters(GOSSIP_TYPE.tableEvent)) refuse();
+            const event = this.#event.read(part.bytes, part.start, part.end);
+            if (!this.#take(from, event, item)) lacking.push(position);
+            yield EVENT_BYTES + part.end - part.start;
+          }
+        } else if (type !== GOSSIP_TYPE.tableEvent) refuse();
+        else if (!this.#take(from, this.#event.read(data, 0, data.length), item)) lacking.push(0);
+      }
+    } catch (error) {
+      if (!(error instanceof CodecError)) throw error;
+      state.dropUndecoded(error);
+      if (position < MAX_ITEM_EVENTS) lacking.push(position);
+    }
+    this.#event.releaseInput();
+    if (lacking.length === 0 && state.attachments.joined(network) === undefined) lacking.push(0);
+    if (number !== 0 && this.#isFirstAnswer(from, network)) this.#answer(from, network, 0, [0]);
+    if (number !== 0 || lacking.length > 0) this.#answer(from, network, number, lacking);
+  }
+
+  /** Returns true once for each writer after each join of a network. */
+  #isFirstAnswer(writer: string, network: string): boolean {
+    const { attachments } = this.#state;
+    const own = attachments.joined(network);
+    if (own === undefined) return false;
+    const answered = this.#answered.get(own) ?? new Set<string>();
+    if (answered.has(writer)) return false;
+    for (const name of answered)
+      if (!attachments.isParticipant(network, name)) answered.delete(name);
+    this.#answered.set(own, answered.add(writer));
+    return true;
+  }
+
+  #answer(from: string, network: string, number: number, lacking: readonly number[]): void {
+    const [isLeaving, fullSize] = [this.#state.life.hasLeft, this.#hooks.fullSize(network)];
+    const receipt = encodeReceipt({ number, isLeaving, fullSize, lacking });
+    this.#hooks.whenShown(from, () => {
+      this.#links.send(from, laneId(LANE.confirmations, network), [receipt]);
+    });
+  }
+
+  /** Handles one event of an item. @returns whether we now have it, or a write that beats it */
+  #take(from: string, event: TableEventReader, { kind, recipients }: WritesItem): boolean {
+    const isInOrder = kind !== WRITES_KIND.offer && !this.#isTouch(event);
+    const isHeld = this.#isHeld(from, event, kind);
+    if (isHeld && isInOrder)
+      this.#hooks.arrivals.note(event.space, event.owner, Number(event.time));
+    if (recipients === undefined || !isHeld) return isHeld;
+    // Forward the write only if it is the stored version. A lane holds one write per key, so a write that has lost
+    // could replace the winner there.
+    const held = this.#state.store.get(event.space, event.table, event.key);
+    if (held?.time === event.time && held.owner === event.owner) {
+      this.#hooks.forward(event, recipients, from);
+    }
+    return true;
+  }
+
+  /** A touch has the time of the write that it renews, so it does not show how far its link has got. */
+  #isTouch({ space, table, key, time }: TableEventReader): boolean {
+    return isExpiring(space) && this.#state.store.get(space, table, key)?.time === time;
+  }
+
+  /** Applies an event, unless it is only offered. @returns whether we now have it, or a write that beats it */
+  #isHeld(from: string, event: TableEventReader, kind: WritesItem['kind']): boolean {
+    const isOffer = kind === WRITES_KIND.offer;
+    const { attachments, countdown, expiry, options, store } = this.#state;
+    if (!isOffer) {
+      const { putCount } = store;
+      this.#hooks.apply(
+        event,
+        kind === WRITES_KIND.relayed ? RELAYED : { path: 'link', sender: from },
+      );
+      if (store.putCount > putCount) return true;
+    }
+    const { space, table, key, owner, time, isDeleted } = event;
+    if (typeof time !== 'number') return false;
+    if (attachments.joined(networkOf(space)) === undefined) return false;
+    const held = store.get(space, table, key);
+    if (held !== undefined) {
+      const order = held.time - time || compareText(held.owner, owner);
+      if (order > 0 || (order === 0 && isDeleted && held.isDeleted)) return true;
+      if (order === 0 && isOffer) return compareKept(keepBytes(digestOf(held)), event.value) === 0;
+      if (order === 0) return expiry.compare(event as EntryVersion, held) <= 0;
+    }
+    // A write that expired long ago by our clock counts as held, unless we still have an older version of the key. An
+    // offer cannot be judged in this way, because it does not carry the deadline.
+    if (held === undefined && !isOffer && expiry.isOver(space, event)) return true;
+    const retentionMs = event.residualReapSeconds * 1_000;
+    if (held === undefined && isDeleted) {
+      // A delete of something that we lack counts as held if we would evict its tombstone at once.
+      const expiresAt = isLasting(space) ? NEVER : countdown.after(retentionMs);
+      const tombstone = { space, table, key, time, expiresAt, valueBytes: event.valueBytes };
+      if (!store.tombstones.hasRoomFor(tombstone, options.limits.maxTombstones)) return true;
+    }
+    if (isLasting(space)) return false;
+    // An entry that beat the sender's write is gone here, together with its owner.
+    if (owner !== from && attachments.peer(owner, networkOf(space))?.isLeaving !== false)
+      return true;
+    // The tombstone has been reaped here already.
+    return held === undefined && isDeleted && retentionMs <= options.reapPeriodMs;
+  }
+}
+
+function refuse(): never {
+  throw new CodecError(
+    'ERR_CODEC_MALFORMED',
+    'an item of writes holds too much, or other messages',
+  );
+}

@@ -1,0 +1,178 @@
+import type { LaneId, Receipt, Recipients, Space } from '../../../../codec/index.ts';
+import { encodeWritesItem, NO_BYTES, WRITES_KIND } from '../../../../codec/index.ts';
+import type { Uses } from '../../../replica/context.ts';
+import type { Item, LaneSource } from '../../../links/lane.ts';
+import type { Write } from '../../../replica/write.ts';
+import { messageOf } from '../../../replica/write.ts';
+import { WriteQueue } from '../../../replica/write-queue.ts';
+
+/*
+ * Feeds one table's writes into a lane of a link. To learn that they have been applied, it puts a mark
+ * behind them: an empty item with a number, which the member answers with a receipt.
+ */
+
+type Context = Uses<
+  'attachments' | 'clock' | 'countdown' | 'counters' | 'options' | 'pacer' | 'store'
+>;
+
+/** Called with a receipt, or with null if none will come. */
+export type OnReceipt = (receipt: Receipt | null) => void;
+
+/** What the member does beyond storing the writes: nothing (`keep`), relay them along the circle, or forward them. */
+export type Errand = 'keep' | 'relay' | Recipients;
+
+/** Which writes a lane carries. */
+export interface LaneKind {
+  readonly space: Space;
+  readonly table: string;
+  readonly errand: Errand;
+  /** Whether it is the lane for writes above `ITEM_BYTES`. */
+  readonly isForLarge: boolean;
+}
+
+/** What a lane needs from its outbox. */
+export interface LaneOwner {
+  /** Registers a callback. @returns the number that the receipt will carry */
+  expect(onReceipt: OnReceipt): number;
+  /** Wakes the lane again once the pace allows. */
+  pause(lane: TableLane): void;
+  /** Makes the next flush audit the member. */
+  discardEvidence(): void;
+}
+
+interface Mark {
+  /** The value of `queue.added` when the mark was placed. The mark is sent once that many writes have been taken. */
+  readonly after: number;
+  readonly onReceipt: OnReceipt;
+}
+
+/** Writes are sent together up to this size. A larger write is an item by itself. */
+export const ITEM_BYTES = 32_768;
+
+/** The queue of one table for one member, and the marks in it. */
+export class TableLane implements LaneSource {
+  readonly id: LaneId;
+  readonly kind: LaneKind;
+  readonly queue: WriteQueue;
+  /**
+   * How many of the queue's writes (counted as in `queue.added`) are ahead of a mark that was answered, or given up
+   * after it was sent.
+   */
+  settled = 0;
+  /** When the outbox placed the mark with which it watches the lane, or null if that has been answered. */
+  watchedSince: number | null = null;
+  readonly #state: Context;
+  readonly #owner: LaneOwner;
+  readonly #marks: Mark[] = [];
+  /**
+   * In a lane for large writes: the keys whose writes are neither settled nor overtaken, each with the value of
+   * `queue.added` after its latest write.
+   */
+  readonly #wanted = new Map<string, number>();
+
+  constructor(state: Context, owner: LaneOwner, id: LaneId, kind: LaneKind) {
+    this.#state = state;
+    this.#owner = owner;
+    this.id = id;
+    this.kind = kind;
+    this.queue = new WriteQueue(state);
+  }
+
+  /** Whether nothing is queued, and no receipt is due. */
+  get isIdle(): boolean {
+    return this.settled === this.queue.added && this.#marks.length === 0;
+  }
+
+  /**
+   * Whether a flush must wait for a mark in this lane. It need not if the lane's writes have all been overtaken: a
+   * member that holds a later write to a key counts as holding the earlier one.
+   */
+  get needsMark(): boolean {
+    return this.kind.isForLarge ? this.#wanted.size > 0 : !this.isIdle;
+  }
+
+  /** Queues a write. @returns false if the queue is full */
+  add(write: Write): boolean {
+    if (!this.queue.add(write)) return false;
+    if (this.kind.isForLarge) this.#wanted.set(write.key, this.queue.added);
+    return true;
+  }
+
+  /**
+   * Notes that the table's other lane has queued a later write to a key. If the earlier write is still queued here, the
+   * later one takes its place too, because a mark that is already behind that place must still vouch for the key.
+   */
+  overtakenBy(write: Write): void {
+    this.#wanted.delete(write.key);
+    if (this.queue.has(write.key)) this.queue.add(write);
+  }
+
+  /** Asks for a receipt behind all writes that are queued now. The lane must be woken. */
+  mark(onReceipt: OnReceipt): void {
+    this.#marks.push({ after: this.queue.added, onReceipt });
+  }
+
+  /** Gives up the marks that have not been sent. */
+  dropMarks(): void {
+    for (const { onReceipt } of this.#marks.splice(0)) onReceipt(null);
+  }
+
+  take(): Item | null {
+    const { options, pacer } = this.#state;
+    for (;;) {
+      const mark = this.#takeMark();
+      if (mark !== null || this.queue.length === 0) return mark;
+      if (options.pacesLinks && !pacer.hasCredit()) {
+        this.#owner.pause(this);
+        return null;
+      }
+      const { taken } = this.queue;
+      const writes = this.queue.take(ITEM_BYTES);
+      // The queue skips a write that is no longer stored, such as a delete whose tombstone has been evicted.
+      if (writes.length < this.queue.taken - taken) this.#owner.discardEvidence();
+      if (writes.length > 0) return this.#itemOf(writes);
+    }
+  }
+
+  backlog(): { items: number; bytes: number; since: number } {
+    const { length: items, bytes, since = this.#state.clock.now() } = this.queue;
+    return { items, bytes, since };
+  }
+
+  /** Turns all marks whose writes have been taken into one item. */
+  #takeMark(): Item | null {
+    const { taken } = this.queue;
+    if ((this.#marks[0]?.after ?? Infinity) > taken) return null;
+    const count = this.#marks.findIndex(({ after }) => after > taken);
+    const due = this.#marks.splice(0, count < 0 ? this.#marks.length : count);
+    const number = this.#owner.expect((receipt) => {
+      this.settled = Math.max(this.settled, taken);
+      for (const [key, place] of this.#wanted) if (place <= taken) this.#wanted.delete(key);
+      for (const { onReceipt } of due) onReceipt(receipt);
+    });
+    return encodeWritesItem({ kind: WRITES_KIND.direct, number, body: NO_BYTES });
+  }
+
+  #itemOf(writes: readonly Write[]): Item {
+    const body = messageOf(writes);
+    countSent(this.#state, writes.length, body.length);
+    const { errand } = this.kind;
+    if (typeof errand === 'object') {
+      return encodeWritesItem({ kind: WRITES_KIND.forwarded, number: 0, recipients: errand, body });
+    }
+    const kind = errand === 'relay' ? WRITES_KIND.relayed : WRITES_KIND.direct;
+    return encodeWritesItem({ kind, number: 0, body });
+  }
+}
+
+/** Counts writes that go over a link, and charges them to a pace that the user has set. */
+export function countSent(
+  { counters, options, pacer }: Uses<'counters' | 'options' | 'pacer'>,
+  events: number,
+  bytes: number,
+): void {
+  if (options.pacesLinks) pacer.spend(bytes);
+  counters.add('tables.sent.overLinks', events);
+  counters.add('tables.sent.events', events);
+  counters.add('tables.sent.bytes', bytes);
+}

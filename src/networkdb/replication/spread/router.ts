@@ -1,0 +1,654 @@
+import type { Recipients, TableEventReader } from '../../../codec/index.ts';
+import { GOSSIP_TYPE, wrapGossip } from '../../../codec/index.ts';
+import type { Address } from '../../../runtime/index.ts';
+import type { Links } from '../../links/links.ts';
+import type { LateJoiners } from '../../older/index.ts';
+import { CircleRelay, forwards, isGo, OneWayStreams } from '../../older/index.ts';
+import type { Uses } from '../../replica/context.ts';
+import type { Write } from '../../replica/write.ts';
+import { currentWrite, writeOf } from '../../replica/write.ts';
+import type { EntryPlace } from '../../store/entry.ts';
+import { spaceOf } from '../../store/spaces.ts';
+import { BusySpaces } from './busy-spaces.ts';
+import type { Circle } from './gossip-ring.ts';
+import { Circles } from './gossip-ring.ts';
+import { FlushHabits } from './flush-predictor.ts';
+import type { FreshList } from './gossip/broadcasts.ts';
+import { GossipRoad } from './gossip/gossip.ts';
+import type { Group } from './groups.ts';
+import { groupsOf, isOneMember, membersAmong, oneMember } from './groups.ts';
+import { HeldTouches } from './held-touches.ts';
+import { Outboxes } from './outboxes/outboxes.ts';
+import type { Errand } from './outboxes/table-lane.ts';
+import type { KeptWrite } from '../flush/write-numbers.ts';
+import { WriteNumbers } from '../flush/write-numbers.ts';
+
+/*
+ * Chooses the road and the recipients of every write. There are two roads: gossip in packets (`gossip/`) and links
+ * (`outboxes/`). Neither road knows the other. Each hands back to the router the writes that it cannot deliver, and
+ * the router chooses another way for them. The circle is the ring of members, in which each gossips to its two
+ * neighbours and to random others. A space is a set of a network's entries (`spaces.ts`).
+ *
+ *   the write                               road     to
+ *   ours
+ *     small and occasional                  gossip   each member of a small network, or else along the circle
+ *     small, and its space is busy          links    our group, and one member of each other group (`spread/groups.ts`)
+ *     large, or part of a backlog           links    the same
+ *     asked for by a flush                  links    each member, in place of unsent packets and copies for forwarders
+ *     occasional, and a flush will follow   links    each member (`spread/flush-predictor.ts`)
+ *   received
+ *     by gossip along the circle, or in a
+ *     bulk sync                             gossip   along the circle
+ *     by link, with recipients named        links    those recipients
+ *     large, from Go in a bulk sync         links    as if it were ours
+ *     in any other way                      -        nobody: its sender serves everybody
+ *   handed back
+ *     by gossip: a member does not answer   links    that member; everybody, if neither neighbour answers
+ *     by a link that is silent or refused   links    a third member, which passes it on
+ *     the same, and it is occasional or
+ *     no other link works                   gossip   everybody, if it is small
+ *
+ * An overloaded node (`links/stalls.ts`) gets every answer late, and the copies above would keep it overloaded. So its
+ * occasional writes take links, and a member whose link does not work gets one packet besides, which is not repeated.
+ *
+ * `tables.route` makes every small write count as occasional, or as busy. With `tables.oversize: 'bulk-only'`, a large
+ * write takes no road. Whatever is still missed, such as the writes that a member should have passed on when it
+ * crashed, is left to comparison (`repair/`).
+ *
+ * A flush (`flush/`) counts only what a member confirms over its own link, and audits the member if a write is not
+ * accounted for (`flush/ack-progress.ts`). To spare it that audit, the router keeps the keys of writes that went another way.
+ *
+ * Go and earlier releases change three things, all served by `older/`. A member without a usable link gets one-way
+ * streams in its place, and small writes stay in packets along the circle for its sake. A backlog is relayed along the
+ * circle if some member has no links, as is whatever their members ask us to relay. And every received write is
+ * gossiped on if some member cannot compare tables.
+ */
+
+type Context = Uses<
+  | 'attachments'
+  | 'clock'
+  | 'countdown'
+  | 'counters'
+  | 'life'
+  | 'limits'
+  | 'localName'
+  | 'membership'
+  | 'nodes'
+  | 'options'
+  | 'pacer'
+  | 'random'
+  | 'slices'
+  | 'store'
+  | 'warn'
+>;
+
+/**
+ * How a write arrived: by gossip along the circle, in a direct packet, by one-way stream, over a link, over a link
+ * from a member that has it relayed along the circle, in a bulk sync, in a repair, or in a push/pull.
+ */
+export type EventPath =
+  'gossip' | 'direct' | 'stream' | 'link' | 'relay-link' | 'bulk-sync' | 'repair' | 'push-pull';
+
+/** Up to this many other members get direct packets. */
+const MAX_DIRECT = 15;
+
+/** After a member has arrived, writes go along the circle for this long: it also reaches those that we do not know. */
+const SETTLING_MS = 2_000;
+
+/** Above this relay queue length, bulk-synced events are not relayed. Later syncs spread them. */
+const MAX_RELAYED_ON_SYNC = 16_384;
+
+/**
+ * When a link falls silent and no third member can help, the unanswered writes of a lane are gossiped instead, but
+ * only if there are at most this many. The member may be silent from overload, which more packets would worsen.
+ * So a longer burst is gossiped only once a dial has failed too.
+ */
+const MAX_GOSSIPED_INSTEAD = 250;
+
+/**
+ * When a link falls silent, about this many bytes of each `keep` lane are sent again by way of a third member. The rest
+ * waits for the link, because the cause may be that our own uplink is slow.
+ */
+const MAX_DETOUR_BYTES = 1_048_576;
+
+/** With more than this queued or unacknowledged, a link may hold a write up. Occasional writes alone stay below it. */
+const MAX_BYTES_AHEAD = 32_768;
+
+/** Decides how writes travel. */
+export class Router {
+  readonly gossip: GossipRoad;
+  readonly outboxes: Outboxes;
+  readonly streams: OneWayStreams;
+  readonly touches: HeldTouches;
+  readonly numbers: WriteNumbers = new WriteNumbers();
+  readonly #state: Context;
+  readonly #links: Links;
+  readonly #lateJoiners: LateJoiners;
+  readonly #circles: Circles;
+  readonly #busy: BusySpaces;
+  readonly #habits = new FlushHabits();
+  readonly #circleRelay: CircleRelay;
+
+  constructor(state: Context, links: Links, lateJoiners: LateJoiners) {
+    this.#state = state;
+    this.#links = links;
+    this.#lateJoiners = lateJoiners;
+    this.#circles = new Circles(state);
+    this.#busy = new BusySpaces(state);
+    this.gossip = new GossipRoad(
+      state,
+      this.#circles,
+      {
+        backlog: (circle, list) => this.#wayForBacklog(circle, list),
+        unanswered: (member, places) => this.#packetsUnanswered(member, places),
+      },
+      () => links.isOverloaded,
+    );
+    this.outboxes = new Outboxes(state, links, {
+      silent: (member, errand, places) => this.#linkSilent(member, errand, places),
+      lost: (member, places) => this.#linkLost(member, places),
+      refused: (member, errand, writes) => this.#linkRefused(member, errand, writes),
+    });
+    this.streams = new OneWayStreams(state, (writes, isRelayed) =>
+      this.#streamFailed(writes, isRelayed),
+    );
+    this.#circleRelay = new CircleRelay(state);
+    this.touches = new HeldTouches(state, (touches) => {
+      for (const write of this.#currentWrites(touches))
+        this.#route(write, this.#circles.of(write.space));
+    });
+  }
+
+  /** Sends a local write. */
+  publish(place: EntryPlace, message: Uint8Array): void {
+    this.touches.release();
+    const circle = this.#circles.of(place.space);
+    const number = this.numbers.next(circle.network);
+    this.#route(writeOf(place, message, this.#state.clock.now(), number), circle);
+  }
+
+  /** Sends a local touch later (`spread/held-touches.ts`). It gets its number now, so that a flush covers it. */
+  hold({ space, table, key }: EntryPlace, valueBytes: number): void {
+    const number = this.numbers.next(this.#circles.of(space).network);
+    this.touches.add({ space, table, key, number }, valueBytes);
+  }
+
+  /**
+   * Passes on a peer's write that was new here. It keeps its bytes, so that unknown fields survive.
+   *
+   * @param from - the packet's source address
+   */
+  relay(event: TableEventReader, path: EventPath, from?: Address): void {
+    const { counters, options } = this.#state;
+    const isSynced = path === 'bulk-sync';
+    if (!isSynced && path !== 'repair') this.#busy.count(event.space);
+    if (path === 'direct') return;
+    const circle = this.#circles.of(event.space);
+    if (path === 'stream' && circle.allForward) return;
+    if ((path === 'repair' || path === 'link') && circle.allCompare) return;
+    if (isSynced && this.gossip.relayLength(event.space) > MAX_RELAYED_ON_SYNC) {
+      return counters.add('tables.relay.skipped');
+    }
+    const write = this.#writeOf(event);
+    if (path === 'relay-link' && this.#alongCircle(write, circle)) counters.add('tables.relayed');
+    else if (this.#isSmall(write)) {
+      counters.add('tables.relayed');
+      this.gossip.add(path === 'gossip' ? 'relay' : 'streamed', write, from);
+      for (const member of this.gossip.unanswering(circle)) this.#toMember(member, write, circle);
+    } else if (isSynced && isGo(this.#state, event.owner) && options.oversize === 'reliable') {
+      // Go sends large values only in bulk syncs, so the first member that gets one passes it on.
+      counters.add('tables.oversize.events');
+      this.#byLinks(write, circle, event.owner);
+    }
+  }
+
+  /**
+   * Sends a received write on to the recipients that its sender has named. Unlike `relay`, this also applies to a
+   * write that this node had already.
+   */
+  forward(event: TableEventReader, recipients: Recipients, sender: string): void {
+    const circle = this.#circles.of(event.space);
+    const write = { ...this.#writeOf(event), isLastLeg: isOneMember(recipients) };
+    this.#state.counters.add('tables.relayed');
+    for (const member of membersAmong(circle, recipients)) {
+      if (member !== sender) this.#toMember(member, write, circle);
+    }
+  }
+
+  /**
+   * Puts the latest local writes that went another way into the links of the members that a flush asks. If it asks
+   * only one of several, the writes stay kept for the others.
+   *
+   * @param tables - the tables that are flushed, or undefined for all
+   * @returns the small ones among these writes
+   */
+  beforeFlush(
+    network: string,
+    members: readonly string[],
+    tables?: readonly string[],
+  ): readonly Write[] {
+    const { attachments, clock } = this.#state;
+    this.touches.release();
+    const only =
+      members.length === 1 && attachments.participantCount(network) > 2 ? members[0] : undefined;
+    if (only !== undefined && this.#links.supports(only))
+      return this.#fillHoles(network, [only], this.numbers.kept(network));
+    this.#habits.flushed(network, clock.now());
+    const linked = members.filter((name) => this.#links.isUsable(name));
+    const kept = this.numbers.takeKept(network);
+    const writes = this.#currentWrites(kept.filter((write) => write.forwarded === undefined));
+    for (const write of writes) {
+      const circle = this.#circles.of(write.space);
+      if (linked.length === circle.peers.length && this.#linksReplacePackets(circle)) {
+        this.#inPlaceOfPackets(write, circle);
+        continue;
+      }
+      for (const member of linked) this.outboxes.send(member, write, 'keep');
+      // A member that gets the write over its link drops the later gossip packet as a duplicate, and does not relay
+      // it. The members without a working link may then miss the write, so send it to them through a third member.
+      for (const member of members) {
+        if (!this.#linkWorks(member, circle)) this.#detour(member, write, circle);
+      }
+    }
+    const forwarded = kept.filter((write) => write.forwarded !== undefined);
+    if (forwarded.length === 0) return writes;
+    this.#bypassForwarders(network, new Set(linked), tables);
+    return [...writes, ...this.#fillHoles(network, members, forwarded)];
+  }
+
+  start(): void {
+    this.gossip.start();
+  }
+
+  stop(): void {
+    for (const part of [this.gossip, this.outboxes, this.streams, this.#lateJoiners]) part.stop();
+  }
+
+  participantAdded(network: string, member: string): void {
+    this.#circles.participantAdded(network);
+    this.outboxes.participantAdded(network, member);
+    this.#lateJoiners.participantAdded(network, member);
+  }
+
+  memberGone(member: string): void {
+    for (const part of [this.gossip, this.outboxes, this.streams]) part.memberGone(member);
+  }
+
+  closeNetwork(network: string): void {
+    const parts = [
+      this.gossip,
+      this.outboxes,
+      this.numbers,
+      this.#circles,
+      this.#busy,
+      this.#habits,
+    ];
+    for (const part of parts) part.closeNetwork(network);
+  }
+
+  // The two roads
+
+  /** Chooses the road of a local write. */
+  #route(write: Write, circle: Circle): void {
+    const { counters, options } = this.#state;
+    const expectsFlush = this.#habits.wrote(circle.network, write.at) && options.route === 'auto';
+    if (this.#isSmall(write)) {
+      const isBusy = this.#busy.count(write.space);
+      const wantsLinks = options.route === 'auto' ? isBusy : options.route === 'links';
+      if ((wantsLinks && this.#linksReachAll(circle)) || this.#savesCopies(write, circle))
+        this.#byLinks(write, circle);
+      else if (expectsFlush && this.#linksReplacePackets(circle))
+        this.#inPlaceOfPackets(write, circle);
+      else this.#byPackets(write, circle);
+    } else if (options.oversize !== 'bulk-only') {
+      if (circle.peers.length > 0) counters.add('tables.oversize.events');
+      this.#lateJoiners.noteLargeWrite();
+      this.#byLinks(write, circle);
+    } else counters.add('tables.oversize.bulkOnly');
+  }
+
+  #byPackets(write: Write, circle: Circle): void {
+    if (circle.peers.length === 0) return;
+    const isDirect =
+      circle.allForward &&
+      circle.peers.length <= MAX_DIRECT &&
+      write.at - circle.grewAt >= SETTLING_MS &&
+      this.gossip.fitsDirect(write, circle);
+    if (this.gossip.isCutOff(circle)) this.#byLinks(write, circle);
+    else
+      for (const member of this.gossip.unanswering(circle)) this.#toMember(member, write, circle);
+    this.gossip.add(isDirect ? 'direct' : 'own', write);
+    this.#keep(write, circle);
+  }
+
+  /**
+   * Members without a link, such as Go's, get the write by one-way stream.
+   *
+   * @param except - a member of our group that has the write
+   */
+  #byLinks(write: Write, circle: Circle, except?: string): void {
+    const { mates, others } = groupsOf(circle, this.#state.localName);
+    this.gossip.forget(write);
+    for (const member of mates) if (member !== except) this.#toMember(member, write, circle);
+    for (const group of others) this.#toGroup(group, write, circle);
+    if (others.length > 0) this.#keep(write, circle, this.#isSmall(write) ? 'small' : 'large');
+  }
+
+  /** Sends an occasional write over each member's own link, where a flush needs it. */
+  #inPlaceOfPackets(write: Write, circle: Circle): void {
+    this.gossip.forget(write);
+    for (const member of circle.peers) {
+      this.gossip.direct.spared(member);
+      this.outboxes.send(member, write, 'keep', true);
+    }
+  }
+
+  /** Asks one member to serve a group. If none can, serves each of them. */
+  #toGroup({ recipients, members }: Group, write: Write, circle: Circle): void {
+    const head = members.find((name) => this.#canForward(name, circle));
+    if (head !== undefined) this.outboxes.send(head, write, recipients);
+    else for (const member of members) this.#toMember(member, write, circle);
+  }
+
+  #toMember(member: string, write: Write, circle: Circle): void {
+    this.#byLinkOrStream(member, write, 'keep');
+    if (!this.#linkWorks(member, circle)) this.#detour(member, write, circle);
+  }
+
+  #byLinkOrStream(member: string, write: Write, errand: 'keep' | 'relay'): void {
+    if (this.#links.isUsable(member)) return this.outboxes.send(member, write, errand);
+    this.streams.send(member, write, errand === 'relay');
+  }
+
+  /** Asks a third member to pass a write on. It does not ask a fourth. */
+  #detour(member: string, write: Write, circle: Circle): void {
+    if (write.isLastLeg === true || !this.#links.supports(member)) return;
+    if (this.#savesCopies(write, circle)) return this.gossip.direct.sendOnce(member, write.message);
+    const third = this.#thirdFor(member, circle);
+    // Skip the detour for a suspect: a third member probably cannot reach it either.
+    if (third === undefined || this.#state.membership.isSuspect(member)) return;
+    this.#state.counters.add('tables.sent.detours');
+    this.outboxes.send(third, write, oneMember(member));
+  }
+
+  /** @returns false if no member can be asked to relay */
+  #alongCircle(write: Write, circle: Circle): boolean {
+    const relays = this.#relaysOf(circle);
+    if (relays.length > 0) this.gossip.forget(write);
+    for (const member of relays) this.#byLinkOrStream(member, write, 'relay');
+    return relays.length > 0;
+  }
+
+  // The writes that are kept for a flush
+
+  #keep(write: Write, { network, peers }: Circle, forwarded?: KeptWrite['forwarded']): void {
+    const forgotten = this.numbers.keep(write, forwarded);
+    if (forgotten === null) return;
+    const wantsAll = (member: string): boolean =>
+      (this.outboxes.find(network, member)?.evidence.keptCompleteUpTo ?? 0) >=
+      this.numbers.latest(network);
+    this.#fillHoles(network, peers.filter(wantsAll), forgotten);
+  }
+
+  /**
+   * Takes the writes that are still queued for a forwarder, and sends them directly to each member of its group, so
+   * that a flush can confirm them. Skipped just after a member has joined, because a forwarder also reaches members
+   * that we do not know yet.
+   */
+  #bypassForwarders(
+    network: string,
+    asked: ReadonlySet<string>,
+    tables: readonly string[] | undefined,
+  ): void {
+    const { clock, localName } = this.#state;
+    // Every release knows this space, so its circle leaves nobody out.
+    const circle = this.#circles.of(spaceOf(network, 'owner'));
+    if (clock.now() - circle.grewAt < SETTLING_MS) return;
+    const isReached = (member: string): boolean =>
+      asked.has(member) && this.#links.isOpen(member) && this.#linkWorks(member, circle);
+    for (const { members, recipients } of groupsOf(circle, localName).others) {
+      if (!members.every(isReached)) continue;
+      const unsent = members.flatMap(
+        (member) => this.outboxes.find(network, member)?.takeBack(recipients, tables) ?? [],
+      );
+      for (const write of this.#currentWrites(unsent))
+        for (const member of members) this.outboxes.send(member, write, 'keep');
+    }
+  }
+
+  /**
+   * Accounts for the kept writes that the links of some members have not carried. A small one is queued on those links.
+   * For a large one, the flush will first ask whether it has arrived.
+   *
+   * @returns the small ones
+   */
+  #fillHoles(
+    network: string,
+    members: readonly string[],
+    kept: readonly KeptWrite[],
+  ): readonly Write[] {
+    const outboxes = members.map((member) => this.outboxes.of(network, member));
+    return kept.flatMap((place) => {
+      const open = outboxes.filter(({ evidence }) => evidence.isHole(place.number));
+      if (open.length === 0) return [];
+      if (place.forwarded === 'large') {
+        for (const outbox of open) outbox.addForwarded(place);
+        return [];
+      }
+      const [write] = this.#currentWrites([place]);
+      if (write === undefined) return [];
+      for (const { member } of open)
+        if (this.#links.isUsable(member)) this.outboxes.send(member, write, 'keep');
+      return write;
+    });
+  }
+
+  #currentWrites(kept: readonly (KeptWrite | Write)[]): readonly Write[] {
+    return kept.flatMap((place) => {
+      const write = currentWrite(this.#state, place, this.#state.clock.now());
+      return write === null ? [] : writeOf(place, write.message, write.at, place.number);
+    });
+  }
+
+  // What the roads hand back
+
+  /**
+   * Chooses another way for a gossip list that has grown too long for packets. The first two rules serve members of
+   * this release, and only the relay along the circle is for earlier ones:
+   *
+   * - A burst of our own writes is in packets when some member's link does not work. It takes the links that do, and
+   *   streams or detours to that member.
+   * - A large batch that came in a sync or stream is dropped from the list. The other members get those writes from
+   *   its sender or by comparison, and gossip would bring each of them several copies.
+   *
+   * @returns the function to call with each write that is taken off the list, or null if the writes stay in packets
+   */
+  #wayForBacklog(circle: Circle, list: FreshList): ((write: Write) => void) | null {
+    const isOwn = list === 'own' || list === 'direct';
+    if (this.#state.options.route === 'gossip') return null;
+    if (isOwn && circle.allHaveLinks) return (write) => this.#byLinks(write, circle);
+    if (circle.allForward) return list === 'streamed' ? () => undefined : null;
+    if (this.#relaysOf(circle).length === 0) return null;
+    return (write) => void this.#alongCircle(write, circle);
+  }
+
+  #packetsUnanswered(member: string, places: readonly EntryPlace[]): void {
+    this.#resend(places, (write, circle) => {
+      if (this.gossip.isCutOff(circle) && !this.#links.isOverloaded) this.#byLinks(write, circle);
+      else this.#toMember(member, write, circle);
+    });
+  }
+
+  /**
+   * Finds another way for the writes that a silent link may not have delivered. Those with the errand `keep` also
+   * stay on that link, in case the member answers again.
+   */
+  #linkSilent(member: string, errand: Errand, places: readonly EntryPlace[]): void {
+    let detourBytes = 0;
+    this.#resend(places, (write, circle) => {
+      const hasThird = this.#thirdFor(member, circle) !== undefined;
+      const mayGossip =
+        !this.#savesCopies(write, circle) &&
+        this.#isSmall(write) &&
+        places.length <= MAX_GOSSIPED_INSTEAD;
+      if (mayGossip && !hasThird) return this.#byPackets(write, circle);
+      if (mayGossip && this.#isOccasional(write)) {
+        // The write may have used the link only because of a flush. Send it in packets too, which may arrive where TCP
+        // fails.
+        this.gossip.direct.doubt(member);
+        this.#byPackets(write, circle);
+      }
+      if (errand !== 'keep') this.#reassign(errand, write, circle);
+      else if (detourBytes < MAX_DETOUR_BYTES) {
+        detourBytes += write.message.length;
+        this.#detour(member, write, circle);
+      }
+    });
+  }
+
+  /**
+   * Handles a silent link whose new connection has failed too. Its unanswered writes go by way of a third member. If
+   * there is none, the small ones are gossiped.
+   */
+  #linkLost(member: string, places: readonly EntryPlace[]): void {
+    this.#resend(places, (write, circle) => {
+      if (this.#thirdFor(member, circle) !== undefined) this.#detour(member, write, circle);
+      else if (this.#isSmall(write)) this.gossip.retry('own', write);
+    });
+  }
+
+  /** A link cannot be opened, or its member is gone. */
+  #linkRefused(member: string, errand: Errand, writes: readonly Write[]): void {
+    if (errand !== 'keep') {
+      return this.#resend(writes, (write, circle) => this.#reassign(errand, write, circle));
+    }
+    // Send the queued writes instead of reading the store again: after this node has left a network, they are the
+    // only copies of its last lasting writes.
+    for (const write of writes) this.#toMember(member, write, this.#circles.of(write.space));
+  }
+
+  #streamFailed(writes: readonly Write[], isRelayed: boolean): void {
+    this.#resend(writes, (write, circle) => {
+      if (isRelayed) this.#reassign('relay', write, circle);
+      else this.#lastResort('own', write);
+    });
+  }
+
+  /** Finds another member for what one member should have passed on. */
+  #reassign(errand: Exclude<Errand, 'keep'>, write: Write, circle: Circle): void {
+    if (errand === 'relay') {
+      if (!this.#alongCircle(write, circle)) this.#lastResort('relay', write);
+    } else if (isOneMember(errand)) this.#detour(errand.from, write, circle);
+    else
+      this.#toGroup({ recipients: errand, members: membersAmong(circle, errand) }, write, circle);
+  }
+
+  #lastResort(list: 'own' | 'relay', write: Write): void {
+    if (this.#isSmall(write)) this.gossip.retry(list, write);
+    else this.#state.counters.add('tables.oversize.failed');
+  }
+
+  /** Calls `send` with what is stored for each key now, in slices: there may be many. */
+  #resend(places: readonly EntryPlace[], send: (write: Write, circle: Circle) => void): void {
+    const [state, circles] = [this.#state, this.#circles];
+    function* steps(): Generator<number, void> {
+      for (const place of places) {
+        const write = currentWrite(state, place, state.clock.now());
+        if (write !== null) send(write, circles.of(place.space));
+        yield write?.message.length ?? 1;
+      }
+    }
+    state.slices.run(steps());
+  }
+
+  // What is known of the paths
+
+  /**
+   * Whether links would get a write to every member. A suspect counts as reached: it has probably failed, and should
+   * not force all writes into packets.
+   */
+  #linksReachAll(circle: Circle): boolean {
+    const { localName, membership } = this.#state;
+    const { mates, others } = groupsOf(circle, localName);
+    const isReached = (member: string): boolean =>
+      this.#linkWorks(member, circle) ||
+      membership.isSuspect(member) ||
+      (this.#links.isUsable(member) && this.#thirdFor(member, circle) !== undefined);
+    const isServed = ({ members }: Group): boolean =>
+      members.some((name) => this.#canForward(name, circle)) || members.every(isReached);
+    return circle.allHaveLinks && mates.every(isReached) && others.every(isServed);
+  }
+
+  /**
+   * Whether packets would add nothing to links. Just after a member has arrived they do: the circle also reaches members
+   * that we do not know yet.
+   */
+  #linksReplacePackets(circle: Circle): boolean {
+    return (
+      circle.allForward &&
+      this.#state.clock.now() - circle.grewAt >= SETTLING_MS &&
+      circle.peers.every((name) => this.#linkIsPrompt(name, circle))
+    );
+  }
+
+  /** Whether a member's link would deliver a write as soon as a packet. */
+  #linkIsPrompt(member: string, circle: Circle): boolean {
+    return (
+      this.#links.isOpen(member) &&
+      this.#linkWorks(member, circle) &&
+      this.#links.queuedBytes(member) <= MAX_BYTES_AHEAD &&
+      !this.gossip.direct.isLossy(member)
+    );
+  }
+
+  /**
+   * Whether the member supports links, no dial has failed lately, and it is not silent. The link need not be open
+   * yet.
+   */
+  #linkWorks(member: string, { network }: Circle): boolean {
+    return this.#links.isUsable(member) && !this.outboxes.isSilent(network, member);
+  }
+
+  #canForward(member: string, circle: Circle): boolean {
+    return forwards(this.#state, member) && this.#linkWorks(member, circle);
+  }
+
+  #thirdFor(member: string, circle: Circle): string | undefined {
+    return circle.peers.find(
+      (name) => name !== member && this.#links.isOpen(name) && this.#canForward(name, circle),
+    );
+  }
+
+  #relaysOf({ network, peers }: Circle): readonly string[] {
+    const isAvoided = (member: string): boolean =>
+      this.#links.isUsable(member)
+        ? this.outboxes.isSilent(network, member)
+        : this.streams.hasFailed(member);
+    return this.#circleRelay.choose(peers, isAvoided);
+  }
+
+  /** Whether this node is overloaded, and the write is one that would otherwise be sent again and again in packets. */
+  #savesCopies(write: Write, circle: Circle): boolean {
+    return (
+      this.#links.isOverloaded &&
+      this.#state.options.route === 'auto' &&
+      this.#isOccasional(write) &&
+      circle.allForward &&
+      this.gossip.fitsDirect(write, circle)
+    );
+  }
+
+  #isOccasional({ space }: Write): boolean {
+    const { route } = this.#state.options;
+    return route === 'auto' ? !this.#busy.isBusy(space) : route === 'gossip';
+  }
+
+  #isSmall({ message }: Write): boolean {
+    return message.length <= this.gossip.eventRoomBytes;
+  }
+
+  #writeOf(event: TableEventReader): Write {
+    const message = wrapGossip(GOSSIP_TYPE.tableEvent, event.encoded());
+    return writeOf(event, message, this.#state.clock.now());
+  }
+}

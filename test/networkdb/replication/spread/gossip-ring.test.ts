@@ -1,0 +1,37 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+
+import { asSpace } from '../../../../src/codec/index.ts';
+import { groupsOf } from '../../../../src/networkdb/replication/spread/groups.ts';
+import { BareNode } from '../bare-node.ts';
+
+const PROD = asSpace('prod');
+
+test('a circle and its groups are built again only when the members change', () => {
+  const node = new BareNode();
+  node.add(['a', 'b']);
+  const circle = node.circles.of(PROD);
+  assert.equal(node.circles.of(PROD), circle);
+  assert.equal(groupsOf(circle, 'self'), groupsOf(circle, 'self'));
+  node.state.replica.depart(node.record('a'));
+  assert.deepEqual(node.circles.of(PROD).peers, ['b']);
+});
+
+test('a small network is one group whatever its zones, and no zone lists this node', () => {
+  const node = new BareNode();
+  node.add(['a']);
+  node.add(['b'], { zone: 'far' });
+  const circle = node.circles.of(PROD);
+  assert.deepEqual(Object.fromEntries(circle.zones), { '': ['a'], far: ['b'] });
+  assert.deepEqual(groupsOf(circle, 'self'), { mates: circle.peers, others: [] });
+});
+
+test('nothing is kept of a network that this node has closed or never joined', () => {
+  const node = new BareNode();
+  node.add(['a']);
+  node.attach('a', 'foreign');
+  assert.equal(node.circles.of(PROD).grewAt, 0);
+  node.circles.closeNetwork('prod');
+  for (const space of [PROD, asSpace('foreign')])
+    assert.equal(node.circles.of(space).grewAt, -Infinity);
+});

@@ -1,0 +1,104 @@
+import type { DirectPacket } from '../../../../../src/codec/index.ts';
+import {
+  asSpace,
+  compoundParts,
+  decodeDirectPacket,
+  decodeGossip,
+  decodeTableEvent,
+  encodeTableEventMessage,
+  GOSSIP_TYPE,
+  NO_BYTES,
+} from '../../../../../src/codec/index.ts';
+import type { TablesOptions } from '../../../../../src/networkdb/index.ts';
+import type { Write } from '../../../../../src/networkdb/replica/write.ts';
+import type { FreshList } from '../../../../../src/networkdb/replication/spread/gossip/broadcasts.ts';
+import { GossipRoad } from '../../../../../src/networkdb/replication/spread/gossip/gossip.ts';
+import type { Sent } from '../../bare-node.ts';
+import { BareNode } from '../../bare-node.ts';
+
+/** How a test's write differs from the usual one. */
+export interface WriteOptions {
+  /** The size of the whole event. */
+  readonly bytes?: number;
+  readonly time?: number;
+  readonly network?: string;
+}
+
+/** A node with only the gossip road. Its peers answer nothing unless the test does so for them. */
+export class BareRoad extends BareNode {
+  readonly road: GossipRoad;
+  /** What was handed back as unanswered, each as `member key`. */
+  readonly unanswered: string[] = [];
+  /** Takes the writes of a backlog. While it is null, they stay in packets. */
+  onBacklog: ((write: Write) => void) | null = null;
+
+  constructor(options: Partial<TablesOptions> = {}, isStarted = true) {
+    super(options);
+    this.road = new GossipRoad(
+      this.state,
+      this.circles,
+      {
+        backlog: () => this.onBacklog,
+        unanswered: (member, places) => {
+          for (const { key } of places) this.unanswered.push(`${member} ${key}`);
+        },
+      },
+      () => false,
+    );
+    if (isStarted) this.road.start();
+  }
+
+  write(key: string, { bytes = 200, time = 1, network = 'prod' }: WriteOptions = {}): Write {
+    const place = { space: asSpace(network), table: 't', key };
+    const event = {
+      ...place,
+      kind: 'create',
+      time,
+      owner: 'self',
+      residualReapSeconds: 0,
+    } as const;
+    const withValue = (length: number): Uint8Array =>
+      encodeTableEventMessage({ ...event, value: new Uint8Array(length) }).slice();
+    const overheadBytes = withValue(bytes).length - bytes;
+    return { ...place, message: withValue(bytes - overheadBytes), at: this.clock.now() };
+  }
+
+  /** Queues writes of which each needs its own packet. */
+  fill(list: FreshList, count: number): void {
+    for (let at = 0; at < count; at += 1)
+      this.road.add(list, this.write(`k${at}`, { bytes: 1_000 }));
+  }
+
+  /** Gives the road a direct packet, by default an empty one from `a`. @returns the writes for this node */
+  receive(fields: Partial<DirectPacket>): Uint8Array {
+    const empty = { from: 'a', to: '', via: '', number: 0, acknowledged: [], writes: NO_BYTES };
+    return this.road.direct.receive({ ...empty, ...fields });
+  }
+}
+
+/** A started road with default options, whose peers are of this release. */
+export function among(...peers: string[]): BareRoad {
+  const node = new BareRoad();
+  node.add(peers);
+  return node;
+}
+
+export const isDirect = ({ message }: Sent): boolean =>
+  decodeGossip(message).type === GOSSIP_TYPE.direct;
+
+export const directOf = ({ message }: Sent): DirectPacket =>
+  decodeDirectPacket(decodeGossip(message).data);
+
+/** The writes in a packet of any kind, each as `key@time`. */
+export function writesIn({ message }: Pick<Sent, 'message'>): string[] {
+  const { type, data } = decodeGossip(message);
+  if (type === GOSSIP_TYPE.direct) return writesIn({ message: decodeDirectPacket(data).writes });
+  if (type === GOSSIP_TYPE.compound)
+    return [...compoundParts(data)].flatMap((part) => writesIn({ message: part }));
+  const { key, time } = decodeTableEvent(data);
+  return [`${key}@${time}`];
+}
+
+/** The different writes in some packets. */
+export const distinctWrites = (sent: readonly Sent[]): string[] =>
+  [...new Set(sent.flatMap(writesIn))].sort();

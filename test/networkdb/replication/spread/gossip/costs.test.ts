@@ -1,0 +1,192 @@
+// What idling and occasional writes cost, in counts. On a real host each timer and each packet wakes a process.
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+
+import { writeUnderLoss } from '../../../../../benchmarks/situations/loss.bench.ts';
+import type { World } from '../../../../../src/simulator/index.ts';
+import { simulate } from '../../../../../src/simulator/index.ts';
+import { atMost, costOf, timeUntil } from '../../../../support/costs.ts';
+import { slow } from '../../../../support/slow.ts';
+import type { Member } from '../outboxes/members.ts';
+import { counted, memberOf, withMembers } from '../outboxes/members.ts';
+
+async function write(world: World, { table }: Member, count: number, gapMs: number): Promise<void> {
+  for (let at = 0; at < count; at += 1) {
+    table.set(`key-${world.now}`, 'x');
+    await world.sleep(gapMs);
+  }
+}
+
+test('an idle member wakes for little but its probes', async () => {
+  await withMembers(5, async (world) => {
+    await world.sleep(10_000);
+    const { timers, packets } = await costOf(world, () => world.sleep(20_000));
+    assert.equal(packets / 5 / 20, 2);
+    assert.ok(timers / 5 / 20 < 1.5, `${timers} timers`);
+  });
+});
+
+for (const wire of ['protobuf', 'memberlist'] as const) {
+  test(`on the ${wire} wire, a member that is alone sleeps until it has somebody to gossip to`, async () => {
+    await simulate({ seed: 1, nodes: 2, config: { wire } }, async (world) => {
+      const lone = await world.spawn({ join: false });
+      await memberOf(lone);
+      await world.sleep(10_000);
+      const { timers } = await costOf(world, () => world.sleep(20_000));
+      atMost(timers / 3 / 20, 1.5, 'timers a second');
+      await lone.db.join([world.node('n1').host]);
+      await world.until(() => world.hasOneView(), { withinMs: 500 });
+    });
+  });
+}
+
+for (const { gapMs, acks } of [
+  { gapMs: 100, acks: 2 },
+  { gapMs: 500, acks: 4 },
+]) {
+  slow(
+    `a write every ${gapMs} ms fires no timer, and costs five members ${4 + acks} packets`,
+    async () => {
+      await withMembers(5, async (world, [writer]) => {
+        await world.sleep(10_000);
+        const count = 20_000 / gapMs;
+        const idle = await costOf(world, () => world.sleep(20_000));
+        const busy = await costOf(world, () => write(world, writer, count, gapMs));
+        const per = (what: 'packets' | 'timers' | 'turns'): number =>
+          (busy[what] - idle[what]) / count;
+        assert.equal(Math.round(per('packets')), 4 + acks);
+        assert.ok(per('timers') < 0.4, `${per('timers')} timers`);
+        assert.ok(per('turns') < 1.7, `${per('turns')} turns`);
+      });
+    },
+  );
+}
+
+slow('slight loss costs slightly more packets, and heavy loss delays few writes', async () => {
+  const clean = await writeUnderLoss(5, 0, 100);
+  for (const [lossRate, limit] of [
+    [0.001, 1.05],
+    [0.01, 1.3],
+  ] as const) {
+    const { packets } = await writeUnderLoss(5, lossRate, 600);
+    assert.ok(packets <= limit * clean.packets, `${packets} packets at ${lossRate}`);
+  }
+  const { meanMs, p99Ms } = await writeUnderLoss(5, 0.1, 600);
+  assert.ok(meanMs < 4 && p99Ms < 5, `mean ${meanMs} ms, 99 % within ${p99Ms} ms`);
+});
+
+test('writes take detours at once for as long as a path is broken, and no longer', async () => {
+  await withMembers(3, async (world, [a, b]) => {
+    world.network.cut(a.node.host, b.node.host, 'both', 'packets');
+    await write(world, a, 1, 1_000);
+    for (let size = 2; size < 6; size += 1) {
+      await write(world, a, 1, 5);
+      assert.equal(b.table.size, size);
+      await world.sleep(6_000);
+    }
+    assert.equal(counted([a], 'tables.sent.overLinks'), 0);
+    world.heal();
+    await write(world, a, 1, 500);
+    const before = counted([a], 'tables.sent.packets');
+    await write(world, a, 1, 500);
+    assert.equal(counted([a], 'tables.sent.packets') - before, 2);
+  });
+});
+
+slow(
+  'an acknowledgement returns by both third members, although the packet came straight too',
+  async () => {
+    for (const blocked of [0, 1]) {
+      await withMembers(4, async (world, [a, b, ...thirds]) => {
+        for (const { node } of [a, thirds[blocked] as Member]) {
+          world.network.cut(b.node.host, node.host, 'oneWay', 'packets');
+        }
+        await world.sleep(5_000);
+        await write(world, a, 10, 150);
+        const before = counted([a], 'tables.sent.packets');
+        await write(world, a, 20, 150);
+        // One packet to each member and two detours, without a retransmission.
+        assert.equal(counted([a], 'tables.sent.packets') - before, 20 * 5);
+      });
+    }
+  },
+);
+
+slow('one path that loses much gets detours, although the others lose nothing', async () => {
+  await withMembers(8, async (world, [a, b]) => {
+    world.network.setLink(a.node.host, b.node.host, { lossRate: 0.25 });
+    await write(world, a, 40, 100);
+    let lateCount = 0;
+    for (let at = 0; at < 60; at += 1) {
+      const key = `key-${world.now}`;
+      await write(world, a, 1, 100);
+      if (!b.table.has(key)) lateCount += 1;
+    }
+    assert.ok(lateCount <= 2, `${lateCount} of 60 were late`);
+  });
+});
+
+test('sustained writes leave packets for links, which wake members less often', async () => {
+  await withMembers(2, async (world, [a, b]) => {
+    const cost = await costOf(world, () => write(world, a, 200, 2));
+    const wakeUps = cost.packets + cost.writesOf(a.node) + cost.writesOf(b.node);
+    atMost(wakeUps, 80, 'packets and writes to a connection');
+  });
+});
+
+test('members that join in quick succession are announced together', async () => {
+  await simulate({ seed: 1, nodes: 1 }, async (world) => {
+    const joiners = await world.spawnMany(12, { join: false });
+    const { packets } = await costOf(world, async () => {
+      for (const { db } of joiners) await db.join([world.node('n1').host]);
+      await world.sleep(100);
+    });
+    atMost(packets, 280, 'packets');
+  });
+});
+
+test('large writes are not held back to be collected', async () => {
+  await withMembers(3, async (world, [a, b]) => {
+    a.table.set('first', 'x'.repeat(20_000));
+    await world.sleep(100);
+    for (let at = 0; at < 10; at += 1) {
+      a.table.set(`key-${at}`, 'x'.repeat(20_000));
+      await world.sleep(4);
+      assert.ok(b.table.has(`key-${at}`), `write ${at}`);
+    }
+  });
+});
+
+test('an idle member does not measure its paths every minute', async () => {
+  await withMembers(2, async (world) => {
+    await world.sleep(10_000);
+    let paddedCount = 0;
+    world.network.dropPacket = (_from, _to, bytes) => {
+      if (bytes.length > 1_000) paddedCount += 1;
+      return false;
+    };
+    await world.sleep(200_000);
+    atMost(paddedCount, 2, 'padded packets');
+  });
+});
+
+slow('among zones, a gossiped write crosses one slow path on its way to each member', async () => {
+  await simulate({ seed: 1, nodes: 0 }, async (world) => {
+    const zoneOf = (at: number): string => `z${at % 6}`;
+    for (let at = 0; at < 18; at += 1)
+      await world.spawn({ config: { tags: { zone: zoneOf(at) } } });
+    const members = await Promise.all(world.nodes.map(memberOf));
+    for (const [from, a] of world.nodes.entries()) {
+      for (const [to, b] of world.nodes.entries()) {
+        if (zoneOf(from) !== zoneOf(to)) world.network.setLink(a.host, b.host, { latencyMs: 40 });
+      }
+    }
+    await world.sleep(3_000);
+    for (const { table } of members.slice(0, 3)) {
+      const key = `key-${world.now}`;
+      table.set(key, 'x');
+      const hasArrived = (): boolean => members.every((member) => member.table.has(key));
+      atMost(await timeUntil(world, hasArrived, 400), 75, 'ms');
+    }
+  });
+});

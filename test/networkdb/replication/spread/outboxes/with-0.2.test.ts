@@ -1,0 +1,149 @@
+// Tables in a cluster of today's members and real members of 0.2.
+import assert from 'node:assert/strict';
+
+import type { Network, Table } from '../../../../../src/networkdb/index.ts';
+import { NetworkDB, utf8 } from '../../../../../src/networkdb/index.ts';
+import type { SimProcess, World } from '../../../../../src/simulator/index.ts';
+import { simulate } from '../../../../../src/simulator/index.ts';
+import { loadRelease } from '../../../../../testkit/released.ts';
+import { needs } from '../../../../support/releases.ts';
+import { slow } from '../../../../support/slow.ts';
+
+interface Replica {
+  readonly self: SimProcess;
+  readonly db: NetworkDB;
+  readonly network: Network;
+  readonly table: Table<string>;
+}
+
+const encryption = { keys: ['ab'.repeat(32)] };
+
+async function start(
+  world: World,
+  Class: typeof NetworkDB,
+  nodeName: string,
+  seed?: Replica,
+): Promise<Replica> {
+  return new Promise((resolve) => {
+    world.start(nodeName, async (self) => {
+      const { host: bindAddress, runtime } = self;
+      const db = await Class.create({ nodeName, bindAddress, encryption, runtime });
+      if (seed !== undefined) await db.join([seed.self.host]);
+      const network = await db.joinNetwork('prod');
+      resolve({ self, db, network, table: network.table('t', utf8(), { lifetime: 'network' }) });
+    });
+  });
+}
+
+slow(
+  'a rolling upgrade under load loses no write, and each flush names true holders',
+  needs('0.2'),
+  async () => {
+    const { NetworkDB: Old } = await loadRelease('0.2');
+    await simulate({ seed: 1 }, async (world) => {
+      const replicas: Replica[] = [];
+      for (let at = 0; at < 3; at += 1)
+        replicas.push(await start(world, Old, `old${at}`, replicas[0]));
+      await world.sleep(1_000);
+      let count = 0;
+      const write = ({ table }: Replica): string => {
+        count += 1;
+        table.set(`key-${count}`, 'x'.repeat(count % 25 === 0 ? 5_000 : 100));
+        return `key-${count}`;
+      };
+      const load = async (): Promise<void> => {
+        for (let step = 0; step < 40; step += 1) {
+          replicas.forEach(write);
+          await world.sleep(10);
+        }
+        for (const replica of replicas) {
+          const key = write(replica);
+          const { holders } = await replica.network.flush({ timeoutMs: 10_000 });
+          assert.equal(holders.length, replicas.length - 1);
+          for (const { table, db } of replicas)
+            assert.ok(table.has(key), `${db.name} lacks ${key}`);
+        }
+      };
+      for (let at = 0; at < 3; at += 1) {
+        replicas.push(await start(world, NetworkDB, `new${at}`, replicas.at(-1)));
+        await load();
+        const { db } = replicas.shift() as Replica;
+        await db.leave();
+        await db.close();
+        await load();
+      }
+      for (const { table } of replicas) assert.equal(table.size, count);
+    });
+  },
+);
+
+slow(
+  'a member of 0.2 is named as a holder of a rewritten key only once it has the key',
+  needs('0.2'),
+  async () => {
+    const { NetworkDB: Old } = await loadRelease('0.2');
+    await simulate({ seed: 1 }, async (world) => {
+      const old = await start(world, Old, 'old');
+      const current = await start(world, NetworkDB, 'new', old);
+      await world.sleep(1_000);
+      world.setLinks({ latencyMs: 30 });
+      const write = (): void => current.table.set('hot', `${world.now}`.padEnd(20_000));
+      write();
+      const stop = current.self.every(5, write);
+      assert.deepEqual((await current.network.flush({ timeoutMs: 3_000 })).holders, ['old']);
+      assert.ok(old.table.has('hot'));
+      stop();
+    });
+  },
+);
+
+slow('a member that leaves hands a burst to a member of 0.2', needs('0.2'), async () => {
+  const { NetworkDB: Old } = await loadRelease('0.2');
+  await simulate({ seed: 1 }, async (world) => {
+    const old = await start(world, Old, 'old');
+    const current = await start(world, NetworkDB, 'new', old);
+    await world.sleep(1_000);
+    for (let at = 0; at < 3_000; at += 1) current.table.set(`key-${at}`, 'x'.repeat(100));
+    current.table.set('large', 'x'.repeat(300_000));
+    await current.db.leave();
+    assert.equal(old.table.size, 3_001);
+  });
+});
+
+const EXPIRING = { lifetime: 'network', ttlMs: 600_000 } as const;
+
+slow('a member of 0.2 is no holder of expiring entries', needs('0.2'), async () => {
+  const { NetworkDB: Old } = await loadRelease('0.2');
+  await simulate({ seed: 1 }, async (world) => {
+    const old = await start(world, Old, 'old');
+    const { db, network, table } = await start(world, NetworkDB, 'new', old);
+    const warnings: unknown[] = [];
+    db.on('warning', ({ code, fields }) => warnings.push([code, fields['entries']]));
+    network.table('denied', utf8(), EXPIRING).set('token', 'stolen');
+    table.set('key', 'x');
+    const { holders, missing } = await network.flush();
+    assert.deepEqual([holders, missing, old.table.has('key')], [[], ['old'], true]);
+    const majority = { members: 'majority', timeoutMs: 1_000 } as const;
+    assert.deepEqual((await network.flush({ ...majority, tables: ['t'] })).holders, ['old']);
+    await assert.rejects(network.flush({ ...majority, tables: ['denied'] }), {
+      code: 'ERR_TIMEOUT',
+    });
+    table.set('last', 'x');
+    await db.leave();
+    assert.deepEqual([warnings, old.table.has('last')], [[['WARN_LASTING_LOST', 1]], true]);
+  });
+});
+
+slow('a leave waits for a member that can hold its expiring entries', needs('0.2'), async () => {
+  const { NetworkDB: Old } = await loadRelease('0.2');
+  await simulate({ seed: 1 }, async (world) => {
+    const old = await start(world, Old, 'old');
+    const leaver = await start(world, NetworkDB, 'a', old);
+    const stayer = await start(world, NetworkDB, 'z', old);
+    await world.sleep(1_000);
+    world.clog(leaver.self.host, stayer.self.host, 2_000);
+    leaver.network.table('denied', utf8(), EXPIRING).set('token', 'stolen');
+    await leaver.db.leave();
+    assert.ok(stayer.network.table('denied', utf8(), EXPIRING).has('token'));
+  });
+});

@@ -1,0 +1,374 @@
+// Which members get a write from one node, and by which way, when some links or packets fail.
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+
+import { oneMember } from '../../../../src/networkdb/replication/spread/groups.ts';
+import type { EventPath } from '../../../../src/networkdb/replication/spread/router.ts';
+import {
+  BareRouter,
+  GO,
+  LARGE,
+  placeOf,
+  WITHOUT_FORWARDING,
+  WITHOUT_LINKS,
+} from './bare-router.ts';
+import { isDirect } from './gossip/bare-road.ts';
+
+const ON_LINKS = { route: 'links' } as const;
+
+/** A node whose group is only itself and `a`. The zones `x` and `y` have 16 members each. */
+function inGroups(): BareRouter {
+  const node = new BareRouter(ON_LINKS, ['a']);
+  for (const zone of ['x', 'y'])
+    node.add(
+      Array.from({ length: 16 }, (_, at) => `${zone}${at + 10}`),
+      { zone },
+    );
+  return node;
+}
+
+/** A node that knows `a` and `b`, of a release that relays a backlog along the circle. */
+function amongRelays(): BareRouter {
+  const node = new BareRouter();
+  node.add(['a', 'b'], WITHOUT_FORWARDING);
+  return node;
+}
+
+const stopAnswering = (node: BareRouter, ...members: string[]): unknown =>
+  Object.assign(node.router.gossip, { unanswering: () => members });
+
+test('a large write is counted if it has recipients, and takes no road with bulk-only', () => {
+  const nodes = [
+    new BareRouter({}, ['a']),
+    new BareRouter(),
+    new BareRouter({ oversize: 'bulk-only' }, ['a']),
+  ];
+  for (const node of nodes) node.set('k', LARGE);
+  assert.deepEqual(
+    nodes.map((node) => [
+      node.waysOf('k'),
+      node.counted('oversize.events'),
+      node.counted('oversize.bulkOnly'),
+    ]),
+    [
+      [['link a'], 1, 0],
+      [[], 0, 0],
+      [[], 0, 1],
+    ],
+  );
+});
+
+test('a Go member that appears just after a large write is sent our entries', () => {
+  const node = new BareRouter();
+  node.set('k', LARGE);
+  node.add(['go'], GO);
+  node.run(1_000);
+  assert.deepEqual(node.told, ['go']);
+});
+
+test('a node that is alone queues no write, and keeps none for a flush', () => {
+  const node = new BareRouter();
+  node.set('k');
+  assert.deepEqual([node.router.gossip.size.own, node.router.beforeFlush('prod', [])], [0, []]);
+});
+
+test('for 2 s after a member has arrived, writes go along the circle, which also reaches unknown members', () => {
+  const node = new BareRouter({}, ['a']);
+  node.set('early');
+  assert.deepEqual(node.run(1).map(isDirect), [false]);
+  node.run(2_000);
+  node.set('later');
+  assert.deepEqual(node.run(1).map(isDirect), [true]);
+});
+
+test('a write that takes links ends the gossip of an older write to its key', () => {
+  const own = new BareRouter({}, ['a']);
+  own.set('k');
+  own.set('k', LARGE);
+  assert.deepEqual(own.waysOf('k'), ['link a']);
+  const relaying = amongRelays();
+  relaying.router.relay(relaying.received('k'), 'gossip');
+  relaying.router.relay(relaying.received('k'), 'relay-link');
+  assert.deepEqual(relaying.waysOf('k'), ['link a relay', 'link b relay']);
+  assert.equal(relaying.counted('relayed'), 2);
+});
+
+test('a received write is gossiped on only if its sender may not reach everybody', () => {
+  const paths: EventPath[] = ['gossip', 'bulk-sync', 'direct', 'stream', 'link', 'repair'];
+  for (const [other, relayed] of [
+    [{}, ['gossip', 'bulk-sync']],
+    [WITHOUT_LINKS, ['gossip', 'bulk-sync', 'stream']],
+    [GO, ['gossip', 'bulk-sync', 'stream', 'link', 'repair']],
+  ] as const) {
+    const node = new BareRouter({}, ['a']);
+    node.add(['b'], other);
+    const isRelayed = (path: EventPath): boolean => {
+      node.router.relay(node.received(path), path);
+      return node.waysOf(path).includes('packets');
+    };
+    assert.deepEqual(paths.filter(isRelayed), relayed);
+    assert.equal(node.counted('relayed'), relayed.length);
+  }
+});
+
+test('the entries of a sync are not relayed while the relay queue is long', () => {
+  const node = new BareRouter({}, ['a', 'b']);
+  Object.assign(node.router.gossip, { relayLength: () => 20_000 });
+  node.router.relay(node.received('k'), 'bulk-sync');
+  assert.deepEqual([node.waysOf('k'), node.counted('relay.skipped')], [[], 1]);
+});
+
+test('the writes of other members make a space busy, but not those of a sync or repair', () => {
+  for (const [path, way] of [
+    ['link', 'link a'],
+    ['repair', 'packets'],
+    ['bulk-sync', 'packets'],
+  ] as const) {
+    const node = new BareRouter({}, ['a']);
+    for (let at = 0; at < 10; at += 1) node.router.relay(node.received(`${at}`), path);
+    node.set('k');
+    assert.deepEqual(node.waysOf('k'), [way], path);
+  }
+});
+
+test("a large value from Go's bulk sync is passed on to everybody but its owner", () => {
+  const node = new BareRouter({}, ['b']);
+  node.add(['a'], GO);
+  node.router.relay(node.received('k', LARGE), 'bulk-sync');
+  assert.deepEqual([node.waysOf('k'), node.counted('oversize.events')], [['link b'], 1]);
+});
+
+test('a member that acknowledges no packets gets own and relayed writes over its link too', () => {
+  const node = new BareRouter({}, ['a', 'b', 'c']);
+  stopAnswering(node, 'b');
+  node.set('own');
+  assert.deepEqual(node.waysOf('own'), ['link b', 'packets']);
+  node.router.relay(node.received('k'), 'gossip');
+  assert.deepEqual(node.waysOf('k'), ['link b', 'packets']);
+  stopAnswering(node, 'a', 'c');
+  node.set('cut off');
+  assert.deepEqual(node.waysOf('cut off'), ['link a', 'link b', 'link c', 'packets']);
+});
+
+test('a write that a member has not acknowledged goes over its link, or over all if no neighbour answers', () => {
+  for (const isCutOff of [false, true]) {
+    const node = new BareRouter({}, ['a']);
+    node.run(3_000);
+    node.set('k');
+    node.run(1);
+    node.add(['b']);
+    Object.assign(node.router.gossip, { isCutOff: () => isCutOff });
+    const links = node.waysOf('k', 3_000).filter((way) => way !== 'packets');
+    assert.deepEqual(links, isCutOff ? ['link a', 'link b'] : ['link a']);
+  }
+});
+
+test('a write is forwarded to the named members, but not back to its sender', () => {
+  const node = new BareRouter({}, ['a', 'b', 'c']);
+  node.router.forward(node.received('k'), { zone: '', from: '', to: 'c' }, 'a');
+  assert.deepEqual([node.waysOf('k'), node.counted('relayed')], [['link b'], 1]);
+});
+
+test('a third member takes a write around a broken link, unless it has taken a detour or is for a suspect or Go', () => {
+  const node = new BareRouter({}, ['a', 'b']);
+  node.links.unreachable.add('b');
+  node.set('k', LARGE);
+  assert.deepEqual(node.waysOf('k'), ['link a', 'link a for b..b', 'stream b']);
+  node.router.forward(node.received('last leg'), oneMember('b'), 'a');
+  assert.deepEqual(node.waysOf('last leg'), ['stream b']);
+  node.suspects.add('b');
+  node.add(['go'], GO);
+  node.set('later', LARGE);
+  assert.deepEqual(
+    [node.waysOf('later'), node.counted('sent.detours')],
+    [['link a', 'stream b', 'stream go'], 1],
+  );
+});
+
+test('a flush sends gossiped writes over the links, and through a third member where a link is broken', () => {
+  const node = new BareRouter({}, ['a', 'b']);
+  node.set('k');
+  node.run(20);
+  node.links.unreachable.add('b');
+  node.router.beforeFlush('prod', ['a', 'b']);
+  assert.deepEqual(node.waysOf('k'), ['link a', 'link a for b..b']);
+});
+
+test('in a large network a write goes to one member of each other group, and a later flush sends it again if it is small', () => {
+  const node = inGroups();
+  node.set('small');
+  assert.deepEqual(node.waysOf('small'), ['link a', 'link x11 for ..', 'link y11 for ..']);
+  node.set('large', LARGE);
+  assert.deepEqual(
+    node.router.beforeFlush('prod', ['x11', 'y11']).map(({ key }) => key),
+    ['small'],
+  );
+});
+
+test('another member forwards a write to its group if the first one is silent, unreachable or gone', () => {
+  const faults: Record<string, (node: BareRouter) => unknown> = {
+    silent: (node) => node.run(1_240),
+    unreachable: ({ links, router }) => {
+      links.unreachable.add('x11');
+      router.outboxes.dialFailed('x11', 'prod');
+    },
+    gone: (node) => {
+      node.state.replica.fail(node.record('x11'));
+      node.router.memberGone('x11');
+    },
+  };
+  for (const [what, fault] of Object.entries(faults)) {
+    const node = inGroups();
+    for (const names of [node.links.mute, node.links.clogged]) names.add('x11');
+    node.set('k');
+    node.waysOf('k', 1);
+    fault(node);
+    assert.deepEqual(node.waysOf('k', 50), ['link x10 for ..'], what);
+  }
+});
+
+test('each member of a group gets its own copy if none of them can forward', () => {
+  const node = inGroups();
+  node.add(['z1', 'z2'], { ...WITHOUT_FORWARDING, zone: 'z' });
+  node.set('k');
+  assert.deepEqual(node.waysOf('k').slice(-2), ['link z1', 'link z2']);
+});
+
+test('if the third member of a detour falls silent too, another one takes over', () => {
+  const node = new BareRouter({}, ['a', 'b', 'c']);
+  node.links.unreachable.add('c');
+  node.links.mute.add('a');
+  node.set('k', LARGE);
+  node.waysOf('k');
+  assert.deepEqual(node.waysOf('k', 1_300), ['link b for a..a', 'link b for c..c']);
+});
+
+test('only the first megabyte of the writes to a silent member takes a detour', () => {
+  const node = new BareRouter({}, ['a', 'b']);
+  node.links.mute.add('b');
+  for (const key of ['x', 'y', 'z']) node.set(key, 600_000);
+  node.run(1_300);
+  assert.equal(node.counted('sent.detours'), 2);
+});
+
+test('without a third member, a few small writes to a silent member are gossiped, but not a burst', () => {
+  for (const [count, ways] of [
+    [1, ['packets']],
+    [300, []],
+  ] as const) {
+    const node = new BareRouter(ON_LINKS, ['a']);
+    node.links.mute.add('a');
+    for (let at = 0; at < count; at += 1) node.set(`${at}`);
+    node.waysOf('0');
+    assert.deepEqual(node.waysOf('0', 1_300), ways);
+  }
+});
+
+test('the queued writes for a link that cannot be opened go by stream, also after this node has left', () => {
+  const node = new BareRouter({}, ['a']);
+  node.links.clogged.add('a');
+  node.set('k', LARGE);
+  node.state.store.remove(node.state.store.get(placeOf('k').space, 't', 'k')!);
+  node.links.unreachable.add('a');
+  node.router.outboxes.dialFailed('a', 'prod');
+  assert.deepEqual(node.waysOf('k'), ['stream a']);
+});
+
+test('if streams fail too, a small write is gossiped and a large one is counted as failed', () => {
+  const node = new BareRouter(ON_LINKS, ['a']);
+  node.links.clogged.add('a');
+  node.refusing.add('a');
+  node.set('small');
+  node.set('large', LARGE);
+  node.run(1);
+  node.links.hear('a');
+  node.links.unreachable.add('a');
+  node.router.outboxes.dialFailed('a', 'prod');
+  assert.deepEqual(
+    [node.waysOf('small', 4_000), node.counted('oversize.failed')],
+    [['packets', 'stream a'], 1],
+  );
+});
+
+test('a write that no member can be asked to relay is gossiped', () => {
+  const node = amongRelays();
+  for (const name of ['a', 'b']) node.links.mute.add(name);
+  node.router.relay(node.received('k'), 'relay-link');
+  assert.ok(node.waysOf('k', 3_000).includes('packets'));
+});
+
+test('a write is gossiped if the streams to all members that could relay it fail', () => {
+  const node = new BareRouter();
+  node.add(['a'], WITHOUT_LINKS);
+  node.refusing.add('a');
+  node.router.relay(node.received('k'), 'relay-link');
+  assert.deepEqual(node.waysOf('k', 1_000), ['packets', 'stream a']);
+});
+
+test('a member whose stream fails is passed over in the chain of relays', () => {
+  const node = new BareRouter();
+  node.add(['a', 'b', 'c', 'd', 'e', 'f', 'g', 'h'], WITHOUT_LINKS);
+  node.refusing.add('a');
+  node.router.relay(node.received('k'), 'relay-link');
+  assert.ok(!node.waysOf('k', 0.5).includes('stream b'));
+  assert.ok(node.waysOf('k').includes('stream b'));
+});
+
+/** Queues more writes than packets should carry. */
+function burst(write: (key: string) => void): void {
+  for (let at = 0; at < 70; at += 1) write(`${at}`);
+}
+
+test('a burst of own writes takes the links that work, or the chain of relays, or else stays in packets', () => {
+  const [current, older, cutOff] = [new BareRouter({}, ['a']), new BareRouter(), new BareRouter()];
+  current.links.unreachable.add('a');
+  older.add(['a'], WITHOUT_LINKS);
+  cutOff.add(['a'], WITHOUT_LINKS);
+  Object.assign(cutOff.router.streams, { hasFailed: () => true });
+  const ways = [current, older, cutOff].map((node) => {
+    burst((key) => node.set(key, 1_000));
+    return node.waysOf('0');
+  });
+  assert.deepEqual(ways, [['stream a'], ['stream a'], ['packets']]);
+});
+
+test("with route 'gossip' a burst stays in packets", () => {
+  const node = new BareRouter({ route: 'gossip' }, ['a']);
+  burst((key) => node.set(key, 1_000));
+  assert.deepEqual(node.waysOf('0'), ['packets']);
+});
+
+test('of the backlogs of other members, one from packets is relayed and one from a sync is not', () => {
+  for (const [path, ways] of [
+    ['gossip', ['packets']],
+    ['bulk-sync', []],
+  ] as const) {
+    const node = new BareRouter({}, ['a', 'b']);
+    burst((key) => node.router.relay(node.received(key, 1_000), path));
+    assert.deepEqual(node.waysOf('0'), ways, path);
+  }
+});
+
+test('nothing queued is sent after a stop, after the network is closed, or to a member that is gone', () => {
+  const endings: Record<string, (node: BareRouter) => void> = {
+    stop: ({ router }) => router.stop(),
+    close: ({ router }) => router.closeNetwork('prod'),
+    gone: ({ router }) => router.memberGone('a'),
+  };
+  for (const [what, end] of Object.entries(endings)) {
+    const node = new BareRouter({ batchMs: 10 }, ['a']);
+    node.set('k', LARGE);
+    end(node);
+    assert.deepEqual(node.waysOf('k'), [], what);
+  }
+});
+
+test('a member that joins again has to be audited', () => {
+  const node = new BareRouter(ON_LINKS, ['a']);
+  node.set('k');
+  const outbox = node.router.outboxes.of('prod', 'a');
+  assert.equal(outbox.evidence.lastHole(1), 0);
+  node.state.replica.detach('a', 'prod', 2);
+  node.attach('a');
+  assert.equal(outbox.evidence.lastHole(1), 1);
+});
