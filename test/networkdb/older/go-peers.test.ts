@@ -5,7 +5,7 @@ import { test } from 'node:test';
 
 import { asSpace, decodeBulkSync, decodeGossip, GOSSIP_TYPE } from '../../../src/codec/index.ts';
 import type { TableContext } from '../../../src/networkdb/replica/context.ts';
-import type { BulkSync, SyncDone } from '../../../src/networkdb/replication/repair/bulk-sync.ts';
+import type { BulkSync, SyncDone } from '../../../src/networkdb/replication/sync/bulk-sync.ts';
 import { GoPeers } from '../../../src/networkdb/older/go-peers.ts';
 import type { FakeNode } from '../../../testkit/peers/fake-membership.ts';
 import { encode, FIRST_FEATURES, view } from '../../../testkit/peers/fake-membership.ts';

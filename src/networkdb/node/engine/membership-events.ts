@@ -24,7 +24,7 @@ import type { Ownership } from '../../ownership/ownership.ts';
 import type { Standings } from '../standing/standings.ts';
 import type { NodeRecord } from '../../replica/peers/nodes.ts';
 import type { Services } from '../../messages/services/services.ts';
-import type { SyncRounds } from '../../replication/repair/sync-rounds.ts';
+import type { SyncRounds } from '../../replication/sync/sync-rounds.ts';
 import type { Vacancies } from '../../replication/flush/quorum-size.ts';
 
 /*

@@ -4,10 +4,10 @@ import { formatAddress, sameAddress, sample, StateError } from '../../../runtime
 import { isDraining } from '../../ownership/candidates.ts';
 import type { Uses } from '../../replica/context.ts';
 import type { OwnAttachment } from '../../replica/peers/attachments.ts';
-import type { BulkSync } from '../../replication/repair/bulk-sync.ts';
-import type { JoinResult } from '../../replication/repair/join-sync.ts';
-import { isPortClosed, MAX_OTHERS } from '../../replication/repair/join-sync.ts';
-import { othersOn } from '../../replication/repair/peers.ts';
+import type { BulkSync } from '../../replication/sync/bulk-sync.ts';
+import type { JoinResult } from '../../replication/sync/join-sync.ts';
+import { isPortClosed, MAX_OTHERS } from '../../replication/sync/join-sync.ts';
+import { othersOn } from '../../replication/sync/peers.ts';
 import { spacesFor } from '../../store/spaces.ts';
 import type { Silence } from './silence.ts';
 import { longestSilence, outnumberingSilence } from './silence.ts';

@@ -3,7 +3,7 @@ import type { Uses } from '../../replica/context.ts';
 import type { NodeRecord } from '../../replica/peers/nodes.ts';
 import type { StoredEntry } from '../../store/entry.ts';
 import { isLasting, networkOf, spacesOf } from '../../store/spaces.ts';
-import { othersOn } from '../repair/peers.ts';
+import { othersOn } from '../sync/peers.ts';
 import type { EvictedDeletes } from './evicted-deletes.ts';
 import { FIRST_ASKED, inTurn } from './hand-over-order.ts';
 

@@ -13,7 +13,7 @@ import type { UnknownMembers } from '../inbound/unknown-members.ts';
 import type { Writer } from '../local-writes/writer.ts';
 import type { OutgrownMajorities } from '../../replica/outgrown-majorities.ts';
 import type { Vacancies } from './quorum-size.ts';
-import { othersOn } from '../repair/peers.ts';
+import { othersOn } from '../sync/peers.ts';
 import type { Confirmations } from './confirmations.ts';
 import type { Joiners } from './join-barrier/flusher.ts';
 

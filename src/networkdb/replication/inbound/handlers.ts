@@ -29,7 +29,7 @@ import { entryLimit } from '../../store/room.ts';
 import { tally } from '../../store/map-keys.ts';
 import { isValidName } from '../../store/names.ts';
 import { isExpiring, isLasting, networkOf, NEVER } from '../../store/spaces.ts';
-import type { BulkSync } from '../repair/bulk-sync.ts';
+import type { BulkSync } from '../sync/bulk-sync.ts';
 import type { TableComparison } from '../repair/compare/comparison.ts';
 import type { MemoryExchange, SyncedChunk } from '../repair/memory-exchange.ts';
 import type { Writer } from '../local-writes/writer.ts';

@@ -3,10 +3,10 @@ import type { Waiter } from '../../../runtime/index.ts';
 import { knowsSpace } from '../../older/index.ts';
 import type { Uses } from '../../replica/context.ts';
 import { isLasting, spacesOf } from '../../store/spaces.ts';
-import { othersOn } from '../repair/peers.ts';
+import { othersOn } from '../sync/peers.ts';
 import type { Confirmation, Confirmations } from '../flush/confirmations.ts';
 import { FIRST_ASKED, inTurn } from '../flush/hand-over-order.ts';
-import type { BulkSync } from '../repair/bulk-sync.ts';
+import type { BulkSync } from '../sync/bulk-sync.ts';
 
 /*
  * Before a node leaves, one member that stays must hold all its lasting entries, whoever wrote them. The

@@ -4,7 +4,7 @@ import type { Uses } from '../../replica/context.ts';
 import type { OwnerGroup } from '../../store/entry.ts';
 import { spacesFor } from '../../store/spaces.ts';
 import type { Scope } from '../flush/link-checks.ts';
-import { othersOn } from '../repair/peers.ts';
+import { othersOn } from '../sync/peers.ts';
 
 /*
  * A node that leaves a network drops its lasting entries at once, so it must already know who else holds them. A ready

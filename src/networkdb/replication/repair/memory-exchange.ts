@@ -8,7 +8,7 @@ import { isValidName } from '../../store/names.ts';
 import { isLasting, networkOf } from '../../store/spaces.ts';
 import type { ComparisonClient, Request } from './compare/client.ts';
 import { summarizeSpace } from './compare/ranges.ts';
-import { othersOn } from './peers.ts';
+import { othersOn } from '../sync/peers.ts';
 
 /*
  * Copies the peers' memory of deletes, so that it survives when processes are replaced. That memory

@@ -6,7 +6,7 @@ import type { Space } from '../../../../src/codec/index.ts';
 import {
   MAX_PEER_SYNCS,
   PeerSyncs,
-} from '../../../../src/networkdb/replication/repair/sync-stats.ts';
+} from '../../../../src/networkdb/replication/sync/sync-stats.ts';
 import {
   encode,
   FakeCluster,

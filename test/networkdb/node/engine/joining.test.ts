@@ -4,7 +4,7 @@ import { test } from 'node:test';
 
 import type { NetworkDB } from '../../../../src/index.ts';
 import { utf8 } from '../../../../src/index.ts';
-import { MAX_OTHERS } from '../../../../src/networkdb/replication/repair/join-sync.ts';
+import { MAX_OTHERS } from '../../../../src/networkdb/replication/sync/join-sync.ts';
 import { Cluster } from '../../../../testkit/cluster.ts';
 import { slow } from '../../../support/slow.ts';
 

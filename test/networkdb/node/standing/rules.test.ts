@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
 import { simulate } from '../../../../src/simulator/index.ts';
-import { MAX_OTHERS } from '../../../../src/networkdb/replication/repair/join-sync.ts';
+import { MAX_OTHERS } from '../../../../src/networkdb/replication/sync/join-sync.ts';
 import { TransportError } from '../../../../src/runtime/index.ts';
 import { CACHE_MS, scene, SILENT } from './scene.ts';
 

@@ -1,6 +1,6 @@
 import { Standings } from '../../../../src/networkdb/node/standing/standings.ts';
 import type { OwnAttachment } from '../../../../src/networkdb/replica/peers/attachments.ts';
-import type { JoinResult } from '../../../../src/networkdb/replication/repair/join-sync.ts';
+import type { JoinResult } from '../../../../src/networkdb/replication/sync/join-sync.ts';
 import type { SeedDoubt } from '../../../../src/memberlist/index.ts';
 import { SeededRandom, Waiters } from '../../../../src/runtime/index.ts';
 import { VirtualClock } from '../../../../src/simulator/index.ts';

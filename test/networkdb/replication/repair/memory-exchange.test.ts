@@ -7,8 +7,8 @@ import type { Space, SpaceMemory } from '../../../../src/codec/index.ts';
 import { MemoryExchange } from '../../../../src/networkdb/replication/repair/memory-exchange.ts';
 import { spaceOf } from '../../../../src/networkdb/store/spaces.ts';
 import { slow } from '../../../support/slow.ts';
-import type { SentComparison } from './scripted-node.ts';
-import { LASTING, names, nodeWith, only } from './scripted-node.ts';
+import type { SentComparison } from '../sync/scripted-node.ts';
+import { LASTING, names, nodeWith, only } from '../sync/scripted-node.ts';
 
 function memoryOf(serial: number, entries = 0, space: Space = LASTING): SpaceMemory {
   const table = { space, table: 't', cutoff: 0, seen: [[serial, serial] as const], date: 0 };

@@ -4,8 +4,8 @@ import { test } from 'node:test';
 
 import { SeededRandom } from '../../../../src/runtime/index.ts';
 import { seedsUpTo } from '../../../support/slow.ts';
-import type { ScriptedNode } from '../repair/scripted-node.ts';
-import { contentOf, LASTING, nodeWith, only, OWNED } from '../repair/scripted-node.ts';
+import type { ScriptedNode } from './scripted-node.ts';
+import { contentOf, LASTING, nodeWith, only, OWNED } from './scripted-node.ts';
 
 /** Each node knows the other as `a`. */
 function pair(): [sender: ScriptedNode, receiver: ScriptedNode] {

@@ -3,7 +3,7 @@ import { JOIN_NOTE, LANE, laneId } from '../../../../codec/index.ts';
 import type { Links } from '../../../links/links.ts';
 import { tellsOfJoining } from '../../../older/index.ts';
 import type { Uses } from '../../../replica/context.ts';
-import { othersOn } from '../../repair/peers.ts';
+import { othersOn } from '../../sync/peers.ts';
 import type { Confirmations } from '../confirmations.ts';
 import { OwnJoins, sendNotePacket } from './joiner.ts';
 

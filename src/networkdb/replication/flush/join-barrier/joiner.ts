@@ -4,7 +4,7 @@ import { sample } from '../../../../runtime/index.ts';
 import { takesJoinNotes } from '../../../older/index.ts';
 import type { Uses } from '../../../replica/context.ts';
 import { isNameHeld } from '../../../replica/peers/membership.ts';
-import { othersOn } from '../../repair/peers.ts';
+import { othersOn } from '../../sync/peers.ts';
 
 /*
  * The joiner's side of the agreement in `join-barrier/flusher.ts`: it promises to catch up with the flushes that go on without it,

@@ -4,7 +4,7 @@ import type { Uses } from '../../../replica/context.ts';
 import { spacesOf } from '../../../store/spaces.ts';
 import type { Sum } from '../../../store/sums.ts';
 import { isSameSum } from '../../../store/sums.ts';
-import { comparingOn, othersOn } from '../peers.ts';
+import { comparingOn, othersOn } from '../../sync/peers.ts';
 import type { ComparisonClient, Request } from './client.ts';
 import { summarizeSpace, sumOfSpaces } from './ranges.ts';
 

@@ -10,7 +10,7 @@ import type { Timer } from '../../../../runtime/index.ts';
 import { sample } from '../../../../runtime/index.ts';
 import type { Uses } from '../../../replica/context.ts';
 import { distanceMs } from '../../../replica/peers/distance.ts';
-import { comparedSpaces } from '../peers.ts';
+import { comparedSpaces } from '../../sync/peers.ts';
 import type { ComparisonClient, Request } from './client.ts';
 import {
   boundsOf,

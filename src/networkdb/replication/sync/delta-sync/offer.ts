@@ -5,7 +5,7 @@ import type { StoredEntry } from '../../../store/entry.ts';
 import { addSum, noSum } from '../../../store/sums.ts';
 import type { SpacePlace } from '../../repair/compare/ranges.ts';
 import { compareSpacePlaces, PARTS, RANGE_BYTES, rangeTo } from '../../repair/compare/ranges.ts';
-import type { Selection } from '../../repair/sync-selection.ts';
+import type { Selection } from '../sync-selection.ts';
 
 /*
  * Before a bulk sync sends many entries, it offers them, and then sends only those that the receiver lacks:

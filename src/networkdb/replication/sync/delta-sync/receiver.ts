@@ -5,8 +5,8 @@ import type { Route } from '../../repair/compare/client.ts';
 import { NO_LOAD, sendComparison } from '../../repair/compare/client.ts';
 import type { Range } from '../../repair/compare/ranges.ts';
 import { boundsOf, entriesIn, hasSum, measure, RANGE_BYTES } from '../../repair/compare/ranges.ts';
-import { addressOf, recipientOf } from '../../repair/peers.ts';
-import type { SyncStreams } from '../../repair/sync-streams.ts';
+import { addressOf, recipientOf } from '../peers.ts';
+import type { SyncStreams } from '../sync-streams.ts';
 
 type Context = Uses<
   'counters' | 'forgotten' | 'localName' | 'membership' | 'nodes' | 'random' | 'slices' | 'store'

@@ -4,9 +4,9 @@ import { TimeoutError } from '../../../../runtime/index.ts';
 import type { Uses } from '../../../replica/context.ts';
 import type { Route } from '../../repair/compare/client.ts';
 import { sendComparison } from '../../repair/compare/client.ts';
-import { recipientOf } from '../../repair/peers.ts';
-import type { Selection } from '../../repair/sync-selection.ts';
-import type { SyncStreams } from '../../repair/sync-streams.ts';
+import { recipientOf } from '../peers.ts';
+import type { Selection } from '../sync-selection.ts';
+import type { SyncStreams } from '../sync-streams.ts';
 import { Offer } from './offer.ts';
 
 /*

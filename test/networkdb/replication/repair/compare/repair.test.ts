@@ -13,11 +13,11 @@ import {
   rangeTo,
   WHOLE_SPACE,
 } from '../../../../../src/networkdb/replication/repair/compare/ranges.ts';
-import { SyncWalk } from '../../../../../src/networkdb/replication/repair/sync-content.ts';
+import { SyncWalk } from '../../../../../src/networkdb/replication/sync/sync-content.ts';
 import {
   select,
   summaryFor,
-} from '../../../../../src/networkdb/replication/repair/sync-selection.ts';
+} from '../../../../../src/networkdb/replication/sync/sync-selection.ts';
 import type { FakeClusterOptions, FakeNode } from '../../../../../testkit/peers/fake-membership.ts';
 import { encode, FakeCluster, view } from '../../../../../testkit/peers/fake-membership.ts';
 import { slow } from '../../../../support/slow.ts';

@@ -8,8 +8,8 @@ import {
   WHOLE_SPACE,
 } from '../../../../../src/networkdb/replication/repair/compare/ranges.ts';
 import { Repair } from '../../../../../src/networkdb/replication/repair/compare/repair.ts';
-import type { SentComparison } from '../scripted-node.ts';
-import { nodeWith, only, OWNED } from '../scripted-node.ts';
+import type { SentComparison } from '../../sync/scripted-node.ts';
+import { nodeWith, only, OWNED } from '../../sync/scripted-node.ts';
 
 const differing = (count: number, end = WHOLE_SPACE.upTo): ComparedRange => ({
   ...rangeTo(end, 'differs'),

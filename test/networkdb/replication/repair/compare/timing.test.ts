@@ -7,8 +7,8 @@ import {
   rangeTo,
   WHOLE_SPACE,
 } from '../../../../../src/networkdb/replication/repair/compare/ranges.ts';
-import type { ScriptedNode, SentComparison } from '../scripted-node.ts';
-import { contentOf, names, nodeWith, OLD, only, OWNED, peersOf } from '../scripted-node.ts';
+import type { ScriptedNode, SentComparison } from '../../sync/scripted-node.ts';
+import { contentOf, names, nodeWith, OLD, only, OWNED, peersOf } from '../../sync/scripted-node.ts';
 
 const OTHER_SUM = new Uint8Array(8).fill(1);
 

@@ -5,7 +5,7 @@ import { test } from 'node:test';
 import type {
   JoinKind,
   JoinResult,
-} from '../../../../src/networkdb/replication/repair/join-sync.ts';
+} from '../../../../src/networkdb/replication/sync/join-sync.ts';
 import { StateError } from '../../../../src/runtime/index.ts';
 import type { ScriptedNode, SentSync } from './scripted-node.ts';
 import { names, nodeWith, OLD, only, OWNED, peersOf, UNREACHABLE } from './scripted-node.ts';

@@ -13,7 +13,7 @@ import {
   rangeTo,
   split,
   summarizeSpace,
-} from './compare/ranges.ts';
+} from '../repair/compare/ranges.ts';
 import type { SyncContent } from './sync-content.ts';
 
 /*

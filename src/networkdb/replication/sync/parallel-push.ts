@@ -2,7 +2,7 @@ import type { GossipError } from '../../../runtime/index.ts';
 import { takesOffers } from '../../older/index.ts';
 import type { Uses } from '../../replica/context.ts';
 import type { BulkSync } from './bulk-sync.ts';
-import { isWorthOffering } from '../sync/delta-sync/offer.ts';
+import { isWorthOffering } from './delta-sync/offer.ts';
 import type { SyncContent } from './sync-content.ts';
 import { select } from './sync-selection.ts';
 

@@ -6,7 +6,7 @@ import { queryObjects } from 'node:v8';
 import {
   MAX_PEER_SYNCS,
   PeerSyncs,
-} from '../../../../src/networkdb/replication/repair/sync-stats.ts';
+} from '../../../../src/networkdb/replication/sync/sync-stats.ts';
 import { slow } from '../../../support/slow.ts';
 import type { ScriptedNode } from './scripted-node.ts';
 import { names, nodeWith, OLD, only, UNREACHABLE } from './scripted-node.ts';

@@ -3,7 +3,7 @@ import { test } from 'node:test';
 
 import { compoundParts, decodeGossip } from '../../../../src/codec/index.ts';
 import type { Bearings } from '../../../../src/memberlist/index.ts';
-import { SyncStreams } from '../../../../src/networkdb/replication/repair/sync-streams.ts';
+import { SyncStreams } from '../../../../src/networkdb/replication/sync/sync-streams.ts';
 import { TimeoutError } from '../../../../src/runtime/index.ts';
 import { dialRefused, dialReset, streamClosed } from '../../../../src/runtime/network/transport.ts';
 import type { Announced } from '../bare-node.ts';

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
-import { AnswerQueue } from '../../../../src/networkdb/replication/repair/answer-queue.ts';
+import { AnswerQueue } from '../../../../src/networkdb/replication/sync/answer-queue.ts';
 import { BareNode } from '../bare-node.ts';
 
 test('a peer gets one answer at a time, also when the answer to its former address ends', () => {

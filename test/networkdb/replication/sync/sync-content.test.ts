@@ -3,8 +3,8 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
 import { decodeComparison, GOSSIP_TYPE } from '../../../../src/codec/index.ts';
-import { summaryFor } from '../../../../src/networkdb/replication/repair/sync-selection.ts';
-import type { SyncContent } from '../../../../src/networkdb/replication/repair/sync-content.ts';
+import { summaryFor } from '../../../../src/networkdb/replication/sync/sync-selection.ts';
+import type { SyncContent } from '../../../../src/networkdb/replication/sync/sync-content.ts';
 import type { ScriptedNode, SentSync } from './scripted-node.ts';
 import { contentOf, GO, LASTING, nodeWith, only, OWNED, partsOf } from './scripted-node.ts';
 
