@@ -21,7 +21,7 @@ import { hashOf } from './sums.ts';
  *
  * An offered entry that we have seen and no longer hold was therefore deleted. (Or a wrong clock has expired it, so we
  * also remember the latest date that we or our peers have used for expiry.)
- * A peer's numbers keep the invariant only once we hold all of its entries (`repair/memory-exchange.ts`).
+ * A peer's numbers keep the invariant only once we hold all of its entries (`repair/version-vector-exchange.ts`).
  * Forgetting a number is always safe: it can only make us keep an entry.
  */
 

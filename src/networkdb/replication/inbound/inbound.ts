@@ -16,7 +16,7 @@ import {
 import type { Address } from '../../../runtime/index.ts';
 import { CodecError, SLICE_BYTES } from '../../../runtime/index.ts';
 import type { Uses } from '../../replica/context.ts';
-import type { SyncedChunk } from '../repair/memory-exchange.ts';
+import type { SyncedChunk } from '../repair/version-vector-exchange.ts';
 import type { SyncWishes } from '../sync/sync-content.ts';
 import type { Joiners } from '../flush/join-barrier/flusher.ts';
 import { mergePushPull } from './attachment-exchange.ts';

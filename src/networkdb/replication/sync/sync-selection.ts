@@ -40,7 +40,7 @@ export interface Selection {
    * appends. The `entries` of a {@link SyncContent} stay as they are given.
    */
   readonly lists: readonly (readonly StoredEntry[])[];
-  /** What we remember of the deletes in each lasting space that the receiver will hold whole (`memory-exchange.ts`). */
+  /** What we remember of the deletes in each lasting space that the receiver will hold whole (`version-vector-exchange.ts`). */
   readonly memories: readonly SpaceMemory[];
 }
 

@@ -4,7 +4,7 @@ import { test } from 'node:test';
 import { queryObjects } from 'node:v8';
 
 import type { Space, SpaceMemory } from '../../../../src/codec/index.ts';
-import { MemoryExchange } from '../../../../src/networkdb/replication/repair/memory-exchange.ts';
+import { MemoryExchange } from '../../../../src/networkdb/replication/repair/version-vector-exchange.ts';
 import { spaceOf } from '../../../../src/networkdb/store/spaces.ts';
 import { slow } from '../../../support/slow.ts';
 import type { SentComparison } from '../sync/scripted-node.ts';
