@@ -5,7 +5,7 @@ import { compares, isGo, spacesWith, takesOffers } from '../../older/index.ts';
 import type { Uses } from '../../replica/context.ts';
 import { isLasting } from '../../store/spaces.ts';
 import type { BulkSync } from './bulk-sync.ts';
-import type { TableComparison } from '../repair/compare/comparison.ts';
+import type { TableComparison } from '../repair/compare/scheduler.ts';
 import { summarizeOwners, summarizeSpace } from '../repair/compare/ranges.ts';
 import { FullCopy } from './full-copy.ts';
 import { isWorthPushing, requestAndPush } from './parallel-push.ts';
