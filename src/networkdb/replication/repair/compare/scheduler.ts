@@ -13,7 +13,7 @@ import type { Route } from './client.ts';
 import { ComparisonClient } from './client.ts';
 import { PeerSums } from './peer-sums.ts';
 import { isInOrder } from './ranges.ts';
-import { Repair } from './repair.ts';
+import { Repair } from './comparison.ts';
 import type { LinkBacklogs } from './server.ts';
 import { ComparisonServer } from './server.ts';
 

@@ -7,7 +7,7 @@ import {
   rangeTo,
   WHOLE_SPACE,
 } from '../../../../../src/networkdb/replication/repair/compare/ranges.ts';
-import { Repair } from '../../../../../src/networkdb/replication/repair/compare/repair.ts';
+import { Repair } from '../../../../../src/networkdb/replication/repair/compare/comparison.ts';
 import type { SentComparison } from '../../sync/scripted-node.ts';
 import { nodeWith, only, OWNED } from '../../sync/scripted-node.ts';
 
