@@ -39,8 +39,8 @@ export type { MembersForOptions, PeersChanged, WatchOwnedOptions } from './owner
 export type { Tags } from './tags.ts';
 export type { LoggingOptions } from './config.ts';
 export type { NodeEmitter } from './node/engine/emitter.ts';
-export type { Converged } from './replication/repair/compare/convergence.ts';
-export type { MemberLag } from './replication/repair/compare/lag.ts';
+export type { Converged } from './replication/repair/convergence.ts';
+export type { MemberLag } from './replication/repair/lag.ts';
 export type { FlushOptions, FlushResult } from './replication/flush/flush.ts';
 export type { ProtobufOptions, ProtobufType } from './replica/values/protobuf.ts';
 export { protobuf } from './replica/values/protobuf.ts';

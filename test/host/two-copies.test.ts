@@ -133,7 +133,7 @@ const PRIVATE_STATE = {
     'networkdb/ownership/candidates.ts',
     'networkdb/replica/values/codecs.ts',
     'networkdb/replication/spread/groups.ts',
-    'networkdb/replication/repair/compare/ranges.ts',
+    'networkdb/replication/repair/ranges.ts',
     'networkdb/store/sums.ts',
     'networkdb/store/value-pages.ts',
     'networkdb/tables/table-cache.ts',

@@ -5,7 +5,7 @@ import type { LinkStats } from '../../links/link-stats.ts';
 import type { MemoryWatch } from '../../replica/memory-watch.ts';
 import type { OperationStats } from '../../replica/operations.ts';
 import { spaceOf, spacesOf } from '../../store/spaces.ts';
-import type { MemberLag } from '../../replication/repair/compare/lag.ts';
+import type { MemberLag } from '../../replication/repair/lag.ts';
 import type { PeerSyncStats } from '../../replication/sync/sync-stats.ts';
 import type { Standing } from '../standing/network-standing.ts';
 import type { EngineParts } from './membership-events.ts';

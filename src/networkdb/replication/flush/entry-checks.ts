@@ -3,8 +3,8 @@ import type { Place } from '../../store/entry-pages.ts';
 import { comparePlaces, LAST_PLACE } from '../../store/entry-pages.ts';
 import type { OwnerGroup, StoredEntry } from '../../store/entry.ts';
 import { addSum, noSum } from '../../store/sums.ts';
-import type { ComparisonClient, Request } from '../repair/compare/client.ts';
-import { rangeTo } from '../repair/compare/ranges.ts';
+import type { ComparisonClient, Request } from '../repair/client.ts';
+import { rangeTo } from '../repair/ranges.ts';
 
 /*
  * Finds out which of some entries a member without a link already has, so that a poll need not carry them. Carrying

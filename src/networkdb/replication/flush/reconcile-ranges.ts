@@ -6,7 +6,7 @@ import type { OwnerGroup, StoredEntry } from '../../store/entry.ts';
 import { networkOf } from '../../store/spaces.ts';
 import type { Sum } from '../../store/sums.ts';
 import { addSum, noSum } from '../../store/sums.ts';
-import { boundsOf, hasSum, rangeTo } from '../repair/compare/ranges.ts';
+import { boundsOf, hasSum, rangeTo } from '../repair/ranges.ts';
 
 /*
  * Narrows an audit (`reconcile.ts`) down to the entries that a member may lack. A range is a run of one owner's entries in

@@ -30,7 +30,7 @@ import { tally } from '../../store/map-keys.ts';
 import { isValidName } from '../../store/names.ts';
 import { isExpiring, isLasting, networkOf, NEVER } from '../../store/spaces.ts';
 import type { BulkSync } from '../sync/bulk-sync.ts';
-import type { TableComparison } from '../repair/compare/scheduler.ts';
+import type { TableComparison } from '../repair/scheduler.ts';
 import type { MemoryExchange, SyncedChunk } from '../repair/version-vector-exchange.ts';
 import type { Writer } from '../local-writes/writer.ts';
 import type { EarlyEvents } from './early-events.ts';

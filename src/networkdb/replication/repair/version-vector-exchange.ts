@@ -6,8 +6,8 @@ import { ALL_TABLES } from '../../store/forgotten-deletes.ts';
 import { tally } from '../../store/map-keys.ts';
 import { isValidName } from '../../store/names.ts';
 import { isLasting, networkOf } from '../../store/spaces.ts';
-import type { ComparisonClient, Request } from './compare/client.ts';
-import { summarizeSpace } from './compare/ranges.ts';
+import type { ComparisonClient, Request } from './client.ts';
+import { summarizeSpace } from './ranges.ts';
 import { othersOn } from '../sync/peers.ts';
 
 /*

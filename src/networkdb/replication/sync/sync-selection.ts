@@ -13,7 +13,7 @@ import {
   rangeTo,
   split,
   summarizeSpace,
-} from '../repair/compare/ranges.ts';
+} from '../repair/ranges.ts';
 import type { SyncContent } from './sync-content.ts';
 
 /*

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
-import { TableComparison } from '../../../../src/networkdb/replication/repair/compare/scheduler.ts';
+import { TableComparison } from '../../../../src/networkdb/replication/repair/scheduler.ts';
 import { simulate } from '../../../../src/simulator/index.ts';
 import { slow } from '../../../support/slow.ts';
 import type { Member } from '../spread/outboxes/members.ts';

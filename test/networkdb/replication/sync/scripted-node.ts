@@ -20,7 +20,7 @@ import {
 import type { TablesOptions } from '../../../../src/networkdb/index.ts';
 import { Arrivals } from '../../../../src/networkdb/replication/spread/outboxes/link-watermarks.ts';
 import { BulkSync } from '../../../../src/networkdb/replication/sync/bulk-sync.ts';
-import { TableComparison } from '../../../../src/networkdb/replication/repair/compare/scheduler.ts';
+import { TableComparison } from '../../../../src/networkdb/replication/repair/scheduler.ts';
 import { SyncRounds } from '../../../../src/networkdb/replication/sync/sync-rounds.ts';
 import type { EntryVersion, StoredEntry } from '../../../../src/networkdb/store/entry.ts';
 import { spaceOf } from '../../../../src/networkdb/store/spaces.ts';

@@ -3,8 +3,8 @@ import { MAX_COMPARED_IDS, OFFERED_SUM } from '../../../../codec/index.ts';
 import { LAST_PLACE } from '../../../store/entry-pages.ts';
 import type { StoredEntry } from '../../../store/entry.ts';
 import { addSum, noSum } from '../../../store/sums.ts';
-import type { SpacePlace } from '../../repair/compare/ranges.ts';
-import { compareSpacePlaces, PARTS, RANGE_BYTES, rangeTo } from '../../repair/compare/ranges.ts';
+import type { SpacePlace } from '../../repair/ranges.ts';
+import { compareSpacePlaces, PARTS, RANGE_BYTES, rangeTo } from '../../repair/ranges.ts';
 import type { Selection } from '../sync-selection.ts';
 
 /*

@@ -1,10 +1,10 @@
 import type { ComparedRange, Comparison, Space } from '../../../../codec/index.ts';
 import { OFFERED_SUM } from '../../../../codec/index.ts';
 import type { Uses } from '../../../replica/context.ts';
-import type { Route } from '../../repair/compare/client.ts';
-import { NO_LOAD, sendComparison } from '../../repair/compare/client.ts';
-import type { Range } from '../../repair/compare/ranges.ts';
-import { boundsOf, entriesIn, hasSum, measure, RANGE_BYTES } from '../../repair/compare/ranges.ts';
+import type { Route } from '../../repair/client.ts';
+import { NO_LOAD, sendComparison } from '../../repair/client.ts';
+import type { Range } from '../../repair/ranges.ts';
+import { boundsOf, entriesIn, hasSum, measure, RANGE_BYTES } from '../../repair/ranges.ts';
 import { addressOf, recipientOf } from '../peers.ts';
 import type { SyncStreams } from '../sync-streams.ts';
 

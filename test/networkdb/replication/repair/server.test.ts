@@ -2,18 +2,18 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
-import type { ComparedRange, ComparedSpace } from '../../../../../src/codec/index.ts';
+import type { ComparedRange, ComparedSpace } from '../../../../src/codec/index.ts';
 import {
   listOf,
   rangeTo,
   summarizeSpace,
   WHOLE_SPACE,
-} from '../../../../../src/networkdb/replication/repair/compare/ranges.ts';
-import { withDeadline } from '../../../../../src/networkdb/store/deadlines.ts';
-import { spaceOf } from '../../../../../src/networkdb/store/spaces.ts';
-import { FEATURE, LOCAL_FEATURES } from '../../../../../src/networkdb/older/capabilities.ts';
-import type { ScriptedNode } from '../../sync/scripted-node.ts';
-import { contentOf, LASTING, names, nodeWith, only, OWNED, peersOf } from '../../sync/scripted-node.ts';
+} from '../../../../src/networkdb/replication/repair/ranges.ts';
+import { withDeadline } from '../../../../src/networkdb/store/deadlines.ts';
+import { spaceOf } from '../../../../src/networkdb/store/spaces.ts';
+import { FEATURE, LOCAL_FEATURES } from '../../../../src/networkdb/older/capabilities.ts';
+import type { ScriptedNode } from '../sync/scripted-node.ts';
+import { contentOf, LASTING, names, nodeWith, only, OWNED, peersOf } from '../sync/scripted-node.ts';
 
 const NOTHING = rangeTo(WHOLE_SPACE.upTo, 'ids');
 const OTHER_SUM = { ...rangeTo(WHOLE_SPACE.upTo, 'sum'), hashes: [1, 1] };

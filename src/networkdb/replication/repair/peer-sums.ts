@@ -1,9 +1,9 @@
-import type { Space } from '../../../../codec/index.ts';
-import { knowsSpace } from '../../../older/index.ts';
-import type { Uses } from '../../../replica/context.ts';
-import { networkOf, spacesOf } from '../../../store/spaces.ts';
-import type { Sum } from '../../../store/sums.ts';
-import { addSum, noSum } from '../../../store/sums.ts';
+import type { Space } from '../../../codec/index.ts';
+import { knowsSpace } from '../../older/index.ts';
+import type { Uses } from '../../replica/context.ts';
+import { networkOf, spacesOf } from '../../store/spaces.ts';
+import type { Sum } from '../../store/sums.ts';
+import { addSum, noSum } from '../../store/sums.ts';
 
 /*
  * Every probe carries the checksum of all networks that are compared with its peer (`comparedNetworks`). This keeps a

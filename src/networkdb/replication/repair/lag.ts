@@ -1,4 +1,4 @@
-import type { Clock } from '../../../../runtime/index.ts';
+import type { Clock } from '../../../runtime/index.ts';
 
 /*
  * Measures how far each member is behind this node, without sending anything. An equal checksum in an

@@ -2,14 +2,14 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
-import type { ComparedRange } from '../../../../../src/codec/index.ts';
+import type { ComparedRange } from '../../../../src/codec/index.ts';
 import {
   rangeTo,
   WHOLE_SPACE,
-} from '../../../../../src/networkdb/replication/repair/compare/ranges.ts';
-import { Repair } from '../../../../../src/networkdb/replication/repair/compare/comparison.ts';
-import type { SentComparison } from '../../sync/scripted-node.ts';
-import { nodeWith, only, OWNED } from '../../sync/scripted-node.ts';
+} from '../../../../src/networkdb/replication/repair/ranges.ts';
+import { Repair } from '../../../../src/networkdb/replication/repair/comparison.ts';
+import type { SentComparison } from '../sync/scripted-node.ts';
+import { nodeWith, only, OWNED } from '../sync/scripted-node.ts';
 
 const differing = (count: number, end = WHOLE_SPACE.upTo): ComparedRange => ({
   ...rangeTo(end, 'differs'),

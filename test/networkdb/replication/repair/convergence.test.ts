@@ -2,21 +2,21 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
-import { asSpace } from '../../../../../src/codec/index.ts';
-import type { Converged } from '../../../../../src/networkdb/index.ts';
+import { asSpace } from '../../../../src/codec/index.ts';
+import type { Converged } from '../../../../src/networkdb/index.ts';
 import {
   DEFAULT_TABLES_OPTIONS,
   encodeCapabilities,
   utf8,
-} from '../../../../../src/networkdb/index.ts';
-import { Cluster } from '../../../../../testkit/cluster.ts';
-import type { FakeNode } from '../../../../../testkit/peers/fake-membership.ts';
+} from '../../../../src/networkdb/index.ts';
+import { Cluster } from '../../../../testkit/cluster.ts';
+import type { FakeNode } from '../../../../testkit/peers/fake-membership.ts';
 import {
   encode,
   FakeCluster,
   FIRST_FEATURES,
-} from '../../../../../testkit/peers/fake-membership.ts';
-import { slow } from '../../../../support/slow.ts';
+} from '../../../../testkit/peers/fake-membership.ts';
+import { slow } from '../../../support/slow.ts';
 
 const at = (key: string) => ({ space: asSpace('prod'), table: 't', key });
 

@@ -4,12 +4,12 @@ import { test } from 'node:test';
 import {
   comparedNetworks,
   comparedSpaces,
-} from '../../../../../src/networkdb/replication/sync/peers.ts';
-import { spacesOf } from '../../../../../src/networkdb/store/spaces.ts';
-import type { Sum } from '../../../../../src/networkdb/store/sums.ts';
-import { addSum, noSum } from '../../../../../src/networkdb/store/sums.ts';
-import { randomBelow, SeededRandom } from '../../../../../src/runtime/index.ts';
-import { names, OLD, ScriptedNode } from '../../sync/scripted-node.ts';
+} from '../../../../src/networkdb/replication/sync/peers.ts';
+import { spacesOf } from '../../../../src/networkdb/store/spaces.ts';
+import type { Sum } from '../../../../src/networkdb/store/sums.ts';
+import { addSum, noSum } from '../../../../src/networkdb/store/sums.ts';
+import { randomBelow, SeededRandom } from '../../../../src/runtime/index.ts';
+import { names, OLD, ScriptedNode } from '../sync/scripted-node.ts';
 
 /** The checksum for a peer, added up from all entries' groups. */
 function recounted({ state }: ScriptedNode, peer: string): Sum | null {

@@ -1,10 +1,10 @@
-import type { Timer } from '../../../../runtime/index.ts';
-import { compares, knowsSpace } from '../../../older/index.ts';
-import type { Uses } from '../../../replica/context.ts';
-import { spacesOf } from '../../../store/spaces.ts';
-import type { Sum } from '../../../store/sums.ts';
-import { isSameSum } from '../../../store/sums.ts';
-import { comparingOn, othersOn } from '../../sync/peers.ts';
+import type { Timer } from '../../../runtime/index.ts';
+import { compares, knowsSpace } from '../../older/index.ts';
+import type { Uses } from '../../replica/context.ts';
+import { spacesOf } from '../../store/spaces.ts';
+import type { Sum } from '../../store/sums.ts';
+import { isSameSum } from '../../store/sums.ts';
+import { comparingOn, othersOn } from '../sync/peers.ts';
 import type { ComparisonClient, Request } from './client.ts';
 import { summarizeSpace, sumOfSpaces } from './ranges.ts';
 

@@ -2,13 +2,13 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
-import { NO_BYTES } from '../../../../../src/codec/index.ts';
+import { NO_BYTES } from '../../../../src/codec/index.ts';
 import {
   rangeTo,
   WHOLE_SPACE,
-} from '../../../../../src/networkdb/replication/repair/compare/ranges.ts';
-import type { ScriptedNode, SentComparison } from '../../sync/scripted-node.ts';
-import { contentOf, names, nodeWith, OLD, only, OWNED, peersOf } from '../../sync/scripted-node.ts';
+} from '../../../../src/networkdb/replication/repair/ranges.ts';
+import type { ScriptedNode, SentComparison } from '../sync/scripted-node.ts';
+import { contentOf, names, nodeWith, OLD, only, OWNED, peersOf } from '../sync/scripted-node.ts';
 
 const OTHER_SUM = new Uint8Array(8).fill(1);
 

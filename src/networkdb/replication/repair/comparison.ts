@@ -4,13 +4,13 @@ import type {
   ComparedSpace,
   Comparison,
   Space,
-} from '../../../../codec/index.ts';
-import { MAX_COMPARED_IDS, MAX_COMPARED_RANGES } from '../../../../codec/index.ts';
-import type { Timer } from '../../../../runtime/index.ts';
-import { sample } from '../../../../runtime/index.ts';
-import type { Uses } from '../../../replica/context.ts';
-import { distanceMs } from '../../../replica/peers/distance.ts';
-import { comparedSpaces } from '../../sync/peers.ts';
+} from '../../../codec/index.ts';
+import { MAX_COMPARED_IDS, MAX_COMPARED_RANGES } from '../../../codec/index.ts';
+import type { Timer } from '../../../runtime/index.ts';
+import { sample } from '../../../runtime/index.ts';
+import type { Uses } from '../../replica/context.ts';
+import { distanceMs } from '../../replica/peers/distance.ts';
+import { comparedSpaces } from '../sync/peers.ts';
 import type { ComparisonClient, Request } from './client.ts';
 import {
   boundsOf,

@@ -1,14 +1,14 @@
-import type { Comparison } from '../../../../codec/index.ts';
+import type { Comparison } from '../../../codec/index.ts';
 import {
   encodeComparison,
   encodeCompoundMessage,
   GOSSIP_TYPE,
   totalBytes,
   wrapGossip,
-} from '../../../../codec/index.ts';
-import type { Address } from '../../../../runtime/index.ts';
-import type { Uses } from '../../../replica/context.ts';
-import { distanceMs } from '../../../replica/peers/distance.ts';
+} from '../../../codec/index.ts';
+import type { Address } from '../../../runtime/index.ts';
+import type { Uses } from '../../replica/context.ts';
+import { distanceMs } from '../../replica/peers/distance.ts';
 
 type Context = Uses<'counters' | 'localName' | 'membership'>;
 

@@ -2,9 +2,9 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
-import { ConvergenceMonitor } from '../../../../../src/networkdb/replication/repair/compare/convergence.ts';
-import type { ScriptedNode } from '../../sync/scripted-node.ts';
-import { names, nodeWith, only } from '../../sync/scripted-node.ts';
+import { ConvergenceMonitor } from '../../../../src/networkdb/replication/repair/convergence.ts';
+import type { ScriptedNode } from '../sync/scripted-node.ts';
+import { names, nodeWith, only } from '../sync/scripted-node.ts';
 
 function listen(node: ScriptedNode) {
   const monitor = new ConvergenceMonitor(node.state, node.comparison.client);

@@ -7,20 +7,20 @@ import {
   BulkSyncWriter,
   decodeGossip,
   GOSSIP_TYPE,
-} from '../../../../../src/codec/index.ts';
-import { comparisonBytes } from '../../../../../src/networkdb/replication/repair/compare/client.ts';
+} from '../../../../src/codec/index.ts';
+import { comparisonBytes } from '../../../../src/networkdb/replication/repair/client.ts';
 import {
   rangeTo,
   WHOLE_SPACE,
-} from '../../../../../src/networkdb/replication/repair/compare/ranges.ts';
-import { SyncWalk } from '../../../../../src/networkdb/replication/sync/sync-content.ts';
+} from '../../../../src/networkdb/replication/repair/ranges.ts';
+import { SyncWalk } from '../../../../src/networkdb/replication/sync/sync-content.ts';
 import {
   select,
   summaryFor,
-} from '../../../../../src/networkdb/replication/sync/sync-selection.ts';
-import type { FakeClusterOptions, FakeNode } from '../../../../../testkit/peers/fake-membership.ts';
-import { encode, FakeCluster, view } from '../../../../../testkit/peers/fake-membership.ts';
-import { slow } from '../../../../support/slow.ts';
+} from '../../../../src/networkdb/replication/sync/sync-selection.ts';
+import type { FakeClusterOptions, FakeNode } from '../../../../testkit/peers/fake-membership.ts';
+import { encode, FakeCluster, view } from '../../../../testkit/peers/fake-membership.ts';
+import { slow } from '../../../support/slow.ts';
 
 const at = (key: string) => ({ space: asSpace('prod'), table: 't', key });
 

@@ -1,17 +1,17 @@
-import type { ComparedRange, ComparedSpace, Space } from '../../../../codec/index.ts';
-import { MAX_COMPARED_IDS } from '../../../../codec/index.ts';
-import type { Place, Span } from '../../../store/entry-pages.ts';
+import type { ComparedRange, ComparedSpace, Space } from '../../../codec/index.ts';
+import { MAX_COMPARED_IDS } from '../../../codec/index.ts';
+import type { Place, Span } from '../../store/entry-pages.ts';
 import {
   comparePlaces,
   countLeading,
   FIRST_PLACE,
   LAST_PLACE,
-} from '../../../store/entry-pages.ts';
-import type { OwnerGroup, StoredEntry } from '../../../store/entry.ts';
-import type { EntryStore } from '../../../store/store.ts';
-import type { Sum } from '../../../store/sums.ts';
-import { addSum, noSum } from '../../../store/sums.ts';
-import { compareText } from '../../../store/text-order.ts';
+} from '../../store/entry-pages.ts';
+import type { OwnerGroup, StoredEntry } from '../../store/entry.ts';
+import type { EntryStore } from '../../store/store.ts';
+import type { Sum } from '../../store/sums.ts';
+import { addSum, noSum } from '../../store/sums.ts';
+import { compareText } from '../../store/text-order.ts';
 
 /*
  * Orders a space's present entries by owner, then time, then hash. A range in that order is described

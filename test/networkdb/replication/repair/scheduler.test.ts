@@ -9,16 +9,16 @@ import {
   encodeTableEvent,
   GOSSIP_TYPE,
   wrapGossip,
-} from '../../../../../src/codec/index.ts';
-import { DEFAULT_TABLES_OPTIONS, encodeCapabilities } from '../../../../../src/networkdb/index.ts';
-import type { FakeNode } from '../../../../../testkit/peers/fake-membership.ts';
+} from '../../../../src/codec/index.ts';
+import { DEFAULT_TABLES_OPTIONS, encodeCapabilities } from '../../../../src/networkdb/index.ts';
+import type { FakeNode } from '../../../../testkit/peers/fake-membership.ts';
 import {
   encode,
   FakeCluster,
   FIRST_FEATURES,
   view,
-} from '../../../../../testkit/peers/fake-membership.ts';
-import { slow } from '../../../../support/slow.ts';
+} from '../../../../testkit/peers/fake-membership.ts';
+import { slow } from '../../../support/slow.ts';
 
 const at = (key: string) => ({ space: asSpace('prod'), table: 't', key });
 
