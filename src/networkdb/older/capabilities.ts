@@ -54,7 +54,7 @@ export const FEATURE = {
   forwarding: 32768,
   /** Says in its attachments whether it is joining, and is told when it counted as failed. */
   standing: 4096,
-  /** Remembers the serial numbers of lasting writes, and evicts tombstones by table: see `forgotten-deletes.ts`. */
+  /** Remembers the serial numbers of lasting writes, and evicts tombstones by table: see `version-vectors.ts`. */
   serials: 131072,
   /**
    * Answers questions about its networks, takes join notes in packets, shares keys when all drain, and discards

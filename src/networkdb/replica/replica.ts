@@ -23,7 +23,7 @@ import type {
   TimedEntry,
 } from '../store/entry.ts';
 import { isRepeatOf, isVisible } from '../store/entry.ts';
-import { ForgottenDeletes } from '../store/forgotten-deletes.ts';
+import { ForgottenDeletes } from '../store/version-vectors.ts';
 import { tally } from '../store/map-keys.ts';
 import type { TableLifetime } from '../store/spaces.ts';
 import { isExpiring, isLasting, networkOf, NEVER, spacesFor, spacesOf } from '../store/spaces.ts';

@@ -32,7 +32,7 @@ export interface EntryVersion {
   readonly blindSince?: number;
   /** Above 0 if a write that it replaced has a later deadline: the latest. See `expiry.ts`. */
   readonly outlasts?: number;
-  /** Above 0 for a live, lasting entry: the number of its latest write or touch. See `forgotten-deletes.ts`. */
+  /** Above 0 for a live, lasting entry: the number of its latest write or touch. See `version-vectors.ts`. */
   readonly serial?: number;
   /** Above 0 if it only repeats a value: the time at which its writer first wrote that. See `repeats.ts`. */
   readonly sameSince?: number;

@@ -15,7 +15,7 @@ import { isEarlier } from './tombstone-budget.ts';
  * member, so members that have received the same deletes keep the same ones, in whatever order they came.
  */
 
-/** Cap on permanent tombstones. `forgotten-deletes.ts` covers the evicted ones. */
+/** Cap on permanent tombstones. `version-vectors.ts` covers the evicted ones. */
 const MAX_LASTING_TOMBSTONES = 100_000;
 
 type Queue = Pick<ExpiringTombstones, 'size' | 'first' | 'add' | 'delete'>;

@@ -2,7 +2,7 @@ import type { Comparison, Space, SpaceMemory } from '../../../codec/index.ts';
 import { sample } from '../../../runtime/index.ts';
 import { remembersSerials } from '../../older/index.ts';
 import type { Uses } from '../../replica/context.ts';
-import { ALL_TABLES } from '../../store/forgotten-deletes.ts';
+import { ALL_TABLES } from '../../store/version-vectors.ts';
 import { tally } from '../../store/map-keys.ts';
 import { isValidName } from '../../store/names.ts';
 import { isLasting, networkOf } from '../../store/spaces.ts';
@@ -13,7 +13,7 @@ import { othersOn } from '../sync/peers.ts';
 /*
  * Copies the peers' memory of deletes, so that it survives when processes are replaced. That memory
  * lists the serial numbers of the network-owned writes that a node has seen. A node treats a write
- * that it has seen but no longer holds as deleted (`forgotten-deletes.ts`).
+ * that it has seen but no longer holds as deleted (`version-vectors.ts`).
  *
  * So we may adopt a peer's memory only once we hold all of its entries. Otherwise we would take an
  * entry that we have not received yet for a deleted one. There are two ways to know that we do:

@@ -14,7 +14,7 @@ import { excerpt, isWellFormed, printable, utf8 } from '../../../runtime/index.t
 import { MAX_ACCEPTED_TIME } from '../../store/clocks.ts';
 import { deadlineOf, keptPayloadOf, MAX_DEADLINE, withDeadline } from '../../store/deadlines.ts';
 import type { EntryPlace, EntryVersion, SavedEntry } from '../../store/entry.ts';
-import { ALL_TABLES, ForgottenDeletes } from '../../store/forgotten-deletes.ts';
+import { ALL_TABLES, ForgottenDeletes } from '../../store/version-vectors.ts';
 import { isValidName } from '../../store/names.ts';
 import { isExpiring, networkOf, spaceOf } from '../../store/spaces.ts';
 
@@ -34,7 +34,7 @@ import { isExpiring, networkOf, spaceOf } from '../../store/spaces.ts';
  * A line that was cut short casts no doubt on those above it. It is the last line, without a line feed, or the next
  * append has put the comment `##cut` below it. Other lines that start with `##` are left over from `shrink.ts`.
  *
- * The `#seen` lines add up to the memory of deletes (`forgotten-deletes.ts`). A restarted node deletes everywhere
+ * The `#seen` lines add up to the memory of deletes (`version-vectors.ts`). A restarted node deletes everywhere
  * what it has seen and lacks. So each line follows the entries that it covers, and its ranges are ignored in a
  * damaged file. Releases before 0.5 take these lines for comments. They wrote two others, which hold for all tables
  * of a space. Of each, the last counts:

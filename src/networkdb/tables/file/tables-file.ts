@@ -24,7 +24,7 @@ import { FileFullError } from './whole-texts.ts';
  *
  * The newest tombstones are saved too, so files of different ages can return in any order. Each key's
  * newest write or delete wins, and no file can revive an entry that another has deleted. The serial numbers
- * of the writes that were seen cover older deletes (`forgotten-deletes.ts`).
+ * of the writes that were seen cover older deletes (`version-vectors.ts`).
  *
  * Every write is one pass of `#save`:
  *

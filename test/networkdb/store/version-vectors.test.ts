@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
 import { MAX_SERIAL_RANGES } from '../../../src/codec/index.ts';
-import { ForgottenDeletes } from '../../../src/networkdb/store/forgotten-deletes.ts';
+import { ForgottenDeletes } from '../../../src/networkdb/store/version-vectors.ts';
 import { SerialRanges } from '../../../src/networkdb/store/serial-ranges.ts';
 import { spaceOf } from '../../../src/networkdb/store/spaces.ts';
 import { hashOf } from '../../../src/networkdb/store/sums.ts';
