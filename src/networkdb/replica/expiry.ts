@@ -5,7 +5,7 @@ import type { LamportClock, ReaperClock } from '../store/clocks.ts';
 import { MAX_DEADLINE } from '../store/deadlines.ts';
 import type { EntryVersion, StoredEntry, TimedEntry } from '../store/entry.ts';
 import { compareVersions, isLapsed, isSameWrite, isTimed } from '../store/entry.ts';
-import { endOf, isRemnant } from '../store/remnants.ts';
+import { endOf, isRemnant } from '../store/expired-stubs.ts';
 import { isExpiring } from '../store/spaces.ts';
 import type { EntryStore } from '../store/store.ts';
 import { REMOVAL_BYTES } from '../store/store.ts';

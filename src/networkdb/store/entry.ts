@@ -3,7 +3,7 @@ import { compareKept } from '../../codec/index.ts';
 import { deadlineOf } from './deadlines.ts';
 import type { Page, Paged } from './entry-pages.ts';
 import { EntryPages } from './entry-pages.ts';
-import { endOf, hashIn, isRemnant, remnantOf } from './remnants.ts';
+import { endOf, hashIn, isRemnant, remnantOf } from './expired-stubs.ts';
 import { isExpiring } from './spaces.ts';
 import type { Sum } from './sums.ts';
 import { hashOf, hashStartOf } from './sums.ts';
@@ -355,7 +355,7 @@ export function newEntry(
 }
 
 /**
- * Makes an entry whose value has given way to a remnant (`remnants.ts`). Readers and the reaper treat it as a
+ * Makes an entry whose value has given way to a remnant (`expired-stubs.ts`). Readers and the reaper treat it as a
  * tombstone. Between members it remains the write that it was.
  *
  * @param version - whole, or a remnant; `now` is this node's date

@@ -182,7 +182,7 @@ export class ComparisonServer {
   }
 
   /**
-   * Whether an entry has expired and the peer will not store what is left of it (`remnants.ts`),
+   * Whether an entry has expired and the peer will not store what is left of it (`expired-stubs.ts`),
    * because its release is too old or the retention is over. The caller then excludes the entry
    * from our sums, which would otherwise keep differing from the peer's.
    */

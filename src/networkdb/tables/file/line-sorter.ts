@@ -1,7 +1,7 @@
 import type { Uses } from '../../replica/context.ts';
 import type { SavedEntry, StoredEntry } from '../../store/entry.ts';
 import { placeKey } from '../../store/map-keys.ts';
-import { endOf, isRemnant } from '../../store/remnants.ts';
+import { endOf, isRemnant } from '../../store/expired-stubs.ts';
 import { isExpiring } from '../../store/spaces.ts';
 import { compareText } from '../../store/text-order.ts';
 import type { Sorting, Span } from './shrink.ts';

@@ -4,7 +4,7 @@ import { test } from 'node:test';
 
 import { bytesOf, toHex } from '../../../src/codec/index.ts';
 import { deadlineOf } from '../../../src/networkdb/store/deadlines.ts';
-import { endOf, hashIn, isRemnant, remnantOf } from '../../../src/networkdb/store/remnants.ts';
+import { endOf, hashIn, isRemnant, remnantOf } from '../../../src/networkdb/store/expired-stubs.ts';
 
 test('a remnant has fixed bytes, gives back its deadline and hash, and has expired for earlier releases', () => {
   const hash = { hashA: 0x11223344, hashB: -2 };
