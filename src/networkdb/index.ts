@@ -120,6 +120,6 @@ export type { Inspector } from './node/inspector.ts';
 export { inspect } from './node/inspector.ts';
 export { endOf, hashIn, isRemnant } from './store/expired-stubs.ts';
 export type * from './node/queries/lines.ts';
-export { entryLimit } from './store/room.ts';
+export { entryLimit } from './store/headroom.ts';
 export { flushForReaders } from './node/flush-for-readers.ts';
 export type { FailureDetector } from './node/failure-detector.ts';

@@ -25,7 +25,7 @@ import type { LamportClock } from '../../store/clocks.ts';
 import { DEADLINE_BYTES } from '../../store/deadlines.ts';
 import type { EntryVersion, StoredEntry } from '../../store/entry.ts';
 import { compareVersions, isSameWrite } from '../../store/entry.ts';
-import { entryLimit } from '../../store/room.ts';
+import { entryLimit } from '../../store/headroom.ts';
 import { tally } from '../../store/map-keys.ts';
 import { isValidName } from '../../store/names.ts';
 import { isExpiring, isLasting, networkOf, NEVER } from '../../store/spaces.ts';

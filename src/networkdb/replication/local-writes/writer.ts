@@ -13,7 +13,7 @@ import { blindnessOf, serialOf, stampOf } from './stamps.ts';
 import type { EntryPlace, EntryVersion, StoredEntry } from '../../store/entry.ts';
 import { isVisible } from '../../store/entry.ts';
 import { checkName } from '../../store/names.ts';
-import { isMarker, isSchedule } from '../../store/room.ts';
+import { isMarker, isSchedule } from '../../store/headroom.ts';
 import { entryBytes } from '../../store/table-bytes.ts';
 import { isExpiring, isLasting, networkOf, NEVER } from '../../store/spaces.ts';
 
