@@ -11,7 +11,7 @@ import { DamagedCopy } from './damage.ts';
 import type { Pace } from './log-contents.ts';
 import { LogContents } from './log-contents.ts';
 import { LogFile } from './log-file.ts';
-import { Room } from './room.ts';
+import { Room } from './disk-space.ts';
 import { Sharing } from './sharing.ts';
 import { VolumeTrial } from './volume.ts';
 import { FileFullError } from './whole-texts.ts';
@@ -34,7 +34,7 @@ import { FileFullError } from './whole-texts.ts';
  * So during a deploy the second process waits, then takes over with everything that the first has saved.
  * A file that was removed, replaced or edited shows by its size or time. Appending to it would lose entries.
  *
- * If the volume is full, the pass makes room (`room.ts`) and tries again.
+ * If the volume is full, the pass makes room (`disk-space.ts`) and tries again.
  *
  * A failure at startup is an error, because a service that configures a file relies on it. Later
  * failures are warnings: every member still has the entries in memory, and the pass is repeated.
