@@ -2,7 +2,7 @@ import type { Timer } from '../../../runtime/index.ts';
 import type { Uses } from '../../replica/context.ts';
 import type { NetworkStanding } from './network-standing.ts';
 import { RETRY_MS } from './network-standing.ts';
-import { REFUSAL_CURE } from './silence.ts';
+import { REFUSAL_CURE } from './bootstrap-timeout.ts';
 
 type Context = Uses<'clock' | 'life' | 'membership' | 'options' | 'warn'>;
 

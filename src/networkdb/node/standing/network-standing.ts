@@ -9,8 +9,8 @@ import type { JoinResult } from '../../replication/sync/join-sync.ts';
 import { isPortClosed, MAX_OTHERS } from '../../replication/sync/join-sync.ts';
 import { othersOn } from '../../replication/sync/peers.ts';
 import { spacesFor } from '../../store/spaces.ts';
-import type { Silence } from './silence.ts';
-import { longestSilence, outnumberingSilence } from './silence.ts';
+import type { Silence } from './bootstrap-timeout.ts';
+import { longestSilence, outnumberingSilence } from './bootstrap-timeout.ts';
 
 /*
  * Decides whether this node may act for a network:
