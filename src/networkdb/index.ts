@@ -112,7 +112,7 @@ export type {
 export { joinCluster } from './node/one-call/join-cluster.ts';
 export * from './node/one-call/environment.ts';
 export { DEFAULT_PORTS, readPorts } from './node/one-call/address-variables.ts';
-export type { Standing } from './node/standing/network-standing.ts';
+export type { Standing } from './node/readiness/network-standing.ts';
 export type { AddOnReport, LocalNode } from './node/local-node.ts';
 export type { FailedMember } from './node/queries/failed-members.ts';
 export type { FileTrouble } from './node/queries/file-health.ts';

@@ -5,7 +5,7 @@ import { test } from 'node:test';
 import { utf8 } from '../../../src/index.ts';
 import type { World } from '../../../src/simulator/index.ts';
 import { simulate } from '../../../src/simulator/index.ts';
-import { joinAll } from '../node/standing/replicas.ts';
+import { joinAll } from '../node/readiness/replicas.ts';
 
 const config = { encryption: { keys: [new Uint8Array(32).fill(7)] } };
 

@@ -3,7 +3,7 @@ import { test } from 'node:test';
 
 import { utf8 } from '../../../src/index.ts';
 import { simulate } from '../../../src/simulator/index.ts';
-import { joinAll } from '../node/standing/replicas.ts';
+import { joinAll } from '../node/readiness/replicas.ts';
 import { counted, fill, memberOf } from '../replication/spread/outboxes/members.ts';
 
 /*

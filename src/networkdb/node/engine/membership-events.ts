@@ -21,7 +21,7 @@ import type { Confirmations } from '../../replication/flush/confirmations.ts';
 import type { Joiners } from '../../replication/flush/join-barrier/flusher.ts';
 import { isNameHeld } from '../../replica/peers/membership.ts';
 import type { Ownership } from '../../ownership/ownership.ts';
-import type { Standings } from '../standing/standings.ts';
+import type { Standings } from '../readiness/standings.ts';
 import type { NodeRecord } from '../../replica/peers/nodes.ts';
 import type { Services } from '../../messages/services/services.ts';
 import type { SyncRounds } from '../../replication/sync/sync-rounds.ts';

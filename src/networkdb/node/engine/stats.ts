@@ -7,7 +7,7 @@ import type { OperationStats } from '../../replica/operations.ts';
 import { spaceOf, spacesOf } from '../../store/spaces.ts';
 import type { MemberLag } from '../../replication/repair/lag.ts';
 import type { PeerSyncStats } from '../../replication/sync/sync-stats.ts';
-import type { Standing } from '../standing/network-standing.ts';
+import type { Standing } from '../readiness/network-standing.ts';
 import type { EngineParts } from './membership-events.ts';
 
 /** Sizes and counters of the tables of one node. */

@@ -42,7 +42,7 @@ export interface OwnAttachment extends Attachment {
   hasMetPeers: boolean;
   /** A limit has kept out a peer's write since joining. */
   hasRefusedWrites?: true;
-  /** Clock time since which we are ready; null while we are joining. Decided in `node/standing/`. */
+  /** Clock time since which we are ready; null while we are joining. Decided in `node/readiness/`. */
   readyAt: number | null;
 }
 

@@ -9,7 +9,7 @@ import type { NodeRecord, NodeTable } from './nodes.ts';
 
 /*
  * Knows where members have failed, and which networks they were on. A silent seed there may hold the only copy of those
- * networks' tables (`node/standing/`).
+ * networks' tables (`node/readiness/`).
  *
  * The membership never lists a member that was suspect or failed before this node came. So the push/pull of a join
  * reports those members, and a node passes on the reports that it got, because their witnesses may all be replaced. A report

@@ -1,4 +1,4 @@
-import { Standings } from '../../../../src/networkdb/node/standing/standings.ts';
+import { Standings } from '../../../../src/networkdb/node/readiness/standings.ts';
 import type { OwnAttachment } from '../../../../src/networkdb/replica/peers/attachments.ts';
 import type { JoinResult } from '../../../../src/networkdb/replication/sync/join-sync.ts';
 import type { SeedDoubt } from '../../../../src/memberlist/index.ts';
