@@ -2,12 +2,12 @@ import { NO_BYTES, profileOf, startOf } from '../../../codec/index.ts';
 import type { Member } from '../../../memberlist/index.ts';
 import { formatAddress } from '../../../runtime/index.ts';
 import type { Uses } from '../../replica/context.ts';
-import type { Place, Run } from './newcomers.ts';
-import { mayBeLater, Newcomers, SCALE_DOWN_MS } from './newcomers.ts';
+import type { Place, Run } from './replacements.ts';
+import { mayBeLater, Newcomers, SCALE_DOWN_MS } from './replacements.ts';
 
 /*
  * Tells which failed members still need an operator's attention. Each newcomer replaces one of them: any that has
- * failed before it arrives, or one that fails soon afterwards (`newcomers.ts`).
+ * failed before it arrives, or one that fails soon afterwards (`replacements.ts`).
  *
  * A newcomer may instead replace a member that has left, and then replaces no failed one. It replaces the member with
  * the same name, or else address, or else hostname. If none matches, a recent leave comes before a failure, because a
