@@ -1,5 +1,5 @@
 import { utf8 } from '../../../src/networkdb/index.ts';
-import { USUAL_PATIENCE_MS } from '../../../src/networkdb/replica/peers/patience.ts';
+import { USUAL_PATIENCE_MS } from '../../../src/networkdb/replica/peers/stall-timeout.ts';
 import type { Step } from '../run/script.ts';
 import type { Member } from './member.ts';
 import type { Episode } from './plan.ts';

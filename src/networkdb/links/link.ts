@@ -9,7 +9,7 @@ import { Incoming } from './incoming.ts';
 import type { Lane, LaneFilter, LinkLoss } from './lane.ts';
 import { WINDOW_BYTES } from './lane.ts';
 import { Outgoing } from './outgoing.ts';
-import { patienceMs } from '../replica/peers/patience.ts';
+import { patienceMs } from '../replica/peers/stall-timeout.ts';
 import { Silence } from './silence.ts';
 import type { Stalls } from './stalls.ts';
 import { SLOW_MS } from './stalls.ts';

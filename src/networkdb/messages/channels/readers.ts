@@ -1,6 +1,6 @@
 import type { LaneId, MessageBatch } from '../../../codec/index.ts';
 import type { WaitOptions } from '../../../runtime/index.ts';
-import { patienceMs } from '../../replica/peers/patience.ts';
+import { patienceMs } from '../../replica/peers/stall-timeout.ts';
 import type { Uses } from '../../replica/context.ts';
 import { ReceivedHeaders } from '../../tracing/headers.ts';
 import type { Arrival, MessageDecoder } from './channel-feed.ts';

@@ -3,7 +3,7 @@ import { decodeChannelReceipt, encodeChannelGreeting } from '../../../codec/inde
 import type { LongLivedHandlers, LongLivedStream } from '../../../memberlist/index.ts';
 import type { Timer, Waiter, WaitOptions } from '../../../runtime/index.ts';
 import { CodecError } from '../../../runtime/index.ts';
-import { patienceMs } from '../../replica/peers/patience.ts';
+import { patienceMs } from '../../replica/peers/stall-timeout.ts';
 import type { Uses } from '../../replica/context.ts';
 
 /*

@@ -1,7 +1,7 @@
 import type { Timer } from '../../../runtime/index.ts';
 import type { Gate, GateFor, LinkLoss } from '../../links/lane.ts';
 import type { Links } from '../../links/links.ts';
-import { patienceMs } from '../../replica/peers/patience.ts';
+import { patienceMs } from '../../replica/peers/stall-timeout.ts';
 import type { Uses } from '../../replica/context.ts';
 import type { Attachment } from '../../replica/peers/attachments.ts';
 import { tupleKey } from '../../store/map-keys.ts';
