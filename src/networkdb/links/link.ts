@@ -10,7 +10,7 @@ import type { Lane, LaneFilter, LinkLoss } from './lane.ts';
 import { WINDOW_BYTES } from './lane.ts';
 import { Outgoing } from './outgoing.ts';
 import { patienceMs } from '../replica/peers/stall-timeout.ts';
-import { Silence } from './silence.ts';
+import { Silence } from './watchdog.ts';
 import type { Stalls } from './stalls.ts';
 import { SLOW_MS } from './stalls.ts';
 import type { Uplink } from './uplink.ts';
