@@ -6,8 +6,8 @@ import type { Uses } from '../../replica/context.ts';
 import { hasLinks } from '../abilities.ts';
 import type { InboxEvents } from './inbox.ts';
 import { Inbox } from './inbox.ts';
-import type { QueueLoss, SessionId } from './outbox.ts';
-import { Outbox } from './outbox.ts';
+import type { QueueLoss, SessionId } from './send-queue.ts';
+import { Outbox } from './send-queue.ts';
 
 /*
  * Channels with members of release 0.2, which have no links. Each direction has a stream of its own, on which
