@@ -7,7 +7,7 @@ import type { Arrival, MessageDecoder } from './channel-feed.ts';
 import { ChannelFeed } from './channel-feed.ts';
 import { EarlyMessages } from './early-messages.ts';
 import type { Losses } from './losses.ts';
-import { Passes } from './passes.ts';
+import { Passes } from './deadlock-breaker.ts';
 import { WatchedChannel } from './watched-channel.ts';
 
 type Context = Uses<'clock' | 'counters' | 'life' | 'localName' | 'membership' | 'waiters'>;
