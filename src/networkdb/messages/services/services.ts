@@ -13,7 +13,7 @@ import { Arrivals } from './arrivals.ts';
 import { Balancer } from './balancer.ts';
 import type { CallPort } from './callers.ts';
 import { Callers } from './callers.ts';
-import { Reviews } from './reviews.ts';
+import { Reviews } from './call-reconciliation.ts';
 import type { Request } from './servers.ts';
 import { Servers } from './servers.ts';
 
