@@ -7,7 +7,7 @@ import type { Uses } from '../../replica/context.ts';
 import type { Attachment } from '../../replica/peers/attachments.ts';
 import type { Callers } from './callers.ts';
 import type { Servers } from './servers.ts';
-import { TrackRecord } from './track-record.ts';
+import { TrackRecord } from './circuit-breaker.ts';
 
 /*
  * Chooses the members that `callAny()` asks. Members do not announce their services, so a caller learns from their
