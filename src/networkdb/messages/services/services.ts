@@ -9,7 +9,7 @@ import {
 import type { Uses } from '../../replica/context.ts';
 import type { GateFor, LaneHandler, Parcel } from '../../links/lane.ts';
 import type { Links } from '../../links/links.ts';
-import { Arrivals } from './arrivals.ts';
+import { Arrivals } from './request-scheduler.ts';
 import { Balancer } from './balancer.ts';
 import type { CallPort } from './callers.ts';
 import { Callers } from './callers.ts';

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
-import { Arrivals } from '../../../../src/networkdb/messages/services/arrivals.ts';
+import { Arrivals } from '../../../../src/networkdb/messages/services/request-scheduler.ts';
 import { serviceOf, withServers } from './cluster.ts';
 
 test('a request whose cancellation has arrived does not begin, and the others keep their order', () =>
