@@ -15,7 +15,7 @@ export { listed, meaningOf, messageOf, placeFields, Warner } from './warner.ts';
 export type { LocalService } from './delegates/local-service.ts';
 export type { ListOrigin, Seeds, Seeker } from './join/seed-source.ts';
 export { originOf, withOrigin } from './join/seed-source.ts';
-export type * from './delegates/bearings.ts';
+export type * from './delegates/readiness-evidence.ts';
 export { seedMistake } from './join/seed-mistakes.ts';
 export { hasPort, parseJoinTarget, resolveJoinTarget } from './join/join-targets.ts';
 export type { MemberSender } from './packets/packet-sender.ts';

@@ -1,7 +1,7 @@
 import { equalBytes } from '../codec/index.ts';
 import type { Address, GossipError, StateError, WaitOptions } from '../runtime/index.ts';
 import type { MemberComponents } from './components.ts';
-import type { Bearings } from './delegates/bearings.ts';
+import type { Bearings } from './delegates/readiness-evidence.ts';
 import type { LocalUpdate } from './gossip/until-gossiped.ts';
 import { untilGossiped } from './gossip/until-gossiped.ts';
 import { awaitedNeighbour, seedDoubts } from './join/doubts.ts';

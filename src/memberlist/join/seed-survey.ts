@@ -9,7 +9,7 @@ import {
 } from '../../runtime/index.ts';
 import { isV6, workersHost } from '../config/choose-address.ts';
 import { portsOf } from '../config/port-range.ts';
-import type { SeedDoubt } from '../delegates/bearings.ts';
+import type { SeedDoubt } from '../delegates/readiness-evidence.ts';
 import { isClosedPort, isRefusal } from '../health/refusals.ts';
 import type { Uses } from '../member-context.ts';
 import { commonPort } from '../member-context.ts';

@@ -9,7 +9,7 @@ import type { PushPull } from './push-pull.ts';
  * that member follows it. News then moves in both directions once per probe interval, and costs nothing while packets
  * arrive. A node that leaves cannot wait for its next probe, and tells a few members at once.
  *
- * Only a node whose members act on the list pays for this: see `bearings.ts`.
+ * Only a node whose members act on the list pays for this: see `readiness-evidence.ts`.
  */
 
 type Context = Uses<'config' | 'delegates' | 'ports' | 'table'> & {
