@@ -4,7 +4,7 @@ import type { MemberComponents } from './components.ts';
 import type { Bearings } from './delegates/readiness-evidence.ts';
 import type { LocalUpdate } from './gossip/until-gossiped.ts';
 import { untilGossiped } from './gossip/until-gossiped.ts';
-import { awaitedNeighbour, seedDoubts } from './join/doubts.ts';
+import { awaitedNeighbour, seedDoubts } from './join/bootstrap-blockers.ts';
 import type { ListOrigin } from './join/seed-source.ts';
 import { assertStreamSize } from './gossip/user-messages.ts';
 import type { LifeCycle } from './life-cycle.ts';
