@@ -9,7 +9,7 @@ import type { MemberlistDelegates } from './delegates/delegates.ts';
 import { Gossip } from './gossip/gossip.ts';
 import { StreamGossip } from './push-pull/stream-gossip.ts';
 import { Inbound } from './inbound/inbound.ts';
-import { Neighbours } from './join/neighbours.ts';
+import { Neighbours } from './join/local-processes.ts';
 import { NetworkBadges } from './join/network-badges.ts';
 import { Rejoin } from './join/rejoin.ts';
 import { SameHost } from './join/same-host.ts';

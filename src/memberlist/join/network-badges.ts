@@ -20,7 +20,7 @@ export function placesAt(address: Address): string[] {
 /**
  * Shows the processes on this host which networks a node is on, even while it is paused.
  *
- * These badges differ from those of a service's names (`neighbours.ts`). Two projects with different keys may each have a
+ * These badges differ from those of a service's names (`local-processes.ts`). Two projects with different keys may each have a
  * network of one name, so such a neighbour is waited for only until it answers or refuses.
  */
 export class NetworkBadges {

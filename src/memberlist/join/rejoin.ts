@@ -13,7 +13,7 @@ import { checkJoinTargets } from './join-targets.ts';
 import type { JoinContext } from './join.ts';
 import { Joiner } from './join.ts';
 import { LostMembers } from './lost-members.ts';
-import type { Neighbours } from './neighbours.ts';
+import type { Neighbours } from './local-processes.ts';
 import type { PeersFile } from './peers-file.ts';
 import { keepPeersFile } from './peers-file.ts';
 import { emptyLocalPorts } from './same-host.ts';

@@ -8,7 +8,7 @@ import type { PingContext } from '../packets/pinger.ts';
 import type { PushPull } from '../push-pull/push-pull.ts';
 import type { JoinContext } from './join.ts';
 import { Joiner } from './join.ts';
-import type { Neighbours } from './neighbours.ts';
+import type { Neighbours } from './local-processes.ts';
 
 /*
  * Workers on one host, with the option `bindPorts`. Each binds its port before it looks at the others, so of

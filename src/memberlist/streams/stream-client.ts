@@ -182,7 +182,7 @@ export class StreamClient {
         else if (!wantsReply) dialled.end();
       });
     };
-    // Identify a process on this host (`join/neighbours.ts`) only once the connection is open. Until then, another
+    // Identify a process on this host (`join/local-processes.ts`) only once the connection is open. Until then, another
     // process could take over its port.
     const isNeighbour = neighbours.isNeighbour(to);
     const dialledAt = ports.clock.now();
