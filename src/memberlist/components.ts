@@ -10,7 +10,7 @@ import { Gossip } from './gossip/gossip.ts';
 import { StreamGossip } from './push-pull/stream-gossip.ts';
 import { Inbound } from './inbound/inbound.ts';
 import { Neighbours } from './join/local-processes.ts';
-import { NetworkBadges } from './join/network-badges.ts';
+import { NetworkBadges } from './join/network-marker-sockets.ts';
 import { Rejoin } from './join/rejoin.ts';
 import { SameHost } from './join/same-host.ts';
 import { SeedChecks } from './join/seed-checks.ts';

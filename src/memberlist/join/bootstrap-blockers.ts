@@ -4,7 +4,7 @@ import type { Joining, SeedDoubt } from '../delegates/readiness-evidence.ts';
 import type { Uses } from '../member-context.ts';
 import { withoutMembers } from '../members/endpoint-index.ts';
 import type { Neighbours } from './local-processes.ts';
-import type { NetworkBadges } from './network-badges.ts';
+import type { NetworkBadges } from './network-marker-sockets.ts';
 import type { Rejoin } from './rejoin.ts';
 import type { SeedSurvey } from './seed-survey.ts';
 

@@ -2,8 +2,8 @@ import type { Address, Badges } from '../../runtime/index.ts';
 import { formatAddress, isLocalScope } from '../../runtime/index.ts';
 import { workersHost } from '../config/choose-address.ts';
 import type { Uses } from '../member-context.ts';
-import type { NetworkBadges } from './network-badges.ts';
-import { placeOf, placesAt } from './network-badges.ts';
+import type { NetworkBadges } from './network-marker-sockets.ts';
+import { placeOf, placesAt } from './network-marker-sockets.ts';
 
 /*
  * Tells whose the other processes on this host's range of ports are, even if they are paused or have another key.
