@@ -2,7 +2,7 @@ import { TransportError } from '../errors.ts';
 import type { Address } from './address.ts';
 import { formatAddress } from './address.ts';
 import type { GossipError } from '../errors.ts';
-import type { Badges } from './badges.ts';
+import type { Badges } from './marker-sockets.ts';
 
 export type { Address };
 

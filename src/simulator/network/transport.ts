@@ -20,7 +20,7 @@ import {
   TransportError,
 } from '../../runtime/index.ts';
 import type { Fabric, PacketDelivery } from './fabric.ts';
-import { MemoryBadges } from './badges.ts';
+import { MemoryBadges } from './marker-sockets.ts';
 import type { PortTable } from './port-table.ts';
 import { PauseGate } from '../time/pause-gate.ts';
 import { NOOP_HANDLERS, MemoryStream } from './stream.ts';

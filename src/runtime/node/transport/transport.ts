@@ -20,8 +20,8 @@ import type {
 import { addressUnavailable, sendFailed } from '../../network/transport.ts';
 import { nodeHostname } from '../hostname.ts';
 import { interfaceAddresses } from '../interfaces.ts';
-import { badgePathsOf } from './badge-paths.ts';
-import { NodeBadges } from './badges.ts';
+import { badgePathsOf } from './marker-socket-paths.ts';
+import { NodeBadges } from './marker-sockets.ts';
 import { enlargeReceiveBuffer, warnIfBufferSmall } from './receive-buffer.ts';
 import { enlargeSendBuffer } from './send-buffer.ts';
 import type { SocketPair } from './sockets.ts';

@@ -1,9 +1,9 @@
 import { createServer, Socket } from 'node:net';
 
-import type { Badges } from '../../network/badges.ts';
+import type { Badges } from '../../network/marker-sockets.ts';
 import { realImmediate, realTimeout, soon } from '../timers.ts';
 import { untraced } from '../untraced.ts';
-import type { BadgePaths } from './badge-paths.ts';
+import type { BadgePaths } from './marker-socket-paths.ts';
 import { systemCode } from './sockets.ts';
 
 /** What a failed connection says of a badge. `EAGAIN` is the full backlog of a process that has long been paused. */

@@ -6,9 +6,9 @@ import { chmodSync, mkdtempSync, readdirSync, rmSync } from 'node:fs';
 import type { TestContext } from 'node:test';
 import { test } from 'node:test';
 
-import type { BadgePaths } from '../../../src/runtime/node/transport/badge-paths.ts';
-import { badgePathsOf, socketFiles } from '../../../src/runtime/node/transport/badge-paths.ts';
-import { NodeBadges } from '../../../src/runtime/node/transport/badges.ts';
+import type { BadgePaths } from '../../../src/runtime/node/transport/marker-socket-paths.ts';
+import { badgePathsOf, socketFiles } from '../../../src/runtime/node/transport/marker-socket-paths.ts';
+import { NodeBadges } from '../../../src/runtime/node/transport/marker-sockets.ts';
 import { slow } from '../../support/slow.ts';
 import { NEEDS_UNIX } from '../../support/systems.ts';
 
