@@ -32,7 +32,7 @@ import { Prober } from './probe/probe.ts';
 import { BrokenLinks } from './probe/broken-links.ts';
 import { EarlySuspicions } from './probe/early-suspicions.ts';
 import { RollCall } from './probe/roll-call.ts';
-import { Namesake } from './push-pull/namesake.ts';
+import { Namesake } from './push-pull/name-conflict.ts';
 import { PushPull } from './push-pull/push-pull.ts';
 import { createAnswerer } from './queries/answerer.ts';
 import { QueryServer } from './queries/query-server.ts';

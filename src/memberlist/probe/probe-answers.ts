@@ -12,7 +12,7 @@ import type { PingContext } from '../packets/pinger.ts';
 import { STREAM_PING_SHARE } from '../packets/pinger.ts';
 import { callHook, peerPort, requireBytes } from '../member-context.ts';
 import { endpointOf, isMember, suspectClaim } from '../members/member.ts';
-import type { Namesake } from '../push-pull/namesake.ts';
+import type { Namesake } from '../push-pull/name-conflict.ts';
 
 type Context = Uses<
   'config' | 'counters' | 'delegates' | 'local' | 'ports' | 'reachability' | 'table' | 'warn'

@@ -23,7 +23,7 @@ import { pushPullScaleMs } from '../members/formulas.ts';
 import type { MemberFacts, MemberRecord } from '../members/member.ts';
 import { isLivePeer, toMember } from '../members/member.ts';
 import { LocalRecords } from './local-records.ts';
-import type { Namesake } from './namesake.ts';
+import type { Namesake } from './name-conflict.ts';
 import { bucketCountFor } from './record-sums.ts';
 import type { PathOf } from '../claims/broadcast-claim.ts';
 import { asExchange } from '../claims/broadcast-claim.ts';
