@@ -31,7 +31,7 @@ import { ProbeAnswers } from './probe/probe-answers.ts';
 import { Prober } from './probe/probe.ts';
 import { BrokenLinks } from './probe/broken-links.ts';
 import { EarlySuspicions } from './probe/early-suspicions.ts';
-import { RollCall } from './probe/roll-call.ts';
+import { RollCall } from './probe/quorum-probe.ts';
 import { Namesake } from './push-pull/name-conflict.ts';
 import { PushPull } from './push-pull/push-pull.ts';
 import { createAnswerer } from './queries/answerer.ts';

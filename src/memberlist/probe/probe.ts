@@ -16,7 +16,7 @@ import type { EarlySuspicions } from './early-suspicions.ts';
 import type { PathSize } from './path-size.ts';
 import type { PingContext, StreamOutcome } from '../packets/pinger.ts';
 import { STREAM_PING_SHARE } from '../packets/pinger.ts';
-import type { RollCall } from './roll-call.ts';
+import type { RollCall } from './quorum-probe.ts';
 import { checkUdpBlocked } from './udp-blocked.ts';
 import { sendsNacks } from '../older/index.ts';
 
