@@ -24,7 +24,7 @@ import { chooseBindHost } from './config/choose-address.ts';
 import { OwnAddress } from './own-address.ts';
 import { Journal } from './queries/journal.ts';
 import { PacketSender } from './packets/packet-sender.ts';
-import { AddressHolders } from './probe/address-holders.ts';
+import { AddressHolders } from './probe/address-reuse.ts';
 import { PathSize } from './probe/path-size.ts';
 import { Pinger } from './packets/pinger.ts';
 import { ProbeAnswers } from './probe/probe-answers.ts';

@@ -11,7 +11,7 @@ import type { OwnAddress } from '../own-address.ts';
 import { SAFE_PACKET_BYTES } from '../packets/packet-sender.ts';
 import { isClosedPort } from '../health/refusals.ts';
 import { MissingNacks } from '../health/missing-nacks.ts';
-import type { AddressHolders } from './address-holders.ts';
+import type { AddressHolders } from './address-reuse.ts';
 import type { EarlySuspicions } from './early-suspicions.ts';
 import type { PathSize } from './path-size.ts';
 import type { PingContext, StreamOutcome } from '../packets/pinger.ts';
