@@ -22,7 +22,7 @@ import {
   hasSameContent,
   matchesRecord,
 } from '../members/precedence.ts';
-import { Absences } from './absences.ts';
+import { Absences } from './rejoin-notices.ts';
 import { CrashLoops } from './crash-loops.ts';
 import { FalsePositiveGuard } from './false-positives.ts';
 import { asExchange, ClaimBroadcaster } from './broadcast-claim.ts';
