@@ -11,7 +11,7 @@ import type { ListedNode } from './queries/member-list.ts';
 import { fetchMemberList, listedNode } from './queries/member-list.ts';
 import type { Presence } from './queries/presence-at.ts';
 import { presenceAt } from './queries/presence-at.ts';
-import { Disclaimers, sendDisclaimer } from './streams/disclaimer.ts';
+import { Disclaimers, sendDisclaimer } from './streams/cli-refusal-notice.ts';
 import type { AnswerLine, Query } from './delegates/query.ts';
 
 /** An empty name matches any node at the address. */

@@ -12,7 +12,7 @@ import {
 import type { Uses } from '../member-context.ts';
 import type { KeysContext } from '../keys/cluster-keys.ts';
 import { lackingKey } from '../keys/key-check.ts';
-import type { Disclaimers } from './disclaimer.ts';
+import type { Disclaimers } from './cli-refusal-notice.ts';
 import { GREETING } from './greeting.ts';
 import { MessageStream } from './message-stream.ts';
 

@@ -11,7 +11,7 @@ import type { Uses } from '../member-context.ts';
 import type { KeysContext } from '../keys/cluster-keys.ts';
 import { keyDatagramReader } from '../keys/key-stream.ts';
 import { asksForTime } from '../replay-guard.ts';
-import { isDisclaimer } from './disclaimer.ts';
+import { isDisclaimer } from './cli-refusal-notice.ts';
 import { withoutGreeting } from './greeting.ts';
 import { MessageStream } from './message-stream.ts';
 import { StreamAdmission } from './stream-admission.ts';

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
-import { sendDisclaimer } from '../../../src/memberlist/streams/disclaimer.ts';
+import { sendDisclaimer } from '../../../src/memberlist/streams/cli-refusal-notice.ts';
 import { MemoryFiles } from '../../../src/simulator/index.ts';
 import { KeyCluster } from '../../support/key-cluster.ts';
 import { NEW, OLD, R1 } from '../../support/key-events.ts';
