@@ -13,7 +13,7 @@ import type { Uses } from '../member-context.ts';
 import type { KeysContext } from '../keys/cluster-keys.ts';
 import { lackingKey } from '../keys/key-check.ts';
 import type { Disclaimers } from './cli-refusal-notice.ts';
-import { GREETING } from './greeting.ts';
+import { GREETING } from './other-service-prefix.ts';
 import { MessageStream } from './message-stream.ts';
 
 type Context = Uses<

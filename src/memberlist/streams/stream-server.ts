@@ -12,7 +12,7 @@ import type { KeysContext } from '../keys/cluster-keys.ts';
 import { keyDatagramReader } from '../keys/key-stream.ts';
 import { asksForTime } from '../replay-guard.ts';
 import { isDisclaimer } from './cli-refusal-notice.ts';
-import { withoutGreeting } from './greeting.ts';
+import { withoutGreeting } from './other-service-prefix.ts';
 import { MessageStream } from './message-stream.ts';
 import { StreamAdmission } from './stream-admission.ts';
 

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
-import { GREETING, withoutGreeting } from '../../../src/memberlist/streams/greeting.ts';
+import { GREETING, withoutGreeting } from '../../../src/memberlist/streams/other-service-prefix.ts';
 
 const HELLO = Buffer.from(GREETING).toString();
 
