@@ -7,7 +7,7 @@ import { untilGossiped } from './gossip/until-gossiped.ts';
 import { awaitedNeighbour, seedDoubts } from './join/bootstrap-blockers.ts';
 import type { ListOrigin } from './join/seed-source.ts';
 import { assertStreamSize } from './gossip/user-messages.ts';
-import type { LifeCycle } from './life-cycle.ts';
+import type { LifeCycle } from './open-state.ts';
 import { isMember } from './members/member.ts';
 import type { RecordWatcher } from './members/member-table.ts';
 import type { MemberSender } from './packets/packet-sender.ts';

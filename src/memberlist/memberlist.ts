@@ -28,7 +28,7 @@ import type { RotateKeyOptions } from './keys/rotate-key.ts';
 import { rotateKey } from './keys/rotate-key.ts';
 import type { KeyRotationResult } from './keys/rotation-driver.ts';
 import { MemberInternals } from './internals.ts';
-import { LifeCycle } from './life-cycle.ts';
+import { LifeCycle } from './open-state.ts';
 import { hookFailed, requireBytes } from './member-context.ts';
 import type { Member, MemberRecord } from './members/member.ts';
 import { isMember, toMember } from './members/member.ts';
