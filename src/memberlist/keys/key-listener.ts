@@ -2,7 +2,7 @@ import type { Address } from '../../runtime/index.ts';
 import type { KeyMessage } from '../key-state/key-state.ts';
 import { answersRequest } from '../key-state/key-state.ts';
 import { sendsOnlyRotatedKeys } from '../older/index.ts';
-import type { Envelope, KeyPost } from './key-post.ts';
+import type { Envelope, KeyPost } from './key-transport.ts';
 import type { KeyRenewal } from './key-renewal.ts';
 import type { KeyRequests } from './key-requests.ts';
 import type { Retirement } from './retirement.ts';

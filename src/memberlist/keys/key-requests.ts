@@ -2,7 +2,7 @@ import type { RingKey } from '../../codec/index.ts';
 import type { Address, Entropy, Timer } from '../../runtime/index.ts';
 import { sameAddress } from '../../runtime/index.ts';
 import type { Uses } from '../member-context.ts';
-import type { Envelope, KeyPost } from './key-post.ts';
+import type { Envelope, KeyPost } from './key-transport.ts';
 import type { KeyMessage } from '../key-state/key-state.ts';
 import { FIRST_REQUEST_TOKEN } from '../key-state/key-state.ts';
 import { requestSeals } from '../key-state/outgoing.ts';

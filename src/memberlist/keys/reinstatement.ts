@@ -5,7 +5,7 @@ import { primaryKey, without } from '../key-state/member-keys.ts';
 import type { Uses } from '../member-context.ts';
 import type { MemberRecord } from '../members/member.ts';
 import { isMember } from '../members/member.ts';
-import type { KeyPost } from './key-post.ts';
+import type { KeyPost } from './key-transport.ts';
 import { newToken } from './key-requests.ts';
 import type { SharedKeys } from './shared-keys.ts';
 

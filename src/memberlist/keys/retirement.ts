@@ -5,7 +5,7 @@ import type { Uses } from '../member-context.ts';
 import type { MemberRecord } from '../members/member.ts';
 import { isMember } from '../members/member.ts';
 import { isSameKey } from '../key-state/member-keys.ts';
-import type { KeyPost } from './key-post.ts';
+import type { KeyPost } from './key-transport.ts';
 import { newToken } from './key-requests.ts';
 import type { KeyMessage } from '../key-state/key-state.ts';
 import { holdsUpRetirement, retirementKey } from '../key-state/on-rotation.ts';

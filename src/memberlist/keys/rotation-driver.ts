@@ -6,7 +6,7 @@ import { listed } from '../warner.ts';
 import type { Uses } from '../member-context.ts';
 import type { MemberRecord } from '../members/member.ts';
 import { isMember } from '../members/member.ts';
-import type { KeyPost } from './key-post.ts';
+import type { KeyPost } from './key-transport.ts';
 import { isRetiring, MAX_ROTATION } from '../key-state/key-state.ts';
 import type { NewRotation } from '../key-state/on-rotation.ts';
 import { otherStepSeals, stepSeal } from '../key-state/outgoing.ts';
