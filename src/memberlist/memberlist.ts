@@ -23,7 +23,7 @@ import { assertStreamSize, queueBroadcast, resolveTarget } from './gossip/user-m
 import type { JoinTarget } from './join/join-targets.ts';
 import { createJoin } from './join/join.ts';
 import { openKeyFile } from './keys/key-file.ts';
-import { RingKeys } from './keys/ring-keys.ts';
+import { RingKeys } from './keys/keyring-api.ts';
 import type { RotateKeyOptions } from './keys/rotate-key.ts';
 import { rotateKey } from './keys/rotate-key.ts';
 import type { KeyRotationResult } from './keys/rotation-driver.ts';

@@ -11,7 +11,7 @@ import {
 import type { StoredKeys } from '../../src/memberlist/key-state/stored-keys.ts';
 import { parseKeyFile } from '../../src/memberlist/keys/key-file-text.ts';
 import { hearKeyMessage } from '../../src/memberlist/keys/key-listener.ts';
-import { RingKeys } from '../../src/memberlist/keys/ring-keys.ts';
+import { RingKeys } from '../../src/memberlist/keys/keyring-api.ts';
 import { SharedKeys } from '../../src/memberlist/keys/shared-keys.ts';
 import { randomBelow, SeededRandom } from '../../src/runtime/index.ts';
 

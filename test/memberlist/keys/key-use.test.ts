@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
 import { MESSAGE_TYPE } from '../../../src/codec/index.ts';
-import { RingKeys } from '../../../src/memberlist/keys/ring-keys.ts';
+import { RingKeys } from '../../../src/memberlist/keys/keyring-api.ts';
 import type { MemberRecord } from '../../../src/memberlist/members/member.ts';
 import type { Address } from '../../../src/runtime/index.ts';
 import { hostToBytes } from '../../../src/runtime/index.ts';
