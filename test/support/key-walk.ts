@@ -12,7 +12,7 @@ import type { StoredKeys } from '../../src/memberlist/key-state/stored-keys.ts';
 import { parseKeyFile } from '../../src/memberlist/keys/key-file-text.ts';
 import { hearKeyMessage } from '../../src/memberlist/keys/key-listener.ts';
 import { RingKeys } from '../../src/memberlist/keys/keyring-api.ts';
-import { SharedKeys } from '../../src/memberlist/keys/shared-keys.ts';
+import { SharedKeys } from '../../src/memberlist/keys/key-store.ts';
 import { randomBelow, SeededRandom } from '../../src/runtime/index.ts';
 
 /*

@@ -2,7 +2,7 @@ import type { Refusal } from '../../codec/index.ts';
 import type { Address, Timer } from '../../runtime/index.ts';
 import type { Uses } from '../member-context.ts';
 import type { KeyRequests } from './key-requests.ts';
-import type { SharedKeys } from './shared-keys.ts';
+import type { SharedKeys } from './key-store.ts';
 
 export type ForeignTrafficContext = Uses<
   'config' | 'endpoints' | 'ports' | 'reachability' | 'table' | 'warn'

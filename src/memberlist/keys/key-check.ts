@@ -5,7 +5,7 @@ import type { Uses } from '../member-context.ts';
 import type { MemberFacts } from '../members/member.ts';
 import { isSendable, namesOf, operatorKeys, without } from '../key-state/member-keys.ts';
 import { listsKeys } from '../older/index.ts';
-import type { SharedKeys } from './shared-keys.ts';
+import type { SharedKeys } from './key-store.ts';
 
 type Context = Uses<'config' | 'endpoints' | 'keyring'>;
 

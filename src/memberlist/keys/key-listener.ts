@@ -7,7 +7,7 @@ import type { KeyRenewal } from './key-renewal.ts';
 import type { KeyRequests } from './key-requests.ts';
 import type { Retirement } from './retirement.ts';
 import type { RotationDriver } from './rotation-driver.ts';
-import type { SharedKeys } from './shared-keys.ts';
+import type { SharedKeys } from './key-store.ts';
 
 interface Parts {
   readonly shared: SharedKeys;

@@ -1,7 +1,7 @@
 import type { Uses } from '../member-context.ts';
 import { randomKey } from './random-key.ts';
 import type { RotationDriver } from './rotation-driver.ts';
-import type { SharedKeys } from './shared-keys.ts';
+import type { SharedKeys } from './key-store.ts';
 
 type Context = Uses<'ports' | 'warn'>;
 

@@ -7,7 +7,7 @@ import type { KeyMessage } from '../key-state/key-state.ts';
 import { FIRST_REQUEST_TOKEN } from '../key-state/key-state.ts';
 import { requestSeals } from '../key-state/outgoing.ts';
 import { asksKeysByStream } from '../older/index.ts';
-import type { SharedKeys } from './shared-keys.ts';
+import type { SharedKeys } from './key-store.ts';
 
 type Context = Uses<'config' | 'counters' | 'ports' | 'table'>;
 

@@ -9,7 +9,7 @@ import { includesKey, usableKeys } from '../key-state/member-keys.ts';
 import { openingKeys } from '../key-state/outgoing.ts';
 import { readVersion1, sharesTime, writeVersion1 } from '../older/index.ts';
 import { sendOverStream } from './key-stream.ts';
-import type { SharedKeys } from './shared-keys.ts';
+import type { SharedKeys } from './key-store.ts';
 
 type Context = Uses<'config' | 'datedNonces' | 'ports' | 'replays'>;
 

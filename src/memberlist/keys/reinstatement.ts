@@ -7,7 +7,7 @@ import type { MemberRecord } from '../members/member.ts';
 import { isMember } from '../members/member.ts';
 import type { KeyPost } from './key-transport.ts';
 import { newToken } from './key-requests.ts';
-import type { SharedKeys } from './shared-keys.ts';
+import type { SharedKeys } from './key-store.ts';
 
 type Context = Uses<'ports' | 'table'> & {
   readonly rejoin: { readonly lost: { readonly size: number } };

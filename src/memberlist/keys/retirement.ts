@@ -10,7 +10,7 @@ import { newToken } from './key-requests.ts';
 import type { KeyMessage } from '../key-state/key-state.ts';
 import { holdsUpRetirement, retirementKey } from '../key-state/on-rotation.ts';
 import type { RotationDriver } from './rotation-driver.ts';
-import type { SharedKeys } from './shared-keys.ts';
+import type { SharedKeys } from './key-store.ts';
 
 type Context = Uses<'ports' | 'table'>;
 

@@ -11,7 +11,7 @@ import { isRetiring, MAX_ROTATION } from '../key-state/key-state.ts';
 import type { NewRotation } from '../key-state/on-rotation.ts';
 import { otherStepSeals, stepSeal } from '../key-state/outgoing.ts';
 import { sealForVersion1 } from '../older/index.ts';
-import type { SharedKeys } from './shared-keys.ts';
+import type { SharedKeys } from './key-store.ts';
 
 type Context = Uses<'delegates' | 'ports' | 'table' | 'warn'>;
 
