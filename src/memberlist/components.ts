@@ -15,7 +15,7 @@ import { Rejoin } from './join/rejoin.ts';
 import { SameHost } from './join/same-host.ts';
 import { SeedChecks } from './join/seed-checks.ts';
 import { SeedSurvey } from './join/seed-survey.ts';
-import { ClusterKeys } from './keys/cluster-keys.ts';
+import { ClusterKeys } from './keys/key-manager.ts';
 import type { SavedKeys } from './keys/key-file.ts';
 import { callHook, MemberContext, requireBytes } from './member-context.ts';
 import { aliveClaim } from './members/member.ts';

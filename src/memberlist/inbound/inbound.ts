@@ -15,7 +15,7 @@ import { CryptoError, GossipError } from '../../runtime/index.ts';
 import type { ClaimHandler } from '../claims/claims.ts';
 import type { Rejoin } from '../join/rejoin.ts';
 import type { Uses } from '../member-context.ts';
-import type { ClusterKeys } from '../keys/cluster-keys.ts';
+import type { ClusterKeys } from '../keys/key-manager.ts';
 import { PADDING_SEQ } from '../packets/acks.ts';
 import type { PathSize } from '../probe/path-size.ts';
 import type { PingContext } from '../packets/pinger.ts';

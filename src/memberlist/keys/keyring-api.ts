@@ -11,7 +11,7 @@ import {
 import type { KeyringCall } from '../key-state/on-call.ts';
 import type { Uses } from '../member-context.ts';
 import { isMember } from '../members/member.ts';
-import type { KeysContext } from './cluster-keys.ts';
+import type { KeysContext } from './key-manager.ts';
 
 type Context = Uses<'config' | 'endpoints' | 'keyring' | 'ports' | 'table' | 'warn'> & KeysContext;
 

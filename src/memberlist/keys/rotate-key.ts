@@ -10,7 +10,7 @@ import {
 } from '../../runtime/index.ts';
 import type { NewRotation } from '../key-state/on-rotation.ts';
 import type { Uses } from '../member-context.ts';
-import type { KeysContext } from './cluster-keys.ts';
+import type { KeysContext } from './key-manager.ts';
 import type { KeyRotationResult } from './rotation-driver.ts';
 import { randomKey } from './random-key.ts';
 import { listed } from '../warner.ts';

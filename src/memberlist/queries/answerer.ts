@@ -1,6 +1,6 @@
 import { sleep } from '../../runtime/index.ts';
 import type { Uses } from '../member-context.ts';
-import type { KeysContext } from '../keys/cluster-keys.ts';
+import type { KeysContext } from '../keys/key-manager.ts';
 import { newRotation } from '../keys/rotate-key.ts';
 import type { AskContext } from './ask-member.ts';
 import { askMember } from './ask-member.ts';

@@ -10,7 +10,7 @@ import {
   TransportError,
 } from '../../runtime/index.ts';
 import type { Uses } from '../member-context.ts';
-import type { KeysContext } from '../keys/cluster-keys.ts';
+import type { KeysContext } from '../keys/key-manager.ts';
 import { lackingKey } from '../keys/key-check.ts';
 import type { Disclaimers } from './cli-refusal-notice.ts';
 import { GREETING } from './other-service-prefix.ts';

@@ -8,7 +8,7 @@ import type {
 } from '../../runtime/index.ts';
 import { CodecError, CryptoError, isInternalError, StateError } from '../../runtime/index.ts';
 import type { Uses } from '../member-context.ts';
-import type { KeysContext } from '../keys/cluster-keys.ts';
+import type { KeysContext } from '../keys/key-manager.ts';
 import { keyDatagramReader } from '../keys/key-stream.ts';
 import { asksForTime } from '../replay-guard.ts';
 import { isDisclaimer } from './cli-refusal-notice.ts';
