@@ -9,7 +9,7 @@ import {
   includesKey,
   operatorKeys,
   primaryKey,
-} from '../../src/memberlist/key-state/member-keys.ts';
+} from '../../src/memberlist/key-state/state.ts';
 import { holdsUpRetirement, retirementKey } from '../../src/memberlist/key-state/on-rotation.ts';
 import {
   newsSeals,

@@ -2,7 +2,7 @@ import type { RingKey } from '../../src/codec/index.ts';
 import { ringKeyOf, toHex } from '../../src/codec/index.ts';
 import type { KeyMessage } from '../../src/memberlist/key-state/key-state.ts';
 import { FIRST_REQUEST_TOKEN } from '../../src/memberlist/key-state/key-state.ts';
-import type { MemberKeys, Moment } from '../../src/memberlist/key-state/member-keys.ts';
+import type { MemberKeys, Moment } from '../../src/memberlist/key-state/state.ts';
 import {
   admittingKeys,
   decryptingKeys,
@@ -14,7 +14,7 @@ import {
   NO_KEYS,
   primaryKey,
   without,
-} from '../../src/memberlist/key-state/member-keys.ts';
+} from '../../src/memberlist/key-state/state.ts';
 import type { KeyEvent, Outcome } from '../../src/memberlist/key-state/next-keys.ts';
 import { nextKeys } from '../../src/memberlist/key-state/next-keys.ts';
 import { messageOf, openingKeys, storedOf } from '../../src/memberlist/key-state/outgoing.ts';

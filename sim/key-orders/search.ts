@@ -4,7 +4,7 @@ import {
   includesKey,
   isRevoked,
   usableKeys,
-} from '../../src/memberlist/key-state/member-keys.ts';
+} from '../../src/memberlist/key-state/state.ts';
 import { retirementKey } from '../../src/memberlist/key-state/on-rotation.ts';
 import { ask, calm, sendStep, stepSeals, tell } from './exchanges.ts';
 import type { Rules, Way } from './model.ts';

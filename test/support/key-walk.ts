@@ -7,7 +7,7 @@ import {
   keysWith,
   operatorKeys,
   usableKeys,
-} from '../../src/memberlist/key-state/member-keys.ts';
+} from '../../src/memberlist/key-state/state.ts';
 import type { StoredKeys } from '../../src/memberlist/key-state/stored-keys.ts';
 import { parseKeyFile } from '../../src/memberlist/keys/key-file-text.ts';
 import { hearKeyMessage } from '../../src/memberlist/keys/key-listener.ts';

@@ -2,7 +2,7 @@ import type { RingKey } from '../../codec/index.ts';
 import { equalBytes } from '../../codec/index.ts';
 import type { Inventory, KeyView, NamedKey } from './key-state.ts';
 import { compareRotations, isRetiring, isUnderWay } from './key-state.ts';
-import type { MemberKeys, Moment } from './member-keys.ts';
+import type { MemberKeys, Moment } from './state.ts';
 import {
   targetKey,
   decryptingKeys,
@@ -19,7 +19,7 @@ import {
   roleOf,
   usableKeys,
   without,
-} from './member-keys.ts';
+} from './state.ts';
 import {
   allowSending,
   expose,

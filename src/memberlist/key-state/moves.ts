@@ -4,7 +4,7 @@ import type { Revocations } from './key-state.ts';
 import { isUnderWay, newest } from './key-state.ts';
 import type { KeyCause, KeyRole } from './key-table.ts';
 import { nextRole } from './key-table.ts';
-import type { HeldKey, MemberKeys, Moment } from './member-keys.ts';
+import type { HeldKey, MemberKeys, Moment } from './state.ts';
 import {
   targetKey,
   credibleCount,
@@ -20,7 +20,7 @@ import {
   roleOf,
   usableKeys,
   without,
-} from './member-keys.ts';
+} from './state.ts';
 
 /*
  * The small changes of which every event is made. Only this file writes `held`, `revocations` and `ring`.

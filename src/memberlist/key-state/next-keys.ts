@@ -1,6 +1,6 @@
 import type { RingKey } from '../../codec/index.ts';
-import type { MemberKeys, Moment } from './member-keys.ts';
-import { isSendable } from './member-keys.ts';
+import type { MemberKeys, Moment } from './state.ts';
+import { isSendable } from './state.ts';
 import { addToRing, expose, leaveFile, settle } from './moves.ts';
 import type { KeyringCall } from './on-call.ts';
 import { onCall } from './on-call.ts';

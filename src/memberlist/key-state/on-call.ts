@@ -1,6 +1,6 @@
 import type { RingKey } from '../../codec/index.ts';
 import { isUnderWay } from './key-state.ts';
-import type { MemberKeys, Moment } from './member-keys.ts';
+import type { MemberKeys, Moment } from './state.ts';
 import {
   includesKey,
   isSameKey,
@@ -8,7 +8,7 @@ import {
   primaryKey,
   usableKeys,
   without,
-} from './member-keys.ts';
+} from './state.ts';
 import { leaveFile, move, putFirst, setRing, settle } from './moves.ts';
 import { abandon, enter, revokeOutsideRing } from './on-rotation.ts';
 

@@ -1,6 +1,6 @@
 import type { RingKey } from '../../codec/index.ts';
 import { compareRotations, isUnderWay } from './key-state.ts';
-import type { MemberKeys, Moment } from './member-keys.ts';
+import type { MemberKeys, Moment } from './state.ts';
 import {
   targetKey,
   includesKey,
@@ -11,7 +11,7 @@ import {
   primaryKey,
   roleOf,
   without,
-} from './member-keys.ts';
+} from './state.ts';
 import { move, putFirst, settle } from './moves.ts';
 import { onCall } from './on-call.ts';
 import { begin, hurry, stop } from './on-rotation.ts';

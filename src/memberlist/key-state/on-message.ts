@@ -8,7 +8,7 @@ import {
   isUnderWay,
   lineageName,
 } from './key-state.ts';
-import type { MemberKeys, Moment } from './member-keys.ts';
+import type { MemberKeys, Moment } from './state.ts';
 import {
   admittingKeys,
   targetKey,
@@ -22,7 +22,7 @@ import {
   operatorKeys,
   primaryKey,
   roleOf,
-} from './member-keys.ts';
+} from './state.ts';
 import { addFetchedToRing, addToRing, allowSending, setRing, settle } from './moves.ts';
 import { hurry, outbid } from './on-rotation.ts';
 import { returnToFile } from './on-start.ts';

@@ -9,7 +9,7 @@ import {
   MAX_ROTATION,
   newest,
 } from './key-state.ts';
-import type { MemberKeys, Moment } from './member-keys.ts';
+import type { MemberKeys, Moment } from './state.ts';
 import {
   admittingKeys,
   targetKey,
@@ -22,7 +22,7 @@ import {
   operatorKeys,
   primaryKey,
   without,
-} from './member-keys.ts';
+} from './state.ts';
 import { addToRing, allowSending, markNarrow, move, setRing, settle } from './moves.ts';
 
 /*

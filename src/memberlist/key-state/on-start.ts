@@ -1,6 +1,6 @@
 import type { RingKey } from '../../codec/index.ts';
 import { isUnderWay, NO_ROTATION } from './key-state.ts';
-import type { MemberKeys, Moment } from './member-keys.ts';
+import type { MemberKeys, Moment } from './state.ts';
 import {
   admittingKeys,
   includesKey,
@@ -11,7 +11,7 @@ import {
   operatorKeys,
   primaryKey,
   without,
-} from './member-keys.ts';
+} from './state.ts';
 import {
   allowSending,
   expose,

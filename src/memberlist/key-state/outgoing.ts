@@ -7,7 +7,7 @@ import {
   MAX_SENT_REVOCATIONS,
   newest,
 } from './key-state.ts';
-import type { MemberKeys, Moment } from './member-keys.ts';
+import type { MemberKeys, Moment } from './state.ts';
 import {
   admittingKeys,
   targetKey,
@@ -23,7 +23,7 @@ import {
   primaryKey,
   usableKeys,
   without,
-} from './member-keys.ts';
+} from './state.ts';
 import { retirementKey } from './on-rotation.ts';
 import type { StoredKeys } from './stored-keys.ts';
 

@@ -3,7 +3,7 @@ import { toHex } from '../../codec/index.ts';
 import type { Address } from '../../runtime/index.ts';
 import type { Uses } from '../member-context.ts';
 import type { MemberFacts } from '../members/member.ts';
-import { isSendable, namesOf, operatorKeys, without } from '../key-state/member-keys.ts';
+import { isSendable, namesOf, operatorKeys, without } from '../key-state/state.ts';
 import { listsKeys } from '../older/index.ts';
 import type { SharedKeys } from './key-store.ts';
 

@@ -1,7 +1,7 @@
 import type { RingKey } from '../../codec/index.ts';
 import { toHex } from '../../codec/index.ts';
 import type { Uses } from '../member-context.ts';
-import { includesKey } from '../key-state/member-keys.ts';
+import { includesKey } from '../key-state/state.ts';
 
 /**
  * Logs keys to a file, one line of lower-case hex each, so that captured traffic can be decrypted for

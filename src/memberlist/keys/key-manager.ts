@@ -7,7 +7,7 @@ import {
   includesKey,
   isRevoked,
   operatorKeys,
-} from '../key-state/member-keys.ts';
+} from '../key-state/state.ts';
 import { newsSeals } from '../key-state/outgoing.ts';
 import type { Uses } from '../member-context.ts';
 import type { MemberRecord } from '../members/member.ts';

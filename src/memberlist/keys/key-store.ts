@@ -1,7 +1,7 @@
 import type { RingKey } from '../../codec/index.ts';
 import type { KeyMessage } from '../key-state/key-state.ts';
 import { isUnderWay } from '../key-state/key-state.ts';
-import type { MemberKeys, Moment } from '../key-state/member-keys.ts';
+import type { MemberKeys, Moment } from '../key-state/state.ts';
 import {
   admittingKeys,
   decryptingKeys,
@@ -12,7 +12,7 @@ import {
   NO_KEYS,
   operatorKeys,
   without,
-} from '../key-state/member-keys.ts';
+} from '../key-state/state.ts';
 import type { KeyEvent, Outcome } from '../key-state/next-keys.ts';
 import { nextKeys } from '../key-state/next-keys.ts';
 import type { Start } from '../key-state/on-start.ts';

@@ -5,7 +5,7 @@ import type { Uses } from '../member-context.ts';
 import { decodeKeyBody, encodeKeyBody, isKeyBody } from '../key-state/key-body.ts';
 import type { KeyMessage } from '../key-state/key-state.ts';
 import { answersRequest } from '../key-state/key-state.ts';
-import { includesKey, usableKeys } from '../key-state/member-keys.ts';
+import { includesKey, usableKeys } from '../key-state/state.ts';
 import { openingKeys } from '../key-state/outgoing.ts';
 import { readVersion1, sharesTime, writeVersion1 } from '../older/index.ts';
 import { sendOverStream } from './key-stream.ts';

@@ -7,7 +7,7 @@ import {
   isSameKey,
   isSameList,
   namesOf,
-} from '../key-state/member-keys.ts';
+} from '../key-state/state.ts';
 import type { KeyringCall } from '../key-state/on-call.ts';
 import type { Uses } from '../member-context.ts';
 import { isMember } from '../members/member.ts';

@@ -1,8 +1,8 @@
 import type { RingKey } from '../../codec/index.ts';
 import { ringKeyOf } from '../../codec/index.ts';
 import type { Entropy } from '../../runtime/index.ts';
-import type { MemberKeys } from '../key-state/member-keys.ts';
-import { primaryKey } from '../key-state/member-keys.ts';
+import type { MemberKeys } from '../key-state/state.ts';
+import { primaryKey } from '../key-state/state.ts';
 
 /** Returns a random key that is as long as the member's primary key. */
 export function randomKey(entropy: Entropy, keys: MemberKeys): RingKey {

@@ -4,7 +4,7 @@ import { randomFraction } from '../../runtime/index.ts';
 import type { Uses } from '../member-context.ts';
 import type { MemberRecord } from '../members/member.ts';
 import { isMember } from '../members/member.ts';
-import { isSameKey } from '../key-state/member-keys.ts';
+import { isSameKey } from '../key-state/state.ts';
 import type { KeyPost } from './key-transport.ts';
 import { newToken } from './key-requests.ts';
 import type { KeyMessage } from '../key-state/key-state.ts';

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
 import { compareSides } from '../../../src/memberlist/key-state/key-state.ts';
-import { decryptingKeys, roleOf } from '../../../src/memberlist/key-state/member-keys.ts';
+import { decryptingKeys, roleOf } from '../../../src/memberlist/key-state/state.ts';
 import {
   ADVANCE,
   after,

@@ -7,8 +7,8 @@ import { decodeKeyBody, encodeKeyBody } from '../../../src/memberlist/key-state/
 import type { KeyMessage } from '../../../src/memberlist/key-state/key-state.ts';
 import type { KeyCause, KeyRole } from '../../../src/memberlist/key-state/key-table.ts';
 import { KEY_ROLES } from '../../../src/memberlist/key-state/key-table.ts';
-import type { MemberKeys } from '../../../src/memberlist/key-state/member-keys.ts';
-import { includesKey, NO_KEYS, roleOf } from '../../../src/memberlist/key-state/member-keys.ts';
+import type { MemberKeys } from '../../../src/memberlist/key-state/state.ts';
+import { includesKey, NO_KEYS, roleOf } from '../../../src/memberlist/key-state/state.ts';
 import { allowSending, move } from '../../../src/memberlist/key-state/moves.ts';
 import type { KeyEvent } from '../../../src/memberlist/key-state/next-keys.ts';
 import { nextKeys } from '../../../src/memberlist/key-state/next-keys.ts';

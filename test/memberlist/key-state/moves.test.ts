@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
 import { MAX_SENT_REVOCATIONS } from '../../../src/memberlist/key-state/key-state.ts';
-import { isRevoked, operatorKeys } from '../../../src/memberlist/key-state/member-keys.ts';
+import { isRevoked, operatorKeys } from '../../../src/memberlist/key-state/state.ts';
 import { after, hear, keyOf, NEW, OLD, start, toldRevoked } from '../../support/key-events.ts';
 
 test("the key that the operator chose stays the operator's first when the old key is removed", () => {

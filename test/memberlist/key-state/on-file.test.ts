@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
-import type { MemberKeys } from '../../../src/memberlist/key-state/member-keys.ts';
-import { operatorKeys } from '../../../src/memberlist/key-state/member-keys.ts';
+import type { MemberKeys } from '../../../src/memberlist/key-state/state.ts';
+import { operatorKeys } from '../../../src/memberlist/key-state/state.ts';
 import type { Outcome } from '../../../src/memberlist/key-state/next-keys.ts';
 import { nextKeys } from '../../../src/memberlist/key-state/next-keys.ts';
 import {

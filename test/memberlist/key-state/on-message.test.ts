@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
-import { decryptingKeys, roleOf } from '../../../src/memberlist/key-state/member-keys.ts';
+import { decryptingKeys, roleOf } from '../../../src/memberlist/key-state/state.ts';
 import { requestSeals } from '../../../src/memberlist/key-state/outgoing.ts';
 import {
   after,

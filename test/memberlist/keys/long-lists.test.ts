@@ -4,7 +4,7 @@ import { test } from 'node:test';
 import { ringKeyOf } from '../../../src/codec/index.ts';
 import type { RingKey } from '../../../src/codec/index.ts';
 import type { KeyCause } from '../../../src/memberlist/key-state/key-table.ts';
-import { NO_KEYS } from '../../../src/memberlist/key-state/member-keys.ts';
+import { NO_KEYS } from '../../../src/memberlist/key-state/state.ts';
 import { allowSending, move } from '../../../src/memberlist/key-state/moves.ts';
 import { onStart } from '../../../src/memberlist/key-state/on-start.ts';
 import { randomBelow, sample, SeededRandom } from '../../../src/runtime/index.ts';
