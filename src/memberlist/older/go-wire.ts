@@ -3,7 +3,7 @@ import { wireStreamLimits } from '../../codec/index.ts';
 import type { Address } from '../../runtime/index.ts';
 import type { MemberlistConfig } from '../config/config.ts';
 import type { EndpointIndex } from '../members/endpoint-index.ts';
-import { watchKeyWear } from './key-wear.ts';
+import { watchKeyWear } from './nonce-budget.ts';
 import { maxVersionOf } from './peers.ts';
 
 /*
