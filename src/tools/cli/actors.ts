@@ -23,7 +23,7 @@ import type { Change } from './change.ts';
 import type { Merged, MergedTable } from './copies.ts';
 import { mergeCopies } from './copies.ts';
 import { EXIT, Failure } from './failure.ts';
-import type { Sight } from './sight.ts';
+import type { Sight } from './cluster-view.ts';
 import type { Scratch } from './spool.ts';
 import { countForExpiring } from './older/index.ts';
 

@@ -2,7 +2,7 @@ import type { Terminal } from '../../runtime/index.ts';
 import type { Cluster } from './connect.ts';
 import type { Secrets } from './keys.ts';
 import type { FlagName, Options } from './options.ts';
-import type { Sight } from './sight.ts';
+import type { Sight } from './cluster-view.ts';
 
 /** The inputs of a command. */
 export interface CommandContext {

@@ -32,7 +32,7 @@ import { followKeys } from './key-follower.ts';
 import { readSecrets } from './keys.ts';
 import type { Options } from './options.ts';
 import { readOptions, refusePort } from './options.ts';
-import { Sight } from './sight.ts';
+import { Sight } from './cluster-view.ts';
 
 const COMMANDS: ReadonlyMap<string, Command> = new Map([
   ['status', status],
