@@ -1,7 +1,7 @@
 import type { ListedNode, MemberQueries } from '../../memberlist/index.ts';
 import type { Address } from '../../runtime/index.ts';
 import { formatAddress, GossipError } from '../../runtime/index.ts';
-import { HearsayBook } from './hearsay.ts';
+import { HearsayBook } from './indirect-reports.ts';
 import type { MemberList } from './search.ts';
 import { fetchList, search } from './search.ts';
 import type { SilentSeed, Survey } from './surveyed.ts';
