@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { Readable } from 'node:stream';
 
-import { LockLines } from '../../../src/coordination/leadership/lock-lines.ts';
+import { LockLines } from '../../../src/coordination/leadership/lock-queue.ts';
 import { Tasks } from '../../../src/coordination/leadership/tasks.ts';
 import { collectGarbage } from '../../support/garbage.ts';
 import { slow } from '../../support/slow.ts';
