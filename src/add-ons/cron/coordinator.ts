@@ -9,7 +9,7 @@ import {
 } from '../../runtime/index.ts';
 import type { Call, Run } from './calls.ts';
 import { exactCall, movedTo, nextAfter, SECOND_MS, timedCall } from './calls.ts';
-import { Claims, CLAIMS_TABLE, MAX_TASK_LENGTH, MAX_TASKS } from './claims.ts';
+import { Claims, CLAIMS_TABLE, MAX_TASK_LENGTH, MAX_TASKS } from './run-reservations.ts';
 import type { Task } from './tasks.ts';
 import { Tasks } from './tasks.ts';
 import { isTurnOf } from './older/index.ts';

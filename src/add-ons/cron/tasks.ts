@@ -1,7 +1,7 @@
 import type { AddOnReport, Network, Table } from '../../networkdb/index.ts';
 import { utf8 } from '../../networkdb/index.ts';
 import type { Call } from './calls.ts';
-import { MAX_TASKS } from './claims.ts';
+import { MAX_TASKS } from './run-reservations.ts';
 
 /*
  * The tasks that this member schedules. It lists them in a table from their first call on, so that a takeover need
