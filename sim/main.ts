@@ -1,5 +1,5 @@
 import { boardCommand } from './framework/board-command.ts';
-import { BOARDS } from './boards/index.ts';
+import { BOARDS } from './experiments/index.ts';
 import type { Command } from '../testkit/report/command.ts';
 import { InputError, readValues, UsageError } from '../testkit/report/command.ts';
 import { agents } from './commands/agents.ts';

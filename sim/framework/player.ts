@@ -1,4 +1,4 @@
-import { BOARDS } from '../boards/index.ts';
+import { BOARDS } from '../experiments/index.ts';
 import { InputError } from '../../testkit/report/command.ts';
 import type { PlayAnswer, PlayOrder, PlayWord } from './players.ts';
 import { TOLD_EACH_MS } from './players.ts';

@@ -11,11 +11,11 @@ import {
   MESSAGE_TYPE,
   wrapGossip,
 } from '../../src/codec/index.ts';
-import { delivery } from '../../sim/boards/delivery/index.ts';
-import { goTableSends } from '../../sim/boards/delivery/model.ts';
-import type { DeliveryInput, DeliveryOutcome } from '../../sim/boards/delivery/play.ts';
-import { CopyCount, playDelivery } from '../../sim/boards/delivery/play.ts';
-import { deliveryReport } from '../../sim/boards/delivery/report.ts';
+import { delivery } from '../../sim/experiments/delivery/index.ts';
+import { goTableSends } from '../../sim/experiments/delivery/model.ts';
+import type { DeliveryInput, DeliveryOutcome } from '../../sim/experiments/delivery/play.ts';
+import { CopyCount, playDelivery } from '../../sim/experiments/delivery/play.ts';
+import { deliveryReport } from '../../sim/experiments/delivery/report.ts';
 import { shareOf } from '../../testkit/report/statistics.ts';
 import { histogramMean } from '../../sim/tables/histogram.ts';
 import { quantileInterval } from '../../sim/tables/interval.ts';

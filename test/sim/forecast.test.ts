@@ -6,19 +6,19 @@ import { test } from 'node:test';
 
 import { tasksOf } from '../../sim/framework/board-command.ts';
 import { InputError } from '../../testkit/report/command.ts';
-import type { PlainOptions } from '../../sim/boards/forecast/config.ts';
+import type { PlainOptions } from '../../sim/experiments/forecast/config.ts';
 import {
   configOf,
   readOptions,
   sharedOptions,
   withProfile,
   withChanges,
-} from '../../sim/boards/forecast/config.ts';
-import { hintsFor } from '../../sim/boards/forecast/hints.ts';
-import { forecast } from '../../sim/boards/forecast/index.ts';
-import type { ForecastInput } from '../../sim/boards/forecast/play.ts';
-import { playForecast } from '../../sim/boards/forecast/play.ts';
-import { forecastReport } from '../../sim/boards/forecast/report.ts';
+} from '../../sim/experiments/forecast/config.ts';
+import { hintsFor } from '../../sim/experiments/forecast/hints.ts';
+import { forecast } from '../../sim/experiments/forecast/index.ts';
+import type { ForecastInput } from '../../sim/experiments/forecast/play.ts';
+import { playForecast } from '../../sim/experiments/forecast/play.ts';
+import { forecastReport } from '../../sim/experiments/forecast/report.ts';
 import { MemberCluster } from '../../sim/clusters/member-cluster.ts';
 import { slow } from '../support/slow.ts';
 

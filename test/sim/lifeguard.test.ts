@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
-import { countFalseAlarms, playDistress } from '../../sim/boards/lifeguard/distress.ts';
-import { playCrash } from '../../sim/boards/lifeguard/crash.ts';
-import { lifeguard } from '../../sim/boards/lifeguard/index.ts';
+import { countFalseAlarms, playDistress } from '../../sim/experiments/lifeguard/distress.ts';
+import { playCrash } from '../../sim/experiments/lifeguard/crash.ts';
+import { lifeguard } from '../../sim/experiments/lifeguard/index.ts';
 import { UsageError } from '../../testkit/report/command.ts';
 import type { ClusterEvent } from '../../sim/clusters/member-cluster.ts';
 import { slow } from '../support/slow.ts';

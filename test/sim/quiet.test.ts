@@ -1,11 +1,11 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
-import type { QuietInput, QuietOutcome } from '../../sim/boards/quiet/play.ts';
-import { playQuiet } from '../../sim/boards/quiet/play.ts';
-import { quiet } from '../../sim/boards/quiet/index.ts';
+import type { QuietInput, QuietOutcome } from '../../sim/experiments/quiet/play.ts';
+import { playQuiet } from '../../sim/experiments/quiet/play.ts';
+import { quiet } from '../../sim/experiments/quiet/index.ts';
 import { entryBytes } from '../../sim/tables/entries.ts';
-import { quietReport } from '../../sim/boards/quiet/report.ts';
+import { quietReport } from '../../sim/experiments/quiet/report.ts';
 import { slow } from '../support/slow.ts';
 
 const cluster = async (wire: QuietInput['wire']): Promise<QuietOutcome> =>

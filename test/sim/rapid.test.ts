@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
-import { countRemovals, playFault } from '../../sim/boards/rapid/faults.ts';
-import { rapid } from '../../sim/boards/rapid/index.ts';
-import { playStartup } from '../../sim/boards/rapid/startup.ts';
+import { countRemovals, playFault } from '../../sim/experiments/rapid/faults.ts';
+import { rapid } from '../../sim/experiments/rapid/index.ts';
+import { playStartup } from '../../sim/experiments/rapid/startup.ts';
 import { UsageError } from '../../testkit/report/command.ts';
 import type { ClusterEvent } from '../../sim/clusters/member-cluster.ts';
 import { slow } from '../support/slow.ts';

@@ -6,7 +6,7 @@ import type { TestContext } from 'node:test';
 import { test } from 'node:test';
 
 import type { Plain } from '../../../sim/framework/board.ts';
-import { forecast } from '../../../sim/boards/forecast/index.ts';
+import { forecast } from '../../../sim/experiments/forecast/index.ts';
 import { InputError } from '../../../testkit/report/command.ts';
 import { KeptOutcomes } from '../../../sim/framework/kept-outcomes.ts';
 

@@ -8,11 +8,11 @@ import type { TestContext } from 'node:test';
 import { test } from 'node:test';
 
 import { boardCommand, tasksOf } from '../../../sim/framework/board-command.ts';
-import { delivery } from '../../../sim/boards/delivery/index.ts';
-import { BOARDS } from '../../../sim/boards/index.ts';
-import { lifeguard } from '../../../sim/boards/lifeguard/index.ts';
+import { delivery } from '../../../sim/experiments/delivery/index.ts';
+import { BOARDS } from '../../../sim/experiments/index.ts';
+import { lifeguard } from '../../../sim/experiments/lifeguard/index.ts';
 import type { Board } from '../../../sim/framework/board.ts';
-import { rapid } from '../../../sim/boards/rapid/index.ts';
+import { rapid } from '../../../sim/experiments/rapid/index.ts';
 import { numberOf, readValues, UsageError } from '../../../testkit/report/command.ts';
 import { slow } from '../../support/slow.ts';
 import { NEEDS_UNIX } from '../../support/systems.ts';

@@ -2,10 +2,10 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
 import type { Board, Plain, Task } from '../../../sim/framework/board.ts';
-import { forecast } from '../../../sim/boards/forecast/index.ts';
-import { delivery } from '../../../sim/boards/delivery/index.ts';
-import { quiet } from '../../../sim/boards/quiet/index.ts';
-import { rapid } from '../../../sim/boards/rapid/index.ts';
+import { forecast } from '../../../sim/experiments/forecast/index.ts';
+import { delivery } from '../../../sim/experiments/delivery/index.ts';
+import { quiet } from '../../../sim/experiments/quiet/index.ts';
+import { rapid } from '../../../sim/experiments/rapid/index.ts';
 import { InputError } from '../../../testkit/report/command.ts';
 import { playAll } from '../../../sim/framework/players.ts';
 import { nowAndThen } from '../../../sim/framework/telling.ts';
