@@ -1,4 +1,4 @@
-import type { Board } from '../framework/board.ts';
+import type { Board } from '../framework/experiment.ts';
 import { delivery } from './delivery/index.ts';
 import { forecast } from './forecast/index.ts';
 import { lifeguard } from './lifeguard/index.ts';

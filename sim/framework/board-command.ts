@@ -1,6 +1,6 @@
 import { availableParallelism } from 'node:os';
 
-import type { Board, Plain, Task } from './board.ts';
+import type { Board, Plain, Task } from './experiment.ts';
 import type { Command, CommandValues } from '../../testkit/report/command.ts';
 import { numberOf, UsageError } from '../../testkit/report/command.ts';
 import { KeptOutcomes } from './kept-outcomes.ts';

@@ -1,6 +1,6 @@
 import { appendFileSync, existsSync, readFileSync, truncateSync } from 'node:fs';
 
-import type { Plain, Task } from './board.ts';
+import type { Plain, Task } from './experiment.ts';
 import { InputError } from '../../testkit/report/command.ts';
 import { mustBeWritable } from '../../testkit/report/files.ts';
 

@@ -2,7 +2,7 @@ import type { ChildProcess } from 'node:child_process';
 import { fork } from 'node:child_process';
 import { fileURLToPath } from 'node:url';
 
-import type { Board, Plain, Task } from './board.ts';
+import type { Board, Plain, Task } from './experiment.ts';
 import { InputError } from '../../testkit/report/command.ts';
 import { nowAndThen } from './telling.ts';
 

@@ -1,4 +1,4 @@
-import type { Board, Plain, Task } from '../../framework/board.ts';
+import type { Board, Plain, Task } from '../../framework/experiment.ts';
 import type { CommandValues } from '../../../testkit/report/command.ts';
 import { numberOf, numbersOf, UsageError } from '../../../testkit/report/command.ts';
 import type { Tell } from '../../framework/telling.ts';

@@ -5,7 +5,7 @@ import type { NetworkDBConfig, NetworkDBOptions } from '../../../src/networkdb/i
 import { resolveNetworkDBConfig } from '../../../src/networkdb/index.ts';
 import type { ConfigError } from '../../../src/runtime/index.ts';
 import { fileText, parseJson } from '../../../src/runtime/index.ts';
-import type { Plain } from '../../framework/board.ts';
+import type { Plain } from '../../framework/experiment.ts';
 import { InputError } from '../../../testkit/report/command.ts';
 
 /*

@@ -1,6 +1,6 @@
 import { basename } from 'node:path';
 
-import type { Board, Plain, Task } from '../../framework/board.ts';
+import type { Board, Plain, Task } from '../../framework/experiment.ts';
 import type { CommandValues } from '../../../testkit/report/command.ts';
 import { numberOf } from '../../../testkit/report/command.ts';
 import type { Tell } from '../../framework/telling.ts';

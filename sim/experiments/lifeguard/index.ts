@@ -1,4 +1,4 @@
-import type { Board, Plain } from '../../framework/board.ts';
+import type { Board, Plain } from '../../framework/experiment.ts';
 import type { Tell } from '../../framework/telling.ts';
 import type { CrashInput } from './crash.ts';
 import { playCrash } from './crash.ts';

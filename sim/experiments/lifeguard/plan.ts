@@ -1,4 +1,4 @@
-import type { Task } from '../../framework/board.ts';
+import type { Task } from '../../framework/experiment.ts';
 import type { CommandValues } from '../../../testkit/report/command.ts';
 import { numberOf, numbersOf, UsageError } from '../../../testkit/report/command.ts';
 import { configurationOf, CONFIGURATIONS } from './configurations.ts';

@@ -1,4 +1,4 @@
-import type { Plain, Task } from '../../framework/board.ts';
+import type { Plain, Task } from '../../framework/experiment.ts';
 import type { Aim, Cell, Report, ReportTable } from '../../../testkit/report/report.ts';
 import type { Share } from '../../../testkit/report/statistics.ts';
 import { ratioOfSums } from '../../../testkit/report/statistics.ts';

@@ -1,5 +1,5 @@
 import { pushPullScaleMs } from '../../../src/memberlist/index.ts';
-import type { Board, Plain, Task } from '../../framework/board.ts';
+import type { Board, Plain, Task } from '../../framework/experiment.ts';
 import type { CommandValues } from '../../../testkit/report/command.ts';
 import { numberOf, numbersOf } from '../../../testkit/report/command.ts';
 import type { Tell } from '../../framework/telling.ts';

@@ -1,4 +1,4 @@
-import type { Plain, Task } from '../../framework/board.ts';
+import type { Plain, Task } from '../../framework/experiment.ts';
 import type { Aim, Cell, Plot, Report, ReportTable } from '../../../testkit/report/report.ts';
 import { verdict } from '../../../testkit/report/report.ts';
 import type { FaultInput, FaultKind, FaultOutcome } from './faults.ts';

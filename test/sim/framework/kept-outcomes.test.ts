@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import type { TestContext } from 'node:test';
 import { test } from 'node:test';
 
-import type { Plain } from '../../../sim/framework/board.ts';
+import type { Plain } from '../../../sim/framework/experiment.ts';
 import { forecast } from '../../../sim/experiments/forecast/index.ts';
 import { InputError } from '../../../testkit/report/command.ts';
 import { KeptOutcomes } from '../../../sim/framework/kept-outcomes.ts';

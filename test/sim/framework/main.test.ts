@@ -11,7 +11,7 @@ import { boardCommand, tasksOf } from '../../../sim/framework/board-command.ts';
 import { delivery } from '../../../sim/experiments/delivery/index.ts';
 import { BOARDS } from '../../../sim/experiments/index.ts';
 import { lifeguard } from '../../../sim/experiments/lifeguard/index.ts';
-import type { Board } from '../../../sim/framework/board.ts';
+import type { Board } from '../../../sim/framework/experiment.ts';
 import { rapid } from '../../../sim/experiments/rapid/index.ts';
 import { numberOf, readValues, UsageError } from '../../../testkit/report/command.ts';
 import { slow } from '../../support/slow.ts';

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
-import type { Board, Plain, Task } from '../../../sim/framework/board.ts';
+import type { Board, Plain, Task } from '../../../sim/framework/experiment.ts';
 import { forecast } from '../../../sim/experiments/forecast/index.ts';
 import { delivery } from '../../../sim/experiments/delivery/index.ts';
 import { quiet } from '../../../sim/experiments/quiet/index.ts';
