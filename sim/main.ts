@@ -1,4 +1,4 @@
-import { boardCommand } from './framework/board-command.ts';
+import { boardCommand } from './framework/experiment-command.ts';
 import { BOARDS } from './experiments/index.ts';
 import type { Command } from '../testkit/report/command.ts';
 import { InputError, readValues, UsageError } from '../testkit/report/command.ts';

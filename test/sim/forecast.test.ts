@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { test } from 'node:test';
 
-import { tasksOf } from '../../sim/framework/board-command.ts';
+import { tasksOf } from '../../sim/framework/experiment-command.ts';
 import { InputError } from '../../testkit/report/command.ts';
 import type { PlainOptions } from '../../sim/experiments/forecast/config.ts';
 import {

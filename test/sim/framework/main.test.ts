@@ -7,7 +7,7 @@ import { join, resolve as resolvePath } from 'node:path';
 import type { TestContext } from 'node:test';
 import { test } from 'node:test';
 
-import { boardCommand, tasksOf } from '../../../sim/framework/board-command.ts';
+import { boardCommand, tasksOf } from '../../../sim/framework/experiment-command.ts';
 import { delivery } from '../../../sim/experiments/delivery/index.ts';
 import { BOARDS } from '../../../sim/experiments/index.ts';
 import { lifeguard } from '../../../sim/experiments/lifeguard/index.ts';
