@@ -3,8 +3,8 @@ import { Memberlist } from '../../src/memberlist/index.ts';
 import { SeededRandom } from '../../src/runtime/index.ts';
 import type { LinkSettings, MemoryRuntime } from '../../src/simulator/index.ts';
 import { createMemoryRuntime, MemoryNetwork, VirtualClock } from '../../src/simulator/index.ts';
-import type { Tell } from '../framework/telling.ts';
-import { untold } from '../framework/telling.ts';
+import type { Tell } from '../framework/progress.ts';
+import { untold } from '../framework/progress.ts';
 import { settle } from './settle.ts';
 
 /**

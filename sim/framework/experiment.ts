@@ -1,6 +1,6 @@
 import type { CommandOptions, CommandValues } from '../../testkit/report/command.ts';
 import type { Report } from '../../testkit/report/report.ts';
-import type { Tell } from './telling.ts';
+import type { Tell } from './progress.ts';
 
 /**
  * A board is one simulated experiment: a list of independent runs, a function that simulates one, and a report

@@ -2,7 +2,7 @@ import { BOARDS } from '../experiments/index.ts';
 import { InputError } from '../../testkit/report/command.ts';
 import type { PlayAnswer, PlayOrder, PlayWord } from './players.ts';
 import { TOLD_EACH_MS } from './players.ts';
-import { nowAndThen } from './telling.ts';
+import { nowAndThen } from './progress.ts';
 
 /** A worker process for board runs. It exits with its parent. */
 

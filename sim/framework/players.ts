@@ -4,7 +4,7 @@ import { fileURLToPath } from 'node:url';
 
 import type { Board, Plain, Task } from './experiment.ts';
 import { InputError } from '../../testkit/report/command.ts';
-import { nowAndThen } from './telling.ts';
+import { nowAndThen } from './progress.ts';
 
 /** Executes a board's runs, in this process or in worker processes. */
 

@@ -1,8 +1,8 @@
 import type { Network, NetworkDBOptions, Table } from '../../src/networkdb/index.ts';
 import { NetworkDB } from '../../src/networkdb/index.ts';
 import type { MemoryRuntime } from '../../src/simulator/index.ts';
-import type { Tell } from '../framework/telling.ts';
-import { stage, untold } from '../framework/telling.ts';
+import type { Tell } from '../framework/progress.ts';
+import { stage, untold } from '../framework/progress.ts';
 import type { HostsOptions } from './hosts.ts';
 import { Hosts, joinAll } from './hosts.ts';
 

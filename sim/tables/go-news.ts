@@ -1,7 +1,7 @@
 import type { UserDelegate } from '../../src/memberlist/index.ts';
 import { BroadcastQueue, Memberlist } from '../../src/memberlist/index.ts';
-import type { Tell } from '../framework/telling.ts';
-import { untold } from '../framework/telling.ts';
+import type { Tell } from '../framework/progress.ts';
+import { untold } from '../framework/progress.ts';
 import type { HostsOptions } from './hosts.ts';
 import { Hosts, joinAll } from './hosts.ts';
 

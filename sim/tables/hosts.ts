@@ -3,8 +3,8 @@ import { SeededRandom } from '../../src/runtime/index.ts';
 import type { LinkSettings, MemoryRuntime } from '../../src/simulator/index.ts';
 import { createMemoryRuntime, MemoryNetwork, VirtualClock } from '../../src/simulator/index.ts';
 import { settle } from '../clusters/settle.ts';
-import type { Tell } from '../framework/telling.ts';
-import { untold } from '../framework/telling.ts';
+import type { Tell } from '../framework/progress.ts';
+import { untold } from '../framework/progress.ts';
 import type { PacketReaderOptions } from './packets.ts';
 import { TrafficMeter } from './traffic.ts';
 

@@ -1,7 +1,7 @@
 import type { Board, Plain, Task } from '../../framework/experiment.ts';
 import type { CommandValues } from '../../../testkit/report/command.ts';
 import { numberOf, numbersOf, UsageError } from '../../../testkit/report/command.ts';
-import type { Tell } from '../../framework/telling.ts';
+import type { Tell } from '../../framework/progress.ts';
 import type { DeliveryInput, DeliveryOutcome } from './play.ts';
 import { playDelivery } from './play.ts';
 import { deliveryReport } from './report.ts';

@@ -8,8 +8,8 @@ import { count } from '../../tables/histogram.ts';
 import type { PacketKind } from '../../tables/packets.ts';
 import { emptyKinds, PACKET_KINDS, PacketReader } from '../../tables/packets.ts';
 import { losing } from '../../framework/loss.ts';
-import type { Tell } from '../../framework/telling.ts';
-import { stage, untold } from '../../framework/telling.ts';
+import type { Tell } from '../../framework/progress.ts';
+import { stage, untold } from '../../framework/progress.ts';
 
 /** Sends events through one cluster, each after the previous one has finished spreading. */
 

@@ -3,7 +3,7 @@ import { basename } from 'node:path';
 import type { Board, Plain, Task } from '../../framework/experiment.ts';
 import type { CommandValues } from '../../../testkit/report/command.ts';
 import { numberOf } from '../../../testkit/report/command.ts';
-import type { Tell } from '../../framework/telling.ts';
+import type { Tell } from '../../framework/progress.ts';
 import type { PlainOptions } from './config.ts';
 import { readOptions, withChanges, withoutSecrets, withProfile } from './config.ts';
 import type { ForecastInput, ForecastOutcome } from './play.ts';

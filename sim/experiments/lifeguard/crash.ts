@@ -1,8 +1,8 @@
 import { randomBelow, SeededRandom } from '../../../src/runtime/index.ts';
 import { loseHosts } from '../../clusters/lost-hosts.ts';
 import { MemberCluster, nameOfPlace } from '../../clusters/member-cluster.ts';
-import type { Tell } from '../../framework/telling.ts';
-import { stage, untold } from '../../framework/telling.ts';
+import type { Tell } from '../../framework/progress.ts';
+import { stage, untold } from '../../framework/progress.ts';
 import { configurationOf } from './configurations.ts';
 
 /**

@@ -3,8 +3,8 @@ import type { BlockedRuntime } from '../../clusters/blocked-runtime.ts';
 import { blockedRuntime } from '../../clusters/blocked-runtime.ts';
 import type { ClusterEvent } from '../../clusters/member-cluster.ts';
 import { MemberCluster } from '../../clusters/member-cluster.ts';
-import type { Tell } from '../../framework/telling.ts';
-import { stage, untold } from '../../framework/telling.ts';
+import type { Tell } from '../../framework/progress.ts';
+import { stage, untold } from '../../framework/progress.ts';
 import { configurationOf } from './configurations.ts';
 
 /*

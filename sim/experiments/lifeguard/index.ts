@@ -1,5 +1,5 @@
 import type { Board, Plain } from '../../framework/experiment.ts';
-import type { Tell } from '../../framework/telling.ts';
+import type { Tell } from '../../framework/progress.ts';
 import type { CrashInput } from './crash.ts';
 import { playCrash } from './crash.ts';
 import type { DistressInput } from './distress.ts';

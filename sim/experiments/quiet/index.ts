@@ -2,7 +2,7 @@ import { pushPullScaleMs } from '../../../src/memberlist/index.ts';
 import type { Board, Plain, Task } from '../../framework/experiment.ts';
 import type { CommandValues } from '../../../testkit/report/command.ts';
 import { numberOf, numbersOf } from '../../../testkit/report/command.ts';
-import type { Tell } from '../../framework/telling.ts';
+import type { Tell } from '../../framework/progress.ts';
 import type { QuietInput, QuietOutcome } from './play.ts';
 import { playQuiet } from './play.ts';
 import { quietReport } from './report.ts';

@@ -3,8 +3,8 @@ import { SeededRandom } from '../../../src/runtime/index.ts';
 import { TableCluster } from '../../tables/cluster.ts';
 import { fill } from '../../tables/entries.ts';
 import type { Traffic } from '../../tables/traffic.ts';
-import type { Tell } from '../../framework/telling.ts';
-import { passTelling, stage, untold } from '../../framework/telling.ts';
+import type { Tell } from '../../framework/progress.ts';
+import { passTelling, stage, untold } from '../../framework/progress.ts';
 
 /** Measures the traffic of an idle cluster with populated tables. */
 

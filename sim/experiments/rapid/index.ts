@@ -1,7 +1,7 @@
 import type { Board, Plain, Task } from '../../framework/experiment.ts';
 import type { CommandValues } from '../../../testkit/report/command.ts';
 import { numberOf, numbersOf, UsageError } from '../../../testkit/report/command.ts';
-import type { Tell } from '../../framework/telling.ts';
+import type { Tell } from '../../framework/progress.ts';
 import type { FaultInput, FaultKind } from './faults.ts';
 import { playFault } from './faults.ts';
 import { reportRapid } from './report.ts';

@@ -3,8 +3,8 @@ import { randomFraction, SeededRandom } from '../../../src/runtime/index.ts';
 import { createMemoryRuntime, MemoryNetwork, VirtualClock } from '../../../src/simulator/index.ts';
 import { hostOfPlace, nameOfPlace } from '../../clusters/member-cluster.ts';
 import { turn } from '../../clusters/settle.ts';
-import type { Tell } from '../../framework/telling.ts';
-import { untold } from '../../framework/telling.ts';
+import type { Tell } from '../../framework/progress.ts';
+import { untold } from '../../framework/progress.ts';
 import type { TrafficSummary } from './traffic.ts';
 import { Traffic } from './traffic.ts';
 

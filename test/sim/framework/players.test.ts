@@ -8,7 +8,7 @@ import { quiet } from '../../../sim/experiments/quiet/index.ts';
 import { rapid } from '../../../sim/experiments/rapid/index.ts';
 import { InputError } from '../../../testkit/report/command.ts';
 import { playAll } from '../../../sim/framework/players.ts';
-import { nowAndThen } from '../../../sim/framework/telling.ts';
+import { nowAndThen } from '../../../sim/framework/progress.ts';
 import { slow } from '../../support/slow.ts';
 
 /** A board whose runs double a number and fail on -1. */

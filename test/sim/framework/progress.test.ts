@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
 import { Progress } from '../../../testkit/report/progress.ts';
-import { nowAndThen, stage } from '../../../sim/framework/telling.ts';
+import { nowAndThen, stage } from '../../../sim/framework/progress.ts';
 
 /** Captures progress lines, with a clock that the test controls. */
 function shown(total: number): { lines: string[]; progress: Progress; at: { ms: number } } {
