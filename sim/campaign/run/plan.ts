@@ -3,7 +3,7 @@ import { randomBelow, SeededRandom } from '../../../src/runtime/index.ts';
 import { hostPlanOf } from '../host/plan.ts';
 import { isLargeSeed, largePlanOf } from '../large/plan.ts';
 import { NOT_IN_LIVENESS, shortened, withLiveness } from '../liveness/plan.ts';
-import { oldPlanOf } from '../old/plan.ts';
+import { oldPlanOf } from '../long-running/plan.ts';
 import { featureOf, isAct } from '../service/acts.ts';
 import { FEATURES, WOVEN_FEATURES } from '../service/caller.ts';
 import { shopPlanOf } from '../shop/plan.ts';

@@ -3,7 +3,7 @@ import type { World } from '../../../src/simulator/index.ts';
 import { runSharedHost } from '../host/run.ts';
 import { runLarge } from '../large/run.ts';
 import { runLiveness } from '../liveness/run.ts';
-import { runOld } from '../old/run.ts';
+import { runOld } from '../long-running/run.ts';
 import { BreachError } from '../promises/index.ts';
 import { SLOW_READ_MS } from '../service/messages.ts';
 import { runShop } from '../shop/run.ts';

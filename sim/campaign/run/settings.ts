@@ -61,7 +61,7 @@ export function isRecentRelease(name: unknown): name is RecentRelease {
 export interface Variant {
   /** Whose code runs: today's, also that of earlier releases, or only that of one, held to today's promises. */
   readonly releases: 'today' | 'mixed' | '0.2' | '0.4' | '1.0' | RecentRelease;
-  /** Whether every seed simulates a long-running cluster (`old/plan.ts`). */
+  /** Whether every seed simulates a long-running cluster (`long-running/plan.ts`). */
   readonly isAllOld?: boolean;
   /** Whether every seed simulates a service with flags and sessions (`shop/plan.ts`). */
   readonly isAllShops?: boolean;
@@ -82,7 +82,7 @@ export interface Settings {
   readonly seed: number;
   readonly variant: Variant;
   readonly isPrompt: boolean;
-  /** Whether the run is one of an old cluster (`old/plan.ts`). It uses only some of the other settings. */
+  /** Whether the run is one of an old cluster (`long-running/plan.ts`). It uses only some of the other settings. */
   readonly isOld: boolean;
   /** Whether the run is one of several services on a machine (`host/plan.ts`). It uses hardly any of the other settings. */
   readonly isSharedHost: boolean;

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
-import { Ledger } from '../../../sim/campaign/old/ledger.ts';
+import { Ledger } from '../../../sim/campaign/long-running/ledger.ts';
 import { replayLine } from '../../../sim/campaign/report.ts';
 import type { Variant } from '../../../sim/campaign/run/settings.ts';
 import { planOf } from '../../../sim/campaign/run/plan.ts';
