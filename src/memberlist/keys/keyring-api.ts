@@ -1,13 +1,7 @@
 import type { RingKey } from '../../codec/index.ts';
 import { Keyring, readKey, ringKeyOf, wireKeyLengths } from '../../codec/index.ts';
 import { CryptoError } from '../../runtime/index.ts';
-import {
-  admittingKeys,
-  includesKey,
-  isSameKey,
-  isSameList,
-  namesOf,
-} from '../key-state/state.ts';
+import { admittingKeys, includesKey, isSameKey, isSameList, namesOf } from '../key-state/state.ts';
 import type { KeyringCall } from '../key-state/on-call.ts';
 import type { Uses } from '../member-context.ts';
 import { isMember } from '../members/member.ts';

@@ -1,11 +1,5 @@
 import type { MemberKeys } from '../key-state/state.ts';
-import {
-  isRevoked,
-  isSendable,
-  namesOf,
-  primaryKey,
-  usableKeys,
-} from '../key-state/state.ts';
+import { isRevoked, isSendable, namesOf, primaryKey, usableKeys } from '../key-state/state.ts';
 import type { Uses } from '../member-context.ts';
 import type { AskedPeer } from './key-requests.ts';
 

@@ -36,7 +36,7 @@ export const FEATURE = {
   channels: 8,
   /** Answers operators' queries. */
   queries: 16,
-  /** Compares tables by sums, and fetches what it lacks: see `comparison.ts`. */
+  /** Compares tables by sums, and fetches what it lacks: see `repair/scheduler.ts`. */
   comparison: 32,
   /** Changes entries and forgets members for operators, and reports checksums and events. */
   operations: 2048,

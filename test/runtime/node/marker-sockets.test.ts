@@ -7,7 +7,10 @@ import type { TestContext } from 'node:test';
 import { test } from 'node:test';
 
 import type { BadgePaths } from '../../../src/runtime/node/transport/marker-socket-paths.ts';
-import { badgePathsOf, socketFiles } from '../../../src/runtime/node/transport/marker-socket-paths.ts';
+import {
+  badgePathsOf,
+  socketFiles,
+} from '../../../src/runtime/node/transport/marker-socket-paths.ts';
 import { NodeBadges } from '../../../src/runtime/node/transport/marker-sockets.ts';
 import { slow } from '../../support/slow.ts';
 import { NEEDS_UNIX } from '../../support/systems.ts';

@@ -19,7 +19,7 @@ import { longestSilence, outnumberingSilence } from './bootstrap-timeout.ts';
  *      ▲──────────┘ it started alone, and now meets an older cluster
  *
  * A node becomes ready when it has the tables of a ready member, or when its seeds are current and lead to no ready
- * member. If the seeds do not answer, it becomes ready after a wait, where `watchdog.ts` allows that. `#obstacle`
+ * member. If the seeds do not answer, it becomes ready after a wait, where `bootstrap-timeout.ts` allows that. `#obstacle`
  * implements this rule. Other members read the result from the node's attachment.
  */
 

@@ -1,12 +1,7 @@
 import type { ComparedRange, ComparedSpace, Space } from '../../../codec/index.ts';
 import { MAX_COMPARED_IDS } from '../../../codec/index.ts';
 import type { Place, Span } from '../../store/entry-pages.ts';
-import {
-  comparePlaces,
-  countLeading,
-  FIRST_PLACE,
-  LAST_PLACE,
-} from '../../store/entry-pages.ts';
+import { comparePlaces, countLeading, FIRST_PLACE, LAST_PLACE } from '../../store/entry-pages.ts';
 import type { OwnerGroup, StoredEntry } from '../../store/entry.ts';
 import type { EntryStore } from '../../store/store.ts';
 import type { Sum } from '../../store/sums.ts';

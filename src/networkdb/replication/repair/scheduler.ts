@@ -18,7 +18,7 @@ import type { LinkBacklogs } from './server.ts';
 import { ComparisonServer } from './server.ts';
 
 /*
- * Decides when to compare tables, and with which peer. A node runs one repair (`repair.ts`) at a time,
+ * Decides when to compare tables, and with which peer. A node runs one repair (`comparison.ts`) at a time,
  * so it receives nothing twice.
  *
  *   the sum in a peer's ack differs from ours    compare half a second later; during writes, only at the second mismatch

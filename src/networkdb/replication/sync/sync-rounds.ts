@@ -16,7 +16,7 @@ import { othersOn, sharedNetworks } from './peers.ts';
  *     node if there are any (`go-peers.ts`);
  *   - when nodes return, with just one of them after a random delay, because half the cluster returns at
  *     once after a partition. Go nodes that dropped state are then sent it again.
- * In the last two cases, peers that compare tables (`comparison.ts`) are skipped.
+ * In the last two cases, peers that compare tables (`repair/scheduler.ts`) are skipped.
  */
 
 /**

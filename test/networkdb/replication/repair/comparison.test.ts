@@ -2,22 +2,11 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
-import {
-  asSpace,
-  BulkSyncWriter,
-  decodeGossip,
-  GOSSIP_TYPE,
-} from '../../../../src/codec/index.ts';
+import { asSpace, BulkSyncWriter, decodeGossip, GOSSIP_TYPE } from '../../../../src/codec/index.ts';
 import { comparisonBytes } from '../../../../src/networkdb/replication/repair/client.ts';
-import {
-  rangeTo,
-  WHOLE_SPACE,
-} from '../../../../src/networkdb/replication/repair/ranges.ts';
+import { rangeTo, WHOLE_SPACE } from '../../../../src/networkdb/replication/repair/ranges.ts';
 import { SyncWalk } from '../../../../src/networkdb/replication/sync/sync-content.ts';
-import {
-  select,
-  summaryFor,
-} from '../../../../src/networkdb/replication/sync/sync-selection.ts';
+import { select, summaryFor } from '../../../../src/networkdb/replication/sync/sync-selection.ts';
 import type { FakeClusterOptions, FakeNode } from '../../../../testkit/peers/fake-membership.ts';
 import { encode, FakeCluster, view } from '../../../../testkit/peers/fake-membership.ts';
 import { slow } from '../../../support/slow.ts';

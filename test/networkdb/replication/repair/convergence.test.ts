@@ -11,11 +11,7 @@ import {
 } from '../../../../src/networkdb/index.ts';
 import { Cluster } from '../../../../testkit/cluster.ts';
 import type { FakeNode } from '../../../../testkit/peers/fake-membership.ts';
-import {
-  encode,
-  FakeCluster,
-  FIRST_FEATURES,
-} from '../../../../testkit/peers/fake-membership.ts';
+import { encode, FakeCluster, FIRST_FEATURES } from '../../../../testkit/peers/fake-membership.ts';
 import { slow } from '../../../support/slow.ts';
 
 const at = (key: string) => ({ space: asSpace('prod'), table: 't', key });

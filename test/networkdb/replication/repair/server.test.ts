@@ -13,7 +13,15 @@ import { withDeadline } from '../../../../src/networkdb/store/deadlines.ts';
 import { spaceOf } from '../../../../src/networkdb/store/spaces.ts';
 import { FEATURE, LOCAL_FEATURES } from '../../../../src/networkdb/older/capabilities.ts';
 import type { ScriptedNode } from '../sync/scripted-node.ts';
-import { contentOf, LASTING, names, nodeWith, only, OWNED, peersOf } from '../sync/scripted-node.ts';
+import {
+  contentOf,
+  LASTING,
+  names,
+  nodeWith,
+  only,
+  OWNED,
+  peersOf,
+} from '../sync/scripted-node.ts';
 
 const NOTHING = rangeTo(WHOLE_SPACE.upTo, 'ids');
 const OTHER_SUM = { ...rangeTo(WHOLE_SPACE.upTo, 'sum'), hashes: [1, 1] };

@@ -2,10 +2,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
-import type {
-  JoinKind,
-  JoinResult,
-} from '../../../../src/networkdb/replication/sync/join-sync.ts';
+import type { JoinKind, JoinResult } from '../../../../src/networkdb/replication/sync/join-sync.ts';
 import { StateError } from '../../../../src/runtime/index.ts';
 import type { ScriptedNode, SentSync } from './scripted-node.ts';
 import { names, nodeWith, OLD, only, OWNED, peersOf, UNREACHABLE } from './scripted-node.ts';

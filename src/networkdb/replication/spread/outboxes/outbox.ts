@@ -8,7 +8,13 @@ import type { Write } from '../../../replica/write.ts';
 import type { EntryPlace } from '../../../store/entry.ts';
 import { Evidence } from '../../flush/ack-progress.ts';
 import type { LaneKeys } from './unanswered-writes.ts';
-import { ACKNOWLEDGEMENT_MS, OPENING_MS, PROMPT_MS, RECEIPT_MS, SilenceWatch } from './unanswered-writes.ts';
+import {
+  ACKNOWLEDGEMENT_MS,
+  OPENING_MS,
+  PROMPT_MS,
+  RECEIPT_MS,
+  SilenceWatch,
+} from './unanswered-writes.ts';
 import type { Errand, LaneKind, LaneOwner, OnReceipt } from './table-lane.ts';
 import { ITEM_BYTES, TableLane } from './table-lane.ts';
 import type { KeptWrite } from '../../flush/write-numbers.ts';

@@ -2,11 +2,20 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
 import type { Space } from '../../../../../src/codec/index.ts';
-import { asSpace, compoundParts, decodeGossip, GOSSIP_TYPE } from '../../../../../src/codec/index.ts';
+import {
+  asSpace,
+  compoundParts,
+  decodeGossip,
+  GOSSIP_TYPE,
+} from '../../../../../src/codec/index.ts';
 import { FEATURE, LOCAL_FEATURES } from '../../../../../src/networkdb/older/capabilities.ts';
 import { StateError } from '../../../../../src/runtime/index.ts';
 import type { FakeNode } from '../../../../../testkit/peers/fake-membership.ts';
-import { encode, FakeCluster, FIRST_FEATURES } from '../../../../../testkit/peers/fake-membership.ts';
+import {
+  encode,
+  FakeCluster,
+  FIRST_FEATURES,
+} from '../../../../../testkit/peers/fake-membership.ts';
 import { slow } from '../../../../support/slow.ts';
 
 /* Table gossip: neighbours, retransmits, relaying by stream, and failures. */

@@ -8,7 +8,11 @@ import {
   GOSSIP_TYPE,
   wrapGossip,
 } from '../../../../../src/codec/index.ts';
-import { encode, FakeCluster, FIRST_FEATURES } from '../../../../../testkit/peers/fake-membership.ts';
+import {
+  encode,
+  FakeCluster,
+  FIRST_FEATURES,
+} from '../../../../../testkit/peers/fake-membership.ts';
 
 const at = (key: string) => ({ space: asSpace('prod'), table: 't', key });
 
