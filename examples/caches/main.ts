@@ -8,7 +8,7 @@ import { NetworkStore } from 'networkdb/keyv';
 
 import { localCache } from './local-cache.ts';
 
-/* Two replicas in one process, each with both kinds of cache. */
+/* Two replicas in one process, each with both kinds of cache. A service has one, and calls `joinCluster()`. */
 
 const keys = [randomBytes(32)];
 const database = new Map([['price', 10]]);

@@ -43,6 +43,7 @@ if (values.manager.length === 0 || keys.length === 0) {
   process.exit(2);
 }
 
+// `joinCluster()` needs the name of a network, and this program learns those from the swarm.
 const db = await NetworkDB.create({
   wire: 'memberlist',
   bindAddress: values.address ?? '0.0.0.0',

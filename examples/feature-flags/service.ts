@@ -1,6 +1,6 @@
 import { parseArgs } from 'node:util';
 
-import { json, NetworkDB } from 'networkdb';
+import { joinCluster, json } from 'networkdb';
 
 /**
  * A service that watches its cluster's feature flags. With `--set NAME` it acts as an admin command: it turns a flag on
@@ -11,32 +11,27 @@ const { values } = parseArgs({
   options: {
     name: { type: 'string', default: `service-${process.pid}` },
     file: { type: 'string' },
-    join: { type: 'string', multiple: true, default: [] },
+    join: { type: 'string', multiple: true },
     set: { type: 'string' },
   },
 });
 
-const db = await NetworkDB.create({
+// This waits until the member has the flags, so the service never takes a flag that it lacks for one that is off.
+const { db, network } = await joinCluster('prod', {
   nodeName: values.name,
   bindAddress: '127.0.0.1', // real services leave this and the port out
   bindPort: 0,
   profile: 'local',
-  encryption: { keys: process.env['CLUSTER_KEYS']?.split(',') ?? [] },
-  tables: { file: values.file ?? null },
+  seeds: values.join,
+  tables: { file: values.file },
 });
-db.on('warning', ({ message }) => {
-  console.error(message);
-});
-await db.join(values.join);
-const network = await db.joinNetwork('prod');
 const flags = network.table('flags', json<boolean>(), { lifetime: 'network' });
 console.log(`ready ${db.localMember.port}`);
 
 if (values.set !== undefined) {
   flags.set(values.set, true);
   await network.flush();
-  await db.leave();
-  await db.close();
+  await db.stop();
 } else {
   for await (const change of flags.watch()) {
     if (change.kind !== 'resync') console.log(`${change.key} is ${flags.get(change.key) ?? 'off'}`);

@@ -3,18 +3,17 @@ import type { IncomingMessage, ServerResponse } from 'node:http';
 import { createServer, request } from 'node:http';
 import { buffer } from 'node:stream/consumers';
 
-import { json, NetworkDB } from 'networkdb';
+import { joinCluster, json } from 'networkdb';
 
 /* An HTTP gateway to replicas that publish their URLs. Killing one of them fails no idempotent request. */
 const REPEATABLE = ['GET', 'HEAD', 'OPTIONS', 'PUT', 'DELETE'];
-const db = await NetworkDB.create({
+const seeds = process.argv.slice(2);
+const { db, network: prod } = await joinCluster('prod', {
   bindAddress: '127.0.0.1',
   bindPort: 0,
   profile: 'local',
-  encryption: { keys: process.env['CLUSTER_KEYS']?.split(',') ?? [] },
+  seeds: seeds.length > 0 ? seeds : undefined, // or those in NETWORKDB_SEEDS
 });
-await db.join(process.argv.slice(2));
-const prod = await db.joinNetwork('prod');
 const services = prod.table('services', json<{ url: string }>());
 const isAlive = (name: string): number => Number(db.member(name)?.state === 'alive');
 let turn = 0;

@@ -3,7 +3,7 @@ import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { parseArgs } from 'node:util';
 
-import { json, NetworkDB } from 'networkdb';
+import { joinCluster, json } from 'networkdb';
 
 /*
  * An HTTP service that stops without failing a request.
@@ -21,16 +21,16 @@ const { values } = parseArgs({
   options: {
     name: { type: 'string', default: `service-${process.pid}` },
     port: { type: 'string', default: '0' },
-    join: { type: 'string', multiple: true, default: [] },
+    join: { type: 'string', multiple: true },
   },
 });
 
-const db = await NetworkDB.create({
+const { db, network: prod } = await joinCluster('prod', {
   nodeName: values.name,
   bindAddress: '127.0.0.1',
   bindPort: Number(values.port),
   profile: 'local',
-  encryption: { keys: process.env['CLUSTER_KEYS']?.split(',') ?? [] },
+  seeds: values.join,
 });
 for (const event of ['join', 'leave', 'fail'] as const) {
   db.on(event, (member) => {
@@ -39,8 +39,6 @@ for (const event of ['join', 'leave', 'fail'] as const) {
 }
 const server = createServer((_request, response) => response.end(`${db.name}\n`));
 await once(server.listen(0, '127.0.0.1'), 'listening');
-await db.join(values.join);
-const prod = await db.joinNetwork('prod');
 const services = prod.table('services', json<{ url: string }>());
 let isStopping = false;
 

@@ -24,16 +24,20 @@ const configured = randomBytes(32).toString('hex');
 class Member {
   readonly child: ChildProcess;
   told: Told = { port: 0, members: 0, keys: [], result: '' };
+  warnings = '';
 
   constructor(name: string, seed?: Member, key = configured) {
     const args = [name, join(folder, name), ...(seed ? [`127.0.0.1:${seed.told.port}`] : [])];
-    this.child = fork(MEMBER, args, { env: { ...process.env, CLUSTER_KEYS: key } });
+    this.child = fork(MEMBER, args, { env: { ...process.env, CLUSTER_KEYS: key }, silent: true });
+    this.child.stderr?.setEncoding('utf8').on('data', (text: string) => {
+      this.warnings += text;
+      process.stderr.write(text);
+    });
     this.child.on('message', (told: Told) => (this.told = told));
   }
 
   async kill(): Promise<void> {
-    this.child.kill('SIGKILL');
-    await once(this.child, 'exit');
+    if (this.child.kill('SIGKILL')) await once(this.child, 'exit');
   }
 }
 
@@ -88,7 +92,15 @@ try {
   const next = randomBytes(32).toString('hex');
   a.child.send({ key: next, revoke: true });
   await until('all use the key that was given, and the configured one is revoked', isRotated);
-  await once(new Member('e', a).child, 'exit');
+  // A member with a wrong key warns, and keeps waiting in `joinCluster()`.
+  const refused = new Member('e', a);
+  try {
+    await until('e had the revoked key, and is refused', () =>
+      refused.warnings.includes('shares no key'),
+    );
+  } finally {
+    await refused.kill();
+  }
   await start('f', next);
 
   before = a.told.keys[0];

@@ -1,4 +1,4 @@
-import { NetworkDB } from 'networkdb';
+import { joinCluster } from 'networkdb';
 import type { RotateKeyOptions } from 'networkdb';
 
 /*
@@ -16,13 +16,16 @@ export interface Told {
   readonly result: string;
 }
 
-const [name = 'member', keyFile = null, seed] = process.argv.slice(2);
-const db = await NetworkDB.create({
+process.on('disconnect', () => process.exit());
+
+const [name = 'member', keyFile, ...seeds] = process.argv.slice(2);
+const { db } = await joinCluster('prod', {
   nodeName: name,
   bindAddress: '127.0.0.1',
   bindPort: 0,
   profile: 'local',
-  encryption: { keys: process.env['CLUSTER_KEYS']?.split(',') ?? [], keyFile },
+  seeds,
+  encryption: { keys: process.env['CLUSTER_KEYS'], keyFile },
 });
 let result = '';
 
@@ -38,11 +41,3 @@ process.on('message', (options: RotateKeyOptions) => {
     (error: unknown) => (result = String(error)),
   );
 });
-process.on('disconnect', () => process.exit());
-
-if (seed !== undefined) {
-  await db.join([seed]).catch((error: unknown) => {
-    console.log(`${name} could not join: ${(error as Error).message.split('\n')[1]?.trim()}`);
-    process.exit(1);
-  });
-}

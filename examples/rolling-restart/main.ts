@@ -9,6 +9,8 @@ import { json, NetworkDB } from 'networkdb';
  *
  * Only the restarting member may lose its record or be declared failed. At the end, every member must know
  * all the new addresses and have only the records written after the restarts.
+ *
+ * All members run in this process, so they come from `NetworkDB.create()`. A service calls `joinCluster()`.
  */
 
 interface Service {

@@ -15,18 +15,26 @@ import { NEEDS_UNIX } from '../support/systems.ts';
 const STUCK_MS = 280_000;
 const CLUSTER_KEYS = randomBytes(32).toString('hex');
 
+interface Start {
+  /** Below `examples/`, without its extension. */
+  readonly file: string;
+  readonly env?: Readonly<Record<string, string>>;
+}
+
 /** A running example and its output so far. */
 class Program {
   readonly child: ChildProcess;
   readonly #closed: Promise<unknown[]>;
   #said = '';
 
-  constructor(t: TestContext, name: string, ...args: string[]) {
-    const path = `.test-dist/examples/${name}/main.js`;
+  /** @param example - its folder, if the program is the `main.ts` in it */
+  constructor(t: TestContext, example: string | Start, ...args: string[]) {
+    const { file, env } = typeof example === 'string' ? { file: `${example}/main` } : example;
+    const path = `.test-dist/examples/${file}.js`;
     const stdio = ['ignore', 'pipe', 'pipe'] as const;
     const child = spawn(process.execPath, [path, ...args], {
       stdio: [...stdio],
-      env: { ...process.env, CLUSTER_KEYS },
+      env: { ...process.env, CLUSTER_KEYS, ...env },
       timeout: STUCK_MS,
     });
     for (const stream of [child.stdout, child.stderr]) {
@@ -87,9 +95,10 @@ slow('processes rotate the cluster key without losing a member', async (t) => {
   assert.match(said, /^all use a new key$/m);
   assert.match(said, /^b was killed, and the others finished the rotation$/m);
   assert.match(said, /^d had the configured key, and was given the current one$/m);
+  assert.match(said, /^e had the revoked key, and is refused$/m);
   assert.match(
     said,
-    /^e could not join: .* shares no key with this node: no key in the key file .* encryption.keys$/m,
+    /shares no key with this node: no key in the key file \S+e works, .* encryption.keys;/,
   );
   assert.match(said, /^all have the same key as before, from their files\n$/m);
 });
@@ -123,3 +132,21 @@ slow(
     assert.match(said, /all services restarted: the flag is still there\n$/);
   },
 );
+
+slow('the feature flag service is not ready before it has the flags', NEEDS_UNIX, async (t) => {
+  const file = 'feature-flags/service';
+  const holder = new Program(t, { file });
+  const [, port] = await holder.hears(/^ready (\d+)$/m);
+  const seed = `127.0.0.1:${port}`;
+  const admin = await new Program(t, { file }, '--set', 'dark-mode', '--join', seed).ended();
+  assert.equal(admin.code, 0, admin.said);
+  await holder.hears(/dark-mode is true/);
+
+  holder.child.kill('SIGSTOP');
+  const env = { NETWORKDB_SEEDS: seed, NETWORKDB_SILENT_SEEDS: 'wait' };
+  const late = new Program(t, { file, env });
+  const [first] = await late.hears(/^ready \d+$|still joining/m);
+  assert.equal(first, 'still joining');
+  holder.child.kill('SIGCONT');
+  await late.hears(/^ready \d+\n[^]*dark-mode is true/m);
+});

@@ -3,19 +3,13 @@ import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 
 import { serveAgents } from 'networkdb/gateway';
-import { json, NetworkDB } from 'networkdb';
+import { joinCluster, json } from 'networkdb';
 
 /* One demo gateway: `gateway.js NAME ORIGIN [SEED...]`. It publishes its agent counts for the page. */
 
 const [nodeName = '', origin = '', ...seeds] = process.argv.slice(2);
 const bind = { bindAddress: '127.0.0.1', bindPort: 0, profile: 'local' } as const;
-const db = await NetworkDB.create({
-  nodeName,
-  ...bind,
-  encryption: { keys: process.env['CLUSTER_KEYS']?.split(',') ?? [] },
-});
-await db.join(seeds);
-const demo = await db.joinNetwork('demo');
+const { db, network: demo } = await joinCluster('demo', { nodeName, ...bind, seeds });
 const seen = demo.table('seen', json<object>());
 const downs = demo.table('downs', json<string>());
 

@@ -2,19 +2,19 @@ import { setTimeout as delay } from 'node:timers/promises';
 
 import type { OnApplicationShutdown, OnModuleDestroy } from '@nestjs/common';
 import { Global, Module } from '@nestjs/common';
-import { Network, NetworkDB } from 'networkdb';
+import type { JoinedCluster } from 'networkdb';
+import { joinCluster, Network, NetworkDB } from 'networkdb';
 import { CronCoordinator, cronCoordinator } from 'networkdb/cron';
 
 /** How long the load balancer needs to notice that /ready fails. */
 const DRAIN_MS = Number(process.env.DRAIN_MS ?? 5_000);
 
-/** Replicas on other hosts are found through NETWORKDB_SEEDS. */
-function createNode(): Promise<NetworkDB> {
+/** Nest waits for this, so no request arrives before the member has the tables. */
+function join(): Promise<JoinedCluster> {
   const port = Number(process.env.GOSSIP_PORT ?? 7946);
-  return NetworkDB.create({
-    bindAddress: process.env.GOSSIP_HOST ?? '0.0.0.0',
+  return joinCluster('app', {
+    bindAddress: process.env.GOSSIP_HOST,
     bindPorts: { from: port, to: port + 7 },
-    encryption: { keys: process.env.CLUSTER_KEYS?.split(',') ?? [] },
   });
 }
 
@@ -22,8 +22,9 @@ function createNode(): Promise<NetworkDB> {
 @Global()
 @Module({
   providers: [
-    { provide: NetworkDB, useFactory: createNode },
-    { provide: Network, inject: [NetworkDB], useFactory: (db: NetworkDB) => db.joinNetwork('app') },
+    { provide: 'CLUSTER', useFactory: join },
+    { provide: NetworkDB, inject: ['CLUSTER'], useFactory: ({ db }: JoinedCluster) => db },
+    { provide: Network, inject: ['CLUSTER'], useFactory: ({ network }: JoinedCluster) => network },
     { provide: CronCoordinator, inject: [Network], useFactory: cronCoordinator },
   ],
   exports: [NetworkDB, Network, CronCoordinator],
