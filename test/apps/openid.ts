@@ -68,7 +68,7 @@ async function userAt(url: string, cookie: string): Promise<unknown> {
 export async function openid(t: TestContext, tarball: string): Promise<void> {
   const app = await App.install(t, 'test/apps/openid', tarball);
   const { issuer, tokenOf } = await startProvider(t);
-  const recipe = RECIPE.exec(readFileSync('docs/reference/sessions.md', 'utf8'))![1]!;
+  const recipe = RECIPE.exec(readFileSync('docs/use/sessions.md', 'utf8'))![1]!;
   const start = async (code: string) => {
     writeFileSync(join(app.folder, 'recipe.mjs'), code);
     const child = app.start([process.execPath, 'main.mjs'], { ISSUER: issuer });

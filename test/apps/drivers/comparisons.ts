@@ -3,7 +3,7 @@ import { setTimeout as delay } from 'node:timers/promises';
 import { until } from '../app.ts';
 import type { Replica, Trio } from './replica.ts';
 
-/* The script that runs once on Redis and once on networkdb. docs/reference/drivers.md lists the differences for users. */
+/* The script that runs once on Redis and once on networkdb. docs/start/frameworks.md lists the differences for users. */
 
 export interface Comparison {
   readonly name: string;

@@ -10,7 +10,7 @@ import { LIMIT_MS, until } from '../app.ts';
 
 /* The code of the manual's pages on frameworks. Each block is a whole program, or a copy of a file that runs elsewhere. */
 
-const PAGES = ['start/frameworks', 'use/write-a-driver', 'reference/drivers'];
+const PAGES = ['start/frameworks', 'use/write-a-driver'];
 const BLOCK = /^```(?:js|typescript)\n([^]*?)^```$/gm;
 const COPIED = ['examples/next-cache-tags/instrumentation.js'];
 const FOLDER = 'pages';

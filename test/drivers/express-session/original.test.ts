@@ -12,7 +12,7 @@ import { slow } from '../../support/slow.ts';
 
 /*
  * Random scripts go through the real express-session, once with its MemoryStore and once with our store on three members.
- * Every answer must be the same. The differences that we want are listed in docs/reference/sessions.md, and
+ * Every answer must be the same. The differences that we want are listed in docs/use/sessions.md, and
  * store.test.ts shows them. The scripts stay clear of them: a visitor sends one request at a time, a logout is the last
  * act of its request, no session is idle for `ttlMs`, and no request falls into the last hundredth of a life.
  */
