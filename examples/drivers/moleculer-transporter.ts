@@ -54,6 +54,7 @@ export class NetworkTransporter extends Transporters.Base {
 
   override async connect(): Promise<void> {
     // Moleculer would announce its services a second after start(), when a deploy may have stopped their old broker.
+    // Calls would then fail with `ServiceNotAvailableError`.
     const { localBus, registry } = this.#broker;
     localBus.once('$broker.started', () => void registry.discoverer.sendLocalNodeInfo());
     await this.onConnected();

@@ -173,6 +173,10 @@ export class RateLimiter implements AsyncDisposable {
     this.#exchange.sender.sendSoon();
   }
 
+  /**
+   * A sliding total is an estimate, because members share how many hits a window had, but not when they came. Evenly
+   * spaced requests always pass if their number per window is below the limit minus 0.5.
+   */
   #total(name: string, counts: Counts): number {
     return counts.total(name) + Math.round(this.#earlier(name) * this.#windows.previousWeight);
   }

@@ -17,6 +17,10 @@ import { roundOf } from './windows.ts';
  * 2. If the middleware does not take refusals back, rule 1 leaves the hit of a skipped request counted instead. That hit
  *    is dropped when its window ends, as MemoryStore drops it. A refusal is normally a failed request. So with
  *    `skipFailedRequests` this applies only to a key whose latest refusals have not all been taken back by then.
+ *
+ * A client that sends only skipped requests is thus served again at most two windows later than with MemoryStore. If a
+ * custom `handler` or `requestWasSuccessful` makes refusals look successful, a refused client may be limited as if the
+ * windows were fixed.
  */
 
 /** The most keys in each of the maps below. */

@@ -3,6 +3,10 @@ import type { Clock } from '../../runtime/index.ts';
 /*
  * A network can have members that never open the store, called workers here. They hold its tables, but refuse questions
  * about sessions. Members do not announce their stores, so each learns the others' roles from the traffic that it sees.
+ *
+ * So a role can be wrong: a worker that was never asked counts as a replica, and a member that opens the store after a
+ * refusal counts as a worker until it saves, asks or answers. If only workers hold a logout, no question finds it, and the
+ * replicas that missed it serve the session until they have caught up.
  */
 
 /** A member may open the store at any time, so its refusal spares it further questions only for this long. */

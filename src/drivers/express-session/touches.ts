@@ -5,7 +5,8 @@ import { parseSession } from './format.ts';
 
 /*
  * Extends sessions. An extension is a touch, which counts here at once and reaches the other members a moment later,
- * together with others.
+ * together with others. If this member crashes or closes first, the session keeps its former deadline until its next
+ * request.
  *
  * A member that saves the session in that moment does not know the new deadline, and a save beats a touch. So this
  * member remembers its latest extensions, and repeats one that such a save has undone.

@@ -61,6 +61,8 @@ export class NetworkThrottlerStorage {
     // A table's keys have a limit on their length, and a custom key may hold a token.
     const id = nodeDigest(`${throttlerName}:${key}`, 'base64url');
     const limiter = this.#limiter(ttl);
+    // As on Redis, refused requests count too. But Redis starts a window at a client's first request, and replicas could
+    // not agree on that moment without waiting for each other.
     const totalHits = limiter.hit(id);
     const windowMs = limiter.remainingMs;
     const blockedUntil = this.#blocks.get(id, { detail: true })?.expiresAt;

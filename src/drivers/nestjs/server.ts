@@ -15,7 +15,10 @@ import { CALL_MS, errorOf, keyOf, listenerIdOf, Protocol, serverOf } from './pro
 import { Running } from './running.ts';
 
 const ANNOUNCE_MS = 5_000;
-/* How long `close()` waits. A long poll or a stream may never end, and must not use up a container's grace period. */
+/*
+ * How long `close()` waits. That is less than with Nest's `gracefulShutdown`, because a long poll or a stream may never
+ * end, and must not use up a container's grace period.
+ */
 const HANDLERS_MS = 10_000;
 const FIRST_ANSWERS_MS = 5_000;
 const STREAMS_MS = 2_500;
@@ -228,6 +231,8 @@ export class NetworkServer extends Server implements CustomTransportStrategy {
       // Most handlers have finished by now, and a call's signal is costly to make.
       if (subscription.closed) return;
       void this.#firstAnswers.track(new Promise<void>((answered) => (onAnswer = answered)));
+      // Interceptors look like a stream, so they are unsubscribed too. The handler behind them runs on, and `close()`
+      // does not wait for it.
       const abort = (): void => {
         // A client may leave a stream once it has a value. The node discards the reply.
         if (hasAnswered && this.#protocol.network.node.isOpen) subscription.unsubscribe();

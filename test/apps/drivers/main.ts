@@ -24,7 +24,10 @@ import {
   kill,
 } from './troubles.ts';
 
-/** Runs our drivers in their real frameworks, beside the Redis drivers that they replace. */
+/**
+ * Runs our drivers in their real frameworks, beside the Redis drivers that they replace. The answers must agree, apart from
+ * the differences that the manual lists. It needs `redis-server` and `nats-server`.
+ */
 export async function drivers(t: TestContext, tarball: string): Promise<void> {
   t.diagnostic(await brokerVersion('redis'));
   const redis = await startRedis();
