@@ -23,7 +23,7 @@ const OVERLOADED = [
   'networkdb/kubernetes: kubernetes',
 ];
 
-/** The uses that conflict with those of another release. Each has a step in docs/run/upgrading.md. */
+/** The uses that conflict with those of another release. Each has a step in docs/run/upgrading.md or older-releases.md. */
 export const UPGRADE_STEPS: Partial<Record<Release, readonly string[]>> = {
   '1.0': [
     ...WIDENED.map((name) => `${name}, fake that passes its arguments to typed code (strict)`),
