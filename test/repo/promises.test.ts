@@ -7,11 +7,10 @@ import { readFiles } from '../support/repo/source-files.ts';
 /*
  * Each statement of a guarantee, claim or saving cites the tests that show it, as `<abbr title="name">file</abbr>`. They must exist,
  * and `npm test` fails unless it has run one for each row of test/guarantees.md. That index must cover the manual's guarantees.
- * These are not links, because the package ships the pages without the tests.
  */
 
 const docs = readFiles(
-  ['test/guarantees.md', 'docs/internals/algorithms.md', 'SECURITY.md'],
+  ['test/guarantees.md', 'docs/internals/algorithms.md', 'test/security.md'],
   ['.md'],
 );
 const tests = readFiles(['test'], ['.test.ts']);
@@ -66,6 +65,14 @@ test('each promise of the manual has rows in the index of tests', () => {
   assert.deepEqual([...promises, ...EXCEPTIONS.keys()], [...index.keys()]);
   for (const promise of promises)
     assert.ok(promisesOf(index.get(promise) ?? '').length > 0, `${promise} has no rows`);
+});
+
+test('each claim of the page on security has rows in its index of tests', () => {
+  const claims = titlesOf(sectionsOf('SECURITY.md').get('What is protected'));
+  const sections = sectionsOf('test/security.md');
+  assert.deepEqual([...claims, 'Beside Go'], [...sections.keys()]);
+  for (const [claim, text] of sections)
+    assert.ok(promisesOf(text).length > 0, `${claim} has no rows`);
 });
 
 test('the manual and the index of tests list the same rare cases and known defects', () => {

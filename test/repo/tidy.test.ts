@@ -31,7 +31,7 @@ const written = [
     ['examples', 'benchmarks', 'testkit', 'sim', 'scripts', 'docs'],
     ['.ts', '.js', '.md'],
   ),
-  ...readFiles(['README.md', 'CHANGELOG.md', 'CONTRIBUTING.md', 'SECURITY.md'], ['.md']),
+  ...readFiles(['README.md', 'CHANGELOG.md', 'CONTRIBUTING.md', 'SECURITY.md', 'test'], ['.md']),
   ...readFiles(['eslint.config.js', 'package.json', '.ci', '.github'], ['']),
 ];
 
