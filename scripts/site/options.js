@@ -36,7 +36,7 @@ const INTRO = `# Options
 \`gossip.intervalMs\` is \`{ gossip: { intervalMs: 100 } }\`. Times are in milliseconds. The defaults are those of
 \`NetworkDB.create()\`; \`joinCluster()\` [fills in some more](../use/starting.md), and also takes
 \`seeds\`, \`waitForReady\`, \`timeoutMs\` and \`signal\`. [Tuning](../run/tuning.md) says which option to
-change for which goal, and the [glossary](../internals/glossary.md) explains terms such as claim and push/pull.`;
+change for which goal. A _claim_ says that a member is alive, suspect or dead. In a _push/pull_, two members exchange their member lists.`;
 
 /** A doc comment as Markdown, with the names that it links to as code. */
 function prose(parts) {
