@@ -21,6 +21,9 @@ const OLD_PATHS = [
   'docs/operations/troubleshooting.md',
 ];
 
+/** Pages for maintainers, which are no part of the manual. */
+const INTERNALS = 'docs/internals/';
+
 const LANGUAGES = {
   '.ts': 'ts',
   '.js': 'js',
@@ -74,7 +77,10 @@ function menu() {
     }),
   }));
   const missing = [...unlisted].filter(
-    (path) => path.endsWith('.md') && ![CONTENTS, ...OLD_PATHS].includes(path),
+    (path) =>
+      path.endsWith('.md') &&
+      !path.startsWith(INTERNALS) &&
+      ![CONTENTS, ...OLD_PATHS].includes(path),
   );
   if (missing.length > 0) throw new Error(`${CONTENTS} does not list ${missing.join(', ')}`);
   return groups;

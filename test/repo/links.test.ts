@@ -51,7 +51,7 @@ function brokenLinks(page: SourceFile): string[] {
 }
 
 test('relative links and anchors in Markdown files resolve', () => {
-  const roots = readdirSync('.').filter((name) => !/^(\.|node_modules$|site$)/.test(name));
+  const roots = readdirSync('.').filter((name) => !/^(\.(?!ci$)|node_modules$|site$)/.test(name));
   const pages = readFiles(roots, ['.md']).filter(({ path }) => !path.includes('/node_modules/'));
   assert.ok(pages.flatMap(({ text }) => relativeLinks(text)).length > 0);
   assert.deepEqual(

@@ -9,7 +9,7 @@ import type { Defer } from '../system/scenario.ts';
  *
  * `INTEROP_DOCKER_ROOT` can name another root file system, such as one from debootstrap. Its `dockerd`
  * then runs with that tree as root, and only empty mount points are created in it.
- * CONTRIBUTING.md explains how to build one.
+ * .ci/README.md explains how to build one.
  */
 
 /** Folders that the daemon writes to regardless of its options. */

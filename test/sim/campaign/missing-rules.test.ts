@@ -58,6 +58,6 @@ for (const { name, noticedBy } of BREAKAGES) {
     if (typeof noticedBy === 'string') return assert.ok(await isNoticedByTest(name, noticedBy));
     const isNoticed =
       (await isNoticedBySeeds(name, noticedBy, 1)) || (await isNoticedBySeeds(name, 1, 150));
-    assert.ok(isNoticed, 'no seed from 1 to 150 detects the missing rule: see CONTRIBUTING.md');
+    assert.ok(isNoticed, 'no seed from 1 to 150 detects the missing rule: see sim/README.md');
   });
 }
