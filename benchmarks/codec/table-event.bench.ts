@@ -1,6 +1,6 @@
 import type { KeptTableEvent } from '../../src/codec/index.ts';
 import {
-  asSpace,
+  asKeyspace,
   decodeGossip,
   decodeTableEvent,
   encodeTableEventMessage,
@@ -19,7 +19,7 @@ export const tableEvent: AnyBench = benchOf({
   },
   play({ encode, decode }, { budgetMs }) {
     const event = eventOf(7, nodeName(1));
-    const kept = { ...event, space: asSpace(event.network) };
+    const kept = { ...event, keyspace: asKeyspace(event.network) };
     const wire = encode(kept);
     checkSame(decode(wire), event, 'table event');
     check(wire.length === WIRE_BYTES, 'size of a table event');

@@ -1,4 +1,4 @@
-import { asSpace } from '../../src/codec/index.ts';
+import { asKeyspace } from '../../src/codec/index.ts';
 import { randomBelow, SeededRandom } from '../../src/runtime/index.ts';
 import { encode, FakeCluster } from '../../testkit/peers/fake-membership.ts';
 
@@ -29,7 +29,7 @@ function run(members: number, loss: number, seed: number): Result {
   for (let i = 0; i < WRITES; i += 1) {
     const writer = nodes[randomBelow(random, members)];
     writer?.engine.writer.create(
-      { space: asSpace('prod'), table: 't', key: `k${i}` },
+      { keyspace: asKeyspace('prod'), table: 't', key: `k${i}` },
       encode('value'),
     );
     writes.push({ at: cluster.clock.now(), key: `k${i}` });

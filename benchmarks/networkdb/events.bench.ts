@@ -1,4 +1,4 @@
-import { asSpace } from '../../src/codec/index.ts';
+import { asKeyspace } from '../../src/codec/index.ts';
 import type { FakeNode } from '../../testkit/peers/fake-membership.ts';
 import type { AnyBench, Figures } from '../framework/bench.ts';
 import { benchOf, check, checkSame } from '../framework/bench.ts';
@@ -22,7 +22,7 @@ const sizeOf = (node: FakeNode): number => node.engine.stats().networks[NETWORK]
 
 function checkEntries(node: FakeNode, size: number): void {
   check(sizeOf(node) === size, 'number of entries');
-  const last = node.get({ space: asSpace(NETWORK), table: TABLE, key: keyOf(size - 1) });
+  const last = node.get({ keyspace: asKeyspace(NETWORK), table: TABLE, key: keyOf(size - 1) });
   checkSame(last?.value, valueOf(size - 1), 'last value');
 }
 

@@ -1,6 +1,6 @@
 import type { NodeEvent } from '../../src/codec/index.ts';
 import {
-  asSpace,
+  asKeyspace,
   encodeAttachments,
   encodeCompoundMessage,
   encodeNetworkEvent,
@@ -88,7 +88,7 @@ function fillEntries(scene: Scene, kind: 'create' | 'delete' = 'create'): void {
 function fillOwn(scene: Scene): void {
   for (let at = 0; at < ENTRIES; at += 1) {
     scene.self.engine.writer.create(
-      { space: asSpace(NETWORK), table: TABLE, key: keyOf(at) },
+      { keyspace: asKeyspace(NETWORK), table: TABLE, key: keyOf(at) },
       valueOf(at),
     );
   }
@@ -170,7 +170,10 @@ const CASES: readonly Case[] = [
     name: `${MEMBERS} members on the network, and one write`,
     prepare: (scene) => fill(scene, MEMBERS),
     run: ({ self }) => {
-      self.engine.writer.create({ space: asSpace(NETWORK), table: TABLE, key: 'k' }, valueOf(1));
+      self.engine.writer.create(
+        { keyspace: asKeyspace(NETWORK), table: TABLE, key: 'k' },
+        valueOf(1),
+      );
     },
   },
   {
@@ -182,7 +185,7 @@ const CASES: readonly Case[] = [
       settle(scene);
       for (let n = 0; n < NETWORKS; n += 1) {
         scene.self.engine.writer.create(
-          { space: asSpace(`network-${n}`), table: TABLE, key: 'k' },
+          { keyspace: asKeyspace(`network-${n}`), table: TABLE, key: 'k' },
           valueOf(1),
         );
       }

@@ -40,7 +40,7 @@ export const BREAKAGES: readonly Breakage[] = [
   {
     name: 'tombstones of expiring tables travel with their values',
     file: 'networkdb/replica/tombstone-values.js',
-    find: 'return !isExpiring(space);',
+    find: 'return !isExpiring(keyspace);',
     replace: 'return true;',
     noticedBy: 'networkdb/replication/conflicts/leftovers',
   },
@@ -244,7 +244,7 @@ export const BREAKAGES: readonly Breakage[] = [
   {
     name: 'a leave hands nothing over',
     file: 'networkdb/replication/leave/hand-over.js',
-    find: 'store.sizeOf(lastingSpaces(network)) > 0',
+    find: 'store.sizeOf(lastingKeyspaces(network)) > 0',
     replace: 'false',
     noticedBy: 250,
   },

@@ -375,7 +375,7 @@ export class SimNode extends SimProcess {
   #traceWrites(db: NetworkDB): void {
     const { name } = this;
     inspect(db).watchEntries((entry) => {
-      const { space: network, table, key, owner, time, isDeleted, value } = entry;
+      const { keyspace: network, table, key, owner, time, isDeleted, value } = entry;
       const isOwn = owner === name;
       const verb = isOwn ? (isDeleted ? 'deletes' : 'writes') : 'takes';
       const what = isDeleted ? (isOwn ? '' : ' deleted') : ` ${bytesOf(value).length} bytes`;

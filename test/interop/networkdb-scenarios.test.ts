@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
-import { asSpace } from '../../src/codec/index.ts';
+import { asKeyspace } from '../../src/codec/index.ts';
 import { TableSnapshot } from '../../src/networkdb/index.ts';
 import { readBytes } from '../../src/networkdb/replica/watch/change.ts';
 import type { Change, NodeChange, Watch } from '../../src/networkdb/index.ts';
@@ -113,7 +113,7 @@ async function summary(
   const visible = [...tables].flatMap((pair) => {
     const [network = '', table = ''] = pair.split(' ');
     return [
-      ...new TableSnapshot(engine.state.store, asSpace(network), table, readBytes).entries(),
+      ...new TableSnapshot(engine.state.store, asKeyspace(network), table, readBytes).entries(),
     ].map((entry) => `${network}/${table}/${entry.key}=${decode(entry.value)} by ${entry.owner}`);
   });
   const { tombstones, hidden, clocks } = engine.stats();

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
-import { asSpace, LANE, laneId } from '../../src/codec/index.ts';
+import { asKeyspace, LANE, laneId } from '../../src/codec/index.ts';
 import { SeedSurvey } from '../../src/memberlist/join/seed-survey.ts';
 import type { MemberComponents } from '../../src/memberlist/components.ts';
 import { OneWayStreams } from '../../src/networkdb/older/one-way-streams.ts';
@@ -47,7 +47,7 @@ test('members without a link get 32 streams at once, and the others get theirs a
     membership: { sendStream: (to: string, _: Uint8Array, done: () => void) => open.set(to, done) },
   };
   const streams = new OneWayStreams(context as unknown as TableContext, () => assert.fail('lost'));
-  const write = writeOf({ space: asSpace('n'), table: 't', key: 'k' }, Uint8Array.of(1), 0);
+  const write = writeOf({ keyspace: asKeyspace('n'), table: 't', key: 'k' }, Uint8Array.of(1), 0);
   for (const member of keys(40)) streams.send(member, write, false);
   clock.runFor(10);
   assert.equal(open.size, 32);

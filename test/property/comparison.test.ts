@@ -1,16 +1,16 @@
 // A known member sends well-formed comparisons and sums whose fields are extreme or inconsistent.
 import assert from 'node:assert/strict';
 
-import type { ComparedRange, ComparedSpace, Comparison } from '../../src/codec/index.ts';
+import type { ComparedRange, ComparedKeyspace, Comparison } from '../../src/codec/index.ts';
 import {
-  asSpace,
+  asKeyspace,
   decodeComparison,
   decodeGossip,
   GOSSIP_TYPE,
   MAX_COMPARED_IDS,
 } from '../../src/codec/index.ts';
 import { SUM_BUCKETS } from '../../src/networkdb/replica/peers/attachments.ts';
-import { spacesOf } from '../../src/networkdb/store/spaces.ts';
+import { keyspacesOf } from '../../src/networkdb/store/spaces.ts';
 import { comparisonBytes } from '../../src/networkdb/replication/repair/client.ts';
 import { sample, SeededRandom } from '../../src/runtime/index.ts';
 import type { FakeNode } from '../../testkit/peers/fake-membership.ts';
@@ -21,7 +21,7 @@ const SEEDS = 6;
 const STEPS = 60;
 
 const UINT32S = [0, 1, 33, 2 ** 31, 2 ** 32 - 1];
-const SPACES = ['prod', 'prod', ...spacesOf('prod'), 'unknown', '__proto__'];
+const KEYSPACES = ['prod', 'prod', ...keyspacesOf('prod'), 'unknown', '__proto__'];
 
 /** Owners and times are in the order of ranges. */
 const OWNERS = ['\0', 'a', 'b', 'liar', 'z'.repeat(2_000), ''];
@@ -47,12 +47,12 @@ class Lies {
 
   comparison(isAnswer: boolean, number = this.pick(UINT32S)): Partial<Comparison> {
     const length = this.pick([0, 1, 1, 1, 2, 6]);
-    const spaces = Array.from({ length }, () => this.#space(isAnswer));
+    const keyspaces = Array.from({ length }, () => this.#keyspace(isAnswer));
     const hasEntries = this.pick([false, false, true]);
-    return { isAnswer, number, settled: this.pick(TIMES), hasEntries, spaces };
+    return { isAnswer, number, settled: this.pick(TIMES), hasEntries, keyspaces };
   }
 
-  #space(isAnswer: boolean): ComparedSpace {
+  #keyspace(isAnswer: boolean): ComparedKeyspace {
     const pool = this.pick([true, true, false])
       ? PLACES.filter(({ time }) => typeof time === 'number')
       : PLACES;
@@ -66,7 +66,7 @@ class Lies {
       const hashes = kind === 'sum' ? this.#hashes(1) : this.#hashes();
       return { ...place, kind, hash, count, hashes, late: this.#hashes() };
     });
-    return { name: asSpace(this.pick(SPACES)), ranges, timeTotal: this.pick(UINT32S) };
+    return { name: asKeyspace(this.pick(KEYSPACES)), ranges, timeTotal: this.pick(UINT32S) };
   }
 
   #hashes(pairs = this.pick([0, 0, 1, MAX_COMPARED_IDS])): number[] {
@@ -81,7 +81,7 @@ function store(holders: readonly [FakeNode, ...FakeNode[]], key: string): void {
   const version = { time, owner, isDeleted: false, value: 'x' };
   for (const holder of holders)
     holder.engine.state.replica.write(
-      { space: asSpace('prod'), table: 't', key },
+      { keyspace: asKeyspace('prod'), table: 't', key },
       version,
       0,
       'remote',
@@ -96,8 +96,8 @@ function answerWithLies(liar: FakeNode, lies: Lies): { count: number } {
   events.onUserMessage = (bytes, from) => {
     const { type, data } = decodeGossip(bytes);
     if (type !== GOSSIP_TYPE.comparison) return handle(bytes, from);
-    const { node, isAnswer, number, spaces } = decodeComparison(data);
-    if (isAnswer || spaces.length === 0) return;
+    const { node, isAnswer, number, keyspaces } = decodeComparison(data);
+    if (isAnswer || keyspaces.length === 0) return;
     answers.count += 1;
     liar.sendPackets([node], comparisonBytes(state, lies.comparison(true, number)));
   };
@@ -130,7 +130,7 @@ for (let seed = 1; seed <= SEEDS; seed += 1) {
       () => tell(lies.comparison(false)),
       () => tell(lies.comparison(false)),
       () => tell(lies.comparison(true)),
-      () => tell({ ...lies.comparison(false), spaces: [] }),
+      () => tell({ ...lies.comparison(false), keyspaces: [] }),
       () => comparison.hurry('liar'),
       () => events.probeAnswered('liar', lies.sum()),
       () => b.engine.events.mergeRemoteState(events.differingState(lies.sum())),

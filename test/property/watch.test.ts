@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import fc from 'fast-check';
 
-import { asSpace } from '../../src/codec/index.ts';
+import { asKeyspace } from '../../src/codec/index.ts';
 import type { NodeRecord } from '../../src/networkdb/replica/peers/nodes.ts';
 import type { TableContext } from '../../src/networkdb/replica/context.ts';
 import { TableSnapshot } from '../../src/networkdb/tables/table-snapshot.ts';
@@ -44,7 +44,7 @@ class Follower {
   constructor(state: TableContext, buffer: number) {
     const options = { buffer: buffer + 1, overflow: 'resync', local: true } as const;
     this.#feed = new WatchFeed(state.watches, options, readBytes, {
-      spaces: [asSpace('n')],
+      keyspaces: [asKeyspace('n')],
       table: 't',
     });
     this.#feed.onFailure = () => assert.fail('the watch should resync instead');
@@ -107,7 +107,7 @@ test('a watch reader always ends up with the contents of the table', () => {
       let time = 0;
       const write = (name: string, at: string, isDeleted = false): void => {
         const version = { time: (time += 1), owner: name, isDeleted, value: new Uint8Array(1) };
-        const address = { space: asSpace('n'), table: 't', key: at };
+        const address = { keyspace: asKeyspace('n'), table: 't', key: at };
         state.replica.write(address, version, 0, name === 'self' ? 'local' : 'remote');
       };
       for (const s of steps) {
@@ -128,7 +128,7 @@ test('a watch reader always ends up with the contents of the table', () => {
         if ('count' in s) for (const follower of followers) follower.read(s.count);
       }
       clock.runFor(0);
-      const view = new TableSnapshot(state.store, asSpace('n'), 't', readBytes);
+      const view = new TableSnapshot(state.store, asKeyspace('n'), 't', readBytes);
       const held = [...view.entries()].map((entry) => [entry.key, entry.time]);
       assert.equal(view.size, held.length);
       for (const follower of followers) {

@@ -1,4 +1,4 @@
-import { asSpace } from '../../src/codec/index.ts';
+import { asKeyspace } from '../../src/codec/index.ts';
 import type { MemberSender, LongLivedDialler, WarningCode } from '../../src/memberlist/index.ts';
 import type {
   ClusterNode,
@@ -15,7 +15,7 @@ import {
   TableEngine,
 } from '../../src/networkdb/index.ts';
 import { FEATURE, LOCAL_FEATURES } from '../../src/networkdb/older/capabilities.ts';
-import { spacesOf } from '../../src/networkdb/store/spaces.ts';
+import { keyspacesOf } from '../../src/networkdb/store/spaces.ts';
 import { readEntry, TableSnapshot } from '../../src/networkdb/tables/table-snapshot.ts';
 import { readBytes } from '../../src/networkdb/replica/watch/change.ts';
 import type { Watch } from '../../src/networkdb/replica/watch/watch.ts';
@@ -133,23 +133,28 @@ export class FakeNode implements Membership {
   }
 
   /** Reads a visible entry without a table handle. */
-  get({ space, table, key }: EntryPlace): TableEntry<Uint8Array> | undefined {
-    const entry = this.engine.state.store.visible(space, table, key);
+  get({ keyspace, table, key }: EntryPlace): TableEntry<Uint8Array> | undefined {
+    const entry = this.engine.state.store.visible(keyspace, table, key);
     return entry && readEntry(entry, readBytes);
   }
 
   entries(network: string, table: string): Generator<TableEntry<Uint8Array>, void> {
-    return new TableSnapshot(this.engine.state.store, asSpace(network), table, readBytes).entries();
+    return new TableSnapshot(
+      this.engine.state.store,
+      asKeyspace(network),
+      table,
+      readBytes,
+    ).entries();
   }
 
   tableSize(network: string, table: string): number {
-    return this.engine.state.store.visibleCount(asSpace(network), table);
+    return this.engine.state.store.visibleCount(asKeyspace(network), table);
   }
 
   /** Watches the entries of the filter's network, or of all joined networks. */
   watch(filter: WatchFilter = {}, options: WatchOptions = {}): Watch {
     const networks = filter.network === undefined ? this.engine.networks() : [filter.network];
-    const scope = { spaces: networks.flatMap(spacesOf) };
+    const scope = { keyspaces: networks.flatMap(keyspacesOf) };
     return this.engine.state.watches.open({ ...filter, ...options }, readBytes, scope) as Watch;
   }
 

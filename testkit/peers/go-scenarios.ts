@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 
 import {
-  asSpace,
+  asKeyspace,
   encodeBulkSync,
   encodeCompoundMessage,
   GOSSIP_TYPE,
@@ -73,7 +73,7 @@ export const { scenarios } = readVectors<{ scenarios: { name: string; steps: Ste
 export function applyStep(self: FakeNode, step: Step): boolean {
   const { engine } = self;
   const { network = '', table = '', key = '' } = step;
-  const at = { space: asSpace(network), table, key };
+  const at = { keyspace: asKeyspace(network), table, key };
   const bytes = new Uint8Array(Buffer.from(step.hex ?? '', 'hex'));
   const node = {
     name: step.node ?? '',

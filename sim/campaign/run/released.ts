@@ -114,38 +114,42 @@ export async function programOf(release: Release): Promise<Program> {
 async function inspectOf(
   release: Exclude<Release, typeof TODAY>,
 ): Promise<(db: NetworkDB) => Inspector> {
-  if (release < '0.3') return (db) => withSpaces(inspectorOfHooks(db));
+  if (release < '0.3') return (db) => withKeyspaces(inspectorOfHooks(db), 'network');
   const path = release === '0.3' ? 'networkdb/inspector.js' : 'networkdb/node/inspector.js';
   const { inspect } = await loadRelease<typeof Inspectors>(release, path);
-  return release === '0.3' ? (db) => withSpaces(inspect(db)) : inspect;
+  return (db) => withKeyspaces(inspect(db), release === '0.3' ? 'network' : 'space');
 }
 
-/** The stores of 0.3 and before say `network` where today's says `space`. */
-function withSpaces(inspector: Inspector): Inspector {
-  const nameSpace = (holder: object): void => {
-    if ('space' in holder) return;
-    Object.defineProperty(Object.getPrototypeOf(holder), 'space', {
-      get(this: { network: string }) {
-        return this.network;
+/** The stores of earlier releases say `oldName` where today's says `keyspace`. */
+function withKeyspaces(inspector: Inspector, oldName: 'network' | 'space'): Inspector {
+  const addKeyspace = (holder: object): void => {
+    if ('keyspace' in holder) return;
+    Object.defineProperty(Object.getPrototypeOf(holder), 'keyspace', {
+      get(this: Record<typeof oldName, string>) {
+        return this[oldName];
       },
     });
   };
   const translated =
     (stored: StoreWatcher['stored']): StoreWatcher['stored'] =>
     (entry, ...rest) => {
-      nameSpace(entry);
+      addKeyspace(entry);
       stored(entry, ...rest);
     };
   const watcherOf = (watcher: StoreWatcher): StoreWatcher => ({
     ...watcher,
     attached(store) {
       const snapshot: (filter: object) => FrozenTable[] = store.snapshot.bind(store);
-      store.snapshot = (filter) => snapshot({ network: filter.space, ...filter });
+      store.snapshot = (filter) => snapshot({ [oldName]: filter.keyspace, ...filter });
       watcher.attached?.(store);
     },
     stored: translated(watcher.stored.bind(watcher)),
+    removed(entry, ...rest) {
+      addKeyspace(entry);
+      watcher.removed?.(entry, ...rest);
+    },
     groupChanged(group) {
-      nameSpace(group);
+      addKeyspace(group);
       watcher.groupChanged?.(group);
     },
   });

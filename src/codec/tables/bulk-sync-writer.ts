@@ -25,13 +25,13 @@ import { writeTableEvent } from './table-event.ts';
  *
  *   room | GossipMessage header, fields, length of the payload | compound header | part, part, part | tail
  *
- * The headers depend on the entries, so they are written last, into space reserved at the front.
+ * The headers depend on the entries, so they are written last, into keyspace reserved at the front.
  * Invariant: bytes are copied only when the buffer grows (fourfold), and events get no arrays of their own.
  * For a 4 MB chunk, copies would block the event loop for milliseconds and allocation would dominate.
  */
 
 const FIRST_BYTES = 4_096;
-/** Space for two message headers and the payload length. */
+/** Keyspace for two message headers and the payload length. */
 const HEADERS_BYTES = 32;
 /** Allowance for part headers, relative to the messages. Typical entries need a fortieth. */
 const HEADERS_SHARE = 1 / 16;

@@ -1,5 +1,5 @@
-import { asSpace } from './space.ts';
-import type { Space } from './space.ts';
+import { asKeyspace } from './space.ts';
+import type { Keyspace } from './space.ts';
 import { decodeBody, encodeBody } from '../bytes/protobuf.ts';
 import type { WireTime } from '../bytes/wire-time.ts';
 import { fromWireTime, toWireTime } from '../bytes/wire-time.ts';
@@ -7,18 +7,18 @@ import { requireName } from '../field-checks.ts';
 import { malformedError, requireWithin } from '../errors.ts';
 import { MAX_BULK_SYNC_NETWORKS, MAX_COMPARED_IDS, MAX_COMPARED_RANGES } from '../limits.ts';
 import { networkdb as schema } from '../generated/networkdb.js';
-import type { SpaceMemory } from './memory.ts';
+import type { KeyspaceMemory } from './memory.ts';
 import { memoriesOf, memoryFields } from './memory.ts';
 
-/** The most owners that a request may list in `arriving` for one space. */
+/** The most owners that a request may list in `arriving` for one keyspace. */
 export const MAX_ARRIVING = 64;
 
 /*
- * The requests and replies that members use to compare tables. Each space of entries has a list of
+ * The requests and replies that members use to compare tables. Each keyspace of entries has a list of
  * ranges, sorted by owner and time. Each range starts where the previous one ends.
  */
 
-/** A range within a space, and a summary of its entries. */
+/** A range within a keyspace, and a summary of its entries. */
 export interface ComparedRange {
   /** Owner, time and hash mark the end of the range, usually its last entry. */
   readonly owner: string;
@@ -41,11 +41,11 @@ export interface Arriving {
   readonly from: WireTime;
 }
 
-/** The ranges of one space. */
-export interface ComparedSpace {
-  readonly name: Space;
+/** The ranges of one keyspace. */
+export interface ComparedKeyspace {
+  readonly name: Keyspace;
   readonly ranges: readonly ComparedRange[];
-  /** uint32. In a reply about a whole space, the total of its entries' Lamport times. Absent for 0. */
+  /** uint32. In a reply about a whole keyspace, the total of its entries' Lamport times. Absent for 0. */
   readonly timeTotal?: number;
   /** In a request: the writes that links are still bringing to the sender. Absent for none. */
   readonly arriving?: readonly Arriving[];
@@ -59,15 +59,15 @@ export interface Comparison {
   readonly number: number;
   /** A Lamport time. Later writes may still be in flight. */
   readonly settled: WireTime;
-  readonly spaces: readonly ComparedSpace[];
+  readonly keyspaces: readonly ComparedKeyspace[];
   /** In a reply: missing entries were sent by stream just before it. Absent for false. */
   readonly hasEntries?: boolean;
   /** In a reply: missing entries were left out, because the request named them as arriving. Absent for false. */
   readonly hasWithheld?: boolean;
-  /** In a request: asks for the {@link SpaceMemory} of each space whose checksum matches. Absent for false. */
+  /** In a request: asks for the {@link KeyspaceMemory} of each keyspace whose checksum matches. Absent for false. */
   readonly wantsMemory?: boolean;
   /** In the reply to that, and at the end of a bulk sync. Absent for none. */
-  readonly memories?: readonly SpaceMemory[];
+  readonly memories?: readonly KeyspaceMemory[];
   /** In a request: the ranges describe entries that a bulk sync is about to send. Absent for false. */
   readonly isOffer?: boolean;
   /**
@@ -98,7 +98,7 @@ const KINDS = ['same', 'sum', 'ids', 'differs'] as const;
 const LASTING = [undefined, 'none', 'all'] as const;
 
 /** Encodes the body of a comparison. */
-export function encodeComparison({ settled, spaces, ...message }: Comparison): Uint8Array {
+export function encodeComparison({ settled, keyspaces, ...message }: Comparison): Uint8Array {
   return encodeBody(schema.Comparison, {
     ...message,
     memories: (message.memories ?? []).map(memoryFields),
@@ -107,8 +107,8 @@ export function encodeComparison({ settled, spaces, ...message }: Comparison): U
     minRate: message.minRate ?? 0,
     unfinished: (message.unfinished ?? []) as number[],
     settled: toWireTime(settled),
-    spaces: spaces.map(({ ranges, arriving = [], ...space }) => ({
-      ...space,
+    spaces: keyspaces.map(({ ranges, arriving = [], ...keyspace }) => ({
+      ...keyspace,
       arriving: arriving.map(({ owner, from }) => ({ owner, from: toWireTime(from) })),
       ranges: ranges.map((range) => ({
         ...range,
@@ -125,12 +125,12 @@ export function encodeComparison({ settled, spaces, ...message }: Comparison): U
 export function decodeComparison(data: Uint8Array): Comparison {
   const m = decodeBody('comparison', schema.Comparison, data);
   let count = 0;
-  const spaces = (m.spaces as ReadSpace[]).map(({ name, ranges, timeTotal, arriving }) => {
+  const keyspaces = (m.spaces as ReadKeyspace[]).map(({ name, ranges, timeTotal, arriving }) => {
     count += Math.max(1, ranges.length);
     requireWithin('ranges of a comparison', count, MAX_COMPARED_RANGES);
     requireWithin('arriving owners of a space', arriving.length, MAX_ARRIVING);
     return {
-      name: asSpace(requireName(name)),
+      name: asKeyspace(requireName(name)),
       ranges: ranges.map(rangeOf),
       ...(timeTotal > 0 && { timeTotal }),
       ...(arriving.length > 0 && { arriving: arriving.map(arrivingOf) }),
@@ -143,7 +143,7 @@ export function decodeComparison(data: Uint8Array): Comparison {
   requireWithin('ranges of a comparison', lacks.length, MAX_COMPARED_RANGES);
   requireWithin('unfinished requests', unfinished.length, MAX_BULK_SYNC_NETWORKS);
   return {
-    ...{ node, isAnswer, number, settled, spaces },
+    ...{ node, isAnswer, number, settled, keyspaces },
     ...(hasEntries && { hasEntries }),
     ...(hasWithheld && { hasWithheld }),
     ...(wantsMemory && { wantsMemory }),
@@ -161,7 +161,7 @@ export function decodeComparison(data: Uint8Array): Comparison {
 }
 
 /** Decoding fills in every field, which the generated types do not say. */
-type ReadSpace = Omit<Required<ComparedSpace>, 'ranges' | 'arriving'> & {
+type ReadKeyspace = Omit<Required<ComparedKeyspace>, 'ranges' | 'arriving'> & {
   ranges: ReadRange[];
   arriving: ReadArriving[];
 };

@@ -2,8 +2,8 @@ import { malformedError, requireWithin } from '../errors.ts';
 import { requireName } from '../field-checks.ts';
 import type { networkdb as schema } from '../generated/networkdb.js';
 import { MAX_SERIAL_RANGES } from '../limits.ts';
-import type { Space } from './space.ts';
-import { asSpace } from './space.ts';
+import type { Keyspace } from './space.ts';
+import { asKeyspace } from './space.ts';
 
 /* What a member remembers of the writes to lasting tables. It travels inside a comparison message. */
 
@@ -12,7 +12,7 @@ export type SerialRange = readonly [first: number, last: number];
 
 /** What a member remembers of one lasting table. */
 export interface TableMemory {
-  readonly space: Space;
+  readonly keyspace: Keyspace;
   readonly table: string;
   /** The Lamport time of the newest evicted tombstone, or 0. */
   readonly cutoff: number;
@@ -22,10 +22,10 @@ export interface TableMemory {
   readonly date: number;
 }
 
-/** What a member remembers of the tables of one space. */
-export interface SpaceMemory {
-  readonly space: Space;
-  /** uint32. In a bulk sync, how many entries of the space the sync covers. Otherwise 0. */
+/** What a member remembers of the tables of one keyspace. */
+export interface KeyspaceMemory {
+  readonly keyspace: Keyspace;
+  /** uint32. In a bulk sync, how many entries of the keyspace the sync covers. Otherwise 0. */
   readonly entries: number;
   /** uint32. How many of them were not sent, because the receiver with `storeId` held them. Both are absent for none. */
   readonly omitted?: number;
@@ -45,20 +45,20 @@ export function serialRangesOf(ends: readonly unknown[]): SerialRange[] | null {
 }
 
 /** Converts a memory for the generated encoder. */
-export function memoryFields({ space, tables, ...counts }: SpaceMemory): object {
+export function memoryFields({ keyspace, tables, ...counts }: KeyspaceMemory): object {
   const fields = tables.map(({ table, cutoff, seen, date }) => {
     return { table, cutoff, seen: seen.flat(), date };
   });
-  return { ...counts, name: space, tables: fields };
+  return { ...counts, name: keyspace, tables: fields };
 }
 
 /** Converts decoded memories. @throws CodecError for invalid input, `ERR_CODEC_LIMIT` for too many ranges */
-export function memoriesOf(decoded: readonly unknown[]): SpaceMemory[] {
+export function memoriesOf(decoded: readonly unknown[]): KeyspaceMemory[] {
   let count = 0;
   requireWithin('spaces of a memory', decoded.length, MAX_SERIAL_RANGES);
   return (decoded as readonly schema.SpaceMemory[]).map((memory) => {
     const { name, entries, tables, omitted, storeId } = memory;
-    const space = asSpace(requireName(name));
+    const keyspace = asKeyspace(requireName(name));
     const decodedTables: readonly unknown[] = tables;
     const read = (decodedTables as readonly schema.TableMemory[]).map(
       ({ table, cutoff, seen: ends, date }) => {
@@ -67,10 +67,10 @@ export function memoriesOf(decoded: readonly unknown[]): SpaceMemory[] {
         const seen = serialRangesOf(ends);
         if (seen === null || !isCount(cutoff) || !isCount(date))
           throw malformedError('a memory has a wrong number');
-        return { space, table, cutoff, seen, date };
+        return { keyspace, table, cutoff, seen, date };
       },
     );
-    return { space, entries, tables: read, ...(omitted > 0 && { omitted, storeId }) };
+    return { keyspace, entries, tables: read, ...(omitted > 0 && { omitted, storeId }) };
   });
 }
 

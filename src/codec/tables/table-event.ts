@@ -1,5 +1,5 @@
-import { asSpace } from './space.ts';
-import type { Space } from './space.ts';
+import { asKeyspace } from './space.ts';
+import type { Keyspace } from './space.ts';
 import { ByteWriter } from '../bytes/byte-writer.ts';
 import type { BytePlace } from '../bytes/bytes.ts';
 import { copyRange, NO_BYTES, plainBytes, startsAt } from '../bytes/bytes.ts';
@@ -50,9 +50,9 @@ export interface TableEvent {
   readonly sameSince?: number;
 }
 
-/** A table event as the tables use it: its `network` is known as a space, and its value is in the stored form. */
+/** A table event as the tables use it: its `network` is known as a keyspace, and its value is in the stored form. */
 export interface KeptTableEvent extends Omit<TableEvent, 'network' | 'value'> {
-  readonly space: Space;
+  readonly keyspace: Keyspace;
   readonly value: KeptBytes;
 }
 
@@ -62,7 +62,7 @@ export interface ReadTableEvent extends KeptTableEvent {
   readonly isDeleted: boolean;
 }
 
-const NO_SPACE = asSpace('');
+const NO_SPACE = asKeyspace('');
 const KIND_TAG = 0x08;
 const TIME_TAG = 0x10;
 const OWNER_TAG = 0x1a;
@@ -84,7 +84,7 @@ const TABLE_KINDS = ['invalid', 'create', 'update', 'delete'] as const;
  * @throws CodecError `ERR_CODEC_MALFORMED` for text without a UTF-8 form or a number out of range
  */
 export function encodeTableEvent(event: TableEvent): Uint8Array {
-  const kept = { ...event, space: asSpace(event.network) };
+  const kept = { ...event, keyspace: asKeyspace(event.network) };
   return writeTableEvent(kept, (bodyBytes) => new ByteWriter(new Uint8Array(bodyBytes))).bytes;
 }
 
@@ -100,7 +100,7 @@ export function encodeTableEventMessage(event: KeptTableEvent): Uint8Array {
 const beginEvent = (bodyBytes: number) => beginGossip(GOSSIP_TYPE.tableEvent, bodyBytes);
 
 /** Consecutive events mostly have the same names, so the last ones stay encoded. */
-let names = { owner: '', space: '', table: '', fields: NO_BYTES };
+let names = { owner: '', keyspace: '', table: '', fields: NO_BYTES };
 const namesWriter = new ByteWriter();
 
 /**
@@ -112,7 +112,7 @@ export function writeTableEvent(
   event: KeptTableEvent,
   begin: (bodyBytes: number) => ByteWriter,
 ): ByteWriter {
-  const { time, owner, space, table, key, value, residualReapSeconds: seconds } = event;
+  const { time, owner, keyspace, table, key, value, residualReapSeconds: seconds } = event;
   const kind = TABLE_KINDS.indexOf(event.kind);
   const isSafe = typeof time === 'number' && Number.isSafeInteger(time) && time >= 0;
   if (
@@ -126,9 +126,9 @@ export function writeTableEvent(
     const body = encodeGeneral(event);
     return begin(body.length).put(body);
   }
-  if (owner !== names.owner || space !== names.space || table !== names.table) {
-    namesWriter.begin().textField(OWNER_TAG, owner).textField(NETWORK_TAG, space);
-    names = { owner, space, table, fields: namesWriter.textField(TABLE_TAG, table).finish() };
+  if (owner !== names.owner || keyspace !== names.keyspace || table !== names.table) {
+    namesWriter.begin().textField(OWNER_TAG, owner).textField(NETWORK_TAG, keyspace);
+    names = { owner, keyspace, table, fields: namesWriter.textField(TABLE_TAG, table).finish() };
   }
   const { serial = 0 } = event;
   // The serial number's tag has two bytes.
@@ -147,12 +147,12 @@ export function writeTableEvent(
 
 /** Uses the generated code, for 64-bit numbers, keys beyond ASCII and the extensions. */
 function encodeGeneral(event: KeptTableEvent): Uint8Array {
-  const { owner, space, table, key, residualReapSeconds } = event;
+  const { owner, keyspace, table, key, residualReapSeconds } = event;
   if (residualReapSeconds !== (residualReapSeconds | 0)) {
     throw malformedError('the residual reap time must be a 32-bit integer');
   }
   const head = { type: TABLE_KINDS.indexOf(event.kind), lTime: toWireTime(event.time) };
-  const place = { nodeName: owner, networkId: space, tableName: table, key };
+  const place = { nodeName: owner, networkId: keyspace, tableName: table, key };
   const content = { value: arrayOf(event.value), residualReapTime: residualReapSeconds };
   const { seenBefore = 0, blindSince = 0, outlasts = 0, serial = 0 } = event;
   const seen = { seenBefore: toWireTime(seenBefore), blindSince: toWireTime(blindSince) };
@@ -173,10 +173,10 @@ function encodeGeneral(event: KeptTableEvent): Uint8Array {
 export function decodeTableEvent(data: Uint8Array): TableEvent {
   try {
     const reader = sharedReader.read(plainBytes(data), 0, data.length);
-    const { kind, time, owner, space, table, key, residualReapSeconds } = reader;
+    const { kind, time, owner, keyspace, table, key, residualReapSeconds } = reader;
     const { bytes, start, end } = reader.valuePlace;
     const value = slabCopy(bytes, start, end);
-    const plain = { kind, time, owner, network: space, table, key, value, residualReapSeconds };
+    const plain = { kind, time, owner, network: keyspace, table, key, value, residualReapSeconds };
     const { seenBefore, blindSince, outlasts, serial, sameSince } = reader;
     const numbered = serial === 0 ? plain : { ...plain, serial };
     const repeated = sameSince === 0 ? numbered : { ...numbered, sameSince };
@@ -193,7 +193,7 @@ export class TableEventReader implements ReadTableEvent {
   kind: TableEvent['kind'] = 'invalid';
   time: WireTime = 0;
   owner = '';
-  space: Space = NO_SPACE;
+  keyspace: Keyspace = NO_SPACE;
   table = '';
   key = '';
   residualReapSeconds = 0;
@@ -247,8 +247,8 @@ export class TableEventReader implements ReadTableEvent {
 
   /** Returns a standalone copy of the event, which the caller can keep. */
   toEvent(): ReadTableEvent {
-    const { kind, isDeleted, time, owner, space, table, key, value, residualReapSeconds } = this;
-    return { kind, isDeleted, time, owner, space, table, key, value, residualReapSeconds };
+    const { kind, isDeleted, time, owner, keyspace, table, key, value, residualReapSeconds } = this;
+    return { kind, isDeleted, time, owner, keyspace, table, key, value, residualReapSeconds };
   }
 
   /**
@@ -265,14 +265,14 @@ export class TableEventReader implements ReadTableEvent {
     this.time = this.residualReapSeconds = this.seenBefore = this.blindSince = this.outlasts = 0;
     this.serial = this.sameSince = 0;
     this.owner = this.table = this.key = '';
-    this.space = NO_SPACE;
+    this.keyspace = NO_SPACE;
     try {
       while (reader.pos < end) {
         const tag = reader.tag();
         if (tag === KIND_TAG) this.kind = TABLE_KINDS[reader.uint32()] ?? 'invalid';
         else if (tag === TIME_TAG) this.time = readTime(reader);
         else if (tag === OWNER_TAG) this.owner = owners.read(reader);
-        else if (tag === NETWORK_TAG) this.space = asSpace(spaces.read(reader));
+        else if (tag === NETWORK_TAG) this.keyspace = asKeyspace(keyspaces.read(reader));
         else if (tag === TABLE_TAG) this.table = tables.read(reader);
         else if (tag === KEY_TAG) this.key = readKey(reader);
         else if (tag === RESIDUAL_TAG) this.residualReapSeconds = reader.int32();
@@ -330,7 +330,7 @@ class NameReader {
   }
 }
 
-const [owners, spaces, tables] = [new NameReader(), new NameReader(), new NameReader()];
+const [owners, keyspaces, tables] = [new NameReader(), new NameReader(), new NameReader()];
 
 /** Keys rarely repeat, so they bypass the cache. */
 function readKey(reader: FieldReader): string {

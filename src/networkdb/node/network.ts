@@ -14,7 +14,7 @@ import { Presence } from '../tables/presence/presence.ts';
 import { Topics } from '../tables/presence/topics.ts';
 import type { ServiceCodec, ServiceOptions } from '../messages/services/service.ts';
 import { Service } from '../messages/services/service.ts';
-import { spaceOf, spacesOf } from '../store/spaces.ts';
+import { keyspaceOf, keyspacesOf } from '../store/spaces.ts';
 import type { FlushOptions, FlushResult } from '../replication/flush/flush.ts';
 import { flush } from '../replication/flush/flush.ts';
 import type { NameIfInputDiffers, SchemaTable } from '../tables/schema-table.ts';
@@ -162,7 +162,7 @@ export class Network {
   ): Table<unknown> {
     const table = new Table(this.#engine, this.name, name, codec, options);
     const { lifetime = 'owner', ttlMs } = options;
-    this.#engine.kinds.open(this.name, name, spaceOf(this.name, lifetime, ttlMs !== undefined));
+    this.#engine.kinds.open(this.name, name, keyspaceOf(this.name, lifetime, ttlMs !== undefined));
     return table;
   }
 
@@ -230,7 +230,9 @@ export class Network {
   watch(options: BatchNetworkWatchOptions): Watch<readonly Change[]>;
   watch(options?: NetworkWatchOptions): Watch;
   watch(options: AnyWatchOptions = {}): Watch | Watch<readonly Change[]> {
-    return this.#engine.state.watches.open(options, readBytes, { spaces: spacesOf(this.name) });
+    return this.#engine.state.watches.open(options, readBytes, {
+      keyspaces: keyspacesOf(this.name),
+    });
   }
 
   /** Returns the entry count of each non-empty table, in byte order of the names. */

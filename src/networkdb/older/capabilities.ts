@@ -28,7 +28,7 @@ export interface Capabilities {
 export const FEATURE = {
   /** Reads and honours `own_only` of a bulk sync. */
   ownOnlySync: 1,
-  /** Holds entries that belong to their network: see `spaces.ts`. */
+  /** Holds entries that belong to their network: see `keyspaces.ts`. */
   lastingEntries: 2,
   /** Takes part when the key of the cluster is rotated. */
   keyRotation: 4,
@@ -42,7 +42,7 @@ export const FEATURE = {
   operations: 2048,
   /** Repeats the number of a bulk sync request in its answer. */
   numberedSync: 128,
-  /** Holds entries that expire: see `spaces.ts`. */
+  /** Holds entries that expire: see `keyspaces.ts`. */
   expiringTables: 256,
   /** Accepts links, and uses them for channels and services. */
   links: 64,

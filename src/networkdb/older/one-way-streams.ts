@@ -99,12 +99,12 @@ export class OneWayStreams {
     for (const each of [this.#waiting, this.#running, this.#failedAt]) each.clear();
   }
 
-  #lineFor(member: string, { space, table }: Write, isRelayed: boolean): Line {
+  #lineFor(member: string, { keyspace, table }: Write, isRelayed: boolean): Line {
     const lines = this.#waiting.get(member) ?? new Map<string, Line>();
-    const name = `${isRelayed}${tupleKey(space, table)}`;
+    const name = `${isRelayed}${tupleKey(keyspace, table)}`;
     const known = lines.get(name);
     if (known !== undefined) return known;
-    const line = { network: networkOf(space), queue: new WriteQueue(this.#state), isRelayed };
+    const line = { network: networkOf(keyspace), queue: new WriteQueue(this.#state), isRelayed };
     this.#waiting.set(member, lines.set(name, line));
     return line;
   }

@@ -1,10 +1,10 @@
-import type { Space } from '../../codec/index.ts';
+import type { Keyspace } from '../../codec/index.ts';
 import type { Uses } from '../replica/context.ts';
 import type { EntryPlace, StoredEntry } from '../store/entry.ts';
 import { placeKey } from '../store/map-keys.ts';
 import type { StoreContext, Write } from '../replica/write.ts';
 import { currentWrite } from '../replica/write.ts';
-import { knowsSpace } from './abilities.ts';
+import { knowsKeyspace } from './abilities.ts';
 import type { Queries, Query } from './ports.ts';
 
 /*
@@ -19,8 +19,8 @@ type Context = StoreContext & Uses<'clock' | 'nodes' | 'tableClock'>;
 
 /** The writes that a poll confirms. */
 export interface Polled {
-  /** By space: the owners whose sums are compared. */
-  readonly owners: ReadonlyMap<Space, readonly string[]>;
+  /** By keyspace: the owners whose sums are compared. */
+  readonly owners: ReadonlyMap<Keyspace, readonly string[]>;
   /** Keys that the sums do not cover. A member holds the writes only once queries have carried their values to it. */
   readonly required: readonly EntryPlace[];
   /** Whether a member is known to have the value at an index of `required` already. Queries then do not carry it. */
@@ -75,9 +75,9 @@ export class Poll {
   }
 
   /** Must be called for every entry that is overwritten while the poll runs. */
-  overwritten({ space, table, key, owner, time }: StoredEntry): void {
-    if (time > this.#time || this.#polled.owners.get(space)?.includes(owner) !== true) return;
-    const address = { space, table, key };
+  overwritten({ keyspace, table, key, owner, time }: StoredEntry): void {
+    if (time > this.#time || this.#polled.owners.get(keyspace)?.includes(owner) !== true) return;
+    const address = { keyspace, table, key };
     if (this.#overwrittenKeys.has(placeKey(address))) return;
     this.#overwrittenKeys.add(placeKey(address));
     this.#carried.push(address);
@@ -98,7 +98,7 @@ export class Poll {
     let [upTo, bytes] = [progress.delivered, 0];
     const carry = (address: EntryPlace): void => {
       const write = currentWrite(state, address, state.clock.now());
-      if (write === null || !knowsSpace(state, member, address.space)) return;
+      if (write === null || !knowsKeyspace(state, member, address.keyspace)) return;
       writes.push(write);
       bytes += write.message.length;
     };
@@ -111,15 +111,15 @@ export class Poll {
       if (isBusy && bytes > LIGHT_BYTES) return;
     }
     const isComplete = upTo === this.#carried.length;
-    const request = this.#client.open(({ spaces }) => {
+    const request = this.#client.open(({ keyspaces }) => {
       progress.hasAnswered = true;
       progress.delivered = Math.max(progress.delivered, upTo);
-      onAnswer(isComplete && spaces.length === 0);
+      onAnswer(isComplete && keyspaces.length === 0);
     });
     if (progress.requests.push(request) > MAX_OPEN_QUERIES) progress.requests.shift()?.cancel();
     const sums = [...this.#polled.owners]
-      .filter(([space]) => knowsSpace(state, member, space))
-      .map(([space, owners]) => this.#client.summarize(space, owners, this.#time));
+      .filter(([keyspace]) => knowsKeyspace(state, member, keyspace))
+      .map(([keyspace, owners]) => this.#client.summarize(keyspace, owners, this.#time));
     const events = writes.map(({ message }) => message);
     request.sendBehind(member, events, sums);
   }

@@ -1,4 +1,4 @@
-import type { ComparedSpace, Comparison, Space } from '../../codec/index.ts';
+import type { ComparedKeyspace, Comparison, Keyspace } from '../../codec/index.ts';
 import type { EntryPlace, EntryVersion } from '../store/entry.ts';
 
 /*
@@ -18,9 +18,9 @@ export interface Syncs {
   tell(push: Push, done: () => void): void;
 }
 
-/** A question about sums. An answer without spaces means that they match. */
+/** A question about sums. An answer without keyspaces means that they match. */
 export interface Query {
-  sendBehind(peer: string, events: readonly Uint8Array[], sums: readonly ComparedSpace[]): void;
+  sendBehind(peer: string, events: readonly Uint8Array[], sums: readonly ComparedKeyspace[]): void;
   cancel(): void;
 }
 
@@ -30,7 +30,7 @@ export interface Queries {
   /** Whether a peer should get only small queries, as while earlier ones are still carrying many bytes to it. */
   isBusy(peer: string): boolean;
   /** The sums of some owners' writes up to a Lamport time. */
-  summarize(space: Space, owners: readonly string[], time: number): ComparedSpace;
+  summarize(keyspace: Keyspace, owners: readonly string[], time: number): ComparedKeyspace;
 }
 
 /** Has entries written again: our own, or those of other owners. */

@@ -79,15 +79,15 @@ export class Evictions {
     // A remnant with `outlasts` has ended an older write before that one's deadline, as a delete does.
     const hasEndedOthers = tombstone.isDeleted || tombstone.outlasts > 0;
     if (!hasEndedOthers) return;
-    if (isLasting(tombstone.space)) forgotten.forget(tombstone, tombstone.time);
+    if (isLasting(tombstone.keyspace)) forgotten.forget(tombstone, tombstone.time);
     this.#onEvicted(tombstone);
   }
 
-  #isSpreading({ space, time, expiresAt, isDeleted }: Parameters<IsNeeded>[0]): boolean {
+  #isSpreading({ keyspace, time, expiresAt, isDeleted }: Parameters<IsNeeded>[0]): boolean {
     const { attachments, clock, countdown, options } = this.#state;
-    if (isDeleted === false || attachments.participantCount(networkOf(space)) < 2) return false;
+    if (isDeleted === false || attachments.participantCount(networkOf(keyspace)) < 2) return false;
     // A lasting tombstone has the date for its time. Any other has had its retention counted down since the delete.
-    const ageMs = isLasting(space)
+    const ageMs = isLasting(keyspace)
       ? startOfClocks(clock) - time
       : options.reapEntryMs - countdown.leftMs(expiresAt);
     return Math.abs(ageMs) < SPREAD_MS;

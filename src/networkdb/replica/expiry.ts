@@ -1,4 +1,4 @@
-import type { Space } from '../../codec/index.ts';
+import type { Keyspace } from '../../codec/index.ts';
 import type { Timer } from '../../runtime/index.ts';
 import type { NodeServices } from './node-services.ts';
 import type { LamportClock, ReaperClock } from '../store/clocks.ts';
@@ -42,7 +42,7 @@ type Ending = Pick<EntryVersion, 'isDeleted' | 'value' | 'outlasts'>;
 /** Far reap times are rounded to this share of the retention. Members may differ by twice as much. */
 const FAR_STEPS = 12;
 
-/** The `outlasts` of a version that replaces an entry of an expiring space. */
+/** The `outlasts` of a version that replaces an entry of an expiring keyspace. */
 export function outlastsOf(version: Ending, replaced: Ending | undefined): number {
   const own = version.isDeleted ? 0 : endOf(version.value);
   const latest = Math.max(lastDeadlineOf(version), replaced ? lastDeadlineOf(replaced) : 0);
@@ -79,12 +79,12 @@ export class Expiry {
   }
 
   /** Like `EntryStore.get`, but first ends the entry if it is due. The timer may be late. */
-  current(space: Space, table: string, key: string): StoredEntry | undefined {
+  current(keyspace: Keyspace, table: string, key: string): StoredEntry | undefined {
     const { store } = this.#state;
-    const entry = store.get(space, table, key);
+    const entry = store.get(keyspace, table, key);
     if (!isTimed(entry) || entry.deadline > this.now()) return entry;
     this.#end(entry);
-    return store.get(space, table, key);
+    return store.get(keyspace, table, key);
   }
 
   /** Makes sure that an entry with this deadline is ended in time. */
@@ -102,7 +102,7 @@ export class Expiry {
 
   /** Like `compareVersions`, and orders the touches and the remnant of one write too. */
   compare(version: EntryVersion, held: StoredEntry): number {
-    if (!isSameWrite(held.space, version, held)) return compareVersions(version, held);
+    if (!isSameWrite(held.keyspace, version, held)) return compareVersions(version, held);
     const { value } = version;
     const [end, isWhole] = [endOf(value), !isRemnant(value)];
     const later = end - endOf(held.value);
@@ -127,8 +127,8 @@ export class Expiry {
   }
 
   /** Whether a write expired so long ago that members have freed it, or are about to. */
-  isOver(space: Space, version: Ending): boolean {
-    if (!isExpiring(space) || version.isDeleted) return false;
+  isOver(keyspace: Keyspace, version: Ending): boolean {
+    if (!isExpiring(keyspace) || version.isDeleted) return false;
     return this.#retentionMs(version) <= this.#state.options.reapPeriodMs;
   }
 
@@ -144,11 +144,13 @@ export class Expiry {
   }
 
   /** Whether this node may have freed a write by its date, be that right or wrong. Lacking it then proves nothing. */
-  mayHaveFreed(space: Space, version: EntryVersion): boolean {
-    if (!isExpiring(space) || version.isDeleted) return false;
+  mayHaveFreed(keyspace: Keyspace, version: EntryVersion): boolean {
+    if (!isExpiring(keyspace) || version.isDeleted) return false;
     this.checkDate();
     const { date, time } = this.#wrong;
-    return this.isOver(space, version) || (version.time <= time && lastDeadlineOf(version) <= date);
+    return (
+      this.isOver(keyspace, version) || (version.time <= time && lastDeadlineOf(version) <= date)
+    );
   }
 
   #retentionMs(version: Ending): number {
@@ -157,7 +159,7 @@ export class Expiry {
 
   *#markEarly(): Generator<number, void> {
     const { store } = this.#state;
-    for (const { entries } of store.snapshot({}).filter(({ space }) => isExpiring(space))) {
+    for (const { entries } of store.snapshot({}).filter(({ keyspace }) => isExpiring(keyspace))) {
       for (const entry of entries.range()) {
         const now = this.now();
         const isStored = entry.page !== null && entry.group.state !== 'gone';

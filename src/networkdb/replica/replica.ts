@@ -26,7 +26,14 @@ import { isRepeatOf, isVisible } from '../store/entry.ts';
 import { ForgottenDeletes } from '../store/version-vectors.ts';
 import { tally } from '../store/map-keys.ts';
 import type { TableLifetime } from '../store/spaces.ts';
-import { isExpiring, isLasting, networkOf, NEVER, spacesFor, spacesOf } from '../store/spaces.ts';
+import {
+  isExpiring,
+  isLasting,
+  networkOf,
+  NEVER,
+  keyspacesFor,
+  keyspacesOf,
+} from '../store/spaces.ts';
 import type { FrozenTable } from '../store/store.ts';
 import { EntryStore } from '../store/store.ts';
 import type { Origin } from './watch/watch.ts';
@@ -82,7 +89,7 @@ export class Replica {
   /** By owner: a snapshot of the entries that its recent restart dropped. */
   readonly formerEntries: Map<string, { tables: readonly FrozenTable[]; expiry: Timer }> =
     new Map();
-  /** Writes stored, local and remote, by space, since the periodic log last took them. */
+  /** Writes stored, local and remote, by keyspace, since the periodic log last took them. */
   readonly writeCounts: Map<string, number> = new Map();
   /** Orders attachments and node events. */
   readonly networkClock: LamportClock;
@@ -140,13 +147,13 @@ export class Replica {
     origin: Origin,
     known?: StoredEntry | null,
   ): void {
-    const { space, table, key } = address;
-    const held = known === undefined ? this.store.get(space, table, key) : (known ?? undefined);
+    const { keyspace, table, key } = address;
+    const held = known === undefined ? this.store.get(keyspace, table, key) : (known ?? undefined);
     const previous = isVisible(held) ? held : undefined;
-    tally(this.writeCounts, space, 1);
-    const lasts = isLasting(space);
+    tally(this.writeCounts, keyspace, 1);
+    const lasts = isLasting(keyspace);
     const isHidden = !lasts && this.#isGone(version.owner);
-    const group = this.store.group(space, version.owner, isHidden ? 'hidden' : 'present');
+    const group = this.store.group(keyspace, version.owner, isHidden ? 'hidden' : 'present');
     if (isHidden && group.hiddenUntil === 0) {
       group.hiddenUntil = this.countdown.after(this.#services.options.reapEntryMs);
     }
@@ -164,21 +171,21 @@ export class Replica {
 
   /** Restores a saved entry unless a newer one exists. It stays hidden while we are not on its network. */
   restore({ address, version }: SavedEntry): void {
-    const { space, table, key } = address;
-    const held = this.store.get(space, table, key);
+    const { keyspace, table, key } = address;
+    const held = this.store.get(keyspace, table, key);
     const isKnown =
       held === undefined
-        ? this.expiry.isOver(space, version)
+        ? this.expiry.isOver(keyspace, version)
         : this.expiry.compare(version, held) <= 0;
     if (isKnown) return;
-    const isJoined = this.attachments.joined(networkOf(space)) !== undefined;
+    const isJoined = this.attachments.joined(networkOf(keyspace)) !== undefined;
     // A running node may have deleted the entry long ago. It then knows better than the file.
     const isMissed = held === undefined && isJoined && !version.isDeleted;
     if (isMissed && this.forgotten.judge(address, version) === 'deleted') return;
     this.tableClock.witness(version.time);
     const expiresAt = version.isDeleted ? NEVER : 0;
     if (isJoined) return this.write(address, version, expiresAt, 'remote', held ?? null);
-    const group = this.store.group(space, version.owner, 'hidden');
+    const group = this.store.group(keyspace, version.owner, 'hidden');
     group.hiddenUntil = NEVER;
     this.#put(group, address, version, expiresAt, held);
   }
@@ -247,7 +254,8 @@ export class Replica {
     for (const group of this.store.groupsOfOwner(record.name)) {
       if (group.state !== 'hidden') continue;
       // Drop entries that peers reported while it was away (`unknown-owners.ts`). It will send its current ones.
-      const isAttached = this.attachments.peer(record.name, networkOf(group.space)) !== undefined;
+      const isAttached =
+        this.attachments.peer(record.name, networkOf(group.keyspace)) !== undefined;
       if (!isAttached) this.#setGroup(group, 'gone');
       // The owner's next writes join this group, and must not expire with the failure's retention.
       else group.hiddenUntil = this.countdown.after(this.#services.options.reapEntryMs);
@@ -316,8 +324,8 @@ export class Replica {
       this.attachments.dropPeer(node, longestLeft);
     }
     this.#removeParticipant(network, node, 'left');
-    for (const space of spacesFor(network, 'owner')) {
-      const group = this.store.findGroup(space, node);
+    for (const keyspace of keyspacesFor(network, 'owner')) {
+      const group = this.store.findGroup(keyspace, node);
       if (group !== undefined) this.#setGroup(group, 'gone');
     }
   }
@@ -350,7 +358,7 @@ export class Replica {
    */
   leaveNetwork(network: string, keepsLasting: boolean): Iterator<number, void> {
     this.attachments.removeParticipant(network, this.#services.localName);
-    for (const space of spacesOf(network)) this.writeCounts.delete(space);
+    for (const keyspace of keyspacesOf(network)) this.writeCounts.delete(keyspace);
     const owned = this.#groupsFor(network, 'owner');
     // Copied, since entries leave the group while it is swept.
     const entries = owned.flatMap(({ owner, entries }) =>
@@ -367,28 +375,30 @@ export class Replica {
   /** The networks that this node is not on, and of which it keeps live entries for the tables file. Largest first. */
   leftNetworks(): string[] {
     const counts = new Map<string, number>();
-    for (const { entries, space, tombstoneCount } of this.store.hiddenGroups()) {
+    for (const { entries, keyspace, tombstoneCount } of this.store.hiddenGroups()) {
       const live = entries.size - tombstoneCount;
-      if (isLasting(space) && live > 0) tally(counts, networkOf(space), live);
+      if (isLasting(keyspace) && live > 0) tally(counts, networkOf(keyspace), live);
     }
     return [...counts].sort(([, a], [, b]) => b - a).map(([network]) => network);
   }
 
   /** The serial numbers go with the entries. Otherwise this node would take the entries for deleted when it returns. */
   #forgetLasting(network: string): void {
-    const spaces = spacesFor(network, 'network');
-    const isKnown = spaces.some((it) => this.store.has(it) || this.forgotten.list(it).length > 0);
-    for (const space of spaces) this.forgotten.drop(space);
+    const keyspaces = keyspacesFor(network, 'network');
+    const isKnown = keyspaces.some(
+      (it) => this.store.has(it) || this.forgotten.list(it).length > 0,
+    );
+    for (const keyspace of keyspaces) this.forgotten.drop(keyspace);
     for (const group of this.#groupsFor(network, 'network')) this.#setGroup(group, 'gone');
     if (isKnown) this.onForgotten?.(network);
   }
 
   *#writeTombstones(entries: readonly StoredEntry[], expiresAt: number): Generator<number, void> {
     for (const entry of entries) {
-      const { space, table, key, owner } = entry;
-      const value = tombstoneValue(this.#services.options, space, entry.value);
-      if (this.store.get(space, table, key) === undefined) {
-        const group = this.store.group(space, owner, 'present');
+      const { keyspace, table, key, owner } = entry;
+      const value = tombstoneValue(this.#services.options, keyspace, entry.value);
+      if (this.store.get(keyspace, table, key) === undefined) {
+        const group = this.store.group(keyspace, owner, 'present');
         const time = entry.time + 1;
         this.tableClock.witness(entry.time);
         if (entry.isDeleted) this.#put(group, entry, entry, entry.expiresAt);
@@ -399,7 +409,7 @@ export class Replica {
   }
 
   #groupsFor(network: string, lifetime: TableLifetime): OwnerGroup[] {
-    return spacesFor(network, lifetime).flatMap((space) => this.store.groupsOf(space));
+    return keyspacesFor(network, lifetime).flatMap((keyspace) => this.store.groupsOf(keyspace));
   }
 
   #put(
@@ -409,10 +419,11 @@ export class Replica {
     expiresAt: number,
     replaced?: StoredEntry,
   ): StoredEntry {
-    const entry = isExpiring(group.space)
+    const entry = isExpiring(group.keyspace)
       ? this.#putTimed(group, at, version, expiresAt, replaced)
       : this.store.put(group, at, version, expiresAt);
-    if (replaced?.isLive === true && isLasting(group.space)) this.forgotten.seeReplaced(replaced);
+    if (replaced?.isLive === true && isLasting(group.keyspace))
+      this.forgotten.seeReplaced(replaced);
     if (!entry.isLive) this.evictions.makeRoom();
     return entry;
   }
@@ -446,7 +457,7 @@ export class Replica {
     this.store.lapse(entry, this.expiry.reapTimeOf(entry));
     this.evictions.makeRoom();
     // A watch without `local` has never reported this node's own entry.
-    const isOwn = entry.owner === this.#services.localName && !isLasting(entry.space);
+    const isOwn = entry.owner === this.#services.localName && !isLasting(entry.keyspace);
     if (wasVisible) this.watches.notifyExpiry(entry, isOwn ? 'local' : 'remote');
   }
 

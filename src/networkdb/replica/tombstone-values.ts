@@ -1,4 +1,4 @@
-import type { KeptBytes, Space } from '../../codec/index.ts';
+import type { KeptBytes, Keyspace } from '../../codec/index.ts';
 import { MAX_TEXT_BYTES } from '../../codec/index.ts';
 import type { TablesOptions } from '../config.ts';
 import { isExpiring } from '../store/spaces.ts';
@@ -7,8 +7,8 @@ import { isExpiring } from '../store/spaces.ts';
  * A tombstone of an expiring table is stored without a value, so it must be sent and compared without one. Otherwise it
  * beats its own stored copy, and members relay it for ever. Releases before 1.1 send such tombstones after a restart.
  */
-export function keepsTombstoneValues(space: Space): boolean {
-  return !isExpiring(space);
+export function keepsTombstoneValues(keyspace: Keyspace): boolean {
+  return !isExpiring(keyspace);
 }
 
 /**
@@ -17,10 +17,10 @@ export function keepsTombstoneValues(space: Space): boolean {
  */
 export function tombstoneValue(
   { allowSlash }: TablesOptions,
-  space: Space,
+  keyspace: Keyspace,
   value: KeptBytes,
 ): KeptBytes {
-  if (!keepsTombstoneValues(space)) return '';
+  if (!keepsTombstoneValues(keyspace)) return '';
   const mayHaveGoMembers = !allowSlash;
   return mayHaveGoMembers || value.length <= MAX_TEXT_BYTES ? value : '';
 }

@@ -20,12 +20,12 @@ export interface Write extends EntryPlace {
 }
 
 export function writeOf(
-  { space, table, key }: EntryPlace,
+  { keyspace, table, key }: EntryPlace,
   message: Uint8Array,
   at: number,
   number?: number,
 ): Write {
-  return { space, table, key, message, at, number };
+  return { keyspace, table, key, message, at, number };
 }
 
 /** Returns the message that carries these events. A single event needs no compound. */
@@ -36,10 +36,10 @@ export function messageOf(events: readonly { readonly message: Uint8Array }[]): 
 
 /** Encodes what is stored for a key now, which is the write to it or one that beats it. Null if nothing is. */
 export function currentWrite(state: StoreContext, address: EntryPlace, at: number): Write | null {
-  const { space, table, key } = address;
-  const entry = state.store.get(space, table, key);
+  const { keyspace, table, key } = address;
+  const entry = state.store.get(keyspace, table, key);
   if (entry === undefined) return null;
-  return { space, table, key, message: encodeTableEventMessage(eventOf(state, entry)), at };
+  return { keyspace, table, key, message: encodeTableEventMessage(eventOf(state, entry)), at };
 }
 
 /** Converts an entry to an event that carries its remaining retention. */
@@ -47,8 +47,8 @@ export function eventOf(
   { countdown, options }: Uses<'countdown' | 'options'>,
   entry: StoredEntry,
 ): KeptTableEvent {
-  const { time, owner, space, table, key, value, isDeleted, expiresAt } = entry;
-  const hasRetention = (isDeleted || (expiresAt > 0 && entry.isLive)) && !isLasting(space);
+  const { time, owner, keyspace, table, key, value, isDeleted, expiresAt } = entry;
+  const hasRetention = (isDeleted || (expiresAt > 0 && entry.isLive)) && !isLasting(keyspace);
   // Retention shrinks only on reaper ticks, so an entry passed between nodes between ticks would never
   // expire. Each hop therefore subtracts one tick.
   const leftMs = countdown.leftMs(expiresAt) - options.reapPeriodMs;
@@ -56,7 +56,7 @@ export function eventOf(
     kind: isDeleted ? 'delete' : 'create',
     time,
     owner,
-    space,
+    keyspace,
     table,
     key,
     value,

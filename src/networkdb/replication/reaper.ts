@@ -4,7 +4,7 @@ import { NODE_RETENTION_MS } from '../config.ts';
 import type { Uses } from '../replica/context.ts';
 import type { NodeRecord } from '../replica/peers/nodes.ts';
 import type { StoredEntry } from '../store/entry.ts';
-import { spacesFor } from '../store/spaces.ts';
+import { keyspacesFor } from '../store/spaces.ts';
 import { REMOVAL_BYTES } from '../store/store.ts';
 import type { Router } from './spread/router.ts';
 
@@ -136,8 +136,8 @@ export class Reaper {
       if (countdown.leftMs(own.expiresAt) > 0) continue;
       attachments.dropOwn(own.network);
       this.#router.closeNetwork(own.network);
-      for (const space of spacesFor(own.network, 'owner'))
-        for (const group of state.store.groupsOf(space)) state.store.setState(group, 'gone');
+      for (const keyspace of keyspacesFor(own.network, 'owner'))
+        for (const group of state.store.groupsOf(keyspace)) state.store.setState(group, 'gone');
     }
   }
 

@@ -1,9 +1,9 @@
-import type { KeptBytes, Space } from '../../codec/index.ts';
+import type { KeptBytes, Keyspace } from '../../codec/index.ts';
 import { bytesOf, slabAlloc } from '../../codec/index.ts';
 import { isExpiring } from './spaces.ts';
 
 /*
- * A value in an expiring space starts with its deadline: six bytes, big-endian, in milliseconds since 1970.
+ * A value in an expiring keyspace starts with its deadline: six bytes, big-endian, in milliseconds since 1970.
  * Events, hashes and the order of writes thus cover the deadline without knowing of it.
  */
 
@@ -23,7 +23,7 @@ export function withDeadline(payload: Uint8Array, deadline: number): Uint8Array 
   return bytes;
 }
 
-/** Reads the deadline of a value in an expiring space. A value that is too short has expired. */
+/** Reads the deadline of a value in an expiring keyspace. A value that is too short has expired. */
 export function deadlineOf(value: KeptBytes): number {
   if (value.length < DEADLINE_BYTES) return 0;
   let deadline = 0;
@@ -35,17 +35,20 @@ export function deadlineOf(value: KeptBytes): number {
 }
 
 /** Copies the bytes that the writer's codec produced. */
-export function payloadOf(entry: { readonly space: Space; readonly value: KeptBytes }): Uint8Array {
+export function payloadOf(entry: {
+  readonly keyspace: Keyspace;
+  readonly value: KeptBytes;
+}): Uint8Array {
   return bytesOf(keptPayloadOf(entry));
 }
 
 /** Like {@link payloadOf}, without a copy. */
 export function keptPayloadOf(entry: {
-  readonly space: Space;
+  readonly keyspace: Keyspace;
   readonly value: KeptBytes;
 }): KeptBytes {
-  const { space, value } = entry;
-  if (!isExpiring(space)) return value;
+  const { keyspace, value } = entry;
+  if (!isExpiring(keyspace)) return value;
   return typeof value === 'string' ? value.slice(DEADLINE_BYTES) : value.subarray(DEADLINE_BYTES);
 }
 

@@ -1,4 +1,4 @@
-import type { BytePlace, KeptBytes, Space } from '../../codec/index.ts';
+import type { BytePlace, KeptBytes, Keyspace } from '../../codec/index.ts';
 import { compareKept } from '../../codec/index.ts';
 import { deadlineOf } from './deadlines.ts';
 import type { Page, Paged } from './entry-pages.ts';
@@ -50,13 +50,13 @@ export interface NewVersion extends Omit<EntryVersion, 'owner'> {
 
 /** Where the store keeps an entry. */
 export interface EntryPlace {
-  readonly space: Space;
+  readonly keyspace: Keyspace;
   readonly table: string;
   readonly key: string;
 }
 
 /** Identifies an entry within its network. */
-export type TableKey = Omit<EntryPlace, 'space'>;
+export type TableKey = Omit<EntryPlace, 'keyspace'>;
 
 /**
  * All entries of one owner in one network. They share one state.
@@ -65,7 +65,7 @@ export type TableKey = Omit<EntryPlace, 'space'>;
  * owner has left, so the entries are invisible and are gradually removed from the index.
  */
 export class OwnerGroup {
-  readonly space: Space;
+  readonly keyspace: Keyspace;
   readonly owner: string;
   state: 'present' | 'hidden' | 'gone';
   /** How often the owner has failed. Distinguishes writes during this failure from earlier ones. */
@@ -79,8 +79,8 @@ export class OwnerGroup {
   readonly liveCounts: Map<string, number> = new Map();
   readonly hashStart: Sum;
 
-  constructor(space: Space, owner: string, state: OwnerGroup['state']) {
-    this.space = space;
+  constructor(keyspace: Keyspace, owner: string, state: OwnerGroup['state']) {
+    this.keyspace = keyspace;
     this.owner = owner;
     this.state = state;
     this.hashStart = hashStartOf(this);
@@ -94,9 +94,9 @@ type History = Required<Pick<EntryVersion, 'seenBefore' | 'blindSince' | 'outlas
 
 const NO_HISTORY: History = { seenBefore: 0, blindSince: 0, outlasts: 0, sameSince: 0 };
 
-function historyOf(space: Space, version: NewVersion): History {
+function historyOf(keyspace: Keyspace, version: NewVersion): History {
   const { seenBefore = 0, blindSince = 0, outlasts = 0, sameSince = 0 } = version;
-  if (isExpiring(space))
+  if (isExpiring(keyspace))
     return outlasts > 0 || sameSince > 0
       ? { seenBefore: 0, blindSince: 0, outlasts, sameSince }
       : NO_HISTORY;
@@ -131,7 +131,7 @@ export class StoredEntry implements EntryVersion, EntryPlace, Paged {
     this.table = table;
     this.key = key;
     this.time = time;
-    const fields = { space: group.space, owner: group.owner, table, key, time, isDeleted };
+    const fields = { keyspace: group.keyspace, owner: group.owner, table, key, time, isDeleted };
     const hash = version.sum ?? hashOf(fields, valuePlace ?? version.value, group.hashStart);
     this.hashA = hash.hashA;
     this.hashB = hash.hashB;
@@ -155,8 +155,8 @@ export class StoredEntry implements EntryVersion, EntryPlace, Paged {
     return this.#pagePlace === NO_PAGE ? this.#bytes.length : lengthAt(this.#pagePlace);
   }
 
-  get space(): Space {
-    return this.group.space;
+  get keyspace(): Keyspace {
+    return this.group.keyspace;
   }
 
   get owner(): string {
@@ -228,7 +228,7 @@ class SerialEntry extends StoredEntry {
   constructor(group: OwnerGroup, address: TableKey, version: NewVersion) {
     super(group, address, version);
     this.#serial = version.serial ?? 0;
-    this.#history = historyOf(group.space, version);
+    this.#history = historyOf(group.keyspace, version);
   }
 
   override get serial(): number {
@@ -247,7 +247,7 @@ class SerialEntry extends StoredEntry {
 class ExpiringEntry extends SerialEntry {
   /** Its position in the store's {@link DeadlineQueue}. */
   index = -1;
-  readonly #deadline = isExpiring(this.space) ? deadlineOf(this.value) : undefined;
+  readonly #deadline = isExpiring(this.keyspace) ? deadlineOf(this.value) : undefined;
   readonly #failureCount = this.group.failureCount;
   readonly #expiresAt: number;
   readonly #isTouchedHere: boolean;
@@ -302,7 +302,7 @@ export class Tombstone extends StoredEntry {
   ) {
     super(group, address, version);
     this.#expiresAt = expiresAt;
-    this.#history = historyOf(group.space, version);
+    this.#history = historyOf(group.keyspace, version);
     this.#cause = cause;
   }
 
@@ -347,7 +347,7 @@ export function newEntry(
   expiresAt: number,
 ): StoredEntry {
   if (version.isDeleted) return new Tombstone(expiresAt, group, address, version);
-  if (expiresAt > 0 || isExpiring(group.space))
+  if (expiresAt > 0 || isExpiring(group.keyspace))
     return new ExpiringEntry(expiresAt, group, address, version);
   const { serial = 0, seenBefore = 0 } = version;
   if (serial > 0 || seenBefore > 0) return new SerialEntry(group, address, version);
@@ -367,12 +367,12 @@ export function lapsedEntry(
   { expiresAt, now }: { readonly expiresAt: number; readonly now: number },
 ): Tombstone {
   const { time, value, outlasts = 0 } = version;
-  const { space, owner } = group;
+  const { keyspace, owner } = group;
   const { table, key } = address;
   const end = endOf(value);
   const sum = isRemnant(value)
     ? hashIn(value)
-    : (version.sum ?? hashOf({ space, owner, table, key, time, isDeleted: false }, value));
+    : (version.sum ?? hashOf({ keyspace, owner, table, key, time, isDeleted: false }, value));
   const lapsed = { time, isDeleted: false, value: remnantOf(end, sum), outlasts };
   if (end > now) return new Tombstone(expiresAt, group, address, lapsed, 'lapsed early');
   return new Tombstone(expiresAt, group, address, { ...lapsed, sum }, 'lapsed');
@@ -383,9 +383,9 @@ export function isLapsed(entry: StoredEntry): entry is Tombstone {
 }
 
 /** Whether two versions of an expiring entry come from one write. Touches and lapses make them differ. */
-export function isSameWrite(space: Space, a: EntryVersion, b: EntryVersion): boolean {
+export function isSameWrite(keyspace: Keyspace, a: EntryVersion, b: EntryVersion): boolean {
   if (a.time !== b.time || a.owner !== b.owner) return false;
-  return !a.isDeleted && !b.isDeleted && isExpiring(space);
+  return !a.isDeleted && !b.isDeleted && isExpiring(keyspace);
 }
 
 /** Whether an entry only repeats the one that it replaces, so that readers have nothing to learn. */

@@ -26,7 +26,7 @@ export function remnantOf(deadline: number, hash: Readonly<Sum>): KeptBytes {
   return keepBytes(bytes);
 }
 
-/** Whether a value of an expiring space is a remnant. Values this short are always kept as text. */
+/** Whether a value of an expiring keyspace is a remnant. Values this short are always kept as text. */
 export function isRemnant(value: KeptBytes): value is string {
   return value.length === REMNANT_BYTES && typeof value === 'string' && value.startsWith(HEAD);
 }

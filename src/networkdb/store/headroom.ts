@@ -1,4 +1,4 @@
-import type { Space } from '../../codec/index.ts';
+import type { Keyspace } from '../../codec/index.ts';
 import { DEADLINE_BYTES } from './deadlines.ts';
 import { isExpiring, isLasting } from './spaces.ts';
 
@@ -11,19 +11,19 @@ import { isExpiring, isLasting } from './spaces.ts';
  * Whether a value is a marker: empty, in a table whose entries expire. A marker says that something has ended, as a
  * logout does, and goes away by itself.
  */
-export function isMarker(space: Space, valueBytes: number): boolean {
-  return valueBytes === DEADLINE_BYTES && isExpiring(space);
+export function isMarker(keyspace: Keyspace, valueBytes: number): boolean {
+  return valueBytes === DEADLINE_BYTES && isExpiring(keyspace);
 }
 
 /** Up to how many entries a node accepts this one from a peer. Markers have a reserve. */
 export function entryLimit(
   maxEntries: number,
-  { space, valueBytes }: { readonly space: Space; readonly valueBytes: number },
+  { keyspace, valueBytes }: { readonly keyspace: Keyspace; readonly valueBytes: number },
 ): number {
-  return isMarker(space, valueBytes) ? 2 * maxEntries : maxEntries;
+  return isMarker(keyspace, valueBytes) ? 2 * maxEntries : maxEntries;
 }
 
 /** Whether a table coordinates scheduled tasks. Its size is bounded, and a task may be what cleans up. */
-export function isSchedule(space: Space, table: string): boolean {
-  return (table === 'cron' || table === 'cron:schedulers') && !isLasting(space);
+export function isSchedule(keyspace: Keyspace, table: string): boolean {
+  return (table === 'cron' || table === 'cron:schedulers') && !isLasting(keyspace);
 }

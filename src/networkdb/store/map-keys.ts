@@ -1,12 +1,12 @@
-import type { Space } from '../../codec/index.ts';
+import type { Keyspace } from '../../codec/index.ts';
 
 /** Combines network, table and key into one map key. */
 export function placeKey(place: {
-  readonly space: Space;
+  readonly keyspace: Keyspace;
   readonly table: string;
   readonly key: string;
 }): string {
-  return tupleKey(place.space, tupleKey(place.table, place.key));
+  return tupleKey(place.keyspace, tupleKey(place.table, place.key));
 }
 
 /** Combines two strings into a collision-free map key. */
@@ -23,31 +23,31 @@ export function tally(counts: Map<string, number>, name: string, change: number)
 
 /** Names a table. */
 export interface TablePlace {
-  readonly space: Space;
+  readonly keyspace: Keyspace;
   readonly table: string;
 }
 
 /** A map with tables for keys. */
 export class TableMap<Value> {
-  readonly #spaces = new Map<Space, Map<string, Value>>();
+  readonly #keyspaces = new Map<Keyspace, Map<string, Value>>();
 
-  get({ space, table }: TablePlace): Value | undefined {
-    return this.#spaces.get(space)?.get(table);
+  get({ keyspace, table }: TablePlace): Value | undefined {
+    return this.#keyspaces.get(keyspace)?.get(table);
   }
 
-  set({ space, table }: TablePlace, value: Value): void {
-    const tables = this.#spaces.get(space) ?? new Map<string, Value>();
-    this.#spaces.set(space, tables.set(table, value));
+  set({ keyspace, table }: TablePlace, value: Value): void {
+    const tables = this.#keyspaces.get(keyspace) ?? new Map<string, Value>();
+    this.#keyspaces.set(keyspace, tables.set(table, value));
   }
 
-  delete({ space, table }: TablePlace): void {
-    const tables = this.#spaces.get(space);
-    if (tables?.delete(table) === true && tables.size === 0) this.#spaces.delete(space);
+  delete({ keyspace, table }: TablePlace): void {
+    const tables = this.#keyspaces.get(keyspace);
+    if (tables?.delete(table) === true && tables.size === 0) this.#keyspaces.delete(keyspace);
   }
 
-  /** A copy of the values of one space, or of all. */
-  values(space?: Space): Value[] {
-    if (space !== undefined) return [...(this.#spaces.get(space)?.values() ?? [])];
-    return [...this.#spaces.values()].flatMap((tables) => [...tables.values()]);
+  /** A copy of the values of one keyspace, or of all. */
+  values(keyspace?: Keyspace): Value[] {
+    if (keyspace !== undefined) return [...(this.#keyspaces.get(keyspace)?.values() ?? [])];
+    return [...this.#keyspaces.values()].flatMap((tables) => [...tables.values()]);
   }
 }

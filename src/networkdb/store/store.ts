@@ -1,4 +1,4 @@
-import type { Space } from '../../codec/index.ts';
+import type { Keyspace } from '../../codec/index.ts';
 import type { SliceScheduler } from '../../runtime/index.ts';
 import { ChangeLog } from './change-log.ts';
 import { DeadlineQueue } from './deadlines.ts';
@@ -7,7 +7,7 @@ import { isTimed, isVisible, lapsedEntry, newEntry, OwnerGroup, Tombstone } from
 import { tally } from './map-keys.ts';
 import type { RadixSnapshot } from './radix.ts';
 import { RadixTree } from './radix.ts';
-import { isLasting, spacesOf } from './spaces.ts';
+import { isLasting, keyspacesOf } from './spaces.ts';
 import type { Sum } from './sums.ts';
 import { addSum, noSum } from './sums.ts';
 import { TableBytes } from './table-bytes.ts';
@@ -15,7 +15,7 @@ import { compareText, sortedTexts } from './text-order.ts';
 import { Tombstones } from './tombstones.ts';
 
 /*
- * Stores the entries of each space in two indexes: by table and key (a radix tree per table, for reads
+ * Stores the entries of each keyspace in two indexes: by table and key (a radix tree per table, for reads
  * and ordered walks), and by owner (groups, for changing all of a node's entries at once).
  *
  * Invariant: an entry is in its tree if and only if it is in its group.
@@ -23,7 +23,7 @@ import { Tombstones } from './tombstones.ts';
  * that a departing node with 100,000 entries does not block the event loop.
  */
 
-interface SpaceContents {
+interface KeyspaceContents {
   readonly tables: Map<string, RadixTree<StoredEntry>>;
   readonly groups: Map<string, OwnerGroup>;
   /** The visible groups. Cached until a group is added, is dropped or changes state. */
@@ -35,7 +35,7 @@ export const REMOVAL_BYTES = 128;
 
 /** A snapshot of one table, including its invisible entries. */
 export interface FrozenTable {
-  readonly space: Space;
+  readonly keyspace: Keyspace;
   readonly table: string;
   readonly entries: RadixSnapshot<StoredEntry>;
   /** Whether readers saw an entry at that time. Its owner may have failed or returned since. */
@@ -79,9 +79,9 @@ export class EntryStore {
   readonly deadlines: DeadlineQueue<TimedEntry> = new DeadlineQueue();
   readonly bytes: TableBytes = new TableBytes();
   readonly tombstones: Tombstones = new Tombstones();
-  /** The spaces whose entries, their visibility or their checksum have changed. */
-  readonly changes: ChangeLog<Space> = new ChangeLog();
-  readonly #spaces = new Map<Space, SpaceContents>();
+  /** The keyspaces whose entries, their visibility or their checksum have changed. */
+  readonly changes: ChangeLog<Keyspace> = new ChangeLog();
+  readonly #keyspaces = new Map<Keyspace, KeyspaceContents>();
   readonly #hidden = new Set<OwnerGroup>();
   readonly #retired = new Set<OwnerGroup>();
   readonly #slices: SliceScheduler | undefined;
@@ -103,34 +103,34 @@ export class EntryStore {
     this.watchers.push(watcher);
   }
 
-  /** Whether a space has any entries, even hidden or deleted ones. */
-  has(space: Space): boolean {
-    return this.#spaces.has(space);
+  /** Whether a keyspace has any entries, even hidden or deleted ones. */
+  has(keyspace: Keyspace): boolean {
+    return this.#keyspaces.has(keyspace);
   }
 
   /** The same for one table. */
-  hasTable(space: Space, table: string): boolean {
-    return this.#spaces.get(space)?.tables.has(table) ?? false;
+  hasTable(keyspace: Keyspace, table: string): boolean {
+    return this.#keyspaces.get(keyspace)?.tables.has(table) ?? false;
   }
 
   /** Returns the entry, even if hidden or deleted, or undefined. */
-  get(space: Space, table: string, key: string): StoredEntry | undefined {
-    const entry = this.#spaces.get(space)?.tables.get(table)?.get(key);
+  get(keyspace: Keyspace, table: string, key: string): StoredEntry | undefined {
+    const entry = this.#keyspaces.get(keyspace)?.tables.get(table)?.get(key);
     return entry === undefined || entry.group.state === 'gone' ? undefined : entry;
   }
 
   /** Returns the entry if readers see it. */
-  visible(space: Space, table: string, key: string): StoredEntry | undefined {
-    const entry = this.get(space, table, key);
+  visible(keyspace: Keyspace, table: string, key: string): StoredEntry | undefined {
+    const entry = this.get(keyspace, table, key);
     return isVisible(entry) ? entry : undefined;
   }
 
   /** Returns an owner's group in a network, creating it with `state` if needed. */
-  group(space: Space, owner: string, state: 'present' | 'hidden'): OwnerGroup {
-    const contents = this.#contentsOf(space);
+  group(keyspace: Keyspace, owner: string, state: 'present' | 'hidden'): OwnerGroup {
+    const contents = this.#contentsOf(keyspace);
     let group = contents.groups.get(owner);
     if (group === undefined) {
-      group = new OwnerGroup(space, owner, state);
+      group = new OwnerGroup(keyspace, owner, state);
       contents.groups.set(owner, group);
       if (state === 'hidden') this.#hidden.add(group);
       contents.present = null;
@@ -139,20 +139,20 @@ export class EntryStore {
   }
 
   /** The group of an owner in a network, if it has any entries there. */
-  findGroup(space: Space, owner: string): OwnerGroup | undefined {
-    return this.#spaces.get(space)?.groups.get(owner);
+  findGroup(keyspace: Keyspace, owner: string): OwnerGroup | undefined {
+    return this.#keyspaces.get(keyspace)?.groups.get(owner);
   }
 
   /** The groups of a network, in the order they appeared. */
-  groupsOf(space: Space): readonly OwnerGroup[] {
-    return [...(this.#spaces.get(space)?.groups.values() ?? [])];
+  groupsOf(keyspace: Keyspace): readonly OwnerGroup[] {
+    return [...(this.#keyspaces.get(keyspace)?.groups.values() ?? [])];
   }
 
   /** An owner's groups in all networks, excluding network-owned entries. */
   groupsOfOwner(owner: string): readonly OwnerGroup[] {
     const groups: OwnerGroup[] = [];
-    for (const [space, contents] of this.#spaces) {
-      const group = isLasting(space) ? undefined : contents.groups.get(owner);
+    for (const [keyspace, contents] of this.#keyspaces) {
+      const group = isLasting(keyspace) ? undefined : contents.groups.get(owner);
       if (group !== undefined) groups.push(group);
     }
     return groups;
@@ -162,10 +162,10 @@ export class EntryStore {
   setState(group: OwnerGroup, state: OwnerGroup['state']): void {
     if (group.state === 'gone') return;
     group.state = state;
-    this.#contentsOf(group.space).present = null;
-    this.changes.note(group.space);
+    this.#contentsOf(group.keyspace).present = null;
+    this.changes.note(group.keyspace);
     if (state === 'hidden') group.failureCount += 1;
-    if (state === 'hidden' && this.findGroup(group.space, group.owner) === group)
+    if (state === 'hidden' && this.findGroup(group.keyspace, group.owner) === group)
       this.#hidden.add(group);
     else this.#hidden.delete(group);
     if (state === 'gone') {
@@ -178,10 +178,12 @@ export class EntryStore {
   }
 
   /** Returns a network's visible groups. The set is never modified, so snapshots can keep it. */
-  presentGroups(space: Space): ReadonlySet<OwnerGroup> {
-    const contents = this.#spaces.get(space);
+  presentGroups(keyspace: Keyspace): ReadonlySet<OwnerGroup> {
+    const contents = this.#keyspaces.get(keyspace);
     if (contents === undefined) return new Set();
-    contents.present ??= new Set(this.groupsOf(space).filter(({ state }) => state === 'present'));
+    contents.present ??= new Set(
+      this.groupsOf(keyspace).filter(({ state }) => state === 'present'),
+    );
     return contents.present;
   }
 
@@ -213,10 +215,10 @@ export class EntryStore {
 
   /** Removes an entry if it is still stored. */
   remove(entry: StoredEntry): void {
-    const { group, space, table, key } = entry;
+    const { group, keyspace, table, key } = entry;
     if (!group.entries.delete(entry)) return;
     this.#count(entry, -1);
-    const { tables } = this.#contentsOf(space);
+    const { tables } = this.#contentsOf(keyspace);
     const tree = tables.get(table);
     tree?.delete(key);
     if (tree?.isEmpty === true) tables.delete(table);
@@ -227,7 +229,7 @@ export class EntryStore {
   /** Excludes a stored tombstone from the checksums. */
   uncount(entry: StoredEntry): void {
     entry.group.entries.uncount(entry);
-    this.changes.note(entry.space);
+    this.changes.note(entry.keyspace);
   }
 
   /** Frees the entries of retired groups, one per step. */
@@ -242,26 +244,26 @@ export class EntryStore {
   }
 
   /** Returns snapshots of the tables whose names match exactly, sorted by network and table. */
-  snapshot(filter: { space?: Space | undefined; table?: string | undefined }): FrozenTable[] {
-    const spaces = filter.space === undefined ? this.#spaces.keys() : [filter.space];
-    return sortedTexts(spaces).flatMap((space) => {
-      const tables = this.#spaces.get(space)?.tables;
+  snapshot(filter: { keyspace?: Keyspace | undefined; table?: string | undefined }): FrozenTable[] {
+    const keyspaces = filter.keyspace === undefined ? this.#keyspaces.keys() : [filter.keyspace];
+    return sortedTexts(keyspaces).flatMap((keyspace) => {
+      const tables = this.#keyspaces.get(keyspace)?.tables;
       const names = filter.table === undefined ? sortedTexts(tables?.keys() ?? []) : [filter.table];
-      return names.flatMap((table) => this.frozen(space, table) ?? []);
+      return names.flatMap((table) => this.frozen(keyspace, table) ?? []);
     });
   }
 
-  /** Checksum of the entries that all members of a space should share. Linear in the number of owners. */
-  sumOf(space: Space): Sum {
+  /** Checksum of the entries that all members of a keyspace should share. Linear in the number of owners. */
+  sumOf(keyspace: Keyspace): Sum {
     const sum = noSum();
-    for (const { entries } of this.presentGroups(space)) addSum(sum, entries.sum);
+    for (const { entries } of this.presentGroups(keyspace)) addSum(sum, entries.sum);
     return sum;
   }
 
   /** Returns a snapshot of all network-owned entries, including hidden and deleted ones. */
   lastingEntries(): Iterable<StoredEntry> {
-    const spaces = [...this.#spaces.keys()].filter(isLasting);
-    const tables = spaces.flatMap((space) => this.snapshot({ space }));
+    const keyspaces = [...this.#keyspaces.keys()].filter(isLasting);
+    const tables = keyspaces.flatMap((keyspace) => this.snapshot({ keyspace }));
     return (function* () {
       for (const { entries } of tables) {
         for (const entry of entries.range()) if (entry.group.state !== 'gone') yield entry;
@@ -270,24 +272,26 @@ export class EntryStore {
   }
 
   /** Returns a snapshot of a table, or undefined if it is empty. */
-  frozen(space: Space, table: string): FrozenTable | undefined {
-    const entries = this.#spaces.get(space)?.tables.get(table)?.snapshot();
-    const groups = this.presentGroups(space);
+  frozen(keyspace: Keyspace, table: string): FrozenTable | undefined {
+    const entries = this.#keyspaces.get(keyspace)?.tables.get(table)?.snapshot();
+    const groups = this.presentGroups(keyspace);
     const wasVisible = (entry: StoredEntry): boolean => entry.isLive && groups.has(entry.group);
-    return entries && { space, table, entries, wasVisible };
+    return entries && { keyspace, table, entries, wasVisible };
   }
 
   /** Counts a table's visible entries. Linear in the number of owners in the network. */
-  visibleCount(space: Space, table: string): number {
+  visibleCount(keyspace: Keyspace, table: string): number {
     let count = 0;
-    for (const group of this.presentGroups(space)) count += group.liveCounts.get(table) ?? 0;
+    for (const group of this.presentGroups(keyspace)) count += group.liveCounts.get(table) ?? 0;
     return count;
   }
 
-  /** Counts the visible entries of every non-empty table in both spaces, sorted by name. */
+  /** Counts the visible entries of every non-empty table in both keyspaces, sorted by name. */
   visibleCounts(network: string): ReadonlyMap<string, number> {
     const counts = new Map<string, number>();
-    for (const group of spacesOf(network).flatMap((space) => [...this.presentGroups(space)])) {
+    for (const group of keyspacesOf(network).flatMap((keyspace) => [
+      ...this.presentGroups(keyspace),
+    ])) {
       for (const [table, count] of group.liveCounts) tally(counts, table, count);
     }
     return new Map([...counts].sort(([a], [b]) => compareText(a, b)));
@@ -296,7 +300,7 @@ export class EntryStore {
   /** Counts over all groups. */
   counts(): { entries: number; tombstones: number; hidden: number } {
     const counts = { entries: 0, tombstones: 0, hidden: 0 };
-    for (const { groups } of this.#spaces.values()) {
+    for (const { groups } of this.#keyspaces.values()) {
       for (const { entries, state, tombstoneCount } of groups.values()) {
         counts.entries += entries.size;
         counts.tombstones += tombstoneCount;
@@ -311,11 +315,11 @@ export class EntryStore {
     return this.#hidden;
   }
 
-  /** Entries in some spaces: live, hidden and tombstones. Linear in the number of owners. */
-  sizeOf(spaces: readonly Space[]): number {
+  /** Entries in some keyspaces: live, hidden and tombstones. Linear in the number of owners. */
+  sizeOf(keyspaces: readonly Keyspace[]): number {
     let size = 0;
-    for (const space of spaces)
-      for (const { entries } of this.groupsOf(space)) size += entries.size;
+    for (const keyspace of keyspaces)
+      for (const { entries } of this.groupsOf(keyspace)) size += entries.size;
     return size;
   }
 
@@ -332,7 +336,7 @@ export class EntryStore {
   /** @returns the entry that had the key */
   #replace(entry: StoredEntry): StoredEntry | undefined {
     const { group } = entry;
-    const { tables } = this.#contentsOf(group.space);
+    const { tables } = this.#contentsOf(group.keyspace);
     let tree = tables.get(entry.table);
     if (tree === undefined) tables.set(entry.table, (tree = new RadixTree()));
     const replaced = tree.set(entry);
@@ -344,11 +348,11 @@ export class EntryStore {
     return replaced;
   }
 
-  #contentsOf(space: Space): SpaceContents {
-    let contents = this.#spaces.get(space);
+  #contentsOf(keyspace: Keyspace): KeyspaceContents {
+    let contents = this.#keyspaces.get(keyspace);
     if (contents === undefined) {
       contents = { tables: new Map(), groups: new Map(), present: null };
-      this.#spaces.set(space, contents);
+      this.#keyspaces.set(keyspace, contents);
     }
     return contents;
   }
@@ -356,7 +360,7 @@ export class EntryStore {
   /** Updates the counts and the tombstone index for an entry that enters or leaves its group. */
   #count(entry: StoredEntry, change: 1 | -1): void {
     const { group, table } = entry;
-    this.changes.note(group.space);
+    this.changes.note(group.keyspace);
     this.bytes.count(entry, change);
     for (const watcher of this.watchers) watcher.counted?.(entry, change);
     if (entry instanceof Tombstone) {
@@ -372,12 +376,13 @@ export class EntryStore {
     }
   }
 
-  /** Forgets a group, and its space if that is now empty. The owner may already have a newer group. */
+  /** Forgets a group, and its keyspace if that is now empty. The owner may already have a newer group. */
   #dropGroup(group: OwnerGroup): void {
-    const contents = this.#contentsOf(group.space);
+    const contents = this.#contentsOf(group.keyspace);
     if (contents.groups.get(group.owner) === group) contents.groups.delete(group.owner);
     this.#hidden.delete(group);
     contents.present = null;
-    if (contents.groups.size === 0 && contents.tables.size === 0) this.#spaces.delete(group.space);
+    if (contents.groups.size === 0 && contents.tables.size === 0)
+      this.#keyspaces.delete(group.keyspace);
   }
 }

@@ -1,4 +1,4 @@
-import type { BytePlace, KeptBytes, Space } from '../../codec/index.ts';
+import type { BytePlace, KeptBytes, Keyspace } from '../../codec/index.ts';
 import { MAX_TEXT_BYTES } from '../../codec/index.ts';
 import { utf8 } from '../../runtime/index.ts';
 
@@ -41,7 +41,7 @@ export function isSameSum(one: Readonly<Sum>, other: Readonly<Sum>): boolean {
 /** The fields that are hashed along with the value. */
 export interface Hashed {
   /** Hashed because a probe carries one total for all networks. */
-  readonly space: Space;
+  readonly keyspace: Keyspace;
   readonly owner: string;
   readonly table: string;
   readonly key: string;
@@ -54,8 +54,8 @@ let left = 0;
 let right = 0;
 
 /** The hash state after the names that all entries of a group share. */
-export function hashStartOf({ space, owner }: Pick<Hashed, 'space' | 'owner'>): Sum {
-  mixText(space, 0x2545_f491, 0x2722_0a95);
+export function hashStartOf({ keyspace, owner }: Pick<Hashed, 'keyspace' | 'owner'>): Sum {
+  mixText(keyspace, 0x2545_f491, 0x2722_0a95);
   mixText(owner, left, right);
   return { hashA: left, hashB: right };
 }

@@ -14,7 +14,7 @@ import { entryBytes } from './table-bytes.ts';
 /** A tombstone that is stored, or that a peer offers. */
 export type Ranked = Pick<
   Tombstone,
-  'space' | 'table' | 'key' | 'time' | 'expiresAt' | 'valueBytes'
+  'keyspace' | 'table' | 'key' | 'time' | 'expiresAt' | 'valueBytes'
 >;
 
 /** Whether a tombstone must stay for now, even above the budget. */
@@ -92,7 +92,7 @@ export class TombstoneBudget {
 export function isEarlier(a: Ranked, b: Ranked): boolean {
   if (a.time !== b.time) return a.time < b.time;
   if (a.key !== b.key) return a.key < b.key;
-  return a.table === b.table ? a.space < b.space : a.table < b.table;
+  return a.table === b.table ? a.keyspace < b.keyspace : a.table < b.table;
 }
 
 function givesWayBefore(a: Share, b: Share): boolean {

@@ -1,4 +1,4 @@
-import type { Space } from '../../codec/index.ts';
+import type { Keyspace } from '../../codec/index.ts';
 import type { Tombstone } from './entry.ts';
 import { ExpiringTombstones } from './expiring-tombstones.ts';
 import { Heap } from './heap.ts';
@@ -92,7 +92,7 @@ export class Tombstones {
   /** Whether a new delete's tombstone would stay. One that would not is refused, or peers would pass it around forever. */
   hasRoomFor(offered: Ranked, maxTombstones: number): boolean {
     if (this.budget?.hasRoomFor(offered) === false) return false;
-    const lasts = isLasting(offered.space);
+    const lasts = isLasting(offered.keyspace);
     const largest = this.#givingWay(maxTombstones, 1, lasts)?.queue;
     if (largest === undefined) return true;
     const own = (lasts ? this.#lasting : this.#expiring).byTable.get(offered)?.queue;
@@ -128,8 +128,8 @@ export class Tombstones {
   }
 }
 
-function isPermanent({ isDeleted, space }: { isDeleted: boolean; space: Space }): boolean {
-  return isDeleted && isLasting(space);
+function isPermanent({ isDeleted, keyspace }: { isDeleted: boolean; keyspace: Keyspace }): boolean {
+  return isDeleted && isLasting(keyspace);
 }
 
 function givesWayBefore(a: Share, b: Share): boolean {

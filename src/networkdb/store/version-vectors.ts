@@ -1,4 +1,4 @@
-import type { Space, TableMemory } from '../../codec/index.ts';
+import type { Keyspace, TableMemory } from '../../codec/index.ts';
 import { MAX_SERIAL_RANGES } from '../../codec/index.ts';
 import type { Random } from '../../runtime/index.ts';
 import { deadlineOf } from './deadlines.ts';
@@ -25,7 +25,7 @@ import { hashOf } from './sums.ts';
  * Forgetting a number is always safe: it can only make us keep an entry.
  */
 
-/** Stands for every table of a space, in the one cutoff that a file of 0.4 or before has for all of them. */
+/** Stands for every table of a keyspace, in the one cutoff that a file of 0.4 or before has for all of them. */
 export const ALL_TABLES = '';
 
 /** Serial numbers start at or below this, which leaves each process room to count. */
@@ -47,10 +47,10 @@ interface Remembered extends TablePlace {
 
 /** What a member remembers of each lasting table, beyond its entries and tombstones. */
 export class ForgottenDeletes {
-  /** How often a space was dropped. Entries that were held before that may be gone. */
+  /** How often a keyspace was dropped. Entries that were held before that may be gone. */
   dropCount = 0;
-  /** The spaces of which a file has said that tombstones were evicted before this process started. */
-  readonly savedCutoffs: Set<Space> = new Set();
+  /** The keyspaces of which a file has said that tombstones were evicted before this process started. */
+  readonly savedCutoffs: Set<Keyspace> = new Set();
   readonly #tables = new TableMap<Remembered>();
   /** The number of ranges. A table without any counts as one. */
   #size = 0;
@@ -66,7 +66,7 @@ export class ForgottenDeletes {
   }
 
   /**
-   * A uint32 that changes when this node restarts or drops a space. While it is unchanged, this node's answers to
+   * A uint32 that changes when this node restarts or drops a keyspace. While it is unchanged, this node's answers to
    * offers remain valid.
    */
   storeId(random: Random): number {
@@ -81,20 +81,22 @@ export class ForgottenDeletes {
 
   /** The time of a table's newest evicted tombstone, or 0. */
   cutoffOf(place: TablePlace): number {
-    return Math.max(this.#tables.get(place)?.cutoff ?? 0, this.#sharedCutoff(place.space));
+    return Math.max(this.#tables.get(place)?.cutoff ?? 0, this.#sharedCutoff(place.keyspace));
   }
 
   /** Judges a live version of a key for which we hold nothing. */
   judge(place: EntryPlace, version: EntryVersion): Absence {
-    const { space, table, key } = place;
+    const { keyspace, table, key } = place;
     const { time, owner, value, serial = 0 } = version;
     if (time > this.cutoffOf(place)) return 'new';
-    if (isExpiring(space) && deadlineOf(value) <= this.#latestDate) return 'doubtful';
+    if (isExpiring(keyspace) && deadlineOf(value) <= this.#latestDate) return 'doubtful';
     // A file of 0.4 or before states that its writer had seen every entry up to this cutoff. That does not cover
     // touches.
-    if (serial === 0 && !isExpiring(space) && time <= this.#sharedCutoff(space)) return 'deleted';
+    if (serial === 0 && !isExpiring(keyspace) && time <= this.#sharedCutoff(keyspace))
+      return 'deleted';
     const number =
-      serial || serialOfHash(hashOf({ space, table, key, owner, time, isDeleted: false }, value));
+      serial ||
+      serialOfHash(hashOf({ keyspace, table, key, owner, time, isDeleted: false }, value));
     return this.#tables.get(place)?.seen.has(number) === true ? 'deleted' : 'doubtful';
   }
 
@@ -150,11 +152,11 @@ export class ForgottenDeletes {
     return hasNews && fits;
   }
 
-  /** A copy of what is remembered of one space, or of all. */
-  list(space?: Space): TableMemory[] {
-    return this.#tables.values(space).map(({ space, table, cutoff, seen }) => {
-      const date = isExpiring(space) ? this.#latestDate : 0;
-      return { space, table, cutoff, seen: [...seen.ranges], date };
+  /** A copy of what is remembered of one keyspace, or of all. */
+  list(keyspace?: Keyspace): TableMemory[] {
+    return this.#tables.values(keyspace).map(({ keyspace, table, cutoff, seen }) => {
+      const date = isExpiring(keyspace) ? this.#latestDate : 0;
+      return { keyspace, table, cutoff, seen: [...seen.ranges], date };
     });
   }
 
@@ -177,22 +179,22 @@ export class ForgottenDeletes {
     this.#news?.adopt(news);
   }
 
-  /** Forgets a space whose entries this node drops without a delete. */
-  drop(space: Space): void {
+  /** Forgets a keyspace whose entries this node drops without a delete. */
+  drop(keyspace: Keyspace): void {
     this.dropCount += 1;
-    this.savedCutoffs.delete(space);
-    for (const remembered of this.#tables.values(space)) this.#close(remembered);
-    this.#news?.drop(space);
+    this.savedCutoffs.delete(keyspace);
+    for (const remembered of this.#tables.values(keyspace)) this.#close(remembered);
+    this.#news?.drop(keyspace);
   }
 
-  #sharedCutoff(space: Space): number {
-    return this.#tables.get({ space, table: ALL_TABLES })?.cutoff ?? 0;
+  #sharedCutoff(keyspace: Keyspace): number {
+    return this.#tables.get({ keyspace, table: ALL_TABLES })?.cutoff ?? 0;
   }
 
-  #open({ space, table }: TablePlace): Remembered {
-    let remembered = this.#tables.get({ space, table });
+  #open({ keyspace, table }: TablePlace): Remembered {
+    let remembered = this.#tables.get({ keyspace, table });
     if (remembered === undefined) {
-      remembered = { space, table, cutoff: 0, seen: new SerialRanges(), lastOwn: 0 };
+      remembered = { keyspace, table, cutoff: 0, seen: new SerialRanges(), lastOwn: 0 };
       this.#tables.set(remembered, remembered);
       this.#size += 1;
     }

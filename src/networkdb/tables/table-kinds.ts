@@ -1,10 +1,10 @@
-import type { Space } from '../../codec/index.ts';
+import type { Keyspace } from '../../codec/index.ts';
 import { StateError } from '../../runtime/index.ts';
 import type { Uses } from '../replica/context.ts';
-import { isExpiring, isLasting, networkOf, spacesOf } from '../store/spaces.ts';
+import { isExpiring, isLasting, networkOf, keyspacesOf } from '../store/spaces.ts';
 
 /*
- * A table has one kind: a lifetime, and whether its entries expire. Each kind is stored in a space of its own, so a
+ * A table has one kind: a lifetime, and whether its entries expire. Each kind is stored in a keyspace of its own, so a
  * handle of one kind never sees the entries of another. A member refuses to open a table against the entries that
  * it has. Two members that open an empty table differently cannot know, so each warns once it has the other's entries.
  */
@@ -17,26 +17,26 @@ const LOOK_BYTES = 128;
 /** The kind of each table that this process has opened. */
 export class TableKinds {
   readonly #state: Context;
-  /** By network, the space of each table. */
-  readonly #opened = new Map<string, Map<string, Space>>();
-  readonly #changedSpaces: () => readonly Space[];
+  /** By network, the keyspace of each table. */
+  readonly #opened = new Map<string, Map<string, Keyspace>>();
+  readonly #changedKeyspaces: () => readonly Keyspace[];
   /** The networks in which the last check found a clash. Its warning is repeated while it lasts. */
   readonly #clashing = new Set<string>();
 
   constructor(state: Context) {
     this.#state = state;
-    this.#changedSpaces = state.store.changes.reader();
+    this.#changedKeyspaces = state.store.changes.reader();
   }
 
-  /** The space of a table: the one it was opened in, or else one in which it has entries. */
-  spaceOf(network: string, table: string): Space | undefined {
-    return this.#opened.get(network)?.get(table) ?? this.#spaceWithEntries(network, table);
+  /** The keyspace of a table: the one it was opened in, or else one in which it has entries. */
+  keyspaceOf(network: string, table: string): Keyspace | undefined {
+    return this.#opened.get(network)?.get(table) ?? this.#keyspaceWithEntries(network, table);
   }
 
   /** Fixes the kind of a table. @throws StateError `ERR_TABLE_LIFETIME` if it has another */
-  open(network: string, table: string, wanted: Space): void {
-    const opened = this.#opened.get(network) ?? new Map<string, Space>();
-    const known = opened.get(table) ?? this.#spaceWithEntries(network, table, wanted) ?? wanted;
+  open(network: string, table: string, wanted: Keyspace): void {
+    const opened = this.#opened.get(network) ?? new Map<string, Keyspace>();
+    const known = opened.get(table) ?? this.#keyspaceWithEntries(network, table, wanted) ?? wanted;
     if (known === wanted) return void this.#opened.set(network, opened.set(table, wanted));
     const text = `the table ${JSON.stringify(table)} has ${kindText(known, wanted)} in this network: open it ${optionsText(known, wanted)}, also if you only read it. To change the table instead, use another name, or restart all members without its entries`;
     const lifetime = isLasting(known) ? 'network' : 'owner';
@@ -46,7 +46,7 @@ export class TableKinds {
 
   /** Warns of each opened table that has entries of another kind. Only a change of its entries can cause that. */
   check(): void {
-    const networks = new Set([...this.#clashing, ...this.#changedSpaces().map(networkOf)]);
+    const networks = new Set([...this.#clashing, ...this.#changedKeyspaces().map(networkOf)]);
     this.#clashing.clear();
     if (networks.size > 0) this.#state.slices.start(this.#findClashes(networks));
   }
@@ -56,17 +56,17 @@ export class TableKinds {
     this.#opened.delete(network);
   }
 
-  #spaceWithEntries(network: string, table: string, except?: Space): Space | undefined {
+  #keyspaceWithEntries(network: string, table: string, except?: Keyspace): Keyspace | undefined {
     const { store } = this.#state;
-    return spacesOf(network).find(
-      (space) => space !== except && store.visibleCount(space, table) > 0,
+    return keyspacesOf(network).find(
+      (keyspace) => keyspace !== except && store.visibleCount(keyspace, table) > 0,
     );
   }
 
   *#findClashes(networks: Iterable<string>): Generator<number, void> {
     for (const network of networks) {
       for (const [table, ours] of this.#opened.get(network) ?? []) {
-        const theirs = this.#spaceWithEntries(network, table, ours);
+        const theirs = this.#keyspaceWithEntries(network, table, ours);
         if (theirs !== undefined) {
           this.#clashing.add(network);
           const kinds = { ours: kindText(ours, theirs), theirs: kindText(theirs, ours) };
@@ -78,15 +78,15 @@ export class TableKinds {
   }
 }
 
-/** Describes the kind of a space, as far as it matters beside another. */
-function kindText(space: Space, other: Space): string {
-  const ttl = isExpiring(space) ? ' and ttlMs' : isExpiring(other) ? ' and no ttlMs' : '';
-  return `the lifetime '${isLasting(space) ? 'network' : 'owner'}'${ttl}`;
+/** Describes the kind of a keyspace, as far as it matters beside another. */
+function kindText(keyspace: Keyspace, other: Keyspace): string {
+  const ttl = isExpiring(keyspace) ? ' and ttlMs' : isExpiring(other) ? ' and no ttlMs' : '';
+  return `the lifetime '${isLasting(keyspace) ? 'network' : 'owner'}'${ttl}`;
 }
 
-/** Says how a handle's options must change to open a space instead of another. */
-function optionsText(space: Space, other: Space): string {
-  const lifetime = `lifetime: '${isLasting(space) ? 'network' : 'owner'}'`;
-  if (isExpiring(space)) return `with { ${lifetime}, ttlMs }`;
+/** Says how a handle's options must change to open a keyspace instead of another. */
+function optionsText(keyspace: Keyspace, other: Keyspace): string {
+  const lifetime = `lifetime: '${isLasting(keyspace) ? 'network' : 'owner'}'`;
+  if (isExpiring(keyspace)) return `with { ${lifetime}, ttlMs }`;
   return `with { ${lifetime} }${isExpiring(other) ? ' and without ttlMs' : ''}`;
 }

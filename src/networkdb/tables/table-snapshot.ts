@@ -1,4 +1,4 @@
-import type { Space } from '../../codec/index.ts';
+import type { Keyspace } from '../../codec/index.ts';
 import type { StoredEntry } from '../store/entry.ts';
 import type { RadixRange } from '../store/radix.ts';
 import type { EntryStore, FrozenTable } from '../store/store.ts';
@@ -7,6 +7,9 @@ import type { ValueReader } from '../replica/watch/change.ts';
 import { ABSENT } from '../replica/watch/change.ts';
 import type { ToleratedFields, UsageWarner } from '../../runtime/index.ts';
 import { tolerateFields } from '../../runtime/index.ts';
+
+/** The published declaration of the constructor has this name for a keyspace. */
+type Space = Keyspace;
 
 /** An entry with its value. */
 export interface TableEntry<T> {

@@ -1,4 +1,4 @@
-import type { Space } from '../../codec/index.ts';
+import type { Keyspace } from '../../codec/index.ts';
 import type { Feed } from '../../runtime/index.ts';
 import { checkWait, guarded, StateError, tolerateFields } from '../../runtime/index.ts';
 import { ANY, checkArgument, checkOptions, CODEC, either, FLAG, FUNCTION } from '../arguments.ts';
@@ -9,7 +9,7 @@ import { isVisible } from '../store/entry.ts';
 import { checkName } from '../store/names.ts';
 import { RadixTree } from '../store/radix.ts';
 import type { TableLifetime } from '../store/spaces.ts';
-import { networkOf, spaceOf } from '../store/spaces.ts';
+import { networkOf, keyspaceOf } from '../store/spaces.ts';
 import type { EntryStore } from '../store/store.ts';
 import type { TableCodec } from '../replica/values/codecs.ts';
 import { encodeMessage, hasReturnedNothing, runsHostCode } from '../replica/values/codecs.ts';
@@ -159,8 +159,8 @@ export class Table<T> {
   readonly name: string;
   readonly #parts: TableParts;
   readonly #codec: TableCodec<T>;
-  /** The space that holds its entries. */
-  readonly #space: Space;
+  /** The keyspace that holds its entries. */
+  readonly #keyspace: Keyspace;
   readonly #writers: WritersPolicy;
   readonly #onUnreadable: TableOptions['onUnreadable'];
   readonly #ttlMs: number | undefined;
@@ -189,7 +189,7 @@ export class Table<T> {
     this.name = name;
     this.#parts = parts;
     this.#codec = codec;
-    this.#space = spaceOf(network, lifetime, ttlMs !== undefined);
+    this.#keyspace = keyspaceOf(network, lifetime, ttlMs !== undefined);
     this.#ttlMs = ttlMs;
     this.#isCached = cache;
     if (options.logKeys === false) parts.state.warn.hideKeysOf(network, name);
@@ -298,7 +298,7 @@ export class Table<T> {
    * @remarks Linear in the number of owners in the network, not in the number of entries.
    */
   get size(): number {
-    return this.#store().visibleCount(this.#space, this.name);
+    return this.#store().visibleCount(this.#keyspace, this.name);
   }
 
   /**
@@ -348,7 +348,7 @@ export class Table<T> {
    */
   ownEntries(range: KeyRange = {}): Generator<TableEntry<T>, void> {
     checkRange(range);
-    const own = this.#store().findGroup(this.#space, this.#parts.state.localName);
+    const own = this.#store().findGroup(this.#keyspace, this.#parts.state.localName);
     const now = this.#parts.state.expiry.now();
     const sorted = new RadixTree<StoredEntry>();
     for (const entry of own?.entries ?? []) {
@@ -368,7 +368,7 @@ export class Table<T> {
     const now = this.#parts.state.expiry.now();
     return new TableSnapshot(
       this.#store(),
-      this.#space,
+      this.#keyspace,
       this.name,
       this.#read,
       now,
@@ -392,9 +392,9 @@ export class Table<T> {
   }
 
   #scope(options: AnyWatchOptions): Scope {
-    const target = { kind: 'table', network: networkOf(this.#space), name: this.name } as const;
+    const target = { kind: 'table', network: networkOf(this.#keyspace), name: this.name } as const;
     return {
-      spaces: [this.#space],
+      keyspaces: [this.#keyspace],
       table: this.name,
       runsHostCode: runsHostCode(this.#codec),
       onOpen: (feed) => this.#parts.state.reloadLeaks.opened(target, feed, options.signal),
@@ -431,14 +431,14 @@ export class Table<T> {
       'kind' in item ? item.kind === 'resync' : item.some(isResync);
     const { watches } = this.#parts.state;
     const source = {
-      place: { kind: 'table', network: networkOf(this.#space), name: this.name } as const,
+      place: { kind: 'table', network: networkOf(this.#keyspace), name: this.name } as const,
       open: () =>
         watches.openFeed({ ...options, overflow }, this.#read, this.#scope(options)) as Feed<never>,
       resumes: false,
       showsOverflow: options.overflow === undefined ? isResync : undefined,
       overflow: () => ({
         text: `a subscription to the table ${this.name} ${outcome}, because more changes came at once than its buffer holds; raise buffer, or pass overflow: 'resync' and handle that change`,
-        fields: { network: networkOf(this.#space), table: this.name },
+        fields: { network: networkOf(this.#keyspace), table: this.name },
       }),
     };
     return subscribe(this.#parts.state, source, listener, signal);
@@ -457,7 +457,7 @@ export class Table<T> {
       this.#parts === other.#parts &&
       this.#onUnreadable === other.#onUnreadable &&
       this.#isCached === other.#isCached &&
-      this.#space === other.#space
+      this.#keyspace === other.#keyspace
     );
   }
 
@@ -465,7 +465,7 @@ export class Table<T> {
   #encode(key: string, value: T, options: WriteOptions | undefined): Uint8Array {
     const bytes = this.#bytesOf(key, value);
     if (hasReturnedNothing(this.#codec))
-      this.#parts.state.warn.schemaReturnsNothing(networkOf(this.#space), this.name);
+      this.#parts.state.warn.schemaReturnsNothing(networkOf(this.#keyspace), this.name);
     refuseBareTime('write', options);
     if (this.#ttlMs === undefined) {
       checkPlainWrite(options, this.#parts.state.warn);
@@ -478,7 +478,7 @@ export class Table<T> {
     try {
       return encodeMessage(this.#codec, value);
     } catch (error) {
-      const entry = { network: networkOf(this.#space), table: this.name, key };
+      const entry = { network: networkOf(this.#keyspace), table: this.name, key };
       const isSecret = this.#parts.state.warn.hidesKeysOf(entry.network, entry.table);
       throw isSecret ? error : withEntry(error as StateError, entry);
     }
@@ -507,13 +507,13 @@ export class Table<T> {
 
   #at(key: string): EntryPlace {
     if (typeof key !== 'string') checkName('key', key);
-    return { space: this.#space, table: this.name, key };
+    return { keyspace: this.#keyspace, table: this.name, key };
   }
 
   #visible(key: string): StoredEntry | undefined {
-    const { space, table } = this.#at(key);
+    const { keyspace, table } = this.#at(key);
     this.#parts.state.life.assertOpen();
-    const entry = this.#parts.state.expiry.current(space, table, key);
+    const entry = this.#parts.state.expiry.current(keyspace, table, key);
     return isVisible(entry) ? entry : undefined;
   }
 

@@ -1,4 +1,4 @@
-import type { Space } from '../../codec/index.ts';
+import type { Keyspace } from '../../codec/index.ts';
 import { bytesOf } from '../../codec/index.ts';
 import type { MemberRecord } from '../../memberlist/index.ts';
 import type { EntryStore, NetworkDB, StoredEntry, Sum } from '../../networkdb/index.ts';
@@ -50,8 +50,8 @@ export class SumsChecker implements Checker {
 export class SumSampler {
   /** Stays null for a node of 0.1, which has no sums. */
   store: EntryStore | null = null;
-  /** The last sampled sum of each space, or null if its entries have changed since. */
-  readonly #sampled = new Map<Space, string | null>();
+  /** The last sampled sum of each keyspace, or null if its entries have changed since. */
+  readonly #sampled = new Map<Keyspace, string | null>();
   readonly #records = new Map<string, Readonly<MemberRecord>>();
   readonly #attachments = new Map<string, AttachmentFact>();
   readonly #activeNodes = new Set<string>();
@@ -75,9 +75,9 @@ export class SumSampler {
     else this.#activeNodes.delete(fact.node);
   }
 
-  /** Marks a space for the next sample. */
-  changed(space: Space): void {
-    this.#sampled.set(space, null);
+  /** Marks a keyspace for the next sample. */
+  changed(keyspace: Keyspace): void {
+    this.#sampled.set(keyspace, null);
   }
 
   /** Yields a fact for each state that changed since the last sample. */
@@ -85,16 +85,16 @@ export class SumSampler {
     const { store } = this;
     if (store === null) return;
     if (this.#hasMembershipChanged) yield* this.#sampleMembership(db, at);
-    for (const [space, last] of this.#sampled) {
-      const sum = totalOf([store.sumOf(space)]);
+    for (const [keyspace, last] of this.#sampled) {
+      const sum = totalOf([store.sumOf(keyspace)]);
       if (sum === last) continue;
-      this.#sampled.set(space, sum);
+      this.#sampled.set(keyspace, sum);
       const entries = store
-        .snapshot({ space })
+        .snapshot({ keyspace })
         .flatMap((table) => [...table.entries.range()])
         .filter(isSummed);
       const state = digestOf(entries.map(entryDigest).join());
-      yield { kind: 'sum', ...at, what: space, sum, recomputed: totalOf(entries), state };
+      yield { kind: 'sum', ...at, what: keyspace, sum, recomputed: totalOf(entries), state };
     }
   }
 
@@ -141,15 +141,15 @@ function totalOf(sums: readonly Readonly<Sum>[]): string {
 const digests = new WeakMap<StoredEntry, string>();
 
 /** A remnant equals the entry that it stands for, unless it has come early and has a hash of its own. */
-function contentOf({ space, value, hashA }: StoredEntry): Uint8Array | string {
-  if (!isExpiring(space)) return bytesOf(value);
+function contentOf({ keyspace, value, hashA }: StoredEntry): Uint8Array | string {
+  if (!isExpiring(keyspace)) return bytesOf(value);
   return isRemnant(value) && hashIn(value).hashA !== hashA ? value : String(endOf(value));
 }
 
 function entryDigest(entry: StoredEntry): string {
   let digest = digests.get(entry);
   if (digest === undefined) {
-    const { space: network, table, key, owner, time, isDeleted } = entry;
+    const { keyspace: network, table, key, owner, time, isDeleted } = entry;
     const fields = JSON.stringify([network, table, key, owner, time, isDeleted]);
     digest = digestOf(fields, isDeleted ? '' : contentOf(entry));
     digests.set(entry, digest);

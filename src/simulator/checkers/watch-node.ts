@@ -1,4 +1,4 @@
-import type { Space } from '../../codec/index.ts';
+import type { Keyspace } from '../../codec/index.ts';
 import { bytesOf } from '../../codec/index.ts';
 import type {
   NetworkDB,
@@ -56,7 +56,7 @@ export function watchNode(
     return { kind: 'attachment', ...at(), node, network, state, time };
   };
   const lasting = (entry: StoredEntry, isForgotten: boolean): LastingFact => {
-    const network = networkOf(entry.space);
+    const network = networkOf(entry.keyspace);
     return { kind: 'lasting', atMs: now(), life, ...entryOf(entry), network, isForgotten };
   };
   const expiring = (entry: StoredEntry): ExpiringFact => {
@@ -65,10 +65,10 @@ export function watchNode(
       kind: 'expiring',
       ...at(),
       ...entryOf(entry),
-      network: networkOf(entry.space),
+      network: networkOf(entry.keyspace),
       ...more,
       held: () => {
-        const stored = sums.store?.get(entry.space, entry.table, entry.key);
+        const stored = sums.store?.get(entry.keyspace, entry.table, entry.key);
         if (stored?.group.state !== 'present') return 'nothing';
         // Any other replacement is reported as a newer fact.
         return stored === entry ? 'all' : 'remnant';
@@ -76,8 +76,8 @@ export function watchNode(
     };
   };
   // The checkers' rules are those of entries that stay. Of expiring ones, only the spread, sums and sizes are checked.
-  const reportOn = (space: Space, fact: Fact): void => {
-    if (!isExpiring(space)) report(fact);
+  const reportOn = (keyspace: Keyspace, fact: Fact): void => {
+    if (!isExpiring(keyspace)) report(fact);
   };
   inspect(db).watchState({
     record: (record, what) => {
@@ -112,19 +112,19 @@ export function watchNode(
         sums.store = store;
       },
       stored: (entry, isNew, occupied) => {
-        sums.changed(entry.space);
+        sums.changed(entry.keyspace);
         const isHidden = entry.group.state === 'hidden';
-        if (isExpiring(entry.space)) report(expiring(entry));
-        else if (isLasting(entry.space)) report(lasting(entry, false));
+        if (isExpiring(entry.keyspace)) report(expiring(entry));
+        else if (isLasting(entry.keyspace)) report(lasting(entry, false));
         else report({ kind: 'entry', atMs: now(), life, ...entryOf(entry), isHidden });
         for (const size of growth.stored(at(), entry, isNew, occupied)) report(size);
       },
       removed: (entry) => {
-        sums.changed(entry.space);
-        if (isLasting(entry.space)) reportOn(entry.space, lasting(entry, true));
-        else reportOn(entry.space, { kind: 'entryForgotten', ...at(), ...entryOf(entry) });
+        sums.changed(entry.keyspace);
+        if (isLasting(entry.keyspace)) reportOn(entry.keyspace, lasting(entry, true));
+        else reportOn(entry.keyspace, { kind: 'entryForgotten', ...at(), ...entryOf(entry) });
       },
-      groupChanged: ({ space: network, owner, state, entries }: OwnerGroup) => {
+      groupChanged: ({ keyspace: network, owner, state, entries }: OwnerGroup) => {
         sums.changed(network);
         if (!isLasting(network))
           reportOn(network, { kind: 'owner', ...at(), network, owner, state });
@@ -200,7 +200,7 @@ export function configOf(options: NetworkDBOptions): NetworkDBConfig {
   return resolveNetworkDBConfig({ ...options, runtime: {} });
 }
 
-function entryOf({ space: network, table, key, owner, time, isDeleted, value }: StoredEntry): {
+function entryOf({ keyspace: network, table, key, owner, time, isDeleted, value }: StoredEntry): {
   readonly network: string;
   readonly table: string;
   readonly key: string;

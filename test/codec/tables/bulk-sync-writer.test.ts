@@ -3,7 +3,7 @@ import { test } from 'node:test';
 
 import type { KeptTableEvent } from '../../../src/codec/index.ts';
 import {
-  asSpace,
+  asKeyspace,
   BulkSyncWriter,
   encodeBulkSync,
   encodeCompoundMessage,
@@ -21,7 +21,7 @@ const eventOf = (time: number, key: string, valueBytes: number): KeptTableEvent 
   kind: 'create',
   time,
   owner: 'n1',
-  space: asSpace('prod'),
+  keyspace: asKeyspace('prod'),
   table: 'services',
   key,
   value: keepBytes(new Uint8Array(valueBytes).fill(time)),

@@ -3,7 +3,7 @@ import { test } from 'node:test';
 
 import type { ComparedRange, Comparison, SerialRange } from '../../../src/codec/index.ts';
 import {
-  asSpace,
+  asKeyspace,
   decodeComparison,
   encodeComparison,
   MAX_COMPARED_IDS,
@@ -23,7 +23,7 @@ function comparisonOf(ranges: readonly ComparedRange[]): Comparison {
     isAnswer: false,
     number: 3,
     settled: 9,
-    spaces: [{ name: asSpace('prod\0'), ranges, timeTotal: 0xffff_fffe }],
+    keyspaces: [{ name: asKeyspace('prod\0'), ranges, timeTotal: 0xffff_fffe }],
     hasEntries: true,
   };
 }
@@ -64,12 +64,12 @@ test('ranges over a limit, of unknown kind or with a malformed sum are rejected'
 });
 
 test('a memory of deletes round-trips, unless it has too many ranges or a wrong number', () => {
-  const space = asSpace('prod\0\0');
+  const keyspace = asKeyspace('prod\0\0');
   const withMemory = (seen: readonly SerialRange[]): Comparison => ({
     ...comparisonOf([]),
     wantsMemory: true,
     memories: [
-      { space, entries: 3, tables: [{ space, table: 't', cutoff: 9, seen, date: 2 ** 41 }] },
+      { keyspace, entries: 3, tables: [{ keyspace, table: 't', cutoff: 9, seen, date: 2 ** 41 }] },
     ],
   });
   const read = (seen: readonly SerialRange[]): Comparison =>

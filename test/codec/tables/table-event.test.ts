@@ -12,7 +12,7 @@ import { fromWireTime, toWireTime } from '../../../src/codec/bytes/wire-time.ts'
 import { networkdb as schema } from '../../../src/codec/generated/networkdb.js';
 import type { TableEvent, WireTime } from '../../../src/codec/index.ts';
 import {
-  asSpace,
+  asKeyspace,
   decodeGossip,
   decodeTableEvent,
   encodeTableEvent,
@@ -107,7 +107,7 @@ test('every event is written as the generated code writes it, with and without i
       const bytes = generated(event);
       assert.deepEqual(encodeTableEvent(event), bytes);
       assert.deepEqual(
-        encodeTableEventMessage({ ...event, space: asSpace(event.network) }),
+        encodeTableEventMessage({ ...event, keyspace: asKeyspace(event.network) }),
         wrapGossip(2, bytes),
       );
       assert.deepEqual(new Uint8Array(decodeGossip(wrapGossip(2, bytes)).data), bytes);
@@ -166,7 +166,7 @@ test('consecutive events do not mix up their names', () => {
     { ...event, owner: '', network: '', table: '' },
   ];
   const messages = [event, ...others, event].map((each) =>
-    encodeTableEventMessage({ ...each, space: asSpace(each.network) }),
+    encodeTableEventMessage({ ...each, keyspace: asKeyspace(each.network) }),
   );
   for (const [at, each] of [event, ...others, event].entries()) {
     assert.deepEqual(decodeTableEvent(decodeGossip(messages[at] as Uint8Array).data), each);
@@ -218,7 +218,7 @@ test('a reader exposes the last event, and earlier toEvent() results stay valid'
   const taken = reader.read(first, 0, first.length).toEvent();
   assert.deepEqual(
     { ...taken },
-    { ...base, space: 'n', time: 7, key: 'a', value: 'aaaaaaaaa', isDeleted: false },
+    { ...base, keyspace: 'n', time: 7, key: 'a', value: 'aaaaaaaaa', isDeleted: false },
   );
   reader.read(second, 0, second.length);
   first.fill(0);

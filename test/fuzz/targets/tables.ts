@@ -1,6 +1,6 @@
 import type { GossipType } from '../../../src/codec/index.ts';
 import {
-  asSpace,
+  asKeyspace,
   bytesOf,
   compoundParts,
   decodeBulkSync,
@@ -108,10 +108,10 @@ const comparisons = [
     ...{ node: 'n1', isAnswer: false, number: 3, settled: 7, isOffer: true, wantsOffer: true },
     ...{ minRate: 500_000, unfinished: [1, 0xffff_ffff], slowRate: 9, replyByPacket: true },
     lasting: 'all',
-    spaces: [
-      { name: asSpace('prod'), ranges: [{ ...end, kind: 'sum', hashes: [1, -1], late: [] }] },
+    keyspaces: [
+      { name: asKeyspace('prod'), ranges: [{ ...end, kind: 'sum', hashes: [1, -1], late: [] }] },
       {
-        name: asSpace('prod\0'),
+        name: asKeyspace('prod\0'),
         ranges: [
           { owner: 'n1', time: 2 ** 40, hash: 5, kind: 'same', hashes: [], late: [] },
           { ...end, kind: 'ids', hashes: [1, 2, 3, 4], late: [5, 6] },
@@ -122,16 +122,18 @@ const comparisons = [
   encodeComparison({
     ...{ node: 'ñ'.repeat(100), isAnswer: true, number: 2 ** 32 - 1, settled: 0 },
     ...{ lacks: [0, 2, 2 ** 32 - 1], storeId: 9 },
-    spaces: [{ name: asSpace('x'), ranges: [{ ...end, kind: 'differs', hashes: [], late: [] }] }],
+    keyspaces: [
+      { name: asKeyspace('x'), ranges: [{ ...end, kind: 'differs', hashes: [], late: [] }] },
+    ],
   }),
   encodeComparison({
-    ...{ node: 'n1', isAnswer: true, number: 1, settled: 0, spaces: [], wantsMemory: true },
+    ...{ node: 'n1', isAnswer: true, number: 1, settled: 0, keyspaces: [], wantsMemory: true },
     memories: [
       {
-        space: asSpace('prod\0'),
+        keyspace: asKeyspace('prod\0'),
         ...{ entries: 2, omitted: 1, storeId: 9 },
         tables: [
-          { space: asSpace('prod\0'), table: 't', cutoff: 7, seen: [[1, 2 ** 52]], date: 0 },
+          { keyspace: asKeyspace('prod\0'), table: 't', cutoff: 7, seen: [[1, 2 ** 52]], date: 0 },
         ],
       },
     ],

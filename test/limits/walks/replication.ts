@@ -13,7 +13,7 @@ import {
   wrapGossip,
 } from '../../../src/codec/index.ts';
 import { utf8 } from '../../../src/index.ts';
-import { spaceOf } from '../../../src/networkdb/store/spaces.ts';
+import { keyspaceOf } from '../../../src/networkdb/store/spaces.ts';
 import type { Scene, Walks } from '../scene.ts';
 import { keys } from '../scene.ts';
 import { sendToTables, strangerIn } from '../stranger.ts';
@@ -29,8 +29,8 @@ const NO_ENTRIES: ComparedRange = {
 };
 
 function comparison({ b }: Scene, number: number, ranges: readonly ComparedRange[]): Uint8Array {
-  const spaces = [{ name: spaceOf('n', 'owner'), ranges }];
-  const request = { node: b.node.name, isAnswer: false, number, settled: 1, spaces };
+  const keyspaces = [{ name: keyspaceOf('n', 'owner'), ranges }];
+  const request = { node: b.node.name, isAnswer: false, number, settled: 1, keyspaces };
   return wrapGossip(GOSSIP_TYPE.comparison, encodeComparison(request));
 }
 

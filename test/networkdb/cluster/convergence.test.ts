@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
-import { asSpace } from '../../../src/codec/index.ts';
+import { asKeyspace } from '../../../src/codec/index.ts';
 import { randomBelow, SeededRandom } from '../../../src/runtime/index.ts';
 import type { FakeNode } from '../../../testkit/peers/fake-membership.ts';
 import { encode, FakeCluster, view } from '../../../testkit/peers/fake-membership.ts';
@@ -35,7 +35,7 @@ function write(world: World, node: FakeNode): void {
   const networks = node.engine.networks();
   if (networks.length === 0) return;
   const at = {
-    space: asSpace(pick(world, networks)),
+    keyspace: asKeyspace(pick(world, networks)),
     table: pick(world, ['t', 't2']),
     key: `k${randomBelow(world.random, 12)}`,
   };

@@ -4,7 +4,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
 import {
-  asSpace,
+  asKeyspace,
   decodeBulkSync,
   decodeGossip,
   encodeNetworkEvent,
@@ -24,7 +24,7 @@ import {
 import { MixedCluster } from '../../../testkit/peers/go-node.ts';
 import { slow } from '../../support/slow.ts';
 
-const at = (key: string) => ({ space: asSpace('prod'), table: 't', key });
+const at = (key: string) => ({ keyspace: asKeyspace('prod'), table: 't', key });
 
 test('a write that overtakes the join of its owner is lost in Go but buffered here', () => {
   const cluster = new MixedCluster({ tables: { bulkSyncIntervalMs: false } });
@@ -41,7 +41,7 @@ test('a write that overtakes the join of its owner is lost in Go but buffered he
     ...at('k'),
     value: encode('v'),
   } as const;
-  const write = encodeTableEvent({ ...first, network: first.space, residualReapSeconds: 0 });
+  const write = encodeTableEvent({ ...first, network: first.keyspace, residualReapSeconds: 0 });
   const join = encodeNetworkEvent({ kind: 'join', time: 40, node: 'late', network: 'prod' });
   for (const message of [
     wrapGossip(GOSSIP_TYPE.tableEvent, write),
@@ -106,7 +106,7 @@ test('a burst that takes Go half a minute reaches every node within a second', (
   const count = 1_000;
   const waiting = Array.from({ length: count }, (_, i) => {
     const write = { kind: 'create', time: i + 1, owner: 'a', ...at(`k${i}`), value } as const;
-    return encodeTableEvent({ ...write, network: write.space, residualReapSeconds: 0 }).length;
+    return encodeTableEvent({ ...write, network: write.keyspace, residualReapSeconds: 0 }).length;
   });
   // Go sends one packet of its least-sent events to three peers every 200 ms. Here that is every peer.
   const clock = new VirtualClock();
@@ -147,7 +147,7 @@ test('a hostile Lamport time permanently breaks the clock in Go but is rejected 
     const inner = encodeTableEvent({
       ...event,
       ...at('k'),
-      network: at('k').space,
+      network: at('k').keyspace,
       residualReapSeconds: 0,
     });
     const message = wrapGossip(GOSSIP_TYPE.tableEvent, inner);

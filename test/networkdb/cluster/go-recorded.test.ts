@@ -3,7 +3,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
-import { asSpace } from '../../../src/codec/index.ts';
+import { asKeyspace } from '../../../src/codec/index.ts';
 import { TableSnapshot } from '../../../src/networkdb/index.ts';
 import { readBytes } from '../../../src/networkdb/replica/watch/change.ts';
 import { compareVersions } from '../../../src/networkdb/store/entry.ts';
@@ -28,7 +28,7 @@ function ofOurs({ engine }: FakeNode, { entries }: GoState): string[] {
   const live = [...tables].flatMap((pair) => {
     const [network = '', table = ''] = pair.split(' ');
     return Array.from(
-      new TableSnapshot(engine.state.store, asSpace(network), table, readBytes).entries(),
+      new TableSnapshot(engine.state.store, asKeyspace(network), table, readBytes).entries(),
       (entry) => ({ ...entry, network, table }),
     );
   });

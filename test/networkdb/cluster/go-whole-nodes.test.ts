@@ -3,7 +3,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
-import { asSpace, createWire, Keyring } from '../../../src/codec/index.ts';
+import { asKeyspace, createWire, Keyring } from '../../../src/codec/index.ts';
 import { utf8 } from '../../../src/networkdb/index.ts';
 import type { NetworkDBOptions } from '../../../src/networkdb/index.ts';
 import { hostToBytes, SeededRandom } from '../../../src/runtime/index.ts';
@@ -125,7 +125,7 @@ test('one alive without versions breaks all push/pulls in Go but is ignored here
   await cluster.settle(peer.close());
 });
 
-const at = (key: string) => ({ space: asSpace('prod'), table: 't', key });
+const at = (key: string) => ({ keyspace: asKeyspace('prod'), table: 't', key });
 const answers = ({ engine }: FakeNode): number =>
   engine.stats().counters['tables.ghosts.entries'] ?? 0;
 

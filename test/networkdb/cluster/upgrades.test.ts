@@ -4,7 +4,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
 import {
-  asSpace,
+  asKeyspace,
   compoundParts,
   decodeBulkSync,
   decodeGossip,
@@ -198,7 +198,10 @@ test('the ownOnly extension is sent only to peers that announce support', () => 
     for (const { engine, localName } of peers) {
       engine.joinNetwork('prod');
       cluster.clock.runFor(1_000);
-      engine.writer.set({ space: asSpace('prod'), table: 't', key: localName }, utf8(localName));
+      engine.writer.set(
+        { keyspace: asKeyspace('prod'), table: 't', key: localName },
+        utf8(localName),
+      );
     }
     cluster.clock.runFor(1_000);
     const sent: { from: string; message: Uint8Array }[] = [];
@@ -234,7 +237,7 @@ test('an ownOnly request from a peer that has not announced support gets a full 
   const cluster = new FakeCluster({ tables: { bulkSyncIntervalMs: false } });
   const [node] = cluster.startOn('prod', ['a']);
   assert.ok(node);
-  node.engine.writer.set({ space: asSpace('prod'), table: 't', key: 'k' }, utf8('v'));
+  node.engine.writer.set({ keyspace: asKeyspace('prod'), table: 't', key: 'k' }, utf8('v'));
   const sent: Uint8Array[] = [];
   cluster.stream = (_from, _to, message, done) => {
     sent.push(message.slice());

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
-import { asSpace } from '../../../src/codec/index.ts';
+import { asKeyspace } from '../../../src/codec/index.ts';
 import { encodeCapabilities } from '../../../src/networkdb/index.ts';
 import type { FakeNode } from '../../../testkit/peers/fake-membership.ts';
 import { encode, view } from '../../../testkit/peers/fake-membership.ts';
@@ -11,7 +11,7 @@ import { MixedCluster } from '../../../testkit/peers/go-node.ts';
 import { slow } from '../../support/slow.ts';
 
 const HOUR_MS = 3_600_000;
-const at = (key: string) => ({ space: asSpace('prod'), table: 't', key });
+const at = (key: string) => ({ keyspace: asKeyspace('prod'), table: 't', key });
 /** Metadata that makes a Go node look like one of our nodes, which disables rewrites. */
 const DISGUISE = encodeCapabilities(1, new Uint8Array(0));
 

@@ -3,7 +3,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
-import { asSpace, decodeBulkSync, decodeGossip, GOSSIP_TYPE } from '../../../src/codec/index.ts';
+import { asKeyspace, decodeBulkSync, decodeGossip, GOSSIP_TYPE } from '../../../src/codec/index.ts';
 import type { TableContext } from '../../../src/networkdb/replica/context.ts';
 import type { BulkSync, SyncDone } from '../../../src/networkdb/replication/sync/bulk-sync.ts';
 import { GoPeers } from '../../../src/networkdb/older/go-peers.ts';
@@ -13,7 +13,7 @@ import type { GoNode } from '../../../testkit/peers/go-node.ts';
 import { MixedCluster } from '../../../testkit/peers/go-node.ts';
 import { slow } from '../../support/slow.ts';
 
-const at = (key: string) => ({ space: asSpace('prod'), table: 't', key });
+const at = (key: string) => ({ keyspace: asKeyspace('prod'), table: 't', key });
 const LARGE = 'L'.repeat(5_000);
 /** Longer than any delay after a node returns, and shorter than the bulk sync interval. */
 const SOON_MS = 10_000;

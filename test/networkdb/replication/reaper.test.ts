@@ -6,7 +6,7 @@ import { FEATURE } from '../../../src/networkdb/older/capabilities.ts';
 import { Reaper } from '../../../src/networkdb/replication/reaper.ts';
 import { withDeadline } from '../../../src/networkdb/store/deadlines.ts';
 import type { Tombstone } from '../../../src/networkdb/store/entry.ts';
-import { spaceOf } from '../../../src/networkdb/store/spaces.ts';
+import { keyspaceOf } from '../../../src/networkdb/store/spaces.ts';
 import { BareRouter, placeOf } from './spread/bare-router.ts';
 
 const PERIOD_MS = 2_000;
@@ -50,7 +50,7 @@ test("a failed owner's entries are freed and counted after the retention", () =>
 
 test('a tombstone leaves the sums shortly before it is freed', () => {
   const { node, state, tick } = withEntries(0);
-  const sumNow = (): string => JSON.stringify(state.store.sumOf(placeOf('k').space));
+  const sumNow = (): string => JSON.stringify(state.store.sumOf(placeOf('k').keyspace));
   const empty = sumNow();
   node.set('k');
   node.writer.delete(placeOf('k'));
@@ -124,10 +124,10 @@ test('tombstones are evicted without regard to their tables while a member of an
 
 test('after a date that ran ahead is set back, what it ended is fetched again and does not pass for deleted', () => {
   const { node, state, tick } = withEntries(0);
-  const place = { ...placeOf('k'), space: spaceOf('prod', 'network', true) };
+  const place = { ...placeOf('k'), keyspace: keyspaceOf('prod', 'network', true) };
   const value = withDeadline(new Uint8Array(1), 3_600_000);
   const version = { time: 1, owner: 'a', isDeleted: false, value, serial: 5 };
-  const held = () => state.store.get(place.space, place.table, place.key);
+  const held = () => state.store.get(place.keyspace, place.table, place.key);
   let date = 3_601_000;
   Object.assign(node.clock, { wallTime: () => date });
   state.replica.write(place, version, 0, 'remote');
@@ -136,6 +136,8 @@ test('after a date that ran ahead is set back, what it ended is fetched again an
   date = 1_000;
   tick();
   assert.deepEqual([wasEarly, (held() as Tombstone).isEarly], [false, true]);
-  state.forgotten.adopt([{ space: place.space, table: 't', cutoff: 1, seen: [[5, 5]], date: 0 }]);
+  state.forgotten.adopt([
+    { keyspace: place.keyspace, table: 't', cutoff: 1, seen: [[5, 5]], date: 0 },
+  ]);
   assert.equal(state.forgotten.judge(place, version), 'doubtful');
 });

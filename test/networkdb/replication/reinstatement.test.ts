@@ -1,10 +1,10 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
-import { asSpace, encodeNodeEvent, GOSSIP_TYPE, wrapGossip } from '../../../src/codec/index.ts';
+import { asKeyspace, encodeNodeEvent, GOSSIP_TYPE, wrapGossip } from '../../../src/codec/index.ts';
 import { encode, FakeCluster, view } from '../../../testkit/peers/fake-membership.ts';
 
-const at = (key: string) => ({ space: asSpace('prod'), table: 't', key });
+const at = (key: string) => ({ keyspace: asKeyspace('prod'), table: 't', key });
 
 test('gossip about a crashed process does not affect the node that now has its address', () => {
   const cluster = new FakeCluster({ tables: { bulkSyncIntervalMs: 10_000 } });

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
-import { asSpace } from '../../../src/codec/index.ts';
+import { asKeyspace } from '../../../src/codec/index.ts';
 import { DEFAULT_TABLES_OPTIONS } from '../../../src/networkdb/index.ts';
 import type { TableContext } from '../../../src/networkdb/replica/context.ts';
 import { VirtualClock } from '../../../src/simulator/index.ts';
@@ -81,7 +81,7 @@ test('a network that the local node left is reaped completely', () => {
     readyAt: null,
   };
   state.attachments.setOwn({ ...attachment, expiresAt: state.countdown.after(1_825_000) });
-  const address = { space: asSpace('n'), table: 't', key: 'k' };
+  const address = { keyspace: asKeyspace('n'), table: 't', key: 'k' };
   const version = { time: 1, owner: 'self', isDeleted: true, value: new Uint8Array(1) };
   state.replica.write(address, version, state.countdown.after(10_000_000), 'local');
   tickFor(1_825_000 - TICK_MS);

@@ -14,13 +14,13 @@ function afterReturn(announced: Announced = {}, isDeleted = false) {
   const { replica, store } = node.state;
   const steps: string[] = [];
   /** The checks that wait for an answer. */
-  const checks = new Set<(answer: { spaces: unknown[] }) => void>();
+  const checks = new Set<(answer: { keyspaces: unknown[] }) => void>();
   const syncs: (() => void)[] = [];
   const request = (...call: [string, string[], string, () => void]): void => {
     steps.push('sync');
     syncs.push(call[3]);
   };
-  const open = (onAnswer: (answer: { spaces: unknown[] }) => void) => {
+  const open = (onAnswer: (answer: { keyspaces: unknown[] }) => void) => {
     checks.add(onAnswer);
     return { send: () => steps.push('check'), cancel: () => checks.delete(onAnswer) };
   };
@@ -41,9 +41,9 @@ function afterReturn(announced: Announced = {}, isDeleted = false) {
   comeBack();
   owners.whenShown('a', () => steps.push('receipt'));
   const answer = (isMatch: boolean): void => {
-    for (const onAnswer of [...checks]) onAnswer({ spaces: isMatch ? [] : [{}] });
+    for (const onAnswer of [...checks]) onAnswer({ keyspaces: isMatch ? [] : [{}] });
   };
-  const isShown = (): boolean => isVisible(store.get(placeOf('k').space, 't', 'k'));
+  const isShown = (): boolean => isVisible(store.get(placeOf('k').keyspace, 't', 'k'));
   return { node, owners, steps, checks, syncs, answer, isShown, fail, comeBack };
 }
 

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
-import { asSpace } from '../../../src/codec/index.ts';
+import { asKeyspace } from '../../../src/codec/index.ts';
 import type { Place } from '../../../src/networkdb/store/entry-pages.ts';
 import {
   comparePlaces,
@@ -13,7 +13,7 @@ import { StoredEntry, OwnerGroup, Tombstone } from '../../../src/networkdb/store
 import { addSum, hashOf, noSum } from '../../../src/networkdb/store/sums.ts';
 import { randomBelow, SeededRandom } from '../../../src/runtime/index.ts';
 
-const group = new OwnerGroup(asSpace('n'), 'a', 'present');
+const group = new OwnerGroup(asKeyspace('n'), 'a', 'present');
 
 function entryAt(time: number, key: string, isDeleted = false): StoredEntry {
   const version = { time, isDeleted, value: `value of ${key}` };
@@ -140,7 +140,7 @@ test('thousands of entries with one time and hash are all stored and form a sing
 
 test('the hash covers owner, table, key, time, kind and value, but not how the value is stored', () => {
   const one = {
-    space: asSpace('n'),
+    keyspace: asKeyspace('n'),
     owner: 'a',
     table: 't',
     key: 'k',
@@ -171,7 +171,7 @@ test('the hash covers owner, table, key, time, kind and value, but not how the v
 
 test('hashes keep their values, because members of different versions compare them', () => {
   const one = {
-    space: asSpace('n'),
+    keyspace: asKeyspace('n'),
     owner: 'é',
     table: 't',
     key: 'k',

@@ -1,11 +1,11 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
-import { asSpace } from '../../../src/codec/index.ts';
+import { asKeyspace } from '../../../src/codec/index.ts';
 import { OwnerGroup, Tombstone } from '../../../src/networkdb/store/entry.ts';
 import { ExpiringTombstones } from '../../../src/networkdb/store/expiring-tombstones.ts';
 
-const group = new OwnerGroup(asSpace('n'), 'a', 'present');
+const group = new OwnerGroup(asKeyspace('n'), 'a', 'present');
 const entryOf = (key: string): Tombstone =>
   new Tombstone(1, group, { table: 't', key }, { time: 1, isDeleted: true, value: '' });
 

@@ -4,11 +4,11 @@ import { test } from 'node:test';
 import { MAX_SERIAL_RANGES } from '../../../src/codec/index.ts';
 import { ForgottenDeletes } from '../../../src/networkdb/store/version-vectors.ts';
 import { SerialRanges } from '../../../src/networkdb/store/serial-ranges.ts';
-import { spaceOf } from '../../../src/networkdb/store/spaces.ts';
+import { keyspaceOf } from '../../../src/networkdb/store/spaces.ts';
 import { hashOf } from '../../../src/networkdb/store/sums.ts';
 import { randomBelow, SeededRandom } from '../../../src/runtime/index.ts';
 
-const space = spaceOf('n', 'network');
+const keyspace = keyspaceOf('n', 'network');
 
 const rangesIn = (forgotten: ForgottenDeletes): number =>
   forgotten.list().reduce((sum, { seen }) => sum + Math.max(1, seen.length), 0);
@@ -37,20 +37,21 @@ test('at the limit of ranges, the table with the most loses its shortest, and do
   const forgotten = new ForgottenDeletes();
   const judge = (table: string, serial: number): string =>
     forgotten.judge(
-      { space, table, key: 'k' },
+      { keyspace, table, key: 'k' },
       { time: 1, owner: 'a', isDeleted: false, value: '', serial },
     );
   forgotten.adopt([
-    { space, table: 'flags', cutoff: 9, seen: [[1, 1]], date: 0 },
-    { space, table: 'busy', cutoff: 9, seen: [[1e6, 2e6]], date: 0 },
+    { keyspace, table: 'flags', cutoff: 9, seen: [[1, 1]], date: 0 },
+    { keyspace, table: 'busy', cutoff: 9, seen: [[1e6, 2e6]], date: 0 },
   ]);
-  for (let at = 1; at < MAX_SERIAL_RANGES; at += 1) forgotten.see({ space, table: 'busy' }, 2 * at);
+  for (let at = 1; at < MAX_SERIAL_RANGES; at += 1)
+    forgotten.see({ keyspace, table: 'busy' }, 2 * at);
   assert.ok(rangesIn(forgotten) <= MAX_SERIAL_RANGES);
   assert.deepEqual(
     [judge('flags', 1), judge('busy', 1e6), judge('busy', 2 * MAX_SERIAL_RANGES - 2)],
     ['deleted', 'deleted', 'doubtful'],
   );
-  forgotten.adopt([{ space, table: 'busy', cutoff: 9, seen: [[1, 2e6]], date: 0 }]);
+  forgotten.adopt([{ keyspace, table: 'busy', cutoff: 9, seen: [[1, 2e6]], date: 0 }]);
   assert.deepEqual([rangesIn(forgotten), judge('busy', 2 * MAX_SERIAL_RANGES - 2)], [2, 'deleted']);
 });
 
@@ -59,7 +60,7 @@ test('a memory that does not fit is no reason to ask for it again', () => {
   const adopt = (from: number): boolean => {
     const serials = Array.from({ length: MAX_SERIAL_RANGES }, (_, at) => from + 2 * at);
     const seen = serials.map((serial) => [serial, serial] as const);
-    return forgotten.adopt([{ space, table: 't', cutoff: 0, seen, date: 0 }]);
+    return forgotten.adopt([{ keyspace, table: 't', cutoff: 0, seen, date: 0 }]);
   };
   assert.deepEqual([adopt(1), adopt(1), adopt(1e6)], [true, false, false]);
   assert.ok(rangesIn(forgotten) <= MAX_SERIAL_RANGES);
@@ -68,13 +69,13 @@ test('a memory that does not fit is no reason to ask for it again', () => {
 test('ever new table names do not grow the memory past its limit', () => {
   const forgotten = new ForgottenDeletes();
   for (let at = 0; at < 2 * MAX_SERIAL_RANGES; at += 1)
-    forgotten.forget({ space, table: `t${at}` }, 1);
+    forgotten.forget({ keyspace, table: `t${at}` }, 1);
   assert.ok(rangesIn(forgotten) <= MAX_SERIAL_RANGES);
 });
 
 test('what is handed to the tables file adds up to the whole memory, and nothing is handed twice', () => {
   const [forgotten, file] = [new ForgottenDeletes(), new ForgottenDeletes()];
-  const place = { space: spaceOf('n', 'network', true), table: 't' };
+  const place = { keyspace: keyspaceOf('n', 'network', true), table: 't' };
   const ofPeer = [{ ...place, cutoff: 0, seen: [[20, 29] as const], date: 1_000 }];
   let wakeUps = 0;
   forgotten.collectNews(() => (wakeUps += 1));
@@ -98,7 +99,7 @@ test('what is handed to the tables file adds up to the whole memory, and nothing
 
 test('own writes and replaced entries, also of earlier releases, count as deleted once they are gone', () => {
   const forgotten = new ForgottenDeletes();
-  const place = { space, table: 't', key: 'k' };
+  const place = { keyspace, table: 't', key: 'k' };
   const version = { time: 1, owner: 'a', isDeleted: false, value: 'v' };
   const hash = hashOf({ ...place, ...version }, version.value);
   const own = forgotten.nextSerial(place, () => ({ hashA: 0, hashB: 500 }));
@@ -112,14 +113,14 @@ test('own writes and replaced entries, also of earlier releases, count as delete
 
 test('entries that were dropped without a delete are welcome again, and other networks keep their memory', () => {
   const forgotten = new ForgottenDeletes();
-  const spaces = [space, spaceOf('other', 'network')];
+  const keyspaces = [keyspace, keyspaceOf('other', 'network')];
   const version = { time: 1, owner: 'a', isDeleted: false, value: '', serial: 1 };
-  for (const space of spaces)
-    forgotten.adopt([{ space, table: 't', cutoff: 9, seen: [[1, 1]], date: 0 }]);
+  for (const keyspace of keyspaces)
+    forgotten.adopt([{ keyspace, table: 't', cutoff: 9, seen: [[1, 1]], date: 0 }]);
   const { dropCount } = forgotten;
-  forgotten.drop(space);
+  forgotten.drop(keyspace);
   assert.deepEqual(
-    spaces.map((space) => forgotten.judge({ space, table: 't', key: 'k' }, version)),
+    keyspaces.map((keyspace) => forgotten.judge({ keyspace, table: 't', key: 'k' }, version)),
     ['new', 'deleted'],
   );
   assert.notEqual(forgotten.dropCount, dropCount, 'an exchange under way can tell');

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
-import { asSpace } from '../../../src/codec/index.ts';
+import { asKeyspace } from '../../../src/codec/index.ts';
 import type { KeyRange } from '../../../src/networkdb/index.ts';
 import { Network, utf8 } from '../../../src/networkdb/index.ts';
 import { encode } from '../../../testkit/peers/fake-membership.ts';
@@ -85,7 +85,7 @@ test('an invalid range is rejected', () => {
 test('unreadable entries do not count towards a range limit', () => {
   const { a, ours } = pair();
   ours.set('a', 'v');
-  a.engine.writer.set({ space: asSpace('n'), table: 't', key: 'b' }, new Uint8Array([0xff]));
+  a.engine.writer.set({ keyspace: asKeyspace('n'), table: 't', key: 'b' }, new Uint8Array([0xff]));
   ours.set('c', 'v');
   assert.equal(keysOf(ours.entries({ limit: 2 })), 'a c');
   assert.equal(a.engine.stats().counters['tables.unreadable'], 1);
@@ -124,7 +124,7 @@ test('the table size counts visible entries as members come and go', () => {
   const sizes = (): number[] => [ours.size, theirs.size];
   for (const key of ['k1', 'k2', 'k3']) ours.set(key, 'v');
   new Network(a.engine, 'n2').table('t', utf8()).set('elsewhere', 'v');
-  a.engine.writer.set({ space: asSpace('n'), table: 'other', key: 'k' }, encode('v'));
+  a.engine.writer.set({ keyspace: asKeyspace('n'), table: 'other', key: 'k' }, encode('v'));
   theirs.set('mine', 'v');
   cluster.clock.runFor(500);
   assert.deepEqual(sizes(), [4, 4]);

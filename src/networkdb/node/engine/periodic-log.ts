@@ -1,6 +1,6 @@
 import type { LoggingOptions } from '../../config.ts';
 import type { Uses } from '../../replica/context.ts';
-import { spacesOf } from '../../store/spaces.ts';
+import { keyspacesOf } from '../../store/spaces.ts';
 import type { TableStats } from './stats.ts';
 
 type Context = Uses<'life' | 'localName' | 'logger' | 'replica'>;
@@ -33,8 +33,8 @@ export function startPeriodicLog(
   };
   every(options.statsIntervalMs, (intervalMs) => {
     for (const [network, { peers, entries, own, relay }] of Object.entries(node.stats().networks)) {
-      const writes = spacesOf(network).reduce(
-        (sum, space) => sum + (replica.writeCounts.get(space) ?? 0),
+      const writes = keyspacesOf(network).reduce(
+        (sum, keyspace) => sum + (replica.writeCounts.get(keyspace) ?? 0),
         0,
       );
       const messagesPerSecond = Math.round((100_000 * writes) / intervalMs) / 100;

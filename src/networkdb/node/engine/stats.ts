@@ -4,7 +4,7 @@ import type { TableLimits } from '../../config.ts';
 import type { LinkStats } from '../../links/link-stats.ts';
 import type { MemoryWatch } from '../../replica/memory-watch.ts';
 import type { OperationStats } from '../../replica/operations.ts';
-import { spaceOf, spacesOf } from '../../store/spaces.ts';
+import { keyspaceOf, keyspacesOf } from '../../store/spaces.ts';
 import type { MemberLag } from '../../replication/repair/lag.ts';
 import type { PeerSyncStats } from '../../replication/sync/sync-stats.ts';
 import type { Standing } from '../readiness/network-standing.ts';
@@ -103,9 +103,9 @@ export function collectStats(parts: EngineParts & { readonly memory: MemoryWatch
   const queued = { ...router.gossip.size, cluster: clusterGossip.length, oversize };
   const longestQueue = lengths.reduce((a, b) => Math.max(a, b), router.gossip.longest);
   const statsOf = (network: string): NetworkStats => ({
-    entries: store.sizeOf(spacesOf(network)),
+    entries: store.sizeOf(keyspacesOf(network)),
     peers: attachments.participantCount(network),
-    ...router.gossip.sizeOf(spaceOf(network, 'owner')),
+    ...router.gossip.sizeOf(keyspaceOf(network, 'owner')),
     standing: parts.standings.of(network)?.value ?? 'left',
     joiningReason: parts.standings.of(network)?.reason ?? null,
     joiningCause: parts.standings.of(network)?.cause ?? null,

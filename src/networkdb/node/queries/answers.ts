@@ -3,7 +3,7 @@ import type { TableEngine } from '../engine/engine.ts';
 import type { TableStats } from '../engine/stats.ts';
 import { valueText } from '../../tables/file/tables-file-text.ts';
 import type { Network } from '../network.ts';
-import { isExpiring, spacesFor, spacesOf } from '../../store/spaces.ts';
+import { isExpiring, keyspacesFor, keyspacesOf } from '../../store/spaces.ts';
 import { TableSnapshot } from '../../tables/table-snapshot.ts';
 import { readBytes } from '../../replica/watch/change.ts';
 import { flushLines, writeLines } from './changes.ts';
@@ -116,11 +116,11 @@ function* tableLines(engine: TableEngine): Generator<TableLine, void> {
     yield { network, members: engine.peers(network).length };
     const sizes = store.bytes.byTable(network);
     for (const [table, entries] of store.visibleCounts(network)) {
-      const isLasting = spacesFor(network, 'network').some(
-        (space) => store.visibleCount(space, table) > 0,
+      const isLasting = keyspacesFor(network, 'network').some(
+        (keyspace) => store.visibleCount(keyspace, table) > 0,
       );
-      const expires = spacesOf(network).some(
-        (space) => isExpiring(space) && store.visibleCount(space, table) > 0,
+      const expires = keyspacesOf(network).some(
+        (keyspace) => isExpiring(keyspace) && store.visibleCount(keyspace, table) > 0,
       );
       yield { network, table, entries, bytes: sizes.get(table) ?? 0, isLasting, expires };
     }
@@ -185,7 +185,9 @@ function snapshotsOf(
   network: string,
   table: string,
 ): TableSnapshot<Uint8Array>[] {
-  return spacesOf(network).map((space) => new TableSnapshot(state.store, space, table, readBytes));
+  return keyspacesOf(network).map(
+    (keyspace) => new TableSnapshot(state.store, keyspace, table, readBytes),
+  );
 }
 
 async function* changeLines(

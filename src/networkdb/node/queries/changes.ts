@@ -7,7 +7,7 @@ import { MAX_DEADLINE, withDeadline } from '../../store/deadlines.ts';
 import type { EntryPlace, StoredEntry } from '../../store/entry.ts';
 import { isVisible } from '../../store/entry.ts';
 import { checkName } from '../../store/names.ts';
-import { isExpiring, isLasting, networkOf, spaceOf } from '../../store/spaces.ts';
+import { isExpiring, isLasting, networkOf, keyspaceOf } from '../../store/spaces.ts';
 import type { Writer } from '../../replication/local-writes/writer.ts';
 import type { TableKinds } from '../../tables/table-kinds.ts';
 import type { FlushLine, WriteLine } from './lines.ts';
@@ -77,7 +77,7 @@ export async function writeLines(
     const hasExpired = expiresAt !== undefined && expiresAt <= state.expiry.now();
     if (hasExpired && prunes !== true) return lines.push({ done: 'expired' }) > 0;
     const value = hasExpired ? null : change.value;
-    const stored = state.expiry.current(address.space, address.table, address.key);
+    const stored = state.expiry.current(address.keyspace, address.table, address.key);
     const held = isVisible(stored) ? stored : null;
     const isSame = held && value ? equalBytes(bytesOf(held.value), value) : held === value;
     if (isDryRun !== true && (!isSame || after !== undefined))
@@ -122,7 +122,7 @@ function apply(
 ): void {
   if (after !== undefined) {
     state.life.assertWritable();
-    state.attachments.requireJoined(networkOf(address.space));
+    state.attachments.requireJoined(networkOf(address.keyspace));
     if (value !== null) writer.checkRoom(address, value, stored);
     const kept = value === null ? '' : keepBytes(value);
     writer.rewrite(address, { isDeleted: value === null, value: kept, after }, stored);
@@ -149,19 +149,19 @@ function readChange(
   const expires = expiresAt !== undefined;
   // Use the lifetime and expiry that the table already has. An entry of another kind would be hidden from the program,
   // and stop it from opening the table again.
-  const known = kinds.spaceOf(network, table);
-  const address = { space: known ?? spaceOf(network, 'network', expires), table, key };
+  const known = kinds.keyspaceOf(network, table);
+  const address = { keyspace: known ?? keyspaceOf(network, 'network', expires), table, key };
   const refuse = (why: string): never => {
     throw new StateError(
       'ERR_TABLE_LIFETIME',
       `the entries of the table ${JSON.stringify(table)} ${why}`,
     );
   };
-  if (!isLasting(address.space)) {
+  if (!isLasting(address.keyspace)) {
     refuse('belong to the members that wrote them; only lasting tables can be changed');
   }
   if (line['value'] === null) return { address, value: null, expiresAt: undefined, after };
-  if (isExpiring(address.space) !== expires) {
+  if (isExpiring(address.keyspace) !== expires) {
     refuse(expires ? 'do not expire' : 'expire, so this one needs an expiry too');
   }
   const payload = readValue(line['value']);

@@ -3,7 +3,7 @@ import type { Uses } from '../../replica/context.ts';
 import { payloadOf } from '../../store/deadlines.ts';
 import type { StoredEntry } from '../../store/entry.ts';
 import { isVisible } from '../../store/entry.ts';
-import { spacesFor } from '../../store/spaces.ts';
+import { keyspacesFor } from '../../store/spaces.ts';
 import { addSum, noSum } from '../../store/sums.ts';
 import { valueText } from '../../tables/file/tables-file-text.ts';
 import type { CopyLine, SumLine } from './lines.ts';
@@ -45,11 +45,13 @@ function* storedIn(
   { network, table, key }: Query,
 ): Generator<StoredEntry, void> {
   attachments.requireJoined(String(network));
-  const spaces = spacesFor(String(network), 'network');
+  const keyspaces = keyspacesFor(String(network), 'network');
   if (typeof key === 'string') {
-    yield* spaces.flatMap((space) => store.get(space, String(table), key) ?? []);
+    yield* keyspaces.flatMap((keyspace) => store.get(keyspace, String(table), key) ?? []);
     return;
   }
-  const tables = spaces.flatMap((space) => store.snapshot({ space, table: String(table) }));
+  const tables = keyspaces.flatMap((keyspace) =>
+    store.snapshot({ keyspace, table: String(table) }),
+  );
   for (const { entries } of tables) yield* entries.range();
 }

@@ -1,10 +1,10 @@
-import { asSpace } from '../../../codec/index.ts';
+import { asKeyspace } from '../../../codec/index.ts';
 import type { Query } from '../../../memberlist/index.ts';
 import { textHash } from '../../../runtime/index.ts';
 import type { Uses } from '../../replica/context.ts';
 import type { StoredEntry } from '../../store/entry.ts';
 import { isVisible } from '../../store/entry.ts';
-import { isLasting, spacesOf } from '../../store/spaces.ts';
+import { isLasting, keyspacesOf } from '../../store/spaces.ts';
 import { addSum, hashOf, noSum } from '../../store/sums.ts';
 import type { DigestLine, VersionLine } from './lines.ts';
 import { walk } from './walk.ts';
@@ -23,7 +23,7 @@ type Context = Uses<'clock' | 'store'>;
 /** The checksum of all entries of a network. Linear in the number of owners. */
 export function networkSum({ store }: Context, network: string): string {
   const sum = noSum();
-  for (const space of spacesOf(network)) addSum(sum, store.sumOf(space));
+  for (const keyspace of keyspacesOf(network)) addSum(sum, store.sumOf(keyspace));
   return `${(sum.hashA >>> 0).toString(16)}-${(sum.hashB >>> 0).toString(16)}`;
 }
 
@@ -66,10 +66,10 @@ function* storedIn(
   { store }: Context,
   { network, onlyLasting }: Query,
 ): Generator<StoredEntry, void> {
-  const spaces = spacesOf(String(network)).filter(
-    (space) => onlyLasting !== true || isLasting(space),
+  const keyspaces = keyspacesOf(String(network)).filter(
+    (keyspace) => onlyLasting !== true || isLasting(keyspace),
   );
-  const tables = spaces.flatMap((space) => store.snapshot({ space }));
+  const tables = keyspaces.flatMap((keyspace) => store.snapshot({ keyspace }));
   for (const { entries } of tables) yield* entries.range();
 }
 
@@ -78,8 +78,10 @@ function bucketOf({ table, key }: StoredEntry): number {
 }
 
 function valueHash({ table, key, value }: StoredEntry): number {
-  return hashOf({ space: asSpace(''), owner: '', table, key, time: 0, isDeleted: false }, value)
-    .hashA;
+  return hashOf(
+    { keyspace: asKeyspace(''), owner: '', table, key, time: 0, isDeleted: false },
+    value,
+  ).hashA;
 }
 
 const BUCKETS = 1_024;

@@ -8,7 +8,7 @@ import type { BulkSync } from '../../replication/sync/bulk-sync.ts';
 import type { JoinResult } from '../../replication/sync/join-sync.ts';
 import { isPortClosed, MAX_OTHERS } from '../../replication/sync/join-sync.ts';
 import { othersOn } from '../../replication/sync/peers.ts';
-import { spacesFor } from '../../store/spaces.ts';
+import { keyspacesFor } from '../../store/spaces.ts';
 import type { Silence } from './bootstrap-timeout.ts';
 import { longestSilence, outnumberingSilence } from './bootstrap-timeout.ts';
 
@@ -113,7 +113,7 @@ export class NetworkStanding {
     this.#joiningSince = clock.now();
     this.#silentMs = this.#leavingRetries(membership.bearings?.searchedMs() ?? 0);
     this.#hasSavedEntries =
-      options.file !== null && store.sizeOf(spacesFor(own.network, 'network')) > 0;
+      options.file !== null && store.sizeOf(keyspacesFor(own.network, 'network')) > 0;
   }
 
   get value(): Standing {

@@ -1,5 +1,5 @@
 import type { AttachmentStanding } from '../../../codec/index.ts';
-import { asSpace } from '../../../codec/index.ts';
+import { asKeyspace } from '../../../codec/index.ts';
 import { StateError } from '../../../runtime/index.ts';
 import { ChangeLog } from '../../store/change-log.ts';
 import { tally } from '../../store/map-keys.ts';
@@ -375,7 +375,7 @@ export function bucketOf(node: string): number {
 
 function hashAttachment(node: string, network: string, time: number): Sum {
   return hashOf(
-    { owner: node, space: asSpace(network), table: '', key: '', time, isDeleted: false },
+    { owner: node, keyspace: asKeyspace(network), table: '', key: '', time, isDeleted: false },
     '',
   );
 }

@@ -155,7 +155,7 @@ export function readWith<T>(
     } catch (error) {
       const { table, key, owner } = entry;
       const bytes = payloadOf(entry);
-      const about = { network: networkOf(entry.space), table, key, owner, bytes };
+      const about = { network: networkOf(entry.keyspace), table, key, owner, bytes };
       if (!isKnown) report(Object.freeze({ ...about, error: error as GossipError }));
       return ABSENT;
     }
@@ -170,7 +170,7 @@ export function toChange<T>(notice: Notice, read: ValueReader<T>): Change<T> | N
   const previous = replaced === undefined ? ABSENT : read(replaced, true);
   const value = kind === 'delete' ? ABSENT : read(entry);
   const { table, key, owner, time } = entry;
-  const network = networkOf(entry.space);
+  const network = networkOf(entry.keyspace);
   if (value === ABSENT) {
     if (previous === ABSENT) return null;
     const gone: DeleteChange<T> = { kind: 'delete', network, table, key, owner, previous };

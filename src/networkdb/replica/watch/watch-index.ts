@@ -1,10 +1,10 @@
-import type { Space } from '../../../codec/index.ts';
+import type { Keyspace } from '../../../codec/index.ts';
 import type { EntryPlace } from '../../store/entry.ts';
 
 /*
  * Finds the watches that a write concerns, so that its cost does not grow with the others:
  *
- *   space or any ─▶ table or any ─▶ prefix ─▶ watches
+ *   keyspace or any ─▶ table or any ─▶ prefix ─▶ watches
  *
  * A key is looked up once for each length of prefix in use. There are few, however many the prefixes are.
  */
@@ -12,7 +12,7 @@ import type { EntryPlace } from '../../store/entry.ts';
 /** The entries that a watch wants. */
 export interface Interest {
   /** Null for all. */
-  readonly spaces: readonly Space[] | null;
+  readonly keyspaces: readonly Keyspace[] | null;
   /** Null for all. */
   readonly table: string | null;
   readonly prefix: string;
@@ -21,7 +21,7 @@ export interface Interest {
 /** A set of watches, by what they want. */
 export class WatchIndex<W> {
   readonly #interests = new Map<W, Interest>();
-  readonly #bySpace = new Map<Space | null, Map<string | null, Prefixes<W>>>();
+  readonly #byKeyspace = new Map<Keyspace | null, Map<string | null, Prefixes<W>>>();
 
   get size(): number {
     return this.#interests.size;
@@ -35,10 +35,10 @@ export class WatchIndex<W> {
   add(watch: W, interest: Interest): void {
     if (this.#interests.has(watch)) return;
     this.#interests.set(watch, interest);
-    for (const space of interest.spaces ?? [null]) {
-      const tables = this.#bySpace.get(space) ?? new Map<string | null, Prefixes<W>>();
+    for (const keyspace of interest.keyspaces ?? [null]) {
+      const tables = this.#byKeyspace.get(keyspace) ?? new Map<string | null, Prefixes<W>>();
       const prefixes = tables.get(interest.table) ?? new Prefixes<W>();
-      this.#bySpace.set(space, tables.set(interest.table, prefixes));
+      this.#byKeyspace.set(keyspace, tables.set(interest.table, prefixes));
       prefixes.add(interest.prefix, watch);
     }
   }
@@ -47,32 +47,32 @@ export class WatchIndex<W> {
     const interest = this.#interests.get(watch);
     if (interest === undefined) return;
     this.#interests.delete(watch);
-    for (const space of interest.spaces ?? [null]) {
-      const tables = this.#bySpace.get(space);
+    for (const keyspace of interest.keyspaces ?? [null]) {
+      const tables = this.#byKeyspace.get(keyspace);
       const prefixes = tables?.get(interest.table);
       prefixes?.delete(interest.prefix, watch);
       if (prefixes?.isEmpty === true) tables?.delete(interest.table);
-      if (tables?.size === 0) this.#bySpace.delete(space);
+      if (tables?.size === 0) this.#byKeyspace.delete(keyspace);
     }
   }
 
-  /** Whether a watch wants any entries of a space. */
-  follows(space: Space): boolean {
-    return this.#bySpace.has(space) || this.#bySpace.has(null);
+  /** Whether a watch wants any entries of a keyspace. */
+  follows(keyspace: Keyspace): boolean {
+    return this.#byKeyspace.has(keyspace) || this.#byKeyspace.has(null);
   }
 
   /** The watches that want an entry. */
   find(place: EntryPlace): readonly W[] {
     const found: W[] = [];
-    collect(this.#bySpace.get(place.space), place, found);
-    collect(this.#bySpace.get(null), place, found);
+    collect(this.#byKeyspace.get(place.keyspace), place, found);
+    collect(this.#byKeyspace.get(null), place, found);
     return found;
   }
 
-  /** The watches that want all of a table that belongs to no space. */
+  /** The watches that want all of a table that belongs to no keyspace. */
   findOutside(table: string): readonly W[] {
     const found: W[] = [];
-    collect(this.#bySpace.get(null), { table, key: '' }, found);
+    collect(this.#byKeyspace.get(null), { table, key: '' }, found);
     return found;
   }
 }

@@ -1,4 +1,4 @@
-import type { Space } from '../../../codec/index.ts';
+import type { Keyspace } from '../../../codec/index.ts';
 import { checkFields, checkWait } from '../../../runtime/index.ts';
 import { ANY, checkOptions, either, FLAG, integer, OBJECT, TEXT } from '../../arguments.ts';
 
@@ -85,7 +85,7 @@ export const DEFAULT_WATCH_BUFFER = 65_536;
 
 /** Limits a watch to the entries of a network or table. The options that it overrides are ignored. */
 export interface Scope {
-  readonly spaces: readonly Space[];
+  readonly keyspaces: readonly Keyspace[];
   readonly table?: string;
   /** Whether decoding the table's values runs code of the application. */
   readonly runsHostCode?: boolean;

@@ -1,9 +1,9 @@
-import type { Space } from '../../../codec/index.ts';
+import type { Keyspace } from '../../../codec/index.ts';
 import type { Address, Clock, SliceScheduler } from '../../../runtime/index.ts';
 import { Feed, FeedIterator, Fifo, SKIPPED, StateError } from '../../../runtime/index.ts';
 import type { NodeRecord, NodeTable } from '../peers/nodes.ts';
 import type { OwnerGroup, StoredEntry } from '../../store/entry.ts';
-import { isLasting, networkOf, spacesOf } from '../../store/spaces.ts';
+import { isLasting, networkOf, keyspacesOf } from '../../store/spaces.ts';
 import type { EntryStore, FrozenTable } from '../../store/store.ts';
 import type { Change, NodeChange, Notice, ValueReader } from './change.ts';
 import { NODE_TABLE, toChange } from './change.ts';
@@ -117,8 +117,8 @@ export class WatchHub {
   open<T>(options: AnyWatchOptions, read: ValueReader<T>): SingleOrBatched<Change<T> | NodeChange>;
   open<T>(options: AnyWatchOptions, read: ValueReader<T>, scope?: Scope): Watch<unknown> {
     const feed = this.openFeed(options, read, scope);
-    const space = scope?.spaces[0];
-    const network = space === undefined ? nameIn(options.network) : networkOf(space);
+    const keyspace = scope?.keyspaces[0];
+    const network = keyspace === undefined ? nameIn(options.network) : networkOf(keyspace);
     const name = scope?.table ?? nameIn(options.table);
     feed.budget = this.readers.of({ kind: 'table', network, name }).budget;
     return new Watch(feed, options.signal, this.state.clock);
@@ -154,7 +154,7 @@ export class WatchHub {
 
   /** Reports that all live entries of a group appeared or disappeared. */
   notifyGroup(group: OwnerGroup, kind: 'create' | 'delete'): void {
-    if (!this.feeds.follows(group.space)) return;
+    if (!this.feeds.follows(group.keyspace)) return;
     // Entries are immutable, so a copy of the list is a snapshot.
     const entries = group.entries.toArray();
     this.#enqueue('remote', entries.length, (index) => {
@@ -236,8 +236,8 @@ export class WatchFeed<T> extends Feed<Change<T> | NodeChange> {
   readonly #hub: WatchHub;
   readonly #options: AnyWatchOptions;
   readonly #read: ValueReader<T>;
-  /** The watched spaces, or null for all. */
-  readonly #spaces: readonly Space[] | null;
+  /** The watched keyspaces, or null for all. */
+  readonly #keyspaces: readonly Keyspace[] | null;
   readonly #hasNodes: boolean;
   readonly #isBatched: boolean;
   readonly #buffer = new Fifo<Notice>();
@@ -263,11 +263,12 @@ export class WatchFeed<T> extends Feed<Change<T> | NodeChange> {
     this.#isBatched = batch !== undefined;
     this.#read = read;
     this.runsHostCode = scope?.runsHostCode ?? false;
-    this.#spaces = scope?.spaces ?? (network === undefined ? null : spacesOf(network));
+    this.#keyspaces = scope?.keyspaces ?? (network === undefined ? null : keyspacesOf(network));
     // Node changes have their own table and no network or key.
-    this.#hasNodes = this.#spaces === null && (table ?? NODE_TABLE) === NODE_TABLE && prefix === '';
+    this.#hasNodes =
+      this.#keyspaces === null && (table ?? NODE_TABLE) === NODE_TABLE && prefix === '';
     this.#restart();
-    hub.feeds.add(this, { spaces: this.#spaces, table: this.#options.table ?? null, prefix });
+    hub.feeds.add(this, { keyspaces: this.#keyspaces, table: this.#options.table ?? null, prefix });
     this.onEnd = () => {
       hub.feeds.delete(this);
       this.#releaseBrake();
@@ -356,8 +357,8 @@ export class WatchFeed<T> extends Feed<Change<T> | NodeChange> {
       const { address } = nodes.get(node) as NodeRecord;
       if (local || node !== localName) first.push({ kind: 'nodeJoin', node, address });
     }
-    const tables = (this.#spaces ?? [undefined]).flatMap((space) =>
-      store.snapshot({ space, table }),
+    const tables = (this.#keyspaces ?? [undefined]).flatMap((keyspace) =>
+      store.snapshot({ keyspace, table }),
     );
     this.#snapshot = this.#replay(first, tables);
     this.position = null;
@@ -373,8 +374,8 @@ export class WatchFeed<T> extends Feed<Change<T> | NodeChange> {
     yield* first;
     const { prefix, local = false } = this.#options;
     let skipped = 0;
-    for (const { space, entries, wasVisible } of tables) {
-      const omitted = local || isLasting(space) ? null : this.#hub.state.localName;
+    for (const { keyspace, entries, wasVisible } of tables) {
+      const omitted = local || isLasting(keyspace) ? null : this.#hub.state.localName;
       for (const entry of entries.range({ prefix })) {
         if (entry.owner !== omitted && wasVisible(entry)) {
           yield { kind: 'create', entry };

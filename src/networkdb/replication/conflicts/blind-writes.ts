@@ -15,7 +15,7 @@ import { networkOf } from '../../store/spaces.ts';
 /** Warns if a blind write beats a different value that its writer had not seen. */
 export function reportIfBlind(
   { counters, warn }: Uses<'counters' | 'warn'>,
-  { space, table, key }: EntryPlace,
+  { keyspace, table, key }: EntryPlace,
   winner: EntryVersion,
   loser: EntryVersion,
 ): void {
@@ -25,6 +25,6 @@ export function reportIfBlind(
   if (blindSince > 0 && loser.owner === owner && loser.time >= blindSince) return;
   if (!winner.isDeleted && compareKept(winner.value, loser.value) === 0) return;
   counters.add('tables.blindOverwrites');
-  const place = { network: networkOf(space), table, key };
+  const place = { network: networkOf(keyspace), table, key };
   warn.blindOverwrite({ ...place, writer: owner, replacedWriter: loser.owner });
 }

@@ -40,7 +40,7 @@ export class Conflicts {
     if (this.#seen.size > REMEMBERED) this.#seen.delete(oldest);
     if (isKnown) return;
     const { time } = winner;
-    const place = { network: networkOf(address.space), table, key };
+    const place = { network: networkOf(address.keyspace), table, key };
     this.#report(Object.freeze({ ...place, time, winner: winner.owner, loser: loser.owner }));
   }
 }

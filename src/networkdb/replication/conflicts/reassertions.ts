@@ -61,9 +61,9 @@ export class Reassertions {
       return;
     }
     // The caller's address may be a reader that is reused.
-    const { space, table, key } = address;
+    const { keyspace, table, key } = address;
     const steps = this.#rewrite(place, {
-      address: { space, table, key },
+      address: { keyspace, table, key },
       mine,
       delayMs,
       isNeeded,
@@ -81,9 +81,9 @@ export class Reassertions {
     if (this.#waiting.get(place)?.mine !== mine) return;
     this.#waiting.delete(place);
     this.#waitingBytes -= mine.value.length;
-    const held = store.get(address.space, address.table, address.key);
+    const held = store.get(address.keyspace, address.table, address.key);
     if (
-      attachments.joined(networkOf(address.space)) !== undefined &&
+      attachments.joined(networkOf(address.keyspace)) !== undefined &&
       held !== undefined &&
       isNeeded(held)
     ) {

@@ -93,10 +93,10 @@ export class StaleStateRefuter {
   refuteWrite(event: ReadTableEvent, time: number): void {
     if (this.#heldWrites.defers(event.value.length, () => this.refuteWrite(event, time))) return;
     const state = this.#state;
-    const { space, table, key, owner, value } = event;
-    if (state.attachments.joined(networkOf(space)) === undefined) return;
+    const { keyspace, table, key, owner, value } = event;
+    if (state.attachments.joined(networkOf(keyspace)) === undefined) return;
     const claimed: EntryVersion = { time, owner, isDeleted: event.kind === 'delete', value };
-    const held = state.store.get(space, table, key);
+    const held = state.store.get(keyspace, table, key);
     const isOurs = held?.owner === state.localName;
     if (held !== undefined && compareVersions(claimed, held) <= 0) {
       const isFromBeforeRestart =

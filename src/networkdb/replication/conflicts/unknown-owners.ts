@@ -42,13 +42,13 @@ export function handleUnknownOwner(
   rewrites: Reassertions,
   write: EntryPlace & EntryVersion & Pick<TableEvent, 'residualReapSeconds'>,
 ): void {
-  const { space, table, key, owner, time, isDeleted, residualReapSeconds } = write;
+  const { keyspace, table, key, owner, time, isDeleted, residualReapSeconds } = write;
   const { attachments, localName, nodes } = state;
   // The sender considers the owner alive. If we never learn of the owner, it may not know us either,
   // and each rewrite would trigger another.
   if (!isDeleted && residualReapSeconds <= 0) return;
   if (owner.length > MAX_OWNER_LENGTH) return;
-  const held = state.store.get(space, table, key);
+  const held = state.store.get(keyspace, table, key);
   if (held === undefined || !held.isLive || nodes.isActive(owner)) return;
   if (compareVersions(write, held) <= 0) return;
   // A pending rewrite does not keep the value, which never breaks a tie between different owners.
@@ -59,7 +59,7 @@ export function handleUnknownOwner(
       current.isLive &&
       compareVersions(version, current) > 0 &&
       !nodes.isActive(owner) &&
-      attachments.peer(owner, networkOf(space)) === undefined;
+      attachments.peer(owner, networkOf(keyspace)) === undefined;
     rewrites.plan({ address: held, mine: held, delayMs: GONE_AFTER_MS, isNeeded });
     return;
   }

@@ -2,7 +2,7 @@ import type { Timer } from '../../../runtime/index.ts';
 import type { Uses } from '../../replica/context.ts';
 import type { NodeRecord } from '../../replica/peers/nodes.ts';
 import type { StoredEntry } from '../../store/entry.ts';
-import { isLasting, networkOf, spacesOf } from '../../store/spaces.ts';
+import { isLasting, networkOf, keyspacesOf } from '../../store/spaces.ts';
 import { othersOn } from '../sync/peers.ts';
 import type { EvictedDeletes } from './evicted-deletes.ts';
 import { FIRST_ASKED, inTurn } from './hand-over-order.ts';
@@ -71,9 +71,9 @@ export class ConfirmedDeletes {
 
   /** Must be called for every evicted tombstone, whoever wrote it. */
   evicted(tombstone: StoredEntry): void {
-    if (!isLasting(tombstone.space)) return;
+    if (!isLasting(tombstone.keyspace)) return;
     const { life, localName } = this.#state;
-    const network = networkOf(tombstone.space);
+    const network = networkOf(tombstone.keyspace);
     const ledger = this.#ledgers.get(network) ?? this.#open(network);
     const time = this.#evicted.timeOf(tombstone);
     ledger.evicted = Math.max(ledger.evicted, time);
@@ -99,9 +99,9 @@ export class ConfirmedDeletes {
   #askDue(network: string, ledger: Ledger): void {
     const { attachments, life, localName, store, tableClock } = this.#state;
     if (life.hasLeft || attachments.joined(network)?.isSynced !== true) return;
-    const hasTombstones = spacesOf(network)
+    const hasTombstones = keyspacesOf(network)
       .filter(isLasting)
-      .some((space) => (store.findGroup(space, localName)?.tombstoneCount ?? 0) > 0);
+      .some((keyspace) => (store.findGroup(keyspace, localName)?.tombstoneCount ?? 0) > 0);
     // A joiner would get a second copy of what it is fetching.
     const members = inTurn(localName, othersOn(this.#state, network)).filter(
       (name) => attachments.isReady(network, name) && this.#asker.canAsk(name),

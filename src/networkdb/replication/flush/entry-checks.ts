@@ -1,4 +1,4 @@
-import type { ComparedRange, Space } from '../../../codec/index.ts';
+import type { ComparedRange, Keyspace } from '../../../codec/index.ts';
 import type { Place } from '../../store/entry-pages.ts';
 import { comparePlaces, LAST_PLACE } from '../../store/entry-pages.ts';
 import type { OwnerGroup, StoredEntry } from '../../store/entry.ts';
@@ -46,7 +46,7 @@ export class EntryChecks {
   /** The entries that are checked. */
   readonly chosen: StoredEntry[] = [];
   readonly #client: Pick<ComparisonClient, 'open'>;
-  readonly #queries: { readonly space: Space; readonly runs: readonly Run[] }[] = [];
+  readonly #queries: { readonly keyspace: Keyspace; readonly runs: readonly Run[] }[] = [];
   /** The run of each chosen entry, at the same index. A map by key would block the event loop for long to build. */
   readonly #runs: Run[] = [];
   readonly #progress = new Map<object, Progress>();
@@ -58,11 +58,11 @@ export class EntryChecks {
     isChosen: (entry: StoredEntry) => boolean,
   ) {
     this.#client = client;
-    for (const { space, owner, entries } of groups) {
+    for (const { keyspace, owner, entries } of groups) {
       const runs = this.#addRuns(entries.toArray(), isChosen);
       const count = Math.ceil(QUERY_BYTES / (RUN_BYTES + 2 * owner.length));
       for (let at = 0; at < runs.length; at += count)
-        this.#queries.push({ space, runs: runs.slice(at, at + count) });
+        this.#queries.push({ keyspace, runs: runs.slice(at, at + count) });
     }
   }
 
@@ -89,14 +89,14 @@ export class EntryChecks {
       run,
       ...rangesOf(this.chosen.slice(run.from, run.to) as Series),
     }));
-    progress.request = this.#client.open(({ spaces: [differing] }) => {
+    progress.request = this.#client.open(({ keyspaces: [differing] }) => {
       for (const { run, range } of asked)
         if (matches(range, differing?.ranges)) progress.held.add(run);
       progress.next += 1;
       this.ask(member, stay);
     });
     const ranges = asked.flatMap(({ gap, range }) => [gap, range]);
-    progress.request.send(member, [{ name: query.space, ranges }]);
+    progress.request.send(member, [{ name: query.keyspace, ranges }]);
   }
 
   stop(): void {
@@ -140,7 +140,7 @@ function placeBefore({ time, hash }: Place): Place {
 /**
  * Whether an answer says that the member has a run.
  *
- * @param answered - undefined if all runs match, and empty if the member does not compare the space with us
+ * @param answered - undefined if all runs match, and empty if the member does not compare the keyspace with us
  */
 function matches(range: ComparedRange, answered: readonly ComparedRange[] | undefined): boolean {
   if (answered === undefined) return true;

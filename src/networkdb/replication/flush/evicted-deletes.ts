@@ -68,7 +68,7 @@ export class EvictedDeletes {
 
   /** Records the eviction of a tombstone that stood for a write of this node. */
   add(tombstone: StoredEntry): void {
-    const [network, time] = [networkOf(tombstone.space), this.timeOf(tombstone)];
+    const [network, time] = [networkOf(tombstone.keyspace), this.timeOf(tombstone)];
     this.#newest.set(network, Math.max(time, this.#newest.get(network) ?? 0));
   }
 

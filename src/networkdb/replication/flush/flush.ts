@@ -1,14 +1,14 @@
-import type { Space } from '../../../codec/index.ts';
+import type { Keyspace } from '../../../codec/index.ts';
 import { listed } from '../../../memberlist/index.ts';
 import type { WaitOptions } from '../../../runtime/index.ts';
 import { checkWait, StateError, TimeoutError } from '../../../runtime/index.ts';
-import { knowsSpace } from '../../older/index.ts';
+import { knowsKeyspace } from '../../older/index.ts';
 import type { Rule } from '../../arguments.ts';
 import { ANY, checkOptions, integer } from '../../arguments.ts';
 import type { Uses } from '../../replica/context.ts';
 import { interruptionOf } from '../../replica/operations.ts';
 import { isSuspectedHere } from '../../replica/peers/membership.ts';
-import { isExpiring, spacesOf } from '../../store/spaces.ts';
+import { isExpiring, keyspacesOf } from '../../store/spaces.ts';
 import type { UnknownMembers } from '../inbound/unknown-members.ts';
 import type { Writer } from '../local-writes/writer.ts';
 import type { OutgrownMajorities } from '../../replica/outgrown-majorities.ts';
@@ -122,7 +122,7 @@ export async function flush(
   attachments.requireJoined(network);
   writer.writeRepeats(network, options.tables);
   const startedAt = clock.now();
-  const expiring = expiringSpaces(state, network, options.tables);
+  const expiring = expiringKeyspaces(state, network, options.tables);
 
   const hasConfirmed = (name: string): boolean => confirmation.verdicts.get(name) === 'holds';
   // A leaving member serves reads until it closes, so it needs the writes. It will not keep them, so it is not listed
@@ -131,9 +131,9 @@ export async function flush(
   const canDoWithout = (name: string): boolean => members === 'all' && joiners.spare(network, name);
   const result = (): FlushResult => {
     const others = othersOn(state, network).filter((name) => !isServedLeaver(name));
-    // A member of 0.2 confirms only the spaces that it knows, so it can have confirmed and still be missing.
+    // A member of 0.2 confirms only the keyspaces that it knows, so it can have confirmed and still be missing.
     const hasAll = (name: string): boolean =>
-      hasConfirmed(name) && expiring.every((space) => knowsSpace(state, name, space));
+      hasConfirmed(name) && expiring.every((keyspace) => knowsKeyspace(state, name, keyspace));
     const [holders, missing] = [others.filter(hasAll), others.filter((name) => !hasAll(name))];
     missing.push(...unknown.mayBeOn(network));
     return Object.freeze({ holders, missing, tookMs: clock.now() - startedAt });
@@ -224,16 +224,16 @@ function failedStillCount(names: readonly string[]): string {
   return `failed members still count (${which}): bring them back, or use networkdb forget on those that are gone for good`;
 }
 
-/** The expiring spaces that have one of the named tables, or else writes of this node. */
-function expiringSpaces(
+/** The expiring keyspaces that have one of the named tables, or else writes of this node. */
+function expiringKeyspaces(
   { localName, store }: FlushParts['state'],
   network: string,
   tables: readonly string[] | undefined,
-): Space[] {
-  const isCovered = (space: Space): boolean =>
-    tables?.some((table) => store.hasTable(space, table)) ??
-    store.groupsOf(space).some(({ owner, entries }) => owner === localName && entries.size > 0);
-  return spacesOf(network).filter((space) => isExpiring(space) && isCovered(space));
+): Keyspace[] {
+  const isCovered = (keyspace: Keyspace): boolean =>
+    tables?.some((table) => store.hasTable(keyspace, table)) ??
+    store.groupsOf(keyspace).some(({ owner, entries }) => owner === localName && entries.size > 0);
+  return keyspacesOf(network).filter((keyspace) => isExpiring(keyspace) && isCovered(keyspace));
 }
 
 function checkFlush(options: FlushOptions): void {

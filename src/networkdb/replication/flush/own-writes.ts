@@ -1,4 +1,4 @@
-import type { Space } from '../../../codec/index.ts';
+import type { Keyspace } from '../../../codec/index.ts';
 import type { Uses } from '../../replica/context.ts';
 import type { OwnerGroup, StoredEntry } from '../../store/entry.ts';
 
@@ -52,7 +52,7 @@ export class OwnWrites {
   }
 
   /** The groups of other owners that may hold an entry which stands for a write of ours. */
-  foreignGroups(space: Space): OwnerGroup[] {
-    return this.#state.store.groupsOf(space).filter((group) => this.#groups.has(group));
+  foreignGroups(keyspace: Keyspace): OwnerGroup[] {
+    return this.#state.store.groupsOf(keyspace).filter((group) => this.#groups.has(group));
   }
 }

@@ -1,10 +1,10 @@
-import type { Space } from '../../../codec/index.ts';
+import type { Keyspace } from '../../../codec/index.ts';
 import type { Links } from '../../links/links.ts';
 import type { Polled, Queries } from '../../older/index.ts';
 import { hasLinks, Poll } from '../../older/index.ts';
 import type { Uses } from '../../replica/context.ts';
 import type { EntryPlace, StoredEntry } from '../../store/entry.ts';
-import { isLasting, spacesOf } from '../../store/spaces.ts';
+import { isLasting, keyspacesOf } from '../../store/spaces.ts';
 import type { ComparisonClient } from '../repair/client.ts';
 import { summarizeOwners } from '../repair/ranges.ts';
 import { EntryChecks } from './entry-checks.ts';
@@ -75,7 +75,7 @@ export class Polls {
   readonly #queries: Queries;
   readonly #ownWrites: OwnWrites;
   readonly #subject: PollSubject;
-  readonly #spaces: readonly Space[];
+  readonly #keyspaces: readonly Keyspace[];
   readonly #first: Poll | null = null;
   #second: Second | null = null;
   /** When the second poll is due. Infinity if it is not needed. */
@@ -93,19 +93,19 @@ export class Polls {
       ...client,
       summarize: (...range) => summarizeOwners(store, ...range),
     };
-    this.#spaces = spacesOf(network).filter((space) => !isHandOver || isLasting(space));
+    this.#keyspaces = keyspacesOf(network).filter((keyspace) => !isHandOver || isLasting(keyspace));
     if (isHandOver) {
       const owners = this.#handOverOwners();
       this.#first = this.#start(() => owners, { latest, required: [] });
       return;
     }
-    const othersIn = (space: Space): string[] =>
-      ownWrites.foreignGroups(space).map(({ owner }) => owner);
-    const mostOthers = Math.max(...this.#spaces.map((space) => othersIn(space).length));
+    const othersIn = (keyspace: Keyspace): string[] =>
+      ownWrites.foreignGroups(keyspace).map(({ owner }) => owner);
+    const mostOthers = Math.max(...this.#keyspaces.map((keyspace) => othersIn(keyspace).length));
     if (mostOthers > 0) this.#secondAt = startedAt + SECOND_POLL_MS;
     if (mostOthers >= MAX_POLLED_OWNERS) this.#secondAt = startedAt;
     else
-      this.#first = this.#start((space) => [localName, ...othersIn(space)], {
+      this.#first = this.#start((keyspace) => [localName, ...othersIn(keyspace)], {
         latest,
         required: [],
       });
@@ -136,7 +136,7 @@ export class Polls {
   }
 
   #startSecond(): Second {
-    const groups = this.#spaces.flatMap((space) => this.#ownWrites.foreignGroups(space));
+    const groups = this.#keyspaces.flatMap((keyspace) => this.#ownWrites.foreignGroups(keyspace));
     const checks = new EntryChecks(this.#client, groups, (it) => this.#ownWrites.includes(it));
     const isHeld = (stay: object, index: number): boolean => checks.isHeld(stay, index);
     const poll = this.#start(() => [this.#state.localName], {
@@ -147,8 +147,11 @@ export class Polls {
     return { poll, checks, covers: this.#subject.lastNumber() };
   }
 
-  #start(ownersOf: (space: Space) => readonly string[], carried: Omit<Polled, 'owners'>): Poll {
-    const owners = new Map(this.#spaces.map((space) => [space, ownersOf(space)]));
+  #start(
+    ownersOf: (keyspace: Keyspace) => readonly string[],
+    carried: Omit<Polled, 'owners'>,
+  ): Poll {
+    const owners = new Map(this.#keyspaces.map((keyspace) => [keyspace, ownersOf(keyspace)]));
     return new Poll(this.#state, this.#queries, { owners, ...carried });
   }
 
@@ -159,7 +162,7 @@ export class Polls {
    */
   #handOverOwners(): string[] {
     const { localName, nodes, store } = this.#state;
-    const groups = this.#spaces.flatMap((space) => [...store.presentGroups(space)]);
+    const groups = this.#keyspaces.flatMap((keyspace) => [...store.presentGroups(keyspace)]);
     const writers = groups.map(({ owner }) => owner);
     const gone = writers.filter((name) => !nodes.isActive(name));
     const linked = writers.filter((name) => hasLinks(this.#state, name));

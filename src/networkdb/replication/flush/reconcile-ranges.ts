@@ -1,4 +1,4 @@
-import type { ComparedRange, Space } from '../../../codec/index.ts';
+import type { ComparedRange, Keyspace } from '../../../codec/index.ts';
 import { decodeComparison, encodeComparison } from '../../../codec/index.ts';
 import type { Uses } from '../../replica/context.ts';
 import type { FrozenPage, Place } from '../../store/entry-pages.ts';
@@ -71,18 +71,19 @@ export function* narrow(
 
 /** Encodes ranges as a comparison. Each becomes a sum, after a skipped range unless it follows the previous one. */
 export function encodeRanges(node: string, asked: readonly AuditRange[]): Uint8Array {
-  const spaces: { name: Space; ranges: ComparedRange[] }[] = [];
+  const keyspaces: { name: Keyspace; ranges: ComparedRange[] }[] = [];
   let ranges: ComparedRange[] = [];
   let end: Place | null = null;
   for (const { group, after, pages } of asked) {
-    const { space, owner } = group;
-    if (spaces.at(-1)?.name !== space) spaces.push({ name: space, ranges: (ranges = []) });
+    const { keyspace, owner } = group;
+    if (keyspaces.at(-1)?.name !== keyspace)
+      keyspaces.push({ name: keyspace, ranges: (ranges = []) });
     if (after !== end) ranges.push(rangeTo({ owner, time: after.time, hash: after.hash }, 'same'));
     const { hashA, hashB } = totalOf(pages.map(({ sum }) => sum));
     ranges.push({ ...rangeTo(lastOf(pages), 'sum'), hashes: [hashA, hashB] });
     end = lastOf(pages);
   }
-  return encodeComparison({ node, isAnswer: false, number: 0, settled: 0, spaces });
+  return encodeComparison({ node, isAnswer: false, number: 0, settled: 0, keyspaces });
 }
 
 /**
@@ -97,7 +98,7 @@ export function* checkRanges(
   differing: number[],
 ): Generator<number, void> {
   let position = 0;
-  for (const { name, ranges } of decodeComparison(body).spaces) {
+  for (const { name, ranges } of decodeComparison(body).keyspaces) {
     for (const { range, within } of boundsOf(ranges)) {
       if (range.kind !== 'sum') continue;
       const group = attachments.joined(networkOf(name)) && store.findGroup(name, range.owner);

@@ -1,9 +1,9 @@
-import type { Space } from '../../../codec/index.ts';
+import type { Keyspace } from '../../../codec/index.ts';
 import { WRITES_KIND } from '../../../codec/index.ts';
 import { checksRanges } from '../../older/index.ts';
 import type { Uses } from '../../replica/context.ts';
 import type { OwnerGroup, StoredEntry } from '../../store/entry.ts';
-import { isLasting, spacesOf } from '../../store/spaces.ts';
+import { isLasting, keyspacesOf } from '../../store/spaces.ts';
 import type { FrozenTable } from '../../store/store.ts';
 import { addSum, encodeSum, noSum } from '../../store/sums.ts';
 import type { AuditRange } from './reconcile-ranges.ts';
@@ -50,8 +50,8 @@ const BATCH_RANGES = 1_024;
 /** The sum that an item of this kind carries. */
 export function sumFor({ store }: Uses<'store'>, network: string, kind: SumKind): Uint8Array {
   const sum = noSum();
-  for (const space of spacesOf(network)) {
-    if (kind === WRITES_KIND.sumOfAll || isLasting(space)) addSum(sum, store.sumOf(space));
+  for (const keyspace of keyspacesOf(network)) {
+    if (kind === WRITES_KIND.sumOfAll || isLasting(keyspace)) addSum(sum, store.sumOf(keyspace));
   }
   return encodeSum(sum);
 }
@@ -87,13 +87,14 @@ export class Audit {
 
   #search({ member, network }: Outbox, { isHandOver, table, mayInclude }: Audited): void {
     const { store } = this.#state;
-    const isCovered = (space: Space): boolean =>
-      (!isHandOver || isLasting(space)) && (table === undefined || store.hasTable(space, table));
-    const spaces = spacesOf(network).filter(isCovered);
-    const tables = spaces.flatMap((space) => store.snapshot({ space, table }));
+    const isCovered = (keyspace: Keyspace): boolean =>
+      (!isHandOver || isLasting(keyspace)) &&
+      (table === undefined || store.hasTable(keyspace, table));
+    const keyspaces = keyspacesOf(network).filter(isCovered);
+    const tables = keyspaces.flatMap((keyspace) => store.snapshot({ keyspace, table }));
     if (!checksRanges(this.#state, member) || hasFewEntries(tables))
       return this.#offers.offer(entriesOf(tables), this.#pass);
-    const groups = spaces.flatMap((space) => store.groupsOf(space));
+    const groups = keyspaces.flatMap((keyspace) => store.groupsOf(keyspace));
     this.#compare(groups.filter((group) => mayInclude?.(group) ?? true).flatMap(rangesOf), []);
   }
 

@@ -40,13 +40,13 @@ export class WriteNumbers {
    * @returns the writes that are forgotten, if there is no room for this one
    */
   keep(
-    { space, table, key, number }: Write,
+    { keyspace, table, key, number }: Write,
     forwarded?: KeptWrite['forwarded'],
   ): readonly KeptWrite[] | null {
     if (number === undefined) return null;
-    const { kept } = this.#of(networkOf(space));
+    const { kept } = this.#of(networkOf(keyspace));
     // One write that is not kept forces an audit, which then covers the older ones too.
-    return kept.push({ space, table, key, number, forwarded }) > MAX_KEPT_WRITES
+    return kept.push({ keyspace, table, key, number, forwarded }) > MAX_KEPT_WRITES
       ? kept.splice(0)
       : null;
   }

@@ -31,7 +31,7 @@ import { handleNetworkEvent, handleNodeEvent } from './handlers.ts';
 type Context = Uses<'attachments' | 'clock' | 'counters' | 'drop' | 'localName' | 'networkClock'>;
 type FailureContext = Uses<'membership' | 'replica'>;
 
-/** Space reserved for the local name, the clock and the envelope. */
+/** Keyspace reserved for the local name, the clock and the envelope. */
 const FRAME_BYTES = 1_024;
 
 /** Slice budget charged per attachment. */

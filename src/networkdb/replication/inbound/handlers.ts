@@ -196,13 +196,13 @@ export function handleTableEvent(
   source: Source,
 ): void {
   const { state } = parts;
-  const { space, owner } = event;
+  const { keyspace, owner } = event;
   // Use the event itself as the version, which saves a copy. The cast is safe: the time may still
   // be out of range here, but `isPlausible` checks it below, before anything is stored.
   const write = event as Write;
-  if (event.isDeleted && !keepsTombstoneValues(space)) event.dropValue();
+  if (event.isDeleted && !keepsTombstoneValues(keyspace)) event.dropValue();
   if (owner !== source.sender && isFromFormerProcess(state, write)) return state.drop('stale');
-  const network = networkOf(space);
+  const network = networkOf(keyspace);
   const problem = problemOf(state, event, network);
   if (problem === 'value') {
     state.limits.reached('maxValueBytes', { node: owner });
@@ -210,7 +210,7 @@ export function handleTableEvent(
   }
   if (problem !== null) return state.drop(problem);
   if (!isPlausible(state, state.tableClock, event.time, owner)) return;
-  const lasts = isLasting(space);
+  const lasts = isLasting(keyspace);
   if (owner === state.localName && !lasts) return mergeOwn(parts, write, source);
   state.tableClock.witness(write.time);
   const own = state.attachments.joined(network);
@@ -231,17 +231,18 @@ export function handleTableEvent(
  */
 function mergeOwn(parts: HandlerParts, write: Write, source: Source): void {
   const { attachments, expiry, replica, store } = parts.state;
-  const { space, table, key } = write;
-  const held = store.get(space, table, key);
+  const { keyspace, table, key } = write;
+  const held = store.get(keyspace, table, key);
   const order = held === undefined ? 1 : expiry.compare(write, held);
   if (held !== undefined && order < 0 && source.path === 'repair')
     parts.comparison.standsAbove(held);
   if (order === 0 && source.from !== undefined) return acknowledge(parts, write, source);
   const isOurs =
-    held === undefined ? expiry.mayHaveFreed(space, write) : isSameWrite(space, write, held);
+    held === undefined ? expiry.mayHaveFreed(keyspace, write) : isSameWrite(keyspace, write, held);
   if (held === undefined && !isOurs && !write.isDeleted) parts.comparison.receivedDeleted();
   if (!isOurs) return parts.refuter.refuteWrite(write.toEvent(), write.time);
-  if (order <= 0 || expiry.isOver(space, write) || !attachments.joined(networkOf(space))) return;
+  if (order <= 0 || expiry.isOver(keyspace, write) || !attachments.joined(networkOf(keyspace)))
+    return;
   // Mark the change as local although a peer sent it. A watch without the option `local` has never
   // reported this entry, so it must not report the change either.
   replica.write(write, write, 0, 'local', held ?? null);
@@ -252,7 +253,7 @@ function mergeOwn(parts: HandlerParts, write: Write, source: Source): void {
 /** Merges a write that belongs to a peer. @returns whether to relay it */
 function mergeOwned(parts: HandlerParts, write: Write, source: Source, network: string): boolean {
   const { state } = parts;
-  const { space, table, key, owner, time, isDeleted, outlasts } = write;
+  const { keyspace, table, key, owner, time, isDeleted, outlasts } = write;
   const attachment = state.attachments.peer(owner, network);
   if (attachment === undefined) {
     const isSynced = isCatchingUp(source);
@@ -261,7 +262,7 @@ function mergeOwned(parts: HandlerParts, write: Write, source: Source, network: 
     return refuse(state, 'ownerUnknown');
   }
   if (attachment.isLeaving) return refuse(state, 'ownerLeaving');
-  const held = state.store.get(space, table, key);
+  const held = state.store.get(keyspace, table, key);
   const order = rank(parts, write, write, held);
   if (held !== undefined && order <= 0) {
     if (order === 0) acknowledge(parts, write, source);
@@ -269,7 +270,7 @@ function mergeOwned(parts: HandlerParts, write: Write, source: Source, network: 
     if (order < 0 && source.path === 'repair') parts.comparison.standsAbove(held);
     return refuse(state, 'stale');
   }
-  if (held === undefined && state.expiry.isOver(space, write)) return refuse(state, 'stale');
+  if (held === undefined && state.expiry.isOver(keyspace, write)) return refuse(state, 'stale');
   const residualMs = residualOf(state, write);
   // An entry that expires within one reaper tick was already reaped here, or would change nothing.
   if (held === undefined && residualMs > 0 && residualMs <= state.options.reapPeriodMs) {
@@ -291,7 +292,7 @@ function mergeOwned(parts: HandlerParts, write: Write, source: Source, network: 
 /** Like `mergeOwned` for a network-owned entry. The writer may be any node, even a departed one or this one. */
 function mergeLasting(parts: HandlerParts, write: Write, source: Source): boolean {
   const { state } = parts;
-  const { space, table, key, owner, time, isDeleted, seenBefore, blindSince, outlasts } = write;
+  const { keyspace, table, key, owner, time, isDeleted, seenBefore, blindSince, outlasts } = write;
   const [value, serial] = isDeleted ? ['', 0] : [write.value, write.serial];
   const version = {
     time,
@@ -304,13 +305,13 @@ function mergeLasting(parts: HandlerParts, write: Write, source: Source): boolea
     serial,
     sameSince: write.sameSince,
   };
-  const held = state.store.get(space, table, key);
+  const held = state.store.get(keyspace, table, key);
   const order = rank(parts, write, version, held);
-  if (source.chunk !== undefined) tally(source.chunk.counts, space, 1);
+  if (source.chunk !== undefined) tally(source.chunk.counts, keyspace, 1);
   if (order === 0) acknowledge(parts, write, source);
   else if (held !== undefined && order > 0) reportIfBlind(state, write, version, held);
   else if (held !== undefined) reportIfBlind(state, write, held, version);
-  if (held !== undefined && order < 0 && source.path === 'repair' && isExpiring(space))
+  if (held !== undefined && order < 0 && source.path === 'repair' && isExpiring(keyspace))
     parts.comparison.standsAbove(held);
   if (order <= 0) {
     noteSeen(parts, write, source);
@@ -318,13 +319,14 @@ function mergeLasting(parts: HandlerParts, write: Write, source: Source): boolea
   }
   if (held === undefined && isOutdated(parts, write, version)) return refuse(state, 'stale');
   if (!isDeleted && !hasRoomForEntry(state, held, write, 0)) {
-    if (source.chunk !== undefined) tally(source.chunk.counts, space, Infinity);
+    if (source.chunk !== undefined) tally(source.chunk.counts, keyspace, Infinity);
     return refuseAtLimit(parts, write);
   }
   state.replica.write(write, version, isDeleted ? NEVER : 0, 'remote', held ?? null);
   noteSeen(parts, write, source);
   // Peers may have seen versions of this key that we have missed.
-  if (isCatchingUp(source) || (isDeleted && held === undefined)) parts.memoryExchange.want(space);
+  if (isCatchingUp(source) || (isDeleted && held === undefined))
+    parts.memoryExchange.want(keyspace);
   countAccepted(parts, source);
   return true;
 }
@@ -336,25 +338,25 @@ function mergeLasting(parts: HandlerParts, write: Write, source: Source): boolea
  */
 function isOutdated(parts: HandlerParts, write: Write, version: EntryVersion): boolean {
   const { attachments, expiry, forgotten, options, store, warn } = parts.state;
-  const { space, table, key, time } = write;
+  const { keyspace, table, key, time } = write;
   if (version.isDeleted) {
-    const tombstone = { space, table, key, time, expiresAt: NEVER, valueBytes: 0 };
+    const tombstone = { keyspace, table, key, time, expiresAt: NEVER, valueBytes: 0 };
     if (store.tombstones.hasRoomFor(tombstone, options.limits.maxTombstones)) return false;
     forgotten.forget(write, time);
     return true;
   }
-  if (isExpiring(space) && expiry.hasEnded(version)) return expiry.isOver(space, version);
+  if (isExpiring(keyspace) && expiry.hasEnded(version)) return expiry.isOver(keyspace, version);
   const absence = forgotten.judge(write, version);
   if (absence === 'deleted') {
     parts.comparison.receivedDeleted();
     parts.writer.supersede(write, version, { isDeleted: true, value: '' });
   } else if (absence === 'doubtful') {
-    const network = networkOf(space);
+    const network = networkOf(keyspace);
     // If the first sync brings more tombstones than fit, we evict some, and older entries of the
     // same sync then look doubtful. That is no reason to warn, unless our tables file shows that
     // tombstones were evicted before this process started.
     const isNewcomer =
-      attachments.joined(network)?.isSynced === false && !forgotten.savedCutoffs.has(space);
+      attachments.joined(network)?.isSynced === false && !forgotten.savedCutoffs.has(keyspace);
     if (!isNewcomer) warn.entryMayHaveReturned({ network, table, key });
   }
   return absence === 'deleted';
@@ -366,7 +368,7 @@ function isOutdated(parts: HandlerParts, write: Write, version: EntryVersion): b
  */
 function noteSeen({ memoryExchange, state }: HandlerParts, write: Write, source: Source): void {
   if (write.serial === 0 || isCatchingUp(source)) return;
-  if (state.forgotten.see(write, write.serial)) memoryExchange.want(write.space);
+  if (state.forgotten.see(write, write.serial)) memoryExchange.want(write.keyspace);
 }
 
 function isCatchingUp({ path }: Source): boolean {
@@ -387,9 +389,9 @@ function refuseAtLimit(parts: HandlerParts, write: Write): false {
  * Records that a limit has refused a write. The comparison then reports that the tables differ, and
  * a join stops waiting for writes that this node cannot store (`join-barrier/joiner.ts`).
  */
-function noteRefusal({ comparison, state }: HandlerParts, { space }: Write): void {
+function noteRefusal({ comparison, state }: HandlerParts, { keyspace }: Write): void {
   comparison.refused();
-  const own = state.attachments.joined(networkOf(space));
+  const own = state.attachments.joined(networkOf(keyspace));
   if (own !== undefined) own.hasRefusedWrites = true;
 }
 
@@ -412,7 +414,7 @@ function rank(
 ): number {
   if (held === undefined) return 1;
   const order = parts.state.expiry.compare(version, held);
-  if (version.time === held.time && order !== 0 && !isSameWrite(held.space, version, held)) {
+  if (version.time === held.time && order !== 0 && !isSameWrite(held.keyspace, version, held)) {
     const [winner, loser] = order > 0 ? [version, held] : [held, version];
     const isOneOwner = winner.owner === loser.owner;
     if (!isOneOwner) parts.conflicts.note(address, winner, loser);
@@ -433,10 +435,12 @@ function rank(
  */
 function isFromFormerProcess({ replica: { formerEntries } }: Context, write: Write): boolean {
   const former = formerEntries.get(write.owner)?.tables;
-  const frozen = former?.find(({ space, table }) => space === write.space && table === write.table);
+  const frozen = former?.find(
+    ({ keyspace, table }) => keyspace === write.keyspace && table === write.table,
+  );
   const dropped = frozen?.entries.get(write.key);
   if (dropped?.time !== write.time) return false;
-  return isSameWrite(write.space, write, dropped) || compareVersions(write, dropped) === 0;
+  return isSameWrite(write.keyspace, write, dropped) || compareVersions(write, dropped) === 0;
 }
 
 function problemOf(
@@ -447,7 +451,7 @@ function problemOf(
   if (event.kind === 'invalid') return 'kind';
   if (!isValidName('network', network)) return 'name';
   if (!isValidName('table', event.table) || !isValidName('key', event.key)) return 'name';
-  if (isExpiring(event.space) && !event.isDeleted && event.valueBytes < DEADLINE_BYTES)
+  if (isExpiring(event.keyspace) && !event.isDeleted && event.valueBytes < DEADLINE_BYTES)
     return 'malformed';
   if (event.valueBytes <= options.limits.maxValueBytes) return null;
   // The value exceeds our limit, but a delete may carry the entry's last value. If we refused the
@@ -455,7 +459,7 @@ function problemOf(
   // accept it if it deletes a live entry or if the value is short. Otherwise we refuse it, because
   // its tombstone could keep a long value in memory and would delete nothing here.
   if (!event.isDeleted) return 'value';
-  const endsEntry = store.get(event.space, event.table, event.key)?.isLive === true;
+  const endsEntry = store.get(event.keyspace, event.table, event.key)?.isLive === true;
   return endsEntry || event.valueBytes <= MAX_TEXT_BYTES ? null : 'value';
 }
 
@@ -495,8 +499,8 @@ function hasRoomForEntry(
   }
   // Reject a tombstone that would be evicted immediately. Peers would resend it, and it would circulate forever.
   if (held !== undefined) return true;
-  const { space, table, key, time, valueBytes } = write;
-  const tombstone = { space, table, key, time, expiresAt, valueBytes };
+  const { keyspace, table, key, time, valueBytes } = write;
+  const tombstone = { keyspace, table, key, time, expiresAt, valueBytes };
   if (store.tombstones.hasRoomFor(tombstone, maxTombstones)) return true;
   if (store.tombstones.budget?.hasRoomFor(tombstone) === false) limits.tombstoneBytesReached();
   else limits.reached('maxTombstones');

@@ -235,8 +235,14 @@ export class Inbound {
         return parts.joiners.packetArrived(decodeJoinNote(data));
       case GOSSIP_TYPE.comparison:
         if (source.chunk !== undefined) {
-          const { spaces, memories, lasting, minRate, wantsOffer = false } = decodeComparison(data);
-          const summary = data.length <= MAX_SUMMARY_BYTES ? spaces : [];
+          const {
+            keyspaces,
+            memories,
+            lasting,
+            minRate,
+            wantsOffer = false,
+          } = decodeComparison(data);
+          const summary = data.length <= MAX_SUMMARY_BYTES ? keyspaces : [];
           if (memories !== undefined) source.chunk.memories = memories;
           else source.wishes = { summary, lasting, minRate, wantsOffer };
           return;

@@ -1,8 +1,8 @@
-import type { Space } from '../../../codec/index.ts';
+import type { Keyspace } from '../../../codec/index.ts';
 import type { Waiter } from '../../../runtime/index.ts';
-import { knowsSpace } from '../../older/index.ts';
+import { knowsKeyspace } from '../../older/index.ts';
 import type { Uses } from '../../replica/context.ts';
-import { isLasting, spacesOf } from '../../store/spaces.ts';
+import { isLasting, keyspacesOf } from '../../store/spaces.ts';
 import { othersOn } from '../sync/peers.ts';
 import type { Confirmation, Confirmations } from '../flush/confirmations.ts';
 import { FIRST_ASKED, inTurn } from '../flush/hand-over-order.ts';
@@ -11,7 +11,7 @@ import type { BulkSync } from '../sync/bulk-sync.ts';
 /*
  * Before a node leaves, one member that stays must hold all its lasting entries, whoever wrote them. The
  * others fetch from that one what they lack. A member that is leaving too does not count: it may have
- * finished its own hand-over already. A member of 0.2 confirms only the spaces that it knows, so it does
+ * finished its own hand-over already. A member of 0.2 confirms only the keyspaces that it knows, so it does
  * not count for expiring entries.
  *
  * That member must also have applied this node's deletes whose tombstones are gone (`flush/confirmed-deletes.ts`).
@@ -30,7 +30,9 @@ const WIDEN_MS = 250;
 
 /** The networks on which this node has lasting entries or tombstones. */
 export function lastingNetworks({ attachments, store }: Context): readonly string[] {
-  return attachments.joinedNetworks().filter((network) => store.sizeOf(lastingSpaces(network)) > 0);
+  return attachments
+    .joinedNetworks()
+    .filter((network) => store.sizeOf(lastingKeyspaces(network)) > 0);
 }
 
 /** Whether a member is still fetching the tables of a network, and so may need long to hold them. */
@@ -52,26 +54,26 @@ export async function handOver(
 ): Promise<void> {
   const { clock, localName, options, store, warn } = state;
   const startedAt = clock.now();
-  const spaces = lastingSpaces(network).filter((space) => store.sizeOf([space]) > 0);
-  const takers = (space: Space, names: readonly string[]): string[] =>
-    names.filter((name) => knowsSpace(state, name, space));
-  // Members whose release knows all these spaces come first.
+  const keyspaces = lastingKeyspaces(network).filter((keyspace) => store.sizeOf([keyspace]) > 0);
+  const takers = (keyspace: Keyspace, names: readonly string[]): string[] =>
+    names.filter((name) => knowsKeyspace(state, name, keyspace));
+  // Members whose release knows all these keyspaces come first.
   const candidates = (): string[] => {
     const staying = othersOn(state, network).filter(
       (name) => confirmations.canConfirm(name) && confirmation.verdicts.get(name) !== 'leaving',
     );
     const ordered = inTurn(localName, staying);
     const takesAll = (name: string): boolean =>
-      spaces.every((space) => knowsSpace(state, name, space));
+      keyspaces.every((keyspace) => knowsKeyspace(state, name, keyspace));
     return [...ordered.filter(takesAll), ...ordered.filter((name) => !takesAll(name))];
   };
-  const unheld = (staying: readonly string[]): Space[] => {
+  const unheld = (staying: readonly string[]): Keyspace[] => {
     const holders = staying.filter((name) => confirmation.verdicts.has(name));
-    return spaces.filter((space) => takers(space, holders).length === 0);
+    return keyspaces.filter((keyspace) => takers(keyspace, holders).length === 0);
   };
   const finish = (): void => {
     const entries = unheld(candidates())
-      .flatMap((space) => store.groupsOf(space))
+      .flatMap((keyspace) => store.groupsOf(keyspace))
       .reduce((sum, each) => sum + each.entries.size - each.tombstoneCount, 0);
     if (entries > 0 && options.file === null) warn.lastingEntriesLost(network, entries);
     waiter.resolve(undefined);
@@ -86,7 +88,7 @@ export async function handOver(
         .slice(0, FIRST_ASKED + (clock.now() - startedAt) / WIDEN_MS),
     onProgress: () => {
       const staying = candidates();
-      if (unheld(staying).every((space) => takers(space, staying).length === 0)) finish();
+      if (unheld(staying).every((keyspace) => takers(keyspace, staying).length === 0)) finish();
     },
     onLeft: finish,
   });
@@ -96,6 +98,6 @@ export async function handOver(
   return waiter.promise;
 }
 
-function lastingSpaces(network: string): readonly Space[] {
-  return spacesOf(network).filter(isLasting);
+function lastingKeyspaces(network: string): readonly Keyspace[] {
+  return keyspacesOf(network).filter(isLasting);
 }

@@ -1,8 +1,8 @@
 import { profileOf } from '../../../codec/index.ts';
-import { knowsSpace } from '../../older/index.ts';
+import { knowsKeyspace } from '../../older/index.ts';
 import type { Uses } from '../../replica/context.ts';
 import type { OwnerGroup } from '../../store/entry.ts';
-import { spacesFor } from '../../store/spaces.ts';
+import { keyspacesFor } from '../../store/spaces.ts';
 import type { Scope } from '../flush/link-checks.ts';
 import { othersOn } from '../sync/peers.ts';
 
@@ -67,15 +67,15 @@ export class LastHolder {
     const joiners = new Set<string>();
     let entries = 0;
     let atRisk = 0;
-    for (const space of spacesFor(network, 'network')) {
-      const takers = others.filter((name) => knowsSpace(this.#state, name, space));
+    for (const keyspace of keyspacesFor(network, 'network')) {
+      const takers = others.filter((name) => knowsKeyspace(this.#state, name, keyspace));
       if (takers.some((name) => this.#stays(network, name))) continue;
       if (takers.some((name) => attachments.isReady(network, name))) {
-        for (const group of store.groupsOf(space)) atRisk += this.#countUnheld(group, []);
+        for (const group of store.groupsOf(keyspace)) atRisk += this.#countUnheld(group, []);
         continue;
       }
       const held = takers.flatMap((name) => this.#joiners.get(network)?.get(name) ?? []);
-      for (const group of store.groupsOf(space)) entries += this.#countUnheld(group, held);
+      for (const group of store.groupsOf(keyspace)) entries += this.#countUnheld(group, held);
       for (const name of takers) joiners.add(name);
     }
     if (atRisk > 0 && options.file !== null)

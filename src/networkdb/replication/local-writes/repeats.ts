@@ -30,7 +30,7 @@ export class Repeats {
 
   note(entry: StoredEntry): void {
     if (this.#noted.size === 0) atEndOfTurn(this.#state.clock, () => this.#noted.clear());
-    const network = networkOf(entry.space);
+    const network = networkOf(entry.keyspace);
     const tables = this.#noted.get(network) ?? new Map<string, Set<StoredEntry>>();
     const entries = tables.get(entry.table);
     if (entries !== undefined) entries.add(entry);
@@ -51,11 +51,11 @@ export class Repeats {
       tables.delete(table);
       const [first] = entries;
       if (first === undefined) continue;
-      const isOlder = (peer: string): boolean => reportsRepeats(this.#state, peer, first.space);
+      const isOlder = (peer: string): boolean => reportsRepeats(this.#state, peer, first.keyspace);
       if (attachments.participants(network).some(isOlder)) continue;
-      for (const { space, key, owner, time } of entries) {
+      for (const { keyspace, key, owner, time } of entries) {
         // A write or a delete since then has taken the repeat's place. A touch has not.
-        const held = expiry.current(space, table, key);
+        const held = expiry.current(keyspace, table, key);
         if (isVisible(held) && held.time === time && held.owner === owner) write(held);
       }
     }

@@ -1,4 +1,4 @@
-import type { Space } from '../../../codec/index.ts';
+import type { Keyspace } from '../../../codec/index.ts';
 import type { Uses } from '../../replica/context.ts';
 import { startOfClocks } from '../../store/clocks.ts';
 import type { StoredEntry } from '../../store/entry.ts';
@@ -27,7 +27,7 @@ export function stampOf(
   held: Pick<StoredEntry, 'time'> | undefined,
 ): number {
   const { clock, forgotten, tableClock } = state;
-  const date = isLasting(place.space) ? startOfClocks(clock) : 0;
+  const date = isLasting(place.keyspace) ? startOfClocks(clock) : 0;
   if (date === 0) return tableClock.increment();
   const time = Math.max(date, (held?.time ?? 0) + 1, forgotten.cutoffOf(place) + 1);
   tableClock.witness(time);
@@ -39,12 +39,12 @@ export function serialOf(
   { clock, forgotten, localName, random }: Uses<'clock' | 'forgotten' | 'localName' | 'random'>,
   place: TablePlace,
 ): number {
-  if (!isLasting(place.space)) return 0;
+  if (!isLasting(place.keyspace)) return 0;
   return forgotten.nextSerial(place, () => {
     // The name and the date keep two processes apart even if their generators were given one seed.
     const [key, time] = [`${random.uint32()} ${random.uint32()}`, startOfClocks(clock)];
-    const { space, table } = place;
-    return hashOf({ space, table, key, owner: localName, time, isDeleted: false }, '');
+    const { keyspace, table } = place;
+    return hashOf({ keyspace, table, key, owner: localName, time, isDeleted: false }, '');
   });
 }
 
@@ -54,11 +54,11 @@ export function serialOf(
  */
 export function blindnessOf(
   { attachments, localName }: Uses<'attachments' | 'localName'>,
-  space: Space,
+  keyspace: Keyspace,
   held: StoredEntry | undefined,
 ): Blindness {
-  if (!isLasting(space) || isExpiring(space)) return SIGHTED;
-  if (attachments.joined(networkOf(space))?.hasMetPeers !== false) return SIGHTED;
+  if (!isLasting(keyspace) || isExpiring(keyspace)) return SIGHTED;
+  if (attachments.joined(networkOf(keyspace))?.hasMetPeers !== false) return SIGHTED;
   // A second blind write has seen no more of the cluster than the first.
   if (held?.owner === localName && held.seenBefore > 0)
     return { seenBefore: held.seenBefore, blindSince: held.blindSince || held.time };

@@ -93,7 +93,7 @@ export class Writer {
     const { time, owner } = held;
     const isOwn = owner === state.localName;
     const bytes = withDeadline(payloadOf(held), deadline);
-    if (!isOwn && !isLasting(address.space) && !knowsTouches(state, owner)) {
+    if (!isOwn && !isLasting(address.keyspace) && !knowsTouches(state, owner)) {
       // The owner's release does not know touches. It would mistake one for a write of its own previous process, and
       // undo it. So make an ordinary write, which takes the entry over.
       this.#put(address, bytes, held);
@@ -117,13 +117,13 @@ export class Writer {
    */
   delete(address: EntryPlace, writers: WritersPolicy = 'any', ifPresent = false): boolean {
     const held = ifPresent ? this.#lookUp(address, writers) : this.#existing(address, writers);
-    if (isLasting(address.space)) {
+    if (isLasting(address.keyspace)) {
       const existed = isVisible(held);
       this.rewrite(address, { isDeleted: true, value: '' }, held);
       return existed;
     }
     if (!isVisible(held)) return false;
-    const value = tombstoneValue(this.#state.options, address.space, held.value);
+    const value = tombstoneValue(this.#state.options, address.keyspace, held.value);
     this.rewrite(address, { isDeleted: true, value }, held);
     return true;
   }
@@ -143,10 +143,10 @@ export class Writer {
     const beaten = after !== undefined && after > (held?.time ?? 0) ? { time: after } : held;
     if (after !== undefined) this.#state.tableClock.witness(after);
     const time = stampOf(this.#state, address, beaten);
-    const { seenBefore, blindSince } = blindnessOf(this.#state, address.space, held);
-    const outlasts = isExpiring(address.space) ? outlastsOf({ isDeleted, value }, held) : 0;
+    const { seenBefore, blindSince } = blindnessOf(this.#state, address.keyspace, held);
+    const outlasts = isExpiring(address.keyspace) ? outlastsOf({ isDeleted, value }, held) : 0;
     const version = { time, owner: localName, isDeleted, value, seenBefore, blindSince, outlasts };
-    const expiry = isLasting(address.space) ? NEVER : countdown.after(options.reapEntryMs);
+    const expiry = isLasting(address.keyspace) ? NEVER : countdown.after(options.reapEntryMs);
     this.#state.replica.write(address, version, isDeleted ? expiry : 0, 'local', held);
     this.#router.publish(address, this.encode(isDeleted ? 'delete' : 'update', address, version));
   }
@@ -157,16 +157,16 @@ export class Writer {
    * also beat later writes that we have not heard of.
    */
   supersede(
-    { space, table, key }: EntryPlace,
+    { keyspace, table, key }: EntryPlace,
     outdated: EntryVersion,
     { isDeleted, value }: Pick<EntryVersion, 'isDeleted' | 'value'>,
   ): void {
     const { countdown, localName: owner, options, replica, tableClock } = this.#state;
-    const address = { space, table, key };
+    const address = { keyspace, table, key };
     tableClock.witness(outdated.time);
-    const kept = isDeleted ? tombstoneValue(options, space, value) : value;
+    const kept = isDeleted ? tombstoneValue(options, keyspace, value) : value;
     const version = { time: outdated.time + 1, owner, isDeleted, value: kept };
-    const expiry = isLasting(space) ? NEVER : countdown.after(options.reapEntryMs);
+    const expiry = isLasting(keyspace) ? NEVER : countdown.after(options.reapEntryMs);
     replica.write(address, version, isDeleted ? expiry : 0, 'local');
     this.#router.publish(address, this.encode(isDeleted ? 'delete' : 'update', address, version));
   }
@@ -174,7 +174,7 @@ export class Writer {
   /** Writes the values that were repeated in this turn, because a flush is about to confirm them. See `repeats.ts`. */
   writeRepeats(network: string, tables: readonly string[] | undefined): void {
     this.#repeats.take(network, tables, (held) => {
-      const address = { space: held.space, table: held.table, key: held.key };
+      const address = { keyspace: held.keyspace, table: held.table, key: held.key };
       const version = this.#nextVersion(address, held.value, held, held.sameSince || held.time);
       this.#state.replica.write(address, version, 0, 'local', held);
       this.#router.publish(address, this.encode('update', address, version));
@@ -198,13 +198,13 @@ export class Writer {
     const { options, store, warn } = this.#state;
     const limitBytes = options.limits.maxBytes ?? null;
     if (limitBytes === null) return;
-    const { space, table, key } = address;
+    const { keyspace, table, key } = address;
     const usedBytes = store.bytes.live;
     const growth =
       held?.isLive === true ? value.length - held.valueBytes : entryBytes(key, value.length);
     if (growth <= 0 || usedBytes + growth <= limitBytes) return;
-    if (isMarker(space, value.length) || isSchedule(space, table)) return;
-    warn.writesRefused(limitBytes, { network: networkOf(space), table, usedBytes });
+    if (isMarker(keyspace, value.length) || isSchedule(keyspace, table)) return;
+    warn.writesRefused(limitBytes, { network: networkOf(keyspace), table, usedBytes });
     const problem =
       `needs ${growth} more bytes, but the tables hold ${usedBytes} and limits.maxBytes is ${limitBytes}: ` +
       'delete entries, or raise the limit; those of failed members count too, until networkdb forget removes them';
@@ -223,14 +223,14 @@ export class Writer {
       serial = 0,
       sameSince = 0,
     } = version;
-    const { space, table, key } = address;
+    const { keyspace, table, key } = address;
     const residualReapSeconds =
       kind === 'delete' ? Math.max(1, Math.floor(this.#state.options.reapEntryMs / 1000)) : 0;
     const event = {
       kind,
       time,
       owner,
-      space,
+      keyspace,
       table,
       key,
       value,
@@ -269,8 +269,8 @@ export class Writer {
     if (table !== this.#lastTable) checkName('table', table, options.allowSlash);
     this.#lastTable = table;
     checkName('key', key, options.allowSlash);
-    attachments.requireJoined(networkOf(address.space));
-    const held = expiry.current(address.space, table, key);
+    attachments.requireJoined(networkOf(address.keyspace));
+    const held = expiry.current(address.keyspace, table, key);
     if (writers === 'any' || !isVisible(held) || held.owner === localName) return held;
     const { owner } = held;
     throw this.#refusal('ERR_ENTRY_NOT_OWNED', address, `belongs to ${owner}`, { owner });
@@ -282,7 +282,7 @@ export class Writer {
     const exists = isVisible(held);
     const kept = keepBytes(value);
     if (exists && held.owner === owner && compareKept(held.value, kept) === 0) {
-      if (isLasting(address.space)) this.#repeats.note(held);
+      if (isLasting(address.keyspace)) this.#repeats.note(held);
       return;
     }
     this.#checkBytes(address, value.length, options.limits.maxValueBytes);
@@ -303,9 +303,9 @@ export class Writer {
   ): EntryVersion {
     const { localName: owner } = this.#state;
     const time = stampOf(this.#state, address, held);
-    const { seenBefore, blindSince } = blindnessOf(this.#state, address.space, held);
+    const { seenBefore, blindSince } = blindnessOf(this.#state, address.keyspace, held);
     const isDeleted = false;
-    const outlasts = isExpiring(address.space) ? outlastsOf({ isDeleted, value }, held) : 0;
+    const outlasts = isExpiring(address.keyspace) ? outlastsOf({ isDeleted, value }, held) : 0;
     const serial = serialOf(this.#state, address);
     return { time, owner, isDeleted, value, seenBefore, blindSince, outlasts, serial, sameSince };
   }
@@ -320,12 +320,12 @@ export class Writer {
   /** An error may end in a log. So if a table's keys are secrets, its message lacks the key, and loggers skip its fields. */
   #refusal(
     code: ErrorCode,
-    { space, table, key }: EntryPlace,
+    { keyspace, table, key }: EntryPlace,
     problem: string,
     fields = {},
     subject = 'the key',
   ): StateError {
-    const network = networkOf(space);
+    const network = networkOf(keyspace);
     const isSecret = this.#state.warn.hidesKeysOf(network, table);
     const name = isSecret ? `(hidden) in the table ${table}` : JSON.stringify(key);
     const details = { network, table, key, ...fields };

@@ -18,15 +18,15 @@ export type Route = 'packets' | 'stream';
 /** A request that may go to several peers, and may be repeated. It has no timeout, so its owner must cancel it. */
 export interface Request {
   /**
-   * Without `settled`, the peer only checks the sums, and an answer without spaces means that they match.
+   * Without `settled`, the peer only checks the sums, and an answer without keyspaces means that they match.
    *
    * @returns whether it went by packet
    */
-  send(peer: string, spaces: Comparison['spaces'], settled?: number): boolean;
+  send(peer: string, keyspaces: Comparison['keyspaces'], settled?: number): boolean;
   /** Has sums checked once the peer has applied some table events, which travel in the same message. */
-  sendBehind(peer: string, events: readonly Uint8Array[], spaces: Comparison['spaces']): void;
-  /** Asks for the memory of deletes of each space whose sum matches. The peer answers only if one does. */
-  askForMemory(peer: string, spaces: Comparison['spaces']): void;
+  sendBehind(peer: string, events: readonly Uint8Array[], keyspaces: Comparison['keyspaces']): void;
+  /** Asks for the memory of deletes of each keyspace whose sum matches. The peer answers only if one does. */
+  askForMemory(peer: string, keyspaces: Comparison['keyspaces']): void;
   cancel(): void;
 }
 
@@ -34,7 +34,7 @@ type OnAnswer = (answer: Comparison) => void;
 
 /** Encodes a comparison message from this node. Omitted fields are empty. */
 export function comparisonBytes(state: Context, fields: Partial<Comparison>): Uint8Array {
-  const empty = { node: state.localName, isAnswer: false, number: 0, settled: 0, spaces: [] };
+  const empty = { node: state.localName, isAnswer: false, number: 0, settled: 0, keyspaces: [] };
   return wrapGossip(GOSSIP_TYPE.comparison, encodeComparison({ ...empty, ...fields }));
 }
 
@@ -98,15 +98,15 @@ export class ComparisonClient {
     const asked = new Set<string>();
     this.#pending.set(number, { asked, onAnswer });
     return {
-      send: (peer, spaces, settled = 0) => {
+      send: (peer, keyspaces, settled = 0) => {
         asked.add(peer);
         return sendComparison(this.#state, peer, routeTo?.(peer) ?? this.route, {
           number,
           settled,
-          spaces,
+          keyspaces,
         });
       },
-      sendBehind: (peer, events, spaces) => {
+      sendBehind: (peer, events, keyspaces) => {
         asked.add(peer);
         const sizeBytes = totalBytes(events);
         this.#addLoad(peer, sizeBytes);
@@ -115,13 +115,13 @@ export class ComparisonClient {
           this.#state,
           peer,
           routeTo?.(peer) ?? this.route,
-          { number, spaces },
+          { number, keyspaces },
           { events, done },
         );
       },
-      askForMemory: (peer, spaces) => {
+      askForMemory: (peer, keyspaces) => {
         asked.add(peer);
-        sendComparison(this.#state, peer, this.route, { number, spaces, wantsMemory: true });
+        sendComparison(this.#state, peer, this.route, { number, keyspaces, wantsMemory: true });
       },
       cancel: () => this.#pending.delete(number),
     };

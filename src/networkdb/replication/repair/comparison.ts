@@ -1,16 +1,16 @@
 import type {
   Arriving,
   ComparedRange,
-  ComparedSpace,
+  ComparedKeyspace,
   Comparison,
-  Space,
+  Keyspace,
 } from '../../../codec/index.ts';
 import { MAX_COMPARED_IDS, MAX_COMPARED_RANGES } from '../../../codec/index.ts';
 import type { Timer } from '../../../runtime/index.ts';
 import { sample } from '../../../runtime/index.ts';
 import type { Uses } from '../../replica/context.ts';
 import { distanceMs } from '../../replica/peers/distance.ts';
-import { comparedSpaces } from '../sync/peers.ts';
+import { comparedKeyspaces } from '../sync/peers.ts';
 import type { ComparisonClient, Request } from './client.ts';
 import {
   boundsOf,
@@ -21,17 +21,17 @@ import {
   rangeTo,
   skipTo,
   split,
-  summarizeSpace,
+  summarizeKeyspace,
   timeTotalOf,
-  WHOLE_SPACE,
+  WHOLE_KEYSPACE,
 } from './ranges.ts';
 
 /*
  * One comparison with one peer, which fetches the entries that we lack:
  *
  *   us                                          peer
- *   the sum of each space                 ---->
- *                                         <---- spaces that differ, with their sizes
+ *   the sum of each keyspace                 ---->
+ *                                         <---- keyspaces that differ, with their sizes
  *   sums of sixteen parts of each         ---->
  *                                         <---- parts that differ, and so on
  *   a list of each part with few entries  ---->
@@ -39,8 +39,8 @@ import {
  *
  * A missed overwrite makes two ranges differ: the one with the new version, where the peer has an
  * extra entry, and the one with the old version, where we have one. Fetching the new version fixes
- * both. So in a large space, a repair skips the ranges in which the peer holds fewer entries, and
- * the whole space if the peer is behind. A thorough repair takes neither shortcut.
+ * both. So in a large keyspace, a repair skips the ranges in which the peer holds fewer entries, and
+ * the whole keyspace if the peer is behind. A thorough repair takes neither shortcut.
  *
  * A large range that differs is split, because requesting it whole also transfers the entries that
  * we hold. If the message has no room for its parts, we request it whole when we lack more than a
@@ -77,16 +77,16 @@ const TRIPS_TO_ANSWER = 2;
 /** Maximum number of requests. Five 16-way splits are enough for a million entries. */
 const MAX_ROUNDS = 12;
 
-/** Nothing is skipped in a space up to this size. Listing all of it takes about 5 KB. */
-const SMALL_SPACE = PARTS * MAX_COMPARED_IDS;
+/** Nothing is skipped in a keyspace up to this size. Listing all of it takes about 5 KB. */
+const SMALL_KEYSPACE = PARTS * MAX_COMPARED_IDS;
 
 /** What to compare, and how. */
 export interface RepairOptions {
   readonly peer: string;
   /** Writes after this Lamport time may still be in flight, and are not fetched. */
   readonly settled: number;
-  /** Returns the writes to a space that links are still bringing. They are not fetched either. */
-  readonly arriving: (space: Space) => readonly Arriving[];
+  /** Returns the writes to a keyspace that links are still bringing. They are not fetched either. */
+  readonly arriving: (keyspace: Keyspace) => readonly Arriving[];
   readonly isThorough: boolean;
   /** Whether a caller waits for the result. A request that packets do not get through is then sent by stream too. */
   readonly isAwaited: boolean;
@@ -105,7 +105,7 @@ export class Repair {
   isPartial = false;
   /** Whether it has examined every difference, and has received what the peer sent for it. */
   isComplete = false;
-  /** Whether a space was skipped because the peer should fetch first. */
+  /** Whether a keyspace was skipped because the peer should fetch first. */
   isPeerBehind = false;
   /** Whether the peer has left out entries that links are still bringing. */
   hasWithheld = false;
@@ -129,10 +129,10 @@ export class Repair {
 
   start(): void {
     const { counters, random, store } = this.#state;
-    const spaces = comparedSpaces(this.#state, this.peer);
-    if (spaces.length > 0) counters.add('tables.comparisons.begun');
+    const keyspaces = comparedKeyspaces(this.#state, this.peer);
+    if (keyspaces.length > 0) counters.add('tables.comparisons.begun');
     this.#ask(
-      sample(random, spaces, MAX_COMPARED_RANGES).map((name) => summarizeSpace(store, name)),
+      sample(random, keyspaces, MAX_COMPARED_RANGES).map((name) => summarizeKeyspace(store, name)),
     );
   }
 
@@ -152,10 +152,10 @@ export class Repair {
     this.#options.done();
   }
 
-  #ask(spaces: readonly ComparedSpace[]): void {
+  #ask(keyspaces: readonly ComparedKeyspace[]): void {
     if (this.#isOver) return;
-    this.isComplete = spaces.length === 0 && this.isAnswered && !this.isPartial;
-    if (spaces.length === 0 || this.#rounds === MAX_ROUNDS) return this.finish();
+    this.isComplete = keyspaces.length === 0 && this.isAnswered && !this.isPartial;
+    if (keyspaces.length === 0 || this.#rounds === MAX_ROUNDS) return this.finish();
     this.#rounds += 1;
     const onAnswer = (answer: Comparison): void => {
       this.isAnswered = true;
@@ -170,7 +170,7 @@ export class Repair {
     this.#round = { request };
     const send = (): boolean => {
       repeats += 1;
-      return request.send(this.peer, spaces, this.#options.settled);
+      return request.send(this.peer, keyspaces, this.#options.settled);
     };
     const isPacket = send();
     this.#resend = isPacket ? send : null;
@@ -198,8 +198,8 @@ export class Repair {
     const { answer, hasEntries = false } = this.#round ?? {};
     if (answer === undefined || (answer.hasEntries === true && !hasEntries)) return;
     this.#endRound();
-    const next: ComparedSpace[] = [];
-    this.#state.slices.start(this.#narrow(answer.spaces, next), () => this.#ask(next));
+    const next: ComparedKeyspace[] = [];
+    this.#state.slices.start(this.#narrow(answer.keyspaces, next), () => this.#ask(next));
   }
 
   #endRound(): void {
@@ -209,21 +209,24 @@ export class Repair {
   }
 
   /** Describes each differing range by a list of its entries, or by the sums of its parts. */
-  *#narrow(spaces: readonly ComparedSpace[], next: ComparedSpace[]): Generator<number, void> {
+  *#narrow(
+    keyspaces: readonly ComparedKeyspace[],
+    next: ComparedKeyspace[],
+  ): Generator<number, void> {
     const { store } = this.#state;
-    let room = spaces.reduce((left, { ranges }) => left - ranges.length, MAX_COMPARED_RANGES);
-    for (const space of spaces) {
+    let room = keyspaces.reduce((left, { ranges }) => left - ranges.length, MAX_COMPARED_RANGES);
+    for (const keyspace of keyspaces) {
       yield RANGE_BYTES;
-      const { name } = space;
-      const total = measure(store, name, WHOLE_SPACE).size;
-      const maySkip = !this.#options.isThorough && total > SMALL_SPACE;
+      const { name } = keyspace;
+      const total = measure(store, name, WHOLE_KEYSPACE).size;
+      const maySkip = !this.#options.isThorough && total > SMALL_KEYSPACE;
       this.hasDiffered = true;
-      if (maySkip && this.#rounds === 1 && this.#isBehind(space, total)) {
+      if (maySkip && this.#rounds === 1 && this.#isBehind(keyspace, total)) {
         this.isPeerBehind = this.isPartial = true;
         continue;
       }
       const ranges: ComparedRange[] = [];
-      for (const { range, within } of boundsOf(space.ranges)) {
+      for (const { range, within } of boundsOf(keyspace.ranges)) {
         yield RANGE_BYTES;
         const { kind, count = 0 } = range;
         const size = kind === 'differs' ? measure(store, name, within).size : 0;
@@ -249,8 +252,8 @@ export class Repair {
     }
   }
 
-  /** Whether the peer's copy of a whole space has fewer entries than ours, or as many but older ones. */
-  #isBehind({ name, ranges, timeTotal = 0 }: ComparedSpace, size: number): boolean {
+  /** Whether the peer's copy of a whole keyspace has fewer entries than ours, or as many but older ones. */
+  #isBehind({ name, ranges, timeTotal = 0 }: ComparedKeyspace, size: number): boolean {
     const count = ranges[0]?.count ?? 0;
     if (count !== size) return count < size;
     return ((timeTotal - timeTotalOf(this.#state.store, name)) | 0) < 0;

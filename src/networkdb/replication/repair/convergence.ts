@@ -1,12 +1,12 @@
 import type { Timer } from '../../../runtime/index.ts';
-import { compares, knowsSpace } from '../../older/index.ts';
+import { compares, knowsKeyspace } from '../../older/index.ts';
 import type { Uses } from '../../replica/context.ts';
-import { spacesOf } from '../../store/spaces.ts';
+import { keyspacesOf } from '../../store/spaces.ts';
 import type { Sum } from '../../store/sums.ts';
 import { isSameSum } from '../../store/sums.ts';
 import { comparingOn, othersOn } from '../sync/peers.ts';
 import type { ComparisonClient, Request } from './client.ts';
-import { summarizeSpace, sumOfSpaces } from './ranges.ts';
+import { summarizeKeyspace, sumOfKeyspaces } from './ranges.ts';
 
 /*
  * Detects that all members of a network hold the same entries. When the local checksum and the member
@@ -79,7 +79,7 @@ export class ConvergenceMonitor {
       const isCurrent =
         state.attachments.joined(network)?.isSynced === true &&
         state.attachments.participants(network) === poll.members &&
-        isSameSum(poll.sum, sumOfSpaces(state.store, spacesOf(network)));
+        isSameSum(poll.sum, sumOfKeyspaces(state.store, keyspacesOf(network)));
       if (!isCurrent) this.#discard(network);
       else if (poll.waiting.size > 0) budget -= this.#ask(network, poll, budget);
       else if (poll.isReported !== true) {
@@ -97,10 +97,10 @@ export class ConvergenceMonitor {
     const { attachments, store } = this.#state;
     const peers = comparingOn(this.#state, [network]);
     const waiting = new Map(peers.map((name) => [name, { attempts: 0, dueAt: 0 }]));
-    const request = this.#client.open(({ node, spaces }) => {
-      if (spaces.length === 0) waiting.delete(node);
+    const request = this.#client.open(({ node, keyspaces }) => {
+      if (keyspaces.length === 0) waiting.delete(node);
     });
-    const sum = sumOfSpaces(store, spacesOf(network));
+    const sum = sumOfKeyspaces(store, keyspacesOf(network));
     this.#polls.set(network, { sum, members: attachments.participants(network), request, waiting });
   }
 
@@ -109,13 +109,13 @@ export class ConvergenceMonitor {
     const { clock, store } = this.#state;
     const due = [...poll.waiting].filter(([, { dueAt }]) => dueAt <= clock.now()).slice(0, budget);
     if (due.length === 0) return 0;
-    const sums = spacesOf(network).map((space) => summarizeSpace(store, space));
+    const sums = keyspacesOf(network).map((keyspace) => summarizeKeyspace(store, keyspace));
     for (const [peer, retry] of due) {
       retry.attempts += 1;
       retry.dueAt = clock.now() + Math.min(TICK_MS * 2 ** retry.attempts, MAX_BACKOFF_MS);
       poll.request.send(
         peer,
-        sums.filter(({ name }) => knowsSpace(this.#state, peer, name)),
+        sums.filter(({ name }) => knowsKeyspace(this.#state, peer, name)),
       );
     }
     this.#polls.delete(network);

@@ -1,7 +1,7 @@
-import type { Space } from '../../../codec/index.ts';
-import { knowsSpace } from '../../older/index.ts';
+import type { Keyspace } from '../../../codec/index.ts';
+import { knowsKeyspace } from '../../older/index.ts';
 import type { Uses } from '../../replica/context.ts';
-import { networkOf, spacesOf } from '../../store/spaces.ts';
+import { networkOf, keyspacesOf } from '../../store/spaces.ts';
 import type { Sum } from '../../store/sums.ts';
 import { addSum, noSum } from '../../store/sums.ts';
 
@@ -9,18 +9,18 @@ import { addSum, noSum } from '../../store/sums.ts';
  * Every probe carries the checksum of all networks that are compared with its peer (`comparedNetworks`). This keeps a
  * running total for each peer, and corrects it only for the networks that have changed, so a quiet network costs nothing.
  *
- * There is a total for each kind of space, because a peer's release may not know all kinds, and may change.
+ * There is a total for each kind of keyspace, because a peer's release may not know all kinds, and may change.
  */
 
 type Context = Uses<'attachments' | 'nodes' | 'store'>;
 
-/** A space of each kind, in the order of the sums. */
-const KINDS: readonly Space[] = spacesOf('any');
+/** A keyspace of each kind, in the order of the sums. */
+const KINDS: readonly Keyspace[] = keyspacesOf('any');
 
 /** What a network has added to the totals. */
 interface Counted {
   readonly members: readonly string[];
-  /** Empty spaces, which are the majority, have none. */
+  /** Empty keyspaces, which are the majority, have none. */
   readonly sums: readonly (Sum | null)[];
 }
 
@@ -32,7 +32,7 @@ interface Total {
 /** The checksums of the networks that this node shares with each peer. */
 export class PeerSums {
   readonly #state: Context;
-  readonly #changedSpaces: () => readonly Space[];
+  readonly #changedKeyspaces: () => readonly Keyspace[];
   readonly #changedNetworks: () => readonly string[];
   readonly #counted = new Map<string, Counted>();
   readonly #totals = new Map<string, Total>();
@@ -41,25 +41,25 @@ export class PeerSums {
 
   constructor(state: Context) {
     this.#state = state;
-    this.#changedSpaces = state.store.changes.reader();
+    this.#changedKeyspaces = state.store.changes.reader();
     this.#changedNetworks = state.attachments.changes.reader();
     this.#stale = new Set(state.attachments.joinedNetworks());
   }
 
-  /** The checksum over the spaces that the peer's release knows, or null if no network is compared with it. */
+  /** The checksum over the keyspaces that the peer's release knows, or null if no network is compared with it. */
   sumFor(peer: string): Sum | null {
     this.update();
     const total = this.#totals.get(peer);
     if (total === undefined) return null;
     const sum = noSum();
     for (const [at, kind] of KINDS.entries())
-      if (knowsSpace(this.#state, peer, kind)) addSum(sum, total.sums[at] as Sum);
+      if (knowsKeyspace(this.#state, peer, kind)) addSum(sum, total.sums[at] as Sum);
     return sum;
   }
 
   /** Applies the changes so far. Call it periodically too, since they pile up on a node that nobody probes. */
   update(): void {
-    for (const space of this.#changedSpaces()) this.#stale.add(networkOf(space));
+    for (const keyspace of this.#changedKeyspaces()) this.#stale.add(networkOf(keyspace));
     for (const network of this.#changedNetworks()) this.#stale.add(network);
     for (const network of this.#stale) this.#recount(network);
   }
@@ -70,7 +70,9 @@ export class PeerSums {
     const own = attachments.joined(network);
     if (own?.isSynced !== false) this.#stale.delete(network);
     if (own?.isSynced === true) {
-      const sums = spacesOf(network).map((space) => (store.has(space) ? store.sumOf(space) : null));
+      const sums = keyspacesOf(network).map((keyspace) =>
+        store.has(keyspace) ? store.sumOf(keyspace) : null,
+      );
       const counted = { members: attachments.participants(network), sums };
       this.#counted.set(network, counted);
       this.#add(counted, 1);

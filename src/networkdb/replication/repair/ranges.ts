@@ -1,4 +1,4 @@
-import type { ComparedRange, ComparedSpace, Space } from '../../../codec/index.ts';
+import type { ComparedRange, ComparedKeyspace, Keyspace } from '../../../codec/index.ts';
 import { MAX_COMPARED_IDS } from '../../../codec/index.ts';
 import type { Place, Span } from '../../store/entry-pages.ts';
 import { comparePlaces, countLeading, FIRST_PLACE, LAST_PLACE } from '../../store/entry-pages.ts';
@@ -9,19 +9,19 @@ import { addSum, noSum } from '../../store/sums.ts';
 import { compareText } from '../../store/text-order.ts';
 
 /*
- * Orders a space's present entries by owner, then time, then hash. A range in that order is described
+ * Orders a keyspace's present entries by owner, then time, then hash. A range in that order is described
  * by its sum or, if it is small, by a list of its entries.
  */
 
-/** An entry's position in its space. */
-export interface SpacePlace extends Place {
+/** An entry's position in its keyspace. */
+export interface KeyspacePlace extends Place {
   readonly owner: string;
 }
 
 /** The range from `after` (exclusive) to `upTo` (inclusive). */
 export interface Range {
-  readonly after: SpacePlace;
-  readonly upTo: SpacePlace;
+  readonly after: KeyspacePlace;
+  readonly upTo: KeyspacePlace;
   /**
    * Set if the range covers a single owner. Unlike other ranges, it then includes hidden entries,
    * because we compare a returning owner's entries with its own before we show them again.
@@ -30,13 +30,13 @@ export interface Range {
 }
 
 /** The empty owner name sorts last and marks the end. */
-const SPACE_END: SpacePlace = Object.freeze({ owner: '', ...LAST_PLACE });
+const KEYSPACE_END: KeyspacePlace = Object.freeze({ owner: '', ...LAST_PLACE });
 
 /** Sorts before every entry. No owner's name is a zero byte. */
-const SPACE_START: SpacePlace = Object.freeze({ owner: '\0', ...FIRST_PLACE });
+const KEYSPACE_START: KeyspacePlace = Object.freeze({ owner: '\0', ...FIRST_PLACE });
 
 /** The range of all entries. */
-export const WHOLE_SPACE: Range = Object.freeze({ after: SPACE_START, upTo: SPACE_END });
+export const WHOLE_KEYSPACE: Range = Object.freeze({ after: KEYSPACE_START, upTo: KEYSPACE_END });
 
 /** Maximum number of parts that a range is split into. */
 export const PARTS = 16;
@@ -49,15 +49,19 @@ const MIN_PART_ENTRIES = MAX_COMPARED_IDS / 2;
 /** Slice budget charged per range examined. */
 export const RANGE_BYTES = 2_048;
 
-export function compareSpacePlaces(a: SpacePlace, b: SpacePlace): number {
+export function compareKeyspacePlaces(a: KeyspacePlace, b: KeyspacePlace): number {
   return compareOwners(a.owner, b.owner) || comparePlaces(a, b);
 }
 
 /** Returns the number of entries in a range, and the sum of the counted ones. */
-export function measure(store: EntryStore, space: Space, range: Range): { size: number; sum: Sum } {
+export function measure(
+  store: EntryStore,
+  keyspace: Keyspace,
+  range: Range,
+): { size: number; sum: Sum } {
   const sum = noSum();
   let size = 0;
-  for (const { group, span } of partsOf(store, space, range)) {
+  for (const { group, span } of partsOf(store, keyspace, range)) {
     const part = isAll(span) ? group.entries : group.entries.within(span);
     addSum(sum, part.sum);
     size += part.size;
@@ -65,32 +69,33 @@ export function measure(store: EntryStore, space: Space, range: Range): { size: 
   return { size, sum };
 }
 
-/** The sum of all entries in some spaces. */
-export function sumOfSpaces(store: EntryStore, spaces: readonly Space[]): Sum {
+/** The sum of all entries in some keyspaces. */
+export function sumOfKeyspaces(store: EntryStore, keyspaces: readonly Keyspace[]): Sum {
   const sum = noSum();
-  for (const space of spaces) addSum(sum, store.sumOf(space));
+  for (const keyspace of keyspaces) addSum(sum, store.sumOf(keyspace));
   return sum;
 }
 
-/** The total of the Lamport times in a space, as a uint32. */
-export function timeTotalOf(store: EntryStore, space: Space): number {
+/** The total of the Lamport times in a keyspace, as a uint32. */
+export function timeTotalOf(store: EntryStore, keyspace: Keyspace): number {
   let total = 0;
-  for (const { entries } of store.presentGroups(space)) total = (total + entries.timeTotal) >>> 0;
+  for (const { entries } of store.presentGroups(keyspace))
+    total = (total + entries.timeTotal) >>> 0;
   return total;
 }
 
-/** Describes a whole space by one sum. */
-export function summarizeSpace(store: EntryStore, name: Space): ComparedSpace {
-  return { name, ranges: [sumRange(SPACE_END, store.sumOf(name))] };
+/** Describes a whole keyspace by one sum. */
+export function summarizeKeyspace(store: EntryStore, name: Keyspace): ComparedKeyspace {
+  return { name, ranges: [sumRange(KEYSPACE_END, store.sumOf(name))] };
 }
 
 /** Describes the writes of some owners up to a Lamport time by one sum each, and skips the rest. */
 export function summarizeOwners(
   store: EntryStore,
-  name: Space,
+  name: Keyspace,
   owners: readonly string[],
   time?: number,
-): ComparedSpace {
+): ComparedKeyspace {
   const ranges = [...owners].sort(compareOwners).flatMap((owner) => {
     const range = rangeOfOwner(owner, time);
     return [rangeTo(range.after, 'same'), sumRange(range.upTo, measure(store, name, range).sum)];
@@ -110,10 +115,11 @@ export function rangeOfOwner(owner: string, time: number = LAST_PLACE.time): Ran
 /** The entries in a range. */
 export function* entriesIn(
   store: EntryStore,
-  space: Space,
+  keyspace: Keyspace,
   range: Range,
 ): Generator<StoredEntry, void> {
-  for (const { group, span } of partsOf(store, space, range)) yield* group.entries.entriesOf(span);
+  for (const { group, span } of partsOf(store, keyspace, range))
+    yield* group.entries.entriesOf(span);
 }
 
 /** Whether a peer's range carries this sum. */
@@ -122,15 +128,18 @@ export function hasSum({ hashes }: ComparedRange, { hashA, hashB }: Sum): boolea
 }
 
 /** Describes a range by the sums of its parts: at most {@link PARTS}, and one for the rest. */
-export function split(store: EntryStore, space: Space, range: Range): ComparedRange[] {
-  const partSize = Math.max(MIN_PART_ENTRIES, Math.ceil(measure(store, space, range).size / PARTS));
+export function split(store: EntryStore, keyspace: Keyspace, range: Range): ComparedRange[] {
+  const partSize = Math.max(
+    MIN_PART_ENTRIES,
+    Math.ceil(measure(store, keyspace, range).size / PARTS),
+  );
   const parts: ComparedRange[] = [];
   let [count, sum] = [0, noSum()];
-  const closePart = (end: SpacePlace): void => {
+  const closePart = (end: KeyspacePlace): void => {
     parts.push(sumRange(end, sum));
     [count, sum] = [0, noSum()];
   };
-  for (const { group, span } of partsOf(store, space, range)) {
+  for (const { group, span } of partsOf(store, keyspace, range)) {
     const { entries } = group;
     const whole = { upTo: LAST_PLACE, size: entries.size, sum: entries.sum };
     const isSmall = isAll(span) && entries.size <= partSize;
@@ -142,13 +151,13 @@ export function split(store: EntryStore, space: Space, range: Range): ComparedRa
     }
   }
   // Extend to the end of the range, where the peer may have entries that we lack.
-  const last = parts.at(-1) as SpacePlace | undefined;
-  if (last === undefined || compareSpacePlaces(last, range.upTo) < 0) closePart(range.upTo);
+  const last = parts.at(-1) as KeyspacePlace | undefined;
+  if (last === undefined || compareKeyspacePlaces(last, range.upTo) < 0) closePart(range.upTo);
   return parts;
 }
 
 /** Appends a skipped range, and merges it with a skipped one before it. */
-export function skipTo(ranges: ComparedRange[], end: SpacePlace): void {
+export function skipTo(ranges: ComparedRange[], end: KeyspacePlace): void {
   if (ranges.at(-1)?.kind === 'same') ranges.pop();
   ranges.push(rangeTo(end, 'same'));
 }
@@ -157,7 +166,7 @@ export function skipTo(ranges: ComparedRange[], end: SpacePlace): void {
 export function* boundsOf(
   ranges: readonly ComparedRange[],
 ): Generator<{ range: ComparedRange; within: Range }, void> {
-  let after = SPACE_START;
+  let after = KEYSPACE_START;
   for (const range of ranges) {
     const upTo = { owner: range.owner, time: Number(range.time), hash: range.hash };
     yield { range, within: { after, upTo } };
@@ -168,7 +177,7 @@ export function* boundsOf(
 /** Whether each range ends after the one before it, and at a time that an entry can have. */
 export function isInOrder(ranges: readonly ComparedRange[]): boolean {
   for (const { within } of boundsOf(ranges)) {
-    if (compareSpacePlaces(within.after, within.upTo) >= 0) return false;
+    if (compareKeyspacePlaces(within.after, within.upTo) >= 0) return false;
     if (within.upTo.time > LAST_PLACE.time) return false;
   }
   return true;
@@ -176,20 +185,20 @@ export function isInOrder(ranges: readonly ComparedRange[]): boolean {
 
 /** A range without hashes. */
 export function rangeTo(
-  { owner, time, hash }: SpacePlace,
+  { owner, time, hash }: KeyspacePlace,
   kind: ComparedRange['kind'],
 ): ComparedRange {
   return { owner, time, hash, kind, hashes: [], late: [] };
 }
 
-function sumRange(end: SpacePlace, { hashA, hashB }: Sum): ComparedRange {
+function sumRange(end: KeyspacePlace, { hashA, hashB }: Sum): ComparedRange {
   return { ...rangeTo(end, 'sum'), hashes: [hashA, hashB] };
 }
 
 /** Describes a range by the hashes of its entries. */
-export function listOf(store: EntryStore, space: Space, range: Range): ComparedRange {
+export function listOf(store: EntryStore, keyspace: Keyspace, range: Range): ComparedRange {
   const lists = { hashes: [] as number[], late: [] as number[] };
-  for (const entry of entriesIn(store, space, range)) {
+  for (const entry of entriesIn(store, keyspace, range)) {
     lists[entry.isCounted ? 'hashes' : 'late'].push(entry.hashA, entry.hashB);
   }
   return { ...rangeTo(range.upTo, 'ids'), ...lists };
@@ -205,15 +214,15 @@ const ordered = new WeakMap<ReadonlySet<OwnerGroup>, readonly OwnerGroup[]>();
 /** Splits a range into one span per owner. */
 function* partsOf(
   store: EntryStore,
-  space: Space,
+  keyspace: Keyspace,
   { after, upTo, onlyOwner }: Range,
 ): Generator<{ readonly group: OwnerGroup; readonly span: Span }, void> {
   if (onlyOwner !== undefined) {
-    const group = store.findGroup(space, onlyOwner);
+    const group = store.findGroup(keyspace, onlyOwner);
     if (group !== undefined) yield { group, span: { after, upTo } };
     return;
   }
-  const present = store.presentGroups(space);
+  const present = store.presentGroups(keyspace);
   const groups =
     ordered.get(present) ?? [...present].sort((a, b) => compareOwners(a.owner, b.owner));
   ordered.set(present, groups);

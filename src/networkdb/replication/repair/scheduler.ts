@@ -235,12 +235,12 @@ export class TableComparison {
    */
   message(data: Uint8Array, route: Route): void {
     const message = decodeComparison(data);
-    const { node, isAnswer, spaces } = message;
-    if (!spaces.every(({ ranges }) => isInOrder(ranges))) {
+    const { node, isAnswer, keyspaces } = message;
+    if (!keyspaces.every(({ ranges }) => isInOrder(ranges))) {
       throw new CodecError('ERR_CODEC_MALFORMED', 'ranges of a comparison are not in order');
     }
-    // Each repeat of a space could ask for another copy of its entries.
-    if (new Set(spaces.map(({ name }) => name)).size < spaces.length) {
+    // Each repeat of a keyspace could ask for another copy of its entries.
+    if (new Set(keyspaces.map(({ name }) => name)).size < keyspaces.length) {
       throw new CodecError('ERR_CODEC_MALFORMED', 'a comparison names a key space twice');
     }
     if (message.isOffer === true) return this.#bulkSync.offered(message, route);
@@ -256,7 +256,7 @@ export class TableComparison {
       this.#settleUpTo(Number(message.settled));
     if (isAnswer) this.client.answered(message);
     else if (message.wantsMemory === true) this.server.shareMemory(message, route);
-    else if (spaces.length > 0) this.server.answer(message, route, this.#settled);
+    else if (keyspaces.length > 0) this.server.answer(message, route, this.#settled);
     else this.#invited(node, Number(message.settled) > 0);
   }
 
@@ -338,7 +338,7 @@ export class TableComparison {
     const repair = new Repair(this.#state, this.client, {
       peer,
       settled: awaitsGossip ? Math.max(1, this.#settled) : Number.MAX_SAFE_INTEGER,
-      arriving: (space) => (searches.length === 0 ? this.#arrivals.in(space) : []),
+      arriving: (keyspace) => (searches.length === 0 ? this.#arrivals.in(keyspace) : []),
       isThorough: cause === 'thorough' || searches.length > 0,
       isAwaited: searches.length > 0,
       done: () => {

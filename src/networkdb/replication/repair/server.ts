@@ -1,4 +1,4 @@
-import type { ComparedRange, ComparedSpace, Comparison } from '../../../codec/index.ts';
+import type { ComparedRange, ComparedKeyspace, Comparison } from '../../../codec/index.ts';
 import { knowsTouches } from '../../older/index.ts';
 import type { Links } from '../../links/links.ts';
 import type { Uses } from '../../replica/context.ts';
@@ -43,7 +43,7 @@ export type LinkBacklogs = Pick<Links, 'isBehindWithWrites'>;
 
 /** What the comparison of a request has found. */
 interface Findings {
-  readonly differing: ComparedSpace[];
+  readonly differing: ComparedKeyspace[];
   /** The entries to send. */
   readonly missing: StoredEntry[];
   /** How many more the peer lacks, but expects by link. */
@@ -92,26 +92,31 @@ export class ComparisonServer {
     // A mere check of sums has no settled time.
     const isRepair = Number(request.settled) > 0;
     const reply = (
-      spaces: readonly ComparedSpace[],
+      keyspaces: readonly ComparedKeyspace[],
       hasEntries = false,
       hasWithheld = false,
     ): void => {
       // A flush counts a member whose sums match as holding its writes. A node that is leaving will
       // not keep them, so it does not answer a check.
       if (!isRepair && state.life.hasLeft) return;
-      const answer = { isAnswer: true, number, spaces, ...(hasEntries && { hasEntries, settled }) };
+      const answer = {
+        isAnswer: true,
+        number,
+        keyspaces,
+        ...(hasEntries && { hasEntries, settled }),
+      };
       sendComparison(state, node, route, { ...answer, ...(hasWithheld && { hasWithheld }) });
     };
     // A join may be waiting for a flusher that needs this repair (`flush/evicted-deletes.ts`), so do not wait for its end.
     const isServed = (network: string): boolean =>
       isShared(state, node, network) &&
       (!isRepair || state.attachments.joined(network)?.hasFetched === true);
-    const spaces = request.spaces.filter(({ name }) => isServed(networkOf(name)));
-    if (spaces.length === 0) {
-      // We compare none of these spaces with the sender. An empty answer would mean that the sums
-      // match, so we tell a check that every space differs. A repair gets no answer, and asks
+    const keyspaces = request.keyspaces.filter(({ name }) => isServed(networkOf(name)));
+    if (keyspaces.length === 0) {
+      // We compare none of these keyspaces with the sender. An empty answer would mean that the sums
+      // match, so we tell a check that every keyspace differs. A repair gets no answer, and asks
       // again.
-      if (!isRepair) reply(request.spaces.map(({ name }) => ({ name, ranges: [] })));
+      if (!isRepair) reply(request.keyspaces.map(({ name }) => ({ name, ranges: [] })));
       return;
     }
     const id = `${number} ${node}`;
@@ -120,7 +125,7 @@ export class ComparisonServer {
       return state.counters.add('tables.comparisons.refused');
     this.#running.add(id);
     const findings: Findings = { differing: [], missing: [], withheldCount: 0 };
-    state.slices.start(this.#compare(node, spaces, newest, findings), () => {
+    state.slices.start(this.#compare(node, keyspaces, newest, findings), () => {
       const { differing, missing, withheldCount } = findings;
       this.#running.delete(id);
       if (!state.nodes.isActive(node)) return;
@@ -131,7 +136,7 @@ export class ComparisonServer {
         if (isSent || missing.length === 0) reply(differing, isSent, withheldCount > 0);
       });
       if (!isRepair) return;
-      const isFirst = spaces.every(
+      const isFirst = keyspaces.every(
         ({ ranges }) => ranges.length === 1 && ranges[0]?.kind === 'sum',
       );
       const isLast = differing.length === 0;
@@ -139,13 +144,13 @@ export class ComparisonServer {
     });
   }
 
-  /** Answers with the memory of deletes of the spaces in which the member holds all our entries. */
-  shareMemory({ node, number, spaces }: Comparison, route: Route): void {
+  /** Answers with the memory of deletes of the keyspaces in which the member holds all our entries. */
+  shareMemory({ node, number, keyspaces }: Comparison, route: Route): void {
     const { attachments, forgotten, store } = this.#state;
-    const memories = spaces.flatMap(({ name: space, ranges: [whole] }) => {
-      if (!isLasting(space) || attachments.joined(networkOf(space)) === undefined) return [];
-      if (whole === undefined || !hasSum(whole, store.sumOf(space))) return [];
-      return [{ space, entries: 0, tables: forgotten.list(space) }];
+    const memories = keyspaces.flatMap(({ name: keyspace, ranges: [whole] }) => {
+      if (!isLasting(keyspace) || attachments.joined(networkOf(keyspace)) === undefined) return [];
+      if (whole === undefined || !hasSum(whole, store.sumOf(keyspace))) return [];
+      return [{ keyspace, entries: 0, tables: forgotten.list(keyspace) }];
     });
     if (memories.length > 0)
       sendComparison(this.#state, node, route, { isAnswer: true, number, memories });
@@ -188,18 +193,18 @@ export class ComparisonServer {
    */
   #isNeverKept(peer: string, entry: StoredEntry): boolean {
     if (!isLapsed(entry)) return false;
-    return !knowsTouches(this.#state, peer) || this.#state.expiry.isOver(entry.space, entry);
+    return !knowsTouches(this.#state, peer) || this.#state.expiry.isOver(entry.keyspace, entry);
   }
 
   *#compare(
     peer: string,
-    spaces: readonly ComparedSpace[],
+    keyspaces: readonly ComparedKeyspace[],
     newest: number,
     findings: Findings,
   ): Generator<number, void> {
     const { store } = this.#state;
     const { differing, missing } = findings;
-    for (const { name, ranges: theirs, arriving = [] } of spaces) {
+    for (const { name, ranges: theirs, arriving = [] } of keyspaces) {
       const arrivesFrom = new Map(arriving.map(({ owner, from }) => [owner, from]));
       const ranges: ComparedRange[] = [];
       for (const { range, within } of boundsOf(theirs)) {

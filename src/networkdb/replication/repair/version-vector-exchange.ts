@@ -1,4 +1,4 @@
-import type { Comparison, Space, SpaceMemory } from '../../../codec/index.ts';
+import type { Comparison, Keyspace, KeyspaceMemory } from '../../../codec/index.ts';
 import { sample } from '../../../runtime/index.ts';
 import { remembersSerials } from '../../older/index.ts';
 import type { Uses } from '../../replica/context.ts';
@@ -7,7 +7,7 @@ import { tally } from '../../store/map-keys.ts';
 import { isValidName } from '../../store/names.ts';
 import { isLasting, networkOf } from '../../store/spaces.ts';
 import type { ComparisonClient, Request } from './client.ts';
-import { summarizeSpace } from './ranges.ts';
+import { summarizeKeyspace } from './ranges.ts';
 import { othersOn } from '../sync/peers.ts';
 
 /*
@@ -18,8 +18,8 @@ import { othersOn } from '../sync/peers.ts';
  * So we may adopt a peer's memory only once we hold all of its entries. Otherwise we would take an
  * entry that we have not received yet for a deleted one. There are two ways to know that we do:
  *
- *   a bulk sync covers a whole space    its last chunk has the memory, and the number of entries
- *   our sum of a space equals a peer's  we ask with the sum, and the peer answers with the memory if it matches
+ *   a bulk sync covers a whole keyspace    its last chunk has the memory, and the number of entries
+ *   our sum of a keyspace equals a peer's  we ask with the sum, and the peer answers with the memory if it matches
  *
  * We ask only after we may have missed a write, so a cluster in which every write arrives sends nothing.
  */
@@ -42,19 +42,19 @@ const PEERS_ASKED = 2;
 /** The pause after an answer, which bounds the traffic when writes are missed all the time. */
 const PAUSE_MS = 30_000;
 
-/** The most spaces that one reaper tick asks about. */
-const SPACES_AT_ONCE = 8;
+/** The most keyspaces that one reaper tick asks about. */
+const KEYSPACES_AT_ONCE = 8;
 
 /** What one message of a bulk sync has brought. */
 export interface SyncedChunk {
-  /** By lasting space: how many entries it had. Infinity if a limit refused one. */
-  readonly counts: Map<Space, number>;
-  memories: readonly SpaceMemory[];
+  /** By lasting keyspace: how many entries it had. Infinity if a limit refused one. */
+  readonly counts: Map<Keyspace, number>;
+  memories: readonly KeyspaceMemory[];
 }
 
 /** The chunks so far of a peer's bulk sync. */
 interface Progress {
-  readonly counts: Map<Space, number>;
+  readonly counts: Map<Keyspace, number>;
   readonly dropCount: number;
   at: number;
 }
@@ -64,8 +64,8 @@ export class MemoryExchange {
   readonly #state: Context;
   readonly #client: ComparisonClient;
   readonly #syncs = new Map<string, Progress>();
-  /** The spaces to ask about, longest waiting first. */
-  readonly #wanted = new Set<Space>();
+  /** The keyspaces to ask about, longest waiting first. */
+  readonly #wanted = new Set<Keyspace>();
   #requests: Request[] = [];
   #pausedUntil = 0;
 
@@ -74,9 +74,9 @@ export class MemoryExchange {
     this.#client = client;
   }
 
-  /** Notes that peers may have seen writes to a lasting space that never reached this node. */
-  want(space: Space): void {
-    this.#wanted.add(space);
+  /** Notes that peers may have seen writes to a lasting keyspace that never reached this node. */
+  want(keyspace: Keyspace): void {
+    this.#wanted.add(keyspace);
   }
 
   /** Handles a message of a bulk sync, once it and the earlier ones are applied. */
@@ -84,27 +84,27 @@ export class MemoryExchange {
     const { clock, forgotten, nodes, random } = this.#state;
     const { dropCount } = forgotten;
     const progress = this.#syncs.get(peer) ?? {
-      counts: new Map<Space, number>(),
+      counts: new Map<Keyspace, number>(),
       dropCount,
       at: 0,
     };
-    for (const [space, count] of counts) tally(progress.counts, space, count);
+    for (const [keyspace, count] of counts) tally(progress.counts, keyspace, count);
     progress.at = clock.now();
     if (!isLast) {
       if (counts.size > 0 && nodes.get(peer) !== undefined) this.#syncs.set(peer, progress);
       return;
     }
     this.#syncs.delete(peer);
-    for (const memory of memories.filter(({ space }) => this.#isJoined(space))) {
+    for (const memory of memories.filter(({ keyspace }) => this.#isJoined(keyspace))) {
       // Also count the entries that the sender left out because we held them, unless we have since restarted or dropped
       // them.
       const { omitted = 0, storeId } = memory;
       const held = omitted > 0 && storeId === forgotten.storeId(random) ? omitted : 0;
-      const count = (progress.counts.get(memory.space) ?? 0) + held;
-      if (count !== memory.entries || progress.dropCount !== dropCount) this.want(memory.space);
+      const count = (progress.counts.get(memory.keyspace) ?? 0) + held;
+      if (count !== memory.entries || progress.dropCount !== dropCount) this.want(memory.keyspace);
       else {
         this.#adopt(memory);
-        this.#wanted.delete(memory.space);
+        this.#wanted.delete(memory.keyspace);
       }
     }
   }
@@ -117,37 +117,37 @@ export class MemoryExchange {
     for (const request of this.#requests) request.cancel();
     this.#requests = [];
     if (clock.now() < this.#pausedUntil) return;
-    for (const space of [...this.#wanted].slice(0, SPACES_AT_ONCE)) this.#ask(space);
+    for (const keyspace of [...this.#wanted].slice(0, KEYSPACES_AT_ONCE)) this.#ask(keyspace);
   }
 
-  #ask(space: Space): void {
+  #ask(keyspace: Keyspace): void {
     const state = this.#state;
-    this.#wanted.delete(space);
-    if (!this.#isJoined(space)) return;
-    this.want(space);
+    this.#wanted.delete(keyspace);
+    if (!this.#isJoined(keyspace)) return;
+    this.want(keyspace);
     const { dropCount } = state.forgotten;
     let hasNews = false;
     const request = this.#client.open(({ memories = [] }: Comparison) => {
-      const memory = memories.find((each) => each.space === space);
+      const memory = memories.find((each) => each.keyspace === keyspace);
       if (memory === undefined || dropCount !== state.forgotten.dropCount) return;
       this.#pausedUntil = state.clock.now() + PAUSE_MS;
       hasNews = this.#adopt(memory) || hasNews;
       // If these peers knew more than we did, others may too.
-      if (hasNews) this.want(space);
-      else this.#wanted.delete(space);
+      if (hasNews) this.want(keyspace);
+      else this.#wanted.delete(keyspace);
     });
     this.#requests.push(request);
-    const peers = othersOn(state, networkOf(space)).filter((it) => remembersSerials(state, it));
+    const peers = othersOn(state, networkOf(keyspace)).filter((it) => remembersSerials(state, it));
     for (const peer of sample(state.random, peers, PEERS_ASKED))
-      request.askForMemory(peer, [summarizeSpace(state.store, space)]);
+      request.askForMemory(peer, [summarizeKeyspace(state.store, keyspace)]);
   }
 
-  #isJoined(space: Space): boolean {
-    return isLasting(space) && this.#state.attachments.joined(networkOf(space)) !== undefined;
+  #isJoined(keyspace: Keyspace): boolean {
+    return isLasting(keyspace) && this.#state.attachments.joined(networkOf(keyspace)) !== undefined;
   }
 
   /** Adds a peer's memory to ours. @returns whether we learned new serial numbers, and all fit */
-  #adopt({ tables }: SpaceMemory): boolean {
+  #adopt({ tables }: KeyspaceMemory): boolean {
     const { expiry, forgotten, tableClock } = this.#state;
     forgotten.noteDate(expiry.now());
     const valid = tables.filter(

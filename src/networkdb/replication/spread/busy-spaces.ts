@@ -1,41 +1,41 @@
-import type { Space } from '../../../codec/index.ts';
+import type { Keyspace } from '../../../codec/index.ts';
 import { TokenBucket } from '../../../runtime/index.ts';
 import type { Uses } from '../../replica/context.ts';
-import { spacesOf } from '../../store/spaces.ts';
+import { keyspacesOf } from '../../store/spaces.ts';
 
-/** More writes than this, by all members together, make a space busy. */
+/** More writes than this, by all members together, make a keyspace busy. */
 const OCCASIONAL = { perSecond: 20, burst: 8 };
 
-/** A space stays busy for this long. */
+/** A keyspace stays busy for this long. */
 const BUSY_MS = 1_000;
 
 /** Tells occasional writes from sustained writing. */
-export class BusySpaces {
+export class BusyKeyspaces {
   readonly #state: Uses<'clock'>;
-  readonly #spaces = new Map<Space, { readonly allowance: TokenBucket; busyUntil: number }>();
+  readonly #keyspaces = new Map<Keyspace, { readonly allowance: TokenBucket; busyUntil: number }>();
 
   constructor(state: Uses<'clock'>) {
     this.#state = state;
   }
 
-  /** Counts a new write of any member. @returns whether the space is busy */
-  count(space: Space): boolean {
+  /** Counts a new write of any member. @returns whether the keyspace is busy */
+  count(keyspace: Keyspace): boolean {
     const { clock } = this.#state;
-    let rate = this.#spaces.get(space);
+    let rate = this.#keyspaces.get(keyspace);
     if (rate === undefined) {
       rate = { allowance: new TokenBucket(clock, OCCASIONAL), busyUntil: -Infinity };
-      this.#spaces.set(space, rate);
+      this.#keyspaces.set(keyspace, rate);
     }
     const now = clock.now();
     if (!rate.allowance.tryTake(now)) rate.busyUntil = now + BUSY_MS;
     return now < rate.busyUntil;
   }
 
-  isBusy(space: Space): boolean {
-    return this.#state.clock.now() < (this.#spaces.get(space)?.busyUntil ?? -Infinity);
+  isBusy(keyspace: Keyspace): boolean {
+    return this.#state.clock.now() < (this.#keyspaces.get(keyspace)?.busyUntil ?? -Infinity);
   }
 
   closeNetwork(network: string): void {
-    for (const space of spacesOf(network)) this.#spaces.delete(space);
+    for (const keyspace of keyspacesOf(network)) this.#keyspaces.delete(keyspace);
   }
 }

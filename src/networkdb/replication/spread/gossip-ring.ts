@@ -1,11 +1,11 @@
-import type { Space } from '../../../codec/index.ts';
+import type { Keyspace } from '../../../codec/index.ts';
 import { profileOf } from '../../../codec/index.ts';
-import { compares, forwards, hasLinks, knowsSpace } from '../../older/index.ts';
+import { compares, forwards, hasLinks, knowsKeyspace } from '../../older/index.ts';
 import type { Uses } from '../../replica/context.ts';
 import { networkOf } from '../../store/spaces.ts';
 
 /*
- * The members that hold a space form a circle, so nodes with the same member list see the same circle. Gossip goes
+ * The members that hold a keyspace form a circle, so nodes with the same member list see the same circle. Gossip goes
  * to both neighbours and to random members. A node may stop sending an event once both neighbours have sent it.
  * Random gossip alone needs about 14 copies per member to miss only one in a million. With the circle, a member is
  * missed only if both neighbours fail to reach it.
@@ -22,9 +22,9 @@ export type Side = 'next' | 'previous';
 /** Both sides, in sending order. */
 export const SIDES: readonly Side[] = ['next', 'previous'];
 
-/** The members of one space, as this node sees them. */
+/** The members of one keyspace, as this node sees them. */
 export interface Circle {
-  readonly space: Space;
+  readonly keyspace: Keyspace;
   readonly network: string;
   /** The network's member list that the circle was built from. */
   readonly participants: readonly string[];
@@ -49,20 +49,20 @@ export interface Circle {
 /** The circles of a node. Each is rebuilt only when its members change. */
 export class Circles {
   readonly #state: Context;
-  readonly #networks = new Map<string, { grewAt: number; circles: Map<Space, Circle> }>();
+  readonly #networks = new Map<string, { grewAt: number; circles: Map<Keyspace, Circle> }>();
 
   constructor(state: Context) {
     this.#state = state;
   }
 
-  of(space: Space): Circle {
-    const network = networkOf(space);
+  of(keyspace: Keyspace): Circle {
+    const network = networkOf(keyspace);
     const participants = this.#state.attachments.participants(network);
     const known = this.#networks.get(network);
-    const last = known?.circles.get(space);
+    const last = known?.circles.get(keyspace);
     if (last?.participants === participants) return last;
-    const circle = build(this.#state, space, participants, known?.grewAt ?? -Infinity);
-    known?.circles.set(space, circle);
+    const circle = build(this.#state, keyspace, participants, known?.grewAt ?? -Infinity);
+    known?.circles.set(keyspace, circle);
     return circle;
   }
 
@@ -79,7 +79,7 @@ export class Circles {
 
 function build(
   state: Context,
-  space: Space,
+  keyspace: Keyspace,
   participants: readonly string[],
   grewAt: number,
 ): Circle {
@@ -89,7 +89,7 @@ function build(
     return (record && profileOf(record.metadata).tags['zone']) ?? '';
   };
   const members = participants.filter(
-    (name) => name === localName || knowsSpace(state, name, space),
+    (name) => name === localName || knowsKeyspace(state, name, keyspace),
   );
   const all = (can: typeof compares): boolean =>
     members.every((name) => name === localName || can(state, name));
@@ -108,8 +108,8 @@ function build(
   const ownZone = zoneOf(localName);
   zones.set(ownZone, zones.get(ownZone)?.filter((name) => name !== localName) ?? []);
   return {
-    space,
-    network: networkOf(space),
+    keyspace,
+    network: networkOf(keyspace),
     participants,
     peers,
     zones,

@@ -8,8 +8,8 @@ import type { Uses } from '../../replica/context.ts';
 import type { Write } from '../../replica/write.ts';
 import { currentWrite, writeOf } from '../../replica/write.ts';
 import type { EntryPlace } from '../../store/entry.ts';
-import { spaceOf } from '../../store/spaces.ts';
-import { BusySpaces } from './busy-spaces.ts';
+import { keyspaceOf } from '../../store/spaces.ts';
+import { BusyKeyspaces } from './busy-spaces.ts';
 import type { Circle } from './gossip-ring.ts';
 import { Circles } from './gossip-ring.ts';
 import { FlushHabits } from './flush-predictor.ts';
@@ -27,12 +27,12 @@ import { WriteNumbers } from '../flush/write-numbers.ts';
  * Chooses the road and the recipients of every write. There are two roads: gossip in packets (`gossip/`) and links
  * (`outboxes/`). Neither road knows the other. Each hands back to the router the writes that it cannot deliver, and
  * the router chooses another way for them. The circle is the ring of members, in which each gossips to its two
- * neighbours and to random others. A space is a set of a network's entries (`spaces.ts`).
+ * neighbours and to random others. A keyspace is a set of a network's entries (`keyspaces.ts`).
  *
  *   the write                               road     to
  *   ours
  *     small and occasional                  gossip   each member of a small network, or else along the circle
- *     small, and its space is busy          links    our group, and one member of each other group (`spread/groups.ts`)
+ *     small, and its keyspace is busy          links    our group, and one member of each other group (`spread/groups.ts`)
  *     large, or part of a backlog           links    the same
  *     asked for by a flush                  links    each member, in place of unsent packets and copies for forwarders
  *     occasional, and a flush will follow   links    each member (`spread/flush-predictor.ts`)
@@ -125,7 +125,7 @@ export class Router {
   readonly #links: Links;
   readonly #lateJoiners: LateJoiners;
   readonly #circles: Circles;
-  readonly #busy: BusySpaces;
+  readonly #busy: BusyKeyspaces;
   readonly #habits = new FlushHabits();
   readonly #circleRelay: CircleRelay;
 
@@ -134,7 +134,7 @@ export class Router {
     this.#links = links;
     this.#lateJoiners = lateJoiners;
     this.#circles = new Circles(state);
-    this.#busy = new BusySpaces(state);
+    this.#busy = new BusyKeyspaces(state);
     this.gossip = new GossipRoad(
       state,
       this.#circles,
@@ -155,22 +155,22 @@ export class Router {
     this.#circleRelay = new CircleRelay(state);
     this.touches = new HeldTouches(state, (touches) => {
       for (const write of this.#currentWrites(touches))
-        this.#route(write, this.#circles.of(write.space));
+        this.#route(write, this.#circles.of(write.keyspace));
     });
   }
 
   /** Sends a local write. */
   publish(place: EntryPlace, message: Uint8Array): void {
     this.touches.release();
-    const circle = this.#circles.of(place.space);
+    const circle = this.#circles.of(place.keyspace);
     const number = this.numbers.next(circle.network);
     this.#route(writeOf(place, message, this.#state.clock.now(), number), circle);
   }
 
   /** Sends a local touch later (`spread/held-touches.ts`). It gets its number now, so that a flush covers it. */
-  hold({ space, table, key }: EntryPlace, valueBytes: number): void {
-    const number = this.numbers.next(this.#circles.of(space).network);
-    this.touches.add({ space, table, key, number }, valueBytes);
+  hold({ keyspace, table, key }: EntryPlace, valueBytes: number): void {
+    const number = this.numbers.next(this.#circles.of(keyspace).network);
+    this.touches.add({ keyspace, table, key, number }, valueBytes);
   }
 
   /**
@@ -181,12 +181,12 @@ export class Router {
   relay(event: TableEventReader, path: EventPath, from?: Address): void {
     const { counters, options } = this.#state;
     const isSynced = path === 'bulk-sync';
-    if (!isSynced && path !== 'repair') this.#busy.count(event.space);
+    if (!isSynced && path !== 'repair') this.#busy.count(event.keyspace);
     if (path === 'direct') return;
-    const circle = this.#circles.of(event.space);
+    const circle = this.#circles.of(event.keyspace);
     if (path === 'stream' && circle.allForward) return;
     if ((path === 'repair' || path === 'link') && circle.allCompare) return;
-    if (isSynced && this.gossip.relayLength(event.space) > MAX_RELAYED_ON_SYNC) {
+    if (isSynced && this.gossip.relayLength(event.keyspace) > MAX_RELAYED_ON_SYNC) {
       return counters.add('tables.relay.skipped');
     }
     const write = this.#writeOf(event);
@@ -207,7 +207,7 @@ export class Router {
    * write that this node had already.
    */
   forward(event: TableEventReader, recipients: Recipients, sender: string): void {
-    const circle = this.#circles.of(event.space);
+    const circle = this.#circles.of(event.keyspace);
     const write = { ...this.#writeOf(event), isLastLeg: isOneMember(recipients) };
     this.#state.counters.add('tables.relayed');
     for (const member of membersAmong(circle, recipients)) {
@@ -238,7 +238,7 @@ export class Router {
     const kept = this.numbers.takeKept(network);
     const writes = this.#currentWrites(kept.filter((write) => write.forwarded === undefined));
     for (const write of writes) {
-      const circle = this.#circles.of(write.space);
+      const circle = this.#circles.of(write.keyspace);
       if (linked.length === circle.peers.length && this.#linksReplacePackets(circle)) {
         this.#inPlaceOfPackets(write, circle);
         continue;
@@ -293,7 +293,7 @@ export class Router {
     const { counters, options } = this.#state;
     const expectsFlush = this.#habits.wrote(circle.network, write.at) && options.route === 'auto';
     if (this.#isSmall(write)) {
-      const isBusy = this.#busy.count(write.space);
+      const isBusy = this.#busy.count(write.keyspace);
       const wantsLinks = options.route === 'auto' ? isBusy : options.route === 'links';
       if ((wantsLinks && this.#linksReachAll(circle)) || this.#savesCopies(write, circle))
         this.#byLinks(write, circle);
@@ -401,8 +401,8 @@ export class Router {
     tables: readonly string[] | undefined,
   ): void {
     const { clock, localName } = this.#state;
-    // Every release knows this space, so its circle leaves nobody out.
-    const circle = this.#circles.of(spaceOf(network, 'owner'));
+    // Every release knows this keyspace, so its circle leaves nobody out.
+    const circle = this.#circles.of(keyspaceOf(network, 'owner'));
     if (clock.now() - circle.grewAt < SETTLING_MS) return;
     const isReached = (member: string): boolean =>
       asked.has(member) && this.#links.isOpen(member) && this.#linkWorks(member, circle);
@@ -524,7 +524,7 @@ export class Router {
     }
     // Send the queued writes instead of reading the store again: after this node has left a network, they are the
     // only copies of its last lasting writes.
-    for (const write of writes) this.#toMember(member, write, this.#circles.of(write.space));
+    for (const write of writes) this.#toMember(member, write, this.#circles.of(write.keyspace));
   }
 
   #streamFailed(writes: readonly Write[], isRelayed: boolean): void {
@@ -554,7 +554,7 @@ export class Router {
     function* steps(): Generator<number, void> {
       for (const place of places) {
         const write = currentWrite(state, place, state.clock.now());
-        if (write !== null) send(write, circles.of(place.space));
+        if (write !== null) send(write, circles.of(place.keyspace));
         yield write?.message.length ?? 1;
       }
     }
@@ -638,9 +638,9 @@ export class Router {
     );
   }
 
-  #isOccasional({ space }: Write): boolean {
+  #isOccasional({ keyspace }: Write): boolean {
     const { route } = this.#state.options;
-    return route === 'auto' ? !this.#busy.isBusy(space) : route === 'gossip';
+    return route === 'auto' ? !this.#busy.isBusy(keyspace) : route === 'gossip';
   }
 
   #isSmall({ message }: Write): boolean {

@@ -12,7 +12,7 @@ import {
   takesOffers,
 } from '../../older/index.ts';
 import type { Uses } from '../../replica/context.ts';
-import { SPACES_PER_NETWORK, spacesOf } from '../../store/spaces.ts';
+import { KEYSPACES_PER_NETWORK, keyspacesOf } from '../../store/spaces.ts';
 import { AnswerQueue } from './answer-queue.ts';
 import { ChunkPace, FIRST_CHUNK_BYTES } from './chunk-pace.ts';
 import type { Route } from '../repair/client.ts';
@@ -155,7 +155,7 @@ export class BulkSync {
       const tookMs = clock.now() - startedAt;
       this.peerSyncs.note(peer, end, error === null ? tookMs : null);
       if (error === null) {
-        const entries = this.#state.store.sizeOf(networks.flatMap(spacesOf));
+        const entries = this.#state.store.sizeOf(networks.flatMap(keyspacesOf));
         logger.debug({ peer, networks, entries, tookMs }, 'tables: a bulk sync has ended');
       } else if (error.code !== 'ERR_CLOSED') {
         const fields = { peer, networks, tookMs, reason: error.message };
@@ -229,7 +229,7 @@ export class BulkSync {
       numbers,
       readsBrotli: message.readsBrotli === true,
       absent,
-      summary: usable.slice(0, SPACES_PER_NETWORK),
+      summary: usable.slice(0, KEYSPACES_PER_NETWORK),
     });
   }
 
@@ -435,11 +435,11 @@ export class BulkSync {
   ): void {
     const state = this.#state;
     const hasSummary = scope === 'own' && networks.length === 1 && compares(state, peer);
-    const spaces = hasSummary ? networks.flatMap((it) => summaryFor(state, peer, it)) : [];
+    const keyspaces = hasSummary ? networks.flatMap((it) => summaryFor(state, peer, it)) : [];
     const wantsOffer =
-      takesOffers(state, peer) && state.store.sizeOf(networks.flatMap(spacesOf)) > 0;
-    if (spaces.length > 0 || wantsOffer || lasting !== undefined || minRate !== undefined)
-      chunk.add(comparisonBytes(state, { spaces, wantsOffer, lasting, minRate }));
+      takesOffers(state, peer) && state.store.sizeOf(networks.flatMap(keyspacesOf)) > 0;
+    if (keyspaces.length > 0 || wantsOffer || lasting !== undefined || minRate !== undefined)
+      chunk.add(comparisonBytes(state, { keyspaces, wantsOffer, lasting, minRate }));
   }
 
   #write(content: SyncContent, message: Uint8Array, done: SyncDone): void {

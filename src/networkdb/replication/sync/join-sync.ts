@@ -1,12 +1,12 @@
-import type { Space } from '../../../codec/index.ts';
+import type { Keyspace } from '../../../codec/index.ts';
 import type { GossipError, Timer } from '../../../runtime/index.ts';
 import { shuffle } from '../../../runtime/index.ts';
-import { compares, isGo, spacesWith, takesOffers } from '../../older/index.ts';
+import { compares, isGo, keyspacesWith, takesOffers } from '../../older/index.ts';
 import type { Uses } from '../../replica/context.ts';
 import { isLasting } from '../../store/spaces.ts';
 import type { BulkSync } from './bulk-sync.ts';
 import type { TableComparison } from '../repair/scheduler.ts';
-import { summarizeOwners, summarizeSpace } from '../repair/ranges.ts';
+import { summarizeOwners, summarizeKeyspace } from '../repair/ranges.ts';
 import { FullCopy } from './full-copy.ts';
 import { isWorthPushing, requestAndPush } from './parallel-push.ts';
 import { othersOn } from './peers.ts';
@@ -301,12 +301,12 @@ export class JoinSync {
       this.#confirmMs = 0;
       end(false);
     });
-    const request = comparison.client.open(({ spaces }) => end(spaces.length === 0));
-    const sumsOf = (space: Space) =>
-      isLasting(space)
-        ? summarizeSpace(state.store, space)
-        : summarizeOwners(state.store, space, [peer, state.localName]);
-    request.send(peer, spacesWith(state, peer, this.#network).map(sumsOf));
+    const request = comparison.client.open(({ keyspaces }) => end(keyspaces.length === 0));
+    const sumsOf = (keyspace: Keyspace) =>
+      isLasting(keyspace)
+        ? summarizeKeyspace(state.store, keyspace)
+        : summarizeOwners(state.store, keyspace, [peer, state.localName]);
+    request.send(peer, keyspacesWith(state, peer, this.#network).map(sumsOf));
   }
 
   #request(peer: string, needsCopy: boolean = this.#needsCopy): void {

@@ -1,6 +1,6 @@
-import type { Space } from '../../../codec/index.ts';
+import type { Keyspace } from '../../../codec/index.ts';
 import type { Address } from '../../../runtime/index.ts';
-import { compares, spacesWith } from '../../older/index.ts';
+import { compares, keyspacesWith } from '../../older/index.ts';
 import type { Uses } from '../../replica/context.ts';
 
 type Context = Uses<'attachments' | 'localName' | 'nodes'>;
@@ -39,9 +39,9 @@ export function isShared({ attachments }: Context, peer: string, network: string
   return attachments.isParticipant(network, peer) && attachments.joined(network) !== undefined;
 }
 
-/** The spaces that are compared with a peer. */
-export function comparedSpaces(state: Context, peer: string): Space[] {
-  return comparedNetworks(state, peer).flatMap((name) => spacesWith(state, peer, name));
+/** The keyspaces that are compared with a peer. */
+export function comparedKeyspaces(state: Context, peer: string): Keyspace[] {
+  return comparedNetworks(state, peer).flatMap((name) => keyspacesWith(state, peer, name));
 }
 
 /** The shared networks whose initial sync has ended. Only those are compared. */

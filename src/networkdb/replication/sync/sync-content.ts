@@ -1,4 +1,4 @@
-import type { BulkSyncWriter, ComparedSpace, Comparison } from '../../../codec/index.ts';
+import type { BulkSyncWriter, ComparedKeyspace, Comparison } from '../../../codec/index.ts';
 import { encodeNetworkEvent, GOSSIP_TYPE, wrapGossip } from '../../../codec/index.ts';
 import type { GossipError } from '../../../runtime/index.ts';
 import { takesAttachments } from '../../older/index.ts';
@@ -6,7 +6,7 @@ import { eventOf } from '../../replica/write.ts';
 import type { Uses } from '../../replica/context.ts';
 import { asSent } from '../../replica/peers/attachments.ts';
 import type { OwnerGroup, StoredEntry } from '../../store/entry.ts';
-import { isLasting, networkOf, spaceOf } from '../../store/spaces.ts';
+import { isLasting, networkOf, keyspaceOf } from '../../store/spaces.ts';
 
 /*
  * Writes the entries of a bulk sync (`sync-selection.ts`) into chunks. Each chunk starts with our own attachments,
@@ -27,7 +27,7 @@ export type SyncScope = 'all' | 'own';
 /** What a request says about its answer. */
 export interface SyncWishes {
   /** For the scope `own`: the sums of what the requester already holds. */
-  readonly summary?: readonly ComparedSpace[];
+  readonly summary?: readonly ComparedKeyspace[];
   /** For the scope `own`: which network-owned entries the answer covers. With `none`, the request has none either. */
   readonly lasting?: Comparison['lasting'];
   /** Whether the requester holds entries and answers offers (`sync/delta-sync/offer.ts`). */
@@ -91,7 +91,7 @@ export class SyncWalk {
     let chunkBytes = 0;
     for (const network of this.#networks) {
       for (const owner of new Set([this.#state.localName, ...this.#owners])) {
-        attached.add(this.#state.store.findGroup(spaceOf(network, 'owner'), owner));
+        attached.add(this.#state.store.findGroup(keyspaceOf(network, 'owner'), owner));
         const bytes = this.#addAttachment(chunk, network, owner);
         chunkBytes += bytes;
         yield bytes;
@@ -107,8 +107,8 @@ export class SyncWalk {
       const { group } = entry;
       let bytes = 0;
       if (group.state !== 'gone') {
-        if (!attached.has(group) && !isLasting(group.space))
-          bytes += this.#addAttachment(chunk, networkOf(group.space), group.owner);
+        if (!attached.has(group) && !isLasting(group.keyspace))
+          bytes += this.#addAttachment(chunk, networkOf(group.keyspace), group.owner);
         attached.add(group);
         bytes += chunk.addTableEvent(eventOf(this.#state, entry));
       }

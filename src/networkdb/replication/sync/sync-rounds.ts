@@ -3,7 +3,7 @@ import { randomFraction, sample, shuffle, StateError, Ticker } from '../../../ru
 import { compares, GoPeers, isGo } from '../../older/index.ts';
 import type { Uses } from '../../replica/context.ts';
 import { isNameHeld } from '../../replica/peers/membership.ts';
-import { spacesOf } from '../../store/spaces.ts';
+import { keyspacesOf } from '../../store/spaces.ts';
 import type { JoinKind, JoinResult, SyncParts } from './join-sync.ts';
 import { JoinSync } from './join-sync.ts';
 import { othersOn, sharedNetworks } from './peers.ts';
@@ -130,7 +130,7 @@ export class SyncRounds {
     const running = this.#exchanges.get(network);
     if (running !== undefined) return running.add(node);
     if (own.hasMetPeers) return;
-    const entries = state.store.sizeOf(spacesOf(network));
+    const entries = state.store.sizeOf(keyspacesOf(network));
     const holdingMs = CATCH_UP_HOLDING_MS + entries / CATCH_UP_ENTRIES_PER_MS;
     this.#catchUp(
       network,
@@ -175,7 +175,7 @@ export class SyncRounds {
       if (attachments.joined(network)?.hasMetPeers !== false) return this.onSynced(network, null);
       // A request carries our entries, so it would send them a second time to a member that we are answering.
       const isAnswering = othersOn(state, network).some((name) => bulkSync.isAnswering(name));
-      if ((isAnswering && store.sizeOf(spacesOf(network)) > 0) || this.#awaitsRequest(network))
+      if ((isAnswering && store.sizeOf(keyspacesOf(network)) > 0) || this.#awaitsRequest(network))
         return this.#catchUp(network, CATCH_UP_HOLDING_MS);
       this.joinSync(network, () => undefined, 'catch-up');
     });

@@ -1,10 +1,10 @@
-import type { ComparedSpace, Space, SpaceMemory } from '../../../codec/index.ts';
-import { remembersSerials, spacesWith } from '../../older/index.ts';
+import type { ComparedKeyspace, Keyspace, KeyspaceMemory } from '../../../codec/index.ts';
+import { remembersSerials, keyspacesWith } from '../../older/index.ts';
 import type { Uses } from '../../replica/context.ts';
 import type { Place } from '../../store/entry-pages.ts';
 import { comparePlaces, countLeading } from '../../store/entry-pages.ts';
 import type { StoredEntry } from '../../store/entry.ts';
-import { isLasting, spacesFor } from '../../store/spaces.ts';
+import { isLasting, keyspacesFor } from '../../store/spaces.ts';
 import {
   boundsOf,
   hasSum,
@@ -12,7 +12,7 @@ import {
   rangeOfOwner,
   rangeTo,
   split,
-  summarizeSpace,
+  summarizeKeyspace,
 } from '../repair/ranges.ts';
 import type { SyncContent } from './sync-content.ts';
 
@@ -20,9 +20,9 @@ import type { SyncContent } from './sync-content.ts';
  * Chooses the entries that a bulk sync covers: all of its networks or only this node's, including tombstones and
  * hidden entries. The choice is a snapshot. An offer (`sync/delta-sync/offer.ts`) then removes those that the receiver holds.
  *
- * The writer of a network-owned entry (`spaces.ts`) may be gone, so "only this node's" does not suffice for a joiner.
+ * The writer of a network-owned entry (`keyspaces.ts`) may be gone, so "only this node's" does not suffice for a joiner.
  * Its request says whether the answer covers all of them or none. By default an answer covers all if they are few, and
- * otherwise this node's. A sync that leaves the receiver with a whole lasting space ends with our memory of its deletes.
+ * otherwise this node's. A sync that leaves the receiver with a whole lasting keyspace ends with our memory of its deletes.
  *
  * A request for a member's own entries may carry a summary: the sums of what the requester already holds.
  * The answer leaves out the ranges with equal sums, which often saves the offer's round trips.
@@ -36,19 +36,19 @@ const MAX_LASTING_IN_EVERY_ANSWER = 1_024;
 /** A snapshot of what a sync covers. Entries are immutable, so a copy of a list is a snapshot. */
 export interface Selection {
   /**
-   * Each list has entries of one owner in one space, by time. That is the order of the receiver's index, so it only
+   * Each list has entries of one owner in one keyspace, by time. That is the order of the receiver's index, so it only
    * appends. The `entries` of a {@link SyncContent} stay as they are given.
    */
   readonly lists: readonly (readonly StoredEntry[])[];
-  /** What we remember of the deletes in each lasting space that the receiver will hold whole (`version-vector-exchange.ts`). */
-  readonly memories: readonly SpaceMemory[];
+  /** What we remember of the deletes in each lasting keyspace that the receiver will hold whole (`version-vector-exchange.ts`). */
+  readonly memories: readonly KeyspaceMemory[];
 }
 
 /** Summarizes what we hold of the entries that a peer would send for the scope `own`. */
-export function summaryFor(state: Context, peer: string, network: string): ComparedSpace[] {
+export function summaryFor(state: Context, peer: string, network: string): ComparedKeyspace[] {
   const { store } = state;
-  return spacesWith(state, peer, network).flatMap((name) => {
-    if (isLasting(name)) return store.sizeOf([name]) > 0 ? [summarizeSpace(store, name)] : [];
+  return keyspacesWith(state, peer, network).flatMap((name) => {
+    if (isLasting(name)) return store.sizeOf([name]) > 0 ? [summarizeKeyspace(store, name)] : [];
     if (store.findGroup(name, peer) === undefined) return [];
     const range = rangeOfOwner(peer);
     return [{ name, ranges: [rangeTo(range.after, 'same'), ...split(store, name, range)] }];
@@ -59,30 +59,37 @@ export function summaryFor(state: Context, peer: string, network: string): Compa
 export function select(state: Context, content: SyncContent): Selection {
   const { forgotten, localName, store } = state;
   const { peer, networks, scope, owners, entries, summary = [] } = content;
-  const ofOwner = (space: Space, owner: string) =>
-    store.findGroup(space, owner)?.entries.toArray() ?? [];
-  const ofAll = (space: Space) => store.groupsOf(space).map(({ entries }) => entries.toArray());
-  const sumsOf = (space: Space) => summary.find(({ name }) => name === space);
-  const memories: SpaceMemory[] = [];
+  const ofOwner = (keyspace: Keyspace, owner: string) =>
+    store.findGroup(keyspace, owner)?.entries.toArray() ?? [];
+  const ofAll = (keyspace: Keyspace) =>
+    store.groupsOf(keyspace).map(({ entries }) => entries.toArray());
+  const sumsOf = (keyspace: Keyspace) => summary.find(({ name }) => name === keyspace);
+  const memories: KeyspaceMemory[] = [];
   if (entries !== undefined) return { lists: [entries], memories };
-  const spaces = networks.flatMap((network) => spacesWith(state, peer, network));
-  const [owned, lasting] = [spaces.filter((space) => !isLasting(space)), spaces.filter(isLasting)];
+  const keyspaces = networks.flatMap((network) => keyspacesWith(state, peer, network));
+  const [owned, lasting] = [
+    keyspaces.filter((keyspace) => !isLasting(keyspace)),
+    keyspaces.filter(isLasting),
+  ];
   if (owners !== undefined)
-    return { lists: owned.flatMap((space) => owners.map((it) => ofOwner(space, it))), memories };
-  const ownedLists = owned.flatMap((space) => {
-    if (scope === 'all') return ofAll(space);
-    const [own, sums] = [ofOwner(space, localName), sumsOf(space)];
+    return {
+      lists: owned.flatMap((keyspace) => owners.map((it) => ofOwner(keyspace, it))),
+      memories,
+    };
+  const ownedLists = owned.flatMap((keyspace) => {
+    if (scope === 'all') return ofAll(keyspace);
+    const [own, sums] = [ofOwner(keyspace, localName), sumsOf(keyspace)];
     return sums === undefined ? [own] : differingRanges(state, own, sums);
   });
   const writers = lastingWriters(content, store.sizeOf(lasting));
-  const lastingLists = (writers === 'none' ? [] : lasting).flatMap((space) => {
-    const theirs = sumsOf(space)?.ranges[0];
-    const isEqual = theirs !== undefined && hasSum(theirs, store.sumOf(space));
-    if (!isEqual && writers === 'own') return [ofOwner(space, localName)];
-    const tables = remembersSerials(state, peer) ? forgotten.list(space) : [];
+  const lastingLists = (writers === 'none' ? [] : lasting).flatMap((keyspace) => {
+    const theirs = sumsOf(keyspace)?.ranges[0];
+    const isEqual = theirs !== undefined && hasSum(theirs, store.sumOf(keyspace));
+    if (!isEqual && writers === 'own') return [ofOwner(keyspace, localName)];
+    const tables = remembersSerials(state, peer) ? forgotten.list(keyspace) : [];
     if (tables.length > 0)
-      memories.push({ space, entries: isEqual ? 0 : store.sizeOf([space]), tables });
-    return isEqual ? [] : ofAll(space);
+      memories.push({ keyspace, entries: isEqual ? 0 : store.sizeOf([keyspace]), tables });
+    return isEqual ? [] : ofAll(keyspace);
   });
   return { lists: [...ownedLists, ...lastingLists], memories };
 }
@@ -90,7 +97,7 @@ export function select(state: Context, content: SyncContent): Selection {
 /** Whether a sync covers all network-owned entries of its networks. */
 export function coversLasting({ store }: Context, content: SyncContent): boolean {
   if (content.entries !== undefined || content.owners !== undefined) return false;
-  const lasting = content.networks.flatMap((network) => spacesFor(network, 'network'));
+  const lasting = content.networks.flatMap((network) => keyspacesFor(network, 'network'));
   return lastingWriters(content, store.sizeOf(lasting)) === 'all';
 }
 
@@ -106,7 +113,7 @@ function lastingWriters(content: SyncContent, count: number): 'all' | 'own' | 'n
 function differingRanges(
   { localName, store }: Context,
   own: readonly StoredEntry[],
-  { name, ranges }: ComparedSpace,
+  { name, ranges }: ComparedKeyspace,
 ): StoredEntry[][] {
   const countUpTo = (end: Place): number => countLeading(own, (it) => comparePlaces(it, end) <= 0);
   return [...boundsOf(ranges)]

@@ -54,9 +54,9 @@ export class LineSorter {
 
   /** Whether the newest line of an entry's key is that version. */
   has(entry: StoredEntry): boolean {
-    const { space, time, owner, isDeleted, value } = entry;
+    const { keyspace, time, owner, isDeleted, value } = entry;
     const newest = this.#entries.get(placeKey(entry));
-    const deadline = isExpiring(space) && !isDeleted ? endOf(value) : 0;
+    const deadline = isExpiring(keyspace) && !isDeleted ? endOf(value) : 0;
     return newest?.time === time && newest.owner === owner && newest.deadline === deadline;
   }
 
@@ -93,10 +93,10 @@ export class LineSorter {
   }
 
   #addEntry(line: Line, { address, version }: SavedEntry): void {
-    const { space, table, key } = address;
+    const { keyspace, table, key } = address;
     const { time, owner, isDeleted, value } = version;
     const place = placeKey(address);
-    const isTimed = isExpiring(space) && !isDeleted;
+    const isTimed = isExpiring(keyspace) && !isDeleted;
     const found = { line, time, owner, deadline: isTimed ? endOf(value) : 0 };
     const earlier = this.#entries.get(place);
     if (earlier !== undefined) {
@@ -110,7 +110,7 @@ export class LineSorter {
     }
     this.#entries.set(place, found);
     this.#smaller.delete(place);
-    const held = this.#state.store.get(space, table, key);
+    const held = this.#state.store.get(keyspace, table, key);
     const hasValue = !isDeleted && !(isTimed && isRemnant(value));
     if (held === undefined || this.#givenUp.has(held)) line.fate = 'dropped';
     else if (hasValue && !held.isLive) {

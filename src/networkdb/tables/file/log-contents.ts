@@ -105,7 +105,8 @@ export class LogContents {
       }
       forgotten.noteDate(expiry.now());
       const memory = this.#stillKnown(reader.memory(startOfClocks(clock) - options.reapEntryMs));
-      for (const { cutoff, space } of memory) if (cutoff > 0) forgotten.savedCutoffs.add(space);
+      for (const { cutoff, keyspace } of memory)
+        if (cutoff > 0) forgotten.savedCutoffs.add(keyspace);
       forgotten.adopt(memory);
     } catch (error) {
       if (!(error instanceof SyntaxError)) throw error;
@@ -198,8 +199,8 @@ export class LogContents {
         for await (const lines of spansOf(file)) await this.#inSlices(sort(sorter, lines));
         const sorting = sorter.result();
         if (sorting === null) return;
-        for (const { space, table, key } of sorter.endings) {
-          const entry = this.#state.store.get(space, table, key);
+        for (const { keyspace, table, key } of sorter.endings) {
+          const entry = this.#state.store.get(keyspace, table, key);
           if (entry !== undefined) this.note(entry);
         }
         if (findsMissing && !result.isShrunk) await this.#inSlices(this.#noteMissing(sorter));
@@ -220,7 +221,7 @@ export class LogContents {
   }
 
   #stillKnown(memory: readonly TableMemory[]): TableMemory[] {
-    return memory.filter(({ space }) => !this.#forgottenMeanwhile.has(networkOf(space)));
+    return memory.filter(({ keyspace }) => !this.#forgottenMeanwhile.has(networkOf(keyspace)));
   }
 
   /** A large file takes seconds. Changes of that time go to the old file, and to the end of the new one. */
@@ -308,9 +309,9 @@ export class LogContents {
 
   *#noteMissing(sorter: LineSorter): Generator<number, void> {
     const { store } = this.#state;
-    for (const { space, table, key } of store.lastingEntries()) {
+    for (const { keyspace, table, key } of store.lastingEntries()) {
       // The key may have been written again since the walk began.
-      const entry = store.get(space, table, key);
+      const entry = store.get(keyspace, table, key);
       if (entry !== undefined && !sorter.has(entry)) this.note(entry);
       yield LINE_BYTES;
     }
@@ -330,7 +331,7 @@ export class LogContents {
   ): Generator<number, void> {
     for (const line of lines) {
       const saved = reader.read(line);
-      if (saved !== null && !this.#forgottenMeanwhile.has(networkOf(saved.address.space))) {
+      if (saved !== null && !this.#forgottenMeanwhile.has(networkOf(saved.address.keyspace))) {
         this.#state.replica.restore(saved);
         total.weight += this.#needed.read(saved, textBytes(line) + 1);
       }

@@ -1,5 +1,5 @@
 import type { Uses } from '../../replica/context.ts';
-import { spacesFor } from '../../store/spaces.ts';
+import { keyspacesFor } from '../../store/spaces.ts';
 
 /*
  * Replicas may share one file, as workers on a host or pods on a volume do. The one with the lock saves it. That
@@ -83,7 +83,7 @@ export class Sharing {
     const { attachments, localName, store } = this.#state;
     const kept = attachments
       .joinedNetworks()
-      .filter((one) => store.sizeOf(spacesFor(one, 'network')) > 0);
+      .filter((one) => store.sizeOf(keyspacesFor(one, 'network')) > 0);
     const isOn = (network: string): boolean => attachments.isParticipant(network, holder);
     return holder !== localName && kept.every(isOn) && [...this.#unsaved.keys()].every(isOn);
   }

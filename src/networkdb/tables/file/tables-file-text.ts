@@ -1,4 +1,4 @@
-import type { KeptBytes, Space, TableMemory } from '../../../codec/index.ts';
+import type { KeptBytes, Keyspace, TableMemory } from '../../../codec/index.ts';
 import {
   arrayOf,
   ByteWriter,
@@ -16,7 +16,7 @@ import { deadlineOf, keptPayloadOf, MAX_DEADLINE, withDeadline } from '../../sto
 import type { EntryPlace, EntryVersion, SavedEntry } from '../../store/entry.ts';
 import { ALL_TABLES, ForgottenDeletes } from '../../store/version-vectors.ts';
 import { isValidName } from '../../store/names.ts';
-import { isExpiring, networkOf, spaceOf } from '../../store/spaces.ts';
+import { isExpiring, networkOf, keyspaceOf } from '../../store/spaces.ts';
 
 /*
  * The format of the tables file:
@@ -37,7 +37,7 @@ import { isExpiring, networkOf, spaceOf } from '../../store/spaces.ts';
  * The `#seen` lines add up to the memory of deletes (`version-vectors.ts`). A restarted node deletes everywhere
  * what it has seen and lacks. So each line follows the entries that it covers, and its ranges are ignored in a
  * damaged file. Releases before 0.5 take these lines for comments. They wrote two others, which hold for all tables
- * of a space. Of each, the last counts:
+ * of a keyspace. Of each, the last counts:
  *
  *   0c5e77d2 ["prod",1500000]                   a record: any entry up to this time that the file lacks was deleted
  *   #cutoff 41d0c3aa ["prod",1700000,1600000]   the newest evicted tombstone, and a time that may become the record
@@ -70,14 +70,14 @@ export function entryLine(entry: EntryPlace & EntryVersion): string {
 }
 
 function itemsOf(entry: EntryPlace & EntryVersion): readonly unknown[] {
-  const { space, table, key, owner, time, isDeleted } = entry;
+  const { keyspace, table, key, owner, time, isDeleted } = entry;
   const shown = isDeleted ? null : keptValueText(keptPayloadOf(entry));
-  return [networkOf(space), table, key, shown, owner, time, ...lastItemsOf(entry)];
+  return [networkOf(keyspace), table, key, shown, owner, time, ...lastItemsOf(entry)];
 }
 
 function lastItemsOf(entry: EntryPlace & EntryVersion): readonly unknown[] {
   const { seenBefore = 0, blindSince = 0, outlasts = 0, serial = 0 } = entry;
-  if (!isExpiring(entry.space)) {
+  if (!isExpiring(entry.keyspace)) {
     if (serial > 0) return [[seenBefore, blindSince, serial]];
     return seenBefore > 0 ? [[seenBefore, blindSince]] : [];
   }
@@ -87,8 +87,8 @@ function lastItemsOf(entry: EntryPlace & EntryVersion): readonly unknown[] {
 }
 
 /** Formats a record, without a newline. */
-export function recordLine(space: Space, record: number): string {
-  return lineOf([networkOf(space), record, ...(isExpiring(space) ? [0] : [])]);
+export function recordLine(keyspace: Keyspace, record: number): string {
+  return lineOf([networkOf(keyspace), record, ...(isExpiring(keyspace) ? [0] : [])]);
 }
 
 function lineOf(list: readonly unknown[]): string {
@@ -119,22 +119,22 @@ export class LogWriter {
   addEntry(entry: EntryPlace & EntryVersion): number {
     const before = this.bytes;
     const list = encoded(JSON.stringify(itemsOf(entry)));
-    this.#out.put(checksumOfBytes(list)).byte(SPACE).put(list);
-    this.#endLine(entry.space);
+    this.#out.put(checksumOfBytes(list)).byte(KEYSPACE).put(list);
+    this.#endLine(entry.keyspace);
     return this.bytes - before;
   }
 
-  addMemory({ space, table, cutoff, seen, date }: TableMemory): void {
+  addMemory({ keyspace, table, cutoff, seen, date }: TableMemory): void {
     const list = [
-      networkOf(space),
+      networkOf(keyspace),
       table,
       cutoff,
       seen.flat(),
-      ...(isExpiring(space) ? [date] : []),
+      ...(isExpiring(keyspace) ? [date] : []),
     ];
-    const line = table === ALL_TABLES ? recordLine(space, cutoff) : SEEN_MARK + lineOf(list);
+    const line = table === ALL_TABLES ? recordLine(keyspace, cutoff) : SEEN_MARK + lineOf(list);
     this.#out.put(encoded(line));
-    this.#endLine(space);
+    this.#endLine(keyspace);
   }
 
   /** Ends the first write of a new file. */
@@ -161,8 +161,8 @@ export class LogWriter {
     return this.#version === 1 ? '' : `${VERSION_WORD} ${this.#version}\n`;
   }
 
-  #endLine(space: Space): void {
-    if (isExpiring(space)) this.#version = 2;
+  #endLine(keyspace: Keyspace): void {
+    if (isExpiring(keyspace)) this.#version = 2;
     this.#out.byte(LINE_FEED);
   }
 
@@ -180,10 +180,11 @@ export class LogReader {
   readonly #label: string;
   /** Line numbers of the first few unreadable lines. */
   readonly damaged: number[] = [];
-  /** The `#cutoff` lines of earlier releases, by space. Final after `end`. */
-  readonly cutoffs: Map<Space, { readonly forgotten: number; readonly sure: number }> = new Map();
+  /** The `#cutoff` lines of earlier releases, by keyspace. Final after `end`. */
+  readonly cutoffs: Map<Keyspace, { readonly forgotten: number; readonly sure: number }> =
+    new Map();
   readonly #memory = new ForgottenDeletes();
-  readonly #records = new Map<Space, number>();
+  readonly #records = new Map<Keyspace, number>();
   #lines = 0;
   #entries = 0;
   #hasVersion = false;
@@ -266,7 +267,8 @@ export class LogReader {
     const list = checksumOf(rest) === word ? parseList(rest) : [];
     const entry = parseEntry(list);
     if (entry !== null) this.#entries += 1;
-    else if (isRecord(list)) this.#records.set(spaceOf(list[0], 'network', list[2] === 0), list[1]);
+    else if (isRecord(list))
+      this.#records.set(keyspaceOf(list[0], 'network', list[2] === 0), list[1]);
     else this.#unreadable = this.#lines;
     return entry;
   }
@@ -274,18 +276,18 @@ export class LogReader {
   /**
    * Finishes reading.
    *
-   * @returns its records, by space
+   * @returns its records, by keyspace
    * @throws SyntaxError if this is not a tables file, or it lacks this cluster's label
    */
-  end(): ReadonlyMap<Space, number> {
+  end(): ReadonlyMap<Keyspace, number> {
     if (this.isZeros) return new Map();
     const first = this.damaged[0] ?? this.#unreadable;
     if (!this.#isRecognised && first !== null) throw wrongFormat(first);
     if (!this.isCutShort) this.#countDamage();
     if (this.#hasVersion && !this.#hasLabel) this.#checkLabel('', 'it');
     if (this.damaged.length === 0) return this.#records;
-    for (const [space, { forgotten }] of this.cutoffs)
-      this.cutoffs.set(space, { forgotten, sure: 0 });
+    for (const [keyspace, { forgotten }] of this.cutoffs)
+      this.cutoffs.set(keyspace, { forgotten, sure: 0 });
     return new Map();
   }
 
@@ -297,10 +299,10 @@ export class LogReader {
    */
   memory(ripeTime: number): TableMemory[] {
     const records = [...this.end()];
-    for (const [space, { forgotten, sure }] of this.cutoffs)
-      records.push([space, Math.min(forgotten, sure, ripeTime)]);
-    for (const [space, record] of records)
-      if (record > 0) this.#memory.forget({ space, table: ALL_TABLES }, record);
+    for (const [keyspace, { forgotten, sure }] of this.cutoffs)
+      records.push([keyspace, Math.min(forgotten, sure, ripeTime)]);
+    for (const [keyspace, record] of records)
+      if (record > 0) this.#memory.forget({ keyspace, table: ALL_TABLES }, record);
     const tables = this.#memory.list();
     return this.damaged.length === 0 ? tables : tables.map((table) => ({ ...table, seen: [] }));
   }
@@ -315,15 +317,15 @@ export class LogReader {
     const isNamed =
       typeof network === 'string' && typeof table === 'string' && isValidName('table', table);
     if (isNamed && isTime(cutoff) && isTime(date) && seen !== null) {
-      const space = spaceOf(network, 'network', last !== undefined);
-      this.#memory.adopt([{ space, table, cutoff, seen, date }]);
+      const keyspace = keyspaceOf(network, 'network', last !== undefined);
+      this.#memory.adopt([{ keyspace, table, cutoff, seen, date }]);
     } else this.#unreadable = this.#lines;
   }
 
   #readCutoff(line: string): void {
     const [network, forgotten, sure, mark] = checkedList(line);
     if (typeof network === 'string' && isTime(forgotten) && isTime(sure))
-      this.cutoffs.set(spaceOf(network, 'network', mark === 0), { forgotten, sure });
+      this.cutoffs.set(keyspaceOf(network, 'network', mark === 0), { forgotten, sure });
     else this.#unreadable = this.#lines;
   }
 
@@ -373,7 +375,7 @@ export function roleOf(written: string): LineRole {
   const list = parseList(text);
   const entry = mark === '' ? parseEntry(list) : null;
   if (entry !== null) return { kind: 'entry', entry };
-  // The length tells the lists of a network's two lasting spaces apart.
+  // The length tells the lists of a network's two lasting keyspaces apart.
   return { kind: 'note', subject: JSON.stringify([mark, list[0], list.length]) };
 }
 
@@ -421,7 +423,7 @@ function parseEntry(list: readonly unknown[]): SavedEntry | null {
   const outlasts = expires && isTime(later) ? { outlasts: later } : null;
   const extras = { ...blindness, ...outlasts, ...(isTime(serial) && { serial }) };
   return {
-    address: { space: spaceOf(network, 'network', expires), table, key },
+    address: { keyspace: keyspaceOf(network, 'network', expires), table, key },
     version: { time, owner, isDeleted: shown === null, value, ...extras },
   };
 }
@@ -483,7 +485,7 @@ const MAX_FOREIGN_LENGTH = 8 * 2 ** 20;
 const MAX_FOREIGN_LINES = 100_000;
 /** Fits the longest label with all of its characters escaped. */
 const MAX_LABEL_LENGTH = 2_048;
-const SPACE = 0x20;
+const KEYSPACE = 0x20;
 const LINE_FEED = 0x0a;
 const encoder = new TextEncoder();
 /** Saves an allocation for each line. */

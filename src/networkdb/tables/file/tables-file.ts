@@ -234,9 +234,9 @@ export class TablesFile {
   }
 
   #note(entry: StoredEntry): void {
-    if (!isLasting(entry.space)) return;
+    if (!isLasting(entry.keyspace)) return;
     const { maxEntries, maxTombstones } = this.#state.options.limits;
-    this.#sharing.changed(networkOf(entry.space));
+    this.#sharing.changed(networkOf(entry.keyspace));
     // Only the holder of the lock collects changes, and no more of them than a rewrite would write.
     if (this.#obstacle === 'locked' || this.#contents.changeCount > maxEntries + maxTombstones)
       this.#isIncomplete = true;
@@ -254,7 +254,7 @@ export class TablesFile {
   }
 
   #count(entry: StoredEntry, change: 1 | -1): void {
-    if (!isLasting(entry.space)) return;
+    if (!isLasting(entry.keyspace)) return;
     this.#compaction.count(entry, change);
     if (change > 0 || !entry.isLive) return;
     this.#room.mayHaveSpareLines();

@@ -116,7 +116,7 @@ export class Presence<T> {
     } catch (error) {
       const place = {
         kind: 'topic',
-        network: networkOf(entry.space),
+        network: networkOf(entry.keyspace),
         name: entry.table.slice(TABLE_PREFIX.length),
       } as const;
       this.#state.failures.unreadable(place, entry.owner, error as GossipError);

@@ -1,9 +1,9 @@
-import type { KeptBytes, Space } from '../../../codec/index.ts';
+import type { KeptBytes, Keyspace } from '../../../codec/index.ts';
 import { NO_BYTES } from '../../../codec/index.ts';
 import { ExpiringSet, StateError } from '../../../runtime/index.ts';
 import type { Uses } from '../../replica/context.ts';
 import type { StoredEntry } from '../../store/entry.ts';
-import { spaceOf } from '../../store/spaces.ts';
+import { keyspaceOf } from '../../store/spaces.ts';
 import type { Writer } from '../../replication/local-writes/writer.ts';
 import { Roster } from './roster.ts';
 
@@ -47,7 +47,7 @@ export class Topic {
   /** The number of the last change that the table had when the roster was built from it. */
   readonly builtAfter: number;
   readonly #parts: TopicParts;
-  readonly #space: Space;
+  readonly #keyspace: Keyspace;
   readonly #options: TopicOptions;
   /** Ended keys that wait to be deleted. */
   readonly #ended: ExpiringSet<string>;
@@ -56,18 +56,18 @@ export class Topic {
 
   constructor(parts: TopicParts, options: TopicOptions) {
     const { network, table, graceMs } = options;
-    const space = spaceOf(network, 'owner');
-    this.#space = space;
+    const keyspace = keyspaceOf(network, 'owner');
+    this.#keyspace = keyspace;
     const { clock, store } = parts.state;
     this.builtAfter = parts.state.watches.sequence;
     this.#parts = parts;
     this.#options = options;
     this.roster = new Roster(clock, graceMs, () => this.stopIfUnused());
     this.#ended = new ExpiringSet(clock, graceMs, (key) => {
-      if (this.#isWritable) parts.writer.delete({ space, table, key }, 'any', true);
+      if (this.#isWritable) parts.writer.delete({ keyspace, table, key }, 'any', true);
       this.stopIfUnused();
     });
-    const frozen = store.frozen(space, table);
+    const frozen = store.frozen(keyspace, table);
     for (const entry of frozen?.entries.range() ?? []) {
       if (frozen?.wasVisible(entry) === true) this.apply(entry);
     }
@@ -107,7 +107,7 @@ export class Topic {
 
   /** Reads a key's current entry, so reordered or merged changes do not matter. */
   refresh(key: string): void {
-    const entry = this.#parts.state.store.visible(this.#space, this.#options.table, key);
+    const entry = this.#parts.state.store.visible(this.#keyspace, this.#options.table, key);
     if (entry !== undefined) return this.apply(entry);
     const id = idOf(key);
     if (id !== null) this.roster.lost(id, key);
@@ -152,7 +152,7 @@ export class Topic {
   }
 
   #write(key: string, value: Uint8Array): void {
-    this.#parts.writer.set({ space: this.#space, table: this.#options.table, key }, value);
+    this.#parts.writer.set({ keyspace: this.#keyspace, table: this.#options.table, key }, value);
     // The change has reached the roster, unless it is queued behind another.
     if (this.#parts.state.watches.hasBacklog) this.refresh(key);
   }

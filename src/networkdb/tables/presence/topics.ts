@@ -1,7 +1,7 @@
 import { StateError } from '../../../runtime/index.ts';
 import { isCurrent } from '../../store/entry.ts';
 import { checkName } from '../../store/names.ts';
-import { spaceOf } from '../../store/spaces.ts';
+import { keyspaceOf } from '../../store/spaces.ts';
 import type { Notice } from '../../replica/watch/change.ts';
 import type { ChangeSink } from '../../replica/watch/watch.ts';
 import type { TopicParts } from './topic.ts';
@@ -56,9 +56,9 @@ export class Topics implements ChangeSink {
       throw new StateError('ERR_ARGUMENT_INVALID', text, { graceMs: wantedMs });
     }
     this.#remember(table, graceMs);
-    const spaces = [spaceOf(this.#network, 'owner')];
+    const keyspaces = [keyspaceOf(this.#network, 'owner')];
     if (!this.#hasLeft)
-      this.#parts.state.watches.feeds.add(this, { spaces, table: null, prefix: '' });
+      this.#parts.state.watches.feeds.add(this, { keyspaces, table: null, prefix: '' });
     return (action) => {
       this.#assertOpen();
       const topic = this.#inUse.get(table) ?? this.#build(table, graceMs);

@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
-import { asSpace } from '../../../../src/codec/index.ts';
-import type { Space } from '../../../../src/codec/index.ts';
+import { asKeyspace } from '../../../../src/codec/index.ts';
+import type { Keyspace } from '../../../../src/codec/index.ts';
 import {
   MAX_PEER_SYNCS,
   PeerSyncs,
@@ -20,8 +20,8 @@ import { slow } from '../../../support/slow.ts';
  * users rely on, and cases where Go's NetworkDB loses data.
  */
 
-const at = (key: string, network = 'prod'): { space: Space; table: string; key: string } => ({
-  space: asSpace(network),
+const at = (key: string, network = 'prod'): { keyspace: Keyspace; table: string; key: string } => ({
+  keyspace: asKeyspace(network),
   table: 't',
   key,
 });

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
-import { asSpace } from '../../../../src/codec/index.ts';
+import { asKeyspace } from '../../../../src/codec/index.ts';
 import type { CreateChange, Table } from '../../../../src/networkdb/index.ts';
 import { readBytes, toChange } from '../../../../src/networkdb/replica/watch/change.ts';
 import { encodeCapabilities, Network, utf8 } from '../../../../src/networkdb/index.ts';
@@ -82,12 +82,12 @@ test('a joiner gets every lasting entry even if nearly all other members are new
     node.engine.joinNetwork('prod', {
       done: () => {
         joined += 1;
-        const entry = node.engine.state.store.visible(asSpace('prod\0'), 'flags', 'dark');
+        const entry = node.engine.state.store.visible(asKeyspace('prod\0'), 'flags', 'dark');
         const held = entry && (toChange({ kind: 'create', entry }, readBytes) as CreateChange);
         assert.equal(held?.owner, 'admin');
         assert.equal(held.network, 'prod');
         const { store } = node.engine.state;
-        assert.ok(others.every((key) => store.visible(asSpace('prod\0'), 'flags', key)));
+        assert.ok(others.every((key) => store.visible(asKeyspace('prod\0'), 'flags', key)));
       },
     });
   }
@@ -109,7 +109,7 @@ test('a join waits for thousands of lasting entries whose writer has gone', () =
   cluster.join(late);
   let heldAtJoin = 0;
   late.engine.joinNetwork('prod', {
-    done: () => (heldAtJoin = late.engine.state.store.sizeOf([asSpace('prod\0')])),
+    done: () => (heldAtJoin = late.engine.state.store.sizeOf([asKeyspace('prod\0')])),
   });
   cluster.clock.runFor(5_000);
   assert.equal(heldAtJoin, 2_000);

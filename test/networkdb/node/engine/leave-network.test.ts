@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
 import {
-  asSpace,
+  asKeyspace,
   encodeNetworkEvent,
   GOSSIP_TYPE,
   wrapGossip,
@@ -16,7 +16,7 @@ import { slow } from '../../../support/slow.ts';
  * writes or drop its entries immediately. Gossip covers the rest of the cluster and any lost packets.
  */
 
-const ADDRESS = { space: asSpace('prod'), table: 't', key: 'k' };
+const ADDRESS = { keyspace: asKeyspace('prod'), table: 't', key: 'k' };
 
 slow('all members see a leave and drop its entries within 5 ms', () => {
   const cluster = new FakeCluster({ seed: 3 });

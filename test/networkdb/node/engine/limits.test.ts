@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
-import type { Space } from '../../../../src/codec/index.ts';
+import type { Keyspace } from '../../../../src/codec/index.ts';
 import {
-  asSpace,
+  asKeyspace,
   encodeCompoundMessage,
   encodeNetworkEvent,
   encodeTableEvent,
@@ -19,8 +19,8 @@ import { slow } from '../../../support/slow.ts';
 
 /* Table limits and the warnings they cause. */
 
-const at = (key: string, network = 'prod'): { space: Space; table: string; key: string } => ({
-  space: asSpace(network),
+const at = (key: string, network = 'prod'): { keyspace: Keyspace; table: string; key: string } => ({
+  keyspace: asKeyspace(network),
   table: 't',
   key,
 });

@@ -5,7 +5,7 @@ import { test } from 'node:test';
 
 import type { GossipMessage } from '../../../../src/codec/index.ts';
 import {
-  asSpace,
+  asKeyspace,
   compoundParts,
   decodeBulkSync,
   decodeGossip,
@@ -26,7 +26,10 @@ function syncsTo(metadata: Uint8Array): readonly (readonly GossipMessage[])[] {
   const nodes = cluster.startOn('prod', ['a', 'b']);
   const peer = cluster.startGo('peer', Uint8Array.from(metadata));
   for (const { engine, localName } of nodes) {
-    engine.writer.set({ space: asSpace('prod'), table: 't', key: localName }, encode(localName));
+    engine.writer.set(
+      { keyspace: asKeyspace('prod'), table: 't', key: localName },
+      encode(localName),
+    );
   }
   cluster.clock.runFor(2_000);
   cluster.toGo.length = 0;

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
-import { asSpace } from '../../../../src/codec/index.ts';
+import { asKeyspace } from '../../../../src/codec/index.ts';
 import type { ClusterChange, Watch } from '../../../../src/networkdb/index.ts';
 import { json, NODE_TABLE, utf8 } from '../../../../src/networkdb/index.ts';
 import { readBytes } from '../../../../src/networkdb/replica/watch/change.ts';
@@ -138,7 +138,7 @@ test('node events precede the entry changes they cause, and report address chang
   const cluster = new FakeCluster();
   const [a, b] = cluster.startOn('n', ['a', 'b']);
   assert.ok(a && b);
-  a.engine.writer.set({ space: asSpace('n'), table: 't', key: 'k' }, encode('v'));
+  a.engine.writer.set({ keyspace: asKeyspace('n'), table: 't', key: 'k' }, encode('v'));
   cluster.clock.runFor(500);
   const changes: ClusterChange[] = [];
   const watch = b.engine.state.watches.open({}, readBytes);

@@ -3,14 +3,14 @@ import { test } from 'node:test';
 
 import type { Interest } from '../../../../src/networkdb/replica/watch/watch-index.ts';
 import { WatchIndex } from '../../../../src/networkdb/replica/watch/watch-index.ts';
-import { spacesOf } from '../../../../src/networkdb/store/spaces.ts';
+import { keyspacesOf } from '../../../../src/networkdb/store/spaces.ts';
 import { randomBelow, SeededRandom } from '../../../../src/runtime/index.ts';
 
 test('the index finds exactly the watches that a scan finds, as they come and go', () => {
   const random = new SeededRandom(1);
   const pick = <T>(items: readonly T[]): T => items[randomBelow(random, items.length)] as T;
   const texts = ['', 'a', 'ab', 'abc', 'b', 'a/', '😀', '😀b'];
-  const spaces = [...spacesOf('m'), ...spacesOf('n')];
+  const keyspaces = [...keyspacesOf('m'), ...keyspacesOf('n')];
   const index = new WatchIndex<number>();
   const open = new Map<number, Interest>();
   for (let step = 0; step < 2_000; step += 1) {
@@ -18,22 +18,22 @@ test('the index finds exactly the watches that a scan finds, as they come and go
     if (open.delete(watch)) index.delete(watch);
     else {
       const interest = {
-        spaces: pick([null, spacesOf('m'), [pick(spaces)]]),
+        keyspaces: pick([null, keyspacesOf('m'), [pick(keyspaces)]]),
         table: pick([null, 's', 't']),
         prefix: pick(texts),
       };
       open.set(watch, interest);
       index.add(watch, interest);
     }
-    const place = { space: pick(spaces), table: pick(['s', 't']), key: pick(texts) };
+    const place = { keyspace: pick(keyspaces), table: pick(['s', 't']), key: pick(texts) };
     const wanting = [...open].filter(
       ([, each]) =>
-        (each.spaces?.includes(place.space) ?? true) &&
+        (each.keyspaces?.includes(place.keyspace) ?? true) &&
         (each.table ?? place.table) === place.table &&
         place.key.startsWith(each.prefix),
     );
     assert.deepEqual(index.find(place).toSorted(), wanting.map(([each]) => each).sort());
   }
   for (const watch of open.keys()) index.delete(watch);
-  assert.deepEqual([index.size, spaces.filter((space) => index.follows(space))], [0, []]);
+  assert.deepEqual([index.size, keyspaces.filter((keyspace) => index.follows(keyspace))], [0, []]);
 });

@@ -1,8 +1,13 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
-import type { Space } from '../../../../src/codec/index.ts';
-import { asSpace, encodeTableEvent, GOSSIP_TYPE, wrapGossip } from '../../../../src/codec/index.ts';
+import type { Keyspace } from '../../../../src/codec/index.ts';
+import {
+  asKeyspace,
+  encodeTableEvent,
+  GOSSIP_TYPE,
+  wrapGossip,
+} from '../../../../src/codec/index.ts';
 import type { Change } from '../../../../src/networkdb/index.ts';
 import { Network, utf8 } from '../../../../src/networkdb/index.ts';
 import type { FakeNode } from '../../../../testkit/peers/fake-membership.ts';
@@ -25,8 +30,8 @@ function withEntries(count: number): { cluster: FakeCluster; a: FakeNode; b: Fak
   return { cluster, a, b };
 }
 
-const at = (i: number): { space: Space; table: string; key: string } => ({
-  space: asSpace('n'),
+const at = (i: number): { keyspace: Keyspace; table: string; key: string } => ({
+  keyspace: asKeyspace('n'),
   table: 't',
   key: `k${String(i).padStart(5, '0')}`,
 });
@@ -155,7 +160,7 @@ test('an entry received while its owner is failed has its own retention, for tha
   lose({ a, b });
   cluster.clock.runFor(30_000);
   const event = { ...at(1), kind: 'create', time: 50, owner: 'a', value: encode('v') } as const;
-  const inner = encodeTableEvent({ ...event, network: event.space, residualReapSeconds: 0 });
+  const inner = encodeTableEvent({ ...event, network: event.keyspace, residualReapSeconds: 0 });
   b.engine.events.onUserMessage(wrapGossip(GOSSIP_TYPE.tableEvent, inner));
   assert.deepEqual([b.engine.stats().hidden, b.tableSize('n', 't')], [1, 0]);
   cluster.clock.runFor(45_000);

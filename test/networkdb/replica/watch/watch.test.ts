@@ -2,8 +2,8 @@ import assert from 'node:assert/strict';
 import { AsyncLocalStorage } from 'node:async_hooks';
 import { test } from 'node:test';
 
-import { asSpace } from '../../../../src/codec/index.ts';
-import type { Space } from '../../../../src/codec/index.ts';
+import { asKeyspace } from '../../../../src/codec/index.ts';
+import type { Keyspace } from '../../../../src/codec/index.ts';
 import type { Change } from '../../../../src/networkdb/index.ts';
 import { json } from '../../../../src/networkdb/index.ts';
 import type { SimNode } from '../../../../src/simulator/index.ts';
@@ -20,7 +20,11 @@ const at = (
   key: string,
   table = 't',
   network = 'prod',
-): { space: Space; table: string; key: string } => ({ space: asSpace(network), table, key });
+): { keyspace: Keyspace; table: string; key: string } => ({
+  keyspace: asKeyspace(network),
+  table,
+  key,
+});
 
 const text = (change: Change): string => {
   switch (change.kind) {

@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
 import { utf8 } from '../../../../src/networkdb/index.ts';
-import { spaceOf } from '../../../../src/networkdb/store/spaces.ts';
+import { keyspaceOf } from '../../../../src/networkdb/store/spaces.ts';
 import { view } from '../../../../testkit/peers/fake-membership.ts';
 import { counted, memberOf, withMembers } from '../spread/outboxes/members.ts';
 import { at, count, receiveWrite, twoMembers } from './two-members.ts';
@@ -55,7 +55,7 @@ test('members go quiet after a restarted member has removed its old entry of an 
 
 test('a tombstone of an expiring table that has a value, as 1.0 sends it, is accepted once', () => {
   const { self } = twoMembers();
-  const network = spaceOf('prod', 'owner', true);
+  const network = keyspaceOf('prod', 'owner', true);
   for (let copy = 0; copy < 3; copy += 1)
     receiveWrite(self, { kind: 'delete', owner: 'peer', network, residualReapSeconds: 600 });
   assert.equal(count(self, 'tables.accepted'), 1);

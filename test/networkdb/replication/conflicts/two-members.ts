@@ -1,10 +1,15 @@
 import type { TableEvent } from '../../../../src/codec/index.ts';
-import { asSpace, encodeTableEvent, GOSSIP_TYPE, wrapGossip } from '../../../../src/codec/index.ts';
+import {
+  asKeyspace,
+  encodeTableEvent,
+  GOSSIP_TYPE,
+  wrapGossip,
+} from '../../../../src/codec/index.ts';
 import type { EntryPlace } from '../../../../src/networkdb/index.ts';
 import type { FakeClusterOptions, FakeNode } from '../../../../testkit/peers/fake-membership.ts';
 import { encode, FakeCluster } from '../../../../testkit/peers/fake-membership.ts';
 
-export const at = (key: string): EntryPlace => ({ space: asSpace('prod'), table: 't', key });
+export const at = (key: string): EntryPlace => ({ keyspace: asKeyspace('prod'), table: 't', key });
 
 export const count = (node: FakeNode, name: string): number =>
   node.engine.stats().counters[name] ?? 0;

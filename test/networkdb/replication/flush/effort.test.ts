@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
-import { asSpace } from '../../../../src/codec/index.ts';
+import { asKeyspace } from '../../../../src/codec/index.ts';
 import { Poll } from '../../../../src/networkdb/older/index.ts';
 import type { Task } from '../../../../src/networkdb/replication/flush/confirmations.ts';
 import { flush } from '../../../../src/networkdb/replication/flush/flush.ts';
@@ -24,7 +24,7 @@ function pair(options: FakeClusterOptions = {}) {
   const [a, b] = cluster.startOn('prod', ['a', 'b']);
   assert.ok(a && b);
   const write = (table = 't', value = 'value'): unknown =>
-    a.engine.writer.set({ space: asSpace('prod'), table, key: 'key' }, encode(value));
+    a.engine.writer.set({ keyspace: asKeyspace('prod'), table, key: 'key' }, encode(value));
   write();
   /** Runs a confirmation on `a` for a while, and returns its verdict on `b`. */
   const confirm = (task: Partial<Task> = {}, forMs = 500): string | undefined => {

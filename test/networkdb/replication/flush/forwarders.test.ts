@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
-import { asSpace } from '../../../../src/codec/index.ts';
+import { asKeyspace } from '../../../../src/codec/index.ts';
 import { ForwardedWrites } from '../../../../src/networkdb/replication/flush/forwarded-writes.ts';
 import { MAX_KEPT_WRITES } from '../../../../src/networkdb/replication/flush/write-numbers.ts';
 import { counted, withMembers } from '../spread/outboxes/members.ts';
@@ -56,7 +56,7 @@ test('among 34 members, a flush needs no audit, and a write reaches each member 
 
 test('forwarded writes are offered until the member has confirmed them, and their list is bounded', () => {
   const writes = new ForwardedWrites();
-  const place = { space: asSpace('prod'), table: 't', key: 'k' };
+  const place = { keyspace: asKeyspace('prod'), table: 't', key: 'k' };
   for (let at = 0; at < MAX_KEPT_WRITES; at += 1) assert.ok(writes.add(place));
   assert.equal(writes.add(place), false);
   const results: boolean[] = [];

@@ -1,11 +1,11 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
-import { isLasting, spacesOf } from '../../../../src/networkdb/store/spaces.ts';
+import { isLasting, keyspacesOf } from '../../../../src/networkdb/store/spaces.ts';
 import type { FakeNode } from '../../../../testkit/peers/fake-membership.ts';
 import { FakeCluster } from '../../../../testkit/peers/fake-membership.ts';
 
-const PLACE = { space: spacesOf('prod').find(isLasting)!, table: 't', key: 'key' };
+const PLACE = { keyspace: keyspacesOf('prod').find(isLasting)!, table: 't', key: 'key' };
 
 /** Hands over an entry that has just come from a writer that is gone. @returns the stayer's verdict after half a second */
 function handOver(cluster: FakeCluster, { engine }: FakeNode): string | undefined {

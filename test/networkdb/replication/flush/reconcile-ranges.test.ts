@@ -6,13 +6,13 @@ import { WRITES_KIND } from '../../../../src/codec/index.ts';
 import { checkRanges } from '../../../../src/networkdb/replication/flush/reconcile-ranges.ts';
 import { Audit } from '../../../../src/networkdb/replication/flush/reconcile.ts';
 import type { StoredEntry } from '../../../../src/networkdb/store/entry.ts';
-import { NEVER, spaceOf } from '../../../../src/networkdb/store/spaces.ts';
+import { NEVER, keyspaceOf } from '../../../../src/networkdb/store/spaces.ts';
 import { randomBelow, SeededRandom } from '../../../../src/runtime/index.ts';
 import { seedsUpTo } from '../../../support/slow.ts';
 import { BareNode } from '../bare-node.ts';
 import { BareOutboxes } from '../spread/outboxes/bare-outboxes.ts';
 
-const SPACE = spaceOf('prod', 'network');
+const KEYSPACE = keyspaceOf('prod', 'network');
 
 function put(
   { state }: BareNode,
@@ -20,7 +20,7 @@ function put(
   time: number,
   { owner = 'self', isDeleted = false, table = 't' } = {},
 ): StoredEntry {
-  const group = state.store.group(SPACE, owner, 'present');
+  const group = state.store.group(KEYSPACE, owner, 'present');
   return state.store.put(
     group,
     { table, key: `${key}` },
@@ -107,7 +107,7 @@ test('an audit lists every entry that the member lacked, also if it is overwritt
     const pair = new Pair(10_000, (key) => `owner-${key % 2}`);
     const { store } = pair.member.state;
     const lacked = [...new Set(Array.from({ length: 60 }, () => 1 + randomBelow(random, 10_000)))];
-    for (const key of lacked) store.remove(store.get(SPACE, 't', `${key}`) as StoredEntry);
+    for (const key of lacked) store.remove(store.get(KEYSPACE, 't', `${key}`) as StoredEntry);
     let time = 10_000;
     pair.onRanges = () => {
       for (const key of lacked) if (randomBelow(random, 3) === 0) put(pair.node, key, (time += 1));

@@ -6,19 +6,19 @@ import { WRITES_KIND } from '../../../../src/codec/index.ts';
 import { FEATURE, LOCAL_FEATURES } from '../../../../src/networkdb/older/capabilities.ts';
 import type { Audited } from '../../../../src/networkdb/replication/flush/reconcile.ts';
 import { Audit } from '../../../../src/networkdb/replication/flush/reconcile.ts';
-import { spaceOf } from '../../../../src/networkdb/store/spaces.ts';
+import { keyspaceOf } from '../../../../src/networkdb/store/spaces.ts';
 import { BareOutboxes } from '../spread/outboxes/bare-outboxes.ts';
 import type { Carried } from '../spread/outboxes/scripted-links.ts';
 
-const OWNED = spaceOf('prod', 'owner');
+const OWNED = keyspaceOf('prod', 'owner');
 
 function store(
   node: BareOutboxes,
   key: string,
-  { value = 'v', owner = 'self', space = OWNED } = {},
+  { value = 'v', owner = 'self', keyspace = OWNED } = {},
 ): void {
   node.state.replica.write(
-    { space, table: 't', key },
+    { keyspace, table: 't', key },
     { time: 1, owner, isDeleted: false, value },
     0,
     'remote',
@@ -86,7 +86,7 @@ test('a member that refuses an entry, is leaving or loses its link takes no hand
     [null, 'unknown'],
   ] as const) {
     const node = new BareOutboxes();
-    store(node, 'k', { space: spaceOf('prod', 'network') });
+    store(node, 'k', { keyspace: keyspaceOf('prod', 'network') });
     node.links.receiptFor = (item) => (item.kind === WRITES_KIND.direct ? receipt : lacksAll(item));
     const verdicts = audit(node, { isHandOver: true });
     node.run(100);
@@ -109,7 +109,7 @@ test('large entries go in several items, at a pace that the user has set', () =>
 test('an audit of the lasting entries neither sums nor offers the owned ones', () => {
   const node = new BareOutboxes();
   node.links.receiptFor = lacksAll;
-  store(node, 'lasting', { space: spaceOf('prod', 'network') });
+  store(node, 'lasting', { keyspace: keyspaceOf('prod', 'network') });
   audit(node, { isHandOver: true });
   store(node, 'owned');
   audit(node, { isHandOver: true });

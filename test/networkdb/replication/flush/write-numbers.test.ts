@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
-import { asSpace, NO_BYTES } from '../../../../src/codec/index.ts';
+import { asKeyspace, NO_BYTES } from '../../../../src/codec/index.ts';
 import { writeOf } from '../../../../src/networkdb/replica/write.ts';
 import {
   MAX_KEPT_WRITES,
@@ -10,7 +10,7 @@ import {
 
 test('a node that never flushes keeps a bounded number of writes, and nothing of a closed network', () => {
   const numbers = new WriteNumbers();
-  const place = { space: asSpace('prod'), table: 't', key: 'k' };
+  const place = { keyspace: asKeyspace('prod'), table: 't', key: 'k' };
   for (let at = 0; at < MAX_KEPT_WRITES + 3; at += 1)
     numbers.keep(writeOf(place, NO_BYTES, 0, numbers.next('prod')));
   const kept = numbers.takeKept('prod').map(({ number }) => number);

@@ -3,7 +3,7 @@ import { test } from 'node:test';
 
 import type { NetworkEvent, NodeEvent, TableEvent } from '../../../../src/codec/index.ts';
 import {
-  asSpace,
+  asKeyspace,
   compoundParts,
   decodeBulkSync,
   decodeGossip,
@@ -339,7 +339,7 @@ test('a hidden key can be created again, but not updated or deleted', () => {
   const { self } = bench();
   receive(self, tableEvent({ time: 10 }));
   gone(self, 'peer');
-  const at = { space: asSpace('prod'), table: 't', key: 'k' };
+  const at = { keyspace: asKeyspace('prod'), table: 't', key: 'k' };
   assert.throws(
     () => {
       self.engine.writer.update(at, encode('x'));
@@ -481,10 +481,13 @@ test('a push/pull may carry an attachment before its node is known', () => {
 
 test('wrong events in the name of the local node are corrected', () => {
   const { self } = bench();
-  self.engine.writer.create({ space: asSpace('prod'), table: 't', key: 'mine' }, encode('now'));
+  self.engine.writer.create(
+    { keyspace: asKeyspace('prod'), table: 't', key: 'mine' },
+    encode('now'),
+  );
   receive(self, tableEvent({ owner: 'self', key: 'mine', time: 70 }));
   assert.equal(view(self)['mine'], 'now');
-  assert.equal(self.get({ space: asSpace('prod'), table: 't', key: 'mine' })?.time, 71);
+  assert.equal(self.get({ keyspace: asKeyspace('prod'), table: 't', key: 'mine' })?.time, 71);
   receive(self, tableEvent({ owner: 'self', key: 'ghost', time: 80 }));
   assert.equal(self.engine.stats().tombstones, 1);
   assert.equal(self.engine.stats().clocks.table, 81);
@@ -535,7 +538,7 @@ test('two wrong local entries in one sync are corrected separately', () => {
 
 test('synced values survive reuse of the message buffer and updates of adjacent entries', () => {
   const { cluster, self } = bench();
-  const at = (i: number) => ({ space: asSpace('prod'), table: 't', key: `k${i}` });
+  const at = (i: number) => ({ keyspace: asKeyspace('prod'), table: 't', key: `k${i}` });
   const valueOf = (i: number) => Uint8Array.from({ length: 4 * i }, (_, k) => i + k);
   const COUNT = 80;
   const events = Array.from({ length: COUNT }, (_, i) =>

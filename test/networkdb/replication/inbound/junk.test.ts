@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
 import {
-  asSpace,
+  asKeyspace,
   encodeBulkSync,
   encodeCompoundMessage,
   encodeNetworkEvent,
@@ -66,7 +66,7 @@ test('20,000 corrupt messages throw nothing and the node keeps working', () => {
   const cluster = new FakeCluster({ seed });
   const [a, b] = cluster.startOn('prod', ['a', 'b']);
   assert.ok(a && b);
-  a.engine.writer.create({ space: asSpace('prod'), table: 't', key: 'own' }, encode('v'));
+  a.engine.writer.create({ keyspace: asKeyspace('prod'), table: 't', key: 'own' }, encode('v'));
   const originals = samples();
   for (let i = 0; i < 20_000; i += 1) {
     const original = originals[randomBelow(random, originals.length)] as Uint8Array;
@@ -86,8 +86,8 @@ test('20,000 corrupt messages throw nothing and the node keeps working', () => {
     assert.ok((counters[`tables.dropped.${reason}`] ?? 0) > 0, reason);
   }
   assert.ok(earlyEvents <= 1_000 && queued.cluster < 100_000);
-  a.engine.writer.set({ space: asSpace('prod'), table: 't', key: 'after' }, encode('v'));
-  assert.ok(a.get({ space: asSpace('prod'), table: 't', key: 'after' }) !== undefined);
+  a.engine.writer.set({ keyspace: asKeyspace('prod'), table: 't', key: 'after' }, encode('v'));
+  assert.ok(a.get({ keyspace: asKeyspace('prod'), table: 't', key: 'after' }) !== undefined);
 });
 
 test('writes still replicate after the largest accepted time was witnessed', () => {
@@ -105,7 +105,7 @@ test('writes still replicate after the largest accepted time was witnessed', () 
   a.engine.joinNetwork('prod');
   b.engine.joinNetwork('prod');
   cluster.clock.runFor(1_000);
-  a.engine.writer.create({ space: asSpace('prod'), table: 't', key: 'k' }, encode('v'));
+  a.engine.writer.create({ keyspace: asKeyspace('prod'), table: 't', key: 'k' }, encode('v'));
   cluster.clock.runFor(100);
-  assert.ok(b.get({ space: asSpace('prod'), table: 't', key: 'k' }) !== undefined);
+  assert.ok(b.get({ keyspace: asKeyspace('prod'), table: 't', key: 'k' }) !== undefined);
 });

@@ -16,14 +16,14 @@ import {
 } from '../../../../src/codec/index.ts';
 import { FEATURE } from '../../../../src/networkdb/older/capabilities.ts';
 import { withDeadline } from '../../../../src/networkdb/store/deadlines.ts';
-import { spaceOf } from '../../../../src/networkdb/store/spaces.ts';
+import { keyspaceOf } from '../../../../src/networkdb/store/spaces.ts';
 import { encode, view } from '../../../../testkit/peers/fake-membership.ts';
 import type { Bench } from './bench.ts';
 import { bench, networkEvent, receive, tableEvent, warningCodes, withLimits } from './bench.ts';
 
-const LASTING = spaceOf('prod', 'network');
-const LASTING_EXPIRING = spaceOf('prod', 'network', true);
-const OWNED_EXPIRING = spaceOf('prod', 'owner', true);
+const LASTING = keyspaceOf('prod', 'network');
+const LASTING_EXPIRING = keyspaceOf('prod', 'network', true);
+const OWNED_EXPIRING = keyspaceOf('prod', 'owner', true);
 const DATE = 1_800_000_000_000;
 /** The default of `reapEntryMs`. */
 const RETENTION_MS = 1_800_000;
@@ -82,7 +82,7 @@ test('an entry whose delete found no room is reported as possibly returned', () 
 
 test('a node that has missed a lasting write asks a peer for its memory of deletes', () => {
   const node = start();
-  node.self.engine.state.forgotten.see({ space: LASTING, table: 't' }, 6);
+  node.self.engine.state.forgotten.see({ keyspace: LASTING, table: 't' }, 6);
   receive(node.self, lasting({ time: 10, serial: 7 }));
   assert.ok(!asksForMemory(node));
   receive(node.self, lasting({ time: 12, serial: 9 }));
@@ -167,7 +167,7 @@ test('a peer whose repair brings a replaced value is sent the remnant that has l
 
 test("an owner accepts and relays a peer's touch of its entry", () => {
   const { self } = start();
-  const place = { space: OWNED_EXPIRING, table: 't', key: 'k' };
+  const place = { keyspace: OWNED_EXPIRING, table: 't', key: 'k' };
   self.engine.writer.set(place, endingIn(10_000));
   const time = self.get(place)?.time ?? 0;
   receive(

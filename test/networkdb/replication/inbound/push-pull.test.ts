@@ -3,7 +3,7 @@ import { test } from 'node:test';
 
 import type { AttachmentEntry } from '../../../../src/codec/index.ts';
 import {
-  asSpace,
+  asKeyspace,
   decodeGossip,
   decodeNetworkPushPull,
   encodeNetworkPushPull,
@@ -50,7 +50,7 @@ slow('thousands of attachments are merged in slices, and a join waits for them',
   const [self, seed] = cluster.startAll(['self', 'seed']);
   assert.ok(self !== undefined && seed !== undefined);
   seed.engine.joinNetwork('n3');
-  seed.engine.writer.create({ space: asSpace('n3'), table: 't', key: 'k' }, encode('v'));
+  seed.engine.writer.create({ keyspace: asKeyspace('n3'), table: 't', key: 'k' }, encode('v'));
   const names = [...introduceMany(self, 1_000), 'seed'];
   const entries = names.flatMap((node) =>
     ['n1', 'n2', 'n3'].map((network) => ({ network, time: 5, node, isLeaving: false })),
@@ -66,7 +66,7 @@ slow('thousands of attachments are merged in slices, and a join waits for them',
   assert.ok(self.engine.peers('n3').length < 1_001);
   assert.ok(cluster.clock.runUntil(() => self.engine.peers('n3').length === 1_002, 1_000));
   assert.ok(cluster.clock.runUntil(() => isJoined, 1_000));
-  assert.notEqual(self.get({ space: asSpace('n3'), table: 't', key: 'k' }), undefined);
+  assert.notEqual(self.get({ keyspace: asKeyspace('n3'), table: 't', key: 'k' }), undefined);
   const { slices, largestItems } = self.engine.stats().slices;
   assert.ok(slices >= 3_003 / 128 && largestItems <= 128, `${slices} of ${largestItems}`);
   assert.equal(told(self).length, 3_004);

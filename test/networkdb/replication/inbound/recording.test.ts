@@ -3,7 +3,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
-import { asSpace } from '../../../../src/codec/index.ts';
+import { asKeyspace } from '../../../../src/codec/index.ts';
 import type { Network, Table } from '../../../../src/networkdb/index.ts';
 import { utf8 } from '../../../../src/networkdb/index.ts';
 import type { ClusterNode } from '../../../../testkit/cluster.ts';
@@ -100,7 +100,7 @@ test('each write beats those its writer has seen, even if wall clocks are years 
   };
   const cluster = new FakeCluster({ dateOf: (name) => dates[name] ?? 0 });
   const nodes = cluster.startOn('prod', Object.keys(dates));
-  const at = { space: asSpace('prod'), table: 't', key: 'k' };
+  const at = { keyspace: asKeyspace('prod'), table: 't', key: 'k' };
   for (let round = 0; round < 2; round += 1) {
     for (const writer of nodes) {
       writer.engine.writer.set(at, encode(`${round} of ${writer.localName}`));

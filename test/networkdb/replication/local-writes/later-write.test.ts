@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
-import { asSpace } from '../../../../src/codec/index.ts';
+import { asKeyspace } from '../../../../src/codec/index.ts';
 import type { NetworkDB, Table, Warning } from '../../../../src/index.ts';
 import { utf8 } from '../../../../src/index.ts';
 import { reportIfBlind } from '../../../../src/networkdb/replication/conflicts/blind-writes.ts';
@@ -167,7 +167,7 @@ test('a blind write that replaces its own forerunner raises no warning', () => {
   const report = (loserTime: number): void => {
     const write = { owner: 'lone', isDeleted: false, seenBefore: 1 };
     const winner = { ...write, value: 'on', time: 30, blindSince: 20 };
-    const place = { space: asSpace('prod'), table: 'flags', key: 'checkout' };
+    const place = { keyspace: asKeyspace('prod'), table: 'flags', key: 'checkout' };
     reportIfBlind(state as never, place, winner, { ...write, value: 'off', time: loserTime });
   };
   report(20);

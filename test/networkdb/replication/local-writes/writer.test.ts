@@ -5,22 +5,22 @@ import { test } from 'node:test';
 import { DEFAULT_TABLES_OPTIONS } from '../../../../src/networkdb/index.ts';
 import { withDeadline } from '../../../../src/networkdb/store/deadlines.ts';
 import type { EntryPlace, StoredEntry } from '../../../../src/networkdb/store/entry.ts';
-import { spaceOf } from '../../../../src/networkdb/store/spaces.ts';
+import { keyspaceOf } from '../../../../src/networkdb/store/spaces.ts';
 import { BareRouter, LARGE, placeOf } from '../spread/bare-router.ts';
 
 const OWNED = placeOf('k');
-const LASTING = { ...OWNED, space: spaceOf('prod', 'network') };
-const EXPIRING = { ...OWNED, space: spaceOf('prod', 'network', true) };
+const LASTING = { ...OWNED, keyspace: keyspaceOf('prod', 'network') };
+const EXPIRING = { ...OWNED, keyspace: keyspaceOf('prod', 'network', true) };
 const VALUE = Uint8Array.of(1);
 
 const heldAt = (
   { state }: BareRouter,
-  { space, table, key }: EntryPlace,
-): StoredEntry | undefined => state.store.get(space, table, key);
+  { keyspace, table, key }: EntryPlace,
+): StoredEntry | undefined => state.store.get(keyspace, table, key);
 
 test('a node that has left its cluster or is not on the network refuses writes', () => {
   const { writer, state } = new BareRouter();
-  const elsewhere = { ...OWNED, space: spaceOf('other', 'owner') };
+  const elsewhere = { ...OWNED, keyspace: keyspaceOf('other', 'owner') };
   assert.throws(() => writer.set(elsewhere, VALUE), { code: 'ERR_NETWORK_NOT_JOINED' });
   state.life.beginLeave();
   assert.throws(() => writer.set(OWNED, VALUE), { code: 'ERR_LEFT' });

@@ -2,16 +2,21 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
-import { asSpace, BulkSyncWriter, decodeGossip, GOSSIP_TYPE } from '../../../../src/codec/index.ts';
+import {
+  asKeyspace,
+  BulkSyncWriter,
+  decodeGossip,
+  GOSSIP_TYPE,
+} from '../../../../src/codec/index.ts';
 import { comparisonBytes } from '../../../../src/networkdb/replication/repair/client.ts';
-import { rangeTo, WHOLE_SPACE } from '../../../../src/networkdb/replication/repair/ranges.ts';
+import { rangeTo, WHOLE_KEYSPACE } from '../../../../src/networkdb/replication/repair/ranges.ts';
 import { SyncWalk } from '../../../../src/networkdb/replication/sync/sync-content.ts';
 import { select, summaryFor } from '../../../../src/networkdb/replication/sync/sync-selection.ts';
 import type { FakeClusterOptions, FakeNode } from '../../../../testkit/peers/fake-membership.ts';
 import { encode, FakeCluster, view } from '../../../../testkit/peers/fake-membership.ts';
 import { slow } from '../../../support/slow.ts';
 
-const at = (key: string) => ({ space: asSpace('prod'), table: 't', key });
+const at = (key: string) => ({ keyspace: asKeyspace('prod'), table: 't', key });
 
 /** Starts members without probes, so that each test decides who hears which sum. */
 function scene(count: number, options: FakeClusterOptions = {}) {
@@ -207,8 +212,8 @@ test('copies of a request that is still being compared take no further slots', (
   const [a, b] = nodes;
   for (let i = 0; i < 1_000; i += 1) store([a], `k${i}`);
   settle();
-  const spaces = [{ name: asSpace('prod'), ranges: [rangeTo(WHOLE_SPACE.upTo, 'ids')] }];
-  const request = comparisonBytes(b.engine.state, { number: 99, settled: 1, spaces });
+  const keyspaces = [{ name: asKeyspace('prod'), ranges: [rangeTo(WHOLE_KEYSPACE.upTo, 'ids')] }];
+  const request = comparisonBytes(b.engine.state, { number: 99, settled: 1, keyspaces });
   for (let i = 0; i < 10; i += 1) a.engine.inbound.message(request, b.address);
   assert.deepEqual([a.engine.state.slices.length, total('refused')], [1, 0]);
   cluster.clock.runFor(100);
@@ -222,12 +227,12 @@ test('the entries of a repair do not end the join of another network', () => {
   cluster.packet = () => undefined;
   cluster.partition([b.localName]);
   b.engine.joinNetwork('second');
-  b.engine.writer.set({ ...at('k'), space: asSpace('second') }, encode('x'));
+  b.engine.writer.set({ ...at('k'), keyspace: asKeyspace('second') }, encode('x'));
   cluster.clock.runFor(100);
   cluster.heal();
   b.engine.state.tableClock.witness(10_000);
   store([b], 'missed');
-  const missed = b.engine.state.store.get(asSpace('prod'), 't', 'missed');
+  const missed = b.engine.state.store.get(asKeyspace('prod'), 't', 'missed');
   assert.ok(missed !== undefined);
   b.engine.comparison.server.send(a.localName, [missed]);
   const seen: unknown[] = [];

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
-import { asSpace } from '../../../../src/codec/index.ts';
+import { asKeyspace } from '../../../../src/codec/index.ts';
 import type { Converged } from '../../../../src/networkdb/index.ts';
 import {
   DEFAULT_TABLES_OPTIONS,
@@ -14,7 +14,7 @@ import type { FakeNode } from '../../../../testkit/peers/fake-membership.ts';
 import { encode, FakeCluster, FIRST_FEATURES } from '../../../../testkit/peers/fake-membership.ts';
 import { slow } from '../../../support/slow.ts';
 
-const at = (key: string) => ({ space: asSpace('prod'), table: 't', key });
+const at = (key: string) => ({ keyspace: asKeyspace('prod'), table: 't', key });
 
 function listen({ engine }: FakeNode): Converged[] {
   const events: Converged[] = [];

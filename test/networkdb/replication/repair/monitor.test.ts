@@ -26,7 +26,7 @@ test('a large network does not keep a small one from being asked', () => {
   node.join('small');
   node.attach('m0', 'small');
   listen(node);
-  assert.ok(node.comparisons(750).some(({ spaces }) => spaces[0]?.name === 'small'));
+  assert.ok(node.comparisons(750).some(({ keyspaces }) => keyspaces[0]?.name === 'small'));
 });
 
 test('a monitor that was stopped keeps no timer, and tells its next listener of the same state again', () => {

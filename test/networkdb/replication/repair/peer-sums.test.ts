@@ -3,9 +3,9 @@ import { test } from 'node:test';
 
 import {
   comparedNetworks,
-  comparedSpaces,
+  comparedKeyspaces,
 } from '../../../../src/networkdb/replication/sync/peers.ts';
-import { spacesOf } from '../../../../src/networkdb/store/spaces.ts';
+import { keyspacesOf } from '../../../../src/networkdb/store/spaces.ts';
 import type { Sum } from '../../../../src/networkdb/store/sums.ts';
 import { addSum, noSum } from '../../../../src/networkdb/store/sums.ts';
 import { randomBelow, SeededRandom } from '../../../../src/runtime/index.ts';
@@ -15,7 +15,7 @@ import { names, OLD, ScriptedNode } from '../sync/scripted-node.ts';
 function recounted({ state }: ScriptedNode, peer: string): Sum | null {
   if (comparedNetworks(state, peer).length === 0) return null;
   const sum = noSum();
-  for (const space of comparedSpaces(state, peer)) addSum(sum, state.store.sumOf(space));
+  for (const keyspace of comparedKeyspaces(state, peer)) addSum(sum, state.store.sumOf(keyspace));
   return sum;
 }
 
@@ -26,9 +26,9 @@ test('the running checksum for each peer equals a recount, whatever has changed'
   const node = new ScriptedNode();
   const { attachments, networkClock, replica, store } = node.state;
   for (const peer of peers) node.list(peer, peer === 'old' ? OLD : {});
-  const ownedSpace = (network: string) => spacesOf(network)[0] ?? assert.fail();
+  const ownedKeyspace = (network: string) => keyspacesOf(network)[0] ?? assert.fail();
   const anyEntry = (network: string) =>
-    store.get(pick(spacesOf(network).slice(0, 2)), 't', pick(names(4)));
+    store.get(pick(keyspacesOf(network).slice(0, 2)), 't', pick(names(4)));
   const changes: readonly ((network: string, peer: string) => void)[] = [
     (network) => {
       if (attachments.joined(network) !== undefined) return;
@@ -51,10 +51,10 @@ test('the running checksum for each peer equals a recount, whatever has changed'
     },
     (_, peer) => replica.show(peer),
     (network, owner) => {
-      const space = pick(spacesOf(network).slice(0, 2));
+      const keyspace = pick(keyspacesOf(network).slice(0, 2));
       const version = { owner, time: node.state.tableClock.increment(), value: 'x' };
-      const isDeleted = space === ownedSpace(network) && randomBelow(random, 2) === 0;
-      const group = store.group(space, owner, 'present');
+      const isDeleted = keyspace === ownedKeyspace(network) && randomBelow(random, 2) === 0;
+      const group = store.group(keyspace, owner, 'present');
       store.put(group, { table: 't', key: pick(names(4)) }, { ...version, isDeleted }, 1e9);
     },
     (network) => {
@@ -63,7 +63,7 @@ test('the running checksum for each peer equals a recount, whatever has changed'
     },
     (network) => {
       for (const key of names(4)) {
-        const entry = store.get(ownedSpace(network), 't', key);
+        const entry = store.get(ownedKeyspace(network), 't', key);
         if (entry !== undefined) store.uncount(entry);
       }
     },
@@ -87,13 +87,13 @@ test('a probe reads only the networks that have changed since the last one', (t)
   for (const network of names(100)) {
     node.join(network);
     node.attach('a', network);
-    node.put('key', { space: spacesOf(network)[0] ?? assert.fail() });
+    node.put('key', { keyspace: keyspacesOf(network)[0] ?? assert.fail() });
   }
   const before = node.comparison.sumFor('a');
   const { mock } = t.mock.method(node.state.store, 'sumOf');
   node.comparison.heardSum('a', before);
   assert.equal(mock.callCount(), 0);
-  node.put('other', { space: spacesOf('m7')[0] ?? assert.fail() });
+  node.put('other', { keyspace: keyspacesOf('m7')[0] ?? assert.fail() });
   assert.notDeepEqual(node.comparison.sumFor('a'), before);
   assert.equal(mock.callCount(), 1);
 });

@@ -3,12 +3,12 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
 import type { ComparedRange } from '../../../../src/codec/index.ts';
-import { rangeTo, WHOLE_SPACE } from '../../../../src/networkdb/replication/repair/ranges.ts';
+import { rangeTo, WHOLE_KEYSPACE } from '../../../../src/networkdb/replication/repair/ranges.ts';
 import { Repair } from '../../../../src/networkdb/replication/repair/comparison.ts';
 import type { SentComparison } from '../sync/scripted-node.ts';
 import { nodeWith, only, OWNED } from '../sync/scripted-node.ts';
 
-const differing = (count: number, end = WHOLE_SPACE.upTo): ComparedRange => ({
+const differing = (count: number, end = WHOLE_KEYSPACE.upTo): ComparedRange => ({
   ...rangeTo(end, 'differs'),
   count,
 });
@@ -31,13 +31,14 @@ function scene(entries = 0) {
   repair.start();
   /** Answers a request. @returns the next requests */
   const answer = (request: SentComparison, ranges: readonly ComparedRange[]): SentComparison[] => {
-    node.answerComparison(request, { spaces: [{ name: OWNED, ranges }] });
+    node.answerComparison(request, { keyspaces: [{ name: OWNED, ranges }] });
     return node.comparisons();
   };
   return { node, repair, ends, answer, first: only(node.comparisons()) };
 }
 
-const kindsOf = ({ spaces }: SentComparison): string[] => only(spaces).ranges.map((it) => it.kind);
+const kindsOf = ({ keyspaces }: SentComparison): string[] =>
+  only(keyspaces).ranges.map((it) => it.kind);
 
 test('a request is repeated every 200 ms, and given up after 2 s', () => {
   const { node, ends } = scene();
@@ -67,7 +68,7 @@ test('a repair that is ended while it reads a long answer sends nothing more', (
   const { node, repair, ends, first } = scene();
   const at = (time: number) => ({ owner: 'a', time, hash: 0 });
   const ranges = Array.from({ length: 100 }, (_, time) => differing(1, at(time + 1)));
-  node.answerComparison(first, { spaces: [{ name: OWNED, ranges }] });
+  node.answerComparison(first, { keyspaces: [{ name: OWNED, ranges }] });
   repair.finish();
   assert.deepEqual([node.comparisons(5_000), ends], [[], [0]]);
 });
@@ -86,7 +87,7 @@ test('a peer that says again and again that a range differs gets twelve requests
   assert.deepEqual([count, ends, repair.hasDiffered], [12, [0], true]);
 });
 
-test('in a large space, only the parts in which the peer has as many entries are listed', () => {
+test('in a large keyspace, only the parts in which the peer has as many entries are listed', () => {
   for (const [count, kinds] of [
     [9, [['same', 'ids', 'same']]],
     [0, []],
@@ -94,7 +95,7 @@ test('in a large space, only the parts in which the peer has as many entries are
     const { repair, answer, first } = scene(600);
     const second = only(answer(first, [differing(700)]));
     assert.deepEqual(new Set(kindsOf(second)), new Set(['sum']));
-    const [part] = only(second.spaces).ranges;
+    const [part] = only(second.keyspaces).ranges;
     const end = { owner: 'self', time: Number(part?.time) + 5, hash: 0 };
     const ranges = [
       differing(0, { ...end, time: end.time - 5 }),

@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
 import {
-  asSpace,
+  asKeyspace,
   decodeGossip,
   encodeComparison,
   encodeTableEvent,
@@ -20,7 +20,7 @@ import {
 } from '../../../../testkit/peers/fake-membership.ts';
 import { slow } from '../../../support/slow.ts';
 
-const at = (key: string) => ({ space: asSpace('prod'), table: 't', key });
+const at = (key: string) => ({ keyspace: asKeyspace('prod'), table: 't', key });
 
 /** A link would deliver what these tests make a member miss. */
 const NO_LINKS = { links: false };
@@ -219,7 +219,7 @@ test('unordered ranges, unknown senders and unsolicited answers change nothing',
     isAnswer: false,
     number: 3,
     settled: 0,
-    spaces: [{ name: asSpace('prod'), ranges: [range, range] }],
+    keyspaces: [{ name: asKeyspace('prod'), ranges: [range, range] }],
   };
   const tell = (told: Parameters<typeof encodeComparison>[0]): void => {
     a.engine.events.onUserMessage(wrapGossip(GOSSIP_TYPE.comparison, encodeComparison(told)));
@@ -227,8 +227,8 @@ test('unordered ranges, unknown senders and unsolicited answers change nothing',
   tell(message);
   assert.equal(a.engine.stats().counters['tables.dropped.malformed'], 1);
   const sent = a.sent.packets + a.sent.streams;
-  tell({ ...message, node: 'nobody', spaces: [] });
-  tell({ ...message, isAnswer: true, spaces: [] });
+  tell({ ...message, node: 'nobody', keyspaces: [] });
+  tell({ ...message, isAnswer: true, keyspaces: [] });
   assert.equal(a.sent.packets + a.sent.streams, sent);
   killAll(nodes);
 });
@@ -268,7 +268,7 @@ slow('a joiner receives one copy of the tables, plus the ranges that the copy la
     const nodes = cluster.startOn('prod', ['a', 'b', 'c', 'd']);
     for (const { engine, localName } of nodes) {
       for (let i = 0; i < 200; i += 1) engine.writer.set(at(`${localName}${i}`), encode('x'));
-      engine.writer.set({ ...at(localName), space: asSpace('prod\0') }, encode('lasting'));
+      engine.writer.set({ ...at(localName), keyspace: asKeyspace('prod\0') }, encode('lasting'));
     }
     cluster.clock.runFor(5_000);
     deaf(cluster, nodes, () => {

@@ -2,15 +2,15 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
-import type { ComparedRange, ComparedSpace } from '../../../../src/codec/index.ts';
+import type { ComparedRange, ComparedKeyspace } from '../../../../src/codec/index.ts';
 import {
   listOf,
   rangeTo,
-  summarizeSpace,
-  WHOLE_SPACE,
+  summarizeKeyspace,
+  WHOLE_KEYSPACE,
 } from '../../../../src/networkdb/replication/repair/ranges.ts';
 import { withDeadline } from '../../../../src/networkdb/store/deadlines.ts';
-import { spaceOf } from '../../../../src/networkdb/store/spaces.ts';
+import { keyspaceOf } from '../../../../src/networkdb/store/spaces.ts';
 import { FEATURE, LOCAL_FEATURES } from '../../../../src/networkdb/older/capabilities.ts';
 import type { ScriptedNode } from '../sync/scripted-node.ts';
 import {
@@ -23,14 +23,16 @@ import {
   peersOf,
 } from '../sync/scripted-node.ts';
 
-const NOTHING = rangeTo(WHOLE_SPACE.upTo, 'ids');
-const OTHER_SUM = { ...rangeTo(WHOLE_SPACE.upTo, 'sum'), hashes: [1, 1] };
+const NOTHING = rangeTo(WHOLE_KEYSPACE.upTo, 'ids');
+const OTHER_SUM = { ...rangeTo(WHOLE_KEYSPACE.upTo, 'sum'), hashes: [1, 1] };
 
-const whole = (range: ComparedRange, name = OWNED): ComparedSpace[] => [{ name, ranges: [range] }];
+const whole = (range: ComparedRange, name = OWNED): ComparedKeyspace[] => [
+  { name, ranges: [range] },
+];
 
 /** A peer asks, in a repair that leaves out no write. */
-function ask(node: ScriptedNode, number: number, spaces = whole(NOTHING), peer = 'a'): void {
-  node.receiveComparison(peer, { number, spaces, settled: Number.MAX_SAFE_INTEGER });
+function ask(node: ScriptedNode, number: number, keyspaces = whole(NOTHING), peer = 'a'): void {
+  node.receiveComparison(peer, { number, keyspaces, settled: Number.MAX_SAFE_INTEGER });
 }
 
 const missingAt = (node: ScriptedNode): number | undefined =>
@@ -71,19 +73,19 @@ test('eight requests are compared at once, and none for a member that has failed
 
 test('a check is told that a network differs if this node is not on it, and a repair is told nothing', () => {
   const node = nodeWith(['a']);
-  const spaces = whole(OTHER_SUM, spaceOf('elsewhere', 'owner'));
-  ask(node, 1, spaces);
-  node.receiveComparison('a', { number: 2, spaces });
-  const { number, spaces: differing } = only(node.comparisons());
+  const keyspaces = whole(OTHER_SUM, keyspaceOf('elsewhere', 'owner'));
+  ask(node, 1, keyspaces);
+  node.receiveComparison('a', { number: 2, keyspaces });
+  const { number, keyspaces: differing } = only(node.comparisons());
   assert.deepEqual([number, differing.length], [2, 1]);
 });
 
 test('a node that is leaving serves repairs, but confirms no check', () => {
   const node = nodeWith(['a']);
   node.state.life.beginLeave();
-  const spaces = [summarizeSpace(node.state.store, OWNED)];
-  ask(node, 1, spaces);
-  node.receiveComparison('a', { number: 2, spaces });
+  const keyspaces = [summarizeKeyspace(node.state.store, OWNED)];
+  ask(node, 1, keyspaces);
+  node.receiveComparison('a', { number: 2, keyspaces });
   assert.equal(only(node.comparisons()).number, 1);
 });
 
@@ -91,56 +93,58 @@ test('an answer marks equal ranges too, so that the range that differs has the r
   const node = nodeWith(['a']);
   const equal = [1, 2].map((time) => rangeTo({ owner: 'a', time, hash: 0 }, 'same'));
   ask(node, 1, [{ name: OWNED, ranges: [...equal, OTHER_SUM] }]);
-  const { ranges } = only(only(node.comparisons()).spaces);
+  const { ranges } = only(only(node.comparisons()).keyspaces);
   assert.deepEqual([ranges.map(({ kind }) => kind), ranges[0]?.time], [['same', 'differs'], 2]);
 });
 
 test("a tombstone that has left a peer's sums leaves this node's too, and is not sent", () => {
   const [node, peer] = [nodeWith(['a']), nodeWith([])];
   const sumAt = ({ state }: ScriptedNode) => state.store.sumOf(LASTING);
-  node.put('key', { space: LASTING, isDeleted: true });
-  const tombstone = peer.put('key', { space: LASTING, isDeleted: true });
+  node.put('key', { keyspace: LASTING, isDeleted: true });
+  const tombstone = peer.put('key', { keyspace: LASTING, isDeleted: true });
   tombstone.group.entries.uncount(tombstone);
   assert.notDeepEqual(sumAt(node), sumAt(peer));
-  ask(node, 1, whole(listOf(peer.state.store, LASTING, WHOLE_SPACE), LASTING));
+  ask(node, 1, whole(listOf(peer.state.store, LASTING, WHOLE_KEYSPACE), LASTING));
   assert.deepEqual([sumAt(node), node.syncs()], [sumAt(peer), []]);
 });
 
 test('an expired entry leaves the sums once a member of 0.3, which keeps nothing of it, has been sent it', () => {
-  const space = spaceOf('prod', 'network', true);
+  const keyspace = keyspaceOf('prod', 'network', true);
   for (const features of [LOCAL_FEATURES, LOCAL_FEATURES & ~FEATURE.touches]) {
     const node = nodeWith(['a'], { features });
     const value = withDeadline(new Uint8Array(1), node.state.expiry.now() - 1);
     const [expired, deleted] = [
-      node.put('a', { space, value }),
-      node.put('b', { space, isDeleted: true }),
+      node.put('a', { keyspace, value }),
+      node.put('b', { keyspace, isDeleted: true }),
     ];
-    ask(node, 1, whole(NOTHING, space));
+    ask(node, 1, whole(NOTHING, keyspace));
     assert.deepEqual([expired.isCounted, deleted.isCounted], [features === LOCAL_FEATURES, true]);
   }
 });
 
-test('the memory of deletes is shared only for a lasting space of a joined network whose sum matches', () => {
+test('the memory of deletes is shared only for a lasting keyspace of a joined network whose sum matches', () => {
   const node = nodeWith(['a']);
-  const askFor = (spaces: ComparedSpace[]): unknown[] => {
-    node.receiveComparison('a', { number: 1, wantsMemory: true, spaces });
-    return node.comparisons().map(({ memories = [] }) => memories.map(({ space }) => space));
+  const askFor = (keyspaces: ComparedKeyspace[]): unknown[] => {
+    node.receiveComparison('a', { number: 1, wantsMemory: true, keyspaces });
+    return node.comparisons().map(({ memories = [] }) => memories.map(({ keyspace }) => keyspace));
   };
-  const spaces = [OWNED, LASTING, spaceOf('elsewhere', 'network')];
-  assert.deepEqual(askFor(spaces.map((it) => summarizeSpace(node.state.store, it))), [[LASTING]]);
+  const keyspaces = [OWNED, LASTING, keyspaceOf('elsewhere', 'network')];
+  assert.deepEqual(askFor(keyspaces.map((it) => summarizeKeyspace(node.state.store, it))), [
+    [LASTING],
+  ]);
   assert.deepEqual(
     [askFor(whole(OTHER_SUM, LASTING)), askFor([{ name: LASTING, ranges: [] }])],
     [[], []],
   );
 });
 
-test('a request that names a space twice, or a time that no entry can have, is malformed', () => {
+test('a request that names a keyspace twice, or a time that no entry can have, is malformed', () => {
   const node = nodeWith(['a']);
-  for (const spaces of [
+  for (const keyspaces of [
     [...whole(NOTHING), ...whole(NOTHING)],
     whole({ ...NOTHING, time: 2n ** 60n }),
   ])
-    assert.throws(() => ask(node, 1, spaces), { code: 'ERR_CODEC_MALFORMED' });
+    assert.throws(() => ask(node, 1, keyspaces), { code: 'ERR_CODEC_MALFORMED' });
 });
 
 test('lag comes only from a repair that was seen from its first request to its last', () => {
@@ -151,7 +155,10 @@ test('lag comes only from a repair that was seen from its first request to its l
     only(node.syncs()).end(null);
   };
   fetch(1);
-  node.receiveComparison('a', { number: 2, spaces: [summarizeSpace(node.state.store, OWNED)] });
+  node.receiveComparison('a', {
+    number: 2,
+    keyspaces: [summarizeKeyspace(node.state.store, OWNED)],
+  });
   assert.equal(missingAt(node), undefined);
   ask(node, 3, whole(OTHER_SUM));
   fetch(4);

@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
 import { NO_BYTES } from '../../../../src/codec/index.ts';
-import { rangeTo, WHOLE_SPACE } from '../../../../src/networkdb/replication/repair/ranges.ts';
+import { rangeTo, WHOLE_KEYSPACE } from '../../../../src/networkdb/replication/repair/ranges.ts';
 import type { ScriptedNode, SentComparison } from '../sync/scripted-node.ts';
 import { contentOf, names, nodeWith, OLD, only, OWNED, peersOf } from '../sync/scripted-node.ts';
 
@@ -11,7 +11,7 @@ const OTHER_SUM = new Uint8Array(8).fill(1);
 
 /** An answer which says that the peer holds so many entries, and that its sum differs. */
 const holding = (count: number) => ({
-  spaces: [{ name: OWNED, ranges: [{ ...rangeTo(WHOLE_SPACE.upTo, 'differs'), count }] }],
+  keyspaces: [{ name: OWNED, ranges: [{ ...rangeTo(WHOLE_KEYSPACE.upTo, 'differs'), count }] }],
 });
 
 const agree = (node: ScriptedNode, peer: string): void =>
@@ -159,7 +159,7 @@ test('a repair whose answer is lost after its entries is followed by another', (
   const { number } = only(invite(node));
   node.comparison.fetched();
   node.comparison.applied('a', true);
-  const requests = node.comparisons(220).filter(({ spaces }) => spaces.length > 0);
+  const requests = node.comparisons(220).filter(({ keyspaces }) => keyspaces.length > 0);
   assert.notEqual(only(requests).number, number);
 });
 
@@ -167,9 +167,9 @@ test('a peer that is behind is invited to fetch first, and examined thoroughly 3
   const node = nodeWith(['a']);
   node.fill(513);
   node.answerComparison(only(invite(node)), holding(100));
-  assert.deepEqual(only(node.comparisons(2_999)).spaces, []);
+  assert.deepEqual(only(node.comparisons(2_999)).keyspaces, []);
   node.answerComparison(only(node.comparisons(1)), holding(100));
-  assert.ok(only(only(node.comparisons()).spaces).ranges.length > 1);
+  assert.ok(only(only(node.comparisons()).keyspaces).ranges.length > 1);
 });
 
 test('a round compares by stream only if no ack has brought a sum since the last one', () => {
@@ -206,11 +206,11 @@ test('a node that gets no acks still lets its writes settle, and so serves them'
   const node = nodeWith(['a']);
   node.put('first');
   node.put('second');
-  const spaces = [{ name: OWNED, ranges: [rangeTo(WHOLE_SPACE.upTo, 'ids')] }];
+  const keyspaces = [{ name: OWNED, ranges: [rangeTo(WHOLE_KEYSPACE.upTo, 'ids')] }];
   node.run(1_000);
   node.receiveComparison('a', { isAnswer: true });
   node.run(1_000);
-  node.receiveComparison('a', { number: 1, settled: 1, spaces });
+  node.receiveComparison('a', { number: 1, settled: 1, keyspaces });
   assert.deepEqual(contentOf(only(node.syncs())), ['@self', 'first', 'second']);
 });
 

@@ -3,23 +3,23 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { queryObjects } from 'node:v8';
 
-import type { Space, SpaceMemory } from '../../../../src/codec/index.ts';
+import type { Keyspace, KeyspaceMemory } from '../../../../src/codec/index.ts';
 import { MemoryExchange } from '../../../../src/networkdb/replication/repair/version-vector-exchange.ts';
-import { spaceOf } from '../../../../src/networkdb/store/spaces.ts';
+import { keyspaceOf } from '../../../../src/networkdb/store/spaces.ts';
 import { slow } from '../../../support/slow.ts';
 import type { SentComparison } from '../sync/scripted-node.ts';
 import { LASTING, names, nodeWith, only } from '../sync/scripted-node.ts';
 
-function memoryOf(serial: number, entries = 0, space: Space = LASTING): SpaceMemory {
-  const table = { space, table: 't', cutoff: 0, seen: [[serial, serial] as const], date: 0 };
-  return { space, entries, tables: [table] };
+function memoryOf(serial: number, entries = 0, keyspace: Keyspace = LASTING): KeyspaceMemory {
+  const table = { keyspace, table: 't', cutoff: 0, seen: [[serial, serial] as const], date: 0 };
+  return { keyspace, entries, tables: [table] };
 }
 
 function scene() {
   const node = nodeWith(['a']);
   const exchange = new MemoryExchange(node.state, node.comparison.client);
   /** A chunk with so many lasting entries has been applied. Only the last one has a memory. */
-  const chunk = (count: number, memory?: SpaceMemory, from = 'a'): void => {
+  const chunk = (count: number, memory?: KeyspaceMemory, from = 'a'): void => {
     const memories = memory === undefined ? [] : [memory];
     exchange.synced(from, { counts: new Map([[LASTING, count]]), memories }, memory !== undefined);
   };
@@ -119,18 +119,18 @@ test('a tick asks about eight networks, each in turn, and none that this node is
   for (const network of names(11)) {
     if (network !== 'm0') node.join(network);
     node.attach('a', network);
-    exchange.want(spaceOf(network, 'network'));
+    exchange.want(keyspaceOf(network, 'network'));
   }
-  const asked = [tick(), tick()].map((sent) => sent.map(({ spaces }) => only(spaces).name));
+  const asked = [tick(), tick()].map((sent) => sent.map(({ keyspaces }) => only(keyspaces).name));
   assert.deepEqual([asked[0]?.length, asked[1]?.length, new Set(asked.flat()).size], [7, 8, 10]);
 });
 
 test("an adopted memory is dated, so that this node's wrong date cannot pass for a delete later", () => {
   const { node, exchange } = scene();
-  const space = spaceOf('prod', 'network', true);
+  const keyspace = keyspaceOf('prod', 'network', true);
   node.run(1_000);
-  exchange.synced('a', { counts: new Map(), memories: [memoryOf(10, 0, space)] }, true);
-  assert.equal(only(node.state.forgotten.list(space)).date, node.state.expiry.now());
+  exchange.synced('a', { counts: new Map(), memories: [memoryOf(10, 0, keyspace)] }, true);
+  assert.equal(only(node.state.forgotten.list(keyspace)).date, node.state.expiry.now());
 });
 
 slow('questions that are never answered do not pile up', () => {

@@ -9,7 +9,7 @@ import { LateJoiners } from '../../../../src/networkdb/older/index.ts';
 import { Writer } from '../../../../src/networkdb/replication/local-writes/writer.ts';
 import { Router } from '../../../../src/networkdb/replication/spread/router.ts';
 import type { EntryPlace } from '../../../../src/networkdb/store/entry.ts';
-import { spaceOf } from '../../../../src/networkdb/store/spaces.ts';
+import { keyspaceOf } from '../../../../src/networkdb/store/spaces.ts';
 import { BareNode } from '../bare-node.ts';
 import { writesIn } from './gossip/bare-road.ts';
 import { ScriptedLinks } from './outboxes/scripted-links.ts';
@@ -23,7 +23,7 @@ export const GO = { features: 'go' } as const;
 export const LARGE = 2_000;
 
 export const placeOf = (key: string): EntryPlace => ({
-  space: spaceOf('prod', 'owner'),
+  keyspace: keyspaceOf('prod', 'owner'),
   table: 't',
   key,
 });

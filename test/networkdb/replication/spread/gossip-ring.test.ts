@@ -1,11 +1,11 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
-import { asSpace } from '../../../../src/codec/index.ts';
+import { asKeyspace } from '../../../../src/codec/index.ts';
 import { groupsOf } from '../../../../src/networkdb/replication/spread/groups.ts';
 import { BareNode } from '../bare-node.ts';
 
-const PROD = asSpace('prod');
+const PROD = asKeyspace('prod');
 
 test('a circle and its groups are built again only when the members change', () => {
   const node = new BareNode();
@@ -32,6 +32,6 @@ test('nothing is kept of a network that this node has closed or never joined', (
   node.attach('a', 'foreign');
   assert.equal(node.circles.of(PROD).grewAt, 0);
   node.circles.closeNetwork('prod');
-  for (const space of [PROD, asSpace('foreign')])
-    assert.equal(node.circles.of(space).grewAt, -Infinity);
+  for (const keyspace of [PROD, asKeyspace('foreign')])
+    assert.equal(node.circles.of(keyspace).grewAt, -Infinity);
 });

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
-import { asSpace, encodeCapabilities, encodeProfile } from '../../../../src/codec/index.ts';
+import { asKeyspace, encodeCapabilities, encodeProfile } from '../../../../src/codec/index.ts';
 import { FEATURE, LOCAL_FEATURES } from '../../../../src/networkdb/older/capabilities.ts';
 import { groupsOf, membersAmong } from '../../../../src/networkdb/replication/spread/groups.ts';
 import type { Circle } from '../../../../src/networkdb/replication/spread/gossip-ring.ts';
@@ -13,7 +13,7 @@ import { slow } from '../../../support/slow.ts';
 const LARGE = 3_000;
 const NAMES = Array.from({ length: 36 }, (_, at) => `n${10 + at}`);
 const zoneOf = (name: string): string => `z${Number(name.slice(1)) % 3}`;
-const at = (key: string) => ({ space: asSpace('prod'), table: 't', key });
+const at = (key: string) => ({ keyspace: asKeyspace('prod'), table: 't', key });
 
 /** Three zones of twelve. `n10` writes, and asks `n11` and `n12` first to serve the other zones. */
 function start(featuresOf: (name: string) => number = () => LOCAL_FEATURES) {

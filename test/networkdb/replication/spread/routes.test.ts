@@ -118,7 +118,7 @@ test('the entries of a sync are not relayed while the relay queue is long', () =
   assert.deepEqual([node.waysOf('k'), node.counted('relay.skipped')], [[], 1]);
 });
 
-test('the writes of other members make a space busy, but not those of a sync or repair', () => {
+test('the writes of other members make a keyspace busy, but not those of a sync or repair', () => {
   for (const [path, way] of [
     ['link', 'link a'],
     ['repair', 'packets'],
@@ -268,7 +268,7 @@ test('the queued writes for a link that cannot be opened go by stream, also afte
   const node = new BareRouter({}, ['a']);
   node.links.clogged.add('a');
   node.set('k', LARGE);
-  node.state.store.remove(node.state.store.get(placeOf('k').space, 't', 'k')!);
+  node.state.store.remove(node.state.store.get(placeOf('k').keyspace, 't', 'k')!);
   node.links.unreachable.add('a');
   node.router.outboxes.dialFailed('a', 'prod');
   assert.deepEqual(node.waysOf('k'), ['stream a']);

@@ -41,7 +41,7 @@ test('a sync sends exactly the entries that its receiver lacks', () => {
     const lacked: string[] = [];
     for (let at = 0; at < 3_000; at += 1) {
       const place =
-        at % 4 === 0 ? { space: OWNED } : { space: LASTING, owner: `o${below(owners)}` };
+        at % 4 === 0 ? { keyspace: OWNED } : { keyspace: LASTING, owner: `o${below(owners)}` };
       const version = { ...place, time: 1 + below(2_000), isDeleted: at % 10 === 1 };
       const fate = below(rarity);
       if (fate !== 0) sender.put(`k${at}`, version);
@@ -127,7 +127,7 @@ test('on a distant path, many ranges that differ are listed at once, and the rep
     const second = only(sender.comparisons());
     receiver.bulkSync.offered({ ...second, node: 'a' }, 'stream');
     assert.deepEqual(
-      [second.spaces[0]?.ranges.at(-1)?.kind, only(receiver.comparisons()).route],
+      [second.keyspaces[0]?.ranges.at(-1)?.kind, only(receiver.comparisons()).route],
       roundTripMs === 1 ? ['sum', 'stream'] : ['ids', 'packets'],
     );
   }

@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
-import type { Space } from '../../../../src/codec/index.ts';
+import type { Keyspace } from '../../../../src/codec/index.ts';
 import {
-  asSpace,
+  asKeyspace,
   decodeBulkSync,
   decodeGossip,
   encodeBulkSync,
@@ -26,8 +26,8 @@ import { seedsUpTo, slow } from '../../../support/slow.ts';
 const OFF = { bulkSyncIntervalMs: false } as const;
 const EMPTY = encodeCompoundMessage([]);
 
-const at = (key: string): { space: Space; table: string; key: string } => ({
-  space: asSpace('prod'),
+const at = (key: string): { keyspace: Keyspace; table: string; key: string } => ({
+  keyspace: asKeyspace('prod'),
   table: 't',
   key,
 });
@@ -263,7 +263,7 @@ function asking(tables: Partial<TablesOptions> = {}) {
     const base = {
       time: 500,
       owner: 'p',
-      space: asSpace('prod'),
+      keyspace: asKeyspace('prod'),
       table: 't',
       residualReapSeconds: 0,
     };

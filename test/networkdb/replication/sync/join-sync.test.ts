@@ -7,7 +7,7 @@ import { StateError } from '../../../../src/runtime/index.ts';
 import type { ScriptedNode, SentSync } from './scripted-node.ts';
 import { names, nodeWith, OLD, only, OWNED, peersOf, UNREACHABLE } from './scripted-node.ts';
 
-const DIFFERENT = { spaces: [{ name: OWNED, ranges: [] }] };
+const DIFFERENT = { keyspaces: [{ name: OWNED, ranges: [] }] };
 
 /** Starts the sync of a node that is not ready yet. */
 function join(node: ScriptedNode, kind: JoinKind = 'first') {

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
-import { asSpace, decodeBulkSync, decodeGossip } from '../../../../src/codec/index.ts';
+import { asKeyspace, decodeBulkSync, decodeGossip } from '../../../../src/codec/index.ts';
 import { encodeCapabilities } from '../../../../src/networkdb/index.ts';
 import type { FakeClusterOptions, FakeNode } from '../../../../testkit/peers/fake-membership.ts';
 import {
@@ -14,7 +14,7 @@ import {
 /* A message that leaves out entries must not complete a sync that needs them. */
 
 const tables = { bulkSyncIntervalMs: false } as const;
-const at = (key: string) => ({ space: asSpace('prod'), table: 't', key });
+const at = (key: string) => ({ keyspace: asKeyspace('prod'), table: 't', key });
 
 test('entries pushed after a large write do not count as the answer to a joiner', () => {
   const cluster = new FakeCluster({ tables, features: FIRST_FEATURES });
@@ -66,7 +66,7 @@ function unknownMember(options: FakeClusterOptions = {}) {
   cluster.packet = () => undefined;
   cluster.partition(['b']);
   b.engine.joinNetwork('second');
-  b.engine.writer.set({ ...at('k'), space: asSpace('second') }, encode('x'));
+  b.engine.writer.set({ ...at('k'), keyspace: asKeyspace('second') }, encode('x'));
   cluster.clock.runFor(100);
   cluster.heal();
   b.engine.state.tableClock.witness(10_000);
@@ -87,7 +87,7 @@ test('a repair whose last chunk has no entries does not end the join of another 
   const entries = ['1', '2', '3', '4', '5'].flatMap((key) => {
     const version = { time: state.tableClock.increment(), owner: 'b', isDeleted: false };
     state.replica.write(at(key), { ...version, value: 'x'.repeat(60_000) }, 0, 'remote');
-    return state.store.get(asSpace('prod'), 't', key) ?? [];
+    return state.store.get(asKeyspace('prod'), 't', key) ?? [];
   });
   comparison.server.send('a', entries);
   cluster.clock.runFor(5);

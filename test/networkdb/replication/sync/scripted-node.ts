@@ -4,7 +4,7 @@ import type {
   BulkSync as BulkSyncMessage,
   Comparison,
   GossipMessage,
-  Space,
+  Keyspace,
 } from '../../../../src/codec/index.ts';
 import {
   CompoundReader,
@@ -23,15 +23,15 @@ import { BulkSync } from '../../../../src/networkdb/replication/sync/bulk-sync.t
 import { TableComparison } from '../../../../src/networkdb/replication/repair/scheduler.ts';
 import { SyncRounds } from '../../../../src/networkdb/replication/sync/sync-rounds.ts';
 import type { EntryVersion, StoredEntry } from '../../../../src/networkdb/store/entry.ts';
-import { spaceOf } from '../../../../src/networkdb/store/spaces.ts';
+import { keyspaceOf } from '../../../../src/networkdb/store/spaces.ts';
 import type { Address } from '../../../../src/runtime/index.ts';
 import { StateError } from '../../../../src/runtime/index.ts';
 import { FIRST_FEATURES } from '../../../../testkit/peers/fake-membership.ts';
 import type { Announced } from '../bare-node.ts';
 import { BareNode, PACKET_ROOM_BYTES } from '../bare-node.ts';
 
-export const OWNED: Space = spaceOf('prod', 'owner');
-export const LASTING: Space = spaceOf('prod', 'network');
+export const OWNED: Keyspace = keyspaceOf('prod', 'owner');
+export const LASTING: Keyspace = keyspaceOf('prod', 'network');
 
 /** A member of 0.1, which cannot compare tables. */
 export const OLD: Announced = { features: FIRST_FEATURES };
@@ -121,7 +121,7 @@ export class ScriptedNode extends BareNode {
 
   /** A peer's comparison message arrives. By default it is an invitation. */
   receiveComparison(from: string, fields: Partial<Comparison> = {}): void {
-    const empty = { node: from, isAnswer: false, number: 0, settled: 0, spaces: [] };
+    const empty = { node: from, isAnswer: false, number: 0, settled: 0, keyspaces: [] };
     this.comparison.message(encodeComparison({ ...empty, ...fields }), 'packets');
   }
 
@@ -131,12 +131,15 @@ export class ScriptedNode extends BareNode {
   }
 
   /** Stores an entry of the table `t`, by default an owned one of this node. */
-  put(key: string, given: Partial<EntryVersion> & { readonly space?: Space } = {}): StoredEntry {
+  put(
+    key: string,
+    given: Partial<EntryVersion> & { readonly keyspace?: Keyspace } = {},
+  ): StoredEntry {
     const { replica, store, tableClock } = this.state;
-    const { space = OWNED, ...fields } = given;
+    const { keyspace = OWNED, ...fields } = given;
     const version = { owner: 'self', time: tableClock.increment(), isDeleted: false, value: 'x' };
-    replica.write({ space, table: 't', key }, { ...version, ...fields }, 0, 'remote');
-    return store.get(space, 't', key) ?? assert.fail('not stored');
+    replica.write({ keyspace, table: 't', key }, { ...version, ...fields }, 0, 'remote');
+    return store.get(keyspace, 't', key) ?? assert.fail('not stored');
   }
 
   fill(count: number, given: Parameters<ScriptedNode['put']>[1] = {}): void {

@@ -75,12 +75,14 @@ test("a request for a member's own entries carries sums only of what this node h
   const node = nodeWith(['a']);
   const summed = (): string[] => {
     node.bulkSync.request('a', ['prod'], 'own');
-    return comparisonsIn(only(chunks(node))).flatMap(({ spaces }) => spaces.map((it) => it.name));
+    return comparisonsIn(only(chunks(node))).flatMap(({ keyspaces }) =>
+      keyspaces.map((it) => it.name),
+    );
   };
   node.put('ours');
   assert.deepEqual(summed(), []);
   node.put('theirs', { owner: 'a' });
-  node.put('lasting', { space: LASTING });
+  node.put('lasting', { keyspace: LASTING });
   assert.deepEqual(summed(), [OWNED, LASTING]);
 });
 
@@ -88,8 +90,8 @@ test('an answer leaves out the entries whose sums match, but still has the memor
   const node = nodeWith(['a', 'b']);
   node.put('ours');
   node.put('of b', { owner: 'b' });
-  node.put('lasting', { space: LASTING, owner: 'b' });
-  node.state.forgotten.see({ space: LASTING, table: 't' }, 7);
+  node.put('lasting', { keyspace: LASTING, owner: 'b' });
+  node.state.forgotten.see({ keyspace: LASTING, table: 't' }, 7);
   const answers = [ownAnswer(node), ownAnswer(node, summaryFor(node.state, 'self', 'prod'))];
   assert.deepEqual(answers.map(contentOf), [['@self', 'ours', 'lasting'], ['@self']]);
   const counts = answers.map((it) => only(only(comparisonsIn(it)).memories ?? []).entries);
@@ -98,7 +100,7 @@ test('an answer leaves out the entries whose sums match, but still has the memor
 
 test('of many lasting entries, an answer for its own entries has only those that this node wrote', () => {
   const node = nodeWith(['a']);
-  node.fill(1_024, { space: LASTING, owner: 'b' });
-  node.put('ours', { space: LASTING });
+  node.fill(1_024, { keyspace: LASTING, owner: 'b' });
+  node.put('ours', { keyspace: LASTING });
   assert.deepEqual(contentOf(ownAnswer(node)), ['@self', 'ours']);
 });

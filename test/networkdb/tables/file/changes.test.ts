@@ -2,11 +2,14 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
 import { OwnerGroup, StoredEntry } from '../../../../src/networkdb/store/entry.ts';
-import { spaceOf } from '../../../../src/networkdb/store/spaces.ts';
+import { keyspaceOf } from '../../../../src/networkdb/store/spaces.ts';
 import { Changes } from '../../../../src/networkdb/tables/file/changes.ts';
 
 test('a save ends although writes keep coming, and leaves those for the next', () => {
-  const [changes, group] = [new Changes(), new OwnerGroup(spaceOf('n', 'network'), 'a', 'present')];
+  const [changes, group] = [
+    new Changes(),
+    new OwnerGroup(keyspaceOf('n', 'network'), 'a', 'present'),
+  ];
   const write = (key: string): void =>
     changes.note(
       new StoredEntry(group, { table: 't', key }, { time: 1, isDeleted: false, value: '' }),

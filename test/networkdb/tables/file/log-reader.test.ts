@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
-import { spaceOf } from '../../../../src/networkdb/store/spaces.ts';
+import { keyspaceOf } from '../../../../src/networkdb/store/spaces.ts';
 import {
   entryLine,
   logHead,
@@ -55,7 +55,7 @@ test('the cutoff of an earlier release proves deletes only in a file without dam
 
 test('an entry keeps its serial number in the file, with or without expiry', () => {
   for (const expires of [false, true]) {
-    const place = { space: spaceOf('n', 'network', expires), table: 't', key: 'k' };
+    const place = { keyspace: keyspaceOf('n', 'network', expires), table: 't', key: 'k' };
     const line = entryLine({
       ...place,
       time: 1,

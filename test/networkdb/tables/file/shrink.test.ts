@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
-import { spaceOf } from '../../../../src/networkdb/store/spaces.ts';
+import { keyspaceOf } from '../../../../src/networkdb/store/spaces.ts';
 import { EntryStore } from '../../../../src/networkdb/store/store.ts';
 import { LineSorter } from '../../../../src/networkdb/tables/file/line-sorter.ts';
 import { shrink, spansOf } from '../../../../src/networkdb/tables/file/shrink.ts';
@@ -18,7 +18,7 @@ const GAP = entryOf('gone', 'x'.repeat(500));
 async function shrunk(text: string, held: Readonly<Record<string, string | null>> = {}) {
   const store = new EntryStore();
   for (const [key, value] of Object.entries(held)) {
-    const group = store.group(spaceOf('n', 'network'), 'a', 'present');
+    const group = store.group(keyspaceOf('n', 'network'), 'a', 'present');
     store.put(
       group,
       { table: 't', key },

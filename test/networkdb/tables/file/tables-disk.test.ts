@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
-import { asSpace, NO_BYTES } from '../../../../src/codec/index.ts';
+import { asKeyspace, NO_BYTES } from '../../../../src/codec/index.ts';
 import { TablesFile } from '../../../../src/networkdb/tables/file/tables-file.ts';
 import type { Clock, FileStore } from '../../../../src/runtime/index.ts';
 import { TransportError } from '../../../../src/runtime/index.ts';
@@ -78,7 +78,7 @@ class Process {
 
   /** @param value - null deletes the key */
   set(key: string, value: string | null, time: number): void {
-    const address = { space: asSpace('prod\0'), table: 'flags', key };
+    const address = { keyspace: asKeyspace('prod\0'), table: 'flags', key };
     const version = { owner: 'a', time, isDeleted: value === null, value: value ?? '' };
     this.#engine.state.replica.restore({ address, version });
   }

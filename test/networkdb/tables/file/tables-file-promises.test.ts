@@ -159,8 +159,8 @@ test('the golden tables file with serial numbers is parsed, but proves no delete
     const entries = from.split('\n').flatMap((line) => reader.read(line) ?? []);
     return { serials: entries.map(({ version }) => version.serial), memory: reader.memory(0) };
   };
-  const flags = { space: 'prod\0', table: 'flags', cutoff: 2_000_000_002, date: 0 };
-  const deny = { space: 'prod\0\0', table: 'deny', cutoff: 0, date: 1_800_000_000_000 };
+  const flags = { keyspace: 'prod\0', table: 'flags', cutoff: 2_000_000_002, date: 0 };
+  const deny = { keyspace: 'prod\0\0', table: 'deny', cutoff: 0, date: 1_800_000_000_000 };
   assert.deepEqual(read(text), {
     serials: [8_850, 4_000_000_000_000_001],
     memory: [

@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { test } from 'node:test';
 
-import { asSpace } from '../../../../src/codec/index.ts';
+import { asKeyspace } from '../../../../src/codec/index.ts';
 import {
   entryLine,
   logHead,
@@ -62,7 +62,7 @@ function read(
 }
 
 function line(key: string, value: string | null, time: number): string {
-  const address = { space: asSpace('prod\0'), table: 'flags', key };
+  const address = { keyspace: asKeyspace('prod\0'), table: 'flags', key };
   return entryLine({ ...address, owner: 'a', time, isDeleted: value === null, value: value ?? '' });
 }
 
@@ -153,7 +153,7 @@ test('the newest lasting entries survive a full cluster crash, in any restart or
 test('an old file cannot bring back an entry that a newer file has dropped', async () => {
   const kept = line('kept', '1', 6);
   const older = [line('old', 'x', 5), kept, line('after', '2', 45)];
-  const newer = [kept, line('new', '3', 50), recordLine(asSpace('prod\0'), 40)];
+  const newer = [kept, line('new', '3', 50), recordLine(asKeyspace('prod\0'), 40)];
   for (const order of [
     [older, newer],
     [newer, older],

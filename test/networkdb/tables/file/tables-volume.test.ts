@@ -11,7 +11,7 @@ import {
   logHead,
   LogReader,
 } from '../../../../src/networkdb/tables/file/tables-file-text.ts';
-import { spaceOf } from '../../../../src/networkdb/store/spaces.ts';
+import { keyspaceOf } from '../../../../src/networkdb/store/spaces.ts';
 import type { Clock, FileStore, FileStreams } from '../../../../src/runtime/index.ts';
 import { FILE_STREAMS } from '../../../../src/runtime/index.ts';
 import { randomBelow, SeededRandom } from '../../../../src/runtime/index.ts';
@@ -62,7 +62,7 @@ function read(text: string | null): {
 
 function line(key: string, value: string): string {
   const version = { time: 1, owner: 'a', isDeleted: false, value };
-  return `${entryLine({ space: spaceOf('n', 'network'), table: 't', key, ...version })}\n`;
+  return `${entryLine({ keyspace: keyspaceOf('n', 'network'), table: 't', key, ...version })}\n`;
 }
 
 const BURST = Array.from({ length: 30 }, (_, at) => `burst-${at}`);

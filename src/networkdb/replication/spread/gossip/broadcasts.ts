@@ -1,4 +1,4 @@
-import type { Space } from '../../../../codec/index.ts';
+import type { Keyspace } from '../../../../codec/index.ts';
 import { retransmitLimit } from '../../../../memberlist/index.ts';
 import type { Address } from '../../../../runtime/index.ts';
 import { sameAddress } from '../../../../runtime/index.ts';
@@ -9,7 +9,7 @@ import type { Circle, Circles, Side } from '../gossip-ring.ts';
 import { SIDES } from '../gossip-ring.ts';
 
 /*
- * The table events that wait to be gossiped to the members of one space. There are six lists:
+ * The table events that wait to be gossiped to the members of one keyspace. There are six lists:
  *
  *   direct           local writes for a small network: sent to each member, and retransmitted by `gossip/direct.ts`
  *   own              other local writes: sent to both neighbours and random members, then always
@@ -73,9 +73,9 @@ export interface WaitingEvent extends Place {
   ackedBy: Side | 'both' | null;
 }
 
-/** The gossip queue of one space. */
+/** The gossip queue of one keyspace. */
 export class Broadcasts {
-  readonly space: Space;
+  readonly keyspace: Keyspace;
   readonly lists: Readonly<Record<FreshList | Side, EventList>>;
   readonly #all: readonly EventList[];
   readonly #state: Context;
@@ -83,12 +83,12 @@ export class Broadcasts {
   /** When a neighbour last needed a retransmission. */
   #lossSeenAt = -Infinity;
 
-  constructor(state: Context, space: Space, circles: Circles) {
+  constructor(state: Context, keyspace: Keyspace, circles: Circles) {
     this.#state = state;
     this.#circles = circles;
-    this.space = space;
+    this.keyspace = keyspace;
     const onFull = (): void =>
-      state.limits.reached('maxQueuedEvents', { network: networkOf(space) });
+      state.limits.reached('maxQueuedEvents', { network: networkOf(keyspace) });
     const list = (): EventList => new EventList(state.options.limits.maxQueuedEvents, onFull);
     const fresh = { direct: list(), own: list(), relay: list(), streamed: list() };
     this.lists = { ...fresh, next: list(), previous: list() };
@@ -97,7 +97,7 @@ export class Broadcasts {
 
   /** The recipients. */
   get circle(): Circle {
-    return this.#circles.of(this.space);
+    return this.#circles.of(this.keyspace);
   }
 
   /** Length of the longest list. */
@@ -253,7 +253,7 @@ export interface TakeBudget {
   limitBytes?: number;
   /** Takes the events that were last sent at this time or before, instead of unsent ones. */
   sentUntil?: number | undefined;
-  /** Drops larger events, which no longer fit because packet space has shrunk. */
+  /** Drops larger events, which no longer fit because packet keyspace has shrunk. */
   maxEventBytes?: number;
 }
 

@@ -1,4 +1,4 @@
-import type { DirectPacket, Space } from '../../../../codec/index.ts';
+import type { DirectPacket, Keyspace } from '../../../../codec/index.ts';
 import { DIRECT_OVERHEAD_BYTES, encodeDirectPacket, NO_BYTES } from '../../../../codec/index.ts';
 import type { Timer } from '../../../../runtime/index.ts';
 import { sample, utf8Length } from '../../../../runtime/index.ts';
@@ -42,7 +42,7 @@ type Context = Uses<
 export type OnUnanswered = (member: string, places: readonly EntryPlace[]) => void;
 
 interface Sent {
-  readonly space: Space;
+  readonly keyspace: Keyspace;
   readonly number: number;
   readonly events: readonly WaitingEvent[];
   readonly missing: Set<string>;
@@ -121,10 +121,11 @@ export class DirectPackets {
     return this.#length;
   }
 
-  /** The same for one space. */
-  lengthOf(space: Space): number {
+  /** The same for one keyspace. */
+  lengthOf(keyspace: Keyspace): number {
     let length = 0;
-    for (const sent of this.#sent.values()) if (sent.space === space) length += sent.events.length;
+    for (const sent of this.#sent.values())
+      if (sent.keyspace === keyspace) length += sent.events.length;
     return length;
   }
 
@@ -142,14 +143,14 @@ export class DirectPackets {
    */
   send(circle: Circle, members: readonly string[], events: readonly WaitingEvent[]): void {
     const number = (this.#number = (this.#number % 0xffff_fffe) + 2);
-    const { space } = circle;
+    const { keyspace } = circle;
     const missing = new Set(members);
-    this.#transmit({ space, number, events, missing, doubted: [], sends: 0, sentAt: 0 });
+    this.#transmit({ keyspace, number, events, missing, doubted: [], sends: 0, sentAt: 0 });
     const { limits, options } = this.#state;
     for (const oldest of this.#sent.values()) {
       if (this.#length <= options.limits.maxQueuedEvents) break;
       this.#forget(oldest);
-      limits.reached('maxQueuedEvents', { network: networkOf(oldest.space) });
+      limits.reached('maxQueuedEvents', { network: networkOf(oldest.keyspace) });
     }
   }
 
@@ -209,7 +210,7 @@ export class DirectPackets {
 
   #transmit(sent: Sent): void {
     const { clock, life, options, pacer, random } = this.#state;
-    const { events, missing, space } = sent;
+    const { events, missing, keyspace } = sent;
     const number = sent.number + Math.min(sent.sends, 1);
     sent.sends += 1;
     sent.sentAt = clock.now();
@@ -226,7 +227,7 @@ export class DirectPackets {
     for (const member of missing) {
       if (!this.#detours.areNeeded(member)) continue;
       if (sent.sends === 1) sent.doubted.push(member);
-      const others = this.#circles.of(space).peers.filter((name) => name !== member);
+      const others = this.#circles.of(keyspace).peers.filter((name) => name !== member);
       const sound = others.filter((name) => !this.#detours.areNeeded(name));
       send(sample(random, sound.length >= THIRD_MEMBERS ? sound : others, THIRD_MEMBERS), member);
     }
@@ -250,8 +251,8 @@ export class DirectPackets {
       const waitMs = sent.sentAt + options.gossipIntervalMs - now;
       if (waitMs >= 1) break;
       this.#forget(sent);
-      const { events, missing, space } = sent;
-      const { peers } = this.#circles.of(space);
+      const { events, missing, keyspace } = sent;
+      const { peers } = this.#circles.of(keyspace);
       for (const member of missing) {
         if (!peers.includes(member)) missing.delete(member);
         else {
@@ -261,7 +262,7 @@ export class DirectPackets {
         }
       }
       if (missing.size > 0 && sent.sends < options.retransmitMult) this.#transmit(sent);
-      else for (const member of missing) this.giveUp(member, space, events);
+      else for (const member of missing) this.giveUp(member, keyspace, events);
     }
     const [first] = this.#sent.values();
     this.#resendTimer =
@@ -269,11 +270,11 @@ export class DirectPackets {
   }
 
   /** Hands back events that a member has not acknowledged. */
-  giveUp(member: string, space: Space, events: readonly WaitingEvent[]): void {
+  giveUp(member: string, keyspace: Keyspace, events: readonly WaitingEvent[]): void {
     this.#unanswering.set(member, this.#state.clock.now());
     this.#onUnanswered(
       member,
-      events.map(({ table, key }) => ({ space, table, key })),
+      events.map(({ table, key }) => ({ keyspace, table, key })),
     );
   }
 

@@ -1,4 +1,4 @@
-import type { Space } from '../../../../codec/index.ts';
+import type { Keyspace } from '../../../../codec/index.ts';
 import type { Address, Timer } from '../../../../runtime/index.ts';
 import { atEndOfTurn, randomBelow, sample, Ticker } from '../../../../runtime/index.ts';
 import { GoPacing } from '../../../older/index.ts';
@@ -7,7 +7,7 @@ import { PACKET_WINDOW_MS } from '../../../replica/peers/pacing.ts';
 import type { Write } from '../../../replica/write.ts';
 import { messageOf } from '../../../replica/write.ts';
 import type { EntryPlace } from '../../../store/entry.ts';
-import { spacesOf } from '../../../store/spaces.ts';
+import { keyspacesOf } from '../../../store/spaces.ts';
 import type { Circle, Circles } from '../gossip-ring.ts';
 import { SIDES } from '../gossip-ring.ts';
 import type { FreshList, RepeatList, WaitingEvent } from './broadcasts.ts';
@@ -82,8 +82,8 @@ export class GossipRoad {
   readonly direct: DirectPackets;
   /** Received stream messages that are still being applied. */
   incomingStreams = 0;
-  /** The queue of each space, from its first event on. */
-  readonly #queues = new Map<Space, Broadcasts>();
+  /** The queue of each keyspace, from its first event on. */
+  readonly #queues = new Map<Keyspace, Broadcasts>();
   readonly #state: Context;
   readonly #circles: Circles;
   readonly #handBack: GossipHandBack;
@@ -148,7 +148,7 @@ export class GossipRoad {
 
   /** Drops the queues of a network. */
   closeNetwork(network: string): void {
-    for (const space of spacesOf(network)) this.#queues.delete(space);
+    for (const keyspace of keyspacesOf(network)) this.#queues.delete(keyspace);
   }
 
   /** Size of the largest table event that fits in a packet. */
@@ -162,22 +162,22 @@ export class GossipRoad {
     return queues.reduce((most, { longest }) => Math.max(most, longest), this.direct.length);
   }
 
-  relayLength(space: Space): number {
-    return this.#queues.get(space)?.relayLength ?? 0;
+  relayLength(keyspace: Keyspace): number {
+    return this.#queues.get(keyspace)?.relayLength ?? 0;
   }
 
   /** The events that wait to be sent or retransmitted. */
-  sizeOf(space: Space): { own: number; relay: number } {
-    const queue = this.#queues.get(space);
+  sizeOf(keyspace: Keyspace): { own: number; relay: number } {
+    const queue = this.#queues.get(keyspace);
     if (queue === undefined) return { own: 0, relay: 0 };
-    const own = queue.lists.own.length + queue.lists.direct.length + this.direct.lengthOf(space);
+    const own = queue.lists.own.length + queue.lists.direct.length + this.direct.lengthOf(keyspace);
     return { own, relay: queue.relayLength };
   }
 
-  /** The same for all spaces. */
+  /** The same for all keyspaces. */
   get size(): { own: number; relay: number } {
     return [...this.#queues.keys()]
-      .map((space) => this.sizeOf(space))
+      .map((keyspace) => this.sizeOf(keyspace))
       .reduce((a, b) => ({ own: a.own + b.own, relay: a.relay + b.relay }), { own: 0, relay: 0 });
   }
 
@@ -199,7 +199,7 @@ export class GossipRoad {
 
   /** Queues a write, in place of older ones to its key. @param from - the source of its packet */
   add(list: FreshList, write: Write, from?: Address): void {
-    const queue = this.#queueOf(write.space);
+    const queue = this.#queueOf(write.keyspace);
     const isOwn = list === 'own' || list === 'direct';
     const isFirst = isOwn && write.at - this.#ownAddedAt > PAUSE_MS;
     if (isOwn) this.#ownAddedAt = write.at;
@@ -210,7 +210,7 @@ export class GossipRoad {
 
   /** Queues a write for retransmission only, so that it is not handed back as part of a backlog. */
   retry(list: 'own' | 'relay', write: Write): void {
-    const queue = this.#queueOf(write.space);
+    const queue = this.#queueOf(write.keyspace);
     queue.requeue(list, write);
     this.#busy.add(queue);
     this.#ticker.wake();
@@ -218,12 +218,12 @@ export class GossipRoad {
 
   /** Drops the events for a key whose newer write takes another road. */
   forget(place: EntryPlace): void {
-    this.#queues.get(place.space)?.forget(place);
+    this.#queues.get(place.keyspace)?.forget(place);
   }
 
   /** Notes that a packet has brought a write that we hold. Its sender needs no retransmission. */
   echoed(place: EntryPlace, from: Address): void {
-    this.#queues.get(place.space)?.acknowledge(place, from);
+    this.#queues.get(place.keyspace)?.acknowledge(place, from);
   }
 
   /** Schedules a send, unless one is scheduled or nothing is queued. */
@@ -235,11 +235,11 @@ export class GossipRoad {
     else this.#prompt = atEndOfTurn(clock, send);
   }
 
-  #queueOf(space: Space): Broadcasts {
-    let queue = this.#queues.get(space);
+  #queueOf(keyspace: Keyspace): Broadcasts {
+    let queue = this.#queues.get(keyspace);
     if (queue === undefined) {
-      queue = new Broadcasts(this.#state, space, this.#circles);
-      this.#queues.set(space, queue);
+      queue = new Broadcasts(this.#state, keyspace, this.#circles);
+      this.#queues.set(keyspace, queue);
     }
     return queue;
   }
@@ -247,8 +247,8 @@ export class GossipRoad {
   #busyQueues(): readonly Broadcasts[] {
     for (const queue of this.#busy) {
       // With nobody to send to, the events would wait for ever. A later member fetches them.
-      if (queue.circle.peers.length === 0) this.#queues.delete(queue.space);
-      const isClosed = this.#queues.get(queue.space) !== queue;
+      if (queue.circle.peers.length === 0) this.#queues.delete(queue.keyspace);
+      const isClosed = this.#queues.get(queue.keyspace) !== queue;
       if (isClosed || queue.longest === 0) this.#busy.delete(queue);
     }
     return [...this.#busy];
@@ -268,7 +268,7 @@ export class GossipRoad {
       if (this.#tries >= TRIES_PER_TURN || !this.#state.pacer.hasCredit()) break;
       due.delete(queue);
       const sentBefore = this.#sentPackets;
-      if (this.#queues.get(queue.space) !== queue || !defers(queue)) continue;
+      if (this.#queues.get(queue.keyspace) !== queue || !defers(queue)) continue;
       if (this.#sentPackets > sentBefore) served.push(queue);
       else due.add(queue);
     }
@@ -311,9 +311,9 @@ export class GossipRoad {
     if (queue.lists[list].freshBytes <= aboveBytes) return false;
     const send = this.#handBack.backlog(queue.circle, list);
     if (send === null) return false;
-    const [{ space }, at] = [queue, this.#state.clock.now()];
+    const [{ keyspace }, at] = [queue, this.#state.clock.now()];
     for (const { table, key, message } of queue.takeBatch(list, SHED_BYTES)) {
-      send({ space, table, key, message, at });
+      send({ keyspace, table, key, message, at });
     }
     return queue.lists[list].freshBytes > aboveBytes;
   }
@@ -336,7 +336,7 @@ export class GossipRoad {
     if (events.length === 0) return;
     if (this.fitsDirect({ message: messageOf(events) }, circle)) {
       this.direct.send(circle, [neighbour], events);
-    } else if (events.length === 1) this.direct.giveUp(neighbour, circle.space, events);
+    } else if (events.length === 1) this.direct.giveUp(neighbour, circle.keyspace, events);
     else {
       this.#ask(circle, neighbour, events.slice(0, events.length / 2));
       this.#ask(circle, neighbour, events.slice(events.length / 2));

@@ -1,4 +1,4 @@
-import type { Arriving, Space } from '../../../../codec/index.ts';
+import type { Arriving, Keyspace } from '../../../../codec/index.ts';
 import { MAX_ARRIVING } from '../../../../codec/index.ts';
 import type { Clock } from '../../../../runtime/index.ts';
 
@@ -16,8 +16,8 @@ import type { Clock } from '../../../../runtime/index.ts';
 /** An owner's writes have stopped arriving once none has come for this long. */
 const PERIOD_MS = 1_000;
 
-/** Bounds the memory. The writes of further spaces are repaired as if no link brought them. */
-const MAX_SPACES = 1_024;
+/** Bounds the memory. The writes of further keyspaces are repaired as if no link brought them. */
+const MAX_KEYSPACES = 1_024;
 
 interface Position {
   arrivedAt: number;
@@ -30,8 +30,8 @@ interface Position {
 /** The owners whose writes are arriving by link. */
 export class Arrivals {
   readonly #clock: Clock;
-  /** By space, then by owner. */
-  readonly #spaces = new Map<Space, Map<string, Position>>();
+  /** By keyspace, then by owner. */
+  readonly #keyspaces = new Map<Keyspace, Map<string, Position>>();
   #sweptAt = -Infinity;
 
   constructor(clock: Clock) {
@@ -39,10 +39,10 @@ export class Arrivals {
   }
 
   /** Notes that a link has brought a write. */
-  note(space: Space, owner: string, time: number): void {
+  note(keyspace: Keyspace, owner: string, time: number): void {
     const now = this.#clock.now();
-    const position = this.#spaces.get(space)?.get(owner);
-    if (position === undefined) return this.#add(space, owner, time, now);
+    const position = this.#keyspaces.get(keyspace)?.get(owner);
+    if (position === undefined) return this.#add(keyspace, owner, time, now);
     if (now - position.periodBeganAt >= PERIOD_MS) {
       position.lowestBefore = now - position.arrivedAt < PERIOD_MS ? position.lowest : Infinity;
       position.lowest = time;
@@ -51,10 +51,10 @@ export class Arrivals {
     position.arrivedAt = now;
   }
 
-  /** Returns the owners whose writes to a space are arriving, each with the time that its link has reached. */
-  in(space: Space): Arriving[] {
+  /** Returns the owners whose writes to a keyspace are arriving, each with the time that its link has reached. */
+  in(keyspace: Keyspace): Arriving[] {
     const now = this.#clock.now();
-    return [...(this.#spaces.get(space) ?? [])]
+    return [...(this.#keyspaces.get(keyspace) ?? [])]
       .filter(([, { arrivedAt }]) => now - arrivedAt < PERIOD_MS)
       .map(([owner, { lowest, lowestBefore }]) => ({
         owner,
@@ -62,21 +62,22 @@ export class Arrivals {
       }));
   }
 
-  #add(space: Space, owner: string, time: number, now: number): void {
+  #add(keyspace: Keyspace, owner: string, time: number, now: number): void {
     if (now - this.#sweptAt >= PERIOD_MS) this.#sweep(now);
-    const owners = this.#spaces.get(space) ?? new Map<string, Position>();
-    if (owners.size === 0 ? this.#spaces.size >= MAX_SPACES : owners.size >= MAX_ARRIVING) return;
+    const owners = this.#keyspaces.get(keyspace) ?? new Map<string, Position>();
+    if (owners.size === 0 ? this.#keyspaces.size >= MAX_KEYSPACES : owners.size >= MAX_ARRIVING)
+      return;
     owners.set(owner, { arrivedAt: now, periodBeganAt: now, lowest: time, lowestBefore: Infinity });
-    this.#spaces.set(space, owners);
+    this.#keyspaces.set(keyspace, owners);
   }
 
   #sweep(now: number): void {
     this.#sweptAt = now;
-    for (const [space, owners] of this.#spaces) {
+    for (const [keyspace, owners] of this.#keyspaces) {
       for (const [owner, { arrivedAt }] of owners) {
         if (now - arrivedAt >= PERIOD_MS) owners.delete(owner);
       }
-      if (owners.size === 0) this.#spaces.delete(space);
+      if (owners.size === 0) this.#keyspaces.delete(keyspace);
     }
   }
 }

@@ -138,7 +138,7 @@ export class Outbox implements LaneOwner {
   /**
    * Queues a write.
    *
-   * @param name - the same for all writes with this space, table and errand
+   * @param name - the same for all writes with this keyspace, table and errand
    * @param isPrompt - whether to send it at once with a mark, so that a broken path shows as soon as a lost packet would
    */
   add(name: string, write: Write, errand: Errand, isPrompt: boolean): void {
@@ -147,7 +147,8 @@ export class Outbox implements LaneOwner {
     const isForLarge = write.message.length > ITEM_BYTES && usual?.queue.has(write.key) !== true;
     const known = isForLarge ? this.lanes.get(LARGE + name) : usual;
     const lane =
-      known ?? this.#openLane(name, { space: write.space, table: write.table, errand, isForLarge });
+      known ??
+      this.#openLane(name, { keyspace: write.keyspace, table: write.table, errand, isForLarge });
     if (lane.add(write)) {
       if (this.#hadLargeLane && !isForLarge) this.lanes.get(LARGE + name)?.overtakenBy(write);
       if (errand === 'keep' && write.number !== undefined) this.#evidence.queued(write.number);
@@ -209,7 +210,7 @@ export class Outbox implements LaneOwner {
       .flatMap((byLane) => [...byLane])
       .filter(([{ kind }]) => kind.errand === 'keep')
       .flatMap(([{ kind }, keys]) =>
-        keys.map((key) => ({ space: kind.space, table: kind.table, key })),
+        keys.map((key) => ({ keyspace: kind.keyspace, table: kind.table, key })),
       );
     if (places.length > 0) this.#owner.handBack.lost(this.member, places);
   }
@@ -336,10 +337,10 @@ export class Outbox implements LaneOwner {
    */
   #handBack(unanswered: readonly LaneKeys[]): void {
     for (const lane of new Set(unanswered.flatMap((keys) => [...keys.keys()]))) {
-      const { space, table, errand } = lane.kind;
+      const { keyspace, table, errand } = lane.kind;
       const keys = new Set(unanswered.flatMap((each) => each.get(lane) ?? []));
       if (errand !== 'keep') for (const { key } of lane.queue.clear()) keys.add(key);
-      const places = [...keys].map((key) => ({ space, table, key }));
+      const places = [...keys].map((key) => ({ keyspace, table, key }));
       this.#owner.handBack.silent(this.member, errand, places);
     }
   }

@@ -1,10 +1,10 @@
-import type { Space } from '../../../../codec/index.ts';
+import type { Keyspace } from '../../../../codec/index.ts';
 import { decodeReceipt, LANE } from '../../../../codec/index.ts';
 import type { Timer } from '../../../../runtime/index.ts';
 import type { Links } from '../../../links/links.ts';
 import type { Uses } from '../../../replica/context.ts';
 import type { Write } from '../../../replica/write.ts';
-import { networkOf, spacesOf } from '../../../store/spaces.ts';
+import { networkOf, keyspacesOf } from '../../../store/spaces.ts';
 import type { LinkHandBack, OutboxOwner } from './outbox.ts';
 import { Outbox } from './outbox.ts';
 import { SAME_MOMENT_MS, SendRate } from './send-rate.ts';
@@ -67,7 +67,7 @@ export class Outboxes implements OutboxOwner {
   #sentAt = -Infinity;
   #number = 0;
   /** Most writes go to the same lane as the one before. */
-  #lastLane = { space: '', table: '', errand: 'keep' as Errand, network: '', name: '' };
+  #lastLane = { keyspace: '', table: '', errand: 'keep' as Errand, network: '', name: '' };
 
   constructor(state: Context, links: Links, handBack: LinkHandBack) {
     this.#state = state;
@@ -87,11 +87,11 @@ export class Outboxes implements OutboxOwner {
 
   /** @param isPrompt - whether the write is not collected with others, and the member must answer it at once */
   send(member: string, write: Write, errand: Errand, isPrompt = false): void {
-    const { space, table } = write;
+    const { keyspace, table } = write;
     let lane = this.#lastLane;
-    if (lane.space !== space || lane.table !== table || lane.errand !== errand) {
-      const name = laneName(space, table, errand);
-      this.#lastLane = lane = { space, table, errand, network: networkOf(space), name };
+    if (lane.keyspace !== keyspace || lane.table !== table || lane.errand !== errand) {
+      const name = laneName(keyspace, table, errand);
+      this.#lastLane = lane = { keyspace, table, errand, network: networkOf(keyspace), name };
     }
     this.of(lane.network, member).add(lane.name, write, errand, isPrompt);
   }
@@ -230,8 +230,8 @@ export class Outboxes implements OutboxOwner {
 }
 
 /** Returns the name of the lane for some writes. It never starts with `?`, as the lanes of `Outbox.ask` do. */
-function laneName(space: Space, table: string, errand: Errand): string {
-  const place = `${spacesOf(networkOf(space)).indexOf(space)}:${table}`;
+function laneName(keyspace: Keyspace, table: string, errand: Errand): string {
+  const place = `${keyspacesOf(networkOf(keyspace)).indexOf(keyspace)}:${table}`;
   if (typeof errand === 'string') return `${errand === 'relay' ? 'r' : 'd'}${place}`;
   return `${JSON.stringify(errand)}${place}`;
 }

@@ -214,11 +214,11 @@ export class WriteReceiver {
     const isInOrder = kind !== WRITES_KIND.offer && !this.#isTouch(event);
     const isHeld = this.#isHeld(from, event, kind);
     if (isHeld && isInOrder)
-      this.#hooks.arrivals.note(event.space, event.owner, Number(event.time));
+      this.#hooks.arrivals.note(event.keyspace, event.owner, Number(event.time));
     if (recipients === undefined || !isHeld) return isHeld;
     // Forward the write only if it is the stored version. A lane holds one write per key, so a write that has lost
     // could replace the winner there.
-    const held = this.#state.store.get(event.space, event.table, event.key);
+    const held = this.#state.store.get(event.keyspace, event.table, event.key);
     if (held?.time === event.time && held.owner === event.owner) {
       this.#hooks.forward(event, recipients, from);
     }
@@ -226,8 +226,8 @@ export class WriteReceiver {
   }
 
   /** A touch has the time of the write that it renews, so it does not show how far its link has got. */
-  #isTouch({ space, table, key, time }: TableEventReader): boolean {
-    return isExpiring(space) && this.#state.store.get(space, table, key)?.time === time;
+  #isTouch({ keyspace, table, key, time }: TableEventReader): boolean {
+    return isExpiring(keyspace) && this.#state.store.get(keyspace, table, key)?.time === time;
   }
 
   /** Applies an event, unless it is only offered. @returns whether we now have it, or a write that beats it */
@@ -242,10 +242,10 @@ export class WriteReceiver {
       );
       if (store.putCount > putCount) return true;
     }
-    const { space, table, key, owner, time, isDeleted } = event;
+    const { keyspace, table, key, owner, time, isDeleted } = event;
     if (typeof time !== 'number') return false;
-    if (attachments.joined(networkOf(space)) === undefined) return false;
-    const held = store.get(space, table, key);
+    if (attachments.joined(networkOf(keyspace)) === undefined) return false;
+    const held = store.get(keyspace, table, key);
     if (held !== undefined) {
       const order = held.time - time || compareText(held.owner, owner);
       if (order > 0 || (order === 0 && isDeleted && held.isDeleted)) return true;
@@ -254,17 +254,17 @@ export class WriteReceiver {
     }
     // A write that expired long ago by our clock counts as held, unless we still have an older version of the key. An
     // offer cannot be judged in this way, because it does not carry the deadline.
-    if (held === undefined && !isOffer && expiry.isOver(space, event)) return true;
+    if (held === undefined && !isOffer && expiry.isOver(keyspace, event)) return true;
     const retentionMs = event.residualReapSeconds * 1_000;
     if (held === undefined && isDeleted) {
       // A delete of something that we lack counts as held if we would evict its tombstone at once.
-      const expiresAt = isLasting(space) ? NEVER : countdown.after(retentionMs);
-      const tombstone = { space, table, key, time, expiresAt, valueBytes: event.valueBytes };
+      const expiresAt = isLasting(keyspace) ? NEVER : countdown.after(retentionMs);
+      const tombstone = { keyspace, table, key, time, expiresAt, valueBytes: event.valueBytes };
       if (!store.tombstones.hasRoomFor(tombstone, options.limits.maxTombstones)) return true;
     }
-    if (isLasting(space)) return false;
+    if (isLasting(keyspace)) return false;
     // An entry that beat the sender's write is gone here, together with its owner.
-    if (owner !== from && attachments.peer(owner, networkOf(space))?.isLeaving !== false)
+    if (owner !== from && attachments.peer(owner, networkOf(keyspace))?.isLeaving !== false)
       return true;
     // The tombstone has been reaped here already.
     return held === undefined && isDeleted && retentionMs <= options.reapPeriodMs;

@@ -1,4 +1,4 @@
-import type { LaneId, Receipt, Recipients, Space } from '../../../../codec/index.ts';
+import type { LaneId, Receipt, Recipients, Keyspace } from '../../../../codec/index.ts';
 import { encodeWritesItem, NO_BYTES, WRITES_KIND } from '../../../../codec/index.ts';
 import type { Uses } from '../../../replica/context.ts';
 import type { Item, LaneSource } from '../../../links/lane.ts';
@@ -23,7 +23,7 @@ export type Errand = 'keep' | 'relay' | Recipients;
 
 /** Which writes a lane carries. */
 export interface LaneKind {
-  readonly space: Space;
+  readonly keyspace: Keyspace;
   readonly table: string;
   readonly errand: Errand;
   /** Whether it is the lane for writes above `ITEM_BYTES`. */

@@ -1,10 +1,10 @@
-import type { ComparedRange, ComparedSpace, Space } from '../../../../codec/index.ts';
+import type { ComparedRange, ComparedKeyspace, Keyspace } from '../../../../codec/index.ts';
 import { MAX_COMPARED_IDS, OFFERED_SUM } from '../../../../codec/index.ts';
 import { LAST_PLACE } from '../../../store/entry-pages.ts';
 import type { StoredEntry } from '../../../store/entry.ts';
 import { addSum, noSum } from '../../../store/sums.ts';
-import type { SpacePlace } from '../../repair/ranges.ts';
-import { compareSpacePlaces, PARTS, RANGE_BYTES, rangeTo } from '../../repair/ranges.ts';
+import type { KeyspacePlace } from '../../repair/ranges.ts';
+import { compareKeyspacePlaces, PARTS, RANGE_BYTES, rangeTo } from '../../repair/ranges.ts';
 import type { Selection } from '../sync-selection.ts';
 
 /*
@@ -49,9 +49,9 @@ const MAX_RANGES_AT_ONCE = 512;
 /** Entries that one step of a slice visits. */
 const STEP_ENTRIES = 256;
 
-/** The offered entries of one space, in the order of ranges. */
+/** The offered entries of one keyspace, in the order of ranges. */
 interface Offered {
-  readonly space: Space;
+  readonly keyspace: Keyspace;
   readonly entries: StoredEntry[];
   /** 1 for each entry that the receiver holds. */
   readonly held: Uint8Array;
@@ -74,23 +74,23 @@ export function isWorthOffering({ lists }: Selection, roundTripMs: number): bool
 /** Narrows down which entries of one sync its receiver lacks. The generators yield their cost for a slice. */
 export class Offer {
   readonly #memories: Selection['memories'];
-  readonly #spaces: Offered[] = [];
+  readonly #keyspaces: Offered[] = [];
   /** The pieces that the receiver has not judged yet, in order. A message describes the first ones. */
   #open: Piece[] = [];
 
   constructor({ lists, memories }: Selection) {
     this.#memories = memories;
-    const bySpace = new Map<Space, (readonly StoredEntry[])[]>();
+    const byKeyspace = new Map<Keyspace, (readonly StoredEntry[])[]>();
     for (const list of lists.filter(({ length }) => length > 0)) {
-      const { space } = entryAt(list, 0);
-      if (!bySpace.has(space)) bySpace.set(space, []);
-      bySpace.get(space)?.push(list);
+      const { keyspace } = entryAt(list, 0);
+      if (!byKeyspace.has(keyspace)) byKeyspace.set(keyspace, []);
+      byKeyspace.get(keyspace)?.push(list);
     }
-    for (const [space, parts] of bySpace) {
-      parts.sort((a, b) => compareSpacePlaces(entryAt(a, 0), entryAt(b, 0)));
+    for (const [keyspace, parts] of byKeyspace) {
+      parts.sort((a, b) => compareKeyspacePlaces(entryAt(a, 0), entryAt(b, 0)));
       const entries = joined(parts);
-      const of = { space, entries, held: new Uint8Array(entries.length) };
-      this.#spaces.push(of);
+      const of = { keyspace, entries, held: new Uint8Array(entries.length) };
+      this.#keyspaces.push(of);
       this.#open.push(...divide({ of, start: 0, end: entries.length, kind: 'sum' }));
     }
   }
@@ -100,13 +100,13 @@ export class Offer {
     return Math.min(this.#open.length, MAX_RANGES_AT_ONCE);
   }
 
-  /** Writes the next message into `spaces`. */
-  *describe(spaces: ComparedSpace[]): Generator<number, void> {
+  /** Writes the next message into `keyspaces`. */
+  *describe(keyspaces: ComparedKeyspace[]): Generator<number, void> {
     let ranges: ComparedRange[] = [];
     let previous: Piece | undefined;
     for (const piece of this.#open.slice(0, this.askedCount)) {
       const { of, start, end, kind } = piece;
-      if (previous?.of !== of) spaces.push({ name: of.space, ranges: (ranges = []) });
+      if (previous?.of !== of) keyspaces.push({ name: of.keyspace, ranges: (ranges = []) });
       if (previous?.of !== of || previous.end < start)
         ranges.push(rangeTo(placeBefore(entryAt(of.entries, start)), 'same'));
       const hashes = kind === 'sum' ? yield* sumOf(piece) : hashesOf(piece);
@@ -141,8 +141,8 @@ export class Offer {
    */
   *rest(storeId: number): Generator<number, Selection> {
     const lists: StoredEntry[][] = [];
-    const omitted = new Map<Space, number>();
-    for (const { space, entries, held } of this.#spaces) {
+    const omitted = new Map<Keyspace, number>();
+    for (const { keyspace, entries, held } of this.#keyspaces) {
       const list: StoredEntry[] = [];
       for (let at = 0; at < entries.length; at += 1) {
         const entry = entryAt(entries, at);
@@ -151,10 +151,10 @@ export class Offer {
         if (at % STEP_ENTRIES === 0) yield RANGE_BYTES;
       }
       lists.push(list);
-      omitted.set(space, entries.length - list.length);
+      omitted.set(keyspace, entries.length - list.length);
     }
     const memories = this.#memories.map((memory) => {
-      return { ...memory, omitted: omitted.get(memory.space) ?? 0, storeId };
+      return { ...memory, omitted: omitted.get(memory.keyspace) ?? 0, storeId };
     });
     return { lists, memories };
   }
@@ -203,7 +203,7 @@ function divide({ of, start, end }: Piece, maxListed: number = MAX_LISTED): Piec
   const kind = end - start <= maxListed ? 'ids' : 'sum';
   const size = Math.max(MAX_COMPARED_IDS, kind === 'ids' ? 0 : Math.ceil((end - start) / PARTS));
   const isTied = (at: number): boolean =>
-    compareSpacePlaces(entryAt(of.entries, at - 1), entryAt(of.entries, at)) === 0;
+    compareKeyspacePlaces(entryAt(of.entries, at - 1), entryAt(of.entries, at)) === 0;
   const pieces: Piece[] = [];
   for (let from = start; from < end;) {
     let to = Math.min(from + size, end);
@@ -232,7 +232,7 @@ function hashesOf({ of, start, end }: Piece): number[] {
 }
 
 /** The last place that sorts before an entry. */
-function placeBefore({ owner, time, hash }: SpacePlace): SpacePlace {
+function placeBefore({ owner, time, hash }: KeyspacePlace): KeyspacePlace {
   if (hash > 0 || time === 0) return { owner, time, hash: Math.max(0, hash - 1) };
   return { owner, time: time - 1, hash: LAST_PLACE.hash };
 }

@@ -1,4 +1,4 @@
-import type { ComparedRange, Comparison, Space } from '../../../../codec/index.ts';
+import type { ComparedRange, Comparison, Keyspace } from '../../../../codec/index.ts';
 import { OFFERED_SUM } from '../../../../codec/index.ts';
 import type { Uses } from '../../../replica/context.ts';
 import type { Route } from '../../repair/client.ts';
@@ -41,7 +41,7 @@ export class OfferReceiver {
 
   answer(offer: Comparison, arrivedBy: Route): void {
     const state = this.#state;
-    const { node, number, spaces } = offer;
+    const { node, number, keyspaces } = offer;
     const route = offer.replyByPacket === true ? 'packets' : arrivedBy;
     if (addressOf(state, node) === undefined) return void (this.#early = offer);
     const id = `${number} ${node}`;
@@ -50,7 +50,7 @@ export class OfferReceiver {
     this.#running.add(id);
     const storeId = state.forgotten.storeId(state.random);
     const lacks: number[] = [];
-    state.slices.start(this.#examine(spaces, lacks), () => {
+    state.slices.start(this.#examine(keyspaces, lacks), () => {
       this.#running.delete(id);
       const answer = { isAnswer: true, number, lacks, storeId };
       sendComparison(state, recipientOf(state, node), route, answer, {
@@ -60,8 +60,8 @@ export class OfferReceiver {
     });
   }
 
-  *#examine(spaces: Comparison['spaces'], lacks: number[]): Generator<number, void> {
-    for (const { name, ranges } of spaces) {
+  *#examine(keyspaces: Comparison['keyspaces'], lacks: number[]): Generator<number, void> {
+    for (const { name, ranges } of keyspaces) {
       for (const { range, within } of boundsOf(ranges)) {
         if (range.kind === 'same') continue;
         // A range of one owner includes its hidden entries, because a returning owner offers those.
@@ -74,17 +74,21 @@ export class OfferReceiver {
     }
   }
 
-  #judgeSum(space: Space, range: ComparedRange, where: Range): number {
-    const { size, sum } = measure(this.#state.store, space, where);
+  #judgeSum(keyspace: Keyspace, range: ComparedRange, where: Range): number {
+    const { size, sum } = measure(this.#state.store, keyspace, where);
     if (size === 0) return OFFERED_SUM.empty;
     return hasSum(range, sum) ? OFFERED_SUM.same : OFFERED_SUM.differs;
   }
 
   /** Returns a uint32 with a bit for each listed entry that this node lacks, the lowest for the first. */
-  *#lackedBits(space: Space, { hashes }: ComparedRange, where: Range): Generator<number, number> {
+  *#lackedBits(
+    keyspace: Keyspace,
+    { hashes }: ComparedRange,
+    where: Range,
+  ): Generator<number, number> {
     let bits = 2 ** (hashes.length / 2) - 1;
     let visited = 0;
-    for (const { hashA, hashB } of entriesIn(this.#state.store, space, where)) {
+    for (const { hashA, hashB } of entriesIn(this.#state.store, keyspace, where)) {
       const at = hashes.indexOf(hashA);
       if (at % 2 === 0 && hashes[at + 1] === hashB) bits &= ~(1 << (at / 2));
       visited += 1;

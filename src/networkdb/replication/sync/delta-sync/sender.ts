@@ -1,4 +1,4 @@
-import type { ComparedSpace, Comparison } from '../../../../codec/index.ts';
+import type { ComparedKeyspace, Comparison } from '../../../../codec/index.ts';
 import type { Timer } from '../../../../runtime/index.ts';
 import { TimeoutError } from '../../../../runtime/index.ts';
 import type { Uses } from '../../../replica/context.ts';
@@ -107,13 +107,13 @@ export class OfferSender {
   #proceed(run: Running): void {
     const { random, slices } = this.#state;
     if (run.offer.askedCount === 0) return slices.run(this.#finish(run));
-    const spaces: ComparedSpace[] = [];
-    slices.start(run.offer.describe(spaces), () => {
+    const keyspaces: ComparedKeyspace[] = [];
+    slices.start(run.offer.describe(keyspaces), () => {
       if (!this.#running.has(run)) return;
       // The number is random, so that neither another comparison nor our former process has it.
       run.number = random.uint32();
       run.askedAt = null;
-      this.#send(run, { isOffer: true, number: run.number, spaces }, 0);
+      this.#send(run, { isOffer: true, number: run.number, keyspaces }, 0);
     });
   }
 

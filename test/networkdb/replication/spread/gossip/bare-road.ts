@@ -1,6 +1,6 @@
 import type { DirectPacket } from '../../../../../src/codec/index.ts';
 import {
-  asSpace,
+  asKeyspace,
   compoundParts,
   decodeDirectPacket,
   decodeGossip,
@@ -49,7 +49,7 @@ export class BareRoad extends BareNode {
   }
 
   write(key: string, { bytes = 200, time = 1, network = 'prod' }: WriteOptions = {}): Write {
-    const place = { space: asSpace(network), table: 't', key };
+    const place = { keyspace: asKeyspace(network), table: 't', key };
     const event = {
       ...place,
       kind: 'create',

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
-import { asSpace } from '../../../../../src/codec/index.ts';
+import { asKeyspace } from '../../../../../src/codec/index.ts';
 import { Detours } from '../../../../../src/networkdb/replication/spread/gossip/detours.ts';
 import { VirtualClock } from '../../../../../src/simulator/index.ts';
 import { PACKET_ROOM_BYTES, recipientsOf } from '../../bare-node.ts';
@@ -10,7 +10,7 @@ import type { BareRoad } from './bare-road.ts';
 import { among, directOf, writesIn } from './bare-road.ts';
 
 const unanswering = ({ circles, road }: BareRoad): readonly string[] =>
-  road.unanswering(circles.of(asSpace('prod')));
+  road.unanswering(circles.of(asKeyspace('prod')));
 
 test('each unacknowledged packet is sent again one gossip interval after its own last send', () => {
   const node = among('a');

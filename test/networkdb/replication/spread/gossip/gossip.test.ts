@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
-import type { Space } from '../../../../../src/codec/index.ts';
+import type { Keyspace } from '../../../../../src/codec/index.ts';
 import {
-  asSpace,
+  asKeyspace,
   compoundParts,
   decodeGossip,
   GOSSIP_TYPE,
@@ -26,8 +26,8 @@ const NO_DIRECT = LOCAL_FEATURES & ~FEATURE.forwarding;
 const NO_LINKS = NO_DIRECT & ~FEATURE.links;
 const OFF = { bulkSyncIntervalMs: false } as const;
 
-const at = (key: string): { space: Space; table: string; key: string } => ({
-  space: asSpace('prod'),
+const at = (key: string): { keyspace: Keyspace; table: string; key: string } => ({
+  keyspace: asKeyspace('prod'),
   table: 't',
   key,
 });
@@ -431,7 +431,7 @@ test('a network that uses up the packets for a peer does not hold back another n
   assert.ok(a && b);
   for (const { engine } of [a, b]) engine.joinNetwork('quiet');
   cluster.clock.runFor(3_000);
-  const quiet = { ...at('k'), space: asSpace('quiet') };
+  const quiet = { ...at('k'), keyspace: asKeyspace('quiet') };
   // One packet each: more than a window allows, and too few bytes for a stream.
   for (let ms = 0; ms < 50; ms += 1) {
     for (let i = 0; i < 40; i += 1) a.engine.writer.set(at(`k${i}`), new Uint8Array(700).fill(ms));

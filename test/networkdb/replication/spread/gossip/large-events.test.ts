@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
 import {
-  asSpace,
+  asKeyspace,
   decodeGossip,
   encodeNetworkEvent,
   GOSSIP_TYPE,
@@ -14,7 +14,7 @@ import {
   FIRST_FEATURES,
 } from '../../../../../testkit/peers/fake-membership.ts';
 
-const at = (key: string) => ({ space: asSpace('prod'), table: 't', key });
+const at = (key: string) => ({ keyspace: asKeyspace('prod'), table: 't', key });
 
 /** Writes a large and a small value among six members. @returns the writer's counters */
 function writeLarge(links: boolean): Readonly<Record<string, number>> {

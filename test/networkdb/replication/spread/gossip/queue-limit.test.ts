@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
 import { DEFAULT_TABLES_OPTIONS } from '../../../../../src/networkdb/index.ts';
-import { spaceOf } from '../../../../../src/networkdb/store/spaces.ts';
+import { keyspaceOf } from '../../../../../src/networkdb/store/spaces.ts';
 import { BareRoad } from './bare-road.ts';
 
 for (const [list, pauseMs] of [
@@ -14,7 +14,7 @@ for (const [list, pauseMs] of [
     node.add(['a']);
     const reached = t.mock.method(node.state.limits, 'reached');
     for (const key of ['x', 'y', 'z']) {
-      node.road.add(list, node.write(key, { network: spaceOf('prod', 'network') }));
+      node.road.add(list, node.write(key, { network: keyspaceOf('prod', 'network') }));
       if (pauseMs > 0) node.run(pauseMs);
     }
     assert.deepEqual(reached.mock.calls[0]?.arguments, ['maxQueuedEvents', { network: 'prod' }]);

@@ -139,7 +139,7 @@ test('a stopped road holds no write and no timer, and sends nothing', () => {
     node.road.stop();
     node.state.life.close();
     assert.equal(node.road.longest, 0);
-    assert.equal(node.road.direct.lengthOf(node.write('k').space), 0);
+    assert.equal(node.road.direct.lengthOf(node.write('k').keyspace), 0);
     node.road.add('own', node.write('late'));
     assert.equal(node.clock.pendingCount, 0);
     assert.deepEqual(node.run(1_000), []);

@@ -1,4 +1,4 @@
-import { asSpace, encodeTableEventMessage } from '../../../../../src/codec/index.ts';
+import { asKeyspace, encodeTableEventMessage } from '../../../../../src/codec/index.ts';
 import type { TablesOptions } from '../../../../../src/networkdb/index.ts';
 import type { Write } from '../../../../../src/networkdb/replica/write.ts';
 import type { Outbox } from '../../../../../src/networkdb/replication/spread/outboxes/outbox.ts';
@@ -50,7 +50,7 @@ export class BareOutboxes extends BareNode {
   /** Queues a write, by default a small one for `a` to keep. */
   send(key: string, sending: Sending = {}): void {
     const { to = 'a', errand = 'keep', network = 'prod', valueBytes = 1, ...fields } = sending;
-    const place = { space: asSpace(network), table: fields.table ?? 't', key };
+    const place = { keyspace: asKeyspace(network), table: fields.table ?? 't', key };
     const event = { kind: 'create', time: 1, owner: 'self', residualReapSeconds: 0 } as const;
     const message = encodeTableEventMessage({
       ...place,

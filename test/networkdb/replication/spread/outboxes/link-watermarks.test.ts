@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
-import { asSpace, MAX_ARRIVING } from '../../../../../src/codec/index.ts';
+import { asKeyspace, MAX_ARRIVING } from '../../../../../src/codec/index.ts';
 import { utf8 } from '../../../../../src/index.ts';
 import { Arrivals } from '../../../../../src/networkdb/replication/spread/outboxes/link-watermarks.ts';
 import { VirtualClock } from '../../../../../src/simulator/time/clock.ts';
@@ -9,29 +9,29 @@ import { atMost, timeUntil } from '../../../../support/costs.ts';
 import { slow } from '../../../../support/slow.ts';
 import { withMembers } from './members.ts';
 
-const SPACE = asSpace('prod');
+const KEYSPACE = asKeyspace('prod');
 
 test("a link's position is the lowest time that it has brought lately, until it falls quiet", () => {
   const clock = new VirtualClock();
   const arrivals = new Arrivals(clock);
   const positions = [10, 50, 20, 60, 70].map((time) => {
-    arrivals.note(SPACE, 'a', time);
+    arrivals.note(KEYSPACE, 'a', time);
     clock.runFor(600);
-    return arrivals.in(SPACE)[0]?.from;
+    return arrivals.in(KEYSPACE)[0]?.from;
   });
   assert.deepEqual(positions, [10, 10, 10, 10, 20]);
   clock.runFor(400);
-  assert.deepEqual(arrivals.in(SPACE), []);
+  assert.deepEqual(arrivals.in(KEYSPACE), []);
 });
 
 test('no more owners are arriving than a comparison can name, and quiet ones make room', () => {
   const clock = new VirtualClock();
   const arrivals = new Arrivals(clock);
-  for (let at = 0; at <= MAX_ARRIVING; at += 1) arrivals.note(SPACE, `m${at}`, 1);
-  assert.equal(arrivals.in(SPACE).length, MAX_ARRIVING);
+  for (let at = 0; at <= MAX_ARRIVING; at += 1) arrivals.note(KEYSPACE, `m${at}`, 1);
+  assert.equal(arrivals.in(KEYSPACE).length, MAX_ARRIVING);
   clock.runFor(1_000);
-  arrivals.note(SPACE, 'late', 2);
-  assert.deepEqual(arrivals.in(SPACE), [{ owner: 'late', from: 2 }]);
+  arrivals.note(KEYSPACE, 'late', 2);
+  assert.deepEqual(arrivals.in(KEYSPACE), [{ owner: 'late', from: 2 }]);
 });
 
 slow('a lost write is repaired while links keep bringing touches of an older entry', async () => {

@@ -23,7 +23,7 @@ import { digestOf } from '../../../../../src/networkdb/replication/flush/have-wa
 import { WriteReceiver } from '../../../../../src/networkdb/replication/spread/outboxes/receiver.ts';
 import { withDeadline } from '../../../../../src/networkdb/store/deadlines.ts';
 import type { StoredEntry } from '../../../../../src/networkdb/store/entry.ts';
-import { NEVER, spaceOf } from '../../../../../src/networkdb/store/spaces.ts';
+import { NEVER, keyspaceOf } from '../../../../../src/networkdb/store/spaces.ts';
 import { BareOutboxes } from './bare-outboxes.ts';
 
 type Fields = Partial<KeptTableEvent>;
@@ -32,7 +32,7 @@ const USUAL = {
   kind: 'create',
   time: 5,
   owner: 'a',
-  space: spaceOf('prod', 'owner'),
+  keyspace: keyspaceOf('prod', 'owner'),
   table: 't',
   key: 'k',
   value: 'v',
@@ -67,15 +67,15 @@ class Receiving extends BareOutboxes {
   }
 
   store(fields: Fields): StoredEntry {
-    const { space, table, key, time, owner, value, kind } = { ...USUAL, ...fields };
+    const { keyspace, table, key, time, owner, value, kind } = { ...USUAL, ...fields };
     const isDeleted = kind === 'delete';
     this.state.replica.write(
-      { space, table, key },
+      { keyspace, table, key },
       { time: Number(time), owner, isDeleted, value },
       isDeleted ? NEVER : 0,
       'remote',
     );
-    return this.state.store.get(space, table, key) as StoredEntry;
+    return this.state.store.get(keyspace, table, key) as StoredEntry;
   }
 
   receive(fields: Partial<WritesItem>, from = 'a', lane = LANE_ID): void {
@@ -97,10 +97,10 @@ class Receiving extends BareOutboxes {
   }
 }
 
-const LASTING = { space: spaceOf('prod', 'network') };
+const LASTING = { keyspace: keyspaceOf('prod', 'network') };
 const DELETE = { kind: 'delete', residualReapSeconds: 1_800 } as const;
 const EXPIRED = {
-  space: spaceOf('prod', 'owner', true),
+  keyspace: keyspaceOf('prod', 'owner', true),
   value: keepBytes(withDeadline(NO_BYTES, 1)),
 };
 
@@ -125,7 +125,7 @@ const JUDGEMENTS: readonly (readonly [
   [
     'a write to a network that it is not on',
     null,
-    { space: spaceOf('other', 'owner'), owner: 'b' },
+    { keyspace: keyspaceOf('other', 'owner'), owner: 'b' },
     false,
   ],
   ['a write that expired long ago', null, EXPIRED, true],
@@ -163,7 +163,7 @@ test('an offer is judged by its digest, and is never applied', () => {
     same,
     { value: '\0\0\0\0' },
     { ...same, key: 'unknown' },
-    { ...same, space: EXPIRED.space },
+    { ...same, keyspace: EXPIRED.keyspace },
   ];
   assert.deepEqual(node.lacking({ kind: WRITES_KIND.offer, body: bodyOf(...offers) }), [1, 2, 3]);
   assert.deepEqual(node.applied, []);
