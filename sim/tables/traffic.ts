@@ -21,7 +21,6 @@ export interface Traffic {
   /** Packets by what most of their bytes are for. */
   readonly packets: Readonly<Record<PacketKind, number>>;
   readonly streamBytes: Readonly<Record<StreamKind, number>>;
-  readonly streams: Readonly<Record<StreamKind, number>>;
 }
 
 /** Counts the traffic of a cluster. */
@@ -31,7 +30,6 @@ export class TrafficMeter {
   #packetBytes = emptyKinds();
   #packets = emptyKinds();
   #streamBytes = emptyStreams();
-  #streams = emptyStreams();
 
   constructor(options: PacketReaderOptions) {
     this.#reader = new PacketReader(options);
@@ -59,9 +57,8 @@ export class TrafficMeter {
         transport.sendPacket(to, bytes, done);
       },
       dial: (to, handlers) => {
-        const stream = new MeteredStream(this.#wire, (kind, bytes, isNew) => {
+        const stream = new MeteredStream(this.#wire, (kind, bytes) => {
           this.#streamBytes[kind] += bytes;
-          if (isNew) this.#streams[kind] += 1;
         });
         const connection = transport.dial(to, {
           ...handlers,
@@ -90,7 +87,6 @@ export class TrafficMeter {
     this.#packetBytes = emptyKinds();
     this.#packets = emptyKinds();
     this.#streamBytes = emptyStreams();
-    this.#streams = emptyStreams();
   }
 
   /** Returns a copy of the counts. */
@@ -99,12 +95,11 @@ export class TrafficMeter {
       packetBytes: { ...this.#packetBytes },
       packets: { ...this.#packets },
       streamBytes: { ...this.#streamBytes },
-      streams: { ...this.#streams },
     };
   }
 }
 
-type Counted = (kind: StreamKind, bytes: number, isNew: boolean) => void;
+type Counted = (kind: StreamKind, bytes: number) => void;
 
 /** One dialled stream; its kind is known from the first plaintext on. */
 class MeteredStream {
@@ -137,17 +132,17 @@ class MeteredStream {
   }
 
   answered(bytes: Uint8Array): void {
-    if (this.#kind !== null) this.#counted(this.#kind, bytes.length, false);
+    if (this.#kind !== null) this.#counted(this.#kind, bytes.length);
   }
 
   #written(bytes: Uint8Array): void {
     this.#waitingBytes += bytes.length;
-    if (this.#kind !== null) this.#counted(this.#kind, bytes.length, false);
+    if (this.#kind !== null) this.#counted(this.#kind, bytes.length);
     else {
       const first = this.#opener.push(bytes)[0]?.[0];
       if (first === undefined) return;
       this.#kind = kindOf(first);
-      this.#counted(this.#kind, this.#waitingBytes, true);
+      this.#counted(this.#kind, this.#waitingBytes);
     }
   }
 }

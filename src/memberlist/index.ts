@@ -21,7 +21,6 @@ export { hasPort, parseJoinTarget, resolveJoinTarget } from './join/join-targets
 export type { MemberSender } from './packets/packet-sender.ts';
 export { parseKeyFile } from './keys/key-file-text.ts';
 export { hidingKeyPaths, shownKeyPath } from './keys/key-path.ts';
-export { pushPullScaleMs } from './members/formulas.ts';
 export type { MemberRecord } from './members/member.ts';
 export type { RecordWatcher } from './members/member-table.ts';
 export { randomNodeName } from './config/node-name.ts';

@@ -29,7 +29,7 @@ test('saved outcomes are found by input, for the same board and commit only', (t
   assert.deepEqual(again.find(task(1)), { lost: 0 });
   assert.equal(again.find(task(2)), undefined);
   for (const other of [
-    { path, board: 'quiet', commit: 'abc' },
+    { path, board: 'rapid', commit: 'abc' },
     { path, board: 'keys', commit: 'abd' },
   ]) {
     assert.equal(new KeptOutcomes(other).find(task(1)), undefined);

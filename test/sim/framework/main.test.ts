@@ -61,14 +61,14 @@ slow('an invalid option exits with 2 and points to the help of its command', asy
 slow('-h and help work like --help, globally and per command', async () => {
   const [all, one, word, helped] = await Promise.all([
     sim('-h'),
-    sim('quiet', '-h'),
+    sim('delivery', '-h'),
     sim('help'),
-    sim('help', 'quiet'),
+    sim('help', 'delivery'),
   ]);
   assert.deepEqual([all.code, one.code], [0, 0]);
   assert.deepEqual([word, helped], [all, one]);
   assert.match(all.out, / {2}lifeguard {2}/);
-  assert.match(one.out, /--entries LIST/);
+  assert.match(one.out, /--loss LIST/);
 });
 
 test('the error for an invalid number quotes the input', () => {
@@ -208,7 +208,8 @@ slow(
   NEEDS_UNIX,
   async (t) => {
     const folder = repository(t);
-    const long = ['quiet', '--nodes', '300', '--entries', '10', '--jobs', '2', '--keep', 'kept'];
+    const long =
+      'delivery --nodes 300 --loss 0 --rows default --seeds 2 --jobs 2 --keep kept'.split(' ');
     for (const signal of ['SIGINT', 'SIGTERM'] as const) {
       const child = spawn(process.execPath, [resolvePath('.test-dist/sim/main.js'), ...long], {
         cwd: folder,

@@ -4,7 +4,6 @@ import { test } from 'node:test';
 import type { Board, Plain, Task } from '../../../sim/framework/experiment.ts';
 import { forecast } from '../../../sim/experiments/forecast/index.ts';
 import { delivery } from '../../../sim/experiments/delivery/index.ts';
-import { quiet } from '../../../sim/experiments/quiet/index.ts';
 import { rapid } from '../../../sim/experiments/rapid/index.ts';
 import { InputError } from '../../../testkit/report/command.ts';
 import { playAll } from '../../../sim/framework/players.ts';
@@ -112,7 +111,6 @@ slow('a run reports progress from start to end, even from a worker', async () =>
 const SMALL: readonly (readonly [Board, Record<string, string>])[] = [
   [forecast, TINY],
   [delivery, { nodes: '4', loss: '0', events: '2', seeds: '1', rows: 'default' }],
-  [quiet, { nodes: '3', entries: '5' }],
   [rapid, { nodes: '4', faults: 'crash', rules: 'ours', seeds: '1' }],
 ];
 
