@@ -59,7 +59,7 @@ export interface Gate {
 export type GateFor = (network: string, member: string) => Gate | null;
 
 /** An item from the moment it is queued until it is acknowledged. */
-export class Parcel {
+export class QueuedItem {
   /** Whether any of it may have reached the member. */
   isSent = false;
   isLost = false;
@@ -97,9 +97,9 @@ export class Parcel {
   }
 }
 
-/** A parcel, a piece of it or its headers, kept until it is acknowledged. */
+/** An item, a piece of it or its headers, kept until it is acknowledged. */
 export interface Frame extends OutgoingFrame {
-  readonly parcel: Parcel;
+  readonly queuedItem: QueuedItem;
   readonly isLast: boolean;
   /** Where the frame ended when it was last written, in the count of bytes that `Uplink` keeps for all links. */
   position: number;
@@ -107,14 +107,18 @@ export interface Frame extends OutgoingFrame {
   isExempt: boolean;
 }
 
-/** Returns the frame that goes just before the first frame of a parcel with headers. */
-export function headersFrame(parcel: Parcel, headers: Uint8Array, isExempt: boolean): Frame {
+/** Returns the frame that goes just before the first frame of an item with headers. */
+export function headersFrame(
+  queuedItem: QueuedItem,
+  headers: Uint8Array,
+  isExempt: boolean,
+): Frame {
   return {
     laneId: HEADERS_LANE,
     itemBytes: headers.length,
     parts: [headers],
     sizeBytes: headers.length,
-    parcel,
+    queuedItem,
     isLast: false,
     position: 0,
     isExempt,
@@ -130,12 +134,12 @@ export type LaneFilter = (lane: Lane) => boolean;
 /** What one lane of one link has to send. */
 export class Lane {
   readonly id: LaneId;
-  readonly queue: Fifo<Parcel> = new Fifo();
+  readonly queue: Fifo<QueuedItem> = new Fifo();
   /** The source to ask for more items. Null once it has run out, until the lane is woken again. */
   source: LaneSource | null = null;
-  /** The parcel that is being sent in pieces. */
-  unfinished: Parcel | null = null;
-  /** Parcels that are queued or unacknowledged, and their cost in memory. */
+  /** The item that is being sent in pieces. */
+  unfinished: QueuedItem | null = null;
+  /** Items that are queued or unacknowledged, and their cost in memory. */
   count = 0;
   costBytes = 0;
   /** Cost of the unacknowledged frames. */
@@ -168,29 +172,29 @@ export class Lane {
   }
 
   /**
-   * Returns the frame for a whole parcel, or for its next piece if it is larger than `maxBytes`. A parcel that was
+   * Returns the frame for a whole item, or for its next piece if it is larger than `maxBytes`. An item that was
    * withdrawn half way ends with an empty piece.
    */
-  cut(parcel: Parcel, maxBytes: number): Frame {
-    const { parts, sizeBytes: itemBytes } = parcel;
+  cut(queuedItem: QueuedItem, maxBytes: number): Frame {
+    const { parts, sizeBytes: itemBytes } = queuedItem;
     const frame = {
       laneId: this.id,
       itemBytes,
       parts,
       sizeBytes: itemBytes,
-      parcel,
+      queuedItem,
       isLast: true,
       position: 0,
       isExempt: false,
     };
-    parcel.isSent = true;
+    queuedItem.isSent = true;
     if (this.unfinished === null && itemBytes <= maxBytes) return frame;
     const start = this.#cutBytes;
-    const pieceBytes = parcel.isWithdrawn ? 0 : Math.min(PIECE_BYTES, maxBytes);
+    const pieceBytes = queuedItem.isWithdrawn ? 0 : Math.min(PIECE_BYTES, maxBytes);
     const end = Math.min(itemBytes, start + pieceBytes);
-    const isLast = end === itemBytes || parcel.isWithdrawn;
+    const isLast = end === itemBytes || queuedItem.isWithdrawn;
     this.#cutBytes = isLast ? 0 : end;
-    this.unfinished = isLast ? null : parcel;
+    this.unfinished = isLast ? null : queuedItem;
     return { ...frame, parts: rangeOf(parts, start, end), sizeBytes: end - start, isLast };
   }
 }

@@ -9,7 +9,7 @@ import {
   ITEM_COST_BYTES,
   Lane,
   MAX_UNFINISHED,
-  Parcel,
+  QueuedItem,
   PIECE_BYTES,
   WINDOW_BYTES,
 } from './lane.ts';
@@ -33,14 +33,14 @@ import { OWN_BYTES } from './uplink.ts';
 export class Outgoing {
   /** By key. A lane exists only while it has something queued or unacknowledged. */
   readonly lanes: Map<string, Lane> = new Map();
-  /** Cost of the parcels of all lanes. */
+  /** Cost of the items of all lanes. */
   costBytes = 0;
   /** If set, the other lanes pass their turns while one of these waits for its own. */
   isPreferred: LaneFilter | null = null;
   readonly #clock: Clock;
   readonly #uplink: Uplink;
   readonly #line = new Fifo<Lane>();
-  readonly #unfinished = new Set<Parcel>();
+  readonly #unfinished = new Set<QueuedItem>();
   /** The lane that is in the middle of its turn, and what it has sent in it. */
   #turn: Lane | null = null;
   #turnBytes = 0;
@@ -83,7 +83,7 @@ export class Outgoing {
     return this.#held === 'all' || this.#held.has(id.key);
   }
 
-  push(id: LaneId, item: Item, headers: Uint8Array | null = null): Parcel {
+  push(id: LaneId, item: Item, headers: Uint8Array | null = null): QueuedItem {
     const lane = this.#laneOf(id);
     this.#getInLine(lane);
     return this.#enqueue(lane, item, null, headers);
@@ -137,25 +137,26 @@ export class Outgoing {
     this.#first = arrived;
     const frames = this.#frames.splice(0, count);
     this.#leaveWindow(frames.slice(0, this.#writtenCount));
-    for (const { parcel, sizeBytes, isLast, isExempt } of frames) {
+    for (const { queuedItem, sizeBytes, isLast, isExempt } of frames) {
       if (isExempt) this.#exemptBytes -= sizeBytes;
-      parcel.lane.sentBytes -= sizeBytes;
-      parcel.lane.flightBytes -= sizeBytes + ITEM_COST_BYTES;
+      queuedItem.lane.sentBytes -= sizeBytes;
+      queuedItem.lane.flightBytes -= sizeBytes + ITEM_COST_BYTES;
       if (!isLast) continue;
-      this.#settle(parcel);
-      parcel.source?.acknowledged?.();
+      this.#settle(queuedItem);
+      queuedItem.source?.acknowledged?.();
     }
     this.reviewLanes();
     return count > 0;
   }
 
-  /** When the oldest parcel of each lane was queued. */
+  /** When the oldest item of each lane was queued. */
   oldestByLane(): Map<Lane, number> {
     const oldest = new Map<Lane, number>();
-    const note = (parcel: Parcel | null | undefined): void => {
-      if (parcel && !oldest.has(parcel.lane)) oldest.set(parcel.lane, parcel.queuedAt);
+    const note = (queuedItem: QueuedItem | null | undefined): void => {
+      if (queuedItem && !oldest.has(queuedItem.lane))
+        oldest.set(queuedItem.lane, queuedItem.queuedAt);
     };
-    for (const { parcel } of this.#frames) note(parcel);
+    for (const { queuedItem } of this.#frames) note(queuedItem);
     for (const lane of this.lanes.values()) note(lane.unfinished ?? lane.queue.peek());
     return oldest;
   }
@@ -167,12 +168,14 @@ export class Outgoing {
   hasUnsentFrom(kind: LaneKind, before: number): boolean {
     return [...this.lanes.values()].some((lane) => {
       if (lane.id.kind !== kind || this.isHeld(lane)) return false;
-      const parcel = lane.unfinished ?? lane.queue.peek();
-      return Math.min(parcel?.queuedAt ?? before, lane.source?.backlog().since ?? before) < before;
+      const queuedItem = lane.unfinished ?? lane.queue.peek();
+      return (
+        Math.min(queuedItem?.queuedAt ?? before, lane.source?.backlog().since ?? before) < before
+      );
     });
   }
 
-  /** Drops the unsent parcels of the lane that costs most. @returns that lane */
+  /** Drops the unsent items of the lane that costs most. @returns that lane */
   shed(): Lane {
     const lane = [...this.lanes.values()].reduce((a, b) => (b.costBytes > a.costBytes ? b : a));
     this.#dropQueue(lane);
@@ -180,7 +183,7 @@ export class Outgoing {
     return lane;
   }
 
-  /** Drops the unsent parcels of a kind of lane. @returns the lanes that had some, or a half-sent one */
+  /** Drops the unsent items of a kind of lane. @returns the lanes that had some, or a half-sent one */
   dropUnsent(kind: LaneKind): readonly Lane[] {
     const lanes = [...this.lanes.values()].filter(
       ({ id, hasUnsent }) => id.kind === kind && hasUnsent,
@@ -190,16 +193,16 @@ export class Outgoing {
     return lanes;
   }
 
-  /** Drops the parcels of a network whose gates are closed. @returns the lanes that had some */
+  /** Drops the items of a network whose gates are closed. @returns the lanes that had some */
   dropGated(network: string): readonly Lane[] {
     const lanes = [...this.lanes.values()].filter((lane) => {
       if (lane.id.network !== network) return false;
       const { queue, count } = lane;
       for (let left = queue.length; left > 0; left -= 1) {
-        const parcel = queue.take() as Parcel;
-        parcel.isLost = parcel.gate?.isOpen() === false;
-        if (parcel.isLost) this.#settle(parcel);
-        else queue.push(parcel);
+        const queuedItem = queue.take() as QueuedItem;
+        queuedItem.isLost = queuedItem.gate?.isOpen() === false;
+        if (queuedItem.isLost) this.#settle(queuedItem);
+        else queue.push(queuedItem);
       }
       return lane.count < count;
     });
@@ -219,12 +222,12 @@ export class Outgoing {
     const lanes = [...this.lanes.values()].filter(
       (lane) => which === 'all' || lane.flightBytes > 0 || lane.unfinished !== null,
     );
-    for (const parcel of new Set([
-      ...this.#frames.map((each) => each.parcel),
+    for (const queuedItem of new Set([
+      ...this.#frames.map((each) => each.queuedItem),
       ...this.#unfinished,
     ])) {
-      parcel.isLost = true;
-      this.#settle(parcel);
+      queuedItem.isLost = true;
+      this.#settle(queuedItem);
     }
     for (const lane of lanes) {
       lane.forgetSent();
@@ -260,19 +263,24 @@ export class Outgoing {
     return lane;
   }
 
-  #enqueue(lane: Lane, item: Item, source: LaneSource | null, headers: Uint8Array | null): Parcel {
-    const parcel = new Parcel(lane, item, this.#clock.now(), source, headers);
-    lane.queue.push(parcel);
+  #enqueue(
+    lane: Lane,
+    item: Item,
+    source: LaneSource | null,
+    headers: Uint8Array | null,
+  ): QueuedItem {
+    const queuedItem = new QueuedItem(lane, item, this.#clock.now(), source, headers);
+    lane.queue.push(queuedItem);
     lane.count += 1;
-    lane.costBytes += parcel.grossBytes + ITEM_COST_BYTES;
-    this.costBytes += parcel.grossBytes + ITEM_COST_BYTES;
-    return parcel;
+    lane.costBytes += queuedItem.grossBytes + ITEM_COST_BYTES;
+    this.costBytes += queuedItem.grossBytes + ITEM_COST_BYTES;
+    return queuedItem;
   }
 
-  #settle(parcel: Parcel): void {
-    const { lane, grossBytes } = parcel;
-    parcel.isSettled = true;
-    parcel.onSettled?.();
+  #settle(queuedItem: QueuedItem): void {
+    const { lane, grossBytes } = queuedItem;
+    queuedItem.isSettled = true;
+    queuedItem.onSettled?.();
     lane.count -= 1;
     lane.costBytes -= grossBytes + ITEM_COST_BYTES;
     this.costBytes -= grossBytes + ITEM_COST_BYTES;
@@ -280,9 +288,13 @@ export class Outgoing {
 
   #dropQueue(lane: Lane): void {
     lane.source = null;
-    for (let parcel = lane.queue.take(); parcel !== undefined; parcel = lane.queue.take()) {
-      parcel.isLost = true;
-      this.#settle(parcel);
+    for (
+      let queuedItem = lane.queue.take();
+      queuedItem !== undefined;
+      queuedItem = lane.queue.take()
+    ) {
+      queuedItem.isLost = true;
+      this.#settle(queuedItem);
     }
     for (const waiter of lane.waiters ?? []) waiter.resolve(false);
   }
@@ -297,7 +309,7 @@ export class Outgoing {
    * Makes the next frame from the lane whose turn it is or the next that may send, or returns null if none may. If that
    * frame holds headers, it also makes the one after it.
    *
-   * @param roomBytes - the room in the node's window. A parcel that exceeds both this and `OWN_BYTES` goes in pieces,
+   * @param roomBytes - the room in the node's window. An item that exceeds both this and `OWN_BYTES` goes in pieces,
    * unless too many already do
    */
   #cutNext(roomBytes: number): Frame | null {
@@ -310,30 +322,30 @@ export class Outgoing {
       }
       lane.isInLine = false;
       if (lane.flightBytes >= WINDOW_BYTES) continue;
-      const parcel = lane.unfinished ?? this.#startParcel(lane, Infinity);
-      if (parcel === null) continue;
+      const queuedItem = lane.unfinished ?? this.#startItem(lane, Infinity);
+      if (queuedItem === null) continue;
       const mayCut = lane.unfinished !== null || this.#unfinished.size < MAX_UNFINISHED;
       const maxBytes = mayCut ? Math.max(roomBytes, OWN_BYTES) : Infinity;
-      const headers = lane.unfinished === null ? this.#addHeaders(parcel, false) : null;
-      const frame = this.#add(lane.cut(parcel, Math.min(maxBytes, MAX_LINK_FRAME_BYTES)));
+      const headers = lane.unfinished === null ? this.#addHeaders(queuedItem, false) : null;
+      const frame = this.#add(lane.cut(queuedItem, Math.min(maxBytes, MAX_LINK_FRAME_BYTES)));
       this.#turnBytes += frame.sizeBytes + (headers?.sizeBytes ?? 0);
-      if (!frame.isLast) this.#unfinished.add(parcel);
-      else if (this.#unfinished.delete(parcel)) this.reviewLanes();
+      if (!frame.isLast) this.#unfinished.add(queuedItem);
+      else if (this.#unfinished.delete(queuedItem)) this.reviewLanes();
       if (lane.hasUnsent) this.#continueTurn(lane, frame.isLast && this.#turnBytes < PIECE_BYTES);
       return headers ?? frame;
     }
     return null;
   }
 
-  #addHeaders(parcel: Parcel, isExempt: boolean): Frame | null {
-    return parcel.headers && this.#add(headersFrame(parcel, parcel.headers, isExempt));
+  #addHeaders(queuedItem: QueuedItem, isExempt: boolean): Frame | null {
+    return queuedItem.headers && this.#add(headersFrame(queuedItem, queuedItem.headers, isExempt));
   }
 
   #add(frame: Frame): Frame {
-    const { parcel, sizeBytes } = frame;
+    const { queuedItem, sizeBytes } = frame;
     this.#frames.push(frame);
-    parcel.lane.flightBytes += sizeBytes + ITEM_COST_BYTES;
-    parcel.lane.sentBytes += sizeBytes;
+    queuedItem.lane.flightBytes += sizeBytes + ITEM_COST_BYTES;
+    queuedItem.lane.sentBytes += sizeBytes;
     if (frame.isExempt) this.#exemptBytes += sizeBytes;
     return frame;
   }
@@ -358,30 +370,33 @@ export class Outgoing {
     for (const lane of this.lanes.values()) {
       while (lane.unfinished === null && lane.flightBytes < WINDOW_BYTES) {
         const maxBytes = OWN_BYTES - Math.max(lane.sentBytes, this.#exemptBytes);
-        const parcel = maxBytes > 0 ? this.#startParcel(lane, maxBytes) : null;
-        if (parcel === null) break;
-        this.#addHeaders(parcel, true);
-        this.#add({ ...lane.cut(parcel, maxBytes), isExempt: true });
+        const queuedItem = maxBytes > 0 ? this.#startItem(lane, maxBytes) : null;
+        if (queuedItem === null) break;
+        this.#addHeaders(queuedItem, true);
+        this.#add({ ...lane.cut(queuedItem, maxBytes), isExempt: true });
       }
     }
   }
 
-  /** Takes the lane's next parcel, unless it must wait or is larger than `maxBytes`. */
-  #startParcel(lane: Lane, maxBytes: number): Parcel | null {
+  /** Takes the lane's next item, unless it must wait or is larger than `maxBytes`. */
+  #startItem(lane: Lane, maxBytes: number): QueuedItem | null {
     if (this.isHeld(lane)) return null;
-    for (let parcel = this.#peek(lane); parcel !== null; parcel = this.#peek(lane)) {
-      if (!parcel.isWithdrawn && (parcel.grossBytes > maxBytes || !this.#mayStart(parcel)))
+    for (let queuedItem = this.#peek(lane); queuedItem !== null; queuedItem = this.#peek(lane)) {
+      if (
+        !queuedItem.isWithdrawn &&
+        (queuedItem.grossBytes > maxBytes || !this.#mayStart(queuedItem))
+      )
         return null;
       lane.queue.take();
-      if (!parcel.isWithdrawn) return parcel;
-      this.#settle(parcel);
+      if (!queuedItem.isWithdrawn) return queuedItem;
+      this.#settle(queuedItem);
     }
     const isFinished = lane.count === 0 && !lane.hasUnsent;
     if (isFinished && this.lanes.get(lane.id.key) === lane) this.lanes.delete(lane.id.key);
     return null;
   }
 
-  #peek(lane: Lane): Parcel | null {
+  #peek(lane: Lane): QueuedItem | null {
     const { queue, source } = lane;
     if (queue.length === 0 && source !== null) {
       // Cleared first, because `take` may wake the lane again.
@@ -394,8 +409,8 @@ export class Outgoing {
     return queue.peek() ?? null;
   }
 
-  /** Obeys the parcel's gate, and bounds what the receiver must reassemble at once. */
-  #mayStart({ gate, sizeBytes }: Parcel): boolean {
+  /** Obeys the item's gate, and bounds what the receiver must reassemble at once. */
+  #mayStart({ gate, sizeBytes }: QueuedItem): boolean {
     if (gate?.isOpen() === false) {
       gate.request();
       return false;

@@ -21,7 +21,7 @@ slow(
       for (let id = 0; id < 250; id += 1) {
         const item = new Uint8Array(draw(8) === 0 ? 300_000 : 8).fill(id);
         const headers = id % 3 === 0 ? null : new Uint8Array(draw(3) === 0 ? 16_384 : 70).fill(id);
-        const parcel = a.links.send(
+        const queuedItem = a.links.send(
           'b',
           laneId(LANE.writes, 'n', `l${draw(4)}`),
           [item],
@@ -30,7 +30,7 @@ slow(
         );
         if (draw(15) === 0) wires.breakAll();
         await wires.run(draw(30), 4);
-        if (draw(6) === 0) a.links.withdraw('b', parcel);
+        if (draw(6) === 0) a.links.withdraw('b', queuedItem);
         else due.add(id);
       }
       await wires.run(9_000, 20);

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
 import { LANE, laneId } from '../../../src/codec/index.ts';
-import type { Parcel } from '../../../src/networkdb/links/lane.ts';
+import type { QueuedItem } from '../../../src/networkdb/links/lane.ts';
 import { randomBelow } from '../../../src/runtime/index.ts';
 import { seedsUpTo, slow } from '../../support/slow.ts';
 import type { End } from './wires.ts';
@@ -37,13 +37,17 @@ for (const isForgetful of [false, true]) {
     for (const seed of seedsUpTo(10)) {
       const [wires, a, b] = pair(seed);
       wires.maxDelayMs = 40;
-      const sent: { to: End; name: string; number: number; parcel: Parcel }[] = [];
+      const sent: { to: End; name: string; number: number; queuedItem: QueuedItem }[] = [];
       for (let number = 0; number < 200; number += 1) {
         const draw = (below: number): number => randomBelow(wires.random, below);
         const [from, to, name] = draw(2) === 0 ? ([a, b, 'b'] as const) : ([b, a, 'a'] as const);
         const lane = draw(2) === 0 ? X : Y;
-        const parcel = from.links.send(name, lane, numbered(number, draw(30) === 0 ? 150_000 : 8));
-        sent.push({ to, name: lane.name, number, parcel });
+        const queuedItem = from.links.send(
+          name,
+          lane,
+          numbered(number, draw(30) === 0 ? 150_000 : 8),
+        );
+        sent.push({ to, name: lane.name, number, queuedItem });
         if (draw(15) === 0) wires.breakAll();
         if (isForgetful && draw(30) === 0) {
           if (draw(3) === 0) wires.forgotten.add(name);
@@ -58,21 +62,23 @@ for (const isForgetful of [false, true]) {
           const numbers = numbersOn(end, name);
           const due = sent.filter((each) => each.to === end && each.name === name);
           const expected = due.filter(
-            (each) => !each.parcel.isLost || numbers.includes(each.number),
+            (each) => !each.queuedItem.isLost || numbers.includes(each.number),
           );
           assert.deepEqual(
             numbers,
             expected.map(({ number }) => number),
             `seed ${seed}`,
           );
-          assert.ok(due.every(({ parcel, number }) => parcel.isSent || !numbers.includes(number)));
+          assert.ok(
+            due.every(({ queuedItem, number }) => queuedItem.isSent || !numbers.includes(number)),
+          );
         }
         assert.deepEqual(
           Object.values(end.links.stats()).flatMap(({ lanes }) => lanes),
           [],
         );
       }
-      const hasLost = sent.some(({ parcel }) => parcel.isLost);
+      const hasLost = sent.some(({ queuedItem }) => queuedItem.isLost);
       assert.equal(a.lost.length + b.lost.length > 0, hasLost);
       assert.ok(isForgetful || !hasLost);
     }
@@ -137,11 +143,11 @@ test('a source is asked only as far as its lane has credit', async () => {
 test('a member that cannot be dialled is unusable at once and given up after 10 s', async () => {
   const [wires, a] = pair();
   wires.isRefusing = true;
-  const parcel = a.links.send('b', X, numbered(1));
+  const queuedItem = a.links.send('b', X, numbered(1));
   await wires.run(9_000, 50);
   assert.deepEqual([a.links.isUsable('b'), a.lost], [false, []]);
   await wires.run(12_000, 50);
-  assert.deepEqual([a.lost, parcel.isSent, a.links.stats()], [['x silent'], false, {}]);
+  assert.deepEqual([a.lost, queuedItem.isSent, a.links.stats()], [['x silent'], false, {}]);
   assert.ok(a.links.isUsable('b'));
 });
 
@@ -178,13 +184,13 @@ test('an end that gives up in the middle of an item has it reported to the sende
   const [wires, a, b] = pair();
   a.links.send('b', X, numbered(0));
   await wires.run(500, 5);
-  const parcel = a.links.send('b', X, numbered(1, 3_000_000));
+  const queuedItem = a.links.send('b', X, numbered(1, 3_000_000));
   await wires.run(2);
   b.links.memberGone('a', false);
   await wires.run(1_000, 5);
   a.links.send('b', X, numbered(2));
   await wires.run(100);
-  assert.deepEqual([numbersOn(b, 'x'), a.lost, parcel.isLost], [[0, 2], ['x gone'], true]);
+  assert.deepEqual([numbersOn(b, 'x'), a.lost, queuedItem.isLost], [[0, 2], ['x gone'], true]);
 });
 
 test('a new process is not counted on from where the old one stopped', async () => {

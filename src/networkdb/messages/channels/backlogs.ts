@@ -1,5 +1,5 @@
 import type { LaneId } from '../../../codec/index.ts';
-import type { Parcel } from '../../links/lane.ts';
+import type { QueuedItem } from '../../links/lane.ts';
 import { ITEM_COST_BYTES } from '../../links/lane.ts';
 import type { Links } from '../../links/links.ts';
 import type { Readers } from './readers.ts';
@@ -38,12 +38,12 @@ export class Backlogs {
     return least;
   }
 
-  /** Counts a parcel's headers while it waits. They bear its fixed cost too, because they make batches small. */
-  chargeHeaders(member: string, parcel: Parcel): void {
-    if (parcel.headers === null) return;
-    const costBytes = parcel.headers.length + ITEM_COST_BYTES;
+  /** Counts an item's headers while it waits. They bear its fixed cost too, because they make batches small. */
+  chargeHeaders(member: string, queuedItem: QueuedItem): void {
+    if (queuedItem.headers === null) return;
+    const costBytes = queuedItem.headers.length + ITEM_COST_BYTES;
     this.#charge(member, costBytes);
-    parcel.onSettled = () => this.#charge(member, -costBytes);
+    queuedItem.onSettled = () => this.#charge(member, -costBytes);
   }
 
   #charge(member: string, costBytes: number): void {

@@ -1,7 +1,7 @@
 import type { LaneId } from '../../../codec/index.ts';
 import { LANE, laneId } from '../../../codec/index.ts';
 import type { Uses } from '../../replica/context.ts';
-import type { Parcel } from '../../links/lane.ts';
+import type { QueuedItem } from '../../links/lane.ts';
 import type { Links } from '../../links/links.ts';
 
 /*
@@ -128,7 +128,7 @@ class Notices {
   readonly #links: Links;
   readonly #lane: LaneId;
   /** By member: its latest notice, or null if that waits for the member's return. */
-  readonly #latest = new Map<string, Parcel | null>();
+  readonly #latest = new Map<string, QueuedItem | null>();
 
   constructor(state: Context, links: Links, lane: LaneId) {
     this.#state = state;

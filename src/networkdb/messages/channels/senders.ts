@@ -283,8 +283,8 @@ export class Senders {
       else if (room === 'nothing') dropped.push(member);
       else {
         const gate = destination.afterWrites ? gateFor(lane.network, member) : null;
-        const parcel = links.send(member, lane, item, gate, headersIf(room));
-        if (destination.mayDrop) this.#backlogs.chargeHeaders(member, parcel);
+        const queuedItem = links.send(member, lane, item, gate, headersIf(room));
+        if (destination.mayDrop) this.#backlogs.chargeHeaders(member, queuedItem);
       }
     }
     // A stream to a member without links cannot hold a message back.

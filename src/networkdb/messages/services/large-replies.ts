@@ -1,6 +1,6 @@
 import type { CallMessage, LaneId } from '../../../codec/index.ts';
 import { LANE, laneId } from '../../../codec/index.ts';
-import type { Parcel } from '../../links/lane.ts';
+import type { QueuedItem } from '../../links/lane.ts';
 import type { CallPort } from './callers.ts';
 
 /*
@@ -17,7 +17,7 @@ export const SMALL_REPLY_BYTES = 4_096;
 export class LargeReplies {
   readonly #port: CallPort;
   /** The replies that are queued or unacknowledged, by `keyOf`. */
-  readonly #parcels = new Map<string, Parcel>();
+  readonly #queuedItems = new Map<string, QueuedItem>();
 
   constructor(port: CallPort) {
     this.#port = port;
@@ -25,22 +25,27 @@ export class LargeReplies {
 
   /** @param service - any lane of the service */
   send(caller: string, service: LaneId, reply: CallMessage, afterWrites: boolean): void {
-    const parcel = this.#port.post(caller, laneFor(service, reply.body.length), reply, afterWrites);
-    if (parcel === null) return;
+    const queuedItem = this.#port.post(
+      caller,
+      laneFor(service, reply.body.length),
+      reply,
+      afterWrites,
+    );
+    if (queuedItem === null) return;
     const key = keyOf(caller, reply.id);
-    this.#parcels.set(key, parcel);
-    parcel.onSettled = () => this.#parcels.delete(key);
+    this.#queuedItems.set(key, queuedItem);
+    queuedItem.onSettled = () => this.#queuedItems.delete(key);
   }
 
   /** Stops sending the reply to a call, if one is on its way. */
   withdraw(caller: string, id: number): void {
-    const parcel = this.#parcels.get(keyOf(caller, id));
-    if (parcel !== undefined) this.#port.withdraw(caller, parcel);
+    const queuedItem = this.#queuedItems.get(keyOf(caller, id));
+    if (queuedItem !== undefined) this.#port.withdraw(caller, queuedItem);
   }
 
   /** The lane on which the reply to a call is on its way, if it is. */
   laneOf(caller: string, id: number): LaneId | undefined {
-    return this.#parcels.get(keyOf(caller, id))?.lane.id;
+    return this.#queuedItems.get(keyOf(caller, id))?.lane.id;
   }
 }
 

@@ -7,7 +7,7 @@ import {
   laneId,
 } from '../../../codec/index.ts';
 import type { Uses } from '../../replica/context.ts';
-import type { GateFor, LaneHandler, Parcel } from '../../links/lane.ts';
+import type { GateFor, LaneHandler, QueuedItem } from '../../links/lane.ts';
 import type { Links } from '../../links/links.ts';
 import { Arrivals } from './request-scheduler.ts';
 import { Balancer } from './balancer.ts';
@@ -102,7 +102,7 @@ export class Services {
     message: CallMessage,
     afterWrites = false,
     headers: Uint8Array | null = null,
-  ): Parcel | null {
+  ): QueuedItem | null {
     const { life, localName } = this.#state;
     if (life.isClosed || life.death !== null) return null;
     if (member !== localName) {
