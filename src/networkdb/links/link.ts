@@ -21,18 +21,18 @@ import type { Uplink } from './uplink.ts';
  * serial.
  *
  * The other end may not notice for a long time, and go on writing into a dead connection. So an end that gives up
- * leaves a bookmark: the number of frames that it has received. The next link continues from that number, so the other
- * end can resend its unacknowledged frames. Without a bookmark, the other end cannot tell which of them arrived, and
+ * leaves a resume point: the number of frames that it has received. The next link continues from that number, so the other
+ * end can resend its unacknowledged frames. Without a resume point, the other end cannot tell which of them arrived, and
  * must report them as lost.
  *
  * An idle link first closes its connection, and ends much later. By then the other end has either reconnected or given
- * up, so an idle link needs no bookmark.
+ * up, so an idle link needs no resume point.
  */
 
 export type LinkContext = Uses<'clock' | 'counters' | 'life' | 'membership' | 'random' | 'waiters'>;
 
 /** What an ended link passes to the next link to that member: its count of received frames, and its backoff. */
-export interface Bookmark {
+export interface ResumePoint {
   /** The serial of this node's first link whose received frames `arrived` counts. */
   readonly since: number;
   /** The end whose frames were counted. */
@@ -66,7 +66,12 @@ export interface LinkOwner {
   /** The other end is new, and these lanes were dropped. */
   renewed(link: Link, lost: readonly Lane[], isRestart: boolean): void;
   /** @param reason - null for an idle link */
-  ended(link: Link, lost: readonly Lane[], reason: LinkLoss | null, mark: Bookmark | null): void;
+  ended(
+    link: Link,
+    lost: readonly Lane[],
+    reason: LinkLoss | null,
+    resumePoint: ResumePoint | null,
+  ): void;
 }
 
 /** An acknowledged connection to one other process. */
@@ -103,9 +108,14 @@ export class Link {
   #wasUsed = false;
   #isEnded = false;
 
-  /** @param mark - of the previous link to this member */
-  constructor(state: LinkContext, owner: LinkOwner, own: LinkGreeting, mark?: Bookmark) {
-    const past = mark ?? { since: own.serial, peer: null, arrived: 0, backoff: new Backoff() };
+  /** @param resumePoint - of the previous link to this member */
+  constructor(state: LinkContext, owner: LinkOwner, own: LinkGreeting, resumePoint?: ResumePoint) {
+    const past = resumePoint ?? {
+      since: own.serial,
+      peer: null,
+      arrived: 0,
+      backoff: new Backoff(),
+    };
     const { since, arrived } = past;
     this.member = own.to;
     this.usedAt = state.clock.now();
@@ -232,9 +242,9 @@ export class Link {
     for (const timer of [this.#statusTimer, this.#idleTimer]) timer?.cancel();
     this.#silence.stop();
     this.connections.stop();
-    const mark = this.#bookmark();
+    const resumePoint = this.#resumePoint();
     this.#incoming.discard();
-    this.#owner.ended(this, this.outgoing.restart('all'), reason, mark);
+    this.#owner.ended(this, this.outgoing.restart('all'), reason, resumePoint);
     for (const waiter of this.#drainers.keys()) waiter.resolve();
   }
 
@@ -272,7 +282,7 @@ export class Link {
    * are discarded. It is also so if the other end's greeting has no `since`: such an end numbers its frames from 0
    * again for each new link.
    */
-  #bookmark(): Bookmark | null {
+  #resumePoint(): ResumePoint | null {
     const { peer, backoff } = this.connections;
     const { arrived, isMidItem } = this.#incoming;
     if (isMidItem || (peer !== null && peer.since === undefined)) return null;
