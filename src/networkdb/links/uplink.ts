@@ -14,13 +14,13 @@ import { QueueDelay } from './queue-delay.ts';
  *   within a round trip or two.
  *
  * After a pause, both are zero, so the window has a floor. That is `START_BYTES`, or what the uplink carried when it was
- * last busy if that is less. A short probe timeout lowers the floor and the advance in proportion, because members then
+ * last busy if that is less. A short probe timeout lowers the floor and the burst allowance in proportion, because members then
  * lose patience sooner.
  *
  * Nothing can be measured in the first round trip of a burst, and on a long path that wait is costly. So links get
- * an advance, which grows with the round trip and stands in for the window while it is larger. The uplink may turn out
- * to be slow. Therefore links take turns to use the advance in small pieces, so that every receiver keeps getting some,
- * and the advance never exceeds what the uplink carried when it was last busy.
+ * a burst allowance, which grows with the round trip and stands in for the window while it is larger. The uplink may turn out
+ * to be slow. Therefore links take turns to use the burst allowance in small pieces, so that every receiver keeps getting some,
+ * and the burst allowance never exceeds what the uplink carried when it was last busy.
  *
  * No measurement foresees that a fast uplink is about to slow down. The whole window then waits in its queue, and a member
  * hears from this node only when a record of its own link arrives. So links that write at the same time always take
@@ -56,7 +56,7 @@ export class Uplink {
   /** `#carriedBytes` when the uplink was last busy, or its highest value since. It does not decay in a pause. */
   #rememberedBytes = Infinity;
   /**
-   * The window's floor, and the largest advance. Null until first used, because the probes are set up after the links.
+   * The window's floor, and the largest burst allowance. Null until first used, because the probes are set up after the links.
    */
   #bounds: Bounds | null = null;
   /** A burst begins with a large frame, and is measured for one probe timeout. */
@@ -76,9 +76,9 @@ export class Uplink {
     return 2 * this.#flightBytes >= this.#windowBytes();
   }
 
-  /** Whether links must take turns with one record each, because the advance stands in for the window. */
+  /** Whether links must take turns with one record each, because the burst allowance stands in for the window. */
   get needsTurns(): boolean {
-    return this.#advanceBytes() > this.#windowBytes();
+    return this.#allowanceBytes() > this.#windowBytes();
   }
 
   /** Whether the window has room for at least `OWN_BYTES`, the amount that a link may write even when it is full. */
@@ -153,14 +153,14 @@ export class Uplink {
   }
 
   #sharedRoomBytes(): number {
-    const [windowBytes, advanceBytes] = [this.#windowBytes(), this.#advanceBytes()];
-    if (windowBytes >= advanceBytes) return Math.floor(windowBytes - this.#flightBytes);
-    return Math.min(Math.floor(advanceBytes - this.#flightBytes), ADVANCE_PIECE_BYTES);
+    const [windowBytes, allowanceBytes] = [this.#windowBytes(), this.#allowanceBytes()];
+    if (windowBytes >= allowanceBytes) return Math.floor(windowBytes - this.#flightBytes);
+    return Math.min(Math.floor(allowanceBytes - this.#flightBytes), ALLOWANCE_PIECE_BYTES);
   }
 
-  #advanceBytes(): number {
-    const { advanceBytes } = (this.#bounds ??= boundsFor(this.#probes.probeTimeoutMs, Infinity));
-    return Math.min(this.#probes.roundTripMs * ASSUMED_BYTES_PER_MS, advanceBytes);
+  #allowanceBytes(): number {
+    const { allowanceBytes } = (this.#bounds ??= boundsFor(this.#probes.probeTimeoutMs, Infinity));
+    return Math.min(this.#probes.roundTripMs * ASSUMED_BYTES_PER_MS, allowanceBytes);
   }
 
   /** What the uplink would carry in a probe timeout at the rate of the current burst, or 0 if there is none. */
@@ -183,7 +183,7 @@ export class Uplink {
 
 interface Bounds {
   readonly floorBytes: number;
-  readonly advanceBytes: number;
+  readonly allowanceBytes: number;
 }
 
 /** @param rememberedBytes - what the uplink carries in a probe timeout, or Infinity if it has never been busy */
@@ -195,7 +195,7 @@ function boundsFor(probeTimeoutMs: number, rememberedBytes: number): Bounds {
       startBytes,
       Math.max(rememberedBytes, startBytes / MAX_GROWTH, 2 * OWN_BYTES),
     ),
-    advanceBytes: Math.min(share * MAX_ADVANCE_BYTES, rememberedBytes),
+    allowanceBytes: Math.min(share * MAX_ALLOWANCE_BYTES, rememberedBytes),
   };
 }
 
@@ -208,7 +208,7 @@ function patienceOf(probeTimeoutMs: number): number {
 export const OWN_BYTES = 4_096;
 /** The window until the uplink has proved slow. An uplink of 1 Mbit/s needs a second for it. */
 const START_BYTES = 131_072;
-/** The probe timeout for which `START_BYTES`, `MAX_ADVANCE_BYTES` and `ROUND_BYTES` are chosen. */
+/** The probe timeout for which `START_BYTES`, `MAX_ALLOWANCE_BYTES` and `ROUND_BYTES` are chosen. */
 const USUAL_PROBE_TIMEOUT_MS = 500;
 /**
  * The window is at most this multiple of what a burst has delivered. A traffic shaper lets its first bytes through at
@@ -216,14 +216,14 @@ const USUAL_PROBE_TIMEOUT_MS = 500;
  * trip restores it if the measurement was too low.
  */
 const MAX_GROWTH = 4;
-/** The advance assumes an uplink of 200 Mbit/s. So it exceeds the window only if a round trip takes over 5 ms. */
+/** The burst allowance assumes an uplink of 200 Mbit/s. So it exceeds the window only if a round trip takes over 5 ms. */
 const ASSUMED_BYTES_PER_MS = 25_000;
 /**
- * The largest advance. An uplink of 1 Mbit/s carries it in just under five seconds. By default, that is how long a
+ * The largest burst allowance. An uplink of 1 Mbit/s carries it in just under five seconds. By default, that is how long a
  * member which hears nothing from this node meanwhile takes to declare it failed.
  */
-const MAX_ADVANCE_BYTES = 589_824;
-const ADVANCE_PIECE_BYTES = 8_192;
+const MAX_ALLOWANCE_BYTES = 589_824;
+const ALLOWANCE_PIECE_BYTES = 8_192;
 /** One record of each link that is writing. An uplink of 1 Mbit/s carries it in half of the shortest suspicion. */
 const ROUND_BYTES = 262_144;
 const FULL_RECORD_BYTES = 65_536;

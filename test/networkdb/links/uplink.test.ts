@@ -157,7 +157,7 @@ slow(
   },
 );
 
-test('the advance is at most what an uplink of 1 Mbit/s carries in five seconds', () => {
+test('the burst allowance is at most what an uplink of 1 Mbit/s carries in five seconds', () => {
   const uplink = new Uplink(new VirtualClock(), { probeTimeoutMs: 500, roundTripMs: 400 });
   uplink.wrote(5 * 125_000);
   assert.equal(uplink.hasRoom, false);
