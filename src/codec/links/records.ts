@@ -10,7 +10,7 @@ import { MAX_LANE_BYTES } from './lanes.ts';
  * The records of a link. Numbers and lengths are varints.
  *
  *   01 | number of the first frame | frame*      frame: lane | size of the item | length | bytes
- *   02 | flags | frames received | held lane*    status
+ *   02 | flags | frames received | paused lane*    status
  *
  * A frame holds a whole item or its next piece. Since 0.5, an empty piece withdraws the item that was begun on its lane.
  * Each direction numbers its frames from 0, across connections.
@@ -19,7 +19,7 @@ import { MAX_LANE_BYTES } from './lanes.ts';
 const FRAMES = 1;
 const STATUS = 2;
 const WANTS_STATUS = 1;
-const HOLDS_ALL = 2;
+const PAUSES_ALL = 2;
 const IS_RECEIVING = 4;
 /** The upper five bits of the flags hold the length of a stall, in steps. */
 const STALL_SHIFT = 3;
@@ -54,7 +54,7 @@ export interface LinkStatus {
   /** How many frames have been received and handled. */
   readonly arrived: number;
   /** Keys of the lanes on which no further item may start. */
-  readonly held: readonly string[] | 'all';
+  readonly paused: readonly string[] | 'all';
   /** Whether the other end should answer with its own status now. */
   readonly wantsStatus: boolean;
   /** Whether part of a record has arrived since the previous status. */
@@ -96,10 +96,10 @@ export class LinkRecordWriter {
     return this.#bytes.subarray(0, this.#at);
   }
 
-  /** Writes a status. If the held lanes do not fit, it holds all. @returns as `finish` */
+  /** Writes a status. If the paused lanes do not fit, it pauses all lanes. @returns as `finish` */
   status(
     arrived: number,
-    held: Iterable<LaneId>,
+    paused: Iterable<LaneId>,
     { wantsStatus, isReceiving, stallMs }: StatusFlags,
   ): Uint8Array {
     const bytes = this.#bytes;
@@ -111,9 +111,9 @@ export class LinkRecordWriter {
     bytes[0] = STATUS;
     bytes[1] = flags;
     this.#at = writeVarint(bytes, 2, arrived);
-    for (const lane of held) {
+    for (const lane of paused) {
       if (this.#at + lane.bytes.length <= bytes.length) this.#put(lane.bytes);
-      else bytes[1] = flags | HOLDS_ALL;
+      else bytes[1] = flags | PAUSES_ALL;
     }
     return this.finish();
   }
@@ -167,11 +167,11 @@ function readStatus(record: Uint8Array): LinkRecord {
   const arrived = readCount(reader.reset(record, 2));
   const lanes: string[] = [];
   while (reader.pos < reader.len) lanes.push(readLane(record));
-  const held = (flags & HOLDS_ALL) === 0 ? lanes : 'all';
+  const paused = (flags & PAUSES_ALL) === 0 ? lanes : 'all';
   const wantsStatus = (flags & WANTS_STATUS) !== 0;
   const isReceiving = (flags & IS_RECEIVING) !== 0;
   const stallMs = (flags >> STALL_SHIFT) * STALL_STEP_MS;
-  return { kind: 'status', arrived, held, wantsStatus, isReceiving, stallMs };
+  return { kind: 'status', arrived, paused, wantsStatus, isReceiving, stallMs };
 }
 
 function readLane(record: Uint8Array): string {

@@ -21,14 +21,14 @@ interface Unfinished {
   leftBytes: number;
 }
 
-interface Hold {
+interface Pause {
   readonly lane: LaneId;
   count: number;
-  /** Cost of the items that began to arrive during the hold. */
+  /** Cost of the items that began to arrive during the pause. */
   lateBytes: number;
 }
 
-/** The receiving half of a link: skips repeated frames, reassembles items and knows the held lanes. */
+/** The receiving half of a link: skips repeated frames, reassembles items and knows the paused lanes. */
 export class Incoming {
   /** How many frames have been handled. */
   arrived: number;
@@ -37,7 +37,7 @@ export class Incoming {
   readonly #from: string;
   readonly #reception: Reception;
   readonly #unfinished = new Map<string, Unfinished>();
-  readonly #holds = new Map<string, Hold>();
+  readonly #pauses = new Map<string, Pause>();
   /** Set if the last frame held headers. They belong to the next frame, and to no later one. */
   #headers: Uint8Array | null = null;
   #isDiscarded = false;
@@ -58,21 +58,21 @@ export class Incoming {
     return new Set([...this.#unfinished.keys()].map((key) => key.charCodeAt(0)));
   }
 
-  get isHolding(): boolean {
-    return this.#holds.size > 0;
+  get hasPausedLanes(): boolean {
+    return this.#pauses.size > 0;
   }
 
-  *heldLanes(): Generator<LaneId, void> {
-    for (const { lane } of this.#holds.values()) yield lane;
+  *pausedLanes(): Generator<LaneId, void> {
+    for (const { lane } of this.#pauses.values()) yield lane;
   }
 
-  /** Adds or removes one hold on a lane. @returns whether the sender must be told */
-  changeHold(lane: LaneId, change: 1 | -1): boolean {
-    const hold = this.#holds.get(lane.key) ?? { lane, count: 0, lateBytes: 0 };
-    hold.count += change;
-    if (hold.count > 0) this.#holds.set(lane.key, hold);
-    else this.#holds.delete(lane.key);
-    return hold.count === (change === 1 ? 1 : 0);
+  /** Adds or removes one pause on a lane. @returns whether the sender must be told */
+  changePause(lane: LaneId, change: 1 | -1): boolean {
+    const pause = this.#pauses.get(lane.key) ?? { lane, count: 0, lateBytes: 0 };
+    pause.count += change;
+    if (pause.count > 0) this.#pauses.set(lane.key, pause);
+    else this.#pauses.delete(lane.key);
+    return pause.count === (change === 1 ? 1 : 0);
   }
 
   /** Handles the frames of a record. @throws GossipError if the connection must close; it can resume */
@@ -80,7 +80,7 @@ export class Incoming {
     if (first > this.arrived) throw malformed('frames of a link are missing');
     for (let at = this.arrived - first; at < frames.length && !this.#isDiscarded; at += 1) {
       const frame = frames[at] as IncomingFrame;
-      if (this.#holds.size > 0) this.#checkCredit(frame);
+      if (this.#pauses.size > 0) this.#checkCredit(frame);
       const isWhole = frame.bytes.length === frame.itemBytes;
       const begun = isWhole ? undefined : this.#unfinished.get(frame.lane);
       const headers = begun === undefined ? this.#headers : begun.headers;
@@ -102,14 +102,14 @@ export class Incoming {
   }
 
   /**
-   * Throws if the sender ignores a hold. Every acknowledgement lists the held lanes, so a correct sender can start only
-   * about one window of items after the hold begins. The check allows two.
+   * Throws if the sender ignores a pause. Every acknowledgement lists the paused lanes, so a correct sender can start only
+   * about one window of items after the pause begins. The check allows two.
    */
   #checkCredit({ lane, itemBytes }: IncomingFrame): void {
-    const hold = this.#holds.get(lane);
-    if (hold === undefined || this.#unfinished.has(lane)) return;
-    if (hold.lateBytes > 2 * WINDOW_BYTES) throw malformed('a member sends without credit');
-    hold.lateBytes += itemBytes + (this.#headers?.length ?? 0) + ITEM_COST_BYTES;
+    const pause = this.#pauses.get(lane);
+    if (pause === undefined || this.#unfinished.has(lane)) return;
+    if (pause.lateBytes > 2 * WINDOW_BYTES) throw malformed('a member sends without credit');
+    pause.lateBytes += itemBytes + (this.#headers?.length ?? 0) + ITEM_COST_BYTES;
   }
 
   /**

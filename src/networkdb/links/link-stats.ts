@@ -42,7 +42,7 @@ export function statsOfLink({ connections, outgoing }: Link, now: number): LinkS
       queued: lane.count + (backlog?.items ?? 0),
       queuedBytes: lane.costBytes + (backlog?.bytes ?? 0),
       waitedMs: Math.round(now - Math.min(since, oldest.get(lane) ?? now)),
-      isHeld: outgoing.isHeld(lane),
+      isHeld: outgoing.isPaused(lane),
     };
   });
   return { isOpen: connections.isWorking, lanes: lanes.filter(({ queued }) => queued > 0) };

@@ -157,7 +157,7 @@ export class Link {
     this.#idleTimer = this.#checkIdleLater();
   }
 
-  /** Whether nothing is queued, unacknowledged or held in either direction. */
+  /** Whether nothing is queued, unacknowledged or paused in either direction. */
   get isQuiet(): boolean {
     return !this.#hasWork && this.#statusTimer === null && !this.#isStatusDue;
   }
@@ -205,12 +205,12 @@ export class Link {
       if (!outgoing.has(isAwaited)) waiter.resolve();
   }
 
-  /** Stops the member from starting items on a lane. @returns the function that ends this hold */
-  hold(lane: LaneId): () => void {
+  /** Stops the member from starting items on a lane. @returns the function that ends this pause */
+  pause(lane: LaneId): () => void {
     let incoming: Incoming | null = this.#incoming;
-    if (incoming.changeHold(lane, 1)) this.#statusSoon();
+    if (incoming.changePause(lane, 1)) this.#statusSoon();
     return () => {
-      if (incoming?.changeHold(lane, -1) === true) this.#statusSoon();
+      if (incoming?.changePause(lane, -1) === true) this.#statusSoon();
       incoming = null;
     };
   }
@@ -312,7 +312,7 @@ export class Link {
       const hadBacklog = outgoing.costBytes >= BACKLOG_BYTES;
       this.#memberStall = { ms: record.stallMs, at: this.heardAt };
       // A status counts as progress if the member is receiving our frames, or has none left to acknowledge, as when it
-      // holds a lane. A member that answers but takes none of the outstanding frames is stuck.
+      // has paused a lane. A member that answers but takes none of the outstanding frames is stuck.
       const isTaking = outgoing.confirm(record) || record.isReceiving;
       if (isTaking || !outgoing.hasUnacknowledged) this.#progress(hadBacklog);
       // The member's window may be waiting for this answer, so it does not wait for the end of the turn.
@@ -377,12 +377,12 @@ export class Link {
     const { stalls, writer } = this.#owner;
     const stallMs = stalls.longestMs;
     const flags = { wantsStatus: this.#wantsStatus, isReceiving: this.#isReceiving, stallMs };
-    connections.write(writer.status(incoming.arrived, incoming.heldLanes(), flags));
+    connections.write(writer.status(incoming.arrived, incoming.pausedLanes(), flags));
     this.#wantsStatus = this.#isReceiving = false;
     this.#statusAt = this.#state.clock.now();
     incoming.unconfirmedBytes = 0;
-    // Repeat the status while a lane is held. Otherwise its sender would see no progress, and end the link.
-    if (incoming.isHolding) this.#statusWithin(stallMs > 0 ? STATUS_MS : LATE_STATUS_MS);
+    // Repeat the status while a lane is paused. Otherwise its sender would see no progress, and end the link.
+    if (incoming.hasPausedLanes) this.#statusWithin(stallMs > 0 ? STATUS_MS : LATE_STATUS_MS);
   }
 
   #checkIdleLater(idleChecks = 0): Timer {
@@ -410,7 +410,7 @@ const STATUS_MS = 200;
 /**
  * The longer delay of a status, used because sending one costs as much as a small table write. It applies to table
  * writes and their confirmations, because a flush has receipts of its own. It also applies when the status only shows
- * that this end is alive: while a record is still arriving, or a lane is held.
+ * that this end is alive: while a record is still arriving, or a lane is paused.
  */
 export const LATE_STATUS_MS = 1_000;
 /** A silence is blamed on a slow uplink only if at least this much was queued or unacknowledged. */

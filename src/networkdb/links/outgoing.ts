@@ -52,7 +52,7 @@ export class Outgoing {
   /** The unacknowledged frames that the present connection has got, and their size. */
   #writtenCount = 0;
   #writtenBytes = 0;
-  #held: ReadonlySet<string> | 'all' = NONE;
+  #paused: ReadonlySet<string> | 'all' = NONE;
 
   constructor(clock: Clock, uplink: Uplink) {
     this.#clock = clock;
@@ -79,8 +79,8 @@ export class Outgoing {
     return false;
   }
 
-  isHeld({ id }: Lane): boolean {
-    return this.#held === 'all' || this.#held.has(id.key);
+  isPaused({ id }: Lane): boolean {
+    return this.#paused === 'all' || this.#paused.has(id.key);
   }
 
   push(id: LaneId, item: Item, headers: Uint8Array | null = null): QueuedItem {
@@ -126,14 +126,14 @@ export class Outgoing {
   }
 
   /** Applies the receiver's status. @returns whether it acknowledged a frame @throws CodecError */
-  confirm({ arrived, held }: LinkStatus): boolean {
+  confirm({ arrived, paused }: LinkStatus): boolean {
     const count = arrived - this.#first;
     // An older status came late on another connection.
     if (count < 0) return false;
     if (count > this.#frames.length) {
       throw new CodecError('ERR_CODEC_MALFORMED', 'a member acknowledged an unsent frame');
     }
-    this.#held = held === 'all' ? held : held.length === 0 ? NONE : new Set(held);
+    this.#paused = paused === 'all' ? paused : paused.length === 0 ? NONE : new Set(paused);
     this.#first = arrived;
     const frames = this.#frames.splice(0, count);
     this.#leaveWindow(frames.slice(0, this.#writtenCount));
@@ -163,11 +163,11 @@ export class Outgoing {
 
   /**
    * Whether any lane of this kind has an unsent item that was queued earlier than `before`. Lanes that the receiver
-   * holds do not count.
+   * has paused do not count.
    */
   hasUnsentFrom(kind: LaneKind, before: number): boolean {
     return [...this.lanes.values()].some((lane) => {
-      if (lane.id.kind !== kind || this.isHeld(lane)) return false;
+      if (lane.id.kind !== kind || this.isPaused(lane)) return false;
       const queuedItem = lane.unfinished ?? lane.queue.peek();
       return (
         Math.min(queuedItem?.queuedAt ?? before, lane.source?.backlog().since ?? before) < before
@@ -237,7 +237,7 @@ export class Outgoing {
     this.#unfinished.clear();
     this.#frames = [];
     this.#first = this.#writtenCount = this.#writtenBytes = this.#exemptBytes = 0;
-    this.#held = NONE;
+    this.#paused = NONE;
     this.reviewLanes();
     return lanes;
   }
@@ -380,7 +380,7 @@ export class Outgoing {
 
   /** Takes the lane's next item, unless it must wait or is larger than `maxBytes`. */
   #startItem(lane: Lane, maxBytes: number): QueuedItem | null {
-    if (this.isHeld(lane)) return null;
+    if (this.isPaused(lane)) return null;
     for (let queuedItem = this.#peek(lane); queuedItem !== null; queuedItem = this.#peek(lane)) {
       if (
         !queuedItem.isWithdrawn &&

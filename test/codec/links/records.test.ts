@@ -78,7 +78,7 @@ test('greetings and records keep their bytes', () => {
   assert.equal(hex(writer.status(5, [], { ...none, stallMs: 60_000 })), '02f805');
 });
 
-test('the largest frame of the longest lane fits a record, and too many held lanes hold all', () => {
+test('the largest frame of the longest lane fits a record, and too many paused lanes pause all', () => {
   const [writer, lane] = [
     new LinkRecordWriter(),
     laneId(LANE.calls, 'ñ'.repeat(127), ':'.repeat(255)),
@@ -102,5 +102,5 @@ test('the largest frame of the longest lane fits a record, and too many held lan
       flags,
     ),
   );
-  assert.deepEqual(status, { kind: 'status', arrived: 1, held: 'all', ...flags });
+  assert.deepEqual(status, { kind: 'status', arrived: 1, paused: 'all', ...flags });
 });

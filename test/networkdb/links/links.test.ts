@@ -105,11 +105,11 @@ test('many large items at once all arrive', async () => {
   assert.deepEqual([b.received.length, a.lost], [40, []]);
 });
 
-test('a held lane waits as long as it takes, shows in the stats and delays no other', async () => {
+test('a paused lane waits as long as it takes, shows in the stats and delays no other', async () => {
   const [wires, a, b] = pair();
   a.links.send('b', X, numbered(0));
   await wires.run(10);
-  const release = b.links.hold('a', X);
+  const release = b.links.pause('a', X);
   await wires.run(10);
   a.links.send('b', X, numbered(1));
   a.links.send('b', Y, numbered(2));

@@ -132,7 +132,7 @@ export class Channels {
       this.readers.of(lane)?.keepUp() !== true && 4 * item.length < item.buffer.byteLength;
     const own = mustCopy ? slabCopy(item, 0, item.length) : item;
     this.readers.deliver(from, lane, decodeMessageBatch(own), headers, () =>
-      this.#links.hold(from, lane),
+      this.#links.pause(from, lane),
     );
   }
 }

@@ -118,7 +118,7 @@ export class WriteReceiver {
     }
     const [key, items] = [keyOf(), [item]];
     this.#backlogs.set(key, items);
-    slices.run(this.#handleBacklog(from, lane.network, key, items), this.#links.hold(from, lane));
+    slices.run(this.#handleBacklog(from, lane.network, key, items), this.#links.pause(from, lane));
   }
 
   /** Whether an item can be applied at once. If so, it is charged to this turn. */
