@@ -53,7 +53,7 @@ export class Connections {
   #isBackedUp = false;
   #cancelDial: (() => void) | null = null;
   #retry: Timer | null = null;
-  #isInDoubt = false;
+  #isSilent = false;
 
   /** @param past - what an earlier link knew of the other end */
   constructor(
@@ -80,7 +80,7 @@ export class Connections {
 
   /** Whether there is a connection, and it has not fallen silent. */
   get isWorking(): boolean {
-    return this.#current !== null && !this.#isInDoubt;
+    return this.#current !== null && !this.#isSilent;
   }
 
   get isWritable(): boolean {
@@ -112,16 +112,16 @@ export class Connections {
   }
 
   /** The other end is silent, so a new connection is to replace the present one. */
-  doubt(): void {
-    this.#isInDoubt = this.isOpen;
+  markSilent(): void {
+    this.#isSilent = this.isOpen;
     this.connect();
   }
 
   /** The other end has made progress. @returns whether that clears a connection that was in doubt */
-  trust(): boolean {
+  noteProgress(): boolean {
     this.backoff.reset();
-    if (!this.#isInDoubt) return false;
-    this.#isInDoubt = false;
+    if (!this.#isSilent) return false;
+    this.#isSilent = false;
     this.#stopDialling();
     return true;
   }
@@ -148,7 +148,7 @@ export class Connections {
       this.#streams[side] = null;
     }
     this.#current = null;
-    this.#isInDoubt = false;
+    this.#isSilent = false;
   }
 
   /** Closes all connections, including accepted ones that are not in use yet, and cancels any dial. */
@@ -225,7 +225,7 @@ export class Connections {
       stream.close();
       return false;
     }
-    if (isSame && !this.#isInDoubt) this.#streams[side]?.close();
+    if (isSame && !this.#isSilent) this.#streams[side]?.close();
     else this.disconnect();
     if (!isSame) this.#peer = peer;
     this.#streams[side] = this.#current = stream;

@@ -10,7 +10,7 @@ import type { Lane, LaneFilter, LinkLoss } from './lane.ts';
 import { WINDOW_BYTES } from './lane.ts';
 import { Outgoing } from './outgoing.ts';
 import { patienceMs } from '../replica/peers/stall-timeout.ts';
-import { Silence } from './watchdog.ts';
+import { Watchdog } from './watchdog.ts';
 import type { Stalls } from './stalls.ts';
 import { SLOW_MS } from './stalls.ts';
 import type { Uplink } from './uplink.ts';
@@ -90,7 +90,7 @@ export class Link {
   readonly #since: number;
   /** The callers of `drained`, with the lanes that each waits for. */
   readonly #drainers = new Map<Waiter<void>, LaneFilter>();
-  readonly #silence: Silence;
+  readonly #watchdog: Watchdog;
   #incoming: Incoming;
   /** What was last learnt of the member's stalls, and when. */
   #memberStall = { ms: 0, at: -Infinity };
@@ -144,12 +144,12 @@ export class Link {
       mayDial: () => owner.mayDial(),
       isNeeded: () => this.#hasWork,
     });
-    this.#silence = new Silence(state.clock, {
+    this.#watchdog = new Watchdog(state.clock, {
       isWaiting: () => this.#hasWork,
       isUplinkSlow: () => owner.isUplinkSlow(),
       patienceMs: () => patienceMs(state),
-      doubt: (isLastChance) => {
-        this.connections.doubt();
+      silent: (isLastChance) => {
+        this.connections.markSilent();
         if (isLastChance) this.connections.hurry();
       },
       giveUp: () => this.end('silent'),
@@ -187,7 +187,7 @@ export class Link {
     let isAsking = this.#drainers.size > 0;
     if (this.#hasWork) {
       this.#wasUsed = true;
-      if (this.#silence.begin(connections.isOpen)) isAsking = true;
+      if (this.#watchdog.begin(connections.isOpen)) isAsking = true;
       connections.connect();
     }
     // Send the status before the data. If the data filled the connection first, the status would never fit.
@@ -240,7 +240,7 @@ export class Link {
     if (this.#isEnded) return;
     this.#isEnded = true;
     for (const timer of [this.#statusTimer, this.#idleTimer]) timer?.cancel();
-    this.#silence.stop();
+    this.#watchdog.stop();
     this.connections.stop();
     const resumePoint = this.#resumePoint();
     this.#incoming.discard();
@@ -343,8 +343,9 @@ export class Link {
   }
 
   #progress(hadBacklog: boolean): void {
-    if (this.connections.trust()) this.#owner.recovered(this, hadBacklog && this.#silence.isLong);
-    this.#silence.progress();
+    if (this.connections.noteProgress())
+      this.#owner.recovered(this, hadBacklog && this.#watchdog.isLongSilent);
+    this.#watchdog.progress();
   }
 
   #statusWithin(delayMs: number): void {

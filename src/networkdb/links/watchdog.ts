@@ -13,32 +13,32 @@ import type { Clock, Timer } from '../../runtime/index.ts';
  */
 
 /** What the watch asks and tells its link. */
-export interface SilenceEvents {
+export interface WatchdogEvents {
   isWaiting(): boolean;
   isUplinkSlow(): boolean;
   patienceMs(): number;
   /** @param isLastChance - whether the next check may give up */
-  doubt(isLastChance: boolean): void;
+  silent(isLastChance: boolean): void;
   giveUp(): void;
 }
 
 /** Measures how long a link has waited without progress. */
-export class Silence {
+export class Watchdog {
   readonly #clock: Clock;
-  readonly #events: SilenceEvents;
+  readonly #events: WatchdogEvents;
   #timer: Timer | null = null;
   #silentMs = 0;
   #hasProgress = false;
   #progressAt: number;
 
-  constructor(clock: Clock, events: SilenceEvents) {
+  constructor(clock: Clock, events: WatchdogEvents) {
     this.#clock = clock;
     this.#events = events;
     this.#progressAt = clock.now();
   }
 
   /** Whether the link has waited for longer than a healthy path explains. */
-  get isLong(): boolean {
+  get isLongSilent(): boolean {
     return this.#silentMs >= CHECK_MS;
   }
 
@@ -77,7 +77,7 @@ export class Silence {
     const limitMs = Math.max(events.patienceMs(), events.isUplinkSlow() ? SLOW_UPLINK_MS : 0);
     if (this.#silentMs >= limitMs) return events.giveUp();
     this.#checkAfter(CHECK_MS);
-    if (this.#silentMs > 0) events.doubt(this.#silentMs + CHECK_MS >= limitMs);
+    if (this.#silentMs > 0) events.silent(this.#silentMs + CHECK_MS >= limitMs);
   }
 }
 

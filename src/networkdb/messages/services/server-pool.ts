@@ -148,7 +148,7 @@ export class ServerPool {
     if (!isLocal && !links.supports(member)) return Infinity;
     if (isLocal && !servers.serves(this.lane)) return RANK.joining;
     const [isJoining, hasRefused] = [this.#isJoining(member), !!this.#refusalOf(member)];
-    if (!isLocal && this.#isInDoubt(member))
+    if (!isLocal && this.#seemsUnresponsive(member))
       return isJoining || hasRefused ? RANK.unlikely : RANK.suspect;
     if (isJoining) return RANK.joining;
     if (hasRefused) return RANK.notServing;
@@ -156,7 +156,7 @@ export class ServerPool {
   }
 
   /** A count of unanswered calls cannot show a freeze: healthy servers with slow handlers have more. */
-  #isInDoubt(member: string): boolean {
+  #seemsUnresponsive(member: string): boolean {
     const { clock, membership } = this.#state;
     if (membership.isSuspect(member) || !this.#parts.links.isUsable(member)) return true;
     const limitMs = Math.max(membership.probeTimeoutMs, MIN_SILENCE_MS);
