@@ -72,7 +72,7 @@ export class ChannelFeed<T> extends Feed<T> {
   topics: Set<string> | null = null;
   /** For `passes.ts`: the wait count when the reader took its latest message, and the passes given since. */
   waitsBeforeRead: number = Infinity;
-  usedPasses = 0;
+  usedBypasses = 0;
   readonly #clock: Clock;
   readonly #patienceMs: number;
   readonly #decode: MessageDecoder<T>;
@@ -124,7 +124,7 @@ export class ChannelFeed<T> extends Feed<T> {
     const arrival = this.#queue.peek();
     if (arrival === undefined) return null;
     this.waitsBeforeRead = this.#events.waitCount();
-    this.usedPasses = 0;
+    this.usedBypasses = 0;
     const { messages } = arrival.batch;
     if (this.#reader === null) {
       this.#reader = messages.open();

@@ -18,12 +18,12 @@ import type { ChannelFeed } from './channel-feed.ts';
 interface Wait {
   readonly number: number;
   /** Whether its queues are below the limit that even a pass must keep. */
-  readonly mayPass: () => boolean;
+  readonly mayBypass: () => boolean;
   readonly release: () => void;
 }
 
 /** Keeps the readers of a node's channels from waiting for each other forever. */
-export class Passes {
+export class DeadlockBreaker {
   /** How many calls have found a queue full. */
   waitCount = 0;
   readonly #state: Uses<'life'>;
@@ -38,7 +38,7 @@ export class Passes {
   noteFull(feed: ChannelFeed<unknown>): void {
     if (this.#full.has(feed)) return;
     this.#full.add(feed);
-    for (const wait of this.#waits) if (this.#takePass(wait)) wait.release();
+    for (const wait of this.#waits) if (this.#takeBypass(wait)) wait.release();
     this.#arm();
   }
 
@@ -47,15 +47,15 @@ export class Passes {
   }
 
   /** Waits like `untilRoom`, unless the caller gets a pass. @returns null in that case */
-  async wait<T>(mayPass: () => boolean, untilRoom: () => Promise<T>): Promise<T | null> {
+  async wait<T>(mayBypass: () => boolean, untilRoom: () => Promise<T>): Promise<T | null> {
     const number = (this.waitCount += 1);
-    if (this.#takePass({ number, mayPass })) return null;
+    if (this.#takeBypass({ number, mayBypass })) return null;
     return new Promise((resolve, reject) => {
       const end = (result: T | null): void => {
         this.#waits.delete(wait);
         resolve(result);
       };
-      const wait = { number, mayPass, release: () => end(null) };
+      const wait = { number, mayBypass, release: () => end(null) };
       this.#waits.add(wait);
       this.#arm();
       void untilRoom()
@@ -64,11 +64,11 @@ export class Passes {
     });
   }
 
-  #takePass({ number, mayPass }: Omit<Wait, 'release'>): boolean {
+  #takeBypass({ number, mayBypass }: Omit<Wait, 'release'>): boolean {
     for (const feed of this.#full) {
-      if (number <= feed.waitsBeforeRead || feed.usedPasses >= PASSES_PER_MESSAGE) continue;
-      if (!mayPass()) return false;
-      feed.usedPasses += 1;
+      if (number <= feed.waitsBeforeRead || feed.usedBypasses >= BYPASSES_PER_MESSAGE) continue;
+      if (!mayBypass()) return false;
+      feed.usedBypasses += 1;
       return true;
     }
     return false;
@@ -80,11 +80,11 @@ export class Passes {
       this.#timer = null;
       let oldest = Infinity;
       for (const feed of this.#full) oldest = Math.min(oldest, feed.waitsBeforeRead);
-      for (const wait of this.#waits) if (wait.number > oldest && wait.mayPass()) wait.release();
+      for (const wait of this.#waits) if (wait.number > oldest && wait.mayBypass()) wait.release();
       this.#arm();
     });
   }
 }
 
-const PASSES_PER_MESSAGE = 16;
+const BYPASSES_PER_MESSAGE = 16;
 const STUCK_MS = 20;

@@ -7,7 +7,7 @@ import type { Arrival, MessageDecoder } from './channel-feed.ts';
 import { ChannelFeed } from './channel-feed.ts';
 import { EarlyMessages } from './early-messages.ts';
 import type { Losses } from './losses.ts';
-import { Passes } from './deadlock-breaker.ts';
+import { DeadlockBreaker } from './deadlock-breaker.ts';
 import { WatchedChannel } from './watched-channel.ts';
 
 type Context = Uses<'clock' | 'counters' | 'life' | 'localName' | 'membership' | 'waiters'>;
@@ -15,7 +15,7 @@ type Context = Uses<'clock' | 'counters' | 'life' | 'localName' | 'membership' |
 /** Passes arriving messages to this node's watches, and pauses the senders of a channel that is read slowly. */
 export class Readers {
   readonly early: EarlyMessages;
-  readonly passes: Passes;
+  readonly deadlockBreaker: DeadlockBreaker;
   readonly #state: Context;
   readonly #losses: Losses;
   /** By the key of the channel's lane. */
@@ -26,7 +26,7 @@ export class Readers {
     this.#state = state;
     this.#losses = losses;
     this.early = new EarlyMessages(state, losses);
-    this.passes = new Passes(state);
+    this.deadlockBreaker = new DeadlockBreaker(state);
   }
 
   /** Creates a feed of a channel's messages. @param onEnd - called once when it ends */
@@ -41,18 +41,18 @@ export class Readers {
     const limitMs = patienceMs(this.#state);
     const feed: ChannelFeed<T> = new ChannelFeed(this.#state.clock, limitMs, decode, {
       resume: () => {
-        this.passes.noteRoom(feed);
+        this.deadlockBreaker.noteRoom(feed);
         watched.hasRoomAgain(feed);
       },
       unread: (from) => this.#losses.notRead(from),
-      waitCount: () => this.passes.waitCount,
+      waitCount: () => this.deadlockBreaker.waitCount,
     });
     feed.isLocal = filter.isLocal;
     feed.topics = filter.topics;
     watched.add(feed);
     this.#watched.set(lane.key, watched);
     feed.onEnd = () => {
-      this.passes.noteRoom(feed);
+      this.deadlockBreaker.noteRoom(feed);
       watched.delete(feed);
       if (watched.feeds.size === 0) this.#watched.delete(lane.key);
       onEnd();
@@ -141,7 +141,7 @@ export class Readers {
       if (!readers.includes(feed)) continue;
       arrival.readerCount += 1;
       feed.push(arrival);
-      if (watched.pushed(feed)) this.passes.noteFull(feed);
+      if (watched.pushed(feed)) this.deadlockBreaker.noteFull(feed);
     }
   }
 
@@ -151,7 +151,7 @@ export class Readers {
     arrival.readerCount = readers.length;
     for (const feed of readers) {
       feed.push(arrival);
-      if (watched.pushed(feed)) this.passes.noteFull(feed);
+      if (watched.pushed(feed)) this.deadlockBreaker.noteFull(feed);
     }
   }
 }

@@ -129,17 +129,17 @@ export class Senders {
     const { clock, counters, localName } = this.#state;
     const { links, older, readers } = this.#parts;
     const startedAt = clock.now();
-    const mayPass = (member: string): boolean =>
+    const mayBypass = (member: string): boolean =>
       !route.older.includes(member) &&
       (member === localName ? readers.queuedBytes(lane) : links.queuedBytes(member)) <
-        MAX_PASS_BYTES;
+        MAX_BYPASS_BYTES;
     const untilRoom = async (member: string): Promise<boolean> => {
       if (member === localName) return readers.untilRoom(lane, wait);
       if (route.older.includes(member)) return older.untilRoom(member, wait);
       return links.untilRoom(member, lane, wait);
     };
-    const waited = readers.passes.wait(
-      () => crowded.every(mayPass),
+    const waited = readers.deadlockBreaker.wait(
+      () => crowded.every(mayBypass),
       () => Promise.all(crowded.map(untilRoom)),
     );
     const results = await waited.finally(() => {
@@ -318,7 +318,7 @@ function isSameDestination(a: Destination, b: Destination): boolean {
 }
 
 /** With this much queued, even a reader waits. It stays well below the size at which queues are dropped. */
-const MAX_PASS_BYTES = 33_554_432;
+const MAX_BYPASS_BYTES = 33_554_432;
 /** A quarter of a link's credit, so that acknowledgements can keep up. */
 const TURN_BYTES = 262_144;
 const MAX_LENGTH_BYTES = 5;
