@@ -21,7 +21,7 @@ const KINDS = [
   'unserved',
   'busy',
   'unreadable',
-  'doubt',
+  'reconcile',
   'waiting',
   'lost',
   'running',

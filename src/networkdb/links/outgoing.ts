@@ -145,7 +145,7 @@ export class Outgoing {
       this.#settle(queuedItem);
       queuedItem.source?.acknowledged?.();
     }
-    this.reviewLanes();
+    this.refreshLanes();
     return count > 0;
   }
 
@@ -179,7 +179,7 @@ export class Outgoing {
   shed(): Lane {
     const lane = [...this.lanes.values()].reduce((a, b) => (b.costBytes > a.costBytes ? b : a));
     this.#dropQueue(lane);
-    this.reviewLanes();
+    this.refreshLanes();
     return lane;
   }
 
@@ -189,7 +189,7 @@ export class Outgoing {
       ({ id, hasUnsent }) => id.kind === kind && hasUnsent,
     );
     for (const lane of lanes) this.#dropQueue(lane);
-    this.reviewLanes();
+    this.refreshLanes();
     return lanes;
   }
 
@@ -207,7 +207,7 @@ export class Outgoing {
       return lane.count < count;
     });
     for (const { waiters } of lanes) for (const waiter of waiters ?? []) waiter.resolve(false);
-    this.reviewLanes();
+    this.refreshLanes();
     return lanes;
   }
 
@@ -238,12 +238,12 @@ export class Outgoing {
     this.#frames = [];
     this.#first = this.#writtenCount = this.#writtenBytes = this.#exemptBytes = 0;
     this.#paused = NONE;
-    this.reviewLanes();
+    this.refreshLanes();
     return lanes;
   }
 
   /** Wakes callers that wait for room, puts lanes with unsent items back in line, and deletes empty lanes. */
-  reviewLanes(): void {
+  refreshLanes(): void {
     for (const lane of this.lanes.values()) {
       if (lane.hasRoom) for (const waiter of lane.waiters ?? []) waiter.resolve(true);
       if (lane.hasUnsent) this.#getInLine(lane);
@@ -330,7 +330,7 @@ export class Outgoing {
       const frame = this.#add(lane.cut(queuedItem, Math.min(maxBytes, MAX_LINK_FRAME_BYTES)));
       this.#turnBytes += frame.sizeBytes + (headers?.sizeBytes ?? 0);
       if (!frame.isLast) this.#unfinished.add(queuedItem);
-      else if (this.#unfinished.delete(queuedItem)) this.reviewLanes();
+      else if (this.#unfinished.delete(queuedItem)) this.refreshLanes();
       if (lane.hasUnsent) this.#continueTurn(lane, frame.isLast && this.#turnBytes < PIECE_BYTES);
       return headers ?? frame;
     }

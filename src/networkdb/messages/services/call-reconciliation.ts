@@ -15,16 +15,16 @@ import type { Uses } from '../../replica/context.ts';
 type Context = Uses<'life' | 'nodes'>;
 
 /** Decides when the calls with a member are reviewed: shortly after a loss, or after its return if it has failed. */
-export class Reviews {
+export class CallReconciliation {
   readonly #state: Context;
-  readonly #review: (member: string, mustTell: boolean) => void;
+  readonly #reconcile: (member: string, mustTell: boolean) => void;
   /** By member: whether it must be told to review as well. */
   readonly #due = new Map<string, boolean>();
   #timer: Timer | null = null;
 
-  constructor(state: Context, review: (member: string, mustTell: boolean) => void) {
+  constructor(state: Context, reconcile: (member: string, mustTell: boolean) => void) {
     this.#state = state;
-    this.#review = review;
+    this.#reconcile = reconcile;
   }
 
   /** This node has lost or given up something that the member may not know of. */
@@ -49,7 +49,7 @@ export class Reviews {
     for (const [member, mustTell] of [...this.#due]) {
       if (this.#state.nodes.isFailed(member)) continue;
       this.#due.delete(member);
-      this.#review(member, mustTell);
+      this.#reconcile(member, mustTell);
     }
   }
 }

@@ -25,7 +25,7 @@ export class LastCalls {
     this.#startedAt = state.clock.now();
     this.#usualMs = wait.timeoutMs;
     this.#waiter = state.waiters.create('running calls', { signal: wait.signal });
-    this.review();
+    this.recheck();
   }
 
   /** Never rejects. */
@@ -36,18 +36,18 @@ export class LastCalls {
   /** From now on, no call gets more than the usual grace. */
   hurry(): void {
     this.#mostMs = this.#usualMs;
-    this.review();
+    this.recheck();
   }
 
   /** Call this when a call has ended or been aborted. */
-  review(): void {
+  recheck(): void {
     const { clock, life } = this.#state;
     this.#timer?.cancel();
     for (let call = this.#calls.at(-1); call !== undefined; call = this.#calls.at(-1)) {
       const graceMs = Math.min(RunningCall.graceOf(call) ?? this.#usualMs, this.#mostMs);
       const leftMs = Math.min(this.#startedAt + graceMs, call.abandonedAt) - clock.now();
       if (leftMs > 0 && !RunningCall.isFinished(call)) {
-        this.#timer = life.after(Math.ceil(leftMs), () => this.review());
+        this.#timer = life.after(Math.ceil(leftMs), () => this.recheck());
         return;
       }
       this.#calls.pop();

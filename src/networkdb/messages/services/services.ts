@@ -13,7 +13,7 @@ import { Arrivals } from './request-scheduler.ts';
 import { Balancer } from './balancer.ts';
 import type { CallPort } from './callers.ts';
 import { Callers } from './callers.ts';
-import { Reviews } from './call-reconciliation.ts';
+import { CallReconciliation } from './call-reconciliation.ts';
 import type { Request } from './servers.ts';
 import { Servers } from './servers.ts';
 
@@ -45,7 +45,7 @@ export class Services {
   readonly #state: Context;
   readonly #links: Links;
   readonly #gateFor: GateFor;
-  readonly #reviews: Reviews;
+  readonly #reconciliation: CallReconciliation;
   readonly #arrivals: Arrivals<Request>;
 
   constructor(state: Context, links: Links, gateFor: GateFor) {
@@ -56,15 +56,15 @@ export class Services {
     this.callers = new Callers(state, port);
     this.servers = new Servers(state, port);
     this.balancer = new Balancer(state, { links, callers: this.callers, servers: this.servers });
-    this.#reviews = new Reviews(state, this.#review.bind(this));
+    this.#reconciliation = new CallReconciliation(state, this.#reconcile.bind(this));
     this.#arrivals = new Arrivals(state, (request) => this.servers.start(request));
     const handler: LaneHandler = {
       receive: (from, lane, item, headers) =>
         this.#receive(from, lane, decodeCallMessage(item), headers),
-      refused: (from) => this.#reviews.owe(from),
+      refused: (from) => this.#reconciliation.owe(from),
       lost: (member) => {
         this.callers.fail(member, ({ isLost }) => isLost);
-        this.#reviews.owe(member);
+        this.#reconciliation.owe(member);
       },
       unreachable: (member) => this.callers.fail(member, ({ isSent }) => !isSent),
       reset: (member, isRestart) => {
@@ -80,20 +80,20 @@ export class Services {
   /** A member that has left may still be sending its last answers, which say for certain if a call has run. */
   memberGone(member: string, hasLeft: boolean): void {
     const hasCalled = this.callers.failAll(member, hasLeft ? LAST_ANSWERS_MS : 0);
-    if (this.servers.callerGone(member) || hasCalled) this.#reviews.owe(member);
-    else this.#reviews.wake();
+    if (this.servers.callerGone(member) || hasCalled) this.#reconciliation.owe(member);
+    else this.#reconciliation.wake();
   }
 
   memberBack(): void {
-    this.#reviews.wake();
+    this.#reconciliation.wake();
   }
 
-  #review(member: string, mustTell: boolean): void {
+  #reconcile(member: string, mustTell: boolean): void {
     const isListed = this.#state.nodes.isActive(member) && this.#links.supports(member);
     if (!isListed && !this.#links.isOpen(member)) return;
-    if (mustTell) this.#post(member, REVIEWS, callNotice('doubt', 0));
-    this.callers.review(member);
-    this.servers.review(member, REVIEWS);
+    if (mustTell) this.#post(member, RECONCILIATION_LANE, callNotice('reconcile', 0));
+    this.callers.reconcile(member);
+    this.servers.reconcile(member, RECONCILIATION_LANE);
   }
 
   #post(
@@ -119,9 +119,9 @@ export class Services {
     const { kind, id } = message;
     if (kind === 'request') this.#queue(from, this.servers.arrived(from, lane, message, headers));
     else if (kind === 'cancel') this.servers.cancel(from, id);
-    else if (kind === 'doubt') this.#reviews.asked(from);
+    else if (kind === 'reconcile') this.#reconciliation.asked(from);
     else if (kind === 'waiting') this.servers.waiting(from, lane, id);
-    else if (kind === 'running') this.callers.running(from, REVIEWS, id);
+    else if (kind === 'running') this.callers.running(from, RECONCILIATION_LANE, id);
     else this.callers.answered(from, kind, message);
   }
 
@@ -135,4 +135,4 @@ export class Services {
 const LAST_ANSWERS_MS = 1_000;
 
 /** For the messages of a review that need no order. No network has this name. */
-const REVIEWS = laneId(LANE.replies, '', 'reviews');
+const RECONCILIATION_LANE = laneId(LANE.replies, '', 'reviews');

@@ -92,11 +92,11 @@ test('smaller replies pass a large one of the same service', async () => {
   });
 });
 
-test('a review does not give up a call whose large reply is still on its way', async () => {
+test('a reconciliation does not give up a call whose large reply is still on its way', async () => {
   await withSlow('n2', async ({ world, service }) => {
     const large = service.call('n2', { replyBytes: 500_000 });
     await world.sleep(500);
-    // The refusal of a request above the receiver's limit starts a review.
+    // The refusal of a request above the receiver's limit starts a reconciliation.
     await assert.rejects(service.call('n2', padded(3_500_000)), { code: 'ERR_CALL_LOST' });
     assert.equal((await large).length, 500_000);
   });
