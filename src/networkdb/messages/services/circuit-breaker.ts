@@ -11,7 +11,7 @@
  */
 
 /** How the calls of one service to one server have ended. */
-export class TrackRecord {
+export class CircuitBreaker {
   readonly #callCount: () => number;
   #failedCount = 0;
   #forgivenCount = 0;

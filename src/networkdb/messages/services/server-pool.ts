@@ -7,7 +7,7 @@ import type { Uses } from '../../replica/context.ts';
 import type { Attachment } from '../../replica/peers/attachments.ts';
 import type { Callers } from './callers.ts';
 import type { Servers } from './servers.ts';
-import { TrackRecord } from './circuit-breaker.ts';
+import { CircuitBreaker } from './circuit-breaker.ts';
 
 /*
  * Chooses the members that `callAny()` asks. Members do not announce their services, so a caller learns from their
@@ -44,7 +44,7 @@ export class ServerPool {
   /** When each member was first asked after it had last been heard. */
   readonly #askedAt = new WeakMap<Attachment, number>();
   /** By name, because each announcement of a member replaces its attachment, and any join can cause one. */
-  readonly #records = new Map<string, TrackRecord>();
+  readonly #breakers = new Map<string, CircuitBreaker>();
   /** The members that have just become ready, with the time until which they may still hold calls back. */
   readonly #newcomers = new Map<string, number>();
   /** Where the search for the next member begins. It starts at random, so that callers do not move in step. */
@@ -77,11 +77,11 @@ export class ServerPool {
       const at = (this.#turn + step) % members.length;
       const member = members[at] as string;
       if (asked.has(member)) continue;
-      const [rank, record] = [rankOf(member), this.#records.get(member)];
+      const [rank, breaker] = [rankOf(member), this.#breakers.get(member)];
       let load = this.#parts.callers.unanswered(this.lane, member);
-      if (record !== undefined && record.failures > 0) {
+      if (breaker !== undefined && breaker.failures > 0) {
         serverCount ??= members.filter((name) => rankOf(name) <= RANK.suspect).length;
-        if (!record.deservesTrial(serverCount)) load += record.failures;
+        if (!breaker.deservesTrial(serverCount)) load += breaker.failures;
       }
       if (rank < best.rank || (rank === best.rank && load < best.load)) best = { at, rank, load };
       if (rank === RANK.ready && load === 0) break;
@@ -100,9 +100,9 @@ export class ServerPool {
     const attachment = this.#state.attachments.peer(member, this.lane.network);
     if (attachment !== undefined && this.#silentSince(member) === Infinity)
       this.#askedAt.set(attachment, this.#state.clock.now());
-    const record = this.#records.get(member) ?? new TrackRecord(() => this.#callCount);
-    if (this.#records.set(member, record).size > this.#members.length) this.#forgetDeparted();
-    return record.begin();
+    const breaker = this.#breakers.get(member) ?? new CircuitBreaker(() => this.#callCount);
+    if (this.#breakers.set(member, breaker).size > this.#members.length) this.#forgetDeparted();
+    return breaker.begin();
   }
 
   /** Notes what a member's answer has shown. */
@@ -179,9 +179,9 @@ export class ServerPool {
   }
 
   #forgetDeparted(): void {
-    for (const name of this.#records.keys())
+    for (const name of this.#breakers.keys())
       if (!this.#state.attachments.isParticipant(this.lane.network, name))
-        this.#records.delete(name);
+        this.#breakers.delete(name);
   }
 
   #refusalOf(member: string): Refusal | undefined {
