@@ -12,7 +12,7 @@ import type { Uses } from '../../replica/context.ts';
 type Context = Uses<'clock' | 'life' | 'membership'>;
 
 /** The requests of one caller that have arrived and not yet begun. */
-interface Line<Request> {
+interface CallerQueue<Request> {
   readonly requests: Request[];
   /** Whether a microtask is about to begin them. */
   isDue: boolean;
@@ -20,10 +20,10 @@ interface Line<Request> {
 }
 
 /** Decides when the requests of other members begin. It keeps each caller's order. */
-export class Arrivals<Request> {
+export class RequestScheduler<Request> {
   readonly #state: Context;
   readonly #begin: (request: Request) => void;
-  readonly #lines = new Map<string, Line<Request>>();
+  readonly #queues = new Map<string, CallerQueue<Request>>();
 
   constructor(state: Context, begin: (request: Request) => void) {
     this.#state = state;
@@ -33,41 +33,41 @@ export class Arrivals<Request> {
   /** Call this while the request's record is being delivered. */
   add(from: string, request: Request): void {
     const { clock, membership } = this.#state;
-    const line = this.#lines.get(from) ?? { requests: [], isDue: false, timer: null };
-    if (line.requests.push(request) === 1) this.#lines.set(from, line);
-    if (line.isDue) return;
-    if (!membership.hasReadAll) return this.#awaitInput(from, line);
+    const queue = this.#queues.get(from) ?? { requests: [], isDue: false, timer: null };
+    if (queue.requests.push(request) === 1) this.#queues.set(from, queue);
+    if (queue.isDue) return;
+    if (!membership.hasReadAll) return this.#awaitInput(from, queue);
     const until = clock.now() + STALL_MS;
-    line.isDue = true;
-    line.timer?.cancel();
-    void Promise.resolve().then(() => this.#beginSome(from, line, until));
+    queue.isDue = true;
+    queue.timer?.cancel();
+    void Promise.resolve().then(() => this.#beginSome(from, queue, until));
   }
 
-  #awaitInput(from: string, line: Line<Request>): void {
-    if (line.timer !== null) return;
+  #awaitInput(from: string, queue: CallerQueue<Request>): void {
+    if (queue.timer !== null) return;
     const { clock } = this.#state;
     const since = clock.now();
-    line.timer = clock.afterPendingInput(() => {
+    queue.timer = clock.afterPendingInput(() => {
       // On a host whose turns are long, the handlers still get half of the time.
       const now = clock.now();
-      this.#beginSome(from, line, now + Math.max(STALL_MS, now - since));
+      this.#beginSome(from, queue, now + Math.max(STALL_MS, now - since));
     });
   }
 
   /** @param until - from then on, the input must be read again */
-  #beginSome(from: string, line: Line<Request>, until: number): void {
+  #beginSome(from: string, queue: CallerQueue<Request>, until: number): void {
     const { clock, life } = this.#state;
-    const { requests } = line;
-    line.isDue = false;
-    line.timer = null;
+    const { requests } = queue;
+    queue.isDue = false;
+    queue.timer = null;
     let at = 0;
     for (; at < requests.length && clock.now() < until; at += 1) {
-      if (life.isClosed || life.death !== null) return this.#lines.clear();
+      if (life.isClosed || life.death !== null) return this.#queues.clear();
       this.#begin(requests[at] as Request);
     }
-    if (at === requests.length) return void this.#lines.delete(from);
+    if (at === requests.length) return void this.#queues.delete(from);
     requests.splice(0, at);
-    this.#awaitInput(from, line);
+    this.#awaitInput(from, queue);
   }
 }
 

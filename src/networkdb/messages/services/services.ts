@@ -9,7 +9,7 @@ import {
 import type { Uses } from '../../replica/context.ts';
 import type { GateFor, LaneHandler, QueuedItem } from '../../links/lane.ts';
 import type { Links } from '../../links/links.ts';
-import { Arrivals } from './request-scheduler.ts';
+import { RequestScheduler } from './request-scheduler.ts';
 import { Balancer } from './balancer.ts';
 import type { CallPort } from './callers.ts';
 import { Callers } from './callers.ts';
@@ -46,7 +46,7 @@ export class Services {
   readonly #links: Links;
   readonly #gateFor: GateFor;
   readonly #reconciliation: CallReconciliation;
-  readonly #arrivals: Arrivals<Request>;
+  readonly #scheduler: RequestScheduler<Request>;
 
   constructor(state: Context, links: Links, gateFor: GateFor) {
     this.#state = state;
@@ -57,7 +57,7 @@ export class Services {
     this.servers = new Servers(state, port);
     this.balancer = new Balancer(state, { links, callers: this.callers, servers: this.servers });
     this.#reconciliation = new CallReconciliation(state, this.#reconcile.bind(this));
-    this.#arrivals = new Arrivals(state, (request) => this.servers.start(request));
+    this.#scheduler = new RequestScheduler(state, (request) => this.servers.start(request));
     const handler: LaneHandler = {
       receive: (from, lane, item, headers) =>
         this.#receive(from, lane, decodeCallMessage(item), headers),
@@ -127,7 +127,7 @@ export class Services {
 
   /** Lets a cancellation that is right behind a request pass it. */
   #queue(from: string, request: Request): void {
-    if (from !== this.#state.localName) this.#arrivals.add(from, request);
+    if (from !== this.#state.localName) this.#scheduler.add(from, request);
     else this.#links.beforeFlush(() => this.servers.start(request));
   }
 }

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
-import { Arrivals } from '../../../../src/networkdb/messages/services/request-scheduler.ts';
+import { RequestScheduler } from '../../../../src/networkdb/messages/services/request-scheduler.ts';
 import { serviceOf, withServers } from './cluster.ts';
 
 test('a request whose cancellation has arrived does not begin, and the others keep their order', () =>
@@ -26,11 +26,11 @@ test('requests from an emptied socket wait for no turn, unless a handler has sta
   const [begun, turns] = [[] as number[], [] as (() => void)[]];
   const clock = { now: () => now, afterPendingInput: (run: () => void) => turns.push(run) };
   const state = { clock, life: { death: null }, membership: { hasReadAll: true } };
-  const arrivals = new Arrivals<number>(state as never, (blockMs) => {
+  const scheduler = new RequestScheduler<number>(state as never, (blockMs) => {
     begun.push(blockMs);
     now += blockMs;
   });
-  for (const blockMs of [1, 3_000, 2]) arrivals.add('n2', blockMs);
+  for (const blockMs of [1, 3_000, 2]) scheduler.add('n2', blockMs);
   assert.equal(begun.length, 0);
   await Promise.resolve();
   assert.deepEqual(begun, [1, 3_000]);
