@@ -7,7 +7,7 @@ import { hasLinks } from '../abilities.ts';
 import type { InboxEvents } from './inbox.ts';
 import { Inbox } from './inbox.ts';
 import type { QueueLoss, SessionId } from './send-queue.ts';
-import { Outbox } from './send-queue.ts';
+import { SendQueue } from './send-queue.ts';
 
 /*
  * Channels with members of release 0.2, which have no links. Each direction has a stream of its own, on which
@@ -27,7 +27,7 @@ export class OlderMembers {
   readonly inbox: Inbox;
   readonly #state: Context;
   readonly #events: OlderEvents;
-  readonly #outboxes = new Map<string, Outbox>();
+  readonly #sendQueues = new Map<string, SendQueue>();
   #process: Uint8Array | null = null;
   #sessions = 0;
 
@@ -48,61 +48,63 @@ export class OlderMembers {
     large: Uint8Array | null,
   ): void {
     const batches = olderBatches(lane.network, lane.name, messages, large);
-    for (const member of members) this.#outboxOf(member).push(batches);
+    for (const member of members) this.#sendQueueOf(member).push(batches);
   }
 
   hasRoom(member: string): boolean {
-    return this.#outboxes.get(member)?.hasRoom ?? true;
+    return this.#sendQueues.get(member)?.hasRoom ?? true;
   }
 
   /** Resolves to true when there is room, or to false if the queue is lost. */
   async untilRoom(member: string, wait: WaitOptions): Promise<boolean> {
-    return (await this.#outboxes.get(member)?.untilRoom(wait)) ?? true;
+    return (await this.#sendQueues.get(member)?.untilRoom(wait)) ?? true;
   }
 
   async drained(wait: WaitOptions): Promise<void> {
     this.inbox.confirm();
-    await Promise.allSettled([...this.#outboxes.values()].map((each) => each.untilEmpty(wait)));
+    await Promise.allSettled([...this.#sendQueues.values()].map((each) => each.untilEmpty(wait)));
   }
 
   memberGone(member: string, hasLeft: boolean): void {
-    this.#outboxes.get(member)?.stop('gone');
+    this.#sendQueues.get(member)?.stop('gone');
     this.inbox.memberGone(member, hasLeft);
-    // The outbox of a failed member stays, to tell it of the loss if it returns.
-    for (const [name, { isGone }] of this.#outboxes) {
-      if (isGone && !this.#state.nodes.isFailed(name)) this.#outboxes.delete(name);
+    // The send queue of a failed member stays, to tell it of the loss if it returns.
+    for (const [name, { isGone }] of this.#sendQueues) {
+      if (isGone && !this.#state.nodes.isFailed(name)) this.#sendQueues.delete(name);
     }
   }
 
   memberBack(member: string): void {
     this.memberUpdated(member);
-    this.#outboxes.get(member)?.memberBack();
+    this.#sendQueues.get(member)?.memberBack();
   }
 
   /** Drops the queue of a member that has restarted with links. It would arrive behind later messages. */
   memberUpdated(member: string): void {
-    const outbox = this.#outboxes.get(member);
-    if (outbox === undefined || !hasLinks(this.#state, member)) return;
-    this.#outboxes.delete(member);
-    outbox.stop('gone');
+    const sendQueue = this.#sendQueues.get(member);
+    if (sendQueue === undefined || !hasLinks(this.#state, member)) return;
+    this.#sendQueues.delete(member);
+    sendQueue.stop('gone');
   }
 
   stop(): void {
-    for (const outbox of this.#outboxes.values()) outbox.stop('closed');
+    for (const sendQueue of this.#sendQueues.values()) sendQueue.stop('closed');
     this.inbox.stop();
   }
 
-  #outboxOf(to: string): Outbox {
+  #sendQueueOf(to: string): SendQueue {
     const { localName: from, random } = this.#state;
-    const known = this.#outboxes.get(to);
+    const known = this.#sendQueues.get(to);
     if (known !== undefined) return known;
     const newSession = (): SessionId => {
       this.#process ??= new Uint8Array(PROCESS_ID_BYTES).map(() => randomBelow(random, 256));
       this.#sessions += 1;
       return { from, to, process: this.#process, session: this.#sessions };
     };
-    const outbox = new Outbox(this.#state, newSession, (reason) => this.#events.lost(to, reason));
-    this.#outboxes.set(to, outbox);
-    return outbox;
+    const sendQueue = new SendQueue(this.#state, newSession, (reason) =>
+      this.#events.lost(to, reason),
+    );
+    this.#sendQueues.set(to, sendQueue);
+    return sendQueue;
   }
 }

@@ -30,9 +30,9 @@ export type Batch = readonly Uint8Array[];
 export type SessionId = Omit<ChannelGreeting, 'arrived'>;
 
 /** Sends batches to one member, reliably and in order. */
-export class Outbox {
+export class SendQueue {
   readonly member: string;
-  /** Whether the member has gone; the outbox waits for its return. */
+  /** Whether the member has gone; the send queue waits for its return. */
   isGone = false;
   readonly #state: Context;
   readonly #newSession: () => SessionId;
