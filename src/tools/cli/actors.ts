@@ -23,7 +23,7 @@ import type { Change } from './change.ts';
 import type { Merged, MergedTable } from './copies.ts';
 import { mergeCopies } from './copies.ts';
 import { EXIT, Failure } from './failure.ts';
-import type { Sight } from './cluster-view.ts';
+import type { ClusterView } from './cluster-view.ts';
 import type { Scratch } from './spool.ts';
 import { countForExpiring } from './older/index.ts';
 
@@ -196,9 +196,12 @@ export function unansweredOf({ members }: Survey): readonly string[] {
 }
 
 /** Surveys the cluster before acting on some of its networks. */
-export async function surveyToAct(sight: Sight, networks: Iterable<string>): Promise<Survey> {
-  const survey = await sight.survey('this command works with the largest group only');
-  sight.checkReady(survey, networks);
+export async function surveyToAct(
+  clusterView: ClusterView,
+  networks: Iterable<string>,
+): Promise<Survey> {
+  const survey = await clusterView.survey('this command works with the largest group only');
+  clusterView.checkReady(survey, networks);
   return survey;
 }
 

@@ -39,5 +39,5 @@ export async function changeEntry(
     { network: actor.network, table, key, value, expiresAt, old, ...spread },
     [`old: ${shown(old)}`, `new: ${shown(value)}`, spreadText(spread, 'the change')],
   );
-  return context.sight.exitCode(spread.holders >= spread.members);
+  return context.clusterView.exitCode(spread.holders >= spread.members);
 }

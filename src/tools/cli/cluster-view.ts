@@ -11,7 +11,7 @@ import type { Holder } from './holders.ts';
  * saying so: in a note whenever that changes, and in the field `split` of its JSON. Nor does any take the tables
  * of joining members for those of the cluster.
  */
-export class Sight {
+export class ClusterView {
   readonly #session: () => Promise<Cluster>;
   readonly #terminal: Terminal;
   #split: 'certain' | 'possible' | null = null;

@@ -2,7 +2,7 @@ import type { Terminal } from '../../runtime/index.ts';
 import type { Cluster } from './connect.ts';
 import type { Secrets } from './keys.ts';
 import type { FlagName, Options } from './options.ts';
-import type { Sight } from './cluster-view.ts';
+import type { ClusterView } from './cluster-view.ts';
 
 /** The inputs of a command. */
 export interface CommandContext {
@@ -12,7 +12,7 @@ export interface CommandContext {
   readonly session: () => Promise<Cluster>;
   /** Reads the keys without connecting. @throws Failure */
   readonly secrets: () => Promise<readonly Secrets[]>;
-  readonly sight: Sight;
+  readonly clusterView: ClusterView;
 }
 
 /** One command. */

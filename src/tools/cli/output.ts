@@ -21,8 +21,11 @@ export async function printResult(
 }
 
 /** Prints a result as JSON. A field may be a {@link Spool}, which is printed as an array. */
-export function printJson({ sight, terminal }: CommandContext, result: object): Promise<void> {
-  return writeAll(terminal, jsonPieces(sight.marked(result)));
+export function printJson(
+  { clusterView, terminal }: CommandContext,
+  result: object,
+): Promise<void> {
+  return writeAll(terminal, jsonPieces(clusterView.marked(result)));
 }
 
 /** Like `JSON.stringify`, and escapes what a terminal would act on or hide. Members choose their own names. */

@@ -32,7 +32,7 @@ import { followKeys } from './key-follower.ts';
 import { readSecrets } from './keys.ts';
 import type { Options } from './options.ts';
 import { readOptions, refusePort } from './options.ts';
-import { Sight } from './cluster-view.ts';
+import { ClusterView } from './cluster-view.ts';
 
 const COMMANDS: ReadonlyMap<string, Command> = new Map([
   ['status', status],
@@ -89,8 +89,8 @@ export async function run(terminal: Terminal, makeRuntime?: MakeRuntime): Promis
           return cluster;
         }));
       const secrets = () => readSecrets(options, terminal, files());
-      const sight = new Sight(open, terminal);
-      command.run({ options, terminal, session: open, secrets, sight }).then(resolve, reject);
+      const clusterView = new ClusterView(open, terminal);
+      command.run({ options, terminal, session: open, secrets, clusterView }).then(resolve, reject);
     });
   } catch (error) {
     if (!(error instanceof Failure) && !(error instanceof GossipError)) throw error;

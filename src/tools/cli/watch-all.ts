@@ -77,9 +77,9 @@ export class ClusterWatch {
 
   /** Tries for a while, since a deploy may be under way. A stream that works outlasts any failure to survey. */
   async #survey(): Promise<Survey> {
-    const { sight, terminal } = this.#context;
+    const { clusterView, terminal } = this.#context;
     const attempt = async (): Promise<Survey> => {
-      const survey = await sight.survey('each network is shown as one member sees it');
+      const survey = await clusterView.survey('each network is shown as one member sees it');
       const notes = queryNotes(survey.members);
       tellNotes(
         terminal,

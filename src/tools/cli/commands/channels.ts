@@ -18,7 +18,7 @@ export const channels: Command = {
   summary: 'lists the channel messages that wait for each receiver',
   details: 'The exit code is 1 if a message has waited for 5 s or more.',
   run: async (context) => {
-    const survey = await context.sight.survey();
+    const survey = await context.clusterView.survey();
     tellNotes(context.terminal, [...queryNotes(survey.members), ...versionNotes(survey)]);
     if (!answeredOf(survey).some(reportsInFull)) {
       throw new Failure(EXIT.noAnswer, 'no member reports its channels');

@@ -15,7 +15,7 @@ export const cron: Command = {
     'A task is listed from its first run. The exit code is 1 if the latest run of one failed or was missed.',
   run: async (context) => {
     const cluster = await context.session();
-    const survey = await context.sight.survey(
+    const survey = await context.clusterView.survey(
       'a task may run in each, and its latest run is shown',
     );
     tellNotes(context.terminal, [...queryNotes(survey.members), ...versionNotes(survey)]);

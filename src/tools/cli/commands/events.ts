@@ -13,17 +13,17 @@ export const events: Command = {
   details:
     'Each member remembers its latest 100 events and 32 warnings. With --json, each line is one event.',
   flags: { follow: 'keep printing new events' },
-  run: async ({ session, sight, options, terminal }) => {
+  run: async ({ session, clusterView, options, terminal }) => {
     const { client } = await session();
     const timeline = new Timeline(client);
     const origin = nodeWallClock() - client.now();
     const lineOf = ({ at, kind, text, by }: ClusterEvent): string => {
       const time = dateText(origin + at);
-      if (options.isJson) return jsonText(sight.marked({ time, kind, text, by }));
+      if (options.isJson) return jsonText(clusterView.marked({ time, kind, text, by }));
       const witness = by.length === 1 ? by.join() : `${by.length} members`;
       return printable(`${time ?? ''}  ${kind.padEnd(7)}  ${text}  (${witness})`);
     };
-    let survey = await sight.survey();
+    let survey = await clusterView.survey();
     tellNotes(terminal, [...queryNotes(survey.members), ...versionNotes(survey)]);
     if (answeredOf(survey).length === 0)
       throw new Failure(EXIT.noAnswer, 'no member answers queries');
@@ -32,7 +32,7 @@ export const events: Command = {
       await terminal.write(fresh.map((event) => `${lineOf(event)}\n`).join(''));
       if (options.flags.follow !== true) return EXIT.fine;
       await client.pause(pauseAfter(survey));
-      survey = await retryThroughRestart(client, () => sight.survey());
+      survey = await retryThroughRestart(client, () => clusterView.survey());
     }
   },
 };

@@ -20,16 +20,16 @@ export const exportTables: Command = {
   wordCount: [0, 2],
   details:
     'It holds the newest version of each key that any member has. Progress goes to standard error.\nExample: (umask 077 && networkdb export > backup.jsonl)',
-  run: async ({ session, sight, options, terminal }) => {
+  run: async ({ session, clusterView, options, terminal }) => {
     const cluster = await session();
-    const survey = await sight.survey();
+    const survey = await clusterView.survey();
     const [only, onlyTable] = options.words;
     const answered = answeredOf(survey);
     tellNotes(terminal, queryNotes(survey.members));
     if (answered.length === 0) throw new Failure(EXIT.noAnswer, 'no member answers queries');
     const all = answered.flatMap(({ status }) => status.networks.map(({ network }) => network));
     const networks = only === undefined ? [...new Set(all)].sort() : [only];
-    sight.checkReady(survey, networks);
+    clusterView.checkReady(survey, networks);
     const actors = networks.map((network) => new Actor(cluster, survey, network));
     const { rows, failures } = await countTables(cluster.client, answered.filter(reportsInFull));
     const tables = actors.flatMap((actor) =>
@@ -88,7 +88,7 @@ export const exportTables: Command = {
       terminal,
       gaps.map((gap) => `the backup may be incomplete: ${gap}`),
     );
-    return sight.exitCode(gaps.length === 0);
+    return clusterView.exitCode(gaps.length === 0);
   },
 };
 

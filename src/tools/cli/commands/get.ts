@@ -16,7 +16,7 @@ export const get: Command = {
     const session = await context.session();
     const [network = '', table = '', key] = options.words;
     const holder = await findOnNetwork(session, network, table);
-    await context.sight.readsFrom(holder);
+    await context.clusterView.readsFrom(holder);
     const rows = new Spool<Entry>(terminal);
     let entries = 0;
     for await (const line of askEntries(session, holder, { network, table, key })) {

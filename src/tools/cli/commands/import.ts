@@ -33,7 +33,7 @@ export const importTables: Command = {
     const plans: Plan[] = [];
     try {
       const cluster = await context.session();
-      const survey = await surveyToAct(context.sight, tables.keys());
+      const survey = await surveyToAct(context.clusterView, tables.keys());
       const saved = new Cursor(entries);
       for (const [network, named] of sortedByName(tables)) {
         const actor = new Actor(cluster, survey, network);
@@ -156,7 +156,7 @@ async function restore(context: CommandContext, plans: readonly Plan[]): Promise
   const lines = results.length === 0 ? ['the file holds no entries'] : results.map(resultText);
   await printResult(context, { isDryRun, networks: results }, [...lines, ...last]);
   const isHeld = results.every(({ holders = 0, members = 0 }) => holders >= members);
-  return context.sight.exitCode(isHeld && plans.every(({ isSure }) => isSure));
+  return context.clusterView.exitCode(isHeld && plans.every(({ isSure }) => isSure));
 }
 
 function* batchesOf(steps: Iterable<Step>): Generator<Step[], void> {

@@ -13,7 +13,7 @@ export const members: Command = {
   summary: 'lists the members, their health and their networks',
   details: 'A failed member is listed for a day, or until it returns or is forgotten.',
   run: async (context) => {
-    const survey = await context.sight.survey();
+    const survey = await context.clusterView.survey();
     const rows = describe(survey);
     const isSplit = survey.groups.length > 1;
     const extras = EXTRAS.filter(({ cell }) => rows.some((row) => cell(row) !== null));

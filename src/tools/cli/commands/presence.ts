@@ -23,7 +23,7 @@ export const presence: Command = {
 
 async function listTopics(context: CommandContext, only: string | undefined): Promise<number> {
   const { client } = await context.session();
-  const survey = await context.sight.survey(
+  const survey = await context.clusterView.survey(
     'each counts its own users, and the highest count is shown',
   );
   tellNotes(context.terminal, queryNotes(survey.members));
@@ -47,7 +47,7 @@ async function listTopics(context: CommandContext, only: string | undefined): Pr
 async function listUsers(context: CommandContext, network: string, topic: string): Promise<number> {
   const session = await context.session();
   const holder = await findOnNetwork(session, network, PREFIX + topic);
-  await context.sight.readsFrom(holder);
+  await context.clusterView.readsFrom(holder);
   const users = new Spool<User>(context.terminal);
   const about = { network, table: PREFIX + topic, isWhole: true };
   for await (const { key, owner, value } of askEntries(session, holder, about)) {

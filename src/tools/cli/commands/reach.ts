@@ -14,7 +14,7 @@ export const reach: Command = {
   run: async (context) => {
     const { options, terminal } = context;
     const { client } = await context.session();
-    const survey = await context.sight.survey();
+    const survey = await context.clusterView.survey();
     const { words } = options;
     const wanted = testable(survey).filter(({ name }) => words.includes(name));
     const unknown = words.find((word) => !wanted.some(({ name }) => name === word));

@@ -14,11 +14,11 @@ export const rotateKey: Command = {
   summary: 'gives the cluster a new random key',
   details: 'Your own key still lets a process join afterwards, so this is no cure for a leak.',
   run: async (context) => {
-    const { sight, terminal } = context;
+    const { clusterView, terminal } = context;
     const session = await context.session();
-    const before = await sight.survey();
+    const before = await clusterView.survey();
     let latest = before;
-    if (sight.isDivided) {
+    if (clusterView.isDivided) {
       const text =
         before.groups.length > 1
           ? 'the cluster is split, so only one group would get the key: see networkdb status'

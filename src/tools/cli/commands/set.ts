@@ -27,7 +27,7 @@ A VALUE of - is read from standard input. Put -- before a negative number.`,
     const ttlMs = ttl === undefined ? null : integerOf('ttl-ms', ttl, 1, MAX_TTL_MS);
     const value = await valueOf(context);
     const cluster = await context.session();
-    const actor = new Actor(cluster, await surveyToAct(context.sight, [network]), network);
+    const actor = new Actor(cluster, await surveyToAct(context.clusterView, [network]), network);
     const content = await contentOf(actor, table);
     if (content === 'json' && !options.flags.text && !options.flags.hex && !isJson(value)) {
       throw new Failure(EXIT.usage, `${NOT_JSON}: write text as '"text"', or add --text`);

@@ -19,7 +19,7 @@ export const tables: Command = {
   run: async (context) => {
     const session = await context.session();
     holdersOf(session);
-    const survey = await context.sight.survey();
+    const survey = await context.clusterView.survey();
     const [counts, differences] = await Promise.all([
       countTables(session.client, answeredOf(survey)),
       findDifferences(session.client, survey),
@@ -42,12 +42,12 @@ export const tables: Command = {
       );
     }
     tellNotes(context.terminal, [...failures, ...versionNotes(survey)]);
-    context.sight.checkReady(
+    context.clusterView.checkReady(
       survey,
       rows.map(({ network }) => network),
     );
     if (isUnanswered) return EXIT.noAnswer;
-    return context.sight.exitCode(!differs && rows.every(({ missing }) => missing === 0));
+    return context.clusterView.exitCode(!differs && rows.every(({ missing }) => missing === 0));
   },
 };
 

@@ -11,13 +11,13 @@ import { retryThroughRestart } from '../retry.ts';
 export const top: Command = {
   summary: 'shows totals and the busiest members, live',
   run: async (context) => {
-    const { options, sight, terminal } = context;
+    const { options, clusterView, terminal } = context;
     const session = await context.session();
     const isLive = terminal.columns !== null && !options.isJson;
-    let before = await sight.survey();
+    let before = await clusterView.survey();
     for (;;) {
       await session.client.pause(isLive ? EVERY_MS : SAMPLE_MS);
-      const look = (): Promise<Survey> => sight.survey();
+      const look = (): Promise<Survey> => clusterView.survey();
       const survey = await (isLive ? retryThroughRestart(session.client, look) : look());
       const rows = describe(survey, before);
       before = survey;

@@ -58,7 +58,8 @@ async function follow(
     return line?.isHere === false;
   };
   // A member that has stopped is noticed by `readChanges`.
-  const lookForSplit = (): Promise<void> => context.sight.lookForSplit(name).catch(() => undefined);
+  const lookForSplit = (): Promise<void> =>
+    context.clusterView.lookForSplit(name).catch(() => undefined);
   const keepLooking = async (): Promise<void> => {
     for (;;) {
       await client.pause(GLANCE_MS);
@@ -89,10 +90,10 @@ async function nextHolder(cluster: Cluster, scope: Scope, former: string): Promi
 }
 
 function print(
-  { options, sight, terminal }: CommandContext,
+  { options, clusterView, terminal }: CommandContext,
   line: Received<ChangeLine>,
 ): Promise<void> {
-  if (options.isJson) return terminal.write(`${jsonText(sight.marked(line))}\n`);
+  if (options.isJson) return terminal.write(`${jsonText(clusterView.marked(line))}\n`);
   const { change, network, table, key, owner, value } = line;
   const place = [network, table, key].map((name) => printable(textOf(name))).join(' ');
   const mark = MARKS.get(change) ?? '?';

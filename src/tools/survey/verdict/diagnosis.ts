@@ -114,7 +114,7 @@ export function diagnose(
     lastKnown: lastKnownOf(survey),
     keys: describeKeys(members),
     notes: [
-      ...sightNotes(survey),
+      ...visibilityNotes(survey),
       ...queryNotes(survey.members.filter(reach.isUnasked)),
       ...joiningNotes(survey),
       ...noNetworkNotes(members),
@@ -143,7 +143,7 @@ function lastKnownOf(survey: Survey): Diagnosis['lastKnown'] {
 }
 
 /** Names those that may be running where this machine cannot see them. */
-function sightNotes({ members, silentSeeds }: Survey): string[] {
+function visibilityNotes({ members, silentSeeds }: Survey): string[] {
   const namesOf = (some: readonly Surveyed[]): string => named(some.map(({ name }) => name));
   const far = namesOf(members.filter(isOutOfReach));
   const replaced = namesOf(members.filter((one) => one.absence === 'silent' && one.isReplaced));
