@@ -108,9 +108,9 @@ function membersOf(survey: Survey, findings: readonly Finding[]): readonly ViewM
     lags.set(name, Math.max(lags.get(name) ?? 0, behindMs));
   }
   const rows = survey.members.map((member): ViewMember => {
-    const { name, failedAgoMs, isRunning, hearsay } = member;
-    const through = hearsay?.through ?? null;
-    const status = member.status ?? (through === null ? null : (hearsay?.status ?? null));
+    const { name, failedAgoMs, isRunning, indirect } = member;
+    const through = indirect?.through ?? null;
+    const status = member.status ?? (through === null ? null : (indirect?.status ?? null));
     const group = survey.groups.length > 1 ? groups.get(name) : undefined;
     const by = accusers.get(name);
     const ills = [...new Set(problems.get(name)?.map(({ code }) => ILLS[code] ?? code))];

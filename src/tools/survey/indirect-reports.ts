@@ -3,12 +3,12 @@ import { collect, MAX_NAMED } from './asking.ts';
 import { isUnasked } from './verdict/reach.ts';
 import type { Status } from './status.ts';
 import { readStatus } from './status.ts';
-import type { Answered, Hearsay, Survey, Surveyed } from './surveyed.ts';
+import type { Answered, IndirectReport, Survey, Surveyed } from './surveyed.ts';
 import { answeredOf, isOutOfReach, isPresent } from './surveyed.ts';
 import { actsForOperators, answersQueries } from './older/index.ts';
 
 /** Learns about members that do not answer this machine: through other members, or from earlier surveys. */
-export class HearsayBook {
+export class IndirectReports {
   readonly #client: MemberQueries;
   /** The latest status of each member of the latest survey. */
   #latest = new Map<string, { readonly status: Status; readonly at: number }>();
@@ -17,7 +17,7 @@ export class HearsayBook {
     this.#client = client;
   }
 
-  /** Returns the survey with the `hearsay` of its members. */
+  /** Returns the survey with the `indirect` of its members. */
   async complete(survey: Survey): Promise<Survey> {
     const able = answeredOf(survey).filter(actsForOperators);
     const wanted = survey.members.filter((one) => isUnreached(one) && answersQueries(one));
@@ -33,25 +33,25 @@ export class HearsayBook {
     this.#latest = new Map();
     const members = survey.members.map((member): Surveyed => {
       const { name } = member;
-      const hearsay = relayed.get(name) ?? null;
-      const status = member.status ?? hearsay?.status;
+      const indirect = relayed.get(name) ?? null;
+      const status = member.status ?? indirect?.status;
       if (status !== undefined) {
         this.#latest.set(name, { status, at: now });
-        return { ...member, hearsay };
+        return { ...member, indirect };
       }
       const last = former.get(name);
       if (last === undefined || !(isPresent(member) || isOutOfReach(member))) return member;
       this.#latest.set(name, last);
-      return { ...member, hearsay: { status: last.status, through: null, ageMs: now - last.at } };
+      return { ...member, indirect: { status: last.status, through: null, ageMs: now - last.at } };
     });
     return { ...survey, members };
   }
 
   /** Asks a few members, spread over the list, because neighbours by name tend to share a zone. */
-  async #relay(name: string, able: readonly Answered[]): Promise<Hearsay | null> {
+  async #relay(name: string, able: readonly Answered[]): Promise<IndirectReport | null> {
     const step = Math.ceil(able.length / RELAYS);
     const relays = able.filter((_, at) => (able.length - 1 - at) % step === 0);
-    const asked = relays.map(async (relay): Promise<Hearsay> => {
+    const asked = relays.map(async (relay): Promise<IndirectReport> => {
       const answer = this.#client.ask(relay.via, { ask: 'relay', name }, RELAY_MS);
       const status = readStatus(await collect(answer));
       if (status.member !== name) throw new Error('another member has answered');

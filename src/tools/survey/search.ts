@@ -222,7 +222,7 @@ class Search {
       isDraining,
       ...traitsOf(node),
       ...visit,
-      hearsay: null,
+      indirect: null,
       failedAgoMs: null,
       isReplaced: false,
     };

@@ -26,7 +26,7 @@ export interface Surveyed extends Traits {
   /** For a dead member: nobody listens on its port, a process with another key or label does, or nothing answers. */
   readonly absence: 'closed' | 'foreign' | 'silent' | null;
   /** In place of a missing status: one that another member has fetched, or else the last that this surveyor got. */
-  readonly hearsay: Hearsay | null;
+  readonly indirect: IndirectReport | null;
   /** How long ago a member saw it fail; null if none remembers that. */
   readonly failedAgoMs: number | null;
   /** Whether it has failed and a new member has taken its place. */
@@ -34,7 +34,7 @@ export interface Surveyed extends Traits {
 }
 
 /** The status of a member that this machine cannot ask. */
-export interface Hearsay {
+export interface IndirectReport {
   readonly status: Status;
   /** The member that has just fetched it; null if it is from an earlier survey. */
   readonly through: string | null;

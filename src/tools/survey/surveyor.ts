@@ -1,7 +1,7 @@
 import type { ListedNode, MemberQueries } from '../../memberlist/index.ts';
 import type { Address } from '../../runtime/index.ts';
 import { formatAddress, GossipError } from '../../runtime/index.ts';
-import { HearsayBook } from './indirect-reports.ts';
+import { IndirectReports } from './indirect-reports.ts';
 import type { MemberList } from './search.ts';
 import { fetchList, search } from './search.ts';
 import type { SilentSeed, Survey } from './surveyed.ts';
@@ -21,7 +21,7 @@ export class Surveyor {
   /** Searches for a member anew. A deploy may have replaced all known ones by members at other addresses. */
   findMember: (() => Promise<Address | null>) | null = null;
   readonly #seeds: () => readonly Address[];
-  readonly #hearsay: HearsayBook;
+  readonly #indirectReports: IndirectReports;
   #former: readonly Address[] = [];
   /** The seeds that took the client's present keys, and whether `#former` is from a member that did. */
   #accepting = { seeds: new Set<string>(), hasListed: true };
@@ -35,7 +35,7 @@ export class Surveyor {
     this.#remember(known);
     this.client = client;
     this.#seeds = seeds;
-    this.#hearsay = new HearsayBook(client);
+    this.#indirectReports = new IndirectReports(client);
   }
 
   /** Asks all seeds and all members. @throws GossipError if nobody answers */
@@ -51,7 +51,7 @@ export class Surveyor {
 
   /** Surveys, and adds what can be learned of the members that did not answer. @throws as {@link survey} */
   async inquire(): Promise<Survey> {
-    return this.#hearsay.complete(await this.survey());
+    return this.#indirectReports.complete(await this.survey());
   }
 
   /** Whether a member that a survey lists as present has left since. False if nobody answers. */

@@ -88,8 +88,8 @@ async function order(session: Session): Promise<string> {
 }
 
 /** Members that are gone count as done. A member whose query failed does not, unless another has just asked it. */
-function hasOnly({ status, hearsay, queryError }: Surveyed, fingerprint: string): boolean {
-  const relayed = hearsay !== null && hearsay.through !== null ? hearsay.status : null;
+function hasOnly({ status, indirect, queryError }: Surveyed, fingerprint: string): boolean {
+  const relayed = indirect !== null && indirect.through !== null ? indirect.status : null;
   if (queryError !== null && relayed === null) return false;
   const keys = (status ?? relayed)?.keys;
   return keys === undefined || (keys.length === 1 && keys[0]?.fingerprint === fingerprint);

@@ -68,7 +68,7 @@ export function diagnose(
   { label, showsKeys }: { readonly label: string; readonly showsKeys: boolean },
 ): Diagnosis {
   const heard = survey.members.map((one) =>
-    typeof one.hearsay?.through === 'string' ? { ...one, status: one.hearsay.status } : one,
+    typeof one.indirect?.through === 'string' ? { ...one, status: one.indirect.status } : one,
   );
   const known = { ...survey, members: heard };
   const members = answeredOf(known);
@@ -127,9 +127,9 @@ export function diagnose(
 }
 
 function lastKnownOf(survey: Survey): Diagnosis['lastKnown'] {
-  const found = survey.members.flatMap(({ hearsay, ...member }) => {
-    if (hearsay?.through !== null) return [];
-    const members = [{ ...member, hearsay, status: hearsay.status }];
+  const found = survey.members.flatMap(({ indirect, ...member }) => {
+    if (indirect?.through !== null) return [];
+    const members = [{ ...member, indirect, status: indirect.status }];
     return [
       ...health.findUnwritable(members),
       ...data.findSlowReaders({ ...survey, members }),
@@ -137,7 +137,7 @@ function lastKnownOf(survey: Survey): Diagnosis['lastKnown'] {
       ...health.findFullLimits(members),
     ]
       .filter(({ isCured }) => isCured !== true)
-      .map(({ code, problem, fix }) => ({ code, problem, fix, ageMs: Math.round(hearsay.ageMs) }));
+      .map(({ code, problem, fix }) => ({ code, problem, fix, ageMs: Math.round(indirect.ageMs) }));
   });
   return found.slice(0, MAX_PER_KIND);
 }

@@ -150,7 +150,7 @@ export function findUnanswered({ members }: Survey): Finding[] {
         OTHER_KEY,
         `${NOT_ADMITTED}; but first check whether the others are ahead in a change of key`,
       );
-    const through = member.hearsay?.through ?? null;
+    const through = member.indirect?.through ?? null;
     if (through !== null) {
       return found(
         `does not answer this machine, but runs: it was checked through ${through}`,
@@ -172,8 +172,8 @@ export function findUnanswered({ members }: Survey): Finding[] {
 }
 
 /** Whether a listed member lets pings and queries time out, also those through others. Its paths prove nothing. */
-export function isMute({ queryError, roundTripMs, hearsay }: Surveyed): boolean {
-  const isRelayed = typeof hearsay?.through === 'string';
+export function isMute({ queryError, roundTripMs, indirect }: Surveyed): boolean {
+  const isRelayed = typeof indirect?.through === 'string';
   return queryError?.includes('in time') === true && roundTripMs === null && !isRelayed;
 }
 
