@@ -3,7 +3,7 @@ import {
   checkDuration,
   checkName,
   DEFAULT_TTL_MS,
-  LockLines,
+  LockQueue,
   lockWarnings,
   MIN_TTL_MS,
   publicTerms,
@@ -99,7 +99,7 @@ export class Etcd implements AsyncDisposable {
   readonly #agents: AgentRecords;
   readonly #warnings: LockWarnings | undefined;
   readonly #tasks = new Tasks();
-  readonly #lines = new LockLines(this.#tasks);
+  readonly #lockQueue = new LockQueue(this.#tasks);
   /** The leader of each office, or null while they are not watched. */
   #leaders: ReadonlyMap<string, string> | null = null;
   /** The node that joined with `seeds()`. Its signal aborts when it leaves or closes. */
@@ -188,7 +188,7 @@ export class Etcd implements AsyncDisposable {
     const isNameless = options.as === undefined && this.#node === null;
     const named = isNameless ? { ...options, as: nodeHostname() } : options;
     const campaign: LockRequest['campaign'] = (signal, onProblem, wait) =>
-      this.#lines.inTurn(
+      this.#lockQueue.inTurn(
         name,
         signal,
         this.#lead(name, { ...named, signal }, onProblem, wait),

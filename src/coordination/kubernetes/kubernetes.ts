@@ -4,7 +4,7 @@ import {
   checkName,
   DEFAULT_TTL_MS,
   isAborted,
-  LockLines,
+  LockQueue,
   lockWarnings,
   MIN_TTL_MS,
   publicTerms,
@@ -87,7 +87,7 @@ export class Kubernetes implements AsyncDisposable {
   readonly #parts: CampaignParts;
   readonly #warnings: LockWarnings | undefined;
   readonly #tasks = new Tasks();
-  readonly #lines = new LockLines(this.#tasks);
+  readonly #lockQueue = new LockQueue(this.#tasks);
   readonly #observers = new Map<string, Observer>();
   readonly #sightings: Sightings;
   /** The loops of `lead()` that have begun and not ended. */
@@ -129,7 +129,7 @@ export class Kubernetes implements AsyncDisposable {
   ): Promise<T> {
     checkFields('withLock', options, ['as', 'ttlMs', 'signal', 'waitMs']);
     const campaign: LockRequest['campaign'] = (signal, onProblem, wait) =>
-      this.#lines.inTurn(
+      this.#lockQueue.inTurn(
         name,
         signal,
         this.#lead(name, { ...options, signal }, onProblem, wait),

@@ -7,7 +7,7 @@ export type { HeldTerm } from './held-term.ts';
 export { publicTerms, RecordLost } from './held-term.ts';
 export type { LockRequest, LockWarnings } from './lock.ts';
 export { lockWarnings, runLocked } from './lock.ts';
-export { LockLines } from './lock-queue.ts';
+export { LockQueue } from './lock-queue.ts';
 export type { LockWait } from './lock-wait.ts';
 export { isAborted, Tasks } from './tasks.ts';
 export { TermControl } from './term-control.ts';

@@ -6,10 +6,10 @@ import type { Tasks } from './tasks.ts';
  * Lines up a store's calls for each lock, so that only the first one campaigns. Otherwise every release would make all
  * of them try, and n calls would cost n² requests.
  */
-export class LockLines {
+export class LockQueue {
   readonly #tasks: Tasks;
   /** For each name, what lets each call go on, and its wait, in the order of the calls. The first one campaigns. */
-  readonly #lines = new Map<string, Map<() => void, LockWait | undefined>>();
+  readonly #queues = new Map<string, Map<() => void, LockWait | undefined>>();
 
   constructor(tasks: Tasks) {
     this.#tasks = tasks;
@@ -26,20 +26,20 @@ export class LockLines {
     wait?: LockWait,
   ): AsyncGenerator<T, void, undefined> {
     const { signal, end } = this.#tasks.begin(outer);
-    const line = this.#lines.get(name) ?? new Map<() => void, LockWait | undefined>();
+    const queue = this.#queues.get(name) ?? new Map<() => void, LockWait | undefined>();
     let goOn = (): void => undefined;
     const turn = new Promise<void>((resolve) => (goOn = () => resolve()));
     const leave = (): void => {
-      if (!line.delete(goOn)) return;
-      const [next] = line.keys();
-      if (next === undefined) this.#lines.delete(name);
+      if (!queue.delete(goOn)) return;
+      const [next] = queue.keys();
+      if (next === undefined) this.#queues.delete(name);
       else next();
     };
-    this.#lines.set(name, line.set(goOn, wait));
+    this.#queues.set(name, queue.set(goOn, wait));
     addAbortListener(signal, goOn);
     try {
-      if (line.size > 1 && !signal.aborted) {
-        wait?.standBehind(() => line.values().next().value);
+      if (queue.size > 1 && !signal.aborted) {
+        wait?.standBehind(() => queue.values().next().value);
         await turn;
       }
       if (signal.aborted) return;

@@ -1,16 +1,16 @@
 import assert from 'node:assert/strict';
 import { Readable } from 'node:stream';
 
-import { LockLines } from '../../../src/coordination/leadership/lock-queue.ts';
+import { LockQueue } from '../../../src/coordination/leadership/lock-queue.ts';
 import { Tasks } from '../../../src/coordination/leadership/tasks.ts';
 import { collectGarbage } from '../../support/garbage.ts';
 import { slow } from '../../support/slow.ts';
 
 slow('a store keeps nothing of a lock for which no call waits', async () => {
-  const lines = new LockLines(new Tasks());
+  const queue = new LockQueue(new Tasks());
   const { signal } = new AbortController();
   const lock = async (name: string): Promise<void> => {
-    for await (const term of lines.inTurn(name, signal, Readable.from([1]))) assert.equal(term, 1);
+    for await (const term of queue.inTurn(name, signal, Readable.from([1]))) assert.equal(term, 1);
   };
   const heapBytes = (): number => {
     collectGarbage();

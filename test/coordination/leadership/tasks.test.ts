@@ -3,7 +3,7 @@ import { getEventListeners } from 'node:events';
 import { test } from 'node:test';
 import { setImmediate as turn } from 'node:timers/promises';
 
-import { LockLines, Tasks } from '../../../src/coordination/leadership/index.ts';
+import { LockQueue, Tasks } from '../../../src/coordination/leadership/index.ts';
 
 test('closing a store aborts the calls that run, and it has forgotten those that ended', () => {
   const tasks = new Tasks();
@@ -15,14 +15,14 @@ test('closing a store aborts the calls that run, and it has forgotten those that
 
 /** Calls for one lock. Each campaign is recorded, and wins when the test says so. */
 function line() {
-  const lines = new LockLines(new Tasks());
+  const queue = new LockQueue(new Tasks());
   const campaigns = new Map<string, () => void>();
   const call = (who: string, { signal } = new AbortController()) => {
     async function* campaign(): AsyncGenerator<string> {
       await new Promise<void>((win) => campaigns.set(who, win));
       yield who;
     }
-    const terms = lines.inTurn('job', signal, campaign());
+    const terms = queue.inTurn('job', signal, campaign());
     return { terms, first: terms.next() };
   };
   return { campaigns, call };
