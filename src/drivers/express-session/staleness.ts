@@ -46,7 +46,7 @@ export function canSaveWithout(
 }
 
 /** Notices that writers may have skipped this member. */
-export class Distrust {
+export class Staleness {
   readonly #network: Network;
   readonly #patienceMs: number;
   #timer: Timer | null = null;

@@ -79,7 +79,7 @@ export class MemberWatches {
   }
 
   /** Stops trusting a member's list. The next message subscribes again. @returns whether it had a copy */
-  distrust(member: string): boolean {
+  invalidate(member: string): boolean {
     const copy = this.#copies.get(member);
     if (copy !== undefined) this.#empty(copy, 'unknown');
     return copy !== undefined;

@@ -57,7 +57,7 @@ export class WatchLists {
     if (lists === undefined || life.isClosed) return;
     lists.own.resync(member);
     // A confirmation may be among them. Subscribing again brings the whole list, and a new confirmation.
-    const wasSubscribed = lists.members.distrust(member);
+    const wasSubscribed = lists.members.invalidate(member);
     if (wasSubscribed && nodes.isActive(member) && this.#links.supports(member)) {
       lists.members.watches(member, []);
     }
@@ -68,7 +68,7 @@ export class WatchLists {
     const isOver = (name: string): boolean => !nodes.isActive(name) && !nodes.isFailed(name);
     for (const [network, { own, members }] of this.#networks) {
       own.resync(member);
-      members.distrust(member);
+      members.invalidate(member);
       // A subscriber that is not away may be a newcomer that this node has yet to hear of.
       own.forget((name, isAway) => isAway && isOver(name));
       members.forget(isOver);
