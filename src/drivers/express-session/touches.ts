@@ -4,12 +4,12 @@ import { cookieOf, haveSameLife, settingsOf } from './cookies.ts';
 import { parseSession } from './format.ts';
 
 /*
- * Extends sessions. An extension is a touch, which counts here at once and reaches the other members a moment later,
+ * Extends sessions. A touch is a touch, which counts here at once and reaches the other members a moment later,
  * together with others. If this member crashes or closes first, the session keeps its former deadline until its next
  * request.
  *
  * A member that saves the session in that moment does not know the new deadline, and a save beats a touch. So this
- * member remembers its latest extensions, and repeats one that such a save has undone.
+ * member remembers its latest touches, and repeats one that such a save has undone.
  */
 
 /** A session with less time left could end on another member before a collected touch arrives, so it goes at once. */
@@ -18,19 +18,19 @@ const NEAR_END_MS = 60_000;
 /** The time for which a touch is collected, and as long again for its way and that of a save that crosses it. */
 const REMEMBERED_MS = 500;
 
-interface Extension {
+interface RecentTouch {
   readonly madeAt: number;
   readonly expiresAt: number;
   /** The session as it was extended. */
   readonly text: string;
 }
 
-/** The extensions that one member makes. */
-export class Extensions {
+/** The touches that one member makes. */
+export class Touches {
   readonly #node: LocalNode;
   readonly #live: Table<string>;
   /** By the key of their session. The oldest come first. */
-  readonly #latest = new Map<string, Extension>();
+  readonly #latest = new Map<string, RecentTouch>();
 
   constructor(node: LocalNode, live: Table<string>) {
     this.#node = node;
@@ -50,19 +50,19 @@ export class Extensions {
     this.#latest.set(key, { madeAt, expiresAt: date + ttlMs, text: held.value });
   }
 
-  /** Call this when this member saves a session. That save knows of the extension, so its deadline holds. */
+  /** Call this when this member saves a session. That save knows of the touch, so its deadline holds. */
   savedHere(key: string): void {
     this.#latest.delete(key);
   }
 
   /** Call this when a session has changed. A save that gives its cookie another life keeps its own deadline. */
   changed(key: string, deadline: number): void {
-    const extension = this.#latest.get(key);
-    if (extension === undefined || deadline >= extension.expiresAt) return;
+    const recent = this.#latest.get(key);
+    if (recent === undefined || deadline >= recent.expiresAt) return;
     this.#forgetOld(this.#node.clock.now());
     const text = this.#latest.has(key) ? this.#live.get(key) : undefined;
-    if (text !== undefined && haveSameLife(settingsIn(text), settingsIn(extension.text)))
-      this.#live.touch(key, { expiresAt: extension.expiresAt });
+    if (text !== undefined && haveSameLife(settingsIn(text), settingsIn(recent.text)))
+      this.#live.touch(key, { expiresAt: recent.expiresAt });
   }
 
   #forgetOld(now: number): void {

@@ -1,4 +1,4 @@
-// When the extension of a session reaches the other members, and what happens if it crosses a save or a logout.
+// When the touch of a session reaches the other members, and what happens if it crosses a save or a logout.
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
@@ -39,7 +39,7 @@ async function afterExtension(
   });
 }
 
-test('an extension counts at once on its own member, and on the others after a quarter of a second', async () => {
+test('a touch counts at once on its own member, and on the others after a quarter of a second', async () => {
   await afterExtension(async (world) => {
     assert.equal(minutesLeft(world, 0), 60);
     await world.sleep(200);
@@ -57,7 +57,7 @@ test('a session near its end is extended everywhere at once', async () => {
 });
 
 for (const way of ['write', 'flush', 'stop', 'leave of the network'] as const) {
-  test(`an extension goes with the member's next ${way}`, async () => {
+  test(`a touch goes with the member's next ${way}`, async () => {
     await afterExtension(async (world) => {
       const { db, name } = world.nodes[0]!;
       const acts = {
@@ -74,7 +74,7 @@ for (const way of ['write', 'flush', 'stop', 'leave of the network'] as const) {
   });
 }
 
-test('a save keeps an extension that has not reached its member yet', async () => {
+test('a save keeps a touch that has not reached its member yet', async () => {
   await afterExtension(async (world, stores) => {
     await world.sleep(240);
     await stores[2].set('s', aged(HOUR_MS / 2, 'admin'));
@@ -84,7 +84,7 @@ test('a save keeps an extension that has not reached its member yet', async () =
   });
 });
 
-test('a save that shortens the life of the cookie, or knows of the extension, has its own deadline', async () => {
+test('a save that shortens the life of the cookie, or knows of the touch, has its own deadline', async () => {
   for (const [at, afterMs, session] of [
     [2, 0, data('ada', 300_000)],
     [0, 0, aged(300_000)],
@@ -99,7 +99,7 @@ test('a save that shortens the life of the cookie, or knows of the extension, ha
   }
 });
 
-test('a logout beats an extension that is still waiting', async () => {
+test('a logout beats a touch that is still waiting', async () => {
   await afterExtension(async (world, stores) => {
     await stores[2].destroy('s');
     await world.sleep(1_000);
@@ -107,7 +107,7 @@ test('a logout beats an extension that is still waiting', async () => {
   });
 });
 
-test('a full batch of extensions does not wait', async () => {
+test('a full batch of touches does not wait', async () => {
   await simulate({ nodes: 2 }, async (world) => {
     const [store] = await storesOf(world);
     const ids = Array.from({ length: 70 }, (_, at) => `s${at}`);
@@ -118,7 +118,7 @@ test('a full batch of extensions does not wait', async () => {
   });
 });
 
-slow('comparisons do not take collected extensions for lost writes', async () => {
+slow('comparisons do not take collected touches for lost writes', async () => {
   await simulate({ nodes: 3 }, async (world) => {
     const stores = await storesOf(world);
     const ids = Array.from({ length: 600 }, (_, at) => `s${at}`);
