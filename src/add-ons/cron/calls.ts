@@ -31,11 +31,11 @@ export interface Call {
   readonly strayAt: number | undefined;
 }
 
-/** A claimed run. */
+/** A reserved run. */
 export interface Run {
   readonly member: string;
   readonly dueAt: number;
-  /** Absent in claims of 0.2, so read them with `timesOf`. */
+  /** Absent in reservations of 0.2, so read them with `timesOf`. */
   readonly times: Times | undefined;
 }
 
@@ -68,7 +68,7 @@ export function movedTo(call: Call, at: number): Call {
   return { ...call, dueAt: secondOf(at), at, plannedAt: at };
 }
 
-/** Whether a run makes the call needless. @param isOwn - this member claimed it */
+/** Whether a run makes the call needless. @param isOwn - this member reserved it */
 export function covers(run: Run, call: Call, isOwn: boolean): boolean {
   const { periodMs } = call;
   if (periodMs === 0) return run.dueAt === call.dueAt;
@@ -84,14 +84,14 @@ export function nextAfter(run: Run, { periodMs }: Call): number {
   return timesOf(run, periodMs)[1];
 }
 
-/** When a run was claimed. That also tells one member's claims apart. */
-export function claimedAt(run: Run): number {
+/** When a run was reserved. That also tells one member's reservations apart. */
+export function reservedAt(run: Run): number {
   return timesOf(run)[2];
 }
 
-/** Of two claims for one run, all members let the same one win. */
+/** Of two reservations for one run, all members let the same one win. */
 export function beats(rival: Run, own: Run): boolean {
-  const [theirs, ours] = [claimedAt(rival), claimedAt(own)];
+  const [theirs, ours] = [reservedAt(rival), reservedAt(own)];
   return theirs < ours || (theirs === ours && rival.member < own.member);
 }
 

@@ -9,7 +9,12 @@ import {
 } from '../../runtime/index.ts';
 import type { Call, Run } from './calls.ts';
 import { exactCall, movedTo, nextAfter, SECOND_MS, timedCall } from './calls.ts';
-import { Claims, CLAIMS_TABLE, MAX_TASK_LENGTH, MAX_TASKS } from './run-reservations.ts';
+import {
+  RunReservations,
+  RESERVATIONS_TABLE,
+  MAX_TASK_LENGTH,
+  MAX_TASKS,
+} from './run-reservations.ts';
 import type { Task } from './tasks.ts';
 import { Tasks } from './tasks.ts';
 import { isTurnOf } from './older/index.ts';
@@ -20,8 +25,8 @@ import { isTurnOf } from './older/index.ts';
  *   call ──> covered by a run? ──> no run
  *     └──> waits until the next run is due, if that is later
  *            └──> took the latest run, and on time ─────────────────┐
- *            └──> else waits for its turn ──> claimed ──> no run    │
- *                                       └──> not claimed ───────────┴─> claims, tells the others, runs
+ *            └──> else waits for its turn ──> reserved ──> no run    │
+ *                                       └──> not reserved ───────────┴─> reserves, tells the others, runs
  *
  * One member keeps running a task while it lives. When it is gone, the next in rank takes over one
  * step later. Ranks come from `membersFor` and exclude the previous runner, so members agree on
@@ -34,7 +39,7 @@ export interface CronOptions {
   /**
    * Milliseconds that a member waits for each member ranked before it. Must exceed clock skew plus
    * gossip delay, and be shorter than the shortest task period. A job also waits up to this long for all
-   * members to confirm its claim.
+   * members to confirm its reservation.
    *
    * @defaultValue 500
    */
@@ -59,7 +64,7 @@ export interface CronRunOptions {
   readonly everyMs?: number | undefined;
 }
 
-/** A run that this member has claimed. */
+/** A run that this member has reserved. */
 interface Turn {
   readonly state: Task;
   /** Reports that the run has ended, so that `db.stop()` no longer waits for it. */
@@ -70,7 +75,7 @@ interface Turn {
 export class CronCoordinator {
   readonly #network: Network;
   readonly #clock: Clock;
-  readonly #claims: Claims;
+  readonly #reservations: RunReservations;
   readonly #tasks: Tasks;
   /** Ends the wait of each task's latest call, while this member is joining. */
   readonly #waits = new Map<string, AbortController>();
@@ -85,7 +90,7 @@ export class CronCoordinator {
   constructor(network: Network, { stepMs = 500, majorityOf }: CronOptions) {
     this.#network = network;
     this.#clock = network.node.clock;
-    this.#claims = new Claims(network);
+    this.#reservations = new RunReservations(network);
     this.#stepMs = stepMs;
     this.#majorityOf = majorityOf;
     this.#tasks = new Tasks(network);
@@ -93,7 +98,7 @@ export class CronCoordinator {
     if (majorityOf !== undefined) network.membersFor('', { majorityOf });
     network.node.report(() =>
       Array.from(this.#tasks.rows(), (row) => {
-        const latest = this.#claims.latest(row.task);
+        const latest = this.#reservations.latest(row.task);
         return { ...row, runner: latest?.member ?? null, lastRunAt: latest?.dueAt ?? null };
       }),
     );
@@ -176,7 +181,7 @@ export class CronCoordinator {
     this.#scheduled.delete(task);
   }
 
-  /** @returns the turn if this member is to run the task. A node that has left or closed never claims */
+  /** @returns the turn if this member is to run the task. A node that has left or closed never reserves */
   async #elect(asked: Call): Promise<Turn | null> {
     const { task } = asked;
     if (typeof task !== 'string' || task === '' || task.length > MAX_TASK_LENGTH) {
@@ -197,9 +202,9 @@ export class CronCoordinator {
       if (call !== null && turn === 'barred') void this.#observe(call, state);
       else state.isMissing = false;
       if (call === null || turn !== 'ours') return null;
-      // No other member takes a claimed run, so `db.stop()` must wait for the run from the moment of the claim.
+      // No other member takes a reserved run, so `db.stop()` must wait for the run from the moment of the reservation.
       end = this.#network.node.beginJob();
-      if (!(await this.#claim(call))) {
+      if (!(await this.#reserve(call))) {
         end();
         return null;
       }
@@ -290,36 +295,36 @@ export class CronCoordinator {
     return 2 * (listedCount + 2 + Math.max(0, rank) + phaseMs / this.#stepMs);
   }
 
-  /** Claims the run and tells the others, because the job may block this process. @returns whether the claim stands */
-  async #claim(call: Call): Promise<boolean> {
+  /** Reserves the run and tells the others, because the job may block this process. @returns whether the reservation stands */
+  async #reserve(call: Call): Promise<boolean> {
     // Another call on this member may have waited for the same run.
-    this.#claims.rereadOwn(call.task);
-    if (this.#claims.isTaken(call) || this.#network.standing === 'joining') return false;
-    const run = this.#claims.take(call, this.#now());
-    // A member that does not confirm must not stop the task, and nobody else takes a claimed run.
+    this.#reservations.rereadOwn(call.task);
+    if (this.#reservations.isTaken(call) || this.#network.standing === 'joining') return false;
+    const run = this.#reservations.take(call, this.#now());
+    // A member that does not confirm must not stop the task, and nobody else takes a reserved run.
     await this.#network
-      .flush({ tables: [CLAIMS_TABLE], timeoutMs: this.#stepMs })
+      .flush({ tables: [RESERVATIONS_TABLE], timeoutMs: this.#stepMs })
       .catch(() => undefined);
-    if (!this.#claims.isBeaten(call, run)) return true;
-    this.#claims.withdraw(call.task, run);
+    if (!this.#reservations.isBeaten(call, run)) return true;
+    this.#reservations.withdraw(call.task, run);
     return false;
   }
 
   /** Notes whether any other member takes a run from which this one is barred. */
   async #observe(call: Call, state: Task): Promise<void> {
-    const isTaken = await this.#claims.taken(call, MISSED_AFTER_STEPS * this.#stepMs);
+    const isTaken = await this.#reservations.taken(call, MISSED_AFTER_STEPS * this.#stepMs);
     state.isMissing = !isTaken;
     if (!isTaken) state.missed += 1;
   }
 
-  /** Whether a member has claimed the run or does so within `withinMs`. */
+  /** Whether a member has reserved the run or does so within `withinMs`. */
   async #isTaken(call: Call, withinMs: number): Promise<boolean> {
-    if (withinMs > 0 && (await this.#claims.taken(call, withinMs))) return true;
-    // After an event loop stall, timers fire before pending claims are read.
+    if (withinMs > 0 && (await this.#reservations.taken(call, withinMs))) return true;
+    // After an event loop stall, timers fire before pending reservations are read.
     await new Promise<void>((resolve) => {
       this.#clock.afterPendingInput(resolve);
     });
-    return this.#claims.isTaken(call);
+    return this.#reservations.isTaken(call);
   }
 
   #isLate(call: Call): boolean {
@@ -327,7 +332,7 @@ export class CronCoordinator {
   }
 
   #latest({ task, dueAt }: Call): Run | undefined {
-    return this.#claims.latest(task, dueAt);
+    return this.#reservations.latest(task, dueAt);
   }
 
   #members({ task }: Call): readonly string[] {

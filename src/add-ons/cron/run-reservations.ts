@@ -2,25 +2,25 @@ import type { Network, Table } from '../../networkdb/index.ts';
 import { json } from '../../networkdb/index.ts';
 import type { Clock } from '../../runtime/index.ts';
 import type { Call, Run } from './calls.ts';
-import { beats, claimedAt, covers } from './calls.ts';
+import { beats, reservedAt, covers } from './calls.ts';
 import type { Times } from './older/index.ts';
 
 /*
- * Tracks which member has claimed each run of a task.
+ * Tracks which member has reserved each run of a task.
  *
  * Each member keeps one entry per task, listing its latest runs. An entry per run would leave a
- * tombstone per run, and a shared entry would lose one of two concurrent claims. Entries disappear
- * with their owner, but its runs must stay claimed for members with slower clocks, so received
- * claims are cached here.
+ * tombstone per run, and a shared entry would lose one of two concurrent reservations. Entries disappear
+ * with their owner, but its runs must stay reserved for members with slower clocks, so received
+ * reservations are cached here.
  */
 
-export const CLAIMS_TABLE = 'cron';
+export const RESERVATIONS_TABLE = 'cron';
 
 /** Maximum characters in a task name, which is part of an entry key. */
 export const MAX_TASK_LENGTH = 200;
 
 /** The entry of one member for one task. */
-interface Claim {
+interface Reservation {
   readonly task: string;
   /** When the runs were due, the latest first, in milliseconds since 1970. */
   readonly runs: readonly number[];
@@ -28,11 +28,11 @@ interface Claim {
   readonly times: readonly (Times | null)[];
 }
 
-/** The claims on a network, as this member knows them. */
-export class Claims {
+/** The reservations on a network, as this member knows them. */
+export class RunReservations {
   readonly #localName: string;
   readonly #clock: Clock;
-  readonly #table: Table<Claim>;
+  readonly #table: Table<Reservation>;
   /** Runs by task and member. Both maps keep the most recently updated key last. */
   readonly #runs = new Map<string, Map<string, readonly Run[]>>();
   readonly #listeners = new Set<() => void>();
@@ -41,17 +41,17 @@ export class Claims {
   constructor(network: Network) {
     this.#localName = network.node.name;
     this.#clock = network.node.clock;
-    this.#table = network.table(CLAIMS_TABLE, json(checkClaim));
+    this.#table = network.table(RESERVATIONS_TABLE, json(checkReservation));
     for (const { owner, value } of this.#table.entries()) this.#note(owner, value);
     void this.#follow();
   }
 
-  /** Whether any member has claimed a run that covers the call. */
+  /** Whether any member has reserved a run that covers the call. */
   isTaken(call: Call): boolean {
     return this.#all(call.task).some((run) => covers(run, call, run.member === this.#localName));
   }
 
-  /** Whether another member has a better claim to the run that this member took for the call. */
+  /** Whether another member has a better reservation of the run that this member took for the call. */
   isBeaten(call: Call, own: Run): boolean {
     return this.#all(call.task).some(
       (run) => run.member !== own.member && covers(run, call, false) && beats(run, own),
@@ -72,26 +72,26 @@ export class Claims {
     return latest;
   }
 
-  /** Reads this member's claims again, since another coordinator on the node may have added one. */
+  /** Reads this member's reservations again, since another coordinator on the node may have added one. */
   rereadOwn(task: string): void {
-    const claim = this.#table.get(this.#keyOf(task));
-    if (claim !== undefined) this.#note(this.#localName, claim);
+    const reservation = this.#table.get(this.#keyOf(task));
+    if (reservation !== undefined) this.#note(this.#localName, reservation);
   }
 
-  /** Claims the call's run for this member. @throws any error from `Table.set` */
+  /** Reserves the call's run for this member. @throws any error from `Table.set` */
   take({ task, dueAt, at, plannedAt, periodMs }: Call, now: number): Run {
     const run: Run = { member: this.#localName, dueAt, times: [at, plannedAt + periodMs, now] };
     this.#write(task, [run, ...this.#own(task)].slice(0, MAX_RUNS));
     return run;
   }
 
-  /** Takes a claim back. @throws any error from `Table.set` */
+  /** Takes a reservation back. @throws any error from `Table.set` */
   withdraw(task: string, own: Run): void {
-    const kept = this.#own(task).filter((run) => claimedAt(run) !== claimedAt(own));
+    const kept = this.#own(task).filter((run) => reservedAt(run) !== reservedAt(own));
     this.#write(task, kept);
   }
 
-  /** Waits until a member claims the call's run. @returns false on timeout or when the node closes */
+  /** Waits until a member reserves the call's run. @returns false on timeout or when the node closes */
   taken(call: Call, withinMs: number): Promise<boolean> {
     return new Promise((resolve) => {
       const end = (isTaken: boolean): void => {
@@ -115,7 +115,7 @@ export class Claims {
       const { signal } = new AbortController();
       for await (const change of this.#table.watch({ overflow: 'resync', signal })) {
         if (change.kind === 'resync') continue;
-        // If a member claims a run just before it leaves, the claim may arrive only in the delete event.
+        // If a member reserves a run just before it leaves, the reservation may arrive only in the delete event.
         this.#note(change.owner, change.kind === 'delete' ? change.previous : change.value);
         this.#notify();
       }
@@ -140,16 +140,16 @@ export class Claims {
 
   #write(task: string, own: readonly Run[]): void {
     const runs = own.map(({ dueAt }) => dueAt);
-    const claim = { task, runs, times: own.map(({ times }) => times ?? null) };
-    this.#table.set(this.#keyOf(task), claim);
-    this.#note(this.#localName, claim);
+    const reservation = { task, runs, times: own.map(({ times }) => times ?? null) };
+    this.#table.set(this.#keyOf(task), reservation);
+    this.#note(this.#localName, reservation);
   }
 
-  #note(member: string, { task, runs, times }: Claim): void {
-    const claims = this.#runs.get(task) ?? new Map<string, readonly Run[]>();
+  #note(member: string, { task, runs, times }: Reservation): void {
+    const reservations = this.#runs.get(task) ?? new Map<string, readonly Run[]>();
     const list = runs.map((dueAt, at) => ({ member, dueAt, times: times[at] ?? undefined }));
-    putLast(claims, member, list, MAX_MEMBERS);
-    putLast(this.#runs, task, claims, MAX_TASKS);
+    putLast(reservations, member, list, MAX_MEMBERS);
+    putLast(this.#runs, task, reservations, MAX_TASKS);
   }
 
   #notify(): void {
@@ -165,8 +165,8 @@ function putLast<V>(map: Map<string, V>, key: string, value: V, max: number): vo
   if (first !== undefined && map.size > max) map.delete(first);
 }
 
-function checkClaim(value: unknown): Claim {
-  const { task, runs, times = [] } = value as Partial<Claim>;
+function checkReservation(value: unknown): Reservation {
+  const { task, runs, times = [] } = value as Partial<Reservation>;
   const isList = Array.isArray(runs) && runs.length <= MAX_RUNS && runs.every(Number.isFinite);
   const isName = typeof task === 'string' && task.length <= MAX_TASK_LENGTH;
   const hasTimes = Array.isArray(times) && times.length <= MAX_RUNS && times.every(isTimes);
@@ -181,6 +181,6 @@ function isTimes(value: unknown): boolean {
 
 /** Runs published per task. Clocks may differ by this many periods before a run is duplicated. */
 const MAX_RUNS = 8;
-/** Number of recent claimants remembered per task. */
+/** Number of recent reserving members remembered per task. */
 const MAX_MEMBERS = 8;
 export const MAX_TASKS = 4096;

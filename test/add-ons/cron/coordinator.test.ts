@@ -30,7 +30,7 @@ slow('while one member is killed, one leaves and one joins, each run begins once
         (name, at, all) => all.indexOf(name) === at,
       );
       const kill = async (): Promise<void> => {
-        // A crash right after a run starts can lose its claim, and the interrupted run is then repeated.
+        // A crash right after a run starts can lose its reservation, and the interrupted run is then repeated.
         await world.sleep(50 + below(900));
         world.node(killed!).crash();
       };
@@ -68,7 +68,7 @@ slow('a stalled member does not repeat a run that another has taken over', async
   });
 });
 
-slow('a run stays claimed for slower clocks after its member leaves', async () => {
+slow('a run stays reserved for slower clocks after its member leaves', async () => {
   await simulate({ nodes: 3 }, async (world) => {
     const schedule = await scheduled(world);
     const holder = world.node(schedule.holder);

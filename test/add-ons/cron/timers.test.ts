@@ -210,7 +210,7 @@ for (const timer of ['cron', 'interval'] as const) {
   );
 }
 
-slow('a claim passes a backlog of writes to other tables', async () => {
+slow('a reservation passes a backlog of writes to other tables', async () => {
   await simulate({ seed: 1, nodes: 2 }, async (world) => {
     const job = new Job(world);
     job.blockMs = 2_000;

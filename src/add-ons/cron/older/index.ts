@@ -1,11 +1,11 @@
 /*
- * What only members of 0.2 need. Their claims say only when a run was due, and they list no tasks.
+ * What only members of 0.2 need. Their reservations say only when a run was due, and they list no tasks.
  */
 
-/** When a run was to start, when the next is expected, and when it was claimed. */
-export type Times = readonly [at: number, nextAt: number, claimedAt: number];
+/** When a run was to start, when the next is expected, and when it was reserved. */
+export type Times = readonly [at: number, nextAt: number, reservedAt: number];
 
-/** The times of a run. One of 0.2 counts as punctual, and as claimed before any other, since its member never gives way. */
+/** The times of a run. One of 0.2 counts as punctual, and as reserved before any other, since its member never gives way. */
 export function timesOf(
   { dueAt, times }: { readonly dueAt: number; readonly times: Times | undefined },
   periodMs: number = 0,
