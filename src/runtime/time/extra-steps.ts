@@ -11,7 +11,7 @@ import type { Clock } from './clock.ts';
 const RUN_PER_WAIT = 2;
 
 /** Grants further steps to readers that fall behind. */
-export class CatchUp {
+export class ExtraSteps {
   readonly #clock: Clock;
   /** The most unread items of one reader, in this turn and in the one before. */
   #backlog = 0;
