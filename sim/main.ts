@@ -1,5 +1,5 @@
-import { boardCommand } from './framework/experiment-command.ts';
-import { BOARDS } from './experiments/index.ts';
+import { experimentCommand } from './framework/experiment-command.ts';
+import { EXPERIMENTS } from './experiments/index.ts';
 import type { Command } from '../testkit/report/command.ts';
 import { InputError, readValues, UsageError } from '../testkit/report/command.ts';
 import { agents } from './commands/agents.ts';
@@ -16,7 +16,7 @@ import { writes } from './commands/writes.ts';
 
 const COMMANDS: readonly Command[] = [
   campaign,
-  ...BOARDS.map(boardCommand),
+  ...EXPERIMENTS.map(experimentCommand),
   agents,
   costs,
   invalidations,

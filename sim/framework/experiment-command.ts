@@ -1,6 +1,6 @@
 import { availableParallelism } from 'node:os';
 
-import type { Board, Plain, Task } from './experiment.ts';
+import type { Experiment, Plain, Task } from './experiment.ts';
 import type { Command, CommandValues } from '../../testkit/report/command.ts';
 import { numberOf, UsageError } from '../../testkit/report/command.ts';
 import { KeptOutcomes } from './kept-outcomes.ts';
@@ -16,14 +16,14 @@ const COMMON_HELP = `  --seed S        first seed, 0 to 2147483648 (default 1); 
   --keep FILE     save each outcome to FILE and reuse those in it, to resume after an interruption
 `;
 
-/** Creates the command that runs a board and prints its report. */
-export function boardCommand(board: Board): Command {
+/** Creates the command that runs an experiment and prints its report. */
+export function experimentCommand(experiment: Experiment): Command {
   return {
-    name: board.name,
-    summary: board.summary,
-    help: board.help + COMMON_HELP,
+    name: experiment.name,
+    summary: experiment.summary,
+    help: experiment.help + COMMON_HELP,
     options: {
-      ...board.options,
+      ...experiment.options,
       seed: { type: 'string' },
       jobs: { type: 'string' },
       json: { type: 'boolean' },
@@ -33,21 +33,21 @@ export function boardCommand(board: Board): Command {
     async run(values) {
       const seed = numberOf(values, 'seed', 1, { min: 0, max: 2 ** 31 });
       const jobs = numberOf(values, 'jobs', availableParallelism(), { min: 1, max: 256 });
-      const tasks = tasksOf(board, values, seed);
+      const tasks = tasksOf(experiment, values, seed);
       // Read the commit first, because files may change during the runs.
       const commit = commitHere();
       const { save: folder, keep } = values;
-      if (typeof folder === 'string') checkFolder(folder, board.name);
-      const kept = typeof keep === 'string' ? keptOutcomes(keep, board, commit) : null;
-      const outcomes = await playRest(board, tasks, jobs, kept);
-      const report = board.report(tasks, outcomes);
-      const command = commandLine(board.name, values);
+      if (typeof folder === 'string') checkFolder(folder, experiment.name);
+      const kept = typeof keep === 'string' ? keptOutcomes(keep, experiment, commit) : null;
+      const outcomes = await playRest(experiment, tasks, jobs, kept);
+      const report = experiment.report(tasks, outcomes);
+      const command = commandLine(experiment.name, values);
       const origin = { command, seed, commit, node: process.versions.node };
       if (values['json'] === true)
         process.stdout.write(`${JSON.stringify({ ...origin, ...report })}\n`);
       else process.stdout.write(reportText(report));
       if (typeof folder === 'string') {
-        for (const path of saveReport(folder, board.name, origin, report)) {
+        for (const path of saveReport(folder, experiment.name, origin, report)) {
           process.stderr.write(`wrote ${path}\n`);
         }
       }
@@ -61,19 +61,23 @@ export function boardCommand(board: Board): Command {
  *
  * @throws UsageError if there are none
  */
-export function tasksOf(board: Board, values: CommandValues, seed: number): readonly Task[] {
+export function tasksOf(
+  experiment: Experiment,
+  values: CommandValues,
+  seed: number,
+): readonly Task[] {
   const tasks = new Map<string, Task>();
-  for (const task of board.plan(values, seed)) {
+  for (const task of experiment.plan(values, seed)) {
     const input = JSON.stringify(task.input);
     if (!tasks.has(input)) tasks.set(input, task);
   }
   if (tasks.size > 0) return [...tasks.values()];
-  throw new UsageError(`nothing to run: no ${board.name} run matches these options`);
+  throw new UsageError(`nothing to run: no ${experiment.name} run matches these options`);
 }
 
-function keptOutcomes(path: string, board: Board, commit: string): KeptOutcomes {
-  const keptInput = (input: Plain): Plain => board.keptInput?.(input) ?? input;
-  const kept = new KeptOutcomes({ path, board: board.name, commit, keptInput });
+function keptOutcomes(path: string, experiment: Experiment, commit: string): KeptOutcomes {
+  const keptInput = (input: Plain): Plain => experiment.keptInput?.(input) ?? input;
+  const kept = new KeptOutcomes({ path, experiment: experiment.name, commit, keptInput });
   if (!kept.isWriting) {
     const why =
       commit === 'unknown' ? 'git cannot determine the commit' : 'there are uncommitted changes';
@@ -92,7 +96,7 @@ function keptText(path: string, kept: KeptOutcomes, tasks: readonly Task[]): str
 
 /** Runs the tasks that have no saved outcome. Returns all outcomes in task order. */
 async function playRest(
-  board: Board,
+  experiment: Experiment,
   tasks: readonly Task[],
   jobs: number,
   kept: KeptOutcomes | null,
@@ -104,7 +108,7 @@ async function playRest(
     if (kept?.isWriting === true) process.stderr.write(keptText(kept.path, kept, tasks));
   };
   tellKept();
-  const played = await playAll(board, rest, jobs, {
+  const played = await playAll(experiment, rest, jobs, {
     onBegin() {
       if (rest.length > 0) progress.tell(0, rest.length === 1 ? '1 run' : `${rest.length} runs`);
     },

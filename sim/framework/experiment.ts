@@ -3,7 +3,7 @@ import type { Report } from '../../testkit/report/report.ts';
 import type { Tell } from './progress.ts';
 
 /**
- * A board is one simulated experiment: a list of independent runs, a function that simulates one, and a report
+ * An experiment is one simulated experiment: a list of independent runs, a function that simulates one, and a report
  * over all outcomes. Runs are plain data, so they can be reordered, repeated and spread over processes.
  */
 
@@ -11,7 +11,7 @@ import type { Tell } from './progress.ts';
 export type Plain =
   null | boolean | number | string | readonly Plain[] | { readonly [key: string]: Plain };
 
-/** One run of a board, as plain data. */
+/** One run of an experiment, as plain data. */
 export interface Task {
   /** Shown in progress and error messages. */
   readonly title: string;
@@ -22,7 +22,7 @@ export interface Task {
 }
 
 /** The definition of an experiment. */
-export interface Board {
+export interface Experiment {
   readonly name: string;
   readonly summary: string;
   /** A line for each of its own options. */

@@ -10,6 +10,7 @@ import { mustBeWritable } from '../../testkit/report/files.ts';
  */
 
 interface Line {
+  /** The name of the experiment. */
   readonly board: string;
   readonly commit: string;
   readonly input: Plain;
@@ -19,14 +20,14 @@ interface Line {
 /** Where outcomes are kept. */
 export interface KeepingOptions {
   readonly path: string;
-  readonly board: string;
+  readonly experiment: string;
   /** The result of `commitHere`. */
   readonly commit: string;
   /** The part of an input to save. It must identify the input. Default: all of it. */
   readonly keptInput?: (input: Plain) => Plain;
 }
 
-/** Outcomes of one board at one commit. */
+/** Outcomes of one experiment at one commit. */
 export class KeptOutcomes {
   /** Whether outcomes are saved. False if the commit is unknown or there are uncommitted changes. */
   readonly isWriting: boolean;
@@ -55,11 +56,11 @@ export class KeptOutcomes {
 
   /** Saves an outcome immediately. */
   add(task: Task, outcome: Plain): void {
-    const { path, board, commit } = this.#options;
+    const { path, experiment, commit } = this.#options;
     const input = this.#inputOf(task);
     this.#outcomes.set(JSON.stringify(input), outcome);
     if (!this.isWriting) return;
-    appendFileSync(path, `${JSON.stringify({ board, commit, input, outcome })}\n`);
+    appendFileSync(path, `${JSON.stringify({ board: experiment, commit, input, outcome })}\n`);
   }
 
   #inputOf({ input }: Task): Plain {
@@ -67,7 +68,7 @@ export class KeptOutcomes {
   }
 
   #read(text: string): void {
-    const { path, board, commit } = this.#options;
+    const { path, experiment, commit } = this.#options;
     const lines = text.split('\n');
     const last = lines.pop() ?? '';
     if (!last.startsWith(BEGINNING) && !BEGINNING.startsWith(last)) {
@@ -78,7 +79,7 @@ export class KeptOutcomes {
       if (line === null) {
         throw new InputError(`--keep: ${path} has an invalid outcome on line ${at + 1}`);
       }
-      if (line.board !== board || line.commit !== commit) continue;
+      if (line.board !== experiment || line.commit !== commit) continue;
       this.#outcomes.set(JSON.stringify(line.input), line.outcome);
     }
     // Remove a partial last line, or the next line would be appended to it.

@@ -1,15 +1,15 @@
-import { BOARDS } from '../experiments/index.ts';
+import { EXPERIMENTS } from '../experiments/index.ts';
 import { InputError } from '../../testkit/report/command.ts';
 import type { PlayAnswer, PlayOrder, PlayWord } from './players.ts';
 import { TOLD_EACH_MS } from './players.ts';
 import { nowAndThen } from './progress.ts';
 
-/** A worker process for board runs. It exits with its parent. */
+/** A worker process for experiment runs. It exits with its parent. */
 
-async function play({ board, input }: PlayOrder): Promise<PlayAnswer> {
+async function play({ experiment, input }: PlayOrder): Promise<PlayAnswer> {
   try {
-    const found = BOARDS.find(({ name }) => name === board);
-    if (found === undefined) throw new Error(`unknown board ${board}`);
+    const found = EXPERIMENTS.find(({ name }) => name === experiment);
+    if (found === undefined) throw new Error(`unknown experiment ${experiment}`);
     const tell = nowAndThen(TOLD_EACH_MS, (share, what) => {
       say({ share, what });
     });

@@ -2,15 +2,15 @@ import type { ChildProcess } from 'node:child_process';
 import { fork } from 'node:child_process';
 import { fileURLToPath } from 'node:url';
 
-import type { Board, Plain, Task } from './experiment.ts';
+import type { Experiment, Plain, Task } from './experiment.ts';
 import { InputError } from '../../testkit/report/command.ts';
 import { nowAndThen } from './progress.ts';
 
-/** Executes a board's runs, in this process or in worker processes. */
+/** Executes an experiment's runs, in this process or in worker processes. */
 
 /** A request to a worker. */
 export interface PlayOrder {
-  readonly board: string;
+  readonly experiment: string;
   readonly input: Plain;
 }
 
@@ -45,7 +45,7 @@ export interface Watcher {
  * @throws InputError unchanged, if a run throws one
  */
 export async function playAll(
-  board: Board,
+  experiment: Experiment,
   tasks: readonly Task[],
   jobs: number,
   watcher: Watcher,
@@ -54,7 +54,7 @@ export async function playAll(
   if (jobs === 1) {
     watcher.onBegin?.();
     for (const task of tasks) {
-      const outcome = await playHere(board, task, watcher);
+      const outcome = await playHere(experiment, task, watcher);
       outcomes.push(outcome);
       watcher.onDone(task, outcome);
     }
@@ -73,7 +73,7 @@ export async function playAll(
     try {
       for (let next = waiting.shift(); next !== undefined; next = waiting.shift()) {
         const [at, task] = next;
-        const order: PlayOrder = { board: board.name, input: task.input };
+        const order: PlayOrder = { experiment: experiment.name, input: task.input };
         const outcome = await ask(child, order, { task, watcher });
         outcomes[at] = outcome;
         watcher.onDone(task, outcome);
@@ -113,11 +113,11 @@ function onSignal(run: () => void): () => void {
   return unwatch;
 }
 
-async function playHere(board: Board, task: Task, watcher: Watcher): Promise<Plain> {
+async function playHere(experiment: Experiment, task: Task, watcher: Watcher): Promise<Plain> {
   const { input, title } = task;
   const tell = nowAndThen(TOLD_EACH_MS, (share, what) => watcher.onTold?.(task, share, what));
   try {
-    return await board.play(input, tell);
+    return await experiment.play(input, tell);
   } catch (error) {
     if (error instanceof InputError) throw error;
     throw failure(title, error instanceof Error ? (error.stack ?? error.message) : String(error));

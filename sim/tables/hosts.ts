@@ -9,7 +9,7 @@ import type { PacketReaderOptions } from './packets.ts';
 import { TrafficMeter } from './traffic.ts';
 
 /**
- * A simulated network and its clock, without tracing. Boards run thousands of events, and tracing them would cost more
+ * A simulated network and its clock, without tracing. Experiments run thousands of events, and tracing them would cost more
  * than the run.
  */
 
@@ -26,7 +26,7 @@ export interface HostsOptions {
 export class Hosts {
   readonly clock = new VirtualClock();
   readonly network: MemoryNetwork;
-  /** The board's own generator, separate from those of nodes and links. */
+  /** The experiment's own generator, separate from those of nodes and links. */
   readonly random: SeededRandom;
   /** The traffic meter, or null if metering is off. */
   readonly meter: TrafficMeter | null;

@@ -1,5 +1,5 @@
 /**
- * A board's report: plots, and tables that compare our results with the peer's and with the aim. The same object is
+ * An experiment's report: plots, and tables that compare our results with the peer's and with the aim. The same object is
  * rendered as text, JSON and SVG.
  */
 

@@ -1,4 +1,4 @@
-import type { Board, Plain, Task } from '../../framework/experiment.ts';
+import type { Experiment, Plain, Task } from '../../framework/experiment.ts';
 import type { CommandValues } from '../../../testkit/report/command.ts';
 import { numberOf, numbersOf, UsageError } from '../../../testkit/report/command.ts';
 import type { Tell } from '../../framework/progress.ts';
@@ -15,7 +15,7 @@ const CARRIERS = {
 } as const;
 
 /** Follows single events to all members. */
-export const delivery: Board = {
+export const delivery: Experiment = {
   name: 'delivery',
   summary: 'miss rate, send count and latency of a single event',
   help: `  --nodes LIST    cluster sizes (default 5,9,25,99,128)

@@ -1,6 +1,6 @@
 import { basename } from 'node:path';
 
-import type { Board, Plain, Task } from '../../framework/experiment.ts';
+import type { Experiment, Plain, Task } from '../../framework/experiment.ts';
 import type { CommandValues } from '../../../testkit/report/command.ts';
 import { numberOf } from '../../../testkit/report/command.ts';
 import type { Tell } from '../../framework/progress.ts';
@@ -17,7 +17,7 @@ const LARGE_NODES = 150;
 const SHARES = { min: 0, max: 1_000_000, isWhole: false };
 
 /** Tuning help. */
-export const forecast: Board = {
+export const forecast: Experiment = {
   name: 'forecast',
   summary: 'detection time, false alarms, convergence and traffic of a configuration',
   help: `  --config FILE          options of NetworkDB.create as JSON, keys as hex or base64 (default: {})

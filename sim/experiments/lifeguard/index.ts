@@ -1,4 +1,4 @@
-import type { Board, Plain } from '../../framework/experiment.ts';
+import type { Experiment, Plain } from '../../framework/experiment.ts';
 import type { Tell } from '../../framework/progress.ts';
 import type { CrashInput } from './crash.ts';
 import { playCrash } from './crash.ts';
@@ -8,7 +8,7 @@ import { planLifeguard } from './plan.ts';
 import { reportLifeguard } from './report.ts';
 
 /** False alarms under slow members, and how fast a crash is seen: the Lifeguard paper's tables. */
-export const lifeguard: Board = {
+export const lifeguard: Experiment = {
   name: 'lifeguard',
   summary: 'false alarms caused by slow members, and crash detection time',
   help: `  --grid G        quick (4 cells, one seed), every (27, three seeds) or full; default every:

@@ -1,4 +1,4 @@
-import type { Board, Plain, Task } from '../../framework/experiment.ts';
+import type { Experiment, Plain, Task } from '../../framework/experiment.ts';
 import type { CommandValues } from '../../../testkit/report/command.ts';
 import { numberOf, numbersOf, UsageError } from '../../../testkit/report/command.ts';
 import type { Tell } from '../../framework/progress.ts';
@@ -9,7 +9,7 @@ import type { StartupInput } from './startup.ts';
 import { playStartup } from './startup.ts';
 
 /** The Rapid paper's experiments: mass startup and three faults. */
-export const rapid: Board = {
+export const rapid: Experiment = {
   name: 'rapid',
   summary: 'mass startup, and members that crash, stop receiving or lose most packets',
   help: `  --nodes A,B     cluster sizes for the startup runs (default 200)

@@ -20,17 +20,17 @@ function inFolder(t: TestContext): string {
   return join(folder, 'outcomes.jsonl');
 }
 
-test('saved outcomes are found by input, for the same board and commit only', (t) => {
+test('saved outcomes are found by input, for the same experiment and commit only', (t) => {
   const path = inFolder(t);
-  const first = new KeptOutcomes({ path, board: 'keys', commit: 'abc' });
+  const first = new KeptOutcomes({ path, experiment: 'keys', commit: 'abc' });
   first.add(task(1), { lost: 0 });
   assert.deepEqual(first.find(task(1)), { lost: 0 });
-  const again = new KeptOutcomes({ path, board: 'keys', commit: 'abc' });
+  const again = new KeptOutcomes({ path, experiment: 'keys', commit: 'abc' });
   assert.deepEqual(again.find(task(1)), { lost: 0 });
   assert.equal(again.find(task(2)), undefined);
   for (const other of [
-    { path, board: 'rapid', commit: 'abc' },
-    { path, board: 'keys', commit: 'abd' },
+    { path, experiment: 'rapid', commit: 'abc' },
+    { path, experiment: 'keys', commit: 'abd' },
   ]) {
     assert.equal(new KeptOutcomes(other).find(task(1)), undefined);
   }
@@ -38,11 +38,11 @@ test('saved outcomes are found by input, for the same board and commit only', (t
 
 test('a truncated line is ignored, and a dirty working tree saves nothing', (t) => {
   const path = inFolder(t);
-  new KeptOutcomes({ path, board: 'keys', commit: 'abc' }).add(task(1), 7);
+  new KeptOutcomes({ path, experiment: 'keys', commit: 'abc' }).add(task(1), 7);
   appendFileSync(path, '{"board":"keys","comm');
-  assert.equal(new KeptOutcomes({ path, board: 'keys', commit: 'abc' }).find(task(1)), 7);
+  assert.equal(new KeptOutcomes({ path, experiment: 'keys', commit: 'abc' }).find(task(1)), 7);
   const before = readFileSync(path, 'utf8');
-  const changed = new KeptOutcomes({ path, board: 'keys', commit: 'abc+' });
+  const changed = new KeptOutcomes({ path, experiment: 'keys', commit: 'abc+' });
   changed.add(task(2), 8);
   assert.equal(changed.find(task(2)), 8);
   assert.equal(readFileSync(path, 'utf8'), before);
@@ -50,7 +50,7 @@ test('a truncated line is ignored, and a dirty working tree saves nothing', (t) 
 
 test('an outcome saved after a truncated line starts on a new line', (t) => {
   const path = inFolder(t);
-  const options = { path, board: 'keys', commit: 'abc' };
+  const options = { path, experiment: 'keys', commit: 'abc' };
   new KeptOutcomes(options).add(task(1), 7);
   appendFileSync(path, '{"board":"keys","comm');
   new KeptOutcomes(options).add(task(2), 8);
@@ -63,14 +63,18 @@ test('a file with other content is rejected and left untouched', (t) => {
   const record = '{"board":"keys","commit":"abc","input":1,"outcome":7}\n';
   for (const text of ['# Notes', '# Notes\n', `${record}{}\n`, `{"board":"ke\n${record}`]) {
     writeFileSync(path, text);
-    assert.throws(() => new KeptOutcomes({ path, board: 'keys', commit: 'abc' }), InputError, text);
+    assert.throws(
+      () => new KeptOutcomes({ path, experiment: 'keys', commit: 'abc' }),
+      InputError,
+      text,
+    );
     assert.equal(readFileSync(path, 'utf8'), text);
   }
 });
 
 test('the constructor creates the folder and rejects an unwritable file', (t) => {
   const path = inFolder(t);
-  const options = { board: 'keys', commit: 'abc' };
+  const options = { experiment: 'keys', commit: 'abc' };
   const kept = new KeptOutcomes({ ...options, path: join(path, 'a', 'b') });
   kept.add(task(1), 7);
   assert.match(readFileSync(join(path, 'a', 'b'), 'utf8'), /"outcome":7/);
@@ -89,7 +93,7 @@ test('secrets in an input are not saved, but still distinguish inputs', (t) => {
     input: { name: 'my', config: { label: 'l', encryption: { keys: [key] } } },
   });
   const keptInput = (input: Plain): Plain => forecast.keptInput?.(input) ?? input;
-  const options = { path, board: 'forecast', commit: 'abc', keptInput };
+  const options = { path, experiment: 'forecast', commit: 'abc', keptInput };
   const kept = new KeptOutcomes(options);
   kept.add(task(plain), 7);
   kept.add(task(base64), 8);

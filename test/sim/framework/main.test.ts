@@ -7,11 +7,11 @@ import { join, resolve as resolvePath } from 'node:path';
 import type { TestContext } from 'node:test';
 import { test } from 'node:test';
 
-import { boardCommand, tasksOf } from '../../../sim/framework/experiment-command.ts';
+import { experimentCommand, tasksOf } from '../../../sim/framework/experiment-command.ts';
 import { delivery } from '../../../sim/experiments/delivery/index.ts';
-import { BOARDS } from '../../../sim/experiments/index.ts';
+import { EXPERIMENTS } from '../../../sim/experiments/index.ts';
 import { lifeguard } from '../../../sim/experiments/lifeguard/index.ts';
-import type { Board } from '../../../sim/framework/experiment.ts';
+import type { Experiment } from '../../../sim/framework/experiment.ts';
 import { rapid } from '../../../sim/experiments/rapid/index.ts';
 import { numberOf, readValues, UsageError } from '../../../testkit/report/command.ts';
 import { slow } from '../../support/slow.ts';
@@ -41,7 +41,7 @@ const TINY = ['delivery', '--nodes', '3', '--loss', '0', '--events', '1', '--job
 slow('a missing or unknown command lists the commands and exits with 2', async () => {
   for (const { code, out, err } of await Promise.all([sim(), sim('nonsense')])) {
     assert.equal(code, 2);
-    for (const { name } of BOARDS) assert.ok(`${out}${err}`.includes(`  ${name}  `), name);
+    for (const { name } of EXPERIMENTS) assert.ok(`${out}${err}`.includes(`  ${name}  `), name);
   }
 });
 
@@ -92,9 +92,9 @@ test('options that leave nothing to run are rejected', () => {
 });
 
 test('options that would be ignored are rejected', () => {
-  const refused = (board: Board, values: Record<string, string>): string => {
+  const refused = (experiment: Experiment, values: Record<string, string>): string => {
     try {
-      return String(board.plan(values, 1).length);
+      return String(experiment.plan(values, 1).length);
     } catch (error) {
       return (error as Error).message;
     }
@@ -141,7 +141,7 @@ slow('an unwritable --save or --keep path fails before any run starts', async ()
 });
 
 test('a command accepts only its own options and the common ones', () => {
-  const command = boardCommand(delivery);
+  const command = experimentCommand(delivery);
   assert.match(command.help, /--events N/);
   assert.match(command.help, /--jobs N/);
   assert.equal(readValues(command, ['--events', '3', '--seed', '9'])['seed'], '9');
@@ -237,7 +237,7 @@ test('a worker exits silently when its parent disconnects', async () => {
   let err = '';
   player.stderr?.setEncoding('utf8').on('data', (text: string) => (err += text));
   const [task] = delivery.plan({ nodes: '5', loss: '0', events: '40', seeds: '1' }, 1);
-  player.send({ board: 'delivery', input: task?.input });
+  player.send({ experiment: 'delivery', input: task?.input });
   await once(player, 'message');
   player.disconnect();
   const { stderr } = player;

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
-import type { Board, Plain, Task } from '../../../sim/framework/experiment.ts';
+import type { Experiment, Plain, Task } from '../../../sim/framework/experiment.ts';
 import { forecast } from '../../../sim/experiments/forecast/index.ts';
 import { delivery } from '../../../sim/experiments/delivery/index.ts';
 import { rapid } from '../../../sim/experiments/rapid/index.ts';
@@ -10,8 +10,8 @@ import { playAll } from '../../../sim/framework/players.ts';
 import { nowAndThen } from '../../../sim/framework/progress.ts';
 import { slow } from '../../support/slow.ts';
 
-/** A board whose runs double a number and fail on -1. */
-const DOUBLING: Board = {
+/** An experiment whose runs double a number and fail on -1. */
+const DOUBLING: Experiment = {
   name: 'doubling',
   summary: '',
   help: '',
@@ -107,22 +107,25 @@ slow('a run reports progress from start to end, even from a worker', async () =>
   }
 });
 
-/** Options for a small run of each board. */
-const SMALL: readonly (readonly [Board, Record<string, string>])[] = [
+/** Options for a small run of each experiment. */
+const SMALL: readonly (readonly [Experiment, Record<string, string>])[] = [
   [forecast, TINY],
   [delivery, { nodes: '4', loss: '0', events: '2', seeds: '1', rows: 'default' }],
   [rapid, { nodes: '4', faults: 'crash', rules: 'ours', seeds: '1' }],
 ];
 
-slow('the progress of each board rises in steps from 0 to 1', async () => {
-  for (const [board, values] of SMALL) {
-    for (const { title, input } of board.plan(values, 1).slice(0, 1)) {
+slow('the progress of each experiment rises in steps from 0 to 1', async () => {
+  for (const [experiment, values] of SMALL) {
+    for (const { title, input } of experiment.plan(values, 1).slice(0, 1)) {
       const shares: number[] = [];
       const tell = nowAndThen(0, (share) => shares.push(share));
-      await board.play(input, tell);
-      assert.equal(shares.at(-1), 1, `${board.name}: ${title}`);
-      assert.ok((shares[0] ?? 1) < 0.3, `${board.name}: ${title} begins at ${shares[0]}`);
-      assert.ok(new Set(shares).size >= 3, `${board.name}: ${title} tells ${shares.join(' ')}`);
+      await experiment.play(input, tell);
+      assert.equal(shares.at(-1), 1, `${experiment.name}: ${title}`);
+      assert.ok((shares[0] ?? 1) < 0.3, `${experiment.name}: ${title} begins at ${shares[0]}`);
+      assert.ok(
+        new Set(shares).size >= 3,
+        `${experiment.name}: ${title} tells ${shares.join(' ')}`,
+      );
     }
   }
 });
