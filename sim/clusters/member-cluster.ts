@@ -3,8 +3,8 @@ import { Memberlist } from '../../src/memberlist/index.ts';
 import { SeededRandom } from '../../src/runtime/index.ts';
 import type { LinkSettings, MemoryRuntime } from '../../src/simulator/index.ts';
 import { createMemoryRuntime, MemoryNetwork, VirtualClock } from '../../src/simulator/index.ts';
-import type { Tell } from '../framework/progress.ts';
-import { untold } from '../framework/progress.ts';
+import type { OnProgress } from '../framework/progress.ts';
+import { ignoreProgress } from '../framework/progress.ts';
 import { settle } from './settle.ts';
 
 /**
@@ -101,11 +101,11 @@ export class MemberCluster {
   }
 
   /** Starts `count` members, joins them through the first, and waits until all see each other. */
-  async startJoined(count: number, tell: Tell = untold): Promise<void> {
+  async startJoined(count: number, onProgress: OnProgress = ignoreProgress): Promise<void> {
     while (this.nodes.length < count) await this.start();
     const [first, ...others] = this.nodes as [MemberNode, ...MemberNode[]];
     for (const [at, { member }] of others.entries()) {
-      tell(at / count, `joined: ${at} of ${count}`);
+      onProgress(at / count, `joined: ${at} of ${count}`);
       await this.settle(member.join([first.host]));
     }
     const isWhole = (): boolean => this.nodes.every(({ member }) => member.memberCount === count);

@@ -116,7 +116,7 @@ async function playRest(
       kept?.add(task, outcome);
       progress.add(task.cost ?? 1, task.title, task);
     },
-    onTold(task, share, what) {
+    onProgress(task, share, what) {
       progress.reach(task, share * (task.cost ?? 1), `${task.title}: ${what}`);
     },
     onBroken() {

@@ -1,6 +1,6 @@
 import type { CommandOptions, CommandValues } from '../../testkit/report/command.ts';
 import type { Report } from '../../testkit/report/report.ts';
-import type { Tell } from './progress.ts';
+import type { OnProgress } from './progress.ts';
 
 /**
  * An experiment is one simulated experiment: a list of independent runs, a function that simulates one, and a report
@@ -33,9 +33,9 @@ export interface Experiment {
   /**
    * Simulates one run. The same input gives the same outcome.
    *
-   * @param tell - receives progress, from 0 to 1
+   * @param onProgress - receives progress, from 0 to 1
    */
-  play(input: Plain, tell?: Tell): Promise<Plain>;
+  play(input: Plain, onProgress?: OnProgress): Promise<Plain>;
   /** Removes secrets from an input before it is saved. By default the input is saved unchanged. */
   keptInput?(input: Plain): Plain;
   /** Builds the report. `outcomes` is in task order. */

@@ -1,8 +1,8 @@
 import { EXPERIMENTS } from '../experiments/index.ts';
 import { InputError } from '../../testkit/report/command.ts';
 import type { PlayAnswer, PlayOrder, PlayWord } from './players.ts';
-import { TOLD_EACH_MS } from './players.ts';
-import { nowAndThen } from './progress.ts';
+import { PROGRESS_EACH_MS } from './players.ts';
+import { throttled } from './progress.ts';
 
 /** A worker process for experiment runs. It exits with its parent. */
 
@@ -10,10 +10,10 @@ async function play({ experiment, input }: PlayOrder): Promise<PlayAnswer> {
   try {
     const found = EXPERIMENTS.find(({ name }) => name === experiment);
     if (found === undefined) throw new Error(`unknown experiment ${experiment}`);
-    const tell = nowAndThen(TOLD_EACH_MS, (share, what) => {
+    const onProgress = throttled(PROGRESS_EACH_MS, (share, what) => {
       say({ share, what });
     });
-    return { outcome: await found.play(input, tell) };
+    return { outcome: await found.play(input, onProgress) };
   } catch (error) {
     if (error instanceof InputError) return { refusal: error.message };
     return { error: error instanceof Error ? (error.stack ?? error.message) : String(error) };

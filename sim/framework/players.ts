@@ -4,7 +4,7 @@ import { fileURLToPath } from 'node:url';
 
 import type { Experiment, Plain, Task } from './experiment.ts';
 import { InputError } from '../../testkit/report/command.ts';
-import { nowAndThen } from './progress.ts';
+import { throttled } from './progress.ts';
 
 /** Executes an experiment's runs, in this process or in worker processes. */
 
@@ -29,7 +29,7 @@ export interface Watcher {
   /** Called with the outcome of each run. */
   onDone(task: Task, outcome: Plain): void;
   /** Called periodically with a run's progress, 0 to 1. */
-  onTold?(task: Task, share: number, what: string): void;
+  onProgress?(task: Task, share: number, what: string): void;
   /** Called before the first run. */
   onBegin?(): void;
   /** Called before a signal terminates this process. */
@@ -115,9 +115,11 @@ function onSignal(run: () => void): () => void {
 
 async function playHere(experiment: Experiment, task: Task, watcher: Watcher): Promise<Plain> {
   const { input, title } = task;
-  const tell = nowAndThen(TOLD_EACH_MS, (share, what) => watcher.onTold?.(task, share, what));
+  const onProgress = throttled(PROGRESS_EACH_MS, (share, what) =>
+    watcher.onProgress?.(task, share, what),
+  );
   try {
-    return await experiment.play(input, tell);
+    return await experiment.play(input, onProgress);
   } catch (error) {
     if (error instanceof InputError) throw error;
     throw failure(title, error instanceof Error ? (error.stack ?? error.message) : String(error));
@@ -140,7 +142,7 @@ async function ask(
     };
     const onMessage = (answer: PlayAnswer | PlayWord): void => {
       if ('share' in answer) {
-        watcher.onTold?.(task, answer.share, answer.what);
+        watcher.onProgress?.(task, answer.share, answer.what);
         return;
       }
       child.off('exit', onExit);
@@ -157,4 +159,4 @@ async function ask(
 
 const SIGNALS = ['SIGINT', 'SIGTERM', 'SIGHUP'] as const;
 /** Real milliseconds between progress updates. */
-export const TOLD_EACH_MS = 200;
+export const PROGRESS_EACH_MS = 200;

@@ -7,15 +7,15 @@ import type { VirtualClock } from '../../src/simulator/index.ts';
  */
 
 /** Reports progress: a fraction from 0 to 1 (or a function that returns it) and the current activity. */
-export type Tell = (share: number | (() => number), what: string) => void;
+export type OnProgress = (share: number | (() => number), what: string) => void;
 
 /** Discards progress updates. */
-export const untold: Tell = () => undefined;
+export const ignoreProgress: OnProgress = () => undefined;
 
 /** Maps a stage's progress into the whole run's. @param from - fraction at its start @param to - at its end */
-export function stage(tell: Tell, from: number, to: number): Tell {
+export function stage(onProgress: OnProgress, from: number, to: number): OnProgress {
   return (share, what) => {
-    tell(() => from + (to - from) * valueOf(share), what);
+    onProgress(() => from + (to - from) * valueOf(share), what);
   };
 }
 
@@ -24,11 +24,11 @@ export function stage(tell: Tell, from: number, to: number): Tell {
  *
  * @param pauseMs - real milliseconds between updates
  */
-export function nowAndThen(
+export function throttled(
   pauseMs: number,
   hear: (share: number, what: string) => void,
   now: () => number = () => performance.now(),
-): Tell {
+): OnProgress {
   let heardAt = -Infinity;
   let highest = 0;
   return (share, what) => {
@@ -40,10 +40,15 @@ export function nowAndThen(
 }
 
 /** Advances virtual time and reports progress. */
-export function passTelling(clock: VirtualClock, ms: number, tell: Tell, what: string): void {
+export function runWithProgress(
+  clock: VirtualClock,
+  ms: number,
+  onProgress: OnProgress,
+  what: string,
+): void {
   const startedAt = clock.now();
   clock.runUntil(() => {
-    tell(() => (clock.now() - startedAt) / ms, what);
+    onProgress(() => (clock.now() - startedAt) / ms, what);
     return false;
   }, ms);
 }

@@ -1,8 +1,8 @@
 import type { Network, NetworkDBOptions, Table } from '../../src/networkdb/index.ts';
 import { NetworkDB } from '../../src/networkdb/index.ts';
 import type { MemoryRuntime } from '../../src/simulator/index.ts';
-import type { Tell } from '../framework/progress.ts';
-import { stage, untold } from '../framework/progress.ts';
+import type { OnProgress } from '../framework/progress.ts';
+import { stage, ignoreProgress } from '../framework/progress.ts';
 import type { HostsOptions } from './hosts.ts';
 import { Hosts, joinAll } from './hosts.ts';
 
@@ -37,11 +37,11 @@ export class TableCluster extends Hosts {
   /** Starts a converged cluster. No node is on a network yet. */
   static async form(
     { nodes, config = {}, ...made }: TableClusterOptions,
-    tell: Tell = untold,
+    onProgress: OnProgress = ignoreProgress,
   ): Promise<TableCluster> {
     const cluster = new TableCluster(made);
     for (let i = 0; i < nodes; i += 1) await cluster.spawn(config);
-    await cluster.joinAll(tell);
+    await cluster.joinAll(onProgress);
     return cluster;
   }
 
@@ -57,12 +57,12 @@ export class TableCluster extends Hosts {
   }
 
   /** Joins all nodes through the first, and waits until all see each other. */
-  async joinAll(tell: Tell = untold): Promise<void> {
+  async joinAll(onProgress: OnProgress = ignoreProgress): Promise<void> {
     const joiners = this.nodes.map(({ host, db }) => {
       return { host, join: async (targets: readonly string[]) => db.join(targets) };
     });
-    const meeting = stage(tell, 0.5, 1);
-    await joinAll(this, joiners, stage(tell, 0, 0.5));
+    const meeting = stage(onProgress, 0.5, 1);
+    await joinAll(this, joiners, stage(onProgress, 0, 0.5));
     const isWhole = untilAll(this.nodes, ({ db }) => db.members().length === this.nodes.length);
     this.mustReach(`a cluster of ${this.nodes.length} members`, isWhole, 300_000, 100, () => {
       meeting(
@@ -73,11 +73,14 @@ export class TableCluster extends Hosts {
   }
 
   /** Nodes join the network at one moment; waits until all of them see exactly these. */
-  async joinNetwork(nodes: readonly TableNode[] = this.nodes, tell: Tell = untold): Promise<void> {
+  async joinNetwork(
+    nodes: readonly TableNode[] = this.nodes,
+    onProgress: OnProgress = ignoreProgress,
+  ): Promise<void> {
     for (const node of nodes) await this.enter(node);
     const isWhole = untilAll(nodes, ({ db }) => db.peers(NETWORK).length === nodes.length);
     this.mustReach(`a network of ${nodes.length} members`, isWhole, 120_000, 10, () => {
-      tell(
+      onProgress(
         () => this.#share(nodes, ({ db }) => db.peers(NETWORK).length),
         'discovering network peers',
       );

@@ -1,7 +1,7 @@
 import type { UserDelegate } from '../../src/memberlist/index.ts';
 import { BroadcastQueue, Memberlist } from '../../src/memberlist/index.ts';
-import type { Tell } from '../framework/progress.ts';
-import { untold } from '../framework/progress.ts';
+import type { OnProgress } from '../framework/progress.ts';
+import { ignoreProgress } from '../framework/progress.ts';
 import type { HostsOptions } from './hosts.ts';
 import { Hosts, joinAll } from './hosts.ts';
 
@@ -25,11 +25,14 @@ export class GoCluster extends Hosts {
   /** Messages still queued, over all members. */
   #waiting = 0;
 
-  static async form({ nodes, ...made }: GoClusterOptions, tell: Tell = untold): Promise<GoCluster> {
+  static async form(
+    { nodes, ...made }: GoClusterOptions,
+    onProgress: OnProgress = ignoreProgress,
+  ): Promise<GoCluster> {
     const cluster = new GoCluster(made);
     for (let i = 0; i < nodes; i += 1) await cluster.#spawn();
     const members = cluster.#members;
-    await joinAll(cluster, members, tell);
+    await joinAll(cluster, members, onProgress);
     const isWhole = (): boolean => members.every((each) => each.memberCount === nodes);
     // Gossip without repair sometimes misses a member, so members with an incomplete view join again.
     for (

@@ -3,8 +3,8 @@ import { SeededRandom } from '../../src/runtime/index.ts';
 import type { LinkSettings, MemoryRuntime } from '../../src/simulator/index.ts';
 import { createMemoryRuntime, MemoryNetwork, VirtualClock } from '../../src/simulator/index.ts';
 import { settle } from '../clusters/settle.ts';
-import type { Tell } from '../framework/progress.ts';
-import { untold } from '../framework/progress.ts';
+import type { OnProgress } from '../framework/progress.ts';
+import { ignoreProgress } from '../framework/progress.ts';
 import type { PacketReaderOptions } from './packets.ts';
 import { TrafficMeter } from './traffic.ts';
 
@@ -103,12 +103,12 @@ const JOINS_AT_ONCE = 32;
 export async function joinAll(
   hosts: Hosts,
   nodes: readonly { readonly host: string; join(targets: readonly string[]): Promise<number> }[],
-  tell: Tell = untold,
+  onProgress: OnProgress = ignoreProgress,
 ): Promise<void> {
   const [first, ...others] = nodes;
   if (first === undefined) return;
   for (let at = 0; at < others.length; at += JOINS_AT_ONCE) {
-    tell(at / others.length, `joined: ${at} of ${nodes.length}`);
+    onProgress(at / others.length, `joined: ${at} of ${nodes.length}`);
     const some = others.slice(at, at + JOINS_AT_ONCE);
     await hosts.settle(Promise.all(some.map(async (node) => node.join([first.host]))));
   }

@@ -1,7 +1,7 @@
 import type { Experiment, Plain, Task } from '../../framework/experiment.ts';
 import type { CommandValues } from '../../../testkit/report/command.ts';
 import { numberOf, numbersOf, UsageError } from '../../../testkit/report/command.ts';
-import type { Tell } from '../../framework/progress.ts';
+import type { OnProgress } from '../../framework/progress.ts';
 import type { DeliveryInput, DeliveryOutcome } from './play.ts';
 import { playDelivery } from './play.ts';
 import { deliveryReport } from './report.ts';
@@ -52,8 +52,8 @@ export const delivery: Experiment = {
       ),
     );
   },
-  async play(input: Plain, tell?: Tell): Promise<Plain> {
-    return (await playDelivery(input as unknown as DeliveryInput, tell)) as unknown as Plain;
+  async play(input: Plain, onProgress?: OnProgress): Promise<Plain> {
+    return (await playDelivery(input as unknown as DeliveryInput, onProgress)) as unknown as Plain;
   },
   report(tasks, outcomes) {
     return deliveryReport(

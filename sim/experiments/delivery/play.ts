@@ -8,8 +8,8 @@ import { count } from '../../tables/histogram.ts';
 import type { PacketKind } from '../../tables/packets.ts';
 import { emptyKinds, PACKET_KINDS, PacketReader } from '../../tables/packets.ts';
 import { losing } from '../../framework/loss.ts';
-import type { Tell } from '../../framework/progress.ts';
-import { stage, untold } from '../../framework/progress.ts';
+import type { OnProgress } from '../../framework/progress.ts';
+import { stage, ignoreProgress } from '../../framework/progress.ts';
 
 /** Sends events through one cluster, each after the previous one has finished spreading. */
 
@@ -45,16 +45,16 @@ export interface DeliveryOutcome {
 /** Simulates the events of one cluster. */
 export async function playDelivery(
   input: DeliveryInput,
-  tell: Tell = untold,
+  onProgress: OnProgress = ignoreProgress,
 ): Promise<DeliveryOutcome> {
-  return input.way === 'go' ? playGo(input, tell) : playTables(input, tell);
+  return input.way === 'go' ? playGo(input, onProgress) : playTables(input, onProgress);
 }
 
-async function playGo(input: DeliveryInput, tell: Tell): Promise<DeliveryOutcome> {
+async function playGo(input: DeliveryInput, onProgress: OnProgress): Promise<DeliveryOutcome> {
   const { nodes, lossPercent, events, seed } = input;
   const formedAt = nodes / (nodes + events);
-  const cluster = await GoCluster.form({ nodes, seed }, stage(tell, 0, formedAt));
-  const telling = stage(tell, formedAt, 1);
+  const cluster = await GoCluster.form({ nodes, seed }, stage(onProgress, 0, formedAt));
+  const telling = stage(onProgress, formedAt, 1);
   cluster.clock.runFor(SETTLE_MS);
   cluster.network.setLinks(losing(lossPercent / 100));
   const copies = new CopyCount(nodes);
@@ -78,14 +78,14 @@ async function playGo(input: DeliveryInput, tell: Tell): Promise<DeliveryOutcome
   return { events, missed, allMs, copies: copies.close(), bytes: emptyKinds(), seconds: 0 };
 }
 
-async function playTables(input: DeliveryInput, tell: Tell): Promise<DeliveryOutcome> {
+async function playTables(input: DeliveryInput, onProgress: OnProgress): Promise<DeliveryOutcome> {
   const { wire, nodes, lossPercent, events, seed } = input;
   // In a large cluster, startup is most of the work.
   const formedAt = nodes / (nodes + events / 4);
   const made = { nodes, seed, config: { wire } };
-  const cluster = await TableCluster.form(made, stage(tell, 0, 0.3 * formedAt));
-  await cluster.joinNetwork(cluster.nodes, stage(tell, 0.3 * formedAt, formedAt));
-  const telling = stage(tell, formedAt, 1);
+  const cluster = await TableCluster.form(made, stage(onProgress, 0, 0.3 * formedAt));
+  await cluster.joinNetwork(cluster.nodes, stage(onProgress, 0.3 * formedAt, formedAt));
+  const telling = stage(onProgress, formedAt, 1);
   cluster.clock.runFor(SETTLE_MS);
   cluster.network.setLinks(losing(lossPercent / 100));
   const copies = new CopyCount(nodes);

@@ -3,7 +3,7 @@ import { basename } from 'node:path';
 import type { Experiment, Plain, Task } from '../../framework/experiment.ts';
 import type { CommandValues } from '../../../testkit/report/command.ts';
 import { numberOf } from '../../../testkit/report/command.ts';
-import type { Tell } from '../../framework/progress.ts';
+import type { OnProgress } from '../../framework/progress.ts';
 import type { PlainOptions } from './config.ts';
 import { readOptions, withChanges, withoutSecrets, withProfile } from './config.ts';
 import type { ForecastInput, ForecastOutcome } from './play.ts';
@@ -66,8 +66,8 @@ export const forecast: Experiment = {
       }),
     );
   },
-  async play(input: Plain, tell?: Tell): Promise<Plain> {
-    return (await playForecast(input as unknown as ForecastInput, tell)) as unknown as Plain;
+  async play(input: Plain, onProgress?: OnProgress): Promise<Plain> {
+    return (await playForecast(input as unknown as ForecastInput, onProgress)) as unknown as Plain;
   },
   keptInput(input) {
     const forecast = input as unknown as ForecastInput;

@@ -5,8 +5,8 @@ import type { TableNode } from '../../tables/cluster.ts';
 import { TableCluster, tableOf } from '../../tables/cluster.ts';
 import { entryOf, fill } from '../../tables/entries.ts';
 import { losing } from '../../framework/loss.ts';
-import type { Tell } from '../../framework/progress.ts';
-import { passTelling, stage, untold } from '../../framework/progress.ts';
+import type { OnProgress } from '../../framework/progress.ts';
+import { runWithProgress, stage, ignoreProgress } from '../../framework/progress.ts';
 import type { Traffic } from '../../tables/traffic.ts';
 import type { PlainOptions } from './config.ts';
 import { configOf, optionsOf, sharedOptions } from './config.ts';
@@ -58,14 +58,14 @@ const CRASHES = 3;
  */
 export async function playForecast(
   input: ForecastInput,
-  tell: Tell = untold,
+  onProgress: OnProgress = ignoreProgress,
 ): Promise<ForecastOutcome> {
   const { nodes, minutes, writesPerSecond } = input;
   const random = new SeededRandom(input.seed);
   // Work at the start grows by the square of the members, that of their life as they do.
   const [formedAt, livedAt] = sharesOfWork(nodes, minutes);
-  const cluster = await formed(input, random, stage(tell, 0, formedAt));
-  const telling = stage(tell, formedAt, livedAt);
+  const cluster = await formed(input, random, stage(onProgress, 0, formedAt));
+  const telling = stage(onProgress, formedAt, livedAt);
   cluster.network.setLinks(losing(input.lossPercent / 100));
   cluster.clock.runFor(REST_MS);
   const deaths = new Deaths(cluster);
@@ -73,15 +73,19 @@ export async function playForecast(
   cluster.meter?.reset();
   let life: Life | null = null;
   if (writesPerSecond > 0)
-    life = live(cluster, { minutes, pauseMs: 1000 / writesPerSecond, tell: telling }, random);
-  else passTelling(cluster.clock, minutes * 60_000, telling, 'normal operation');
+    life = live(cluster, { minutes, pauseMs: 1000 / writesPerSecond, onProgress: telling }, random);
+  else runWithProgress(cluster.clock, minutes * 60_000, telling, 'normal operation');
   const traffic = cluster.meter?.traffic();
   if (traffic === undefined) throw new Error('the cluster has no meter');
   const nodeSeconds = (nodes * (cluster.clock.now() - startedAt)) / 1000;
   // Without writes of its own the forecast makes a few, to time them, when the traffic is counted.
-  life ??= live(cluster, { minutes: 1, pauseMs: IDLE_PAUSE_MS, tell: untold }, random);
+  life ??= live(
+    cluster,
+    { minutes: 1, pauseMs: IDLE_PAUSE_MS, onProgress: ignoreProgress },
+    random,
+  );
   const lacking = life.finish();
-  const found = crashSome(cluster, deaths, input, stage(tell, livedAt, 1));
+  const found = crashSome(cluster, deaths, input, stage(onProgress, livedAt, 1));
   const hours = (cluster.clock.now() - startedAt) / 3_600_000;
   cluster.crash();
   const { falseEvents, victims } = deaths;
@@ -108,7 +112,7 @@ function sharesOfWork(nodes: number, minutes: number): readonly [formed: number,
 async function formed(
   input: ForecastInput,
   random: SeededRandom,
-  tell: Tell,
+  onProgress: OnProgress,
 ): Promise<TableCluster> {
   const { nodes, seed, latencyMs, jitterMs, entries, name } = input;
   const { options } = sharedOptions(input.config);
@@ -119,8 +123,8 @@ async function formed(
       ...{ nodes, seed, config, links: { latencyMs, jitterMs } },
       metered: { wire, keys: encryption.keys, label: config.label ?? '' },
     };
-    const cluster = await TableCluster.form(made, stage(tell, 0, 0.3));
-    await cluster.joinNetwork(cluster.nodes, stage(tell, 0.3, 1));
+    const cluster = await TableCluster.form(made, stage(onProgress, 0, 0.3));
+    await cluster.joinNetwork(cluster.nodes, stage(onProgress, 0.3, 1));
     fill(cluster, entries, random);
     return cluster;
   } catch (error) {
@@ -148,10 +152,10 @@ interface Life {
 /** Minutes of writes, looked at every millisecond. */
 function live(
   cluster: TableCluster,
-  o: { readonly minutes: number; readonly pauseMs: number; readonly tell: Tell },
+  o: { readonly minutes: number; readonly pauseMs: number; readonly onProgress: OnProgress },
   random: SeededRandom,
 ): Life {
-  const { minutes, pauseMs, tell } = o;
+  const { minutes, pauseMs, onProgress } = o;
   const writeMs: number[] = [];
   let open: OpenWrite[] = [];
   const look = (): void => {
@@ -175,7 +179,7 @@ function live(
     }
     cluster.clock.runFor(Math.min(1, end - cluster.clock.now()));
     look();
-    tell(() => 1 - (end - cluster.clock.now()) / (minutes * 60_000), 'normal operation');
+    onProgress(() => 1 - (end - cluster.clock.now()) / (minutes * 60_000), 'normal operation');
   }
   return {
     writeMs,
@@ -235,7 +239,7 @@ function crashSome(
   cluster: TableCluster,
   deaths: Deaths,
   input: ForecastInput,
-  tell: Tell,
+  onProgress: OnProgress,
 ): Pick<ForecastOutcome, 'firstMs' | 'allMs' | 'knownMs' | 'undetected'> {
   const { memberlist } = configOf(sharedOptions(input.config).options);
   const found = {
@@ -245,12 +249,12 @@ function crashSome(
     undetected: 0,
   };
   if (memberlist.probe.intervalMs === false) {
-    tell(1, 'crashes skipped: probing is off');
+    onProgress(1, 'crashes skipped: probing is off');
     return found;
   }
   const running = [...cluster.nodes];
   for (let i = 0; i < CRASHES && running.length > 2; i += 1) {
-    tell(i / CRASHES, `crash ${i + 1} of ${CRASHES}`);
+    onProgress(i / CRASHES, `crash ${i + 1} of ${CRASHES}`);
     const [victim] = running.splice(randomBelow(cluster.random, running.length), 1) as [TableNode];
     cluster.clock.runFor(randomBelow(cluster.random, Math.ceil(memberlist.probe.intervalMs)));
     const at = cluster.clock.now();
@@ -263,7 +267,7 @@ function crashSome(
     if (isKnown()) found.allMs.push(Math.max(...known));
     else found.undetected += 1;
   }
-  tell(1, 'all crashes');
+  onProgress(1, 'all crashes');
   return found;
 }
 

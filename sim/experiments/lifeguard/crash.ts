@@ -1,8 +1,8 @@
 import { randomBelow, SeededRandom } from '../../../src/runtime/index.ts';
 import { loseHosts } from '../../clusters/lost-hosts.ts';
 import { MemberCluster, nameOfPlace } from '../../clusters/member-cluster.ts';
-import type { Tell } from '../../framework/progress.ts';
-import { stage, untold } from '../../framework/progress.ts';
+import type { OnProgress } from '../../framework/progress.ts';
+import { stage, ignoreProgress } from '../../framework/progress.ts';
 import { configurationOf } from './configurations.ts';
 
 /**
@@ -23,11 +23,14 @@ export type CrashInput = {
 export type CrashOutcome = { readonly firstMs: number[]; readonly fullMs: number[] };
 
 /** Simulates one run. */
-export async function playCrash(input: CrashInput, tell: Tell = untold): Promise<CrashOutcome> {
+export async function playCrash(
+  input: CrashInput,
+  onProgress: OnProgress = ignoreProgress,
+): Promise<CrashOutcome> {
   const { nodes, crashes, seed } = input;
   const cluster = new MemberCluster({ seed, config: configurationOf(input.configuration).options });
-  await cluster.startJoined(nodes, stage(tell, 0, FORMED_SHARE));
-  const telling = stage(tell, FORMED_SHARE, 1);
+  await cluster.startJoined(nodes, stage(onProgress, 0, FORMED_SHARE));
+  const telling = stage(onProgress, FORMED_SHARE, 1);
   const random = new SeededRandom(seed * 3 + 1);
   const firstMs: number[] = [];
   const fullMs: number[] = [];

@@ -3,8 +3,8 @@ import type { BlockedRuntime } from '../../clusters/blocked-runtime.ts';
 import { blockedRuntime } from '../../clusters/blocked-runtime.ts';
 import type { ClusterEvent } from '../../clusters/member-cluster.ts';
 import { MemberCluster } from '../../clusters/member-cluster.ts';
-import type { Tell } from '../../framework/progress.ts';
-import { stage, untold } from '../../framework/progress.ts';
+import type { OnProgress } from '../../framework/progress.ts';
+import { stage, ignoreProgress } from '../../framework/progress.ts';
 import { configurationOf } from './configurations.ts';
 
 /*
@@ -55,7 +55,7 @@ export type DistressOutcome = FalseAlarms & {
 /** Simulates one run. */
 export async function playDistress(
   input: DistressInput,
-  tell: Tell = untold,
+  onProgress: OnProgress = ignoreProgress,
 ): Promise<DistressOutcome> {
   const { fault, nodes, distressed, stillMs, runMs, forMs, seed } = input;
   const { options } = configurationOf(input.configuration);
@@ -66,8 +66,8 @@ export async function playDistress(
     portsOf: (runtime, place) =>
       (blocked[place] = blockedRuntime(runtime, { readMs: input.readMs })).ports,
   });
-  await cluster.startJoined(nodes, stage(tell, 0, FORMED_SHARE));
-  const telling = stage(tell, FORMED_SHARE, 1);
+  await cluster.startJoined(nodes, stage(onProgress, 0, FORMED_SHARE));
+  const telling = stage(onProgress, FORMED_SHARE, 1);
   cluster.clock.runFor(SETTLE_MS);
   const before = cluster.network.counters();
   cluster.events.length = 0;

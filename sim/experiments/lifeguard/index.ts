@@ -1,5 +1,5 @@
 import type { Experiment, Plain } from '../../framework/experiment.ts';
-import type { Tell } from '../../framework/progress.ts';
+import type { OnProgress } from '../../framework/progress.ts';
 import type { CrashInput } from './crash.ts';
 import { playCrash } from './crash.ts';
 import type { DistressInput } from './distress.ts';
@@ -39,9 +39,9 @@ export const lifeguard: Experiment = {
     sizes: { type: 'string' },
   },
   plan: planLifeguard,
-  async play(input: Plain, tell?: Tell): Promise<Plain> {
+  async play(input: Plain, onProgress?: OnProgress): Promise<Plain> {
     const run = input as CrashInput | DistressInput;
-    return run.kind === 'crash' ? playCrash(run, tell) : playDistress(run, tell);
+    return run.kind === 'crash' ? playCrash(run, onProgress) : playDistress(run, onProgress);
   },
   report: reportLifeguard,
 };

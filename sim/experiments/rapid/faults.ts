@@ -3,8 +3,8 @@ import { loseHosts } from '../../clusters/lost-hosts.ts';
 import type { ClusterEvent } from '../../clusters/member-cluster.ts';
 import { hostOfPlace, MemberCluster } from '../../clusters/member-cluster.ts';
 import { losing } from '../../framework/loss.ts';
-import type { Tell } from '../../framework/progress.ts';
-import { stage, untold } from '../../framework/progress.ts';
+import type { OnProgress } from '../../framework/progress.ts';
+import { stage, ignoreProgress } from '../../framework/progress.ts';
 import { configurationOf } from '../lifeguard/configurations.ts';
 import type { TrafficSummary } from './traffic.ts';
 import { Traffic } from './traffic.ts';
@@ -51,12 +51,15 @@ export type FaultOutcome = {
 };
 
 /** Simulates one run. */
-export async function playFault(input: FaultInput, tell: Tell = untold): Promise<FaultOutcome> {
+export async function playFault(
+  input: FaultInput,
+  onProgress: OnProgress = ignoreProgress,
+): Promise<FaultOutcome> {
   const { nodes, forMs, seed, fault } = input;
   const go = { config: configurationOf('Lifeguard-4').options };
   const cluster = new MemberCluster({ seed, ...(input.rules === 'go' && go) });
-  await cluster.startJoined(nodes, stage(tell, 0, FORMED_SHARE));
-  const telling = stage(tell, FORMED_SHARE, 1);
+  await cluster.startJoined(nodes, stage(onProgress, 0, FORMED_SHARE));
+  const telling = stage(onProgress, FORMED_SHARE, 1);
   cluster.clock.runFor(REST_MS);
   cluster.events.length = 0;
   const random = new SeededRandom(seed * 3 + 1);

@@ -1,7 +1,7 @@
 import type { Experiment, Plain, Task } from '../../framework/experiment.ts';
 import type { CommandValues } from '../../../testkit/report/command.ts';
 import { numberOf, numbersOf, UsageError } from '../../../testkit/report/command.ts';
-import type { Tell } from '../../framework/progress.ts';
+import type { OnProgress } from '../../framework/progress.ts';
 import type { FaultInput, FaultKind } from './faults.ts';
 import { playFault } from './faults.ts';
 import { reportRapid } from './report.ts';
@@ -32,9 +32,9 @@ export const rapid: Experiment = {
     seeds: { type: 'string' },
   },
   plan: planRapid,
-  async play(input: Plain, tell?: Tell): Promise<Plain> {
+  async play(input: Plain, onProgress?: OnProgress): Promise<Plain> {
     const run = input as FaultInput | StartupInput;
-    return run.kind === 'fault' ? playFault(run, tell) : playStartup(run, tell);
+    return run.kind === 'fault' ? playFault(run, onProgress) : playStartup(run, onProgress);
   },
   report: reportRapid,
 };

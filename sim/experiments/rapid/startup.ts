@@ -3,8 +3,8 @@ import { randomFraction, SeededRandom } from '../../../src/runtime/index.ts';
 import { createMemoryRuntime, MemoryNetwork, VirtualClock } from '../../../src/simulator/index.ts';
 import { hostOfPlace, nameOfPlace } from '../../clusters/member-cluster.ts';
 import { turn } from '../../clusters/settle.ts';
-import type { Tell } from '../../framework/progress.ts';
-import { untold } from '../../framework/progress.ts';
+import type { OnProgress } from '../../framework/progress.ts';
+import { ignoreProgress } from '../../framework/progress.ts';
 import type { TrafficSummary } from './traffic.ts';
 import { Traffic } from './traffic.ts';
 
@@ -36,7 +36,7 @@ export type StartupOutcome = {
 /** Simulates one run. */
 export async function playStartup(
   { nodes, seeds, seed }: StartupInput,
-  tell: Tell = untold,
+  onProgress: OnProgress = ignoreProgress,
 ): Promise<StartupOutcome> {
   const clock = new VirtualClock();
   const network = new MemoryNetwork({ clock, random: new SeededRandom(seed * 3 + 2) });
@@ -81,7 +81,7 @@ export async function playStartup(
       if ((clock.nextTime() ?? Infinity) > end) clock.runFor(end - clock.now());
       else clock.runNext();
       await turn();
-      tell(knownShare, 'discovering members');
+      onProgress(knownShare, 'discovering members');
     }
     if (isWhole()) wholeMs = clock.now();
     if (clock.now() < nextSampleAt && wholeMs === null) continue;
@@ -91,7 +91,7 @@ export async function playStartup(
     curve.push([clock.now(), known.reduce((sum, each) => sum + each, 0) / nodes ** 2]);
     traffic.sample();
   }
-  tell(1, 'cluster formed');
+  onProgress(1, 'cluster formed');
   return { wholeMs, distinctSizes: sizes.size, curve, traffic: traffic.summary() };
 }
 

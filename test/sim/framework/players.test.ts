@@ -7,7 +7,7 @@ import { delivery } from '../../../sim/experiments/delivery/index.ts';
 import { rapid } from '../../../sim/experiments/rapid/index.ts';
 import { InputError } from '../../../testkit/report/command.ts';
 import { playAll } from '../../../sim/framework/players.ts';
-import { nowAndThen } from '../../../sim/framework/progress.ts';
+import { throttled } from '../../../sim/framework/progress.ts';
 import { slow } from '../../support/slow.ts';
 
 /** An experiment whose runs double a number and fail on -1. */
@@ -94,7 +94,7 @@ slow('a run reports progress from start to end, even from a worker', async () =>
     let toldAtEnd = 0;
     await playAll(forecast, [task], jobs, {
       onDone: () => (toldAtEnd = told.length),
-      onTold: (of, share, what) => {
+      onProgress: (of, share, what) => {
         assert.equal(of, task);
         told.push({ share, what });
       },
@@ -118,8 +118,8 @@ slow('the progress of each experiment rises in steps from 0 to 1', async () => {
   for (const [experiment, values] of SMALL) {
     for (const { title, input } of experiment.plan(values, 1).slice(0, 1)) {
       const shares: number[] = [];
-      const tell = nowAndThen(0, (share) => shares.push(share));
-      await experiment.play(input, tell);
+      const onProgress = throttled(0, (share) => shares.push(share));
+      await experiment.play(input, onProgress);
       assert.equal(shares.at(-1), 1, `${experiment.name}: ${title}`);
       assert.ok((shares[0] ?? 1) < 0.3, `${experiment.name}: ${title} begins at ${shares[0]}`);
       assert.ok(

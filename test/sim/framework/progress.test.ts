@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
 import { Progress } from '../../../testkit/report/progress.ts';
-import { nowAndThen, stage } from '../../../sim/framework/progress.ts';
+import { throttled, stage } from '../../../sim/framework/progress.ts';
 
 /** Captures progress lines, with a clock that the test controls. */
 function shown(total: number): { lines: string[]; progress: Progress; at: { ms: number } } {
@@ -43,12 +43,12 @@ test('progress reports are throttled, and skipped ones are not computed', () => 
   const heard: number[] = [];
   let ms = 0;
   let asked = 0;
-  const tell = nowAndThen(
+  const onProgress = throttled(
     200,
     (share) => heard.push(share),
     () => ms,
   );
-  const half = stage(tell, 0.5, 1);
+  const half = stage(onProgress, 0.5, 1);
   for (; ms <= 400; ms += 50) {
     half(() => {
       asked += 1;
@@ -58,6 +58,6 @@ test('progress reports are throttled, and skipped ones are not computed', () => 
   assert.deepEqual(heard, [0.5, 0.75, 1]);
   assert.equal(asked, 3);
   ms += 200;
-  tell(0.1, 'a share never falls');
+  onProgress(0.1, 'a share never falls');
   assert.equal(heard.at(-1), 1);
 });
