@@ -3,7 +3,7 @@ import type { Clock } from '../../../src/runtime/index.ts';
 import { randomBelow } from '../../../src/runtime/index.ts';
 import type { SimNode } from '../../../src/simulator/index.ts';
 import { Sidecar } from '../../clusters/sidecar.ts';
-import type { Fleet, Start, Vessel } from '../run/fleet.ts';
+import type { Fleet, Start, Instance } from '../run/fleet.ts';
 import type { Liveness, Sickness, Stalls } from './settings.ts';
 import { Replica } from './replica.ts';
 import type { Contents } from './without-tcp.ts';
@@ -27,9 +27,9 @@ const FOR_EVER_MS = 24 * 3_600_000;
 export class Cluster {
   readonly fleet: Fleet;
   readonly plan: Liveness;
-  readonly core: Vessel[] = [];
+  readonly core: Instance[] = [];
   /** The applications that have started. */
-  readonly replicas = new Map<Vessel, Replica>();
+  readonly replicas = new Map<Instance, Replica>();
   /** By name. */
   readonly dead = new Map<string, Dead>();
   /** The names of the sick members that answer every probe in time. */
@@ -40,9 +40,9 @@ export class Cluster {
   taskRanAt = 0;
   /** How many processes it has started. */
   starts = 0;
-  readonly #withoutTcp = new Map<Vessel, MemberWithoutTcp>();
+  readonly #withoutTcp = new Map<Instance, MemberWithoutTcp>();
   readonly #intervalMs: number;
-  readonly #others: Vessel[] = [];
+  readonly #others: Instance[] = [];
   /** Each cuts a sick member off from a host. */
   readonly #cuts: ((host: string) => void)[] = [];
   #isOver = false;
@@ -55,7 +55,7 @@ export class Cluster {
 
   /** The applications of the core. */
   get healthy(): readonly Replica[] {
-    return this.core.flatMap((vessel) => this.replicas.get(vessel) ?? []);
+    return this.core.flatMap((instance) => this.replicas.get(instance) ?? []);
   }
 
   /** The size of one copy of the tables. Only the memory estimate counts tombstones, which can keep their values. */
@@ -69,15 +69,15 @@ export class Cluster {
   async pickCore(): Promise<void> {
     const { fleet, plan } = this;
     const size = plan.core + plan.sick.length;
-    for (const extra of fleet.vessels.slice(size)) fleet.crash(extra);
-    for (const vessel of fleet.vessels) {
-      vessel.node.setDateOffset(0);
-      vessel.node.db.resume();
-      fleet.enter(vessel, fleet.networks[0] as string, 0);
-      fleet.begin(this.#serve(vessel));
+    for (const extra of fleet.instances.slice(size)) fleet.crash(extra);
+    for (const instance of fleet.instances) {
+      instance.node.setDateOffset(0);
+      instance.node.db.resume();
+      fleet.enter(instance, fleet.networks[0] as string, 0);
+      fleet.begin(this.#serve(instance));
     }
-    while (fleet.vessels.length < size) await this.#start();
-    this.#others.push(...fleet.vessels);
+    while (fleet.instances.length < size) await this.#start();
+    this.#others.push(...fleet.instances);
     while (this.core.length < plan.core) {
       const at = randomBelow(fleet.world.random, this.#others.length);
       this.core.push(...this.#others.splice(at, 1));
@@ -85,22 +85,22 @@ export class Cluster {
   }
 
   /** Starts a healthy process. It is as busy as the core, or it would notice failures on the core's behalf. */
-  async startNewcomer(): Promise<Vessel> {
-    const vessel = await this.#start();
-    vessel.node.note('is the newcomer');
-    if (this.plan.busy !== null) this.#stall(vessel.node, this.plan.busy);
-    return vessel;
+  async startNewcomer(): Promise<Instance> {
+    const instance = await this.#start();
+    instance.node.note('is the newcomer');
+    if (this.plan.busy !== null) this.#stall(instance.node, this.plan.busy);
+    return instance;
   }
 
   /** Starts a process, which joins and runs the application. Its seeds are all others, sick or not. */
-  async #start(start: Start = {}): Promise<Vessel> {
+  async #start(start: Start = {}): Promise<Instance> {
     const { fleet } = this;
-    const vessel = await fleet.start(start);
+    const instance = await fleet.start(start);
     this.starts += 1;
-    this.dead.delete(vessel.node.name);
-    for (const cut of this.#cuts) cut(vessel.node.host);
-    fleet.begin(this.#serve(vessel));
-    return vessel;
+    this.dead.delete(instance.node.name);
+    for (const cut of this.#cuts) cut(instance.node.host);
+    fleet.begin(this.#serve(instance));
+    return instance;
   }
 
   /** Makes the core busy, if the plan says so, and all others sick. */
@@ -111,10 +111,10 @@ export class Cluster {
       for (const { node } of this.core) this.#stall(node, plan.busy);
     }
     for (const [at, sickness] of plan.sick.entries()) {
-      const vessel = this.#others[at] as Vessel;
+      const instance = this.#others[at] as Instance;
       fleet.count(`liveness: ${sickness.kind}`);
-      vessel.node.note(`falls sick: ${JSON.stringify(sickness)}`);
-      this.#infect(vessel, sickness);
+      instance.node.note(`falls sick: ${JSON.stringify(sickness)}`);
+      this.#infect(instance, sickness);
     }
   }
 
@@ -148,62 +148,62 @@ export class Cluster {
     const { faults } = fleet.settings;
     // A large value can be missing only if it was on its way when the member fell sick.
     const fitsPacket = !faults.includes('mtu') && !(faults.includes('large') && plan.isEarly);
-    const contentsOf = ({ node, service }: Vessel): Contents => ({
+    const contentsOf = ({ node, service }: Instance): Contents => ({
       tables: service.site(fleet.networks[0])?.tables.read(),
       tombstones: node.db.stats().tables.tombstones,
     });
     for (const [at, sickness] of plan.sick.entries()) {
       if (!lacksTcp(sickness)) continue;
-      const vessel = this.#others[at] as Vessel;
-      this.#follow(vessel).compare(contentsOf(vessel), this.core.map(contentsOf), fitsPacket);
+      const instance = this.#others[at] as Instance;
+      this.#follow(instance).compare(contentsOf(instance), this.core.map(contentsOf), fitsPacket);
     }
   }
 
-  #follow(vessel: Vessel): MemberWithoutTcp {
-    const known = this.#withoutTcp.get(vessel);
+  #follow(instance: Instance): MemberWithoutTcp {
+    const known = this.#withoutTcp.get(instance);
     if (known !== undefined) return known;
-    const { db } = vessel.node;
+    const { db } = instance.node;
     const member = new MemberWithoutTcp(db.members().map(({ name }) => name));
     db.on('join', ({ name }) => member.lists(name));
-    this.#withoutTcp.set(vessel, member);
+    this.#withoutTcp.set(instance, member);
     return member;
   }
 
-  async #serve(vessel: Vessel): Promise<void> {
+  async #serve(instance: Instance): Promise<void> {
     const { fleet, plan } = this;
-    const { node } = vessel;
+    const { node } = instance;
     const name = fleet.networks[0] as string;
-    const seeds = fleet.vessels.filter((it) => it !== vessel).map((it) => it.node.host);
+    const seeds = fleet.instances.filter((it) => it !== instance).map((it) => it.node.host);
     const size = plan.core + plan.sick.length + 1;
     try {
       // As `joinCluster()` does, give the seeds two seconds, and go on calling them in the background.
       await node.db.join(always(seeds), { timeoutMs: 2_000 }).catch(() => undefined);
       const network = node.db.network(name) ?? (await node.db.joinNetwork(name));
       await network.ready();
-      const replica = new Replica(vessel, network, {
+      const replica = new Replica(instance, network, {
         everyMs: 2 * this.#intervalMs,
         majorityOf: 2 * plan.core > size ? size : undefined,
         onRun: () => {
           if (!this.dead.has(node.name)) this.taskRanAt = fleet.world.now;
         },
       });
-      this.replicas.set(vessel, replica);
+      this.replicas.set(instance, replica);
     } catch (error) {
       if (node.isRunning) throw error;
     }
   }
 
-  #infect(vessel: Vessel, sickness: Sickness): void {
-    const { node } = vessel;
+  #infect(instance: Instance, sickness: Sickness): void {
+    const { node } = instance;
     switch (sickness.kind) {
       case 'frozen':
         node.pause(FOR_EVER_MS);
-        return this.#noteDead(vessel, true);
+        return this.#noteDead(instance, true);
       case 'vanished':
-        this.fleet.crash(vessel, true);
-        return this.#noteDead(vessel, true);
+        this.fleet.crash(instance, true);
+        return this.#noteDead(instance, true);
       case 'killed':
-        return this.fleet.begin(this.#kill(vessel, sickness));
+        return this.fleet.begin(this.#kill(instance, sickness));
       case 'resetting proxy':
         this.answering.add(node.name);
         return this.fleet.begin(this.#resetConnections(node, sickness));
@@ -212,10 +212,10 @@ export class Cluster {
         this.stuttering.set(node, sickness);
         return this.#stall(node, sickness);
       case 'crash loop':
-        return this.fleet.begin(this.#crashLoop(vessel, sickness));
+        return this.fleet.begin(this.#crashLoop(instance, sickness));
       case 'cut one way':
-        if (lacksTcp(sickness)) this.#follow(vessel);
-        return this.#cut(vessel, sickness);
+        if (lacksTcp(sickness)) this.#follow(instance);
+        return this.#cut(instance, sickness);
     }
   }
 
@@ -226,15 +226,15 @@ export class Cluster {
   }
 
   /** A container's host resets its links, and refuses connections until the address goes. */
-  async #kill(vessel: Vessel, { addressGoesAfterMs }: Of<'killed'>): Promise<void> {
+  async #kill(instance: Instance, { addressGoesAfterMs }: Of<'killed'>): Promise<void> {
     const { world } = this.fleet;
-    const { host } = vessel.node;
+    const { host } = instance.node;
     const cut = (other: string): void => {
       if (other !== host) world.network.cut(other, host, 'oneWay');
     };
-    this.fleet.crash(vessel);
+    this.fleet.crash(instance);
     // A member that is busy or far away dials too late to be refused.
-    this.#noteDead(vessel, true);
+    this.#noteDead(instance, true);
     await world.sleep(addressGoesAfterMs);
     for (const other of world.processes) cut(other.host);
     this.#cuts.push(cut);
@@ -252,13 +252,13 @@ export class Cluster {
     }
   }
 
-  async #crashLoop(first: Vessel, { downMs, keeps, upMs }: Of<'crash loop'>): Promise<void> {
+  async #crashLoop(first: Instance, { downMs, keeps, upMs }: Of<'crash loop'>): Promise<void> {
     const { fleet } = this;
     // The times are those of a probe interval of a second. A run with a longer one lasts longer, and needs no more restarts.
     const scale = this.#intervalMs / 1_000;
-    for (let vessel = first; ;) {
-      const { name, host, disk } = fleet.crash(vessel);
-      this.#noteDead(vessel, false);
+    for (let instance = first; ;) {
+      const { name, host, disk } = fleet.crash(instance);
+      this.#noteDead(instance, false);
       await fleet.world.sleep(scale * downMs);
       if (this.#isOver) return;
       const kept = {
@@ -266,26 +266,26 @@ export class Cluster {
         'address and name': { name, host, disk },
         nothing: {},
       };
-      vessel = await this.#start(kept[keeps]);
+      instance = await this.#start(kept[keeps]);
       await fleet.world.sleep(scale * upMs);
     }
   }
 
-  #cut(vessel: Vessel, { direction, isOnePath, mode }: Of<'cut one way'>): void {
+  #cut(instance: Instance, { direction, isOnePath, mode }: Of<'cut one way'>): void {
     const { network, processes } = this.fleet.world;
-    const { host } = vessel.node;
+    const { host } = instance.node;
     const cut = (other: string): void => {
       if (other === host) return;
       if (direction === 'inbound') network.cut(other, host, 'oneWay', mode);
       else network.cut(host, other, 'oneWay', mode);
     };
-    if (isOnePath) return cut((this.core[0] as Vessel).node.host);
+    if (isOnePath) return cut((this.core[0] as Instance).node.host);
     for (const other of processes) cut(other.host);
     this.#cuts.push(cut);
-    if (mode === 'all') this.#noteDead(vessel, true);
+    if (mode === 'all') this.#noteDead(instance, true);
   }
 
-  #noteDead({ node }: Vessel, isSilent: boolean): void {
+  #noteDead({ node }: Instance, isSilent: boolean): void {
     this.dead.set(node.name, { since: this.fleet.world.now, isSilent });
   }
 }

@@ -36,20 +36,20 @@ export class Duties {
     const cluster = this.#cluster;
     const join = async (): Promise<void> => {
       const flushed = this.#flushed;
-      const vessel = await cluster.startNewcomer();
-      const { name } = vessel.node;
+      const instance = await cluster.startNewcomer();
+      const { name } = instance.node;
       const isAdmitted = (): boolean =>
-        cluster.replicas.has(vessel) &&
+        cluster.replicas.has(instance) &&
         cluster.healthy.every(
           ({ network, node }) =>
             network.peers().includes(name) &&
-            cluster.replicas.get(vessel)?.network.peers().includes(node.name),
+            cluster.replicas.get(instance)?.network.peers().includes(node.name),
         );
       while (!isAdmitted()) await cluster.fleet.world.sleep(50);
-      const replica = cluster.replicas.get(vessel) as Replica;
+      const replica = cluster.replicas.get(instance) as Replica;
       if (flushed !== undefined && !replica.table.has(flushed))
         throw new Error(`${name} is ready without the flushed entry ${flushed}`);
-      cluster.core.push(vessel);
+      cluster.core.push(instance);
       this.#employ(replica);
     };
     this.#referee.time({ duty: 'admits', what: 'a join', needsEverybody: true }, join());
@@ -140,8 +140,10 @@ export class Duties {
     node.every(this.#referee.bounds.intervalMs, () => this.#request(replica));
     node.db.on('fail', ({ host, name }) => {
       // A sick process can still be waiting for its name. The verdict is then on its predecessor, at another address.
-      const isRunning = this.#cluster.fleet.vessels.some((vessel) => vessel.node.host === host);
-      if (this.#cluster.core.some((vessel) => vessel.node.name === name))
+      const isRunning = this.#cluster.fleet.instances.some(
+        (instance) => instance.node.host === host,
+      );
+      if (this.#cluster.core.some((instance) => instance.node.name === name))
         this.#referee.breach('stays', `${node.name} declared the healthy ${name} failed`);
       else if (isRunning && this.#cluster.answering.has(name))
         this.#referee.breach('stays', `${node.name} declared ${name} failed, which answers`);

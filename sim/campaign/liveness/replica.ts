@@ -2,7 +2,7 @@ import type { Network, Service, Table } from '../../../src/networkdb/index.ts';
 import { utf8 } from '../../../src/networkdb/index.ts';
 import type { SimNode } from '../../../src/simulator/index.ts';
 import { SHARDS } from '../history/events.ts';
-import type { Vessel } from '../run/fleet.ts';
+import type { Instance } from '../run/fleet.ts';
 
 /** The part of the application that every process of a liveness run has, sick or healthy. */
 export class Replica {
@@ -15,7 +15,7 @@ export class Replica {
   /** How often it has called `service.callAny()`. */
   anyCallCount = 0;
 
-  constructor({ node, service }: Vessel, network: Network, o: ReplicaOptions) {
+  constructor({ node, service }: Instance, network: Network, o: ReplicaOptions) {
     const { everyMs, majorityOf, onRun } = o;
     this.node = node;
     this.network = network;

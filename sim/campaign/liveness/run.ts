@@ -1,5 +1,5 @@
 import { runEpisodes } from '../run/episodic.ts';
-import type { Vessel } from '../run/fleet.ts';
+import type { Instance } from '../run/fleet.ts';
 import { Fleet } from '../run/fleet.ts';
 import { endFaults } from '../run/calm.ts';
 import { playFaults, simulationOf } from '../run/faults.ts';
@@ -52,7 +52,7 @@ export async function runLiveness(plan: Plan, liveness: Liveness, o: RunOptions)
           await fleet.world.until(() => cluster.healthy.length > 0, { withinMs: bounds.regroupMs });
           cluster.sicken();
         }
-        await regroup(cluster, liveness.isEarly ? cluster.core : fleet.vessels, referee);
+        await regroup(cluster, liveness.isEarly ? cluster.core : fleet.instances, referee);
         await work(cluster, referee);
         await cluster.end();
       },
@@ -65,14 +65,14 @@ export async function runLiveness(plan: Plan, liveness: Liveness, o: RunOptions)
 /** Waits until these members are ready, and are each other's peers. */
 async function regroup(
   cluster: Cluster,
-  group: readonly Vessel[],
+  group: readonly Instance[],
   referee: Referee,
 ): Promise<void> {
   const { world } = cluster.fleet;
   const { intervalMs, regroupMs: boundMs } = referee.bounds;
   const beganAt = world.now;
-  const isApart = (vessel: Vessel): boolean => {
-    const network = cluster.replicas.get(vessel)?.network;
+  const isApart = (instance: Instance): boolean => {
+    const network = cluster.replicas.get(instance)?.network;
     if (network?.standing !== 'ready') return true;
     return group.some(({ node }) => !network.peers().includes(node.name));
   };

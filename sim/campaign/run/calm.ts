@@ -3,7 +3,7 @@ import { during } from '../history/history.ts';
 import type { Breach } from '../promises/index.ts';
 import { breachesOf, BreachError, RULES } from '../promises/index.ts';
 import { perform, useEverything } from '../service/acts.ts';
-import type { Fleet, Vessel } from './fleet.ts';
+import type { Fleet, Instance } from './fleet.ts';
 import { repeatRevocation } from './key-steps.ts';
 import type { Settings } from './settings.ts';
 import { schedule } from './steps.ts';
@@ -28,9 +28,9 @@ const SETTLE_MS = 120_000;
 
 /** Ends every fault, and waits until pauses are over, clogged paths have delivered their backlog, and the key is certain. */
 export async function endFaults(fleet: Fleet): Promise<void> {
-  const { world, vessels } = fleet;
+  const { world, instances } = fleet;
   fleet.endFaults();
-  const pausedMs = Math.max(0, ...vessels.map(({ pausedUntilMs }) => pausedUntilMs - world.now));
+  const pausedMs = Math.max(0, ...instances.map(({ pausedUntilMs }) => pausedUntilMs - world.now));
   await world.sleep(Math.max(pausedMs, world.network.heldMs));
   await repeatRevocation(fleet);
 }
@@ -92,20 +92,20 @@ export async function encore(fleet: Fleet): Promise<void> {
   if (fleet.has('noLinks')) await world.sleep(60_000);
   fleet.record({ kind: 'calm' });
   await world.sleep(1_100);
-  for (const { service } of fleet.vessels.slice(0, 4)) useEverything(service);
-  for (const { service } of fleet.vessels.slice(0, 1)) perform(service, 'flood', NO_DRAWS);
+  for (const { service } of fleet.instances.slice(0, 4)) useEverything(service);
+  for (const { service } of fleet.instances.slice(0, 1)) perform(service, 'flood', NO_DRAWS);
   for (const network of networks) schedule(fleet, network);
   await world.sleep(1_000);
   await world.converge();
 }
 
 /** A member that waits for its seeds is not idle yet, because it runs the tasks that are due once it is ready. */
-export async function outwaitJoins({ networks, vessels, world }: Fleet): Promise<void> {
-  const isJoining = ({ service }: Vessel): boolean =>
+export async function outwaitJoins({ networks, instances, world }: Fleet): Promise<void> {
+  const isJoining = ({ service }: Instance): boolean =>
     networks.some((name) => service.site(name)?.network.standing === 'joining');
-  if (!vessels.some(isJoining)) return;
+  if (!instances.some(isJoining)) return;
   const endMs = world.now + SETTLE_MS;
-  while (vessels.some(isJoining) && world.now < endMs) await world.sleep(POLL_MS);
+  while (instances.some(isJoining) && world.now < endMs) await world.sleep(POLL_MS);
   await world.sleep(DUE_TASKS_MS);
 }
 
@@ -133,7 +133,7 @@ function mayHaveSkippedSync({ history }: Fleet): boolean {
  * on no network, it may never have any. A join gives it some.
  */
 function wakeOldGossip(fleet: Fleet): void {
-  for (const { node, service } of fleet.vessels) {
+  for (const { node, service } of fleet.instances) {
     const { release } = service.caller;
     if (release === TODAY || release < '0.4' || release > '1.2') continue;
     if (fleet.networks.some((name) => service.site(name) !== null)) continue;
@@ -149,14 +149,14 @@ function wakeOldGossip(fleet: Fleet): void {
  * members that crashed at the same moment.
  */
 function introduce(fleet: Fleet): void {
-  const left = new Set(fleet.vessels);
-  const islands: Vessel[][] = [];
-  for (const first of fleet.vessels) {
+  const left = new Set(fleet.instances);
+  const islands: Instance[][] = [];
+  for (const first of fleet.instances) {
     if (!left.delete(first)) continue;
     const island = [first];
-    for (const vessel of island) {
+    for (const instance of island) {
       for (const other of left) {
-        if (!knows(fleet, vessel, other) && !knows(fleet, other, vessel)) continue;
+        if (!knows(fleet, instance, other) && !knows(fleet, other, instance)) continue;
         left.delete(other);
         island.push(other);
       }
@@ -174,11 +174,11 @@ function introduce(fleet: Fleet): void {
     .catch(() => undefined);
 }
 
-function knows(fleet: Fleet, vessel: Vessel, other: Vessel): boolean {
+function knows(fleet: Fleet, instance: Instance, other: Instance): boolean {
   const { name, host } = other.node;
-  if (!fleet.settings.usesNames && vessel.seeds.includes(host)) return true;
-  if (vessel.lost.get(name) === host) return true;
-  const member = vessel.node.db.member(name);
+  if (!fleet.settings.usesNames && instance.seeds.includes(host)) return true;
+  if (instance.lost.get(name) === host) return true;
+  const member = instance.node.db.member(name);
   const isMember = member?.state === 'alive' || member?.state === 'suspect';
   return isMember && member.host === host;
 }

@@ -35,8 +35,9 @@ async function form(fleet: Fleet): Promise<void> {
   if (fleet.has('forge')) startForger(fleet);
   await world.sleep(FORM_MS);
   if (!settings.isJoinedAtStart) return;
-  for (const [i, vessel] of fleet.vessels.entries()) {
-    for (const network of fleet.networks) fleet.enter(vessel, network, (i + settings.seed) * 3_571);
+  for (const [i, instance] of fleet.instances.entries()) {
+    for (const network of fleet.networks)
+      fleet.enter(instance, network, (i + settings.seed) * 3_571);
   }
   await world.sleep(FORM_MS);
 }

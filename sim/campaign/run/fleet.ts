@@ -18,7 +18,7 @@ import { NO_MTU } from './plan.ts';
 import type { Program } from './released.ts';
 
 /** A node and its service. */
-export interface Vessel {
+export interface Instance {
   readonly node: SimNode;
   readonly service: Service;
   readonly disk: Disk;
@@ -65,7 +65,7 @@ export class Fleet {
   readonly networks: readonly string[];
   readonly history: History;
   /** The processes that run and have not begun to stop. */
-  readonly vessels: Vessel[] = [];
+  readonly instances: Instance[] = [];
   readonly former: Former[] = [];
   /** Coverage counts, by name. */
   readonly counts: Record<string, number> = {};
@@ -102,13 +102,15 @@ export class Fleet {
   }
 
   /** Nodes that are not paused, and so can be called. */
-  get awake(): readonly Vessel[] {
-    return this.vessels.filter(({ pausedUntilMs }) => pausedUntilMs <= this.world.now);
+  get awake(): readonly Instance[] {
+    return this.instances.filter(({ pausedUntilMs }) => pausedUntilMs <= this.world.now);
   }
 
   /** Whether no process is stopping, and no call to join a cluster or a network is waiting. */
   get isSettled(): boolean {
-    return this.#ending === 0 && this.vessels.every((one) => one.isMember && one.service.isSettled);
+    return (
+      this.#ending === 0 && this.instances.every((one) => one.isMember && one.service.isSettled)
+    );
   }
 
   has(fault: Fault): boolean {
@@ -119,15 +121,15 @@ export class Fleet {
     if (by > 0) this.counts[what] = (this.counts[what] ?? 0) + by;
   }
 
-  /** Adds an event to the history. @param vessel - whom it is about, if anybody */
-  record(told: Told, vessel?: Vessel): void {
-    this.#record(vessel?.service.caller.life ?? '', told);
+  /** Adds an event to the history. @param instance - whom it is about, if anybody */
+  record(told: Told, instance?: Instance): void {
+    this.#record(instance?.service.caller.life ?? '', told);
   }
 
   /** How often a member was declared failed and returned, according to the member that saw it most often. */
   falseDeathsOf(name: string): number {
     return Math.max(
-      ...this.vessels.map(({ returned }) => returned.filter((it) => it === name).length),
+      ...this.instances.map(({ returned }) => returned.filter((it) => it === name).length),
     );
   }
 
@@ -146,7 +148,7 @@ export class Fleet {
   }
 
   /** Starts a process; it is a cluster of its own until it joins. */
-  async start(start: Start = {}): Promise<Vessel> {
+  async start(start: Start = {}): Promise<Instance> {
     const { world, settings } = this;
     this.#started += 1;
     const { name = `n${this.#started}`, keys = this.keys, dateOffsetMs = 0 } = start;
@@ -193,21 +195,21 @@ export class Fleet {
       },
     });
     const state = { lost: new Map<string, string>(), seeds: [], isMember: false, pausedUntilMs: 0 };
-    const vessel: Vessel = { node, service, disk, returned: [], ...state };
-    this.vessels.push(vessel);
-    if (dateOffsetMs !== 0) this.record({ kind: 'wrongClock' }, vessel);
-    this.give(vessel, keys);
-    this.#noteRelease(vessel);
+    const instance: Instance = { node, service, disk, returned: [], ...state };
+    this.instances.push(instance);
+    if (dateOffsetMs !== 0) this.record({ kind: 'wrongClock' }, instance);
+    this.give(instance, keys);
+    this.#noteRelease(instance);
     this.#limitPaths(host);
-    this.#hearMembers(vessel);
-    this.#noteMistakes(vessel);
-    return vessel;
+    this.#hearMembers(instance);
+    this.#noteMistakes(instance);
+    return instance;
   }
 
   /** Notes that an operator has given keys to a process. */
-  give(vessel: Vessel, keys: readonly Uint8Array[]): void {
-    for (const key of keys) vessel.disk.keys.add(keyFingerprint(key));
-    if (keys.length > 0) this.record({ kind: 'given', keys: [...vessel.disk.keys] }, vessel);
+  give(instance: Instance, keys: readonly Uint8Array[]): void {
+    for (const key of keys) instance.disk.keys.add(keyFingerprint(key));
+    if (keys.length > 0) this.record({ kind: 'given', keys: [...instance.disk.keys] }, instance);
   }
 
   /**
@@ -216,18 +218,18 @@ export class Fleet {
    * @param from - chooses the seeds
    * @throws the last error, if the seeds still refuse the process's keys minutes after the faults have ended
    */
-  async join(vessel: Vessel, from = 0): Promise<void> {
-    const { world, settings, vessels } = this;
+  async join(instance: Instance, from = 0): Promise<void> {
+    const { world, settings, instances } = this;
     let refusedSince: number | null = null;
-    for (let at = from; vessels.includes(vessel); at = 0) {
-      const others = vessels.filter((other) => other !== vessel).map(({ node }) => node.host);
-      vessel.seeds = [...new Set([0, 1, 2].flatMap((i) => nth(others, at + i) ?? []))];
+    for (let at = from; instances.includes(instance); at = 0) {
+      const others = instances.filter((other) => other !== instance).map(({ node }) => node.host);
+      instance.seeds = [...new Set([0, 1, 2].flatMap((i) => nth(others, at + i) ?? []))];
       world.names.set(SEED_NAME, others.slice(0, 3));
       try {
         if (others.length > 0)
-          await vessel.node.db.join(settings.usesNames ? [SEED_NAME] : vessel.seeds);
-        vessel.isMember = true;
-        this.record({ kind: 'member' }, vessel);
+          await instance.node.db.join(settings.usesNames ? [SEED_NAME] : instance.seeds);
+        instance.isMember = true;
+        this.record({ kind: 'member' }, instance);
         return;
       } catch (error) {
         this.count('joins that failed');
@@ -241,8 +243,8 @@ export class Fleet {
   }
 
   /** Lets a service join a network and start to work. */
-  enter(vessel: Vessel, network: string, draw: number): void {
-    if (this.vessels.includes(vessel)) this.begin(arrive(vessel.service, network, draw));
+  enter(instance: Instance, network: string, draw: number): void {
+    if (this.instances.includes(instance)) this.begin(arrive(instance.service, network, draw));
   }
 
   /** Lets work go on beside the steps. An error fails the run. */
@@ -252,13 +254,13 @@ export class Fleet {
 
   /** Lets every member read all that it has. */
   read(why: 'asked' | 'rest' = 'asked'): void {
-    for (const { service } of this.vessels) service.read(why);
+    for (const { service } of this.instances) service.read(why);
   }
 
   /** Kills a process. @param vanishes - its machine goes too, so that no connection is reset */
-  crash(vessel: Vessel, vanishes = false): Former {
-    const { node, service, disk } = vessel;
-    this.#retire(vessel);
+  crash(instance: Instance, vanishes = false): Former {
+    const { node, service, disk } = instance;
+    this.#retire(instance);
     service.killed();
     if (vanishes) {
       this.#vanished.push(node.host);
@@ -269,9 +271,9 @@ export class Fleet {
   }
 
   /** Ends a process that is awake. @param leaves - whether it leaves the cluster before it closes */
-  async stop(vessel: Vessel, leaves: boolean): Promise<Former> {
-    const { node, service, disk } = vessel;
-    this.#retire(vessel);
+  async stop(instance: Instance, leaves: boolean): Promise<Former> {
+    const { node, service, disk } = instance;
+    this.#retire(instance);
     this.#ending += 1;
     if (leaves) await service.leave();
     await service.close(() => node.close());
@@ -307,16 +309,16 @@ export class Fleet {
 
   /** Ends every fault of paths, names and clock rates, for good. */
   endFaults(): void {
-    const { world, vessels } = this;
+    const { world, instances } = this;
     this.#isCalm = true;
     this.heal();
     world.names.setFailing(false);
     world.names.setDelay(0);
     world.setLinks({ ...losing(0), duplicateRate: 0, reorderRate: 0, jitterMs: 0 });
-    for (const { node } of vessels) {
+    for (const { node } of instances) {
       node.setClockRate(1);
       if (this.has('narrow')) world.network.setBandwidth(node.host, null);
-      for (const other of this.has('mtu') ? vessels : []) {
+      for (const other of this.has('mtu') ? instances : []) {
         world.network.setLink(node.host, other.node.host, { maxPacketBytes: NO_MTU });
       }
     }
@@ -328,14 +330,14 @@ export class Fleet {
     if ((told.kind === 'flushed' || told.kind === 'left') && told.error === null) this.read();
   }
 
-  #retire(vessel: Vessel): void {
-    const { membership, tables } = vessel.node.db.stats();
+  #retire(instance: Instance): void {
+    const { membership, tables } = instance.node.db.stats();
     for (const [what, names] of Object.entries(NODE_COUNTERS)) {
       for (const name of names) {
         this.count(what, membership.counters[name] ?? tables.counters[name] ?? 0);
       }
     }
-    this.vessels.splice(this.vessels.indexOf(vessel), 1);
+    this.instances.splice(this.instances.indexOf(instance), 1);
   }
 
   #cutOff(host: string): void {
@@ -343,7 +345,7 @@ export class Fleet {
   }
 
   /** Tells the checkers what an earlier release lacks. */
-  #noteRelease({ node, service }: Vessel): void {
+  #noteRelease({ node, service }: Instance): void {
     const { release } = service.caller;
     const { checks } = this.world;
     if (release === TODAY || checks === null) return;
@@ -356,7 +358,7 @@ export class Fleet {
   }
 
   /** Keeps track of lost members, and fails the run if a stopped node emits an event. */
-  #hearMembers({ node, lost, returned }: Vessel): void {
+  #hearMembers({ node, lost, returned }: Instance): void {
     for (const event of ['join', 'update', 'suspect', 'fail', 'leave'] as const) {
       node.db.on(event, ({ name, host }) => {
         if (!node.isRunning) {
@@ -376,13 +378,15 @@ export class Fleet {
     }
   }
 
-  #noteMistakes(vessel: Vessel): void {
+  #noteMistakes(instance: Instance): void {
     const mistaken = new Set<string>();
-    vessel.node.db.on('join', ({ name, host }) => {
-      const isMistaken = this.vessels.some(({ node }) => node.name === name && node.host !== host);
+    instance.node.db.on('join', ({ name, host }) => {
+      const isMistaken = this.instances.some(
+        ({ node }) => node.name === name && node.host !== host,
+      );
       if (isMistaken) mistaken.add(name);
       if (isMistaken || mistaken.delete(name))
-        this.record({ kind: 'mistook', name, isMistaken }, vessel);
+        this.record({ kind: 'mistook', name, isMistaken }, instance);
     });
   }
 
@@ -390,7 +394,7 @@ export class Fleet {
     const { network } = this.world;
     if (this.#isCalm) return;
     if (this.has('narrow')) network.setBandwidth(host, NARROW_BYTES_PER_SECOND);
-    for (const { node } of this.has('mtu') ? this.vessels : []) {
+    for (const { node } of this.has('mtu') ? this.instances : []) {
       if (node.host !== host)
         network.setLink(host, node.host, { maxPacketBytes: this.settings.mtu });
     }

@@ -17,10 +17,10 @@ const NAME = 'old-peer';
 
 /** Starts the old peer. */
 export function startForger(fleet: Fleet): void {
-  const { world, vessels, keys } = fleet;
+  const { world, instances, keys } = fleet;
   const { wire, profile, label } = fleet.settings;
   const encryption = keys.length > 0 ? { encryption: { keys } } : {};
-  const seeds = vessels.slice(0, 1).map(({ node }) => node.host);
+  const seeds = instances.slice(0, 1).map(({ node }) => node.host);
   const main = async ({ host, runtime }: SimProcess): Promise<void> => {
     const own = { nodeName: NAME, bindAddress: host, runtime };
     const member = await Memberlist.create({ wire, profile, label, ...encryption, ...own });
@@ -36,8 +36,8 @@ export function startForger(fleet: Fleet): void {
  *
  * @returns whether it joined any
  */
-export async function introduceForger({ forger, vessels }: Fleet): Promise<boolean> {
-  const strangers = vessels.filter(({ node }) => node.db.member(NAME) === undefined);
+export async function introduceForger({ forger, instances }: Fleet): Promise<boolean> {
+  const strangers = instances.filter(({ node }) => node.db.member(NAME) === undefined);
   if (forger === null || strangers.length === 0) return false;
   await forger.join(strangers.map(({ node }) => node.host)).catch(() => undefined);
   return true;
@@ -45,12 +45,12 @@ export async function introduceForger({ forger, vessels }: Fleet): Promise<boole
 
 /** The old peer sends a member a tombstone for another member's live key, often the newest. */
 export function forge(fleet: Fleet, { node, key: draw }: Step): void {
-  const { vessels, forger, history, world } = fleet;
+  const { instances, forger, history, world } = fleet;
   const writes = history.of('wrote').filter((write) => isPrivate(write) && write.value !== null);
   const write = draw % 4 !== 0 ? writes.at(-1) : nth(writes, draw);
-  const owner = vessels.find(({ service }) => service.caller.life === write?.life);
+  const owner = instances.find(({ service }) => service.caller.life === write?.life);
   const victim = nth(
-    vessels.filter((vessel) => vessel !== owner),
+    instances.filter((instance) => instance !== owner),
     node,
   );
   if (forger === null || write === undefined || owner === undefined || victim === undefined) return;

@@ -5,7 +5,7 @@ import { losing } from '../../framework/loss.ts';
 import { perform } from '../service/acts.ts';
 import { nth, outcomeOf } from '../service/caller.ts';
 import { Disk, KEY_FILE } from './disk.ts';
-import type { Fleet, Vessel } from './fleet.ts';
+import type { Fleet, Instance } from './fleet.ts';
 import { distribute, isCurrent, rekey, replaceKeys, textOf } from './key-steps.ts';
 import { optionsOf } from './options.ts';
 import type { Step } from './script.ts';
@@ -35,7 +35,7 @@ const DISTURBED = 1.5;
 export async function changeKey(fleet: Fleet, step: Step): Promise<void> {
   const [old, second] = fleet.keys;
   // In a prompt run no member may be declared dead.
-  if (!isCurrent(fleet) || fleet.settings.isPrompt || fleet.vessels.length < 2) return;
+  if (!isCurrent(fleet) || fleet.settings.isPrompt || fleet.instances.length < 2) return;
   if (old !== undefined && second === undefined) await new KeyChange(fleet, step, old).play();
 }
 
@@ -58,7 +58,7 @@ class KeyChange {
 
   async play(): Promise<void> {
     const [fleet, old, written] = [this.#fleet, this.#old, this.#written];
-    const { vessels, world } = fleet;
+    const { instances, world } = fleet;
     fleet.count(`keys changed through ${this.#way}`);
     const holder = await startHolder(fleet, this.#step, old);
     if (this.#happens(2 / 3)) await outcomeOf(this.#anyMember().node.db.rotateKey());
@@ -74,10 +74,10 @@ class KeyChange {
     await world.sleep(WORTHLESS_MS);
 
     const before = written.length;
-    for (const vessel of vessels) await this.#write(vessel);
+    for (const instance of instances) await this.#write(instance);
     fleet.endFaults();
     await world.sleep(WORTHLESS_MS);
-    const vaults = await Promise.all(vessels.map(({ node }) => vaultOf(node.db)));
+    const vaults = await Promise.all(instances.map(({ node }) => vaultOf(node.db)));
     fleet.record({
       kind: 'keyChanged',
       way: this.#way,
@@ -116,7 +116,7 @@ class KeyChange {
   async #take(keys: Keys): Promise<void> {
     const [fleet, way] = [this.#fleet, this.#way];
     const before = fleet.keys;
-    const members = [...fleet.vessels];
+    const members = [...fleet.instances];
     const share = Math.min(1 / 2, DISTURBED / members.length);
     fleet.keys = keys;
     fleet.world.note(`a step of a change of key through ${way} begins`);
@@ -126,15 +126,15 @@ class KeyChange {
       if (way === 'the keyring') callKeyring(member, before, keys);
       await fleet.world.sleep(randomBelow(this.#random, Math.round(2 * share * STEP_MS)));
       const isDeployed = way === 'the environment' || this.#happens(share);
-      const vessel = isDeployed ? await this.#replace(member, keys) : member;
+      const instance = isDeployed ? await this.#replace(member, keys) : member;
       if (this.#happens(share / 2)) rekey(fleet, this.#anyMember());
-      await this.#write(vessel);
+      await this.#write(instance);
     }
     await fleet.world.sleep(STEP_MS);
   }
 
   /** Replaces a member by a process with the keys of this step, which starts before or after the member stops. */
-  async #replace(member: Vessel, keys: Keys): Promise<Vessel> {
+  async #replace(member: Instance, keys: Keys): Promise<Instance> {
     const [fleet, way] = [this.#fleet, this.#way];
     const overlaps = this.#happens(1 / 2);
     if (!overlaps) await this.#end(member);
@@ -146,18 +146,18 @@ class KeyChange {
       disk.hasReadOnlyKeys = this.#happens(1 / 2);
       disk.set(KEY_FILE, keys.map(textOf).join(''));
     }
-    const vessel = await fleet.start({ disk, keys });
-    await fleet.join(vessel, 0);
-    for (const network of fleet.networks) fleet.enter(vessel, network, 0);
-    await vaultOf(vessel.node.db);
+    const instance = await fleet.start({ disk, keys });
+    await fleet.join(instance, 0);
+    for (const network of fleet.networks) fleet.enter(instance, network, 0);
+    await vaultOf(instance.node.db);
     if (overlaps) await this.#end(member);
-    return vessel;
+    return instance;
   }
 
   /** A member crashes only if the others have all writes, so that none may be lost. */
-  async #end(member: Vessel): Promise<void> {
+  async #end(member: Instance): Promise<void> {
     const fleet = this.#fleet;
-    const vaults = await Promise.all(fleet.vessels.map(({ node }) => vaultOf(node.db)));
+    const vaults = await Promise.all(fleet.instances.map(({ node }) => vaultOf(node.db)));
     const isSpread = vaults.every((vault) => this.#written.every((key) => vault.has(key)));
     if (fleet.has('crash') && isSpread && this.#happens(1 / 3)) {
       fleet.count('crashes during a change of key');
@@ -165,7 +165,7 @@ class KeyChange {
     } else await fleet.stop(member, true);
   }
 
-  async #write({ node, service }: Vessel): Promise<void> {
+  async #write({ node, service }: Instance): Promise<void> {
     const [step, written] = [this.#step, this.#written];
     const key = String(written.length);
     perform(service, 'setting', { ...step, key: step.key + written.length });
@@ -173,8 +173,8 @@ class KeyChange {
     written.push(key);
   }
 
-  #anyMember(): Vessel {
-    return this.#pick(this.#fleet.vessels);
+  #anyMember(): Instance {
+    return this.#pick(this.#fleet.instances);
   }
 
   #pick<Item>(items: readonly Item[]): Item {
@@ -186,14 +186,14 @@ class KeyChange {
   }
 }
 
-function callKeyring({ node: { db } }: Vessel, before: readonly Uint8Array[], keys: Keys): void {
+function callKeyring({ node: { db } }: Instance, before: readonly Uint8Array[], keys: Keys): void {
   for (const key of keys) if (!before.includes(key)) db.keyring.add(key);
   if (keys[0] !== before[0]) db.keyring.use(keys[0]);
   for (const key of before) if (!keys.includes(key)) db.keyring.remove(key);
 }
 
 async function startHolder(
-  { settings, vessels, world }: Fleet,
+  { settings, instances, world }: Fleet,
   { id }: Step,
   key: Uint8Array,
 ): Promise<{ readonly vault: Table<string>; readonly crash: () => void }> {
@@ -205,7 +205,7 @@ async function startHolder(
   const { host: bindAddress, runtime } = machine;
   const db = await NetworkDB.create({ ...options, nodeName: `holder${id}`, bindAddress, runtime });
   db.on('warning', () => undefined);
-  await db.join(vessels.map(({ node }) => node.host));
+  await db.join(instances.map(({ node }) => node.host));
   return { vault: await vaultOf(db), crash: () => machine.crash() };
 }
 

@@ -1,7 +1,7 @@
 import { keyFingerprint } from '../../../src/codec/public.ts';
 import { nth, outcomeOf } from '../service/caller.ts';
 import { Disk, KEY_FILE } from './disk.ts';
-import type { Fleet, Start, Vessel } from './fleet.ts';
+import type { Fleet, Start, Instance } from './fleet.ts';
 import { connect } from './process-steps.ts';
 import type { Step } from './script.ts';
 
@@ -17,10 +17,10 @@ const SKEWS_MS = [0, -180_000, 180_000];
 
 /** Performs the next step of a rotation by hand: add, use or remove. */
 export function rotateByHand(fleet: Fleet, step: Step): void {
-  const { keys, vessels, settings } = fleet;
+  const { keys, instances, settings } = fleet;
   const [first, second] = keys;
   if (first === undefined) return;
-  const keyrings = vessels.map(({ node }) => node.db.keyring);
+  const keyrings = instances.map(({ node }) => node.db.keyring);
   if (fleet.forger !== null) keyrings.push(fleet.forger.keyring);
   if (second === undefined) {
     const next = distribute(fleet);
@@ -42,7 +42,7 @@ export function rotateByHand(fleet: Fleet, step: Step): void {
 }
 
 /** A member starts a rotation, and the run goes on. */
-export function rekey(fleet: Fleet, { node }: Vessel): void {
+export function rekey(fleet: Fleet, { node }: Instance): void {
   if (!canRotate(fleet)) return;
   fleet.world.note(`${node.name} rotates the key`);
   void outcomeOf(node.db.rotateKey()).then((error) => {
@@ -51,7 +51,7 @@ export function rekey(fleet: Fleet, { node }: Vessel): void {
 }
 
 /** A member revokes all keys. The operator then restarts those that missed it with the new key, as the manual says. */
-export async function revoke(fleet: Fleet, { node }: Vessel, step: Step): Promise<void> {
+export async function revoke(fleet: Fleet, { node }: Instance, step: Step): Promise<void> {
   const { world, settings } = fleet;
   if (!canRotate(fleet) || (settings.isPrompt && !fleet.isSettled)) return;
   const key = fleet.nextKey();
@@ -61,10 +61,10 @@ export async function revoke(fleet: Fleet, { node }: Vessel, step: Step): Promis
   if (error !== null) return;
   fleet.count('revocations');
   replaceKeys(fleet, key);
-  const hasKey = ({ node: { db } }: Vessel): boolean =>
+  const hasKey = ({ node: { db } }: Instance): boolean =>
     db.keyring.list().some(({ fingerprint }) => fingerprint === keyFingerprint(key));
-  const missed = fleet.vessels.filter((vessel) => !hasKey(vessel));
-  const formers = missed.map((vessel) => fleet.crash(vessel));
+  const missed = fleet.instances.filter((instance) => !hasKey(instance));
+  const formers = missed.map((instance) => fleet.crash(instance));
   // A process of 0.2 prefers its key file to its configuration.
   for (const { disk } of settings.variant.releases === 'today'
     ? []
@@ -82,9 +82,9 @@ export async function revoke(fleet: Fleet, { node }: Vessel, step: Step): Promis
  * when the faults have ended, on a member of the largest group.
  */
 export async function repeatRevocation(fleet: Fleet): Promise<void> {
-  const sizeOf = ({ node }: Vessel): number => node.db.members().length;
+  const sizeOf = ({ node }: Instance): number => node.db.members().length;
   for (let tries = 0; fleet.failedRevocation !== null; tries += 1) {
-    const [caller] = [...fleet.vessels].sort((a, b) => sizeOf(b) - sizeOf(a));
+    const [caller] = [...fleet.instances].sort((a, b) => sizeOf(b) - sizeOf(a));
     if (caller === undefined) return;
     if (tries === REVOCATION_TRIES) throw new Error('a revocation keeps failing without faults');
     await revoke(fleet, caller, fleet.failedRevocation);
@@ -109,31 +109,31 @@ export async function knock(fleet: Fleet, { key, other }: Step): Promise<void> {
 
 /** A process with old keys starts alone, rotates more often than the cluster has, and then finds the cluster. */
 export async function stray(fleet: Fleet): Promise<void> {
-  const [first, second] = fleet.vessels;
+  const [first, second] = fleet.instances;
   if (!isCurrent(fleet) || first === undefined || second === undefined) return;
   const primaryOf = (): string => first.node.db.keyring.list()[0]?.fingerprint ?? '';
   // A process with the current key may rotate for everybody.
   if (fleet.keys.map(keyFingerprint).includes(primaryOf())) await first.node.db.rotateKey();
   const primary = primaryOf();
-  const vessel = await fleet.start({ keys: [...fleet.keys, ...fleet.revoked.slice(-1)] });
-  for (let i = 0; i < 5; i += 1) await outcomeOf(vessel.node.db.rotateKey());
+  const instance = await fleet.start({ keys: [...fleet.keys, ...fleet.revoked.slice(-1)] });
+  for (let i = 0; i < 5; i += 1) await outcomeOf(instance.node.db.rotateKey());
   fleet.count('strays that rotated');
-  await knockAt(fleet, vessel, 'after rotating alone');
+  await knockAt(fleet, instance, 'after rotating alone');
   await fleet.world.sleep(KNOCK_MS);
   fleet.record({ kind: 'keyExpected', key: primary, why: 'larger side' });
   fleet.read();
-  await fleet.stop(vessel, true);
+  await fleet.stop(instance, true);
 }
 
 /** The operator replaces a leaked key in every key file or by hand, while a process with that key tries to stay. */
 export async function leak(fleet: Fleet, step: Step): Promise<void> {
   const { world, settings, keys } = fleet;
   if (!isCurrent(fleet)) return;
-  const members = [...fleet.vessels];
+  const members = [...fleet.instances];
   const key = distribute(fleet);
   const isByFile = settings.hasKeyFile && step.key % 3 !== 0;
   fleet.count(isByFile ? 'keys replaced by file' : 'keys replaced by hand');
-  const install = ({ node, disk }: Vessel): void => {
+  const install = ({ node, disk }: Instance): void => {
     if (!isByFile) return node.db.keyring.add(key);
     disk.hasReadOnlyKeys ||= step.other % 2 === 0;
     disk.set(KEY_FILE, textOf(key));
@@ -155,7 +155,7 @@ export async function leak(fleet: Fleet, step: Step): Promise<void> {
 }
 
 /** Steps 2 and 3, as the manual of 0.3 has them. The key is added again, because a rotation that has ended meanwhile removes it. */
-function replaceByHand(members: readonly Vessel[], key: Uint8Array): void {
+function replaceByHand(members: readonly Instance[], key: Uint8Array): void {
   for (const { node } of members) node.db.keyring.add(key);
   for (const { node } of members) node.db.keyring.use(key);
   for (const { node } of members) node.db.keyring.replaceKeys([key], key);
@@ -171,7 +171,7 @@ export function recordKeys(fleet: Fleet): void {
 export function distribute(fleet: Fleet): Uint8Array {
   const key = fleet.nextKey();
   fleet.record({ kind: 'operatorKey', key: keyFingerprint(key) });
-  for (const vessel of fleet.vessels) fleet.give(vessel, [key]);
+  for (const instance of fleet.instances) fleet.give(instance, [key]);
   return key;
 }
 
@@ -182,17 +182,17 @@ export function replaceKeys(fleet: Fleet, key: Uint8Array): void {
 }
 
 async function visit(fleet: Fleet, start: Start, how: string): Promise<void> {
-  const vessel = await fleet.start(start);
-  await knockAt(fleet, vessel, how);
-  vessel.service.read();
-  await fleet.stop(vessel, true);
+  const instance = await fleet.start(start);
+  await knockAt(fleet, instance, how);
+  instance.service.read();
+  await fleet.stop(instance, true);
 }
 
-async function knockAt(fleet: Fleet, vessel: Vessel, how: string): Promise<void> {
-  const seeds = fleet.vessels.slice(0, 1).map(({ node }) => node.host);
-  const error = await outcomeOf(vessel.node.db.join(seeds, { timeoutMs: KNOCK_MS }));
+async function knockAt(fleet: Fleet, instance: Instance, how: string): Promise<void> {
+  const seeds = fleet.instances.slice(0, 1).map(({ node }) => node.host);
+  const error = await outcomeOf(instance.node.db.join(seeds, { timeoutMs: KNOCK_MS }));
   fleet.count(error === null ? 'knocks admitted' : 'knocks refused');
-  fleet.record({ kind: 'knocked', isAdmitted: error === null, how }, vessel);
+  fleet.record({ kind: 'knocked', isAdmitted: error === null, how }, instance);
 }
 
 /** Whether every process of the run can follow `rotateKey()`. */

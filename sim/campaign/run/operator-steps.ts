@@ -3,7 +3,7 @@ import { utf8 } from '../../../src/networkdb/index.ts';
 import type { Terminal } from '../../../src/runtime/index.ts';
 import type { SimProcess } from '../../../src/simulator/index.ts';
 import { nth } from '../service/caller.ts';
-import type { Fleet, Vessel } from './fleet.ts';
+import type { Fleet, Instance } from './fleet.ts';
 import type { Step } from './script.ts';
 
 /* An operator uses the command line, on a machine of their own. In a partition it is on the side of new hosts. */
@@ -17,7 +17,7 @@ export async function survey(fleet: Fleet, { id }: Step): Promise<void> {
   const asked = fleet.awake.filter(({ node }) => !fleet.cutOffFromNewHosts.includes(node.host));
   const wereApart = pairsApart(asked);
   const result = await askStatus(fleet, `status ${id}`);
-  const areApart = pairsApart(asked.filter((vessel) => fleet.vessels.includes(vessel)));
+  const areApart = pairsApart(asked.filter((instance) => fleet.instances.includes(instance)));
   fleet.record({
     kind: 'surveyed',
     verdict: result?.verdict ?? null,
@@ -32,13 +32,13 @@ export async function operate(fleet: Fleet, step: Step): Promise<void> {
   // Without a key, members take orders only from their own machine.
   if (fleet.settings.variant.releases !== 'today' || fleet.keys.length === 0) return;
   const value = `position ${step.id}`;
-  const members = (): Vessel[] => fleet.vessels.filter(({ service }) => service.site(network));
+  const members = (): Instance[] => fleet.instances.filter(({ service }) => service.site(network));
   const countReady = (): number =>
     members().filter(({ service }) => service.site(network)?.network.standing !== 'joining').length;
   const before = countReady();
   const words = ['set', network, SWITCHES, 'main', value];
   const { exitCode, result } = await command<{ holders: number }>(fleet, `set ${step.id}`, words);
-  const isHeld = ({ service }: Vessel): boolean =>
+  const isHeld = ({ service }: Instance): boolean =>
     service.site(network)?.network.table(SWITCHES, utf8(), { lifetime: 'network' }).get('main') ===
     value;
   fleet.record({
@@ -56,7 +56,7 @@ interface Status {
 
 /** What a command needs to know of a cluster. */
 interface Cluster extends Pick<Fleet, 'world' | 'settings' | 'keys'> {
-  readonly vessels: readonly Pick<Vessel, 'node'>[];
+  readonly instances: readonly Pick<Instance, 'node'>[];
 }
 
 /** Runs `networkdb status`. @param name - of its process @returns null if it printed nothing */
@@ -66,7 +66,7 @@ export async function askStatus(cluster: Cluster, name: string): Promise<Status 
 
 /** Runs `networkdb WORDS --json` with all members as seeds. `result` is null if it printed nothing. */
 async function command<Result>(
-  { world, vessels, settings, keys }: Cluster,
+  { world, instances, settings, keys }: Cluster,
   name: string,
   words: readonly string[],
 ): Promise<{ readonly exitCode: number; readonly result: Result | null }> {
@@ -75,7 +75,7 @@ async function command<Result>(
   const terminal: Terminal = {
     args: [
       ...[...words, '--json', '--wire', settings.wire],
-      ...['--seed', vessels.map(({ node }) => node.host).join()],
+      ...['--seed', instances.map(({ node }) => node.host).join()],
       ...(settings.label === '' ? [] : ['--label', settings.label]),
       ...(keys.length === 0 ? [] : ['--key-file', '-']),
     ],
@@ -100,11 +100,11 @@ async function command<Result>(
 }
 
 /** The pairs of processes of which neither counts the other as a member. */
-function pairsApart(vessels: readonly Vessel[]): readonly string[] {
-  const counts = (one: Vessel, other: Vessel): boolean =>
+function pairsApart(instances: readonly Instance[]): readonly string[] {
+  const counts = (one: Instance, other: Instance): boolean =>
     ['alive', 'suspect'].includes(one.node.db.member(other.node.name)?.state ?? '');
-  return vessels.flatMap((one, at) =>
-    vessels
+  return instances.flatMap((one, at) =>
+    instances
       .slice(at + 1)
       .filter((other) => !counts(one, other) && !counts(other, one))
       .map((other) => `${one.service.caller.life} and ${other.service.caller.life}`),

@@ -2,7 +2,7 @@ import type { FileStore } from '../../../src/runtime/index.ts';
 import type { SimProcess } from '../../../src/simulator/index.ts';
 import { ONE_MESSAGE, perform } from '../service/acts.ts';
 import { nth } from '../service/caller.ts';
-import type { Fleet, Former, Start, Vessel } from './fleet.ts';
+import type { Fleet, Former, Start, Instance } from './fleet.ts';
 import type { Step } from './script.ts';
 
 /* Steps that start and replace processes. */
@@ -26,22 +26,22 @@ export function wrongDate(fleet: Fleet, draw: number): number {
 
 /** Starts a new or returning node. A returning node may keep or change its name, address and disk. */
 export async function startOne(fleet: Fleet, step: Step): Promise<void> {
-  const vessel = await startFormer(fleet, step);
-  if (vessel !== null) connect(fleet, vessel, step);
+  const instance = await startFormer(fleet, step);
+  if (instance !== null) connect(fleet, instance, step);
 }
 
 /** Starts a node whose seeds do not answer for some seconds. It works alone meanwhile. */
 export async function startAlone(fleet: Fleet, step: Step): Promise<void> {
-  const vessel = await startFormer(fleet, step);
-  if (vessel === null) return;
+  const instance = await startFormer(fleet, step);
+  if (instance === null) return;
   fleet.count('lone starts');
   // A draw that waits for the first sync and then writes the default of a setting.
-  for (const network of fleet.networks) fleet.enter(vessel, network, step.other & ~0x31);
-  fleet.begin(fleet.world.sleep(step.ms).then(() => fleet.join(vessel, step.node)));
+  for (const network of fleet.networks) fleet.enter(instance, network, step.other & ~0x31);
+  fleet.begin(fleet.world.sleep(step.ms).then(() => fleet.join(instance, step.node)));
 }
 
 /** Starts a service a second time by mistake. It fails on the port, while the first goes on writing. */
-export function startTwin(fleet: Fleet, { node, disk, service }: Vessel, step: Step): void {
+export function startTwin(fleet: Fleet, { node, disk, service }: Instance, step: Step): void {
   const { world, programs } = fleet;
   const program = programs.find(({ release }) => release === service.caller.release);
   if (program === undefined || node.config.tables?.file === undefined) return;
@@ -63,7 +63,7 @@ export function startTwin(fleet: Fleet, { node, disk, service }: Vessel, step: S
   world.start(`twin ${step.id}`, main, { host: node.host, files: disk });
   fleet.begin(
     world.sleep(10).then(() => {
-      if (fleet.awake.some((vessel) => vessel.node === node)) perform(service, 'setting', step);
+      if (fleet.awake.some((instance) => instance.node === node)) perform(service, 'setting', step);
     }),
   );
 }
@@ -72,9 +72,9 @@ export function startTwin(fleet: Fleet, { node, disk, service }: Vessel, step: S
 export async function deploy(fleet: Fleet, step: Step): Promise<void> {
   const { world, settings } = fleet;
   const vanishes = fleet.has('vanish') && step.key % 2 === 0;
-  if (vanishes && step.key % 8 === 0 && fleet.vessels.length <= 4) return marathon(fleet, step);
+  if (vanishes && step.key % 8 === 0 && fleet.instances.length <= 4) return marathon(fleet, step);
   fleet.count('deploys');
-  for (let round = Math.min(fleet.vessels.length, 5) - 1; round >= 0; round -= 1) {
+  for (let round = Math.min(fleet.instances.length, 5) - 1; round >= 0; round -= 1) {
     const [old] = fleet.awake;
     if (old === undefined) return;
     const draws = { ...step, key: step.key + 77 * round, other: step.other + 1_001 * round };
@@ -86,13 +86,13 @@ export async function deploy(fleet: Fleet, step: Step): Promise<void> {
       return fleet.crash(old, true);
     };
     // The new process starts before the old one stops, or after it and perhaps under its name.
-    const overlaps = step.other % 3 !== 0 || fleet.vessels.length === 1;
+    const overlaps = step.other % 3 !== 0 || fleet.instances.length === 1;
     const former = overlaps ? null : await retire();
     const sharesDisk = settings.variant.releases !== 'mixed' && !settings.hasKeyFile;
     const disk = step.node % 2 === 0 && (sharesDisk || !overlaps) ? old.disk : undefined;
     const name = step.node % 3 === 0 ? former?.name : undefined;
-    const vessel = await fleet.start({ name, disk });
-    connect(fleet, vessel, { ...draws, key: 0xffff, other: draws.other & ~1 });
+    const instance = await fleet.start({ name, disk });
+    connect(fleet, instance, { ...draws, key: 0xffff, other: draws.other & ~1 });
     await world.sleep(200 + (step.ms % 2_000));
     if (overlaps) await retire();
   }
@@ -103,15 +103,15 @@ async function marathon(fleet: Fleet, step: Step): Promise<void> {
   const { world, settings, networks } = fleet;
   fleet.count('deploys of more than 128 processes');
   for (let round = 0; round < MARATHON; round += 1) {
-    const vessel = await fleet.start();
-    fleet.begin(fleet.join(vessel));
+    const instance = await fleet.start();
+    fleet.begin(fleet.join(instance));
     await world.sleep(20 * settings.latencyMs);
     // An odd draw does not wait for the first sync, which the machines that are gone would hold up.
-    fleet.enter(vessel, networks[0] as string, 1);
+    fleet.enter(instance, networks[0] as string, 1);
     await world.sleep(20 * settings.latencyMs);
-    perform(vessel.service, 'publish', { ...step, ...ONE_MESSAGE });
+    perform(instance.service, 'publish', { ...step, ...ONE_MESSAGE });
     await world.sleep(20 * settings.latencyMs);
-    fleet.crash(vessel, true);
+    fleet.crash(instance, true);
     // Otherwise so many would be listed at once that the run gets slow.
     await world.sleep(3_000);
   }
@@ -123,33 +123,33 @@ async function marathon(fleet: Fleet, step: Step): Promise<void> {
 export async function blackout(fleet: Fleet, step: Step): Promise<void> {
   const formers: Former[] = [];
   fleet.count('blackouts');
-  for (const [i, vessel] of [...fleet.vessels].entries()) {
-    const how = fleet.awake.includes(vessel) ? (step.key >> (2 * i)) & 3 : 0;
-    formers.push(how < 2 ? fleet.crash(vessel) : await fleet.stop(vessel, how === 3));
+  for (const [i, instance] of [...fleet.instances].entries()) {
+    const how = fleet.awake.includes(instance) ? (step.key >> (2 * i)) & 3 : 0;
+    formers.push(how < 2 ? fleet.crash(instance) : await fleet.stop(instance, how === 3));
   }
   for (let i = 0; i < formers.length; i += 1) {
     await fleet.world.sleep(step.ms % 1_500);
-    const vessel = await fleet.start(nth(formers, step.other + i));
-    connect(fleet, vessel, { ...step, key: 0xffff, other: step.other >> i });
+    const instance = await fleet.start(nth(formers, step.other + i));
+    connect(fleet, instance, { ...step, key: 0xffff, other: step.other >> i });
   }
 }
 
 /** Joins the cluster and most networks: one after the other as the guide shows, or both at once. */
-export function connect(fleet: Fleet, vessel: Vessel, { node, other, key }: Step): void {
+export function connect(fleet: Fleet, instance: Instance, { node, other, key }: Step): void {
   const enter = (): void => {
     for (const [i, network] of fleet.networks.entries()) {
-      if (((key >> (4 + 2 * i)) & 3) !== 0) fleet.enter(vessel, network, other >> i);
+      if (((key >> (4 + 2 * i)) & 3) !== 0) fleet.enter(instance, network, other >> i);
     }
   };
-  const joined = fleet.join(vessel, node);
+  const joined = fleet.join(instance, node);
   const entersAtOnce = (node >> 8) % 2 === 0;
   if (entersAtOnce) enter();
   fleet.begin(entersAtOnce ? joined : joined.then(enter));
 }
 
-async function startFormer(fleet: Fleet, step: Step): Promise<Vessel | null> {
-  const { settings, vessels, former } = fleet;
-  if (vessels.length >= settings.nodes + MORE_NODES) return null;
+async function startFormer(fleet: Fleet, step: Step): Promise<Instance | null> {
+  const { settings, instances, former } = fleet;
+  if (instances.length >= settings.nodes + MORE_NODES) return null;
   const comesBack = fleet.has('return') && step.other % 6 !== 0;
   const at = step.node % 3 === 0 ? step.node % Math.max(1, former.length) : former.length - 1;
   const [before] = comesBack && at >= 0 ? former.splice(at, 1) : [];

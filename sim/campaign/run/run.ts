@@ -12,7 +12,7 @@ import { runTurnover } from '../turnover/run.ts';
 import type { Recovery } from './calm.ts';
 import { breachesIn, encore, outwaitJoins, recover, rest } from './calm.ts';
 import { playFaults, simulationOf } from './faults.ts';
-import type { Vessel } from './fleet.ts';
+import type { Instance } from './fleet.ts';
 import { Fleet } from './fleet.ts';
 import { introduceForger } from './forger.ts';
 import type { Outcome, RunOptions } from './outcome.ts';
@@ -98,9 +98,9 @@ async function quiet(fleet: Fleet): Promise<void> {
   world.checks?.calm(false);
   if (!forgets) return;
   fleet.count('runs that forgot');
-  for (const vessel of fleet.vessels) {
-    const { node } = vessel;
-    const hidden = hiddenIn(fleet, vessel);
+  for (const instance of fleet.instances) {
+    const { node } = instance;
+    const hidden = hiddenIn(fleet, instance);
     const tombstones = world.checks?.tables.tombstonesOf(world.checks.lifeOf(node.db)) ?? 0;
     if (tombstones + hidden === 0) continue;
     throw new Error(
@@ -110,7 +110,7 @@ async function quiet(fleet: Fleet): Promise<void> {
 }
 
 /** Counts hidden entries, apart from the lasting ones that a file keeps for networks that the node is not on. */
-function hiddenIn({ history, networks, world }: Fleet, { node, service }: Vessel): number {
+function hiddenIn({ history, networks, world }: Fleet, { node, service }: Instance): number {
   const hasFile = typeof history.lives.get(service.caller.life)?.start.disk === 'string';
   const isAway = networks.some((network) => service.site(network) === null);
   if (!hasFile || !isAway) return node.db.stats().tables.hidden;
@@ -118,14 +118,14 @@ function hiddenIn({ history, networks, world }: Fleet, { node, service }: Vessel
 }
 
 async function close(fleet: Fleet): Promise<void> {
-  const vessels = [...fleet.vessels];
+  const instances = [...fleet.instances];
   if (fleet.has('rekey') || fleet.settings.isForgetting) await rest(fleet);
-  for (const [i, vessel] of vessels.entries())
-    await fleet.stop(vessel, i % 2 === fleet.settings.seed % 2);
+  for (const [i, instance] of instances.entries())
+    await fleet.stop(instance, i % 2 === fleet.settings.seed % 2);
   await fleet.world.sleep(SLOW_READ_MS + 10);
   const breaches = breachesIn(fleet).filter(({ rule }) => rule.isEventual !== true);
   if (breaches.length > 0) throw new BreachError(breaches);
-  for (const { node, service } of vessels) {
+  for (const { node, service } of instances) {
     if (service.watches > 0) throw new Error(`${service.watches} watches outlived ${node.name}`);
   }
 }

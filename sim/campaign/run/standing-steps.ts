@@ -2,7 +2,7 @@ import { NetworkDB, utf8 } from '../../../src/index.ts';
 import type { SimProcess } from '../../../src/simulator/index.ts';
 import { perform } from '../service/acts.ts';
 import { codeOf, nth, outcomeOf } from '../service/caller.ts';
-import type { Fleet, Vessel } from './fleet.ts';
+import type { Fleet, Instance } from './fleet.ts';
 import type { Step } from './script.ts';
 
 /* Steps that try a member's standing: a name server that lags, two processes with one name, calls during a stop. */
@@ -14,13 +14,13 @@ const POLL_MS = 250;
 
 /** Deploys and rolls back at once, as an orchestrator does, while the name server repeats each answer for 30 s. */
 export async function rollOut(fleet: Fleet, step: Step): Promise<void> {
-  const { world, vessels } = fleet;
+  const { world, instances } = fleet;
   fleet.count('deploys with a stale name server');
   fleet.heal();
   world.names.setFailing(false);
   world.names.setDelay(0);
   await world.sleep(
-    Math.max(world.network.heldMs, ...vessels.map((it) => it.pausedUntilMs - world.now)),
+    Math.max(world.network.heldMs, ...instances.map((it) => it.pausedUntilMs - world.now)),
   );
   let answeredAt = -Infinity;
   const refresh = (): void => {
@@ -28,13 +28,13 @@ export async function rollOut(fleet: Fleet, step: Step): Promise<void> {
     answeredAt = world.now;
     world.names.set(
       PODS,
-      vessels.map(({ node }) => node.host),
+      instances.map(({ node }) => node.host),
     );
   };
   refresh();
   fleet.record({ kind: 'rolling' });
-  for (let round = 2 * vessels.length; round > 0; round -= 1) {
-    const [old] = vessels as [Vessel];
+  for (let round = 2 * instances.length; round > 0; round -= 1) {
+    const [old] = instances as [Instance];
     const fresh = await fleet.start();
     const { db } = fresh.node;
     await outcomeOf(db.join([PODS]));
@@ -57,16 +57,16 @@ export async function rollOut(fleet: Fleet, step: Step): Promise<void> {
 
 /** A second process starts under the name of a running member, and both call a third. */
 export async function startNamesake(fleet: Fleet, step: Step): Promise<void> {
-  const { world, vessels, settings, networks } = fleet;
-  const [first, third] = [nth(vessels, step.node), nth(vessels, step.node + 1)];
+  const { world, instances, settings, networks } = fleet;
+  const [first, third] = [nth(instances, step.node), nth(instances, step.node + 1)];
   if (first === undefined || third === undefined || first === third) return;
   // Otherwise the second may rightly take the name over, and the checkers know only the first.
   const isSound = !world.network.hasCuts && world.network.heldMs === 0 && settings.lossRate === 0;
-  const isListed = vessels.every(({ node }) => {
+  const isListed = instances.every(({ node }) => {
     const member = node.db.member(first.node.name);
     return member?.state === 'alive' && member.host === first.node.host;
   });
-  if (!isSound || !isListed || fleet.awake.length < vessels.length) return;
+  if (!isSound || !isListed || fleet.awake.length < instances.length) return;
   fleet.count('second processes with one name');
   const network = networks[0] as string;
   const to = third.node.name;
@@ -110,9 +110,9 @@ export async function startNamesake(fleet: Fleet, step: Step): Promise<void> {
 }
 
 /** Another member calls one that is about to stop, and goes on calling while it does. */
-export async function callLeaver(fleet: Fleet, leaver: Vessel, { other }: Step): Promise<void> {
+export async function callLeaver(fleet: Fleet, leaver: Instance, { other }: Step): Promise<void> {
   const caller = nth(
-    fleet.awake.filter((vessel) => vessel !== leaver),
+    fleet.awake.filter((instance) => instance !== leaver),
     other,
   );
   for (const [round, afterMs] of [4 * fleet.settings.latencyMs, 390, 10, 10, 10, 0].entries()) {

@@ -2,7 +2,7 @@ import type { CutMode } from '../../../src/simulator/index.ts';
 import type { Act } from '../service/acts.ts';
 import { isAct, networkOf, perform, race } from '../service/acts.ts';
 import { nth } from '../service/caller.ts';
-import type { Fleet, Vessel } from './fleet.ts';
+import type { Fleet, Instance } from './fleet.ts';
 import { forge } from './forger.ts';
 import { changeKey } from './key-change.ts';
 import { knock, leak, rekey, revoke, rotateByHand, stray } from './key-steps.ts';
@@ -24,10 +24,12 @@ const RATES = [0.5, 0.8, 0.95, 1.05, 1.25, 2];
 type Handler = (fleet: Fleet, step: Step) => Promise<void> | void;
 
 /** A handler for the member that the step selects among those that are awake. */
-function byOne(act: (fleet: Fleet, vessel: Vessel, step: Step) => Promise<void> | void): Handler {
+function byOne(
+  act: (fleet: Fleet, instance: Instance, step: Step) => Promise<void> | void,
+): Handler {
   return (fleet, step) => {
-    const vessel = nth(fleet.awake, step.node);
-    return vessel === undefined ? undefined : act(fleet, vessel, step);
+    const instance = nth(fleet.awake, step.node);
+    return instance === undefined ? undefined : act(fleet, instance, step);
   };
 }
 
@@ -37,8 +39,8 @@ const HANDLERS: Readonly<Record<Exclude<StepKind, Act>, Handler>> = {
   read: (fleet) => fleet.read(),
   race: byOne(raceOthers),
   cron: byOne((fleet, { service }, step) => schedule(fleet, networkOf(service, step))),
-  enter: byOne((fleet, vessel, { key, other }) => {
-    fleet.enter(vessel, nth(fleet.networks, key) as string, other);
+  enter: byOne((fleet, instance, { key, other }) => {
+    fleet.enter(instance, nth(fleet.networks, key) as string, other);
   }),
   exit: byOne((_, { service }, { key }) => void service.exit(nth(service.networks, key) ?? '')),
   bounce: byOne(bounce),
@@ -46,7 +48,7 @@ const HANDLERS: Readonly<Record<Exclude<StepKind, Act>, Handler>> = {
   clog: byOne(hinder),
   slowUplink: byOne(slowUplink),
   split(fleet, { other, key }) {
-    const group = fleet.vessels.filter((_, i) => ((other >> (i % 12)) & 1) === 1);
+    const group = fleet.instances.filter((_, i) => ((other >> (i % 12)) & 1) === 1);
     split(fleet, group, nth(MODES, key) as CutMode);
   },
   isolate: byOne(isolate),
@@ -55,20 +57,20 @@ const HANDLERS: Readonly<Record<Exclude<StepKind, Act>, Handler>> = {
     names.setFailing(key % 5 < 3);
     names.setDelay(other % 2 === 0 ? ms : 0);
   },
-  pause: byOne((fleet, vessel, { ms }) => {
-    fleet.record({ kind: 'paused', forMs: ms }, vessel);
-    vessel.pausedUntilMs = fleet.world.now + ms;
-    vessel.node.pause(ms);
+  pause: byOne((fleet, instance, { ms }) => {
+    fleet.record({ kind: 'paused', forMs: ms }, instance);
+    instance.pausedUntilMs = fleet.world.now + ms;
+    instance.node.pause(ms);
   }),
   crash,
   vanish: crash,
-  leave: byOne(async (fleet, vessel, step) => {
-    if (fleet.vessels.length <= 1) return;
+  leave: byOne(async (fleet, instance, step) => {
+    if (fleet.instances.length <= 1) return;
     if (fleet.has('calls') && step.ms % 2 === 0) {
-      fleet.begin(callLeaver(fleet, vessel, step));
+      fleet.begin(callLeaver(fleet, instance, step));
       await fleet.world.sleep(10 * fleet.settings.latencyMs);
     }
-    fleet.begin(fleet.stop(vessel, true).then((former) => fleet.former.push(former)));
+    fleet.begin(fleet.stop(instance, true).then((former) => fleet.former.push(former)));
   }),
   start: async (fleet, step) => {
     if (isToday(fleet) && step.ms % 4 === 0) await startNamesake(fleet, step);
@@ -77,23 +79,23 @@ const HANDLERS: Readonly<Record<Exclude<StepKind, Act>, Handler>> = {
   lone: startAlone,
   twin: byOne(startTwin),
   deploy: (fleet, step) => {
-    const isStale = isToday(fleet) && fleet.has('dns') && fleet.vessels.length <= 4;
+    const isStale = isToday(fleet) && fleet.has('dns') && fleet.instances.length <= 4;
     return isStale && step.ms % 3 !== 0 ? rollOut(fleet, step) : deploy(fleet, step);
   },
   blackout,
-  clockRate: byOne((fleet, vessel, { other }) => {
+  clockRate: byOne((fleet, instance, { other }) => {
     fleet.count('clock rates');
-    fleet.record({ kind: 'wrongClock' }, vessel);
-    vessel.node.setClockRate(nth(RATES, other) as number);
+    fleet.record({ kind: 'wrongClock' }, instance);
+    instance.node.setClockRate(nth(RATES, other) as number);
   }),
-  clockJump: byOne((fleet, vessel, { ms }) => {
+  clockJump: byOne((fleet, instance, { ms }) => {
     fleet.count('clock jumps');
-    fleet.record({ kind: 'wrongClock' }, vessel);
-    vessel.node.jumpClock(ms);
+    fleet.record({ kind: 'wrongClock' }, instance);
+    instance.node.jumpClock(ms);
   }),
-  date: byOne((fleet, vessel, { other }) => {
-    fleet.record({ kind: 'wrongClock' }, vessel);
-    vessel.node.setDateOffset(wrongDate(fleet, other));
+  date: byOne((fleet, instance, { other }) => {
+    fleet.record({ kind: 'wrongClock' }, instance);
+    instance.node.setDateOffset(wrongDate(fleet, other));
   }),
   forge,
   rotate: rotateByHand,
@@ -111,10 +113,10 @@ const HANDLERS: Readonly<Record<Exclude<StepKind, Act>, Handler>> = {
 /** Executes a step, or skips it if it does not apply. */
 export async function take(fleet: Fleet, step: Step): Promise<void> {
   const { kind } = step;
-  for (const { service } of fleet.vessels) service.notePeers();
+  for (const { service } of fleet.instances) service.notePeers();
   if (!isAct(kind)) return HANDLERS[kind](fleet, step);
-  const vessel = nth(fleet.awake, step.node);
-  if (vessel !== undefined) perform(vessel.service, kind, step);
+  const instance = nth(fleet.awake, step.node);
+  if (instance !== undefined) perform(instance.service, kind, step);
 }
 
 /** A run of the scheduled task falls due on every member of a network. */
@@ -128,8 +130,8 @@ export function schedule(fleet: Fleet, network: string | undefined): void {
 
 /** Nothing happens for a long time: if the run forgets, for longer than members remember deletes and failures. */
 async function idle(fleet: Fleet, { key }: Step): Promise<void> {
-  const { world, settings, vessels } = fleet;
-  const isWhole = settings.isForgetting || (key % 16 === 0 && vessels.length <= 3);
+  const { world, settings, instances } = fleet;
+  const isWhole = settings.isForgetting || (key % 16 === 0 && instances.length <= 3);
   if (!world.network.hasCuts || !settings.isForgetting || key % 2 === 0) fleet.heal();
   fleet.count(isWhole ? 'silences longer than reapEntryMs' : 'silences of a minute');
   fleet.read();
@@ -141,10 +143,10 @@ function isToday({ settings }: Fleet): boolean {
 }
 
 /** Several nodes write one key in the same instant. */
-function raceOthers(fleet: Fleet, { service }: Vessel, step: Step): void {
+function raceOthers(fleet: Fleet, { service }: Instance, step: Step): void {
   const network = networkOf(service, step);
   if (network === undefined || !service.caller.workload.sharesKeys) return;
-  const members = fleet.awake.filter((vessel) => vessel.service.site(network) !== null);
+  const members = fleet.awake.filter((instance) => instance.service.site(network) !== null);
   fleet.count('races');
   for (const [i, member] of members.slice(0, 3).entries()) {
     race(member.service, network, { ...step, other: step.other >> i });
@@ -152,27 +154,27 @@ function raceOthers(fleet: Fleet, { service }: Vessel, step: Step): void {
 }
 
 /** A member joins a network again, gives up while the tables arrive, and joins once more. */
-async function bounce(fleet: Fleet, vessel: Vessel, step: Step): Promise<void> {
-  const { service } = vessel;
+async function bounce(fleet: Fleet, instance: Instance, step: Step): Promise<void> {
+  const { service } = instance;
   const network = networkOf(service, step) ?? '';
   if (!service.exit(network)) return;
   const { world } = fleet;
   // A transfer must take time, or it ends before the member can give up.
-  const hosts = fleet.has('narrow') ? [] : fleet.vessels.map(({ node }) => node.host);
+  const hosts = fleet.has('narrow') ? [] : fleet.instances.map(({ node }) => node.host);
   for (const host of hosts) world.network.setBandwidth(host, BOUNCE_BYTES_PER_SECOND);
   const site = await service.enter(network, false, step.key);
   const hasBegun = (): boolean => site?.network.table('t0').size !== 0;
   for (let ms = 0; ms < 1_000 && step.ms % 4 !== 0 && !hasBegun(); ms += 2) await world.sleep(2);
   await world.sleep((step.ms % 4 === 0 ? step.ms % 7 : 0) * fleet.settings.latencyMs);
   service.exit(network);
-  fleet.enter(vessel, network, 2 * step.other);
+  fleet.enter(instance, network, 2 * step.other);
   await world.sleep(1_000);
   for (const host of hosts) world.network.setBandwidth(host, null);
 }
 
 /** Slows a member's uplink until the next heal, and has it publish large messages. */
-function slowUplink(fleet: Fleet, vessel: Vessel, step: Step): void {
-  const { node, service } = vessel;
+function slowUplink(fleet: Fleet, instance: Instance, step: Step): void {
+  const { node, service } = instance;
   fleet.count('slow uplinks');
   fleet.slowUplink(node.host, nth(SLOW_BYTES_PER_SECOND, step.other) as number);
   const messages = service.site(networkOf(service, step))?.messages;
@@ -180,42 +182,42 @@ function slowUplink(fleet: Fleet, vessel: Vessel, step: Step): void {
 }
 
 function crash(fleet: Fleet, { kind, node, key }: Step): void {
-  const { vessels, awake } = fleet;
-  const paused = vessels.filter((vessel) => !awake.includes(vessel));
-  const vessel = nth(paused.length > 0 && key % 4 !== 0 ? paused : vessels, node);
-  if (vessel === undefined || vessels.length <= 1) return;
+  const { instances, awake } = fleet;
+  const paused = instances.filter((instance) => !awake.includes(instance));
+  const instance = nth(paused.length > 0 && key % 4 !== 0 ? paused : instances, node);
+  if (instance === undefined || instances.length <= 1) return;
   fleet.count(kind === 'crash' ? 'crashes' : 'vanished machines');
-  if (paused.includes(vessel)) fleet.count('crashes while paused');
-  fleet.former.push(fleet.crash(vessel, kind === 'vanish'));
+  if (paused.includes(instance)) fleet.count('crashes while paused');
+  fleet.former.push(fleet.crash(instance, kind === 'vanish'));
 }
 
-function split(fleet: Fleet, group: readonly Vessel[], mode: CutMode): void {
-  if (group.length === 0 || group.length === fleet.vessels.length) return;
+function split(fleet: Fleet, group: readonly Instance[], mode: CutMode): void {
+  if (group.length === 0 || group.length === fleet.instances.length) return;
   fleet.count(`splits of ${mode}`);
   fleet.cutOffFromNewHosts = [...fleet.cutOffFromNewHosts, ...group.map(({ node }) => node.host)];
   fleet.world.partition([group.map(({ node }) => node)], mode);
-  const livesOf = (some: readonly Vessel[]): string[] =>
+  const livesOf = (some: readonly Instance[]): string[] =>
     some.map(({ service }) => service.caller.life);
-  const others = livesOf(fleet.vessels.filter((vessel) => !group.includes(vessel)));
+  const others = livesOf(fleet.instances.filter((instance) => !group.includes(instance)));
   fleet.record({ kind: 'parted', side: livesOf(group), others, isTotal: mode === 'all' });
 }
 
 /** Cuts off a member: from everybody, or only from today's members, so that newcomers and operators reach both sides. */
-function isolate(fleet: Fleet, vessel: Vessel, { key }: Step): void {
-  if (key % 3 !== 0) return split(fleet, [vessel], 'all');
+function isolate(fleet: Fleet, instance: Instance, { key }: Step): void {
+  if (key % 3 !== 0) return split(fleet, [instance], 'all');
   fleet.count('firewalls around a member');
-  for (const { node } of fleet.vessels) {
-    if (node !== vessel.node) fleet.world.cut(vessel.node, node, 'both');
+  for (const { node } of fleet.instances) {
+    if (node !== instance.node) fleet.world.cut(instance.node, node, 'both');
   }
 }
 
-function hinder(fleet: Fleet, vessel: Vessel, step: Step): void {
-  const others = fleet.vessels.filter((other) => other !== vessel);
+function hinder(fleet: Fleet, instance: Instance, step: Step): void {
+  const others = fleet.instances.filter((other) => other !== instance);
   const other = nth(others, step.other)?.node;
   if (other === undefined) return;
   const { world } = fleet;
-  if (step.kind === 'clog') return world.clog(vessel.node, other, step.ms);
+  if (step.kind === 'clog') return world.clog(instance.node, other, step.ms);
   const direction = step.key % 3 === 0 ? 'both' : 'oneWay';
   fleet.count(`cuts ${direction}`);
-  world.cut(vessel.node, other, direction, nth(MODES, step.key >> 2));
+  world.cut(instance.node, other, direction, nth(MODES, step.key >> 2));
 }

@@ -65,8 +65,11 @@ export class Crew {
     const { replicas, settings, world } = this;
     const isSettled = ({ db }: SimNode): boolean => db.members().length === replicas.length;
     await world.until(() => replicas.every(isSettled), { withinMs: 120_000 });
-    const vessels = replicas.map((node) => ({ node }));
-    const status = await askStatus({ world, settings, vessels, keys: KEYS }, `status ${world.now}`);
+    const instances = replicas.map((node) => ({ node }));
+    const status = await askStatus(
+      { world, settings, instances, keys: KEYS },
+      `status ${world.now}`,
+    );
     const codes = status?.findings.map(({ code }) => code) ?? [];
     const alarmed = replicas.filter(countsFailures).map(({ name }) => name);
     const told = `status said ${status?.verdict} [${codes.join()}], and the alert fires for [${alarmed.join()}]`;
