@@ -57,7 +57,7 @@ export async function playLife(options: LifeOptions, onDay: () => void): Promise
   const maxVirtualMs = 2 * options.days * DAY_MS;
   const trace = { maxLines: 100 };
   const { value } = await simulate({ seed: options.seed, maxVirtualMs, trace }, async (world) => {
-    const life = new Life(world, options);
+    const life = new ClusterLife(world, options);
     await life.begin();
     const days: Day[] = [];
     for (let day = 1; day <= options.days; day += 1) {
@@ -69,7 +69,7 @@ export async function playLife(options: LifeOptions, onDay: () => void): Promise
   return value;
 }
 
-class Life {
+class ClusterLife {
   readonly counts = new Map<string, number>();
   readonly problems: string[] = [];
   readonly #world: World;

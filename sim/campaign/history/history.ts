@@ -2,7 +2,7 @@ import type { Event, Kind, Place, Release, Stamped } from './events.ts';
 import { placeText } from './events.ts';
 
 /** One process from its start to its end. */
-export interface Life {
+export interface ProcessLife {
   readonly id: string;
   readonly name: string;
   readonly release: Release;
@@ -15,9 +15,9 @@ export interface Life {
   readonly stays: Stay[];
 }
 
-/** The time that a life spends on a network, from a call of `joinNetwork()` until it leaves or stops. */
+/** The time that a process spends on a network, from a call of `joinNetwork()` until it leaves or stops. */
 export interface Stay {
-  readonly life: Life;
+  readonly life: ProcessLife;
   readonly network: string;
   readonly entering: Event;
   entered: Event | null;
@@ -43,7 +43,7 @@ export interface Conditions {
 export class History {
   readonly conditions: Conditions;
   readonly events: Event[] = [];
-  readonly lives = new Map<string, Life>();
+  readonly lives = new Map<string, ProcessLife>();
   readonly stays: Stay[] = [];
   readonly #byKind = new Map<Kind, Event[]>();
   readonly #writes = new Map<string, Event<'wrote'>[]>();
@@ -78,7 +78,7 @@ export class History {
   }
 
   /** @throws Error for an event of the runner */
-  lifeOf({ life }: { readonly life: string }): Life {
+  lifeOf({ life }: { readonly life: string }): ProcessLife {
     const found = this.lives.get(life);
     if (found === undefined) throw new Error(`the history has no start of '${life}'`);
     return found;
@@ -117,7 +117,7 @@ export class History {
     return n > (this.of('calm')[0]?.n ?? Infinity) && n < (this.of('stirred')[0]?.n ?? Infinity);
   }
 
-  #follow(life: Life, event: Event): void {
+  #follow(life: ProcessLife, event: Event): void {
     if (event.kind === 'wrongClock') life.wrongSince = Math.min(life.wrongSince, event.n);
     if (event.kind === 'end') life.end = event;
     if (event.kind === 'leaving' || event.kind === 'closing' || event.kind === 'end') {

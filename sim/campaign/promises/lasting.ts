@@ -1,6 +1,6 @@
 import type { Event } from '../history/events.ts';
 import { LASTING, placeText } from '../history/events.ts';
-import type { History, Life, Stay } from '../history/history.ts';
+import type { History, ProcessLife, Stay } from '../history/history.ts';
 import { during } from '../history/history.ts';
 import type { Rule } from './rule.ts';
 import { keep, when } from './rule.ts';
@@ -155,8 +155,8 @@ function savedBy(history: History, stay: Stay, end: Event<'end'>): readonly Vers
   });
 }
 
-/** Whether a life had its tables file to itself in the end. */
-function hadTheFile(history: History, life: Life, end: Event): boolean {
+/** Whether a process had its tables file to itself in the end. */
+function hadTheFile(history: History, life: ProcessLife, end: Event): boolean {
   const isPaused = history.of('paused').some((pause) => pause.life === life.id);
   return [...history.lives.values()].every((other) => {
     if (other.start.disk !== life.start.disk || other.start.n >= life.start.n) return true;

@@ -1,6 +1,6 @@
 import type { Event } from '../history/events.ts';
 import { SPILL_BYTES, TICKER } from '../history/events.ts';
-import type { History, Life, Stay } from '../history/history.ts';
+import type { History, ProcessLife, Stay } from '../history/history.ts';
 import { during, listAt, peersAt } from '../history/history.ts';
 import type { Rule } from './rule.ts';
 import { keep, KNOWN_MS, wasPaused, when } from './rule.ts';
@@ -144,10 +144,10 @@ function messageText(message: Event<'sending'>): string {
   return `'${message.id}' (${message.network}/${message.channel}, ${when(message)})`;
 }
 
-/** Returns a function that finds when a life received a message. */
+/** Returns a function that finds when a process received a message. */
 function arrivalsOf(
   history: History,
-): (message: Event<'sending'>, life: Life) => Event | undefined {
+): (message: Event<'sending'>, life: ProcessLife) => Event | undefined {
   const arrivals = new Map<string, Event[]>();
   for (const received of history.of('received')) listAt(arrivals, received.id).push(received);
   return ({ id }, life) => arrivals.get(id)?.find((received) => received.life === life.id);
@@ -180,8 +180,13 @@ function isRefused(history: History, { id }: Event<'sending'>): boolean {
   return error !== null && error !== 'ERR_SESSION_LOST' && error !== 'ERR_CHANNEL_UNSUPPORTED';
 }
 
-/** Whether a life got a report that can be about this message. A report names no channel, so its reason and time must fit. */
-function isTold(history: History, life: Life, message: Event<'sending'>, to: string): boolean {
+/** Whether a process got a report that can be about this message. A report names no channel, so its reason and time must fit. */
+function isTold(
+  history: History,
+  life: ProcessLife,
+  message: Event<'sending'>,
+  to: string,
+): boolean {
   const from = history.lifeOf(message).name;
   const fits = ({ reason }: Event<'lost'>): boolean =>
     (reason !== 'full' || message.channel === TICKER) &&
@@ -221,7 +226,7 @@ function reportDueMs(history: History, message: Event<'sending'>, to: string): n
 }
 
 /** Whether the sender listed the receiver's name at the address of an earlier process. The receiver cannot notice that. */
-function wentToPredecessor(history: History, message: Event, { name }: Life): boolean {
+function wentToPredecessor(history: History, message: Event, { name }: ProcessLife): boolean {
   const mistake = history
     .of('mistook')
     .findLast((it) => it.life === message.life && it.name === name && it.n < message.n);

@@ -15,13 +15,13 @@ import type { EntryAddress } from '../../../src/networkdb/index.ts';
  */
 
 /** One process from its start to its end; a name may have several after one another. */
-export interface Life {
+export interface ProcessLife {
   readonly name: string;
 }
 
 /** What a write did. */
 export interface Write {
-  readonly life: Life;
+  readonly life: ProcessLife;
   readonly time: number;
   readonly isDeleted: boolean;
   readonly value: string;
@@ -40,7 +40,7 @@ interface Place {
   readonly address: EntryAddress;
   readonly writes: Write[];
   /** Each process's standing write. */
-  readonly standing: Map<Life, Write>;
+  readonly standing: Map<ProcessLife, Write>;
   /** A process that wrote here has ended or left the network. */
   isTorn: boolean;
 }
@@ -60,7 +60,7 @@ export class Model {
   }
 
   /** A process has left a network on purpose. */
-  left(life: Life, network: string): void {
+  left(life: ProcessLife, network: string): void {
     for (const place of this.#places.values()) {
       if (place.address.network !== network || !hasWriter(place, life)) continue;
       place.standing.delete(life);
@@ -69,7 +69,7 @@ export class Model {
   }
 
   /** A process has stopped. */
-  ended(life: Life): void {
+  ended(life: ProcessLife): void {
     for (const place of this.#places.values()) {
       if (!hasWriter(place, life)) continue;
       place.standing.delete(life);
@@ -112,7 +112,7 @@ function isOneName(writes: readonly Write[]): boolean {
   return new Set(writes.map(({ life }) => life.name)).size <= 1;
 }
 
-function hasWriter({ writes }: Place, life: Life): boolean {
+function hasWriter({ writes }: Place, life: ProcessLife): boolean {
   return writes.some((write) => write.life === life);
 }
 

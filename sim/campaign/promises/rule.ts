@@ -1,5 +1,5 @@
 import type { Event, Release } from '../history/events.ts';
-import type { History, Life } from '../history/history.ts';
+import type { History, ProcessLife } from '../history/history.ts';
 
 /** One promise to callers, and its check. */
 export interface Rule {
@@ -13,7 +13,7 @@ export interface Rule {
 }
 
 /** Whether all these processes must keep the promises of a release. */
-export function keep(release: Release, ...lives: readonly Life[]): boolean {
+export function keep(release: Release, ...lives: readonly ProcessLife[]): boolean {
   return lives.every((life) => life.release >= release);
 }
 

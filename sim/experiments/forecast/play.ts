@@ -71,20 +71,24 @@ export async function playForecast(
   const deaths = new Deaths(cluster);
   const startedAt = cluster.clock.now();
   cluster.meter?.reset();
-  let life: Life | null = null;
+  let writeTimes: WriteTimes | null = null;
   if (writesPerSecond > 0)
-    life = live(cluster, { minutes, pauseMs: 1000 / writesPerSecond, onProgress: telling }, random);
+    writeTimes = runWrites(
+      cluster,
+      { minutes, pauseMs: 1000 / writesPerSecond, onProgress: telling },
+      random,
+    );
   else runWithProgress(cluster.clock, minutes * 60_000, telling, 'normal operation');
   const traffic = cluster.meter?.traffic();
   if (traffic === undefined) throw new Error('the cluster has no meter');
   const nodeSeconds = (nodes * (cluster.clock.now() - startedAt)) / 1000;
   // Without writes of its own the forecast makes a few, to time them, when the traffic is counted.
-  life ??= live(
+  writeTimes ??= runWrites(
     cluster,
     { minutes: 1, pauseMs: IDLE_PAUSE_MS, onProgress: ignoreProgress },
     random,
   );
-  const lacking = life.finish();
+  const lacking = writeTimes.finish();
   const found = crashSome(cluster, deaths, input, stage(onProgress, livedAt, 1));
   const hours = (cluster.clock.now() - startedAt) / 3_600_000;
   cluster.crash();
@@ -94,7 +98,7 @@ export async function playForecast(
     falseEvents,
     falseVictims: victims.size,
     hours,
-    writeMs: life.writeMs,
+    writeMs: writeTimes.writeMs,
     lacking,
     traffic,
     nodeSeconds,
@@ -143,18 +147,18 @@ interface OpenWrite {
 }
 
 /** Times of writes. */
-interface Life {
+interface WriteTimes {
   readonly writeMs: readonly number[];
   /** Waits a minute for the last ones. @returns how many are not everywhere by then */
   finish(): number;
 }
 
 /** Minutes of writes, looked at every millisecond. */
-function live(
+function runWrites(
   cluster: TableCluster,
   o: { readonly minutes: number; readonly pauseMs: number; readonly onProgress: OnProgress },
   random: SeededRandom,
-): Life {
+): WriteTimes {
   const { minutes, pauseMs, onProgress } = o;
   const writeMs: number[] = [];
   let open: OpenWrite[] = [];
