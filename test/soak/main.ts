@@ -124,7 +124,7 @@ for (let measuredMs = performance.now(); performance.now() < endMs;) {
 let breaches = await rest();
 if (breaches.length === 0) {
   cluster.record({ kind: 'calm' });
-  await cluster.all({ kind: 'encore' });
+  await cluster.all({ kind: 'finalRound' });
   await schedule();
   breaches = await rest();
 }

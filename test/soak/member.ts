@@ -65,7 +65,7 @@ async function obey(service: Service, order: Order): Promise<Answer> {
       service.notePeers();
       void service.site(NETWORK)?.schedule(order.run);
       break;
-    case 'encore':
+    case 'finalRound':
       useEverything(service);
       break;
     case 'rotate':

@@ -20,7 +20,7 @@ export type Order =
   | { readonly kind: 'act'; readonly act: Act; readonly draws: Draws }
   | { readonly kind: 'read'; readonly why: 'asked' | 'rest' }
   | { readonly kind: 'schedule'; readonly run: string }
-  | { readonly kind: 'encore' | 'rotate' | 'measure' | 'leave' | 'close' };
+  | { readonly kind: 'finalRound' | 'rotate' | 'measure' | 'leave' | 'close' };
 
 /** What a member answers. Sizes are in bytes, the heap's after a garbage collection. */
 export interface Answer {

@@ -86,7 +86,7 @@ export function breachesIn({ history, settings }: Fleet): readonly Breach[] {
 }
 
 /** After all that has happened, every feature must work at once and without a loss. */
-export async function encore(fleet: Fleet): Promise<void> {
+export async function finalRound(fleet: Fleet): Promise<void> {
   const { world, networks } = fleet;
   // Members that could not open links try again after a while.
   if (fleet.has('noLinks')) await world.sleep(60_000);

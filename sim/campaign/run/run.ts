@@ -10,7 +10,7 @@ import { runShop } from '../shop/run.ts';
 import { runTenants } from '../tenants/run.ts';
 import { runTurnover } from '../turnover/run.ts';
 import type { Recovery } from './calm.ts';
-import { breachesIn, encore, outwaitJoins, recover, rest } from './calm.ts';
+import { breachesIn, finalRound, outwaitJoins, recover, rest } from './calm.ts';
 import { playFaults, simulationOf } from './faults.ts';
 import type { Instance } from './fleet.ts';
 import { Fleet } from './fleet.ts';
@@ -52,7 +52,7 @@ export async function run(plan: Plan, o: RunOptions = {}): Promise<Outcome> {
       await playFaults(fleet, plan);
       Object.assign(state, await recover(fleet));
       await rest(fleet);
-      await encore(fleet);
+      await finalRound(fleet);
       await rest(fleet);
       await quiet(fleet);
       for (const step of plan.steps) if (CALM_KINDS.includes(step.kind)) await take(fleet, step);
