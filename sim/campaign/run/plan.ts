@@ -13,7 +13,7 @@ import type { Below, Step, StepKind } from './script.ts';
 import { scriptOf } from './script.ts';
 import type { Fault, Plan, Settings, Variant } from './settings.ts';
 import { FAULTS, isRecentRelease, PLAIN } from './settings.ts';
-import { woven } from './weave.ts';
+import { woven } from './added-scenes.ts';
 
 /*
  * A run as data. The plan is generated from the seed in advance, so removing steps does not change the others.
