@@ -4,14 +4,14 @@ import { CALM_KINDS } from './script.ts';
 import type { Plan, Settings } from './settings.ts';
 
 /*
- * Weaves scenes into a finished plan. They are drawn last, so a seed keeps its other steps and settings, and most seeds
+ * Inserts scenes into a finished plan. They are drawn last, so a seed keeps its other steps and settings, and most seeds
  * that tests name go on showing what they showed. Add a new feature at the end of the list.
  */
 
 /** A step of a scene. What it leaves out is drawn. */
 type Move = Partial<Step> & { readonly kind: StepKind };
 
-interface Thread {
+interface Addition {
   readonly feature: Feature;
   /** In how many of 24 runs the feature is on; null if the plan has decided that. */
   readonly share: number | null;
@@ -25,7 +25,7 @@ interface Thread {
 /** Larger runs are dear enough already. */
 const MAX_NODES = 9;
 
-const THREADS: readonly Thread[] = [
+const ADDITIONS: readonly Addition[] = [
   { feature: 'limits', share: null, most: 6, scene: () => [{ kind: 'consume' }] },
   {
     feature: 'listeners',
@@ -82,10 +82,10 @@ const THREADS: readonly Thread[] = [
 ];
 
 /** Returns the plan with some further features, and their steps. */
-export function woven({ settings, steps: given }: Plan, below: Below): Plan {
+export function withAddedScenes({ settings, steps: given }: Plan, below: Below): Plan {
   const [faults, steps] = [[...settings.faults], [...given]];
   const draw = (): number => below(1 << 16);
-  for (const { feature, share, most, fits, scene } of THREADS) {
+  for (const { feature, share, most, fits, scene } of ADDITIONS) {
     const isDrawn = share !== null && below(24) < share && settings.nodes <= MAX_NODES;
     if (isDrawn && fits?.(settings) !== false) faults.push(feature);
     for (let left = faults.includes(feature) ? 1 + below(most) : 0; left > 0; left -= 1) {

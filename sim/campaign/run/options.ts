@@ -1,7 +1,7 @@
 import type { NetworkDBOptions } from '../../../src/networkdb/index.ts';
 import type { Release } from '../history/events.ts';
 import type { Workload } from '../service/caller.ts';
-import { FEATURES, WOVEN_FEATURES } from '../service/caller.ts';
+import { FEATURES, ADDED_FEATURES } from '../service/caller.ts';
 import { KEY_FILE, TABLES_FILE } from './disk.ts';
 import type { Settings } from './settings.ts';
 
@@ -60,7 +60,7 @@ export function workloadOf(settings: Settings): Workload {
   // After a partition that outlasts `reapEntryMs`, an entry that another member deleted may return.
   const sharesKeys = isPrompt ? !hasLeavers : !isForgetting;
   return {
-    features: [...FEATURES, ...WOVEN_FEATURES].filter((feature) => faults.includes(feature)),
+    features: [...FEATURES, ...ADDED_FEATURES].filter((feature) => faults.includes(feature)),
     tables: ['t0', 't1'].slice(0, tables),
     keys,
     sharesKeys,

@@ -5,7 +5,7 @@ import { isLargeSeed, largePlanOf } from '../large/plan.ts';
 import { NOT_IN_LIVENESS, shortened, withLiveness } from '../liveness/plan.ts';
 import { oldPlanOf } from '../long-running/plan.ts';
 import { featureOf, isAct } from '../service/acts.ts';
-import { FEATURES, WOVEN_FEATURES } from '../service/caller.ts';
+import { FEATURES, ADDED_FEATURES } from '../service/caller.ts';
 import { shopPlanOf } from '../shop/plan.ts';
 import { isTenantsSeed, tenantsPlanOf } from '../tenants/plan.ts';
 import { turnoverPlanOf } from '../turnover/plan.ts';
@@ -13,7 +13,7 @@ import type { Below, Step, StepKind } from './script.ts';
 import { scriptOf } from './script.ts';
 import type { Fault, Plan, Settings, Variant } from './settings.ts';
 import { FAULTS, isRecentRelease, PLAIN } from './settings.ts';
-import { woven } from './added-scenes.ts';
+import { withAddedScenes } from './added-scenes.ts';
 
 /*
  * A run as data. The plan is generated from the seed in advance, so removing steps does not change the others.
@@ -147,7 +147,7 @@ function ordinaryPlanOf(settings: Settings, below: Below): Plan {
     const fault = faultOf({ kind });
     return fault === null || settings.faults.includes(fault);
   };
-  return woven({ settings, steps: scriptOf({ ...settings, isOn }, below) }, below);
+  return withAddedScenes({ settings, steps: scriptOf({ ...settings, isOn }, below) }, below);
 }
 
 /** The fault that a step injects or the feature that it uses, or null. */
@@ -199,8 +199,8 @@ export const NO_MTU = 65_507;
 function settingsOf(seed: number, below: Below): Omit<Settings, 'variant'> {
   const isPrompt = below(3) === 0;
   const isCrowd = seed % CROWD_EVERY === CROWD_EVERY - 1;
-  const isWoven = (fault: Fault): boolean => WOVEN_FEATURES.some((each) => each === fault);
-  const all = FAULTS.filter((fault) => !isWoven(fault) && below(24) < (SHARES[fault] ?? 12));
+  const isAdded = (fault: Fault): boolean => ADDED_FEATURES.some((each) => each === fault);
+  const all = FAULTS.filter((fault) => !isAdded(fault) && below(24) < (SHARES[fault] ?? 12));
   // An operator rotates keys by hand or with rotateKey(), and the old peer can only do the first.
   const isExcluded = (fault: Fault): boolean =>
     (all.includes('rekey') && (fault === 'rotate' || fault === 'forge')) ||

@@ -2,7 +2,7 @@ import type { Profile, WireName } from '../../../src/memberlist/index.ts';
 import type { NetworkDBOptions, TableRoute } from '../../../src/networkdb/index.ts';
 import type { Size } from '../large/thresholds.ts';
 import type { Liveness } from '../liveness/settings.ts';
-import { FEATURES, WOVEN_FEATURES } from '../service/caller.ts';
+import { FEATURES, ADDED_FEATURES } from '../service/caller.ts';
 import type { Step } from './script.ts';
 
 /* What a plan consists of. `plan.ts` draws one from a seed. */
@@ -42,7 +42,7 @@ export const FAULTS = [
   'file',
   'rekey',
   ...FEATURES,
-  ...WOVEN_FEATURES,
+  ...ADDED_FEATURES,
 ] as const;
 
 /** One kind of fault. */

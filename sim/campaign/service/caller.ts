@@ -20,10 +20,10 @@ export const FEATURES = [
   'limits',
 ] as const;
 
-/** Further parts, whose steps are woven into a finished plan. So they leave the other steps of a seed as they are. */
-export const WOVEN_FEATURES = ['listeners', 'drop', 'sessions', 'locks', 'order'] as const;
+/** Further parts, whose steps are inserted into a finished plan. So they leave the other steps of a seed as they are. */
+export const ADDED_FEATURES = ['listeners', 'drop', 'sessions', 'locks', 'order'] as const;
 
-export type Feature = (typeof FEATURES)[number] | (typeof WOVEN_FEATURES)[number];
+export type Feature = (typeof FEATURES)[number] | (typeof ADDED_FEATURES)[number];
 
 /** The release that brought each feature. */
 export const SINCE: Readonly<Record<Feature, Release>> = {

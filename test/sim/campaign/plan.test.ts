@@ -7,7 +7,7 @@ import { rangesOf, rangesText, replayLine } from '../../../sim/campaign/report.t
 import type { Fault, Plan } from '../../../sim/campaign/run/settings.ts';
 import { faultOf, NO_MTU, planOf, reduced } from '../../../sim/campaign/run/plan.ts';
 import { FAULTS } from '../../../sim/campaign/run/settings.ts';
-import { FEATURES, WOVEN_FEATURES } from '../../../sim/campaign/service/caller.ts';
+import { FEATURES, ADDED_FEATURES } from '../../../sim/campaign/service/caller.ts';
 import { shrink } from '../../../sim/campaign/shrink.ts';
 
 /* Campaign plans: every fault and setting occurs, and failing plans shrink. */
@@ -161,6 +161,6 @@ test('in a prompt run nothing is lost and nobody fails', () => {
     assert.deepEqual([settings.lossRate, settings.mtu, settings.isForgetting], [0, NO_MTU, false]);
     const faults = steps.flatMap((step) => faultOf(step) ?? []);
     const harmless = ['leave', 'exit', 'rotate', 'forge', 'deploy', 'file', 'rekey', ...FEATURES];
-    assert.ok(faults.every((fault) => [...harmless, ...WOVEN_FEATURES].includes(fault)));
+    assert.ok(faults.every((fault) => [...harmless, ...ADDED_FEATURES].includes(fault)));
   }
 });
