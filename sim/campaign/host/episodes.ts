@@ -30,7 +30,7 @@ export const EPISODES: Readonly<Record<Episode, (machine: Machine, step: Step) =
 
     async knock(machine, { node }) {
       const name = pick(machine, node)?.name;
-      if (name !== undefined) await machine.knock(name);
+      if (name !== undefined) await machine.startWithWrongKey(name);
     },
 
     /** In production, such a program gets the full wait. */

@@ -31,7 +31,7 @@ export class Machine {
   workers: Worker[] = [];
   readonly #clusters = new Map<string, { readonly key: string; readonly label: string }>();
   /** The services that a process with a wrong key has tried to join. They rightly warn. */
-  readonly #knockedAt = new Set<string>();
+  readonly #triedWrongKey = new Set<string>();
   /** By port, the services that have had it. Their members send to it for a while after its process has ended. */
   readonly #tenants = new Map<number, Set<string>>();
 
@@ -78,10 +78,10 @@ export class Machine {
   }
 
   /** Starts a process with the key that its service does not have. Another service may have it. */
-  async knock(name: string): Promise<void> {
+  async startWithWrongKey(name: string): Promise<void> {
     const key = this.#clusters.get(name)?.key === 'a' ? 'b' : 'a';
     const giveUp = new AbortController();
-    this.#knockedAt.add(name);
+    this.#triedWrongKey.add(name);
     const worker = this.#launch(name, key, giveUp.signal);
     await this.world.sleep(60_000);
     if (worker.joined !== null)
@@ -110,7 +110,7 @@ export class Machine {
       const isSuccessor = (this.#tenants.get(db.localMember.port)?.size ?? 0) > 1;
       return (isSuccessor ? /streams from .* are refused/ : /from .* are refused/).test(log);
     };
-    const alarmed = workers.find((it) => !this.#knockedAt.has(it.name) && isAlarmed(it));
+    const alarmed = workers.find((it) => !this.#triedWrongKey.has(it.name) && isAlarmed(it));
     if (alarmed !== undefined)
       throw new BrokenPromise('quiet', `${alarmed.process.name} warns: ${alarmed.log}`);
   }

@@ -25,9 +25,9 @@ export const KEY_RULES: readonly Rule[] = [
     name: 'admitted',
     promise: 'a process with a valid key joins, whatever its other keys and its date',
     *check(history) {
-      for (const [knock, given, { valid }] of knocksOf(history)) {
-        if (knock.isAdmitted || !given.some((key) => valid.includes(key))) continue;
-        yield `${knock.life} could not join ${knock.how} ${when(knock)}`;
+      for (const [attempt, given, { valid }] of joinAttemptsOf(history)) {
+        if (attempt.isAdmitted || !given.some((key) => valid.includes(key))) continue;
+        yield `${attempt.life} could not join ${attempt.how} ${when(attempt)}`;
       }
     },
   },
@@ -35,14 +35,14 @@ export const KEY_RULES: readonly Rule[] = [
     name: 'revoked',
     promise: 'a revoked key admits nobody, whoever the cluster has met since',
     *check(history) {
-      for (const [knock, given, change] of knocksOf(history)) {
+      for (const [attempt, given, change] of joinAttemptsOf(history)) {
         // A cluster without key files remembers only while one of its processes runs.
         const isRemembered = [...history.lives.values()].some(
-          ({ start, stop }) => start.n < change.n && (stop?.n ?? Infinity) > knock.n,
+          ({ start, stop }) => start.n < change.n && (stop?.n ?? Infinity) > attempt.n,
         );
-        if (!knock.isAdmitted || !isRemembered) continue;
+        if (!attempt.isAdmitted || !isRemembered) continue;
         if (given.every((key) => change.revoked.includes(key))) {
-          yield `${knock.life} joined ${knock.how} ${when(knock)}`;
+          yield `${attempt.life} joined ${attempt.how} ${when(attempt)}`;
         }
       }
     },
@@ -98,13 +98,13 @@ function givenTo(history: History, { life, n }: Event): readonly string[] {
 }
 
 /** Each attempt to join, with the keys of the process and those of the cluster. */
-function* knocksOf(
+function* joinAttemptsOf(
   history: History,
 ): Generator<[Event<'knocked'>, readonly string[], Event<'keysChanged'>]> {
   if (!isCurrent(history)) return;
-  for (const knock of history.of('knocked')) {
-    const change = history.of('keysChanged').findLast(({ n }) => n < knock.n);
-    if (change !== undefined) yield [knock, givenTo(history, knock), change];
+  for (const attempt of history.of('knocked')) {
+    const change = history.of('keysChanged').findLast(({ n }) => n < attempt.n);
+    if (change !== undefined) yield [attempt, givenTo(history, attempt), change];
   }
 }
 

@@ -5,10 +5,10 @@ import type { Fleet, Start, Instance } from './fleet.ts';
 import { connect } from './process-steps.ts';
 import type { Step } from './script.ts';
 
-/* What operators do with the cluster's keys, and who knocks at the door afterwards. */
+/* What operators do with the cluster's keys, and who tries to join afterwards. Plans and histories call such an attempt a knock. */
 
 /** A process that has a valid key is a member after this time. */
-const KNOCK_MS = 10_000;
+const JOIN_ATTEMPT_MS = 10_000;
 /** Members have read their key files and switched after this time. */
 const FOLLOW_MS = 20_000;
 /** A revocation times out after a minute while a silent member is listed. Five outlast the longest suspicion. */
@@ -92,7 +92,7 @@ export async function repeatRevocation(fleet: Fleet): Promise<void> {
 }
 
 /** A process tries to join with a valid or a revoked key, a wrong date, or an outdated key file. */
-export async function knock(fleet: Fleet, { key, other }: Step): Promise<void> {
+export async function attemptJoin(fleet: Fleet, { key, other }: Step): Promise<void> {
   const old = nth(fleet.revoked, other);
   if (!isCurrent(fleet)) return;
   const dateOffsetMs = nth(SKEWS_MS, other >> 4) as number;
@@ -118,8 +118,8 @@ export async function stray(fleet: Fleet): Promise<void> {
   const instance = await fleet.start({ keys: [...fleet.keys, ...fleet.revoked.slice(-1)] });
   for (let i = 0; i < 5; i += 1) await outcomeOf(instance.node.db.rotateKey());
   fleet.count('strays that rotated');
-  await knockAt(fleet, instance, 'after rotating alone');
-  await fleet.world.sleep(KNOCK_MS);
+  await joinAndRecord(fleet, instance, 'after rotating alone');
+  await fleet.world.sleep(JOIN_ATTEMPT_MS);
   fleet.record({ kind: 'keyExpected', key: primary, why: 'larger side' });
   fleet.read();
   await fleet.stop(instance, true);
@@ -183,14 +183,14 @@ export function replaceKeys(fleet: Fleet, key: Uint8Array): void {
 
 async function visit(fleet: Fleet, start: Start, how: string): Promise<void> {
   const instance = await fleet.start(start);
-  await knockAt(fleet, instance, how);
+  await joinAndRecord(fleet, instance, how);
   instance.service.read();
   await fleet.stop(instance, true);
 }
 
-async function knockAt(fleet: Fleet, instance: Instance, how: string): Promise<void> {
+async function joinAndRecord(fleet: Fleet, instance: Instance, how: string): Promise<void> {
   const seeds = fleet.instances.slice(0, 1).map(({ node }) => node.host);
-  const error = await outcomeOf(instance.node.db.join(seeds, { timeoutMs: KNOCK_MS }));
+  const error = await outcomeOf(instance.node.db.join(seeds, { timeoutMs: JOIN_ATTEMPT_MS }));
   fleet.count(error === null ? 'knocks admitted' : 'knocks refused');
   fleet.record({ kind: 'knocked', isAdmitted: error === null, how }, instance);
 }

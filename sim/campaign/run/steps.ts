@@ -5,7 +5,7 @@ import { nth } from '../service/caller.ts';
 import type { Fleet, Instance } from './fleet.ts';
 import { forge } from './forger.ts';
 import { changeKey } from './key-change.ts';
-import { knock, leak, rekey, revoke, rotateByHand, stray } from './key-steps.ts';
+import { attemptJoin, leak, rekey, revoke, rotateByHand, stray } from './key-steps.ts';
 import { operate, survey } from './operator-steps.ts';
 import { blackout, deploy, startAlone, startOne, startTwin, wrongDate } from './process-steps.ts';
 import type { Step, StepKind } from './script.ts';
@@ -101,7 +101,7 @@ const HANDLERS: Readonly<Record<Exclude<StepKind, Act>, Handler>> = {
   rotate: rotateByHand,
   rekey: byOne(rekey),
   revoke: byOne(revoke),
-  knock,
+  knock: attemptJoin,
   stray,
   leak,
   changeKey,

@@ -155,7 +155,7 @@ class Story {
     this.tell(life, { kind: 'worked', id: life, lock: 'job', step, revision });
   }
 
-  knock(key: string, isAdmitted: boolean): void {
+  attemptJoin(key: string, isAdmitted: boolean): void {
     this.tell('', { kind: 'keysChanged', valid: ['new'], revoked: ['old'] });
     this.start('d');
     this.tell('d', { kind: 'given', keys: [key] });
@@ -560,8 +560,8 @@ const STORIES: Readonly<Record<string, (s: Story, isKept: boolean) => void>> = {
     s.tell(isKept ? 'b' : 'a', { kind: 'given', keys: ['new'] });
     s.tell('b', { kind: 'keyring', keys: ['old', 'new'] });
   },
-  'admitted: a valid key is refused': (s, isKept) => s.knock('new', isKept),
-  'revoked: a revoked key admits': (s, isKept) => s.knock('old', !isKept),
+  'admitted: a valid key is refused': (s, isKept) => s.attemptJoin('new', isKept),
+  'revoked: a revoked key admits': (s, isKept) => s.attemptJoin('old', !isKept),
   'primary: a member ignores its key file': (s, isKept) => {
     s.tell('', { kind: 'keyExpected', key: 'new', why: 'file' });
     s.tell('a', { kind: 'keyring', keys: [isKept ? 'new' : 'old'] });
