@@ -280,7 +280,10 @@ async function replace(
   await keepNames(dirname(path)).catch(ignore);
 }
 
-/** Syncs a directory's entries to disk. Not every system supports this. */
+/**
+ * Syncs a directory's entries to disk. Not every system supports this, nor does Node's permission model. A power cut
+ * just after a rename can then bring back the earlier file.
+ */
 async function keepNames(path: string): Promise<void> {
   const folder = await open(path);
   try {
@@ -332,6 +335,7 @@ const INHERITED = /^\/dev\/(?:stdin$|fd\/)|^\/proc\/\w+\/fd\//;
 const WRITER_WAIT_MS = 5_000;
 const PIPE_POLL_MS = 20;
 const PRIVATE = 0o600;
+/** This includes the group, to which Kubernetes' `fsGroup` gives access at each mount. */
 const ANY_BY_OTHERS = 0o077;
 const WRITE_BY_ALL = 0o002;
 const READ_BY_ALL = 0o004;

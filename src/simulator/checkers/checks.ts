@@ -21,6 +21,8 @@ import { configOf, endpointText, sizesOf, watchNode } from './watch-node.ts';
  *
  * Members started by a scenario's own processes are guests. Their internal state is not visible, so
  * neither they nor other nodes' records of them are checked.
+ *
+ * The checkers implement each rule independently of the node's code, so that a bug cannot hide in both.
  */
 
 /** One watched node. */

@@ -25,7 +25,7 @@ import { handshakeTimeoutMs, Retransmitter } from './retransmission.ts';
  * segments have arrived. Any other close resets the peer one latency later and loses the data in flight.
  */
 
-/** `write` returns false once this many bytes are buffered. */
+/** `write` returns false once this many bytes are buffered. So a link carries about this much per latency, less than real TCP. */
 const HIGH_WATER_BYTES = 64 * 1024;
 /** A read of a socket gives at most this much. */
 const MAX_SEGMENT_BYTES = 64 * 1024;

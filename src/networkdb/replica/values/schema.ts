@@ -62,7 +62,10 @@ interface YupParts {
   readonly innerType?: object;
 }
 
-/** `validateSync()` would start such a test and drop its promise, whose rejection ends the process. */
+/**
+ * `validateSync()` would start such a test and drop its promise, whose rejection ends the process. This finds the tests
+ * of objects and arrays. It cannot see one in `lazy()`, `when()` or a tuple, or a plain function that returns a promise.
+ */
 function hasAsyncTest(schema: unknown): boolean {
   const { tests = [], fields = {}, innerType } = Object(schema) as YupParts;
   return (

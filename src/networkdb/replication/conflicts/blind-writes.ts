@@ -10,6 +10,8 @@ import { networkOf } from '../../store/spaces.ts';
  *
  * The writer may never receive the value that it replaced. So the write says how much its writer had seen,
  * and any member that holds both versions warns. Expiring tables are exempt: replacing is their normal use.
+ *
+ * Nobody warns if the key had been deleted, or if the writer had met another new member before it wrote.
  */
 
 /** Warns if a blind write beats a different value that its writer had not seen. */

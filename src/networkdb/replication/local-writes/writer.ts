@@ -330,6 +330,7 @@ export class Writer {
     const name = isSecret ? `(hidden) in the table ${table}` : JSON.stringify(key);
     const details = { network, table, key, ...fields };
     const error = new StateError(code, `${subject} ${name} ${problem}`, details);
+    // Loggers skip a property that is not enumerable.
     return isSecret ? Object.defineProperty(error, 'fields', { enumerable: false }) : error;
   }
 }

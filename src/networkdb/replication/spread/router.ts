@@ -62,6 +62,10 @@ import { WriteNumbers } from '../flush/write-numbers.ts';
  * streams in its place, and small writes stay in packets along the circle for its sake. A backlog is relayed along the
  * circle if some member has no links, as is whatever their members ask us to relay. And every received write is
  * gossiped on if some member cannot compare tables.
+ *
+ * A write that takes only links, for the sake of a flush, is late where a packet would not be. A lost segment costs a
+ * retransmission, and a connection that a firewall drops silently costs the wait until the member counts as silent.
+ * So packets are added on a lossy path, and if the link is broken or has a backlog.
  */
 
 type Context = Uses<

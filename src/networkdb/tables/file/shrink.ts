@@ -13,6 +13,8 @@ import { SPARE_MARK } from './tables-file-text.ts';
  *
  * A move never touches its own source, so every line that stays is whole somewhere at every moment. Readers of the
  * file must accept a line twice. Each move ends with `##`, which turns the rest of the line that it cut into a comment.
+ *
+ * A file system that copies on write, such as ZFS or Btrfs, needs free space even for these moves.
  */
 
 /** A line with its line feed, as offsets in the file. */
