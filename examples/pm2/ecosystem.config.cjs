@@ -9,7 +9,7 @@ module.exports = {
       wait_ready: true,
       // After this time pm2 stops the old worker anyway. A first member may wait 40 s for its seeds.
       listen_timeout: 120_000,
-      // The longest stop: 10 s for running requests, and 47 s for the node.
+      // The longest stop: 10 s for running requests, and 50 s for the node.
       kill_timeout: 60_000,
     },
   ],

@@ -22,6 +22,8 @@ import { NEEDS_UNIX } from '../support/systems.ts';
 const CLI = fileURLToPath(new URL('../../src/tools/cli/networkdb.js', import.meta.url));
 const LIBRARY = new URL('../../src/index.js', import.meta.url).href;
 const LIMIT_MS = 120_000;
+/** The time that the manual tells users to allow for a stop. */
+const STOP_MS = 60_000;
 
 /** A shell in an empty folder. Its variables last from one call to the next, and its `npx` runs the compiled command. */
 class Terminal {
@@ -181,7 +183,19 @@ slow('the commands of the page on backups save and restore a table', NEEDS_UNIX,
   assert.deepEqual(page.unread, []);
 });
 
-slow('the workers of the page on one host form a cluster, and stop', NEEDS_UNIX, async (t) => {
+interface Workers {
+  readonly primary: Child;
+  readonly terminal: Terminal;
+  /** The range of ports, as a seed names it. */
+  readonly ports: string;
+}
+
+/**
+ * Starts the `node:cluster` program of the page on one host, with ports that no other test uses.
+ *
+ * @param inPrimary - code that the primary runs after it has forked the workers
+ */
+async function startWorkers(t: TestContext, inPrimary = ''): Promise<Workers> {
   const [page, terminal] = [new Page('docs/run/one-host.md'), new Terminal()];
   await terminal.run(page.next('sh'));
   // `npm run test:apps` runs this file.
@@ -193,13 +207,42 @@ slow('the workers of the page on one host form a cluster, and stop', NEEDS_UNIX,
     .next('js')
     .replace("'networkdb'", JSON.stringify(LIBRARY))
     .replace("joinCluster('shop')", `joinCluster('shop', ${local})`);
-  writeFileSync(join(terminal.folder, 'main.mjs'), program);
+  assert.deepEqual(page.unread, []);
+  writeFileSync(
+    join(terminal.folder, 'main.mjs'),
+    `${program}if (cluster.isPrimary) { ${inPrimary} }`,
+  );
   const start = `. ./variables && exec '${process.execPath}' main.mjs`;
   const primary = new Child(['sh', '-c', start], { cwd: terminal.folder });
-  t.after(() => primary.stop('SIGKILL'));
+  // Only the primary can end a worker that it has disconnected, and it does so on SIGTERM.
+  t.after(() => primary.stop('SIGTERM'));
+  return { primary, terminal, ports: `${from}-${from + 7}` };
+}
+
+slow('the workers of the page on one host form a cluster, and stop', NEEDS_UNIX, async (t) => {
+  const { primary, terminal, ports } = await startWorkers(t);
   await primary.prints(/( is ready[^]*){3}/, LIMIT_MS);
-  const status = `npx networkdb status --seed 127.0.0.1:${from}-${from + 7} || true`;
+  const status = `npx networkdb status --seed 127.0.0.1:${ports} || true`;
   await terminal.until(status, /^shop: (OK|DEGRADED), 3 members/);
   assert.deepEqual(await primary.stop('SIGTERM', LIMIT_MS), { code: 0, signal: null });
-  assert.deepEqual(page.unread, []);
 });
+
+slow(
+  'a worker of the page on one host ends after disconnect(), whether it was joining or ready',
+  NEEDS_UNIX,
+  async (t) => {
+    const { primary } = await startWorkers(
+      t,
+      `const [early, late] = Object.values(cluster.workers);
+      early.on('online', () => early.disconnect());
+      early.on('exit', (code) => console.log('the joining worker ended with', code));
+      process.on('SIGUSR2', () => late.disconnect());
+      late.on('exit', (code) => console.log('the ready worker ended with', code));`,
+    );
+    await primary.prints(/( is ready[^]*){2}/, LIMIT_MS);
+    await primary.prints(/^the joining worker ended with 0$/m, STOP_MS);
+    primary.kill('SIGUSR2');
+    await primary.prints(/^the ready worker ended with 0$/m, STOP_MS);
+    assert.equal(primary.output.match(/ is ready$/gm)?.length, 2);
+  },
+);
