@@ -10,14 +10,46 @@ import { readFiles } from '../support/repo/source-files.ts';
 const EXAMPLE = 'examples/service';
 /** A link into the example, a colon, and a block. */
 const SHOWN = /\]\(\.\.\/\.\.\/(examples\/service\/[^)]+)\):\n\n```\w+\n([^]*?)^```$/gm;
+/** The comment that stands for the lines that an excerpt leaves out. */
+const GAP = /^ *(?:\/\/|#) …\n/m;
 
-test('the manual shows every file of the example service, exactly as it is', () => {
-  const shown = readFiles(['docs'], ['.md']).flatMap(({ text }) => [...text.matchAll(SHOWN)]);
-  for (const [, path = '', block] of shown) assert.equal(block, readFileSync(path, 'utf8'), path);
+const manual = readFiles(['docs'], ['.md'])
+  .map(({ text }) => text)
+  .join('\n');
+
+function unindented(code: string): string {
+  return code.replace(/^ +/gm, '');
+}
+
+test('the manual links to every file of the example service', () => {
   const manifests = readdirSync(`${EXAMPLE}/kubernetes`).map((name) => `kubernetes/${name}`);
   const files = ['main.mjs', 'Dockerfile', 'compose.yaml', 'deploy.mjs', ...manifests];
   assert.deepEqual(
-    [...new Set(shown.map(([, path]) => path))].sort(),
-    files.map((name) => posix.join(EXAMPLE, name)).sort(),
+    files.filter((name) => !manual.includes(`](../../${posix.join(EXAMPLE, name)})`)),
+    [],
   );
+});
+
+test('the lines that the manual shows of the example service are in its files', () => {
+  const shown = [...manual.matchAll(SHOWN)];
+  assert.ok(shown.length > 0);
+  for (const [, path = '', block = ''] of shown) {
+    const file = unindented(readFileSync(path, 'utf8'));
+    for (const part of block.split(GAP))
+      assert.ok(file.includes(unindented(part)), `${path} lacks:\n${part}`);
+  }
+});
+
+test('the pods get the grace period that the manual names, which covers their longest stop', () => {
+  const secondsIn = (text: string, pattern: RegExp): number => Number(pattern.exec(text)?.[1]);
+  const nodeSeconds = secondsIn(manual, /`db\.stop\(\)` takes about (\d+) s/);
+  const service = readFileSync(`${EXAMPLE}/main.mjs`, 'utf8');
+  const requestSeconds = secondsIn(service, /closeAllConnections\(\), (\d+)_000\)/);
+  for (const name of ['deployment', 'statefulset']) {
+    const manifest = readFileSync(`${EXAMPLE}/kubernetes/${name}.yaml`, 'utf8');
+    const grace = secondsIn(manifest, /terminationGracePeriodSeconds: (\d+)/);
+    const longest = secondsIn(manifest, /sleep: { seconds: (\d+)/) + requestSeconds + nodeSeconds;
+    assert.ok(grace >= longest, `${name}: ${grace} s for a stop of ${longest} s`);
+    assert.ok(manual.includes(`\`terminationGracePeriodSeconds: ${grace}\``), name);
+  }
 });
