@@ -6,7 +6,7 @@ import type { KeyNode } from '../../support/key-cluster.ts';
 import { assertRing, KEY_FILE, KeyCluster, listOf } from '../../support/key-cluster.ts';
 import { NEW, OLD } from '../../support/key-events.ts';
 
-/* "A restart while step 2 waits" in docs/reference/keys.md: the restarted member has finished the change alone. */
+/* A member restarts while step 2 waits for another, and has then finished the change alone. See docs/run/key-file.md. */
 
 const READ_MS = 3000;
 const STEP_2 = listOf(NEW, OLD);
