@@ -4,7 +4,7 @@ import type { Rpc } from './grpc/api.ts';
 import { Lease } from './lease.ts';
 
 /*
- * Agent records in etcd: versioned JSON under `agents/`. Records of agents that are down expire
+ * Agent records in etcd: versioned JSON under `agents/ID`. Records of agents that are down expire
  * after a day, so the list does not grow forever.
  *
  * `lost/GATEWAY` says that the other gateways have lost one. It makes the older `up` records of that

@@ -15,7 +15,7 @@ interface Candidacy {
   readonly wait?: LockWait | undefined;
 }
 
-/** Campaigns until aborted, and yields each term that it wins. */
+/** Campaigns until aborted, and yields each term that it wins. `leader/OFFICE` holds the leader's name, under a lease. */
 export async function* lead(
   parts: StoreParts & { readonly today: () => number },
   { office, as, ttlMs, wait }: Candidacy,

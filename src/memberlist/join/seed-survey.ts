@@ -371,7 +371,7 @@ export class SeedSurvey {
     if (unheard !== undefined)
       return { kind: 'silent', text: `the seed ${formatAddress(unheard)} has not answered` };
     // A worker that answers searches the other ports of its host itself. From here, a firewall or a sidecar would make
-    // the empty ones look silent.
+    // the empty ones look silent. The price is that a frozen worker beside it is overlooked.
     if (hasAnswered) return null;
     if (outcomes.includes('astray')) {
       const text = `the seed ${host} answers, but advertises an address at which this member does not reach it (NETWORKDB_ADVERTISE sets that address)`;

@@ -17,6 +17,9 @@ import { QueueDelay } from './queue-delay.ts';
  * last busy if that is less. A short probe timeout lowers the floor and the burst allowance in proportion, because members then
  * lose patience sooner.
  *
+ * Acknowledgements are read only once in each turn of the event loop. So on a busy host, a burst that exceeds the floor
+ * starts a turn or two late, even on a fast uplink.
+ *
  * Nothing can be measured in the first round trip of a burst, and on a long path that wait is costly. So links get
  * a burst allowance, which grows with the round trip and stands in for the window while it is larger. The uplink may turn out
  * to be slow. Therefore links take turns to use the burst allowance in small pieces, so that every receiver keeps getting some,

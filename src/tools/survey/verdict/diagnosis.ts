@@ -126,6 +126,7 @@ export function diagnose(
   };
 }
 
+/** The problems in the last answers of members that are now out of reach. Only a tool that watched before has such answers. */
 function lastKnownOf(survey: Survey): Diagnosis['lastKnown'] {
   const found = survey.members.flatMap(({ indirect, ...member }) => {
     if (indirect?.through !== null) return [];
