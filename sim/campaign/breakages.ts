@@ -285,7 +285,7 @@ export const BREAKAGES: readonly Breakage[] = [
   },
   {
     name: 'a ready member of another service ends the wait for a replica',
-    file: 'memberlist/join/doubts.js',
+    file: 'memberlist/join/bootstrap-blockers.js',
     find: 'neighbours.hasName(joining.network)',
     replace: 'false',
     noticedBy: 14,
@@ -299,7 +299,7 @@ export const BREAKAGES: readonly Breakage[] = [
   },
   {
     name: 'keys of operators may be sent',
-    file: 'memberlist/key-state/member-keys.js',
+    file: 'memberlist/key-state/state.js',
     find: 'function isSendable(keys, key) {',
     replace: 'function isSendable(keys, key) { return true;',
     noticedBy: 182,

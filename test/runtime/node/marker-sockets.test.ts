@@ -42,8 +42,8 @@ async function frozenHolder(t: TestContext, folder: string | null, name: string)
   const paths = folder === null ? 'badgePathsOf(process.platform)' : `socketFiles('${folder}')`;
   const program = `
     import { writeSync } from 'node:fs';
-    import { badgePathsOf, socketFiles } from ${urlOf('badge-paths.js')};
-    import { NodeBadges } from ${urlOf('badges.js')};
+    import { badgePathsOf, socketFiles } from ${urlOf('marker-socket-paths.js')};
+    import { NodeBadges } from ${urlOf('marker-sockets.js')};
     new NodeBadges(${paths}, (run) => run()).hold('${name}', () => process.exit(1));
     writeSync(1, 'held');
     Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 120_000);`;
