@@ -1,7 +1,7 @@
 import { equalBytes } from '../codec/index.ts';
 import type { Address, GossipError, StateError, WaitOptions } from '../runtime/index.ts';
 import type { MemberComponents } from './components.ts';
-import type { Bearings } from './delegates/readiness-evidence.ts';
+import type { ReadinessEvidence } from './delegates/readiness-evidence.ts';
 import type { LocalUpdate } from './gossip/until-gossiped.ts';
 import { untilGossiped } from './gossip/until-gossiped.ts';
 import { awaitedNeighbour, seedDoubts } from './join/bootstrap-blockers.ts';
@@ -24,7 +24,7 @@ export class MemberInternals {
   /** Asks members about themselves. */
   readonly queries: MemberQueries;
   /** The evidence of this node's place in the cluster. */
-  readonly bearings: Bearings;
+  readonly readinessEvidence: ReadinessEvidence;
   readonly #parts: MemberComponents;
   readonly #life: LifeCycle;
 
@@ -34,7 +34,7 @@ export class MemberInternals {
     this.sender = parts.sender;
     this.longLived = parts.longLived;
     this.queries = QueryClient.of(parts);
-    this.bearings = {
+    this.readinessEvidence = {
       seedDoubts: (joining) => seedDoubts(parts, joining),
       addServiceName: (name) => parts.neighbours.addName(name),
       enterNetwork: (network) => parts.networkBadges.enter(network),

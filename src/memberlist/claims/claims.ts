@@ -187,7 +187,7 @@ export class ClaimHandler {
     ports.logger.info({ node: claim.node, from: claim.from }, 'member is suspect');
     this.#broadcasts.spread(claim);
     this.#context.rollCall.suspected(record);
-    delegates.bearings?.onSuspect();
+    delegates.readiness?.onSuspect();
     if (!early.wasReported(record)) events.suspected(record);
     this.#addRefusal(record, claim);
   }
@@ -484,7 +484,7 @@ export class ClaimHandler {
     const { timeoutMs } = config.probe;
     const cancels = [pinger.check({ name, address }, { timeoutMs }, end)];
     // One lost packet must not give a live process's name away.
-    if (this.#context.delegates.bearings === undefined) return;
+    if (this.#context.delegates.readiness === undefined) return;
     const byStream = pinger.streamPing({ name, address }, timeoutMs, (outcome) => {
       if (outcome === 'answered') end(true);
     });

@@ -40,7 +40,7 @@ export class Absences {
   /** Another member was declared dead. */
   failed({ name, incarnation, startId, metadata }: MemberRecord): void {
     const { config, delegates } = this.#context;
-    if (delegates.bearings?.hearsOfFailure(metadata) !== true) return;
+    if (delegates.readiness?.hearsOfFailure(metadata) !== true) return;
     this.#failed.set(name, { incarnation, startId });
     const [oldest = name] = this.#failed.keys();
     if (this.#failed.size > config.limits.maxMembers) this.#failed.delete(oldest);
@@ -81,7 +81,7 @@ export class Absences {
   /** A verdict about this node has arrived in a packet, and has been refuted. */
   heardVerdict({ from, incarnation }: DeadMessage, sender: Address): void {
     const { delegates, local, table } = this.#context;
-    if (delegates.bearings === undefined || from === local.name) return;
+    if (delegates.readiness === undefined || from === local.name) return;
     const accuser = table.get(from);
     const isBelieved = !this.#hasMetMember || accuser?.state === 'alive';
     if (isBelieved) this.#declaredDead(incarnation, [from]);
@@ -113,6 +113,6 @@ export class Absences {
     const { delegates, local } = this.#context;
     if (incarnation < this.#knownBelow) return;
     this.#knownBelow = local.incarnation;
-    if (this.#hasMetMember) delegates.bearings?.onRejoin(witnesses);
+    if (this.#hasMetMember) delegates.readiness?.onRejoin(witnesses);
   }
 }

@@ -1,6 +1,6 @@
 import type { Address } from '../../runtime/index.ts';
 import type { LocalService } from './local-service.ts';
-import type { BearingsDelegate } from './readiness-evidence.ts';
+import type { ReadinessDelegate } from './readiness-evidence.ts';
 import type { AnswersAbove } from './query.ts';
 import type { LongLivedAcceptor } from './long-lived.ts';
 import type { Member } from '../members/member.ts';
@@ -114,7 +114,7 @@ export interface MemberlistDelegates {
   /** Accepts long-lived streams. @internal */
   readonly longLived?: LongLivedAcceptor;
   /** Hears the evidence of this node's place in the cluster. @internal */
-  readonly bearings?: BearingsDelegate;
+  readonly readiness?: ReadinessDelegate;
   /** Given if `joinCluster()` starts the node. @internal */
   readonly service?: LocalService | undefined;
   /** Answers operator queries. @internal */

@@ -54,7 +54,7 @@ export interface Joining {
 export type SuspicionReason = 'silent' | 'unreachable' | 'refused' | 'closed';
 
 /** What the layer above can ask. */
-export interface Bearings {
+export interface ReadinessEvidence {
   /** Empty if the seeds are current and all have replied. Failures come before their consequences. */
   seedDoubts(joining?: Joining): readonly SeedDoubt[];
   /** Shows the other processes on this host that this one has called `joinCluster()` with a name. */
@@ -104,7 +104,7 @@ export interface Bearings {
 }
 
 /** What the layer above is told. */
-export interface BearingsDelegate {
+export interface ReadinessDelegate {
   /** `seedDoubts()` may have changed. */
   onSeeds(): void;
   /** `nameHolder()` has changed. */

@@ -25,7 +25,7 @@ type Context = Uses<'table'> & {
 
 const OWN_PORTS = 'its own ports, such as NETWORKDB_PORTS=17946-17977';
 
-/** See `Bearings.seedDoubts`. */
+/** See `ReadinessEvidence.seedDoubts`. */
 export function seedDoubts(context: Context, joining?: Joining): SeedDoubt[] {
   const doubts = doubtsAboutCluster(context, joining);
   const failedAt = joining?.failedAt ?? [];
@@ -58,7 +58,7 @@ function doubtsAboutCluster(context: Context, joining?: Joining): SeedDoubt[] {
   ];
 }
 
-/** See `Bearings.awaitedNeighbour`. */
+/** See `ReadinessEvidence.awaitedNeighbour`. */
 export function awaitedNeighbour(context: Context, network: string): string | null {
   const { neighbours, networkBadges, seeds } = context;
   if (!neighbours.isChoosy) return null;

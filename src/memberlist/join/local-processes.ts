@@ -137,7 +137,7 @@ export class Neighbours {
         const hasBadge = ofPort[0] === true;
         this.#identities.set(port, isKnown ? { hasBadge, names: shared } : null);
         this.#context.networkBadges.forget({ host, port });
-        this.#context.delegates.bearings?.onSeeds();
+        this.#context.delegates.readiness?.onSeeds();
         done(isKnown && hasBadge && shared.length === 0);
       });
     });

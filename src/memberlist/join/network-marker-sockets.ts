@@ -67,7 +67,7 @@ export class NetworkBadges {
       (isHeld) => {
         if (found.has(network)) found.set(network, isHeld);
         this.#openReads -= 1;
-        this.#context.delegates.bearings?.onSeeds();
+        this.#context.delegates.readiness?.onSeeds();
         if (this.#openReads === 0) for (const done of this.#waiting.splice(0)) done();
       },
     );
@@ -84,7 +84,7 @@ export class NetworkBadges {
     this.#found.delete(port);
   }
 
-  /** See `Bearings.afterBadges`. */
+  /** See `ReadinessEvidence.afterBadges`. */
   afterReads(done: () => void): boolean {
     if (this.#openReads > 0) this.#waiting.push(done);
     return this.#openReads > 0;

@@ -145,7 +145,7 @@ export class Rejoin {
     return { savedPeers: isAlone ? this.#saved : [], localPorts: emptyLocalPorts(this.#context) };
   }
 
-  /** See `Bearings.askSeedsAgain`. */
+  /** See `ReadinessEvidence.askSeedsAgain`. */
   askAgain(): void {
     const { neighbours, seeds } = this.#context;
     if (this.#retries.size >= MAX_RETRIES_AT_ONCE) return;

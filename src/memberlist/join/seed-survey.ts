@@ -256,7 +256,7 @@ export class SeedSurvey {
     return this.#outcomes.get(formatAddress(address)) === 'outdated';
   }
 
-  /** See `Bearings.isOnlySeed`. */
+  /** See `ReadinessEvidence.isOnlySeed`. */
   listsOnlyUs(): boolean {
     const { host: own } = this.#context.local.address;
     const isOurs = (target: JoinTarget): boolean => {
@@ -433,7 +433,7 @@ export class SeedSurvey {
   }
 
   #changed(): void {
-    this.#context.delegates.bearings?.onSeeds();
+    this.#context.delegates.readiness?.onSeeds();
   }
 }
 

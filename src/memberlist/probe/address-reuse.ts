@@ -64,7 +64,7 @@ export class AddressHolders {
    */
   announced(record: MemberRecord, isOwnJoiner: boolean): void {
     const former = this.#holderOf(record.address);
-    const isSeed = isOwnJoiner && this.#context.delegates.bearings !== undefined;
+    const isSeed = isOwnJoiner && this.#context.delegates.readiness !== undefined;
     if (former === undefined ? isSeed : former !== record)
       this.#verify(record, () => this.answered(record));
   }

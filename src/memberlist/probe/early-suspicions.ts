@@ -101,7 +101,7 @@ export class EarlySuspicions {
     this.#entries.set(record, { incarnation, startId, reason, since: ports.clock.now() });
     ports.logger.debug({ node, reason }, 'member is suspected early');
     this.#tell(record);
-    delegates.bearings?.onSuspect();
+    delegates.readiness?.onSuspect();
   }
 
   #tell(record: MemberRecord): void {

@@ -60,7 +60,7 @@ export class RollCall {
     this.#context = context;
   }
 
-  /** See `Bearings.silentMembers`. */
+  /** See `ReadinessEvidence.silentMembers`. */
   silentMembers(): ReadonlySet<string> {
     if (this.#isAskedFor) return this.#silent;
     this.#isAskedFor = true;
@@ -79,7 +79,7 @@ export class RollCall {
   overdue(record: MemberRecord): void {
     const { config, delegates, pinger, table } = this.#context;
     const isWanted = this.#isAskedFor || table.memberCount() <= MAX_MEMBERS_UNASKED;
-    if (delegates.bearings === undefined || !isWanted) return;
+    if (delegates.readiness === undefined || !isWanted) return;
     if (isMember(record) && !this.#silent.has(record.name)) return this.#doubt(record);
     // The target is already known to be silent, and its probe may last for seconds. Ping another member meanwhile.
     const [other] = table.pick(1, (each) => isLivePeer(each) && !this.#silent.has(each.name));
@@ -149,7 +149,8 @@ export class RollCall {
     for (const record of call.unanswered) {
       const answered = (): void => {
         call.unanswered.delete(record);
-        if (this.#endSilence(record.name)) this.#context.delegates.bearings?.onSilence(record.name);
+        if (this.#endSilence(record.name))
+          this.#context.delegates.readiness?.onSilence(record.name);
       };
       call.cancels.push(...this.#ping(record, triesLeft * stepMs, triesLeft === TRIES, answered));
     }
@@ -165,7 +166,7 @@ export class RollCall {
       this.#silent.add(name);
       this.#silentSince.set(name, listening.now());
     }
-    if (this.#silent.size > size) delegates.bearings?.onSilence();
+    if (this.#silent.size > size) delegates.readiness?.onSilence();
     prober.excuseHelpers();
     this.#findMissing();
     if (call.mustRepeat) this.#begin();
@@ -200,7 +201,7 @@ export class RollCall {
       this.#silent.add(name);
       this.#ping(record, intervalMs, true, () => {
         if (!this.#endSilence(name)) return;
-        delegates.bearings?.onSilence(name);
+        delegates.readiness?.onSilence(name);
         if (this.#silent.size > 0 && this.#call === null) this.#begin();
       });
     }

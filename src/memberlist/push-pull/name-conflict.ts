@@ -55,7 +55,7 @@ export class Namesake {
   /** Whether the records of an exchange that begins now decide who holds the name. @param dialled - as for `heard` */
   isDecidedBy(dialled: Address | null): boolean {
     const { delegates, table } = this.#context;
-    if (delegates.bearings === undefined || this.#isStopped) return false;
+    if (delegates.readiness === undefined || this.#isStopped) return false;
     return this.holder !== null || table.size <= 1 || this.#isAsked(dialled);
   }
 
@@ -69,7 +69,7 @@ export class Namesake {
     if (address === null || !isMember(listed)) return this.#release();
     if (isOurStart || sameAddress(address, local.address)) {
       if (this.#isAsked(dialled)) this.#release();
-      if (!isOurStart && this.holder === null) this.#context.delegates.bearings?.onPredecessor();
+      if (!isOurStart && this.holder === null) this.#context.delegates.readiness?.onPredecessor();
       return;
     }
     const isAlone = !nodes.some((node) => node !== listed && isMember(node));
@@ -79,7 +79,7 @@ export class Namesake {
   /** Whether a newcomer has the name of a member elsewhere. What it says of itself would be taken for that member's. */
   isTaken([newcomer]: readonly PushPullNode[]): boolean {
     const { delegates, table } = this.#context;
-    if (delegates.bearings === undefined || newcomer === undefined) return false;
+    if (delegates.readiness === undefined || newcomer === undefined) return false;
     const listed = table.get(newcomer.name);
     const address = endpointOf(newcomer.address, newcomer.port);
     if (listed === undefined || address === null) return false;
@@ -97,7 +97,7 @@ export class Namesake {
     const { delegates, sender, table, throttle } = this.#context;
     const listed = table.get(name);
     if (listed === undefined || sameAddress(listed.address, address) || !isMember(listed)) return;
-    if (delegates.bearings?.hearsOfFailure(listed.metadata) !== true || this.holder !== null)
+    if (delegates.readiness?.hearsOfFailure(listed.metadata) !== true || this.holder !== null)
       return;
     if (throttle.isDue('namesake', formatAddress(address)))
       sender.sendTogether(address, [aliveClaim(listed)]);
@@ -106,7 +106,7 @@ export class Namesake {
   /** Another running process claims this node's name. Unless that one waits for it, a member decides. */
   claimedBy(address: Address): void {
     const { config, delegates, local, pinger, pushPull, table } = this.#context;
-    if (delegates.bearings === undefined || this.#isStopped || this.#cancel !== null) return;
+    if (delegates.readiness === undefined || this.#isStopped || this.#cancel !== null) return;
     const end = (): void => {
       if (this.holder === null) this.#cancel = this.#asked = null;
     };
@@ -119,7 +119,7 @@ export class Namesake {
     });
   }
 
-  /** See `Bearings.afterNameCheck`. */
+  /** See `ReadinessEvidence.afterNameCheck`. */
   afterCheck(done: () => void): void {
     if (this.#waiting === null) done();
     else this.#waiting.push(done);
@@ -151,7 +151,7 @@ export class Namesake {
     this.#waiting = [];
     this.#asked = null;
     this.#check(1);
-    this.#context.delegates.bearings?.onNameHolder();
+    this.#context.delegates.readiness?.onNameHolder();
   }
 
   #release(): void {
@@ -160,7 +160,7 @@ export class Namesake {
     this.holder = this.#asked = this.#cancel = null;
     if (this.#hasHolderAnswered) this.#context.claims.announceNewStart();
     this.#hasHolderAnswered = false;
-    this.#context.delegates.bearings?.onNameHolder();
+    this.#context.delegates.readiness?.onNameHolder();
     this.#settle();
   }
 

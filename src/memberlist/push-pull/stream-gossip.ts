@@ -30,7 +30,7 @@ export class StreamGossip {
 
   answeredByStream(member: MemberRecord): void {
     const { config, delegates, ports, pushPull } = this.#context;
-    if (delegates.bearings === undefined) return;
+    if (delegates.readiness === undefined) return;
     this.#doubtsPacketsUntil = ports.clock.now() + DOUBT_INTERVALS * probeIntervalMs(config);
     pushPull.compareWith(member);
   }

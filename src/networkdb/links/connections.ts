@@ -166,7 +166,7 @@ export class Connections {
   }
 
   #greeting(): Uint8Array {
-    const address = this.#state.membership.bearings?.ownAddress();
+    const address = this.#state.membership.readinessEvidence?.ownAddress();
     return encodeLinkGreeting({ ...this.#own, address: address && formatAddress(address) });
   }
 

@@ -36,14 +36,14 @@ export function failureDetector(
   const { membership } = state;
   return {
     get suspectAfterMs() {
-      return membership.bearings?.suspectAfterMs() ?? Infinity;
+      return membership.readinessEvidence?.suspectAfterMs() ?? Infinity;
     },
     get suspectedAt() {
-      return membership.bearings?.suspectedAt() ?? -Infinity;
+      return membership.readinessEvidence?.suspectedAt() ?? -Infinity;
     },
-    reasonFor: (member) => membership.bearings?.suspicionOf(member) ?? null,
-    accusedSince: (member) => membership.bearings?.accusedSince(member) ?? Infinity,
-    hasBrokenLink: (member) => membership.bearings?.hasBrokenLink(member) ?? false,
+    reasonFor: (member) => membership.readinessEvidence?.suspicionOf(member) ?? null,
+    accusedSince: (member) => membership.readinessEvidence?.accusedSince(member) ?? Infinity,
+    hasBrokenLink: (member) => membership.readinessEvidence?.hasBrokenLink(member) ?? false,
     runsOn: (member) => hearsOfSuspicion(state, member),
   };
 }

@@ -108,7 +108,9 @@ export class Balancer {
     const timeoutMs = Math.min(withinMs, membership.probeTimeoutMs);
     const answered = waiters.create<boolean>('a ping', { signal, timeoutMs });
     // The ping also calls back when its own time is up, so that must come later.
-    membership.bearings?.roundTrip(member, 2 * timeoutMs + 1, () => answered.resolve(true));
+    membership.readinessEvidence?.roundTrip(member, 2 * timeoutMs + 1, () =>
+      answered.resolve(true),
+    );
     return answered.promise.catch(() => false);
   }
 

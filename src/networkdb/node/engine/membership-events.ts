@@ -114,7 +114,7 @@ export function delegatesOf(
 ): MemberlistDelegates {
   const { channels, links, ownership, standings, state } = parts;
   return {
-    bearings: {
+    readiness: {
       onSeeds: () => standings.reviewSoon(),
       onNameHolder: () => {
         standings.nameHolderChanged();

@@ -63,7 +63,7 @@ export class JoiningWarnings {
     if (standing !== undefined && standing.value !== 'joining') return this.end(network);
     this.#lookLater(network, wait);
     if (wait.mayNameNeighbour && Math.round(clock.now() - wait.since) >= NEIGHBOUR_AFTER_MS) {
-      const reason = membership.bearings?.awaitedNeighbour(network) ?? null;
+      const reason = membership.readinessEvidence?.awaitedNeighbour(network) ?? null;
       wait.mayNameNeighbour = reason === null;
       if (reason !== null) warn.stillJoining(network, reason);
     }

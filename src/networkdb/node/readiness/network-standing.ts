@@ -111,7 +111,7 @@ export class NetworkStanding {
     this.#parts = parts;
     this.#own = own;
     this.#joiningSince = clock.now();
-    this.#silentMs = this.#leavingRetries(membership.bearings?.searchedMs() ?? 0);
+    this.#silentMs = this.#leavingRetries(membership.readinessEvidence?.searchedMs() ?? 0);
     this.#hasSavedEntries =
       options.file !== null && store.sizeOf(keyspacesFor(own.network, 'network')) > 0;
   }
@@ -225,9 +225,9 @@ export class NetworkStanding {
   /** The first reason not to be ready. Reasons that waiting cannot override come before seeds that do not answer. */
   #obstacle(): Obstacle | null {
     const { state } = this.#parts;
-    const { bearings } = state.membership;
+    const { readinessEvidence } = state.membership;
     const { isSynced, network } = this.#own;
-    const holder = bearings?.nameHolder() ?? null;
+    const holder = readinessEvidence?.nameHolder() ?? null;
     if (holder !== null)
       return { cause: 'name', text: `the process at ${formatAddress(holder)} has its name` };
     if (!isSynced) return { cause: 'tables', text: 'its first sync is running' };
@@ -247,7 +247,8 @@ export class NetworkStanding {
     const back = this.#returningMember();
     if (back !== undefined)
       return { cause: 'tables', text: `${back} has not yet said whether it has the tables` };
-    const doubts = bearings?.seedDoubts({ network, isAlone, knowsReadyMember, failedAt }) ?? [];
+    const doubts =
+      readinessEvidence?.seedDoubts({ network, isAlone, knowsReadyMember, failedAt }) ?? [];
     const refusal = doubts.find(({ kind }) => kind === 'refused');
     if (refusal !== undefined) return { cause: 'refused', text: refusal.text };
     const silence = longestSilence(doubts, state.options.silentSeeds, this.#hasSavedEntries);
@@ -265,12 +266,12 @@ export class NetworkStanding {
     const readyHosts = this.#readyOthers().flatMap((name) => nodes.get(name)?.address.host ?? []);
     // Ignore silent seeds on this node's own host. They may not have answered yet, but they cannot be behind a
     // partition.
-    const ownHost = membership.bearings?.ownAddress().host;
+    const ownHost = membership.readinessEvidence?.ownAddress().host;
     // Nor can a host that is known to have had only members of other networks hide this one's latest writes.
     const ignored = new Set(replica.failureReports.addresses().map(({ host }) => host));
     for (const { host } of this.#noteFailedMembers()) ignored.delete(host);
     for (const name of this.#others()) ignored.delete(nodes.get(name)?.address.host ?? '');
-    const doubts = membership.bearings
+    const doubts = membership.readinessEvidence
       ?.seedDoubts()
       .filter(({ silentHost = '' }) => silentHost !== ownHost && !ignored.has(silentHost));
     const silence = outnumberingSilence(doubts ?? [], readyHosts);
@@ -321,7 +322,7 @@ export class NetworkStanding {
   /** The members that could send tables. One that is listed at this node's own address was an earlier process there. */
   #others(): readonly string[] {
     const { state } = this.#parts;
-    const own = state.membership.bearings?.ownAddress();
+    const own = state.membership.readinessEvidence?.ownAddress();
     return othersOn(state, this.#own.network).filter((name) => {
       const address = state.nodes.get(name)?.address;
       return own === undefined || address === undefined || !sameAddress(address, own);

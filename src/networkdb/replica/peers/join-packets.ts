@@ -26,12 +26,12 @@ interface Batch {
 /** Sends the packets about this node's joins and leaves, and its answers to those of others. */
 export class JoinPackets {
   readonly #clock: Clock;
-  readonly #membership: Pick<Membership, 'bearings' | 'sender'>;
+  readonly #membership: Pick<Membership, 'readinessEvidence' | 'sender'>;
   readonly #batches = new Map<string, Batch>();
   #countInTurn = 0;
   #endOfTurn: Timer | null = null;
 
-  constructor(clock: Clock, membership: Pick<Membership, 'bearings' | 'sender'>) {
+  constructor(clock: Clock, membership: Pick<Membership, 'readinessEvidence' | 'sender'>) {
     this.#clock = clock;
     this.#membership = membership;
   }
@@ -74,9 +74,9 @@ export class JoinPackets {
   }
 
   #ping(member: string, timeoutMs: number, done: () => void): void {
-    const { bearings } = this.#membership;
-    if (bearings === undefined) done();
-    else bearings.roundTrip(member, timeoutMs, done);
+    const { readinessEvidence } = this.#membership;
+    if (readinessEvidence === undefined) done();
+    else readinessEvidence.roundTrip(member, timeoutMs, done);
   }
 }
 

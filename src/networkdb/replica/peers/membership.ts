@@ -1,5 +1,5 @@
 import type {
-  Bearings,
+  ReadinessEvidence,
   Memberlist,
   MemberSender,
   LongLivedDialler,
@@ -23,7 +23,7 @@ export class MembershipBridge {
   /** The memberlist's own packet sender. */
   sender: MemberSender = { packetRoomBytes: 0, sendToMembers: () => undefined };
   /** What the membership layer knows of seeds, name conflicts and silent members. Unset until `attach`. */
-  bearings?: Bearings;
+  readinessEvidence?: ReadinessEvidence;
   readonly #clock: Clock;
   #memberlist: Memberlist | null = null;
 
@@ -35,7 +35,7 @@ export class MembershipBridge {
   /** Forwards all later calls to the running memberlist. */
   attach(memberlist: Memberlist): void {
     this.#memberlist = memberlist;
-    this.bearings = memberlist.internals.bearings;
+    this.readinessEvidence = memberlist.internals.readinessEvidence;
     const { sender } = memberlist.internals;
     this.sender = {
       get packetRoomBytes() {
@@ -126,12 +126,12 @@ export class MembershipBridge {
 }
 
 /** Whether the cluster lists another process under this node's name. */
-export function isNameHeld({ bearings }: Pick<Membership, 'bearings'>): boolean {
-  return (bearings?.nameHolder() ?? null) !== null;
+export function isNameHeld({ readinessEvidence }: Pick<Membership, 'readinessEvidence'>): boolean {
+  return (readinessEvidence?.nameHolder() ?? null) !== null;
 }
 
 /** Whether this node suspects a member, even without having gossiped that. Routing heeds only gossiped suspicions. */
 export function isSuspectedHere(membership: Membership, member: string): boolean {
-  const reason = membership.bearings?.suspicionOf(member);
+  const reason = membership.readinessEvidence?.suspicionOf(member);
   return reason === undefined ? membership.isSuspect(member) : reason !== null;
 }

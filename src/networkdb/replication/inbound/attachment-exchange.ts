@@ -170,7 +170,7 @@ function encodedOwn({ attachments, clock, localName }: Context): Uint8Array {
 
 function encodedFailures({ membership, replica }: FailureContext): Uint8Array[] {
   const isSuspect = (member: string): boolean =>
-    (membership.bearings?.accusedSince(member) ?? Infinity) < Infinity;
+    (membership.readinessEvidence?.accusedSince(member) ?? Infinity) < Infinity;
   return encodeFailedMembers(replica.failureReports.list(isSuspect));
 }
 

@@ -251,8 +251,8 @@ export class UnknownMembers {
 
   #pushPull(member: string, done: (isMerged: boolean) => void): void {
     const { life, membership } = this.#state;
-    if (membership.bearings === undefined || isNameHeld(membership)) return done(false);
-    membership.bearings.pushPull(member, (hasSucceeded) => {
+    if (membership.readinessEvidence === undefined || isNameHeld(membership)) return done(false);
+    membership.readinessEvidence.pushPull(member, (hasSucceeded) => {
       this.#hooks.whenMerged(() => done(hasSucceeded && !life.isClosed));
     });
   }

@@ -88,7 +88,7 @@ export class FullCopy {
     if (rates.has(peer) || rates.size >= MAX_SOURCES) return undefined;
     const hasNext = this.#untried(usable).some((other) => other !== peer);
     if (hasNext && rates.size + 1 < MAX_SOURCES) {
-      const roundTripMs = this.#state.membership.bearings?.roundTripMsTo(peer) ?? 0;
+      const roundTripMs = this.#state.membership.readinessEvidence?.roundTripMsTo(peer) ?? 0;
       return Math.min(MIN_RATE, Math.ceil((1_000 * MIN_BYTES_PER_ROUND_TRIP) / roundTripMs));
     }
     // The last member to be tried is kept, unless it is clearly slower than an earlier one.

@@ -47,7 +47,7 @@ export function scene() {
       networkClock: { increment: () => 1 },
       nodes: { get: () => undefined, isFailed: (name: string) => cluster.failed.has(name) },
       membership: {
-        bearings: {
+        readinessEvidence: {
           searchedMs: () => 0,
           ownAddress: () => ({ host: '10.0.0.1', port: 1 }),
           nameHolder: () => (cluster.isNameHeld ? { host: '10.0.0.9', port: 1 } : null),

@@ -157,7 +157,7 @@ export class SilenceWatch {
   }
 
   #probe(): void {
-    this.#state.membership.bearings?.overdue(this.#member);
+    this.#state.membership.readinessEvidence?.overdue(this.#member);
   }
 
   #forgetUnanswered(): void {
