@@ -4,7 +4,7 @@ import type { MemberComponents } from './components.ts';
 import type { ReadinessEvidence } from './delegates/readiness-evidence.ts';
 import type { LocalUpdate } from './gossip/until-gossiped.ts';
 import { untilGossiped } from './gossip/until-gossiped.ts';
-import { awaitedNeighbour, seedDoubts } from './join/bootstrap-blockers.ts';
+import { awaitedNeighbour, bootstrapBlockers } from './join/bootstrap-blockers.ts';
 import type { ListOrigin } from './join/seed-source.ts';
 import { assertStreamSize } from './gossip/user-messages.ts';
 import type { LifeCycle } from './open-state.ts';
@@ -35,7 +35,7 @@ export class MemberInternals {
     this.longLived = parts.longLived;
     this.queries = QueryClient.of(parts);
     this.readinessEvidence = {
-      seedDoubts: (joining) => seedDoubts(parts, joining),
+      bootstrapBlockers: (joining) => bootstrapBlockers(parts, joining),
       addServiceName: (name) => parts.neighbours.addName(name),
       enterNetwork: (network) => parts.networkBadges.enter(network),
       leaveNetwork: (network) => parts.networkBadges.leave(network),

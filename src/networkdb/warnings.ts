@@ -52,9 +52,9 @@ export class TableWarnings extends Warner {
     this.raise('WARN_JOINING', text, { network });
   }
 
-  readyAlone(network: string, afterMs: number, doubt: string): void {
+  readyAlone(network: string, afterMs: number, blocker: string): void {
     const text =
-      `this member is ready on ${network} without anybody's tables, although ${doubt}: ` +
+      `this member is ready on ${network} without anybody's tables, although ${blocker}: ` +
       'if older members run, do not stop them before this one has met them';
     this.raise('WARN_READY_ALONE', text, { network, afterMs });
   }

@@ -33,16 +33,16 @@ function detectionHints({ memberlist }: NetworkDBConfig, { nodes }: Circumstance
   if (probe.intervalMs === false) {
     return ['probe.intervalMs is off: crashed members stay in the list forever.'];
   }
-  const doubtMs = suspicion.mult * Math.max(1, Math.log10(nodes)) * probe.intervalMs;
-  if (doubtMs < 2 * probe.intervalMs) {
+  const suspicionMs = suspicion.mult * Math.max(1, Math.log10(nodes)) * probe.intervalMs;
+  if (suspicionMs < 2 * probe.intervalMs) {
     hints.push(
-      `suspicion.mult ${suspicion.mult} gives a suspect ${Math.round(doubtMs)} ms, less than two probe intervals: ` +
+      `suspicion.mult ${suspicion.mult} gives a suspect ${Math.round(suspicionMs)} ms, less than two probe intervals: ` +
         'a member that pauses that long is declared dead before it can refute.',
     );
   } else if (suspicion.mult < 3) {
     hints.push(
       `suspicion.mult ${suspicion.mult} is below 3: suspicions do not wait for confirmation and always last ` +
-        `${Math.round(doubtMs)} ms.`,
+        `${Math.round(suspicionMs)} ms.`,
     );
   }
   if (suspicion.maxTimeoutMult === 1) {
@@ -53,7 +53,7 @@ function detectionHints({ memberlist }: NetworkDBConfig, { nodes }: Circumstance
   if (awareness.maxMult === 1) {
     hints.push('awareness.maxMult 1: a slow member keeps suspecting healthy ones.');
   }
-  if (gossip.toTheDeadMs < doubtMs) {
+  if (gossip.toTheDeadMs < suspicionMs) {
     hints.push(
       `gossip.toTheDeadMs ${gossip.toTheDeadMs} is shorter than a suspicion: a member wrongly declared dead may not learn of it, and then cannot refute it.`,
     );
@@ -131,7 +131,7 @@ function copiesOf(gossip: NetworkDBConfig['memberlist']['gossip'], nodes: number
  * Nodes that no copy reaches, on average. Whoever hears a claim passes it on, so those that miss it send none: a fixed point.
  *
  * @remarks Held against the simulator by a test. Word of newcomers goes round the circle of names on our own wire, and
- * doubts and deaths are told by several: they miss fewer.
+ * suspicions and deaths are told by several: they miss fewer.
  */
 function missingOf(rounds: readonly number[], nodes: number, loss: number): number {
   // That one sender misses one node.

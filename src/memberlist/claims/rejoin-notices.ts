@@ -20,7 +20,7 @@ type Context = Uses<'config' | 'delegates' | 'local' | 'ports' | 'table'> & Ping
 /** All members together send at least this many packets, since some may be lost. */
 const MIN_NOTICES = 4;
 /** Senders of verdicts that are pinged at a time. */
-const MAX_DOUBTED = 8;
+const MAX_SENDER_PINGS = 8;
 
 /** The absences of other members, and of this one. */
 export class Absences {
@@ -31,7 +31,10 @@ export class Absences {
   #knownBelow = 0;
   #hasMetMember = false;
   /** The pings to senders of verdicts, by address. */
-  readonly #doubted = new Map<string, { readonly since: number; readonly cancel: () => void }>();
+  readonly #senderPings = new Map<
+    string,
+    { readonly since: number; readonly cancel: () => void }
+  >();
 
   constructor(context: Context) {
     this.#context = context;
@@ -94,19 +97,19 @@ export class Absences {
     const { config, pinger, ports } = this.#context;
     const since = ports.clock.now();
     const key = formatAddress(sender);
-    const former = this.#doubted.get(key);
-    if (former === undefined && this.#doubted.size >= MAX_DOUBTED) return;
+    const former = this.#senderPings.get(key);
+    if (former === undefined && this.#senderPings.size >= MAX_SENDER_PINGS) return;
     if (former !== undefined && since - former.since < config.probe.timeoutMs) return;
     former?.cancel();
     const cancel = pinger.streamPing(
       { name: '', address: sender },
       config.limits.streamTimeoutMs,
       (outcome) => {
-        this.#doubted.delete(key);
+        this.#senderPings.delete(key);
         if (outcome !== 'silent') run();
       },
     );
-    this.#doubted.set(key, { since, cancel });
+    this.#senderPings.set(key, { since, cancel });
   }
 
   #declaredDead(incarnation: number, witnesses: readonly string[]): void {

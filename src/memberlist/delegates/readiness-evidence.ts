@@ -6,7 +6,7 @@ import type { Address } from '../../runtime/index.ts';
  */
 
 /** A reason why a cluster may already exist, although this node has not found it through its seeds. */
-export interface SeedDoubt {
+export interface BootstrapBlocker {
   /**
    * - `refused`: a seed has refused this node, so there is a cluster, and waiting does not help.
    * - `disputed`: one worker refuses this node, and another accepts it. Either the key of both is wrong, or two clusters
@@ -32,7 +32,7 @@ export interface SeedDoubt {
     | 'recheck'
     | 'otherFamily';
   readonly text: string;
-  /** The host that has not answered, if the doubt is about one. */
+  /** The host that has not answered, if the blocker is about one. */
   readonly silentHost?: string;
 }
 
@@ -56,13 +56,13 @@ export type SuspicionReason = 'silent' | 'unreachable' | 'refused' | 'closed';
 /** What the layer above can ask. */
 export interface ReadinessEvidence {
   /** Empty if the seeds are current and all have replied. Failures come before their consequences. */
-  seedDoubts(joining?: Joining): readonly SeedDoubt[];
+  bootstrapBlockers(joining?: Joining): readonly BootstrapBlocker[];
   /** Shows the other processes on this host that this one has called `joinCluster()` with a name. */
   addServiceName(name: string): void;
   /** Shows them that it is on a network, until it leaves that. */
   enterNetwork(network: string): void;
   leaveNetwork(network: string): void;
-  /** If `seedDoubts` is finding out which networks a silent process on this host is on, returns true and calls back then. */
+  /** If `bootstrapBlockers` is finding out which networks a silent process on this host is on, returns true and calls back then. */
   afterBadges(done: () => void): boolean;
   /** Without seeds: which process on this host a network waits for, and the cures. Null if there is none. */
   awaitedNeighbour(network: string): string | null;
@@ -105,7 +105,7 @@ export interface ReadinessEvidence {
 
 /** What the layer above is told. */
 export interface ReadinessDelegate {
-  /** `seedDoubts()` may have changed. */
+  /** `bootstrapBlockers()` may have changed. */
   onSeeds(): void;
   /** `nameHolder()` has changed. */
   onNameHolder(): void;

@@ -1,6 +1,6 @@
 import type { Address } from '../../runtime/index.ts';
 import { formatAddress } from '../../runtime/index.ts';
-import type { Joining, SeedDoubt } from '../delegates/readiness-evidence.ts';
+import type { Joining, BootstrapBlocker } from '../delegates/readiness-evidence.ts';
 import type { Uses } from '../member-context.ts';
 import { withoutMembers } from '../members/endpoint-index.ts';
 import type { Neighbours } from './local-processes.ts';
@@ -25,16 +25,19 @@ type Context = Uses<'table'> & {
 
 const OWN_PORTS = 'its own ports, such as NETWORKDB_PORTS=17946-17977';
 
-/** See `ReadinessEvidence.seedDoubts`. */
-export function seedDoubts(context: Context, joining?: Joining): SeedDoubt[] {
-  const doubts = doubtsAboutCluster(context, joining);
+/** See `ReadinessEvidence.bootstrapBlockers`. */
+export function bootstrapBlockers(context: Context, joining?: Joining): BootstrapBlocker[] {
+  const blockers = clusterBlockers(context, joining);
   const failedAt = joining?.failedAt ?? [];
-  if (failedAt.length === 0) return doubts;
+  if (failedAt.length === 0) return blockers;
   // A member at a failed one's address shows that the failed process has ended or returned.
-  return [...doubts, ...context.seeds.doubtsAboutFailed(withoutMembers(context.table, failedAt))];
+  return [
+    ...blockers,
+    ...context.seeds.failedMemberBlockers(withoutMembers(context.table, failedAt)),
+  ];
 }
 
-function doubtsAboutCluster(context: Context, joining?: Joining): SeedDoubt[] {
+function clusterBlockers(context: Context, joining?: Joining): BootstrapBlocker[] {
   const { neighbours, networkBadges, rejoin, seeds } = context;
   const isChoosy = joining !== undefined && neighbours.isChoosy;
   const ofStrangers = isChoosy
@@ -47,13 +50,13 @@ function doubtsAboutCluster(context: Context, joining?: Joining): SeedDoubt[] {
   const isOwnService = isChoosy && neighbours.hasName(joining.network);
   if (joining?.knowsReadyMember === true && !isOwnService) return ofStrangers;
   const guesses = rejoin.guesses();
-  if (!isChoosy) return seeds.doubts(guesses);
+  if (!isChoosy) return seeds.blockers(guesses);
   const savedPeers = guesses.savedPeers.filter((it) => neighbours.kinshipOf(it) !== 'stranger');
   // Gossip from a third service can make a replica a member without saying which networks it is on. Its own answer does.
   const addresses = [...guesses.localPorts, ...(isOwnService ? neighbours.awaited : [])];
   return [
-    ...seeds.doubts({ savedPeers, localPorts: [] }),
-    ...addresses.flatMap((it) => doubtAbout(context, it, joining) ?? []),
+    ...seeds.blockers({ savedPeers, localPorts: [] }),
+    ...addresses.flatMap((it) => localProcessBlocker(context, it, joining) ?? []),
     ...ofStrangers,
   ];
 }
@@ -65,15 +68,19 @@ export function awaitedNeighbour(context: Context, network: string): string | nu
   const awaited = neighbours.hasName(network) ? neighbours.awaited : [];
   // The warning advises to end the process, so it must not name one that only has to answer once more.
   for (const address of awaited.filter((it) => !seeds.hasOutdatedAnswer(it))) {
-    const doubt = doubtAbout(context, address, { network, isAlone: true, knowsReadyMember: false });
-    if (doubt === null) continue;
+    const blocker = localProcessBlocker(context, address, {
+      network,
+      isAlone: true,
+      knowsReadyMember: false,
+    });
+    if (blocker === null) continue;
     const isReplica = neighbours.kinshipOf(address, network) === 'replica';
     const cure =
-      doubt.kind === 'unheard'
+      blocker.kind === 'unheard'
         ? 'let it run or end it'
         : 'give both the same CLUSTER_KEYS and NETWORKDB_LABEL';
     const apart = `${isReplica ? 'another name, or ' : ''}${OWN_PORTS}`;
-    return `${doubt.text}; if that is a replica of this service, ${cure}; if not, give this service ${apart}`;
+    return `${blocker.text}; if that is a replica of this service, ${cure}; if not, give this service ${apart}`;
   }
   const stranger = silentStrangers(context, network).find(
     (it) => !seeds.hasOutdatedAnswer(it) && networkBadges.isOn(it, network) === true,
@@ -88,16 +95,16 @@ function silentStrangers({ neighbours, seeds }: Context, network: string): Addre
   );
 }
 
-function unheardOnNetwork(address: Address): SeedDoubt {
+function unheardOnNetwork(address: Address): BootstrapBlocker {
   const text = `the process at ${formatAddress(address)}, which has also joined this network, has not answered`;
   return { kind: 'unheard', text };
 }
 
-function doubtAbout(
+function localProcessBlocker(
   { neighbours, seeds, table }: Context,
   address: Address,
   { network, isAlone }: Joining,
-): SeedDoubt | null {
+): BootstrapBlocker | null {
   const kinship = neighbours.kinshipOf(address, network);
   if (kinship === 'stranger') return null;
   const refusal = seeds.refusalAt(address);

@@ -9,7 +9,7 @@ import {
 } from '../../runtime/index.ts';
 import { isV6, workersHost } from '../config/choose-address.ts';
 import { portsOf } from '../config/port-range.ts';
-import type { SeedDoubt } from '../delegates/readiness-evidence.ts';
+import type { BootstrapBlocker } from '../delegates/readiness-evidence.ts';
 import { isClosedPort, isRefusal } from '../health/refusals.ts';
 import type { Uses } from '../member-context.ts';
 import { commonPort } from '../member-context.ts';
@@ -208,28 +208,29 @@ export class SeedSurvey {
   }
 
   /** The reasons why a cluster may still exist at the seeds or at the guessed addresses. */
-  doubts({ savedPeers, localPorts }: Guesses): SeedDoubt[] {
+  blockers({ savedPeers, localPorts }: Guesses): BootstrapBlocker[] {
     const isAlone = this.#context.table.memberCount() <= 1;
     const refusals = [...savedPeers, ...localPorts].flatMap((address) => {
       const refusal = this.refusalAt(address);
       return refusal === null ? [] : refusedBy(formatAddress(address), refusal, !isAlone);
     });
     const ofHosts = this.#targets.flatMap((target) =>
-      this.#hostsOf(target).flatMap((host) => this.#doubtAboutHost(target, host, localPorts) ?? []),
+      this.#hostsOf(target).flatMap((host) => this.#hostBlocker(target, host, localPorts) ?? []),
     );
     const ofWorkers = localPorts.filter((it) => this.mayHideWorker(it)).map(unheardWorker);
     const ofNames = [...this.#failedLookups(), ...this.#staleNames()];
     const text = this.#origin.unregistered?.();
-    const ofRegistry: SeedDoubt[] = text === undefined ? [] : [{ kind: 'unregistered', text }];
+    const ofRegistry: BootstrapBlocker[] =
+      text === undefined ? [] : [{ kind: 'unregistered', text }];
     return [...refusals, ...ofNames, ...ofRegistry, ...ofHosts, ...ofWorkers];
   }
 
   /** The reasons why members that have failed at some addresses may still run there. */
-  doubtsAboutFailed(failedAt: readonly Address[]): SeedDoubt[] {
+  failedMemberBlockers(failedAt: readonly Address[]): BootstrapBlocker[] {
     if (failedAt.length === 0 || !this.hasAny) return [];
     const { config, local } = this.#context;
     const ofSeeds = this.#targets.flatMap((target) =>
-      this.#hostsOf(target).flatMap((host) => this.#doubtsAboutFailedOn(target, host, failedAt)),
+      this.#hostsOf(target).flatMap((host) => this.#failedMemberBlockersOn(target, host, failedAt)),
     );
     const range = config.bindPorts === null ? [] : portsOf(config.bindPorts);
     const workers = failedAt
@@ -266,21 +267,21 @@ export class SeedSurvey {
     return this.#targets.length > 0 && this.#targets.every(isOurs);
   }
 
-  #doubtsAboutFailedOn(
+  #failedMemberBlockersOn(
     target: JoinTarget,
     host: string,
     failedAt: readonly Address[],
-  ): SeedDoubt[] {
+  ): BootstrapBlocker[] {
     const { config, local } = this.#context;
     const isOwn = isOwnHost(this.#context, host);
     const here = failedAt.filter((it) => it.host === (isOwn ? local.address.host : host));
     if (here.length === 0) return [];
-    const ofHost = this.#doubtAboutHost(target, host, []);
+    const ofHost = this.#hostBlocker(target, host, []);
     if (ofHost?.silentHost !== undefined) return [{ ...ofHost, text: ofHost.text + FAILED_THERE }];
     // Another service may answer for the host, so the failed members' own ports decide.
     const ports = this.#portsOf(target);
     const asked = isOwn && ports.length > 1 ? workersHost(config) : host;
-    return here.flatMap((address): SeedDoubt[] => {
+    return here.flatMap((address): BootstrapBlocker[] => {
       if (!ports.includes(address.port)) return [];
       const [seed, dialled] = [formatAddress(address), { host: asked, port: address.port }];
       const outcome = this.#outcomes.get(formatAddress(dialled));
@@ -321,7 +322,7 @@ export class SeedSurvey {
   }
 
   /** The seed source and the names that have given no answer. */
-  #failedLookups(): SeedDoubt[] {
+  #failedLookups(): BootstrapBlocker[] {
     const { missing, isOutage: isSourceDown = false } = this.#origin;
     const failures = new Map<string, string>();
     for (const [name, hosts] of this.#answers) {
@@ -336,7 +337,7 @@ export class SeedSurvey {
   }
 
   /** The host names of an SRV answer count as one name. */
-  #staleNames(): SeedDoubt[] {
+  #staleNames(): BootstrapBlocker[] {
     const services = this.#origin.services ?? [];
     const hostOf = (target: JoinTarget): string => this.#endpointOf(target).host;
     const ofServices = new Set(services.flatMap(({ targets }) => targets.map(hostOf)));
@@ -354,11 +355,11 @@ export class SeedSurvey {
       }));
   }
 
-  #doubtAboutHost(
+  #hostBlocker(
     target: JoinTarget,
     host: string,
     localPorts: readonly Address[],
-  ): SeedDoubt | null {
+  ): BootstrapBlocker | null {
     const { config, local } = this.#context;
     const { host: written } = this.#endpointOf(target);
     const ports = this.#portsOf(target);
@@ -384,7 +385,7 @@ export class SeedSurvey {
         silentHost: host,
       };
     const isOpen = outcomes.some((it) => it === undefined || it === 'frozen' || it === 'unclear');
-    if (!isOpen && outcomes.includes('closed')) return this.#doubtAboutFamily(target, host);
+    if (!isOpen && outcomes.includes('closed')) return this.#ipFamilyBlocker(target, host);
     const kind = isOpen || isDnsName(written) ? 'silent' : 'timedOut';
     return { kind, text: `the seed ${host} has not answered`, silentHost: host };
   }
@@ -393,7 +394,7 @@ export class SeedSurvey {
    * If this node listens on IPv4 alone, its replicas do too, so a closed port at another machine's IPv6 address shows nothing.
    * That is harmless if the seeds also have the machines' IPv4 addresses.
    */
-  #doubtAboutFamily(target: JoinTarget, host: string): SeedDoubt | null {
+  #ipFamilyBlocker(target: JoinTarget, host: string): BootstrapBlocker | null {
     const { config, local } = this.#context;
     const isOurs = (it: string): boolean => isLocalScope(it) || isOwnHost(this.#context, it);
     if (!isV6(host) || isV6(config.bindAddress ?? local.address.host) || isOurs(host)) return null;
@@ -467,12 +468,12 @@ function outcomeOf(error: GossipError | null): Outcome {
 }
 
 /** @param hasCompany - whether another worker has accepted this node */
-function refusedBy(seed: string, message: string, hasCompany: boolean): SeedDoubt {
+function refusedBy(seed: string, message: string, hasCompany: boolean): BootstrapBlocker {
   const kind = hasCompany ? 'disputed' : 'refused';
   return { kind, text: `the seed ${seed} refuses this member: ${message}` };
 }
 
-function unheardWorker(address: Address): SeedDoubt {
+function unheardWorker(address: Address): BootstrapBlocker {
   const text = `the process at ${formatAddress(address)} has not answered, and may be a frozen worker`;
   return { kind: 'unheard', text };
 }

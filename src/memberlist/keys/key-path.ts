@@ -20,11 +20,11 @@ export function hidingKeyPaths(files: FileStore): Pick<FileStore, 'read' | 'writ
     read: (path, done, how) =>
       files.read(
         path,
-        (error, text, doubt) =>
+        (error, text, warning) =>
           done(
             error && hide(error, 'read', path),
             text,
-            doubt?.split(path).join(shownKeyPath(path)),
+            warning?.split(path).join(shownKeyPath(path)),
           ),
         how,
       ),

@@ -54,7 +54,7 @@ export class PacketSender {
   /** Room in a packet for gossiped messages and their compound lengths. */
   gossipRoomBytes = 0;
   /** Addresses whose pings and acks stay small until `path-size.ts` has measured the path. */
-  readonly doubtfulPaths: WeakSet<Address> = new WeakSet();
+  readonly unverifiedPaths: WeakSet<Address> = new WeakSet();
   /** Bytes beyond the safe size in the packets sent since the last measurement. Infinite before the first. */
   bytesAtRisk: number = Infinity;
   readonly #context: Context;
@@ -129,7 +129,7 @@ export class PacketSender {
     let parts = [encoded];
     if (this.mayHaveBroadcasts()) {
       const usedBytes = COMPOUND_HEADER_BYTES + COMPOUND_PART_BYTES + encoded.length;
-      const packetBytes = this.doubtfulPaths.has(to) ? SAFE_PACKET_BYTES : this.packetBytes;
+      const packetBytes = this.unverifiedPaths.has(to) ? SAFE_PACKET_BYTES : this.packetBytes;
       const leftBytes = packetBytes - this.#overheadBytes(to) - usedBytes;
       parts = parts.concat(this.takeBroadcasts(leftBytes, false));
     } else this.#giveCredit(0);

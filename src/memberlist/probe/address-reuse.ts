@@ -34,7 +34,7 @@ export class AddressHolders {
   readonly #sharing = new WeakSet<MemberRecord>();
   /** The processes whose successor has been looked for. Gossip repeats a verdict, and the search reads the whole table. */
   readonly #searched = new WeakSet<MemberFacts>();
-  readonly #doubted = new Set<MemberRecord>();
+  readonly #underCheck = new Set<MemberRecord>();
   #verifyingCount = 0;
 
   constructor(context: Context) {
@@ -133,14 +133,14 @@ export class AddressHolders {
 
   #endUnlessHeard(record: MemberRecord, timeoutMs = FORMER_HOLDER.timeoutMs): void {
     const { claims, counters, local, longLived, pinger, ports } = this.#context;
-    const isBusy = this.#doubted.has(record) || this.#doubted.size >= MAX_CHECKS;
+    const isBusy = this.#underCheck.has(record) || this.#underCheck.size >= MAX_CHECKS;
     if (isBusy || !isMember(record) || this.#sharing.has(record)) return;
-    this.#doubted.add(record);
+    this.#underCheck.add(record);
     const { address, incarnation, name: node, startId } = record;
     const startedAt = ports.clock.now();
     const end = (hasAnswered: boolean): void => {
       for (const cancel of cancels) cancel();
-      this.#doubted.delete(record);
+      this.#underCheck.delete(record);
       if (hasAnswered) return void this.#sharing.add(record);
       const isUnchanged = record.incarnation === incarnation && equalBytes(record.startId, startId);
       if (!isUnchanged || !isMember(record) || longLived.heardAt(node) > startedAt) return;

@@ -45,7 +45,7 @@ export class PathSize {
   readonly #notified = new WeakSet<Address>();
   /** Members on a narrow path, each with the largest size that reaches it. */
   readonly #narrow = new Map<MemberRecord, number>();
-  readonly #doubts: TokenBucket;
+  readonly #afterMissBudget: TokenBucket;
   readonly #startedAt: number;
   #isMeasuring = false;
   #measuredAt = -Infinity;
@@ -53,7 +53,7 @@ export class PathSize {
   constructor(context: Context) {
     this.#context = context;
     this.#sizes = packetSizes(context.config);
-    this.#doubts = new TokenBucket(context.ports.clock, DOUBTS);
+    this.#afterMissBudget = new TokenBucket(context.ports.clock, AFTER_MISS_RATE);
     this.#startedAt = context.ports.clock.now();
   }
 
@@ -67,10 +67,11 @@ export class PathSize {
     const isStarting = newcomers.length > 0 && now < this.#startedAt + MAX_START_MS;
     const pauseMs = isAtRisk ? MEASURE_EVERY_MS : IDLE_MEASURE_EVERY_MS;
     const isTime = !isStarting && now >= this.#measuredAt + pauseMs;
-    const isDoubted =
-      sender.doubtfulPaths.has(address) && (this.#narrow.size > 0 || this.#doubts.tryTake());
-    if (!isDoubted) sender.doubtfulPaths.delete(address);
-    const isDue = this.#due.delete(address) || isDoubted || isTime;
+    const isUnverified =
+      sender.unverifiedPaths.has(address) &&
+      (this.#narrow.size > 0 || this.#afterMissBudget.tryTake());
+    if (!isUnverified) sender.unverifiedPaths.delete(address);
+    const isDue = this.#due.delete(address) || isUnverified || isTime;
     const first = isDue ? 0 : this.#sizes.indexOf(sender.packetBytes);
     if (!isDue && (first === 0 || this.#notified.has(address))) return;
     if (isDue) this.#measuredAt = now;
@@ -78,7 +79,7 @@ export class PathSize {
     this.#isMeasuring = true;
     this.#measure(record, first, 0, (size) => {
       this.#isMeasuring = false;
-      sender.doubtfulPaths.delete(address);
+      sender.unverifiedPaths.delete(address);
       if (size === null) return;
       sender.bytesAtRisk = 0;
       if (size === this.#sizes[0]) this.#narrow.delete(record);
@@ -158,6 +159,6 @@ const MAX_START_MS = 5_000;
  * Measurements after missed probes, while no narrow path is known. Most misses are random loss, and measuring
  * after each one triples a member's background traffic at 10% loss.
  */
-const DOUBTS = { perSecond: 1 / 60, burst: 3 };
+const AFTER_MISS_RATE = { perSecond: 1 / 60, burst: 3 };
 /** Upper bound on the size of a ping and its envelope without padding, unless names are long. */
 const PING_BYTES = 150;

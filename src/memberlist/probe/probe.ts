@@ -281,7 +281,7 @@ export class Prober {
     const { config, counters, ownAddress, pinger, ports, sender } = this.#context;
     const { record } = probe;
     counters.add('probes.indirect');
-    if (probe.sentBytes > SAFE_PACKET_BYTES) sender.doubtfulPaths.add(record.address);
+    if (probe.sentBytes > SAFE_PACKET_BYTES) sender.unverifiedPaths.add(record.address);
     ownAddress.review();
     ports.logger.debug({ node: record.name }, 'no direct answer to a probe');
     const helpers = this.#helpersFor(record);

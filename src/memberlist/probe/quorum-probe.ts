@@ -80,18 +80,18 @@ export class RollCall {
     const { config, delegates, pinger, table } = this.#context;
     const isWanted = this.#isAskedFor || table.memberCount() <= MAX_MEMBERS_UNASKED;
     if (delegates.readiness === undefined || !isWanted) return;
-    if (isMember(record) && !this.#silent.has(record.name)) return this.#doubt(record);
+    if (isMember(record) && !this.#silent.has(record.name)) return this.#recountFor(record);
     // The target is already known to be silent, and its probe may last for seconds. Ping another member meanwhile.
     const [other] = table.pick(1, (each) => isLivePeer(each) && !this.#silent.has(each.name));
     if (other === undefined) return;
     pinger.check(other, { timeoutMs: config.probe.timeoutMs }, (hasAnswered) => {
-      if (!hasAnswered) this.#doubt(other);
+      if (!hasAnswered) this.#recountFor(other);
     });
   }
 
   /** Any member suspects another. Our own probes may take long to reach the other side of a partition. */
   suspected(record: MemberRecord): void {
-    if (this.#isAskedFor) this.#doubt(record);
+    if (this.#isAskedFor) this.#recountFor(record);
   }
 
   answeredByStream(): void {
@@ -122,7 +122,7 @@ export class RollCall {
     return this.#silent.delete(name);
   }
 
-  #doubt(record: MemberRecord): void {
+  #recountFor(record: MemberRecord): void {
     if (!isMember(record) || this.#silent.has(record.name)) return;
     if (this.#call === null) this.#begin();
     else this.#call.mustRepeat ||= !this.#call.unanswered.has(record);

@@ -17,12 +17,12 @@ type Context = Uses<'config' | 'delegates' | 'ports' | 'table'> & {
 };
 
 /** For this many probe intervals after such a probe, a leave does not rely on packets. */
-const DOUBT_INTERVALS = 10;
+const UDP_BLOCKED_INTERVALS = 10;
 
 /** The push/pulls that stand in for gossip. */
 export class StreamGossip {
   readonly #context: Context;
-  #doubtsPacketsUntil = -Infinity;
+  #udpBlockedUntil = -Infinity;
 
   constructor(context: Context) {
     this.#context = context;
@@ -31,14 +31,14 @@ export class StreamGossip {
   answeredByStream(member: MemberRecord): void {
     const { config, delegates, ports, pushPull } = this.#context;
     if (delegates.readiness === undefined) return;
-    this.#doubtsPacketsUntil = ports.clock.now() + DOUBT_INTERVALS * probeIntervalMs(config);
+    this.#udpBlockedUntil = ports.clock.now() + UDP_BLOCKED_INTERVALS * probeIntervalMs(config);
     pushPull.compareWith(member);
   }
 
   /** @param done - called when the members have answered, or after a probe timeout */
   tellLeave(done: () => void): void {
     const { config, ports, pushPull, table } = this.#context;
-    if (ports.clock.now() >= this.#doubtsPacketsUntil) return done();
+    if (ports.clock.now() >= this.#udpBlockedUntil) return done();
     const open = new Set(table.pick(config.gossip.nodes, isLivePeer));
     if (open.size === 0) return done();
     const timer = ports.clock.schedule(config.probe.timeoutMs, done);

@@ -25,7 +25,7 @@ function ipOf(n: number): Uint8Array {
 }
 
 /** Returns the milliseconds until the suspect is declared dead. */
-function doubtMs(bench: ClaimsBench, name: string): number {
+function suspicionMs(bench: ClaimsBench, name: string): number {
   const startedAt = bench.clock.now();
   assert.ok(bench.clock.runUntil(() => bench.record(name).state === 'dead', 1_000_000));
   return bench.clock.now() - startedAt;
@@ -77,7 +77,7 @@ test('an accuser repeats an unconfirmed suspicion so that the suspect learns of 
   bench.claims.alive(alive('a', 2));
   bench.forget();
   bench.clock.runFor(60_000);
-  assert.deepEqual(bench.queued(), [], 'and the doubt is over');
+  assert.deepEqual(bench.queued(), [], 'and the suspicion is over');
 });
 
 test('a suspicion is not repeated if another member raised it or it expires soon', () => {
@@ -99,35 +99,35 @@ test('each false failure extends the suspicion timeout: three, six, then at most
   const bench = benchOfFive();
   for (const [round, expectedMs] of [24_000, 72_000, 144_000, 216_000, 216_000].entries()) {
     bench.claims.suspect(suspect('a', round + 1));
-    assert.equal(doubtMs(bench, 'a'), expectedMs);
+    assert.equal(suspicionMs(bench, 'a'), expectedMs);
     bench.claims.alive(alive('a', round + 2));
     assert.equal(bench.stateOf('a'), `alive ${round + 2}`);
   }
   bench.clock.runFor(1_800_000);
   bench.claims.suspect(suspect('a', 6));
-  assert.equal(doubtMs(bench, 'a'), 24_000, 'half an hour later it is like the others');
+  assert.equal(suspicionMs(bench, 'a'), 24_000, 'half an hour later it is like the others');
 });
 
 test('the extended timeout does not apply to a new process or one without a start ID', () => {
   const newcomer = benchOfFive();
   newcomer.claims.suspect(suspect('a', 1));
-  assert.equal(doubtMs(newcomer, 'a'), 24_000);
+  assert.equal(suspicionMs(newcomer, 'a'), 24_000);
   newcomer.claims.alive(alive('a', 2, { startId: startId(9) }));
   newcomer.claims.suspect(suspect('a', 2));
-  assert.equal(doubtMs(newcomer, 'a'), 24_000, 'another process has the name');
+  assert.equal(suspicionMs(newcomer, 'a'), 24_000, 'another process has the name');
 
   const unnamed = benchOfFive();
   unnamed.claims.alive(alive('e', 1, { startId: new Uint8Array(0) }));
   for (const incarnation of [1, 2]) {
     unnamed.claims.suspect(suspect('e', incarnation));
-    assert.equal(doubtMs(unnamed, 'e'), 24_000, 'a restart would look alike');
+    assert.equal(suspicionMs(unnamed, 'e'), 24_000, 'a restart would look alike');
     unnamed.claims.alive(alive('e', incarnation + 1, { startId: new Uint8Array(0) }));
   }
 
   const off = benchOfFive(OFF);
   for (const incarnation of [1, 2]) {
     off.claims.suspect(suspect('a', incarnation));
-    assert.equal(doubtMs(off, 'a'), 24_000);
+    assert.equal(suspicionMs(off, 'a'), 24_000);
     off.claims.alive(alive('a', incarnation + 1));
   }
 });
@@ -140,11 +140,11 @@ test('a suspect is pinged shortly before its earliest timeout, and an ack restar
   bench.clock.runFor(501);
   assert.equal(bench.finalProbes.map(({ name }) => name).join(), 'a');
   bench.finalProbes[0]!.answer();
-  assert.equal(doubtMs(bench, 'a'), 4_000, 'no longer than that: it did not refute');
+  assert.equal(suspicionMs(bench, 'a'), 4_000, 'no longer than that: it did not refute');
 
   const silent = benchOfFive();
   for (const accuser of ['b', 'c', 'd']) silent.claims.suspect(suspect('a', 1, accuser));
-  assert.equal(doubtMs(silent, 'a'), 4_000, 'a silent suspect gets no extra time');
+  assert.equal(suspicionMs(silent, 'a'), 4_000, 'a silent suspect gets no extra time');
 
   for (const options of [OFF, { probe: { intervalMs: false } }] as const) {
     const off = benchOfFive(options);

@@ -6,16 +6,16 @@ import { Suspicion } from '../../../src/memberlist/claims/suspicion.ts';
 import { ListeningClock } from '../../../src/memberlist/health/listening-clock.ts';
 import { VirtualClock } from '../../../src/simulator/index.ts';
 
-function suspicion(o: Partial<Omit<SuspicionInit, 'from' | 'onExpire' | 'reminder'>> = {}): {
+function startSuspicion(o: Partial<Omit<SuspicionInit, 'from' | 'onExpire' | 'reminder'>> = {}): {
   readonly clock: VirtualClock;
   readonly listening: ListeningClock;
-  readonly doubt: Suspicion;
+  readonly suspicion: Suspicion;
   readonly expiries: { at: number; confirmations: number }[];
 } {
   const clock = new VirtualClock(1000);
   const expiries: { at: number; confirmations: number }[] = [];
   const listening = new ListeningClock(clock, 1000);
-  const doubt = new Suspicion(listening, {
+  const suspicion = new Suspicion(listening, {
     from: 'first',
     expected: o.expected ?? 3,
     minMs: o.minMs ?? 500,
@@ -25,14 +25,14 @@ function suspicion(o: Partial<Omit<SuspicionInit, 'from' | 'onExpire' | 'reminde
     silentMs: o.silentMs ?? (() => Infinity),
     onExpire: (confirmations) => expiries.push({ at: clock.now() - 1000, confirmations }),
   });
-  return { clock, listening, doubt, expiries };
+  return { clock, listening, suspicion, expiries };
 }
 
 test('neither a timeout nor a verdict ends a suspicion while the suspect is heard on a stream', () => {
   const silentMs = (): number => Math.max(0, clock.now() - 6_000);
-  const { clock, doubt, expiries } = suspicion({ silentMs });
+  const { clock, suspicion, expiries } = startSuspicion({ silentMs });
   clock.runFor(300);
-  doubt.condemn(() => assert.fail('the verdict was applied'));
+  suspicion.condemn(() => assert.fail('the verdict was applied'));
   clock.runFor(10_000);
   assert.deepEqual(
     expiries.map(({ at }) => at),
@@ -41,14 +41,14 @@ test('neither a timeout nor a verdict ends a suspicion while the suspect is hear
 });
 
 test('a refused connection shortens the timeout once a second member confirms', () => {
-  const { clock, doubt, expiries } = suspicion();
-  doubt.refused();
+  const { clock, suspicion, expiries } = startSuspicion();
+  suspicion.refused();
   clock.runFor(300);
   assert.equal(expiries.length, 0, 'nobody else accuses it');
-  doubt.confirm('other');
+  suspicion.confirm('other');
   clock.runFor(99);
   assert.equal(expiries.length, 0);
-  doubt.confirm('third');
+  suspicion.confirm('third');
   clock.runFor(2);
   assert.deepEqual(
     expiries.map(({ at }) => at),
@@ -58,19 +58,19 @@ test('a refused connection shortens the timeout once a second member confirms', 
 
 test('a refused connection is enough when no other member can confirm', () => {
   const refusal = { leftMs: 100, needsWitness: false };
-  const { clock, doubt, expiries } = suspicion({ refusal, expected: 0 });
+  const { clock, suspicion, expiries } = startSuspicion({ refusal, expected: 0 });
   clock.runFor(50);
-  doubt.refused();
+  suspicion.refused();
   clock.runFor(101);
   assert.equal(expiries[0]?.at, 150);
 });
 
 test('an ack restores the full timeout after a refused connection', () => {
-  const { clock, doubt, expiries } = suspicion({ expected: 1 });
-  doubt.confirm('other');
-  doubt.refused();
+  const { clock, suspicion, expiries } = startSuspicion({ expected: 1 });
+  suspicion.confirm('other');
+  suspicion.refused();
   clock.runFor(90);
-  doubt.answered();
+  suspicion.answered();
   clock.runFor(400);
   assert.equal(expiries.length, 0);
   clock.runFor(20);
@@ -80,8 +80,8 @@ test('an ack restores the full timeout after a refused connection', () => {
 test('each independent confirmation shortens the timeout logarithmically', () => {
   const lengths = [2000, 1250, 810, 500];
   for (const [accusers, length] of lengths.entries()) {
-    const { clock, doubt, expiries } = suspicion();
-    for (let i = 0; i < accusers; i += 1) assert.equal(doubt.confirm(`accuser ${i}`), true);
+    const { clock, suspicion, expiries } = startSuspicion();
+    for (let i = 0; i < accusers; i += 1) assert.equal(suspicion.confirm(`accuser ${i}`), true);
     clock.runFor(length - 1);
     assert.equal(expiries.length, 0);
     clock.runFor(2);
@@ -92,11 +92,11 @@ test('each independent confirmation shortens the timeout logarithmically', () =>
 });
 
 test('the first accuser and repeated ones do not count', () => {
-  const { clock, doubt, expiries } = suspicion();
-  assert.equal(doubt.confirm('first'), false);
-  assert.equal(doubt.confirm('second'), true);
-  assert.equal(doubt.confirm('second'), false);
-  assert.equal(doubt.confirmations, 1);
+  const { clock, suspicion, expiries } = startSuspicion();
+  assert.equal(suspicion.confirm('first'), false);
+  assert.equal(suspicion.confirm('second'), true);
+  assert.equal(suspicion.confirm('second'), false);
+  assert.equal(suspicion.confirmations, 1);
   clock.runFor(1249);
   assert.deepEqual(expiries, []);
   clock.runFor(2);
@@ -104,15 +104,15 @@ test('the first accuser and repeated ones do not count', () => {
 });
 
 test('confirmations beyond the expected number are ignored', () => {
-  const { doubt } = suspicion({ expected: 1 });
-  assert.equal(doubt.confirm('second'), true);
-  assert.equal(doubt.confirm('third'), false);
-  assert.equal(doubt.confirmations, 1);
+  const { suspicion } = startSuspicion({ expected: 1 });
+  assert.equal(suspicion.confirm('second'), true);
+  assert.equal(suspicion.confirm('third'), false);
+  assert.equal(suspicion.confirmations, 1);
 });
 
 test('the timeout starts at its minimum when no confirmations are expected', () => {
-  const { clock, doubt, expiries } = suspicion({ expected: 0 });
-  assert.equal(doubt.confirm('second'), false);
+  const { clock, suspicion, expiries } = startSuspicion({ expected: 0 });
+  assert.equal(suspicion.confirm('second'), false);
   clock.runFor(499);
   assert.deepEqual(expiries, []);
   clock.runFor(1);
@@ -120,11 +120,11 @@ test('the timeout starts at its minimum when no confirmations are expected', () 
 });
 
 test('a confirmation after the shortened deadline expires the suspicion promptly, exactly once', () => {
-  const { clock, doubt, expiries } = suspicion();
+  const { clock, suspicion, expiries } = startSuspicion();
   clock.runFor(1000);
-  doubt.confirm('second');
-  doubt.confirm('third');
-  doubt.confirm('fourth');
+  suspicion.confirm('second');
+  suspicion.confirm('third');
+  suspicion.confirm('fourth');
   assert.deepEqual(expiries, [], 'never inside the call');
   clock.runFor(0);
   assert.deepEqual(expiries, [{ at: 1000, confirmations: 3 }]);
@@ -133,17 +133,17 @@ test('a confirmation after the shortened deadline expires the suspicion promptly
 });
 
 test('a cancelled suspicion never expires and leaves no timer', () => {
-  const { clock, doubt, expiries } = suspicion();
-  doubt.confirm('second');
-  doubt.cancel();
+  const { clock, suspicion, expiries } = startSuspicion();
+  suspicion.confirm('second');
+  suspicion.cancel();
   assert.equal(clock.pendingCount, 0);
   clock.runFor(10_000);
   assert.deepEqual(expiries, []);
 });
 
 test('input queued at the deadline is processed before the suspicion expires', () => {
-  const { clock, doubt, expiries } = suspicion({ expected: 0 });
-  clock.schedule(500, () => clock.schedule(0, () => doubt.cancel()));
+  const { clock, suspicion, expiries } = startSuspicion({ expected: 0 });
+  clock.schedule(500, () => clock.schedule(0, () => suspicion.cancel()));
   clock.runFor(10_000);
   assert.deepEqual(expiries, []);
 });
@@ -152,7 +152,7 @@ test('input queued at the deadline is processed before the suspicion expires', (
 function lookedAt(o: { expected?: number; aheadMs?: number } = {}): {
   readonly listening: ListeningClock;
   readonly clock: VirtualClock;
-  readonly doubt: Suspicion;
+  readonly suspicion: Suspicion;
   readonly expiries: readonly { at: number }[];
   readonly looks: readonly { at: number; answer: () => void; hasEnded: boolean }[];
 } {
@@ -165,14 +165,14 @@ function lookedAt(o: { expected?: number; aheadMs?: number } = {}): {
     };
   };
   const { aheadMs = 200, ...others } = o;
-  const made = suspicion({ ...others, finalProbe: { aheadMs, ask } });
+  const made = startSuspicion({ ...others, finalProbe: { aheadMs, ask } });
   const { clock } = made;
   return { ...made, looks };
 }
 
 test('the suspect is pinged before the earliest deadline, and an ack restarts the minimum timeout', () => {
-  const { clock, doubt, expiries, looks } = lookedAt();
-  for (const name of ['second', 'third', 'fourth']) doubt.confirm(name);
+  const { clock, suspicion, expiries, looks } = lookedAt();
+  for (const name of ['second', 'third', 'fourth']) suspicion.confirm(name);
   clock.runFor(299);
   assert.equal(looks.length, 0);
   clock.runFor(51);
@@ -188,7 +188,7 @@ test('the suspect is pinged before the earliest deadline, and an ack restarts th
 });
 
 test('a suspect that acks both pings but never refutes dies within three minimum timeouts', () => {
-  const { clock, doubt, expiries, looks } = lookedAt({ expected: 0 });
+  const { clock, suspicion, expiries, looks } = lookedAt({ expected: 0 });
   for (const at of [0, 1]) {
     assert.ok(clock.runUntil(() => looks.length > at, 10_000));
     looks[at]!.answer();
@@ -196,7 +196,7 @@ test('a suspect that acks both pings but never refutes dies within three minimum
   clock.runFor(10_000);
   assert.equal(looks.length, 2);
   assert.ok(expiries[0]!.at <= 1_500, `${expiries[0]!.at}`);
-  doubt.cancel();
+  suspicion.cancel();
 });
 
 test('a long suspicion pings before both its earliest and its actual deadline', () => {
@@ -209,7 +209,7 @@ test('a long suspicion pings before both its earliest and its actual deadline', 
   assert.equal(alone.expiries[0]!.at, 2_000);
   const confirmed = lookedAt();
   confirmed.clock.runFor(600);
-  confirmed.doubt.confirm('second');
+  confirmed.suspicion.confirm('second');
   confirmed.clock.runFor(10_000);
   assert.deepEqual(
     confirmed.looks.map(({ at }) => at),
@@ -224,9 +224,9 @@ test('confirmations after the minimum timeout leave time for a ping, and never e
     [600, [300, 600], 800],
     [1_900, [300, 1_800], 2_000],
   ] as const) {
-    const { clock, doubt, expiries, looks } = lookedAt();
+    const { clock, suspicion, expiries, looks } = lookedAt();
     clock.runFor(confirmedAt);
-    for (const name of ['second', 'third', 'fourth']) doubt.confirm(name);
+    for (const name of ['second', 'third', 'fourth']) suspicion.confirm(name);
     clock.runFor(10_000);
     assert.deepEqual(
       looks.map(({ at }) => at),
@@ -247,7 +247,7 @@ test('an ack never shortens a suspicion, and the ping ends with the suspicion', 
   assert.equal(short.expiries.length, 1);
   const cancelled = lookedAt();
   cancelled.clock.runFor(400);
-  cancelled.doubt.cancel();
+  cancelled.suspicion.cancel();
   for (const { clock, expiries, looks } of [short, cancelled]) {
     assert.equal(looks[0]!.hasEnded, true, 'the ping is cancelled');
     assert.equal(clock.pendingCount, 0);

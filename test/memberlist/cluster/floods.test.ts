@@ -221,10 +221,10 @@ slow('phantom members fill the table to its cap, and a crash is still detected',
 });
 
 test('phantom members lengthen a suspicion only logarithmically, up to the member cap', () => {
-  const doubtMs = (memberCount: number): number =>
+  const suspicionMs = (memberCount: number): number =>
     suspicionMinMs({ mult: 4, memberCount, probeIntervalMs: 1000 });
-  assert.equal(doubtMs(5), 4000);
-  assert.ok(doubtMs(65_536) < 19_300 && doubtMs(65_536) > 19_000);
+  assert.equal(suspicionMs(5), 4000);
+  assert.ok(suspicionMs(65_536) < 19_300 && suspicionMs(65_536) > 19_000);
   assert.equal(expectedConfirmations(4, 65_536), expectedConfirmations(4, 5));
 });
 

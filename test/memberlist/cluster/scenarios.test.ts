@@ -73,8 +73,8 @@ slow(
       assert.ok(suspectedMs <= 2 * size * 1000 + 1000, `${size}: suspected after ${suspectedMs}`);
       assert.ok(cluster.runUntil(() => others.every((node) => state(node) === 'dead'), 60_000));
       const took = cluster.clock.now() - start;
-      const maxDoubtMs = size < 4 ? 4000 : 24_000 * Math.max(1, Math.log10(size));
-      assert.ok(took <= suspectedMs + maxDoubtMs + 1000, `${size}: ${took} ms`);
+      const maxSuspicionMs = size < 4 ? 4000 : 24_000 * Math.max(1, Math.log10(size));
+      assert.ok(took <= suspectedMs + maxSuspicionMs + 1000, `${size}: ${took} ms`);
       // A running host refuses connections to the dead process, which shortens the suspicion.
       if (isMachineUp) assert.ok(took - suspectedMs < 500, `${size}: ${took - suspectedMs} ms`);
       else assert.ok(took - suspectedMs >= 3990);

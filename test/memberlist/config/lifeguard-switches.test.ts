@@ -55,7 +55,7 @@ test('nacks: when disabled, none are requested and a failed probe adds 1 to the 
 });
 
 test('confirmations: with maxTimeoutMult 1, an unconfirmed suspicion uses the minimum timeout', () => {
-  const doubtMs = (options: MemberlistOptions): number => {
+  const suspicionMs = (options: MemberlistOptions): number => {
     const bench = new ClaimsBench(options);
     for (let i = 0; i < 5; i += 1) bench.claims.alive(alive(`a${i}`, 1));
     const since = bench.clock.now();
@@ -63,8 +63,8 @@ test('confirmations: with maxTimeoutMult 1, an unconfirmed suspicion uses the mi
     assert.ok(bench.clock.runUntil(() => bench.stateOf('a0') === 'dead 1', 600_000));
     return bench.clock.now() - since;
   };
-  assert.equal(doubtMs({}), 24_000);
-  assert.equal(doubtMs({ suspicion: { maxTimeoutMult: 1 } }), 4_000);
+  assert.equal(suspicionMs({}), 24_000);
+  assert.equal(suspicionMs({ suspicion: { maxTimeoutMult: 1 } }), 4_000);
 });
 
 /** After gossip has ended, counts the pings to a silent suspect and those that carry the suspicion. */

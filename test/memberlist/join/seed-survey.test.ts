@@ -31,7 +31,7 @@ for (const [what, onLoopback, kinds] of [
     survey.contacted({ host: OWN.host, port: 7946 }, timeout);
     const guesses = { savedPeers: [], localPorts: [{ host: '127.0.0.1', port: 7946 }] };
     assert.deepEqual(
-      survey.doubts(guesses).map(({ kind }) => kind),
+      survey.blockers(guesses).map(({ kind }) => kind),
       kinds,
     );
   });

@@ -15,7 +15,7 @@ class Disk extends MemoryFiles {
   readFault: string | null = null;
   writeFault: string | null = null;
   /** A warning that comes with each read. */
-  doubt: string | undefined;
+  warning: string | undefined;
   /** How long the next writes take. Later ones take no time. */
   writesMs: number[] = [];
 
@@ -38,7 +38,7 @@ class Disk extends MemoryFiles {
           done(
             errorOf(this.readFault),
             this.readFault === null ? this.get(path) : null,
-            this.doubt,
+            this.warning,
           ),
         );
       },
@@ -167,7 +167,7 @@ test('a key from a refused edit of a read-only file is added once the edit is co
 test('what a member finds wrong with its key file at the start, it says once', async () => {
   const cluster = new KeyCluster();
   const files = new Disk(listOf(OLD));
-  files.doubt = 'every user can read it';
+  files.warning = 'every user can read it';
   const { warnings } = await cluster.start([NEW], { files });
   cluster.runFor(OVER_A_MINUTE);
   assert.deepEqual(

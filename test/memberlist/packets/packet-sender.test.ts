@@ -174,8 +174,8 @@ test('a suspect with a long name receives the suspicion even if it does not fit 
   const raw = await RawPeer.start(cluster, { host: '10.0.9.9', name });
   raw.send(node, raw.alive());
   cluster.runFor(1200);
-  const doubts = raw.heard.filter(({ type }) => type === 'suspect');
-  assert.ok(doubts.length > 0);
+  const suspicions = raw.heard.filter(({ type }) => type === 'suspect');
+  assert.ok(suspicions.length > 0);
   await cluster.close();
   await cluster.settle(raw.close());
 });

@@ -333,9 +333,9 @@ test('a ping to a suspect carries the suspicion and nothing else', async () => {
   s.cluster.runFor(10);
   s.target.heard.length = 0;
   assert.ok(s.cluster.runUntil(() => s.target.heard.length > 0, 3000));
-  const [ping, doubt] = s.target.heard;
+  const [ping, suspicion] = s.target.heard;
   assert.equal(ping?.type, 'ping');
-  assert.deepEqual(doubt, {
+  assert.deepEqual(suspicion, {
     type: 'suspect',
     node: 'target',
     incarnation: 1,
@@ -567,12 +567,12 @@ test('a failed probe of an old process does not count against its replacement', 
   assert.ok(cluster.runUntil(() => target.heard.some(({ type }) => type === 'ping'), 5_000));
   target.send(node, { type: 'dead', node: 'target', incarnation: 1, from: 'other' });
   assert.ok(cluster.runUntil(() => node.member.memberCount === 1, 300));
-  const doubts: string[] = [];
-  node.member.on('suspect', ({ host }) => doubts.push(host));
+  const suspicions: string[] = [];
+  node.member.on('suspect', ({ host }) => suspicions.push(host));
   const address = hostToBytes('10.0.9.2');
   second.send(node, target.alive({ address, startId: Uint8Array.of(1, 2, 3, 4) }));
   cluster.runFor(1_500);
-  assert.deepEqual(doubts, []);
+  assert.deepEqual(suspicions, []);
   assert.equal(node.member.stats().counters['probes.void'], 1);
   await cluster.settle(second.close());
   await close();
@@ -592,8 +592,10 @@ test('a suspect that has refuted is not accused again when its final ack is lost
   target.answerPings();
   target.heard.length = 0;
   cluster.runFor(1_500);
-  const doubts = target.heard.filter((heard) => heard.type === 'suspect' && heard.incarnation > 1);
-  assert.deepEqual(doubts, []);
+  const suspicions = target.heard.filter(
+    (heard) => heard.type === 'suspect' && heard.incarnation > 1,
+  );
+  assert.deepEqual(suspicions, []);
   assert.equal(node.member.member('target')?.state, 'alive');
   await close();
 });

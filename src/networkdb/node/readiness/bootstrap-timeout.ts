@@ -1,4 +1,4 @@
-import type { SeedDoubt } from '../../../memberlist/index.ts';
+import type { BootstrapBlocker } from '../../../memberlist/index.ts';
 import { listed } from '../../../memberlist/index.ts';
 import type { SilentSeeds } from '../../config.ts';
 
@@ -9,22 +9,22 @@ import type { SilentSeeds } from '../../config.ts';
  */
 
 /**
- * How long a `SeedDoubt` keeps a member joining. A doubt is a reason why the seeds do not prove that no cluster exists.
+ * How long a `BootstrapBlocker` keeps a member joining. A blocker is a reason why the seeds do not prove that no cluster exists.
  *
- * - `always`: the member stays joining while the doubt lasts.
+ * - `always`: the member stays joining while the blocker lasts.
  * - `cache`: it becomes ready alone after `dns.cacheMs`.
  * - `over`: it has already waited for a connection's timeout, and becomes ready alone.
- * - `none`: the doubt does not count.
+ * - `none`: the blocker does not count.
  */
 export type Wait = 'always' | 'cache' | 'over' | 'none';
 
-/** The doubt that keeps a member joining longest. */
+/** The blocker that keeps a member joining longest. */
 export interface Silence {
   readonly wait: Exclude<Wait, 'none'>;
   readonly text: string;
 }
 
-type Kind = Exclude<SeedDoubt['kind'], 'refused'>;
+type Kind = Exclude<BootstrapBlocker['kind'], 'refused'>;
 
 const WAITS: Readonly<Record<Kind, Readonly<Record<SilentSeeds | 'unset', Wait>>>> = {
   disputed: { ignore: 'cache', unset: 'cache', wait: 'always' },
@@ -39,26 +39,26 @@ const WAITS: Readonly<Record<Kind, Readonly<Record<SilentSeeds | 'unset', Wait>>
 };
 
 /**
- * Picks the doubt with the longest wait. If that wait has no limit, the text also tells the operator how to end it.
+ * Picks the blocker with the longest wait. If that wait has no limit, the text also tells the operator how to end it.
  *
- * @param doubts - refusals are left to the caller
+ * @param blockers - refusals are left to the caller
  * @param hasSavedEntries - whether a tables file gave the member entries, so that it would not be ready with nothing
  */
 export function longestSilence(
-  doubts: readonly SeedDoubt[],
+  blockers: readonly BootstrapBlocker[],
   silentSeeds: SilentSeeds | null,
   hasSavedEntries: boolean,
 ): Silence | null {
   const column = silentSeeds ?? (hasSavedEntries ? 'ignore' : 'unset');
   for (const wait of ['always', 'cache', 'over'] as const) {
-    const doubt = doubts.find(({ kind }) => kind !== 'refused' && WAITS[kind][column] === wait);
-    if (doubt === undefined) continue;
-    if (doubt.kind === 'disputed') return { wait, text: `${doubt.text}; ${REFUSAL_CURE}` };
-    if (wait !== 'always') return { wait, text: doubt.text };
-    if (doubt.kind === 'unregistered')
-      return { wait, text: `${doubt.text}; ${AFTER_UNREGISTERED}` };
-    const wayOut = doubt.kind === 'outage' ? AFTER_OUTAGE : AFTER_SILENCE;
-    return { wait, text: `${doubt.text}; ${wayOut}` };
+    const blocker = blockers.find(({ kind }) => kind !== 'refused' && WAITS[kind][column] === wait);
+    if (blocker === undefined) continue;
+    if (blocker.kind === 'disputed') return { wait, text: `${blocker.text}; ${REFUSAL_CURE}` };
+    if (wait !== 'always') return { wait, text: blocker.text };
+    if (blocker.kind === 'unregistered')
+      return { wait, text: `${blocker.text}; ${AFTER_UNREGISTERED}` };
+    const wayOut = blocker.kind === 'outage' ? AFTER_OUTAGE : AFTER_SILENCE;
+    return { wait, text: `${blocker.text}; ${wayOut}` };
   }
   return null;
 }
@@ -72,10 +72,10 @@ export function longestSilence(
  * @returns the reason to wait, or null if there is none
  */
 export function outnumberingSilence(
-  doubts: readonly SeedDoubt[],
+  blockers: readonly BootstrapBlocker[],
   readyHosts: readonly string[],
 ): Silence | null {
-  const silent = new Set(doubts.flatMap(({ silentHost }) => silentHost ?? []));
+  const silent = new Set(blockers.flatMap(({ silentHost }) => silentHost ?? []));
   const inReach = new Set(readyHosts.filter((host) => !silent.has(host)));
   // At least one host counts as ready: that of the member which sent the tables, even if it has left since.
   if (silent.size <= Math.max(1, inReach.size)) return null;

@@ -247,11 +247,11 @@ export class NetworkStanding {
     const back = this.#returningMember();
     if (back !== undefined)
       return { cause: 'tables', text: `${back} has not yet said whether it has the tables` };
-    const doubts =
-      readinessEvidence?.seedDoubts({ network, isAlone, knowsReadyMember, failedAt }) ?? [];
-    const refusal = doubts.find(({ kind }) => kind === 'refused');
+    const blockers =
+      readinessEvidence?.bootstrapBlockers({ network, isAlone, knowsReadyMember, failedAt }) ?? [];
+    const refusal = blockers.find(({ kind }) => kind === 'refused');
     if (refusal !== undefined) return { cause: 'refused', text: refusal.text };
-    const silence = longestSilence(doubts, state.options.silentSeeds, this.#hasSavedEntries);
+    const silence = longestSilence(blockers, state.options.silentSeeds, this.#hasSavedEntries);
     const [lost] =
       [...this.#seen].find(([it, hasEnded]) => !hasEnded && state.nodes.isFailed(it)) ?? [];
     if (lost === undefined || silence?.wait === 'always')
@@ -271,10 +271,10 @@ export class NetworkStanding {
     const ignored = new Set(replica.failureReports.addresses().map(({ host }) => host));
     for (const { host } of this.#noteFailedMembers()) ignored.delete(host);
     for (const name of this.#others()) ignored.delete(nodes.get(name)?.address.host ?? '');
-    const doubts = membership.readinessEvidence
-      ?.seedDoubts()
+    const blockers = membership.readinessEvidence
+      ?.bootstrapBlockers()
       .filter(({ silentHost = '' }) => silentHost !== ownHost && !ignored.has(silentHost));
-    const silence = outnumberingSilence(doubts ?? [], readyHosts);
+    const silence = outnumberingSilence(blockers ?? [], readyHosts);
     return silence && { cause: 'seeds', ...silence };
   }
 

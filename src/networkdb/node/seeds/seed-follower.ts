@@ -172,7 +172,7 @@ export class SeedFollower {
     const { readinessEvidence } = this.#memberlist.internals;
     if (this.#memberlist.nodes().length > 1 || readinessEvidence.isOnlySeed()) return;
     const fields = { seeds: this.#latest?.slice(0, MAX_SHOWN) ?? [], error: this.#failure };
-    this.#warn.alone(ALONE_WARNING_MS, readinessEvidence.seedDoubts()[0]?.text, fields);
+    this.#warn.alone(ALONE_WARNING_MS, readinessEvidence.bootstrapBlockers()[0]?.text, fields);
   }
 
   #seeker(): Seeker {

@@ -66,12 +66,12 @@ test('a node waits for a ready member that fell silent, but not for one whose po
 
 test('a seed that refuses the node starts its wait for silent seeds anew', () => {
   const { clock, cluster, standing, sync } = scene();
-  cluster.doubts = [SILENT];
+  cluster.blockers = [SILENT];
   sync();
   clock.runFor(CACHE_MS - 2_000);
-  cluster.doubts = [{ kind: 'refused', text: 'refused' }];
+  cluster.blockers = [{ kind: 'refused', text: 'refused' }];
   clock.runFor(1_000);
-  cluster.doubts = [SILENT];
+  cluster.blockers = [SILENT];
   clock.runFor(CACHE_MS - 1_000);
   assert.equal(standing.reason, SILENT.text);
   clock.runFor(1_000);
@@ -80,24 +80,24 @@ test('a seed that refuses the node starts its wait for silent seeds anew', () =>
 
 test('after an outage of DNS the seeds are asked a few more times, however long the node had waited', () => {
   const { clock, cluster, standing, sync } = scene();
-  cluster.doubts = [SILENT];
+  cluster.blockers = [SILENT];
   sync();
   clock.runFor(CACHE_MS - 1_000);
-  cluster.doubts = [{ kind: 'outage', text: 'no lookup works' }];
+  cluster.blockers = [{ kind: 'outage', text: 'no lookup works' }];
   clock.runFor(5_000);
-  cluster.doubts = [SILENT];
+  cluster.blockers = [SILENT];
   clock.runFor(2_000);
   assert.equal(standing.reason, SILENT.text);
 });
 
 test('waiting networks share one search of the seeds a second, and are ready as soon as the seeds answer', () => {
   const { clock, cluster, did, joinAnother, standings, sync } = scene();
-  cluster.doubts = [SILENT];
+  cluster.blockers = [SILENT];
   sync();
   joinAnother();
   clock.runFor(3_000);
   assert.equal(did.searches, 3);
-  cluster.doubts = [];
+  cluster.blockers = [];
   standings.reviewSoon();
   clock.runFor(1);
   assert.equal(standings.isAnyJoining, false);
@@ -106,7 +106,7 @@ test('waiting networks share one search of the seeds a second, and are ready as 
 test("by default, a ready member's tables are enough however many seeds are silent", () => {
   const { cluster, standing, sync } = scene();
   cluster.members.set('a', 'ready');
-  cluster.doubts = ['x', 'y'].map((silentHost) => ({ ...SILENT, silentHost }));
+  cluster.blockers = ['x', 'y'].map((silentHost) => ({ ...SILENT, silentHost }));
   sync({ readySources: ['a'] });
   assert.equal(standing.value, 'ready');
 });
@@ -127,7 +127,7 @@ test('a founder that meets an older cluster joins again, and needs the tables of
 
 test('a founder gives way only once, and then waits for silent seeds as long as at its start', () => {
   const { clock, cluster, standing, sync } = scene();
-  cluster.doubts = [SILENT];
+  cluster.blockers = [SILENT];
   sync();
   clock.runFor(CACHE_MS);
   standing.heardOfReady('elder', 60_000, true);
@@ -172,7 +172,7 @@ test('a node that became ready between two retries still retries when it has to 
   const { clock, cluster, standing, sync } = scene();
   standing.review();
   sync();
-  cluster.doubts = [SILENT];
+  cluster.blockers = [SILENT];
   standing.joinAgain();
   clock.runFor(CACHE_MS + 1_000);
   assert.equal(standing.value, 'ready');

@@ -1,12 +1,12 @@
 import { Standings } from '../../../../src/networkdb/node/readiness/standings.ts';
 import type { OwnAttachment } from '../../../../src/networkdb/replica/peers/attachments.ts';
 import type { JoinResult } from '../../../../src/networkdb/replication/sync/join-sync.ts';
-import type { SeedDoubt } from '../../../../src/memberlist/index.ts';
+import type { BootstrapBlocker } from '../../../../src/memberlist/index.ts';
 import { SeededRandom, Waiters } from '../../../../src/runtime/index.ts';
 import { VirtualClock } from '../../../../src/simulator/index.ts';
 
 export const CACHE_MS = 10_000;
-export const SILENT: SeedDoubt = { kind: 'silent', text: 'a seed is silent' };
+export const SILENT: BootstrapBlocker = { kind: 'silent', text: 'a seed is silent' };
 
 /** One node's standing on the network `n`, in a cluster that the test scripts event by event. */
 export function scene() {
@@ -15,7 +15,7 @@ export function scene() {
     /** The other members of the network. */
     members: new Map<string, 'ready' | 'joining'>(),
     failed: new Set<string>(),
-    doubts: [] as SeedDoubt[],
+    blockers: [] as BootstrapBlocker[],
     isSyncing: false,
     isNameHeld: false,
   };
@@ -51,7 +51,7 @@ export function scene() {
           searchedMs: () => 0,
           ownAddress: () => ({ host: '10.0.0.1', port: 1 }),
           nameHolder: () => (cluster.isNameHeld ? { host: '10.0.0.9', port: 1 } : null),
-          seedDoubts: () => cluster.doubts,
+          bootstrapBlockers: () => cluster.blockers,
           enterNetwork: () => undefined,
           leaveNetwork: () => undefined,
           awaitedNeighbour: () => null,
