@@ -16,8 +16,8 @@ export interface Launch {
   readonly host?: string;
   readonly env?: NodeJS.ProcessEnv;
   readonly options?: JoinClusterOptions;
-  /** With false, the process has no badges, as in a sandbox or in an earlier release. */
-  readonly hasBadges?: boolean;
+  /** With false, the process has no marker sockets, as in a sandbox or in an earlier release. */
+  readonly hasMarkerSockets?: boolean;
   /** That of another release. */
   readonly joinCluster?: typeof joinCluster;
 }
@@ -36,13 +36,18 @@ export class Worker {
   readonly #options: JoinClusterOptions;
 
   constructor(world: World, name: string, launch: Launch = {}) {
-    const { key = 'a', env = {}, hasBadges = true, joinCluster: join = joinCluster } = launch;
+    const {
+      key = 'a',
+      env = {},
+      hasMarkerSockets = true,
+      joinCluster: join = joinCluster,
+    } = launch;
     const { host = HOST } = launch;
     const startedAt = world.now;
     this.name = name;
     this.process = startProcess(world, name, host);
     const { runtime } = this.process;
-    if (!hasBadges) runtime.transport.badges = undefined;
+    if (!hasMarkerSockets) runtime.transport.markerSockets = undefined;
     const warn = (fields: object, message: string): void => {
       const text = `${'code' in fields ? String(fields.code) : ''} ${message}`;
       this.warnings.push({ afterMs: world.now - startedAt, text });

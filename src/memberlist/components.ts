@@ -10,7 +10,7 @@ import { Gossip } from './gossip/gossip.ts';
 import { StreamGossip } from './push-pull/stream-gossip.ts';
 import { Inbound } from './inbound/inbound.ts';
 import { Neighbours } from './join/local-processes.ts';
-import { NetworkBadges } from './join/network-marker-sockets.ts';
+import { NetworkMarkerSockets } from './join/network-marker-sockets.ts';
 import { Rejoin } from './join/rejoin.ts';
 import { SameHost } from './join/same-host.ts';
 import { SeedChecks } from './join/seed-checks.ts';
@@ -67,7 +67,7 @@ export class MemberComponents extends MemberContext {
   readonly namesake: Namesake = new Namesake(this);
   readonly seeds: SeedSurvey = new SeedSurvey(this);
   readonly neighbours: Neighbours = new Neighbours(this);
-  readonly networkBadges: NetworkBadges = new NetworkBadges(this);
+  readonly networkMarkers: NetworkMarkerSockets = new NetworkMarkerSockets(this);
   readonly sameHost: SameHost = new SameHost(this);
   readonly seedChecks: SeedChecks = new SeedChecks(this);
   readonly answers: ProbeAnswers = new ProbeAnswers(this);
@@ -133,7 +133,7 @@ export class MemberComponents extends MemberContext {
   start(bound: Address): void {
     const { clusterKeys, gossip, local, ports, prober, pushPull, rejoin } = this;
     this.neighbours.start(bound);
-    this.networkBadges.start(bound);
+    this.networkMarkers.start(bound);
     this.ownAddress.choose(bound);
     ports.logger.debug({ bound, advertised: local.address }, 'listening');
     this.claims.announce(this.localMetadata());

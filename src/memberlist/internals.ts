@@ -37,9 +37,9 @@ export class MemberInternals {
     this.readinessEvidence = {
       bootstrapBlockers: (joining) => bootstrapBlockers(parts, joining),
       addServiceName: (name) => parts.neighbours.addName(name),
-      enterNetwork: (network) => parts.networkBadges.enter(network),
-      leaveNetwork: (network) => parts.networkBadges.leave(network),
-      afterBadges: (done) => parts.networkBadges.afterReads(done),
+      enterNetwork: (network) => parts.networkMarkers.enter(network),
+      leaveNetwork: (network) => parts.networkMarkers.leave(network),
+      afterMarkerReads: (done) => parts.networkMarkers.afterReads(done),
       awaitedNeighbour: (network) => awaitedNeighbour(parts, network),
       isOnlySeed: () => parts.seeds.listsOnlyUs(),
       searchedMs: () => parts.seeds.searchedMs,

@@ -63,7 +63,7 @@ export interface ReadinessEvidence {
   enterNetwork(network: string): void;
   leaveNetwork(network: string): void;
   /** If `bootstrapBlockers` is finding out which networks a silent process on this host is on, returns true and calls back then. */
-  afterBadges(done: () => void): boolean;
+  afterMarkerReads(done: () => void): boolean;
   /** Without seeds: which process on this host a network waits for, and the cures. Null if there is none. */
   awaitedNeighbour(network: string): string | null;
   /** Whether the seeds are DNS names that list this node's address and no other. */

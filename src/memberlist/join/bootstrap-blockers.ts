@@ -4,7 +4,7 @@ import type { Joining, BootstrapBlocker } from '../delegates/readiness-evidence.
 import type { Uses } from '../member-context.ts';
 import { withoutMembers } from '../members/endpoint-index.ts';
 import type { Neighbours } from './local-processes.ts';
-import type { NetworkBadges } from './network-marker-sockets.ts';
+import type { NetworkMarkerSockets } from './network-marker-sockets.ts';
 import type { Rejoin } from './rejoin.ts';
 import type { SeedSurvey } from './seed-survey.ts';
 
@@ -18,7 +18,7 @@ import type { SeedSurvey } from './seed-survey.ts';
 
 type Context = Uses<'table'> & {
   readonly neighbours: Neighbours;
-  readonly networkBadges: NetworkBadges;
+  readonly networkMarkers: NetworkMarkerSockets;
   readonly rejoin: Pick<Rejoin, 'guesses'>;
   readonly seeds: SeedSurvey;
 };
@@ -38,11 +38,11 @@ export function bootstrapBlockers(context: Context, joining?: Joining): Bootstra
 }
 
 function clusterBlockers(context: Context, joining?: Joining): BootstrapBlocker[] {
-  const { neighbours, networkBadges, rejoin, seeds } = context;
+  const { neighbours, networkMarkers, rejoin, seeds } = context;
   const isChoosy = joining !== undefined && neighbours.isChoosy;
   const ofStrangers = isChoosy
     ? silentStrangers(context, joining.network)
-        .filter((it) => networkBadges.isOn(it, joining.network) !== false)
+        .filter((it) => networkMarkers.isOn(it, joining.network) !== false)
         .map(unheardOnNetwork)
     : [];
   // A member that is ready on another network has asked the same seeds. But it may have ignored this service's
@@ -63,7 +63,7 @@ function clusterBlockers(context: Context, joining?: Joining): BootstrapBlocker[
 
 /** See `ReadinessEvidence.awaitedNeighbour`. */
 export function awaitedNeighbour(context: Context, network: string): string | null {
-  const { neighbours, networkBadges, seeds } = context;
+  const { neighbours, networkMarkers, seeds } = context;
   if (!neighbours.isChoosy) return null;
   const awaited = neighbours.hasName(network) ? neighbours.awaited : [];
   // The warning advises to end the process, so it must not name one that only has to answer once more.
@@ -83,7 +83,7 @@ export function awaitedNeighbour(context: Context, network: string): string | nu
     return `${blocker.text}; if that is a replica of this service, ${cure}; if not, give this service ${apart}`;
   }
   const stranger = silentStrangers(context, network).find(
-    (it) => !seeds.hasOutdatedAnswer(it) && networkBadges.isOn(it, network) === true,
+    (it) => !seeds.hasOutdatedAnswer(it) && networkMarkers.isOn(it, network) === true,
   );
   if (stranger === undefined) return null;
   return `${unheardOnNetwork(stranger).text}; let it run or end it, or give this service ${OWN_PORTS}`;

@@ -1,30 +1,30 @@
-import type { Address, Badges } from '../../runtime/index.ts';
+import type { Address, MarkerSockets } from '../../runtime/index.ts';
 import { formatAddress, isLocalScope } from '../../runtime/index.ts';
 import { workersHost } from '../config/choose-address.ts';
 import type { Uses } from '../member-context.ts';
-import type { NetworkBadges } from './network-marker-sockets.ts';
+import type { NetworkMarkerSockets } from './network-marker-sockets.ts';
 import { placeOf, placesAt } from './network-marker-sockets.ts';
 
 /*
  * Tells whose the other processes on this host's range of ports are, even if they are paused or have another key.
  *
- * Each caller of `joinCluster()` holds a badge for its port and each of its names, and one for the port alone. The second
+ * Each caller of `joinCluster()` holds a marker socket for its port and each of its names, and one for the port alone. The second
  * tells another service from a process that does not say whose it is: an earlier release, a node from `create()`, or an
- * unrelated program. Badges decide only whom a start waits for. Every neighbour is still contacted, and keys and labels
+ * unrelated program. MarkerSockets decide only whom a start waits for. Every neighbour is still contacted, and keys and labels
  * decide who is a member.
  */
 
 type Context = Uses<'config' | 'delegates' | 'endpoints' | 'ports'> & {
-  readonly networkBadges: NetworkBadges;
+  readonly networkMarkers: NetworkMarkerSockets;
   readonly seeds: { readonly hasAny: boolean };
 };
 
 /** A `replica` and an `unknown` process are waited for. A `stranger` is not. */
 export type Kinship = 'replica' | 'unknown' | 'stranger';
 
-/** What the badges of a port show. */
+/** What the marker sockets of a port show. */
 interface Identity {
-  readonly hasBadge: boolean;
+  readonly hasPortMarker: boolean;
   /** Those of this process's names that the neighbour has too. */
   readonly names: readonly string[];
 }
@@ -32,10 +32,10 @@ interface Identity {
 export class Neighbours {
   readonly #context: Context;
   readonly #names = new Set<string>();
-  /** For each port that has accepted a connection, what its badges showed then. Null if that is not known. */
+  /** For each port that has accepted a connection, what its marker sockets showed then. Null if that is not known. */
   readonly #identities = new Map<number, Identity | null>();
-  /** Null for a node from `create()`, and where the system has no badges. */
-  #badges: Badges | null = null;
+  /** Null for a node from `create()`, and where the system has no marker sockets. */
+  #markerSockets: MarkerSockets | null = null;
   #isCommand = false;
   #place = '';
   #releasePort: (() => void) | null = null;
@@ -47,14 +47,14 @@ export class Neighbours {
   /** Whether strangers are told from replicas. Otherwise every process in the range counts like a seed. */
   get isChoosy(): boolean {
     const { delegates, seeds } = this.#context;
-    return this.#badges !== null && delegates.service?.hasSeeds === false && !seeds.hasAny;
+    return this.#markerSockets !== null && delegates.service?.hasSeeds === false && !seeds.hasAny;
   }
 
   /** The neighbours whose own answer a start without seeds needs, even if they are members. */
   get awaited(): Address[] {
-    const { networkBadges } = this.#context;
+    const { networkMarkers } = this.#context;
     const isAwaited = (it: Address): boolean =>
-      this.kinshipOf(it) !== 'stranger' || networkBadges.sharesAny(it);
+      this.kinshipOf(it) !== 'stranger' || networkMarkers.sharesAny(it);
     return this.isChoosy ? this.addresses.filter(isAwaited) : [];
   }
 
@@ -64,31 +64,31 @@ export class Neighbours {
     return [...this.#identities.keys()].map((port) => ({ host, port }));
   }
 
-  /** Takes the badges. Call as soon as the port is bound. */
+  /** Takes the marker sockets. Call as soon as the port is bound. */
   start(bound: Address): void {
     const { delegates, ports } = this.#context;
-    const { badges } = ports.transport;
-    if (delegates.service === undefined || badges === undefined) return;
-    this.#badges = badges;
+    const { markerSockets } = ports.transport;
+    if (delegates.service === undefined || markerSockets === undefined) return;
+    this.#markerSockets = markerSockets;
     this.#place = placeOf(bound);
     // The name comes first, so that a replica never looks like another service.
     this.addName(delegates.service.name);
-    this.#releasePort = badges.hold(this.#place, () => this.#doWithoutBadges());
-    // A sandbox may accept a badge and still hide it.
-    badges.isHeld(this.#place, (isHeld) => isHeld === true || this.#doWithoutBadges());
+    this.#releasePort = markerSockets.hold(this.#place, () => this.#doWithoutMarkers());
+    // A sandbox may accept a marker socket and still hide it.
+    markerSockets.isHeld(this.#place, (isHeld) => isHeld === true || this.#doWithoutMarkers());
   }
 
   /** For the command line, which tries the ports of all services on this host, and is a replica of none. */
   startAsCommand(): void {
     this.#isCommand = true;
-    this.#badges = this.#context.ports.transport.badges ?? null;
+    this.#markerSockets = this.#context.ports.transport.markerSockets ?? null;
   }
 
   /** Several calls of `joinCluster()` share one node. */
   addName(name: string): void {
-    if (this.#badges === null || this.#names.has(name)) return;
+    if (this.#markerSockets === null || this.#names.has(name)) return;
     this.#names.add(name);
-    this.#badges.hold(`${this.#place} ${name}`, () => this.#doWithoutBadges());
+    this.#markerSockets.hold(`${this.#place} ${name}`, () => this.#doWithoutMarkers());
     for (const address of this.addresses) {
       this.#identities.set(address.port, null);
       this.identify(address, () => undefined);
@@ -102,7 +102,7 @@ export class Neighbours {
   /** Whether a connection to this address should begin with `identify`. */
   isNeighbour(address: Address): boolean {
     const { config, endpoints } = this.#context;
-    if (this.#badges === null) return false;
+    if (this.#markerSockets === null) return false;
     if (this.#isCommand) return this.#isThisHost(address.host);
     if (config.bindPorts === null) return false;
     const { from, to } = config.bindPorts;
@@ -111,7 +111,7 @@ export class Neighbours {
     return endpoints.find(address) === undefined;
   }
 
-  /** Whether a connection from this host may come from a neighbour that has read this process's badges. */
+  /** Whether a connection from this host may come from a neighbour that has read this process's marker sockets. */
   mayBeNeighbour(host: string): boolean {
     return this.#context.delegates.service !== undefined && this.#isThisHost(host);
   }
@@ -123,22 +123,22 @@ export class Neighbours {
     );
   }
 
-  /** Reads the badges of a port that has just accepted a connection. */
+  /** Reads the marker sockets of a port that has just accepted a connection. */
   identify({ host, port }: Address, done: (isOtherService: boolean) => void): void {
     const places = placesAt({ host, port });
     const names = [...this.#names];
-    // Read the badges in the reverse of the order in which they are taken.
+    // Read the marker sockets in the reverse of the order in which they are taken.
     this.#whichAreHeld([places], (ofPort) => {
-      const badges = names.map((name) => places.map((place) => `${place} ${name}`));
-      this.#whichAreHeld(badges, (ofNames) => {
+      const markerSockets = names.map((name) => places.map((place) => `${place} ${name}`));
+      this.#whichAreHeld(markerSockets, (ofNames) => {
         if (names.length < this.#names.size) return this.identify({ host, port }, done);
         const isKnown = ![...ofPort, ...ofNames].includes(null);
         const shared = names.filter((_, at) => ofNames[at] === true);
-        const hasBadge = ofPort[0] === true;
-        this.#identities.set(port, isKnown ? { hasBadge, names: shared } : null);
-        this.#context.networkBadges.forget({ host, port });
+        const hasPortMarker = ofPort[0] === true;
+        this.#identities.set(port, isKnown ? { hasPortMarker, names: shared } : null);
+        this.#context.networkMarkers.forget({ host, port });
         this.#context.delegates.readiness?.onSeeds();
-        done(isKnown && hasBadge && shared.length === 0);
+        done(isKnown && hasPortMarker && shared.length === 0);
       });
     });
   }
@@ -149,9 +149,9 @@ export class Neighbours {
     const isKnown = this.isChoosy && host === workersHost(config);
     const identity = isKnown ? (this.#identities.get(port) ?? null) : null;
     if (identity === null) return 'unknown';
-    const { hasBadge, names } = identity;
+    const { hasPortMarker, names } = identity;
     if (this.#names.has(name) ? names.includes(name) : names.length > 0) return 'replica';
-    return hasBadge || delegates.service?.awaitsAnonymous !== true ? 'stranger' : 'unknown';
+    return hasPortMarker || delegates.service?.awaitsAnonymous !== true ? 'stranger' : 'unknown';
   }
 
   /** Whether an address, as a join's failure names it, is a stranger's. */
@@ -160,18 +160,18 @@ export class Neighbours {
     return address !== undefined && this.kinshipOf(address) === 'stranger';
   }
 
-  /** For each group of badges, whether any is held. Null if the system does not tell. */
+  /** For each group of marker sockets, whether any is held. Null if the system does not tell. */
   #whichAreHeld(
     groups: readonly (readonly string[])[],
     done: (answers: readonly (boolean | null)[]) => void,
   ): void {
-    const badges = this.#badges;
-    if (badges === null || groups.length === 0) return done(groups.map(() => null));
+    const markerSockets = this.#markerSockets;
+    if (markerSockets === null || groups.length === 0) return done(groups.map(() => null));
     const answers = groups.map((): boolean | null => false);
     let open = groups.flat().length;
     for (const [at, group] of groups.entries()) {
-      for (const badge of group) {
-        badges.isHeld(badge, (isHeld) => {
+      for (const marker of group) {
+        markerSockets.isHeld(marker, (isHeld) => {
           if (answers[at] !== true && isHeld !== false) answers[at] = isHeld;
           open -= 1;
           if (open === 0) done(answers);
@@ -180,10 +180,10 @@ export class Neighbours {
     }
   }
 
-  /** Without the badge of one of its names, this process would look like another service to its own replicas. */
-  #doWithoutBadges(): void {
-    if (this.#badges === null) return;
-    this.#badges = null;
+  /** Without the marker socket of one of its names, this process would look like another service to its own replicas. */
+  #doWithoutMarkers(): void {
+    if (this.#markerSockets === null) return;
+    this.#markerSockets = null;
     this.#releasePort?.();
     this.#context.ports.logger.debug({}, 'local sockets are not available to tell replicas apart');
   }

@@ -1,13 +1,13 @@
-import type { Address, Badges } from '../../runtime/index.ts';
+import type { Address, MarkerSockets } from '../../runtime/index.ts';
 import { isWildcard } from '../config/choose-address.ts';
 import type { Uses } from '../member-context.ts';
 
 /** Stands for the host of a process that listens on all addresses. */
 const ANY_HOST = '*';
-/** Each badge takes a file descriptor. */
-const MAX_BADGES = 64;
+/** Each marker socket takes a file descriptor. */
+const MAX_MARKERS = 64;
 
-/** The text that stands for a bound address in its badges. */
+/** The text that stands for a bound address in its marker sockets. */
 export function placeOf({ host, port }: Address): string {
   return `${isWildcard(host) ? ANY_HOST : host} ${port}`;
 }
@@ -20,15 +20,15 @@ export function placesAt(address: Address): string[] {
 /**
  * Shows the processes on this host which networks a node is on, even while it is paused.
  *
- * These badges differ from those of a service's names (`local-processes.ts`). Two projects with different keys may each have a
+ * These marker sockets differ from those of a service's names (`local-processes.ts`). Two projects with different keys may each have a
  * network of one name, so such a neighbour is waited for only until it answers or refuses.
  */
-export class NetworkBadges {
+export class NetworkMarkerSockets {
   readonly #context: Uses<'config' | 'delegates' | 'ports'>;
   #place: string | null = null;
-  /** By network, the function that gives its badge up. */
+  /** By network, the function that gives its marker socket up. */
   readonly #held = new Map<string, () => void>();
-  /** By port and network, whether the neighbour has the badge. Null while it is being read. */
+  /** By port and network, whether the neighbour has the marker socket. Null while it is being read. */
   readonly #found = new Map<number, Map<string, boolean | null>>();
   #openReads = 0;
   readonly #waiting: (() => void)[] = [];
@@ -37,15 +37,15 @@ export class NetworkBadges {
     this.#context = context;
   }
 
-  /** Nobody looks for a node at a port that the system has chosen, so that node takes no badges. */
+  /** Nobody looks for a node at a port that the system has chosen, so that node takes no marker sockets. */
   start(bound: Address): void {
     const { bindPort, bindPorts } = this.#context.config;
     if (bindPorts !== null || bindPort !== 0) this.#place = placeOf(bound);
   }
 
   enter(network: string): void {
-    if (this.#place === null || this.#held.size >= MAX_BADGES) return;
-    const release = this.#badges?.hold(badgeOf(this.#place, network), () => undefined);
+    if (this.#place === null || this.#held.size >= MAX_MARKERS) return;
+    const release = this.#markerSockets?.hold(markerOf(this.#place, network), () => undefined);
     if (release !== undefined) this.#held.set(network, release);
   }
 
@@ -63,7 +63,7 @@ export class NetworkBadges {
     this.#found.set(address.port, found.set(network, null));
     this.#openReads += 1;
     this.#isAnyHeld(
-      placesAt(address).map((place) => badgeOf(place, network)),
+      placesAt(address).map((place) => markerOf(place, network)),
       (isHeld) => {
         if (found.has(network)) found.set(network, isHeld);
         this.#openReads -= 1;
@@ -84,24 +84,24 @@ export class NetworkBadges {
     this.#found.delete(port);
   }
 
-  /** See `ReadinessEvidence.afterBadges`. */
+  /** See `ReadinessEvidence.afterMarkerReads`. */
   afterReads(done: () => void): boolean {
     if (this.#openReads > 0) this.#waiting.push(done);
     return this.#openReads > 0;
   }
 
-  get #badges(): Badges | undefined {
-    return this.#context.ports.transport.badges;
+  get #markerSockets(): MarkerSockets | undefined {
+    return this.#context.ports.transport.markerSockets;
   }
 
-  #isAnyHeld([badge, ...rest]: readonly string[], done: (isHeld: boolean) => void): void {
-    if (badge === undefined || this.#badges === undefined) return done(false);
-    this.#badges.isHeld(badge, (isHeld) =>
+  #isAnyHeld([marker, ...rest]: readonly string[], done: (isHeld: boolean) => void): void {
+    if (marker === undefined || this.#markerSockets === undefined) return done(false);
+    this.#markerSockets.isHeld(marker, (isHeld) =>
       isHeld === true ? done(true) : this.#isAnyHeld(rest, done),
     );
   }
 }
 
-function badgeOf(place: string, network: string): string {
+function markerOf(place: string, network: string): string {
   return `network ${place} ${network}`;
 }

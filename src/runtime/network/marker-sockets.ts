@@ -1,16 +1,16 @@
 /**
- * Names that the processes of one machine can hold. A badge shows while its process is paused, and ends with the process or
+ * Names that the processes of one machine can hold. A marker socket shows while its process is paused, and ends with the process or
  * its transport. It carries no data, and nothing proves who holds it. Callbacks never run synchronously, or after the
  * transport has closed.
  *
  * @internal
  */
-export interface Badges {
+export interface MarkerSockets {
   /**
-   * Takes a badge before it returns. Its name must include a port that this process has bound.
+   * Takes a marker socket before it returns. Its name must include a port that this process has bound.
    *
-   * @param onFailed - called if another process has the badge, or the system does not allow it
-   * @returns a function that gives the badge up
+   * @param onFailed - called if another process has the marker socket, or the system does not allow it
+   * @returns a function that gives the marker socket up
    */
   hold(name: string, onFailed: () => void): () => void;
   /** @param done - gets null if the system does not tell */

@@ -2,7 +2,7 @@ import { TransportError } from '../errors.ts';
 import type { Address } from './address.ts';
 import { formatAddress } from './address.ts';
 import type { GossipError } from '../errors.ts';
-import type { Badges } from './marker-sockets.ts';
+import type { MarkerSockets } from './marker-sockets.ts';
 
 export type { Address };
 
@@ -123,7 +123,7 @@ export interface Transport {
   /** Returns this machine's interface addresses, in no particular order. */
   interfaceAddresses(): readonly InterfaceAddress[];
   /** Without them, a node cannot tell its replicas from other local processes, and waits for all. @internal */
-  readonly badges?: Badges | undefined;
+  readonly markerSockets?: MarkerSockets | undefined;
   /** Finds the address from which this machine would reach a host, or null if it has no route. Sends nothing. @internal */
   sourceHost?(to: string, done: (source: string | null) => void): void;
   /** True if nothing outside this process can reach the network. A node then needs no key on a private address. */

@@ -1,7 +1,7 @@
-import type { Badges } from '../../runtime/index.ts';
+import type { MarkerSockets } from '../../runtime/index.ts';
 
-/** The badges of one simulated process. They are shared by the processes of a host, and a pause does not hide them. @internal */
-export class MemoryBadges implements Badges {
+/** The marker sockets of one simulated process. They are shared by the processes of a host, and a pause does not hide them. @internal */
+export class MemoryMarkerSockets implements MarkerSockets {
   readonly #ofHost: Set<string>;
   readonly #soon: (run: () => void) => void;
   readonly #own = new Set<string>();

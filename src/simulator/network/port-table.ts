@@ -8,7 +8,7 @@ const LAST_PORT = 65_535;
 /** Endpoints by host and port. */
 export class PortTable<Endpoint> {
   readonly #hosts = new Map<string, Map<number, Endpoint>>();
-  readonly #badges = new Map<string, Set<string>>();
+  readonly #markerSockets = new Map<string, Set<string>>();
 
   /**
    * Binds a port.
@@ -31,11 +31,11 @@ export class PortTable<Endpoint> {
     if (ports?.size === 0) this.#hosts.delete(host);
   }
 
-  /** The badges that the processes of a host hold for their ports. */
-  badgesOf(host: string): Set<string> {
-    const badges = this.#badges.get(host) ?? new Set<string>();
-    this.#badges.set(host, badges);
-    return badges;
+  /** The marker sockets that the processes of a host hold for their ports. */
+  markerSocketsOf(host: string): Set<string> {
+    const markerSockets = this.#markerSockets.get(host) ?? new Set<string>();
+    this.#markerSockets.set(host, markerSockets);
+    return markerSockets;
   }
 
   find(host: string, port: number): Endpoint | undefined {

@@ -20,7 +20,7 @@ import {
   TransportError,
 } from '../../runtime/index.ts';
 import type { Fabric, PacketDelivery } from './fabric.ts';
-import { MemoryBadges } from './marker-sockets.ts';
+import { MemoryMarkerSockets } from './marker-sockets.ts';
 import type { PortTable } from './port-table.ts';
 import { PauseGate } from '../time/pause-gate.ts';
 import { NOOP_HANDLERS, MemoryStream } from './stream.ts';
@@ -61,7 +61,7 @@ export class MemoryTransport implements Transport, StreamAcceptor {
   readonly isSimulated: boolean = true;
   readonly host: string;
   /** Set it to undefined to model a sandbox. @internal */
-  badges: MemoryBadges | undefined;
+  markerSockets: MemoryMarkerSockets | undefined;
   readonly #fabric: Fabric;
   readonly #ports: PortTable<MemoryTransport>;
   readonly #interfaces: readonly InterfaceAddress[];
@@ -86,7 +86,9 @@ export class MemoryTransport implements Transport, StreamAcceptor {
     this.#fabric = fabric;
     this.#gate = new PauseGate(fabric.clock);
     this.#ports = ports;
-    this.badges = new MemoryBadges(ports.badgesOf(host), (run) => this.#soon(run));
+    this.markerSockets = new MemoryMarkerSockets(ports.markerSocketsOf(host), (run) =>
+      this.#soon(run),
+    );
     this.#interfaces = options.interfaces ?? [onlyInterface(host)];
   }
 
@@ -246,7 +248,7 @@ export class MemoryTransport implements Transport, StreamAcceptor {
   }
 
   #release(): void {
-    this.badges?.close();
+    this.markerSockets?.close();
     if (this.#bound !== null) this.#ports.release(this.#bound.host, this.#bound.port);
     this.#bound = null;
   }

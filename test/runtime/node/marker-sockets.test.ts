@@ -6,45 +6,46 @@ import { chmodSync, mkdtempSync, readdirSync, rmSync } from 'node:fs';
 import type { TestContext } from 'node:test';
 import { test } from 'node:test';
 
-import type { BadgePaths } from '../../../src/runtime/node/transport/marker-socket-paths.ts';
+import type { MarkerSocketPaths } from '../../../src/runtime/node/transport/marker-socket-paths.ts';
 import {
-  badgePathsOf,
+  markerSocketPathsOf,
   socketFiles,
 } from '../../../src/runtime/node/transport/marker-socket-paths.ts';
-import { NodeBadges } from '../../../src/runtime/node/transport/marker-sockets.ts';
+import { NodeMarkerSockets } from '../../../src/runtime/node/transport/marker-sockets.ts';
 import { slow } from '../../support/slow.ts';
 import { NEEDS_UNIX } from '../../support/systems.ts';
 
-function badgesFor(t: TestContext, paths: BadgePaths): NodeBadges {
-  const badges = new NodeBadges(paths, (run) => run());
-  t.after(() => badges.close());
-  return badges;
+function markerSocketsFor(t: TestContext, paths: MarkerSocketPaths): NodeMarkerSockets {
+  const markerSockets = new NodeMarkerSockets(paths, (run) => run());
+  t.after(() => markerSockets.close());
+  return markerSockets;
 }
 
 function newFolder(t: TestContext): string {
   // The path of a socket may have only about 100 bytes, and macOS has a long `TMPDIR`.
-  const folder = mkdtempSync('/tmp/badges-');
+  const folder = mkdtempSync('/tmp/markers-');
   t.after(() => rmSync(folder, { recursive: true }));
   return folder;
 }
 
-const isHeld = async (badges: NodeBadges, name: string): Promise<boolean | null> =>
-  new Promise((resolve) => badges.isHeld(name, resolve));
+const isHeld = async (markerSockets: NodeMarkerSockets, name: string): Promise<boolean | null> =>
+  new Promise((resolve) => markerSockets.isHeld(name, resolve));
 
-/** Resolves when taking a badge has failed. */
-const refusal = async (badges: NodeBadges, name: string): Promise<void> =>
-  new Promise((resolve) => badges.hold(name, resolve));
+/** Resolves when taking a marker socket has failed. */
+const refusal = async (markerSockets: NodeMarkerSockets, name: string): Promise<void> =>
+  new Promise((resolve) => markerSockets.hold(name, resolve));
 
-/** Starts a process that holds a badge, and then blocks its event loop for good. */
+/** Starts a process that holds a marker socket, and then blocks its event loop for good. */
 async function frozenHolder(t: TestContext, folder: string | null, name: string) {
   const urlOf = (file: string): string =>
     JSON.stringify(new URL(`../../../src/runtime/node/transport/${file}`, import.meta.url));
-  const paths = folder === null ? 'badgePathsOf(process.platform)' : `socketFiles('${folder}')`;
+  const paths =
+    folder === null ? 'markerSocketPathsOf(process.platform)' : `socketFiles('${folder}')`;
   const program = `
     import { writeSync } from 'node:fs';
-    import { badgePathsOf, socketFiles } from ${urlOf('marker-socket-paths.js')};
-    import { NodeBadges } from ${urlOf('marker-sockets.js')};
-    new NodeBadges(${paths}, (run) => run()).hold('${name}', () => process.exit(1));
+    import { markerSocketPathsOf, socketFiles } from ${urlOf('marker-socket-paths.js')};
+    import { NodeMarkerSockets } from ${urlOf('marker-sockets.js')};
+    new NodeMarkerSockets(${paths}, (run) => run()).hold('${name}', () => process.exit(1));
     writeSync(1, 'held');
     Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 120_000);`;
   const child = spawn(process.execPath, ['--input-type=module', '-e', program]);
@@ -53,9 +54,9 @@ async function frozenHolder(t: TestContext, folder: string | null, name: string)
   return child;
 }
 
-test('a badge shows until it is given up or its transport closes', async (t) => {
-  const paths = badgePathsOf(process.platform);
-  const [holder, asker] = [badgesFor(t, paths), badgesFor(t, paths)];
+test('a marker socket shows until it is given up or its transport closes', async (t) => {
+  const paths = markerSocketPathsOf(process.platform);
+  const [holder, asker] = [markerSocketsFor(t, paths), markerSocketsFor(t, paths)];
   const names = [randomUUID(), `${randomUUID()} ${'ü/\\'.repeat(100)}`];
   const ask = async () => Promise.all(names.map(async (name) => isHeld(asker, name)));
   const [release] = names.map((name) => holder.hold(name, () => assert.fail(name)));
@@ -66,15 +67,19 @@ test('a badge shows until it is given up or its transport closes', async (t) => 
   assert.deepEqual(await ask(), [false, false]);
 });
 
-test('taking a badge that another has fails', { skip: process.platform !== 'linux' }, async (t) => {
-  const [paths, name] = [badgePathsOf('linux'), randomUUID()];
-  badgesFor(t, paths).hold(name, () => assert.fail());
-  await refusal(badgesFor(t, paths), name);
-  assert.equal(await isHeld(badgesFor(t, paths), name), true);
-});
+test(
+  'taking a marker socket that another has fails',
+  { skip: process.platform !== 'linux' },
+  async (t) => {
+    const [paths, name] = [markerSocketPathsOf('linux'), randomUUID()];
+    markerSocketsFor(t, paths).hold(name, () => assert.fail());
+    await refusal(markerSocketsFor(t, paths), name);
+    assert.equal(await isHeld(markerSocketsFor(t, paths), name), true);
+  },
+);
 
-slow('the badge of a frozen process shows, however often it is read', async (t) => {
-  const [asker, name] = [badgesFor(t, badgePathsOf(process.platform)), randomUUID()];
+slow('the marker socket of a frozen process shows, however often it is read', async (t) => {
+  const [asker, name] = [markerSocketsFor(t, markerSocketPathsOf(process.platform)), randomUUID()];
   const child = await frozenHolder(t, null, name);
   // Enough to fill the backlog on Linux, and the four waiting instances of a pipe on Windows.
   const reads = process.platform === 'linux' ? 600 : 6;
@@ -84,24 +89,28 @@ slow('the badge of a frozen process shows, however often it is read', async (t) 
   assert.equal(await isHeld(asker, name), false);
 });
 
-slow('the socket file of a killed process is no badge, and is replaced', NEEDS_UNIX, async (t) => {
-  const folder = newFolder(t);
-  const badges = badgesFor(t, socketFiles(folder));
-  const child = await frozenHolder(t, folder, 'shop');
-  assert.equal(await isHeld(badges, 'shop'), true);
-  child.kill('SIGKILL');
-  await once(child, 'exit');
-  assert.deepEqual([await isHeld(badges, 'shop'), readdirSync(folder).length], [false, 1]);
-  badges.hold('shop', () => assert.fail());
-  assert.equal(await isHeld(badges, 'shop'), true);
-  badges.close();
-  assert.deepEqual(readdirSync(folder), []);
-});
+slow(
+  'the socket file of a killed process is no marker socket, and is replaced',
+  NEEDS_UNIX,
+  async (t) => {
+    const folder = newFolder(t);
+    const markerSockets = markerSocketsFor(t, socketFiles(folder));
+    const child = await frozenHolder(t, folder, 'shop');
+    assert.equal(await isHeld(markerSockets, 'shop'), true);
+    child.kill('SIGKILL');
+    await once(child, 'exit');
+    assert.deepEqual([await isHeld(markerSockets, 'shop'), readdirSync(folder).length], [false, 1]);
+    markerSockets.hold('shop', () => assert.fail());
+    assert.equal(await isHeld(markerSockets, 'shop'), true);
+    markerSockets.close();
+    assert.deepEqual(readdirSync(folder), []);
+  },
+);
 
 test('a folder that others can write to is not used, and nothing throws', NEEDS_UNIX, async (t) => {
   const folder = newFolder(t);
   chmodSync(folder, 0o777);
-  const badges = badgesFor(t, socketFiles(folder));
-  await refusal(badges, 'shop');
-  assert.deepEqual([await isHeld(badges, 'shop'), readdirSync(folder)], [null, []]);
+  const markerSockets = markerSocketsFor(t, socketFiles(folder));
+  await refusal(markerSockets, 'shop');
+  assert.deepEqual([await isHeld(markerSockets, 'shop'), readdirSync(folder)], [null, []]);
 });

@@ -115,7 +115,7 @@ export class Standings {
   afterFirstSync(network: string, done: (reason: Error | null) => void): void {
     const { membership, waiters } = this.#parts.state;
     this.of(network)?.review();
-    if (membership.readinessEvidence?.afterBadges(() => read.resolve(null)) !== true)
+    if (membership.readinessEvidence?.afterMarkerReads(() => read.resolve(null)) !== true)
       return this.#whenHeard(network, done);
     const read = waiters.create<null>('the networks of the processes on this host');
     read.promise.then(() => this.afterFirstSync(network, done), done);

@@ -1,12 +1,12 @@
 import { createServer, Socket } from 'node:net';
 
-import type { Badges } from '../../network/marker-sockets.ts';
+import type { MarkerSockets } from '../../network/marker-sockets.ts';
 import { realImmediate, realTimeout, soon } from '../timers.ts';
 import { untraced } from '../untraced.ts';
-import type { BadgePaths } from './marker-socket-paths.ts';
+import type { MarkerSocketPaths } from './marker-socket-paths.ts';
 import { systemCode } from './sockets.ts';
 
-/** What a failed connection says of a badge. `EAGAIN` is the full backlog of a process that has long been paused. */
+/** What a failed connection says of a marker socket. `EAGAIN` is the full backlog of a process that has long been paused. */
 const IS_HELD: ReadonlyMap<string | null, boolean> = new Map([
   ['ECONNREFUSED', false],
   ['ENOENT', false],
@@ -17,16 +17,16 @@ const IS_HELD: ReadonlyMap<string | null, boolean> = new Map([
 /** Windows lets a connection wait while a pipe's owner is paused. A pipe that does not exist fails at once. */
 const BUSY_MS = 250;
 
-/** Badges as local sockets. The system accepts connections for a paused process, and no byte is read or written. */
-export class NodeBadges implements Badges {
-  readonly #paths: BadgePaths;
+/** MarkerSockets as local sockets. The system accepts connections for a paused process, and no byte is read or written. */
+export class NodeMarkerSockets implements MarkerSockets {
+  readonly #paths: MarkerSocketPaths;
   readonly #guard: (run: () => void) => unknown;
   /** For each socket, the function that closes it. */
   readonly #open = new Set<() => void>();
   #isClosed = false;
 
   /** @param guard - runs a callback, and catches what it throws */
-  constructor(paths: BadgePaths, guard: (run: () => void) => unknown) {
+  constructor(paths: MarkerSocketPaths, guard: (run: () => void) => unknown) {
     this.#paths = paths;
     this.#guard = guard;
   }
@@ -76,7 +76,7 @@ export class NodeBadges implements Badges {
     }
   }
 
-  /** Gives up all badges, and drops the questions that are open. */
+  /** Gives up all marker sockets, and drops the questions that are open. */
   close(): void {
     this.#isClosed = true;
     for (const close of [...this.#open].reverse()) close();

@@ -20,8 +20,8 @@ import type {
 import { addressUnavailable, sendFailed } from '../../network/transport.ts';
 import { nodeHostname } from '../hostname.ts';
 import { interfaceAddresses } from '../interfaces.ts';
-import { badgePathsOf } from './marker-socket-paths.ts';
-import { NodeBadges } from './marker-sockets.ts';
+import { markerSocketPathsOf } from './marker-socket-paths.ts';
+import { NodeMarkerSockets } from './marker-sockets.ts';
 import { enlargeReceiveBuffer, warnIfBufferSmall } from './receive-buffer.ts';
 import { enlargeSendBuffer } from './send-buffer.ts';
 import type { SocketPair } from './sockets.ts';
@@ -59,8 +59,9 @@ const NO_LIMITS: StreamLimits = {
 /** Datagrams over `node:dgram` and streams over `node:net`, on one port number. */
 export class NodeTransport implements Transport {
   /** @internal */
-  readonly badges: NodeBadges = new NodeBadges(badgePathsOf(process.platform), (run) =>
-    this.#guard(run),
+  readonly markerSockets: NodeMarkerSockets = new NodeMarkerSockets(
+    markerSocketPathsOf(process.platform),
+    (run) => this.#guard(run),
   );
   readonly #logger: Logger;
   readonly #counters = new Counters();
@@ -257,7 +258,7 @@ export class NodeTransport implements Transport {
 
   #tearDown(): void {
     // Before the port, so that the next process on it can take them.
-    this.badges.close();
+    this.markerSockets.close();
     for (const stream of [...this.#streams]) stream.destroy();
     this.#pair?.udp.close();
     this.#pair?.server.close();

@@ -238,7 +238,7 @@ slow('replicas of 0.5 and of today get the tables from each other', needs('0.5')
 
 for (const [what, launch] of [
   ['with seeds', { options: { seeds: [HOST] } }],
-  ['without badges', { hasBadges: false }],
+  ['without marker sockets', { hasMarkerSockets: false }],
 ] as const) {
   slow(`a process ${what} waits for a paused stranger`, async () => {
     await play(async (world) => {
@@ -308,13 +308,13 @@ slow('a node from create() waits for a paused stranger', async () => {
   });
 });
 
-slow('a program that takes the badge of a name can only delay a start', async () => {
+slow('a program that takes the marker socket of a name can only delay a start', async () => {
   await play(async (world) => {
-    const { badges } = silentProgram(world, 7950).runtime.transport;
-    const release = badges?.hold(`${HOST} 7946 shop`, () => assert.fail());
+    const { markerSockets } = silentProgram(world, 7950).runtime.transport;
+    const release = markerSockets?.hold(`${HOST} 7946 shop`, () => assert.fail());
     const old = await readyWorker(world, 'shop');
     assert.ok((await old.ready) > FULL_WAIT_MS);
-    // The replica now has no badges at all. With that of its port alone, it would look like another service.
+    // The replica now has no marker sockets at all. With that of its port alone, it would look like another service.
     release?.();
     old.process.pause(20_000);
     const fresh = new Worker(world, 'shop', PRODUCTION);
