@@ -286,7 +286,7 @@ export const BREAKAGES: readonly Breakage[] = [
   {
     name: 'a ready member of another service ends the wait for a replica',
     file: 'memberlist/join/bootstrap-blockers.js',
-    find: 'neighbours.hasName(joining.network)',
+    find: 'localProcesses.hasName(joining.network)',
     replace: 'false',
     noticedBy: 14,
   },

@@ -9,7 +9,7 @@ import type { MemberlistDelegates } from './delegates/delegates.ts';
 import { Gossip } from './gossip/gossip.ts';
 import { StreamGossip } from './push-pull/stream-gossip.ts';
 import { Inbound } from './inbound/inbound.ts';
-import { Neighbours } from './join/local-processes.ts';
+import { LocalProcesses } from './join/local-processes.ts';
 import { NetworkMarkerSockets } from './join/network-marker-sockets.ts';
 import { Rejoin } from './join/rejoin.ts';
 import { SameHost } from './join/same-host.ts';
@@ -66,7 +66,7 @@ export class MemberComponents extends MemberContext {
   readonly holders: AddressHolders = new AddressHolders(this);
   readonly namesake: Namesake = new Namesake(this);
   readonly seeds: SeedSurvey = new SeedSurvey(this);
-  readonly neighbours: Neighbours = new Neighbours(this);
+  readonly localProcesses: LocalProcesses = new LocalProcesses(this);
   readonly networkMarkers: NetworkMarkerSockets = new NetworkMarkerSockets(this);
   readonly sameHost: SameHost = new SameHost(this);
   readonly seedChecks: SeedChecks = new SeedChecks(this);
@@ -132,7 +132,7 @@ export class MemberComponents extends MemberContext {
   /** Chooses the advertised address, announces this member and starts all tickers. */
   start(bound: Address): void {
     const { clusterKeys, gossip, local, ports, prober, pushPull, rejoin } = this;
-    this.neighbours.start(bound);
+    this.localProcesses.start(bound);
     this.networkMarkers.start(bound);
     this.ownAddress.choose(bound);
     ports.logger.debug({ bound, advertised: local.address }, 'listening');

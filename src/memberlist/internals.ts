@@ -4,7 +4,7 @@ import type { MemberComponents } from './components.ts';
 import type { ReadinessEvidence } from './delegates/readiness-evidence.ts';
 import type { LocalUpdate } from './gossip/until-gossiped.ts';
 import { untilGossiped } from './gossip/until-gossiped.ts';
-import { awaitedNeighbour, bootstrapBlockers } from './join/bootstrap-blockers.ts';
+import { awaitedLocalProcess, bootstrapBlockers } from './join/bootstrap-blockers.ts';
 import type { ListOrigin } from './join/seed-source.ts';
 import { assertStreamSize } from './gossip/user-messages.ts';
 import type { LifeCycle } from './open-state.ts';
@@ -36,11 +36,11 @@ export class MemberInternals {
     this.queries = QueryClient.of(parts);
     this.readinessEvidence = {
       bootstrapBlockers: (joining) => bootstrapBlockers(parts, joining),
-      addServiceName: (name) => parts.neighbours.addName(name),
+      addServiceName: (name) => parts.localProcesses.addName(name),
       enterNetwork: (network) => parts.networkMarkers.enter(network),
       leaveNetwork: (network) => parts.networkMarkers.leave(network),
       afterMarkerReads: (done) => parts.networkMarkers.afterReads(done),
-      awaitedNeighbour: (network) => awaitedNeighbour(parts, network),
+      awaitedLocalProcess: (network) => awaitedLocalProcess(parts, network),
       isOnlySeed: () => parts.seeds.listsOnlyUs(),
       searchedMs: () => parts.seeds.searchedMs,
       askSeedsAgain: () => parts.rejoin.askAgain(),

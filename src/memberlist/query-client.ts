@@ -145,7 +145,7 @@ export class QueryClient {
   async #listen(): Promise<void> {
     const { clusterKeys, config, ports, server } = this.#parts;
     clusterKeys.requests.useStreamsEarly();
-    this.#parts.neighbours.startAsCommand();
+    this.#parts.localProcesses.startAsCommand();
     const inbound = new Inbound(this.#parts, 'queryClient');
     this.#parts.client.disclaimers = new Disclaimers(this.#parts);
     const { streamTimeoutMs, maxStreamMessageBytes } = config.limits;

@@ -61,7 +61,7 @@ export interface StatsContext extends Uses<
 > {
   readonly claims: { accusersOf(name: string): readonly string[] };
   readonly clusterKeys: { readonly shared: { readonly ageMs: number } };
-  readonly neighbours: { isStranger(target: string): boolean };
+  readonly localProcesses: { isStranger(target: string): boolean };
   readonly server: { readonly openCount: number };
   readonly longLived: { readonly inboundLinkCount: number };
   readonly pushPull: { readonly servedCount: number };
@@ -85,7 +85,9 @@ export function collectStats(context: StatsContext): MemberlistStats {
     knownNodes: table.size,
     states,
     suspects: Object.fromEntries(suspects.map(({ name }) => [name, claims.accusersOf(name)])),
-    refusedBy: context.refusals.latest.filter(({ seed }) => !context.neighbours.isStranger(seed)),
+    refusedBy: context.refusals.latest.filter(
+      ({ seed }) => !context.localProcesses.isStranger(seed),
+    ),
     healthScore: context.awareness.score,
     queuedBroadcasts,
     queuedUserBroadcasts: userQueue.length,

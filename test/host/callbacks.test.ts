@@ -75,7 +75,7 @@ function delegate(group: keyof MemberlistDelegates, hook: string, row: Omit<Row,
       return async () => {
         let metadata = ONE;
         const user = { localState: () => ONE, localMetadata: () => metadata };
-        const other = await stage.neighbour(member, { user });
+        const other = await stage.peerOf(member, { user });
         other.sendBestEffort(member.name, ONE);
         metadata = Uint8Array.of(2);
         await other.updateNode();
@@ -358,7 +358,7 @@ const ROWS: Record<string, Row> = {
     isNotice: true,
     async register(stage, callback) {
       const member = (await stage.member()).on('join', callback);
-      return () => stage.neighbour(member);
+      return () => stage.peerOf(member);
     },
   },
   'BroadcastOptions.finished': {
@@ -386,7 +386,7 @@ const ROWS: Record<string, Row> = {
         { probe: { streamFallback }, pushPull: { intervalMs: false } },
       );
       return async () => {
-        await (await stage.neighbour(member)).close();
+        await (await stage.peerOf(member)).close();
         await stage.world.sleep(3_000);
       };
     },

@@ -94,7 +94,7 @@ const ROWS: Record<string, Row> = {
   'Memberlist.join(targets) Memberlist.rejoin(targets) Memberlist.setBootstrap(targets)': async (
     stage,
   ) => {
-    const member = await stage.neighbour(await stage.member());
+    const member = await stage.peerOf(await stage.member());
     member.setBootstrap([]);
     assert.equal(await member.join([]), 0);
     await member.leave();

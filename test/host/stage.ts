@@ -114,7 +114,7 @@ export class Stage {
   }
 
   /** Starts a member, and joins it to another. */
-  async neighbour(of: Memberlist, delegates: MemberlistDelegates = {}): Promise<Memberlist> {
+  async peerOf(of: Memberlist, delegates: MemberlistDelegates = {}): Promise<Memberlist> {
     const member = await this.member(delegates);
     await member.join([addressOf(of)]);
     return member;

@@ -45,7 +45,7 @@ function userMessage(
     async send(stage, pass) {
       const heard: Uint8Array[] = [];
       const to = await stage.member({ user: { onUserMessage: (message) => heard.push(message) } });
-      const from = await stage.neighbour(to);
+      const from = await stage.peerOf(to);
       await pass((buffer) => send(from, to.name, buffer));
       await stage.world.until(() => heard.length > 0);
       return heard[0];

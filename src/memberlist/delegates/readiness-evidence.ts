@@ -65,7 +65,7 @@ export interface ReadinessEvidence {
   /** If `bootstrapBlockers` is finding out which networks a silent process on this host is on, returns true and calls back then. */
   afterMarkerReads(done: () => void): boolean;
   /** Without seeds: which process on this host a network waits for, and the cures. Null if there is none. */
-  awaitedNeighbour(network: string): string | null;
+  awaitedLocalProcess(network: string): string | null;
   /** Whether the seeds are DNS names that list this node's address and no other. */
   isOnlySeed(): boolean;
   /** Milliseconds since the node was first given seeds. */

@@ -3,7 +3,7 @@ import { formatAddress } from '../../runtime/index.ts';
 import type { Joining, BootstrapBlocker } from '../delegates/readiness-evidence.ts';
 import type { Uses } from '../member-context.ts';
 import { withoutMembers } from '../members/endpoint-index.ts';
-import type { Neighbours } from './local-processes.ts';
+import type { LocalProcesses } from './local-processes.ts';
 import type { NetworkMarkerSockets } from './network-marker-sockets.ts';
 import type { Rejoin } from './rejoin.ts';
 import type { SeedSurvey } from './seed-survey.ts';
@@ -17,7 +17,7 @@ import type { SeedSurvey } from './seed-survey.ts';
  */
 
 type Context = Uses<'table'> & {
-  readonly neighbours: Neighbours;
+  readonly localProcesses: LocalProcesses;
   readonly networkMarkers: NetworkMarkerSockets;
   readonly rejoin: Pick<Rejoin, 'guesses'>;
   readonly seeds: SeedSurvey;
@@ -38,22 +38,22 @@ export function bootstrapBlockers(context: Context, joining?: Joining): Bootstra
 }
 
 function clusterBlockers(context: Context, joining?: Joining): BootstrapBlocker[] {
-  const { neighbours, networkMarkers, rejoin, seeds } = context;
-  const isChoosy = joining !== undefined && neighbours.isChoosy;
-  const ofStrangers = isChoosy
+  const { localProcesses, networkMarkers, rejoin, seeds } = context;
+  const skipsStrangers = joining !== undefined && localProcesses.skipsStrangers;
+  const ofStrangers = skipsStrangers
     ? silentStrangers(context, joining.network)
         .filter((it) => networkMarkers.isOn(it, joining.network) !== false)
         .map(unheardOnNetwork)
     : [];
   // A member that is ready on another network has asked the same seeds. But it may have ignored this service's
   // replicas.
-  const isOwnService = isChoosy && neighbours.hasName(joining.network);
+  const isOwnService = skipsStrangers && localProcesses.hasName(joining.network);
   if (joining?.knowsReadyMember === true && !isOwnService) return ofStrangers;
   const guesses = rejoin.guesses();
-  if (!isChoosy) return seeds.blockers(guesses);
-  const savedPeers = guesses.savedPeers.filter((it) => neighbours.kinshipOf(it) !== 'stranger');
+  if (!skipsStrangers) return seeds.blockers(guesses);
+  const savedPeers = guesses.savedPeers.filter((it) => localProcesses.kindOf(it) !== 'stranger');
   // Gossip from a third service can make a replica a member without saying which networks it is on. Its own answer does.
-  const addresses = [...guesses.localPorts, ...(isOwnService ? neighbours.awaited : [])];
+  const addresses = [...guesses.localPorts, ...(isOwnService ? localProcesses.awaited : [])];
   return [
     ...seeds.blockers({ savedPeers, localPorts: [] }),
     ...addresses.flatMap((it) => localProcessBlocker(context, it, joining) ?? []),
@@ -61,11 +61,11 @@ function clusterBlockers(context: Context, joining?: Joining): BootstrapBlocker[
   ];
 }
 
-/** See `ReadinessEvidence.awaitedNeighbour`. */
-export function awaitedNeighbour(context: Context, network: string): string | null {
-  const { neighbours, networkMarkers, seeds } = context;
-  if (!neighbours.isChoosy) return null;
-  const awaited = neighbours.hasName(network) ? neighbours.awaited : [];
+/** See `ReadinessEvidence.awaitedLocalProcess`. */
+export function awaitedLocalProcess(context: Context, network: string): string | null {
+  const { localProcesses, networkMarkers, seeds } = context;
+  if (!localProcesses.skipsStrangers) return null;
+  const awaited = localProcesses.hasName(network) ? localProcesses.awaited : [];
   // The warning advises to end the process, so it must not name one that only has to answer once more.
   for (const address of awaited.filter((it) => !seeds.hasOutdatedAnswer(it))) {
     const blocker = localProcessBlocker(context, address, {
@@ -74,7 +74,7 @@ export function awaitedNeighbour(context: Context, network: string): string | nu
       knowsReadyMember: false,
     });
     if (blocker === null) continue;
-    const isReplica = neighbours.kinshipOf(address, network) === 'replica';
+    const isReplica = localProcesses.kindOf(address, network) === 'replica';
     const cure =
       blocker.kind === 'unheard'
         ? 'let it run or end it'
@@ -89,9 +89,9 @@ export function awaitedNeighbour(context: Context, network: string): string | nu
   return `${unheardOnNetwork(stranger).text}; let it run or end it, or give this service ${OWN_PORTS}`;
 }
 
-function silentStrangers({ neighbours, seeds }: Context, network: string): Address[] {
-  return neighbours.addresses.filter(
-    (it) => neighbours.kinshipOf(it, network) === 'stranger' && seeds.mayHideWorker(it),
+function silentStrangers({ localProcesses, seeds }: Context, network: string): Address[] {
+  return localProcesses.addresses.filter(
+    (it) => localProcesses.kindOf(it, network) === 'stranger' && seeds.mayHideWorker(it),
   );
 }
 
@@ -101,15 +101,15 @@ function unheardOnNetwork(address: Address): BootstrapBlocker {
 }
 
 function localProcessBlocker(
-  { neighbours, seeds, table }: Context,
+  { localProcesses, seeds, table }: Context,
   address: Address,
   { network, isAlone }: Joining,
 ): BootstrapBlocker | null {
-  const kinship = neighbours.kinshipOf(address, network);
-  if (kinship === 'stranger') return null;
+  const processKind = localProcesses.kindOf(address, network);
+  if (processKind === 'stranger') return null;
   const refusal = seeds.refusalAt(address);
   if (refusal === null && !seeds.mayHideWorker(address)) return null;
-  const isReplica = kinship === 'replica';
+  const isReplica = processKind === 'replica';
   const why = isReplica
     ? 'also called joinCluster() with this name'
     : 'does not say which service it belongs to';

@@ -10,7 +10,7 @@ import { placeOf, placesAt } from './network-marker-sockets.ts';
  *
  * Each caller of `joinCluster()` holds a marker socket for its port and each of its names, and one for the port alone. The second
  * tells another service from a process that does not say whose it is: an earlier release, a node from `create()`, or an
- * unrelated program. MarkerSockets decide only whom a start waits for. Every neighbour is still contacted, and keys and labels
+ * unrelated program. MarkerSockets decide only whom a start waits for. Every local process is still contacted, and keys and labels
  * decide who is a member.
  */
 
@@ -20,16 +20,16 @@ type Context = Uses<'config' | 'delegates' | 'endpoints' | 'ports'> & {
 };
 
 /** A `replica` and an `unknown` process are waited for. A `stranger` is not. */
-export type Kinship = 'replica' | 'unknown' | 'stranger';
+export type ProcessKind = 'replica' | 'unknown' | 'stranger';
 
 /** What the marker sockets of a port show. */
 interface Identity {
   readonly hasPortMarker: boolean;
-  /** Those of this process's names that the neighbour has too. */
+  /** Those of this process's names that the local process has too. */
   readonly names: readonly string[];
 }
 
-export class Neighbours {
+export class LocalProcesses {
   readonly #context: Context;
   readonly #names = new Set<string>();
   /** For each port that has accepted a connection, what its marker sockets showed then. Null if that is not known. */
@@ -45,20 +45,20 @@ export class Neighbours {
   }
 
   /** Whether strangers are told from replicas. Otherwise every process in the range counts like a seed. */
-  get isChoosy(): boolean {
+  get skipsStrangers(): boolean {
     const { delegates, seeds } = this.#context;
     return this.#markerSockets !== null && delegates.service?.hasSeeds === false && !seeds.hasAny;
   }
 
-  /** The neighbours whose own answer a start without seeds needs, even if they are members. */
+  /** The local processes whose own answer a start without seeds needs, even if they are members. */
   get awaited(): Address[] {
     const { networkMarkers } = this.#context;
     const isAwaited = (it: Address): boolean =>
-      this.kinshipOf(it) !== 'stranger' || networkMarkers.sharesAny(it);
-    return this.isChoosy ? this.addresses.filter(isAwaited) : [];
+      this.kindOf(it) !== 'stranger' || networkMarkers.sharesAny(it);
+    return this.skipsStrangers ? this.addresses.filter(isAwaited) : [];
   }
 
-  /** The neighbours that have accepted a connection. */
+  /** The local processes that have accepted a connection. */
   get addresses(): Address[] {
     const host = workersHost(this.#context.config);
     return [...this.#identities.keys()].map((port) => ({ host, port }));
@@ -100,7 +100,7 @@ export class Neighbours {
   }
 
   /** Whether a connection to this address should begin with `identify`. */
-  isNeighbour(address: Address): boolean {
+  isLocalProcess(address: Address): boolean {
     const { config, endpoints } = this.#context;
     if (this.#markerSockets === null) return false;
     if (this.#isCommand) return this.#isThisHost(address.host);
@@ -111,8 +111,8 @@ export class Neighbours {
     return endpoints.find(address) === undefined;
   }
 
-  /** Whether a connection from this host may come from a neighbour that has read this process's marker sockets. */
-  mayBeNeighbour(host: string): boolean {
+  /** Whether a connection from this host may come from a local process that has read this process's marker sockets. */
+  mayBeLocalProcess(host: string): boolean {
     return this.#context.delegates.service !== undefined && this.#isThisHost(host);
   }
 
@@ -144,9 +144,9 @@ export class Neighbours {
   }
 
   /** @param name - counts only the replicas of this one of the process's names. For any other text, all its names count */
-  kinshipOf({ host, port }: Address, name = ''): Kinship {
+  kindOf({ host, port }: Address, name = ''): ProcessKind {
     const { config, delegates } = this.#context;
-    const isKnown = this.isChoosy && host === workersHost(config);
+    const isKnown = this.skipsStrangers && host === workersHost(config);
     const identity = isKnown ? (this.#identities.get(port) ?? null) : null;
     if (identity === null) return 'unknown';
     const { hasPortMarker, names } = identity;
@@ -157,7 +157,7 @@ export class Neighbours {
   /** Whether an address, as a join's failure names it, is a stranger's. */
   isStranger(target: string): boolean {
     const address = this.addresses.find((it) => formatAddress(it) === target);
-    return address !== undefined && this.kinshipOf(address) === 'stranger';
+    return address !== undefined && this.kindOf(address) === 'stranger';
   }
 
   /** For each group of marker sockets, whether any is held. Null if the system does not tell. */

@@ -21,14 +21,14 @@ export function placesAt(address: Address): string[] {
  * Shows the processes on this host which networks a node is on, even while it is paused.
  *
  * These marker sockets differ from those of a service's names (`local-processes.ts`). Two projects with different keys may each have a
- * network of one name, so such a neighbour is waited for only until it answers or refuses.
+ * network of one name, so such a local process is waited for only until it answers or refuses.
  */
 export class NetworkMarkerSockets {
   readonly #context: Uses<'config' | 'delegates' | 'ports'>;
   #place: string | null = null;
   /** By network, the function that gives its marker socket up. */
   readonly #held = new Map<string, () => void>();
-  /** By port and network, whether the neighbour has the marker socket. Null while it is being read. */
+  /** By port and network, whether the local process has the marker socket. Null while it is being read. */
   readonly #found = new Map<number, Map<string, boolean | null>>();
   #openReads = 0;
   readonly #waiting: (() => void)[] = [];
@@ -55,7 +55,7 @@ export class NetworkMarkerSockets {
     for (const found of this.#found.values()) found.delete(network);
   }
 
-  /** Whether a neighbour is on a network. The first call begins to find out, and the result is null until `onSeeds`. */
+  /** Whether a local process is on a network. The first call begins to find out, and the result is null until `onSeeds`. */
   isOn(address: Address, network: string): boolean | null {
     const found = this.#found.get(address.port) ?? new Map<string, boolean | null>();
     const known = found.get(network);
@@ -74,7 +74,7 @@ export class NetworkMarkerSockets {
     return null;
   }
 
-  /** Whether a neighbour is known to be on any of this node's networks. */
+  /** Whether a local process is known to be on any of this node's networks. */
   sharesAny({ port }: Address): boolean {
     return [...(this.#found.get(port)?.values() ?? [])].includes(true);
   }

@@ -13,7 +13,7 @@ import { checkJoinTargets } from './join-targets.ts';
 import type { JoinContext } from './join.ts';
 import { Joiner } from './join.ts';
 import { LostMembers } from './lost-members.ts';
-import type { Neighbours } from './local-processes.ts';
+import type { LocalProcesses } from './local-processes.ts';
 import type { PeersFile } from './peers-file.ts';
 import { keepPeersFile } from './peers-file.ts';
 import { emptyLocalPorts } from './same-host.ts';
@@ -22,7 +22,7 @@ import type { Guesses } from './seed-survey.ts';
 type Context = Uses<'delegates' | 'events' | 'warn'> &
   JoinContext &
   PingContext & {
-    readonly neighbours: Neighbours;
+    readonly localProcesses: LocalProcesses;
     readonly ownAddress: OwnAddress;
     readonly pushPull: PushPull;
   };
@@ -147,9 +147,9 @@ export class Rejoin {
 
   /** See `ReadinessEvidence.askSeedsAgain`. */
   askAgain(): void {
-    const { neighbours, seeds } = this.#context;
+    const { localProcesses, seeds } = this.#context;
     if (this.#retries.size >= MAX_RETRIES_AT_ONCE) return;
-    const targets = [...this.#searchTargets(), ...neighbours.awaited];
+    const targets = [...this.#searchTargets(), ...localProcesses.awaited];
     const retry: Joiner = new Joiner(this.#context, targets, {
       isWanted: (to) => seeds.isWorthAsking(to),
       exchange: (to, done) => this.#attempt(to, done),

@@ -8,7 +8,7 @@ import type { PingContext } from '../packets/pinger.ts';
 import type { PushPull } from '../push-pull/push-pull.ts';
 import type { JoinContext } from './join.ts';
 import { Joiner } from './join.ts';
-import type { Neighbours } from './local-processes.ts';
+import type { LocalProcesses } from './local-processes.ts';
 
 /*
  * Workers on one host, with the option `bindPorts`. Each binds its port before it looks at the others, so of
@@ -16,7 +16,7 @@ import type { Neighbours } from './local-processes.ts';
  */
 
 type Context = JoinContext &
-  PingContext & { readonly neighbours: Neighbours; readonly pushPull: PushPull };
+  PingContext & { readonly localProcesses: LocalProcesses; readonly pushPull: PushPull };
 
 /** The ports of the range on this host at which no member is known. Empty without a range. */
 export function emptyLocalPorts({
@@ -120,7 +120,7 @@ export class SameHost {
    * @returns the function that ends the step in the ordinary way. `done` is called only once
    */
   #endsWithoutStrangers(unanswered: () => readonly Address[], done: () => void): () => void {
-    const { neighbours, ports } = this.#context;
+    const { localProcesses, ports } = this.#context;
     let isOver = false;
     const end = (): void => {
       if (isOver) return;
@@ -129,11 +129,11 @@ export class SameHost {
       done();
     };
     const look = (looks: number): void => {
-      const isStranger = (it: Address): boolean => neighbours.kinshipOf(it) === 'stranger';
+      const isStranger = (it: Address): boolean => localProcesses.kindOf(it) === 'stranger';
       if (looks >= LOOKS_PER_STEP && unanswered().every(isStranger)) return end();
       this.#patience = ports.clock.schedule(LOOK_MS, () => look(looks + 1));
     };
-    if (neighbours.isChoosy) look(0);
+    if (localProcesses.skipsStrangers) look(0);
     return end;
   }
 }

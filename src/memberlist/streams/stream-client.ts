@@ -28,8 +28,8 @@ type Context = Uses<
   | 'wire'
 > &
   KeysContext & {
-    readonly neighbours: {
-      isNeighbour(address: Address): boolean;
+    readonly localProcesses: {
+      isLocalProcess(address: Address): boolean;
       identify(address: Address, done: (isOtherService: boolean) => void): void;
     };
   };
@@ -128,7 +128,7 @@ export class StreamClient {
     { keepOpen, onConnected, readsBrotli, timeoutMs, wantsReply }: ExchangeOptions,
     done: ExchangeCallback,
   ): () => void {
-    const { counters, neighbours, ports, reachability, replays, warn, wire } = this.#context;
+    const { counters, localProcesses, ports, reachability, replays, warn, wire } = this.#context;
     const address = formatAddress(to);
     counters.add('streams.dialled');
     const abandon = (): void => {
@@ -184,17 +184,17 @@ export class StreamClient {
     };
     // Identify a process on this host (`join/local-processes.ts`) only once the connection is open. Until then, another
     // process could take over its port.
-    const isNeighbour = neighbours.isNeighbour(to);
+    const isLocalProcess = localProcesses.isLocalProcess(to);
     const dialledAt = ports.clock.now();
     const onOpen = (): void => {
       isConnected = true;
       this.#context.roundTrips.note(to.host, ports.clock.now() - dialledAt);
       onConnected?.();
-      if (isNeighbour) neighbours.identify(to, send);
+      if (isLocalProcess) localProcesses.identify(to, send);
     };
     const dialled = ports.transport.dial(to, { ...stream.handlers, onOpen });
     connection = dialled;
-    if (!isNeighbour) send(false);
+    if (!isLocalProcess) send(false);
     return abandon;
   }
 }

@@ -21,7 +21,7 @@ type Context = Uses<
 > &
   KeysContext & {
     readonly journal: { excuse(host: string): void };
-    readonly neighbours: { mayBeNeighbour(host: string): boolean };
+    readonly localProcesses: { mayBeLocalProcess(host: string): boolean };
   };
 
 /** The stream that a request came over. */
@@ -168,7 +168,8 @@ export class StreamServer {
       this.#context.journal.excuse(connection.remote.host);
       connection.end();
     };
-    const mayGreet = (): boolean => this.#context.neighbours.mayBeNeighbour(connection.remote.host);
+    const mayGreet = (): boolean =>
+      this.#context.localProcesses.mayBeLocalProcess(connection.remote.host);
     return { ...stream.handlers, onData: withoutGreeting(mayGreet, onData) };
   }
 

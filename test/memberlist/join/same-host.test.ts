@@ -90,28 +90,31 @@ test('a shared name, a full range and a fixed port each get a clear error', asyn
   await cluster.close();
 });
 
-slow('a worker whose neighbours refuse its key stays joining, until they have gone', async () => {
-  const cluster = new Cluster();
-  const start = async (digit: string): Promise<NetworkDB> => {
-    const encryption = { keys: [digit.repeat(64)] };
-    return (await cluster.spawnDb({ bindPorts, encryption }, ONE)).db;
-  };
-  const neighbour = await start('a');
-  const worker = await start('b');
-  const network = await cluster.settle(worker.joinNetwork('shop'));
-  // Long enough for the searches of every second and the periodic one to overlap.
-  for (let tenth = 0; tenth < 1_200; tenth += 1) {
-    cluster.runFor(100);
+slow(
+  'a worker whose fellow workers refuse its key stays joining, until they have gone',
+  async () => {
+    const cluster = new Cluster();
+    const start = async (digit: string): Promise<NetworkDB> => {
+      const encryption = { keys: [digit.repeat(64)] };
+      return (await cluster.spawnDb({ bindPorts, encryption }, ONE)).db;
+    };
+    const localProcess = await start('a');
+    const worker = await start('b');
+    const network = await cluster.settle(worker.joinNetwork('shop'));
+    // Long enough for the searches of every second and the periodic one to overlap.
+    for (let tenth = 0; tenth < 1_200; tenth += 1) {
+      cluster.runFor(100);
+      assert.equal(network.standing, 'joining');
+    }
+    // A join through other seeds says nothing about this host.
+    await assert.rejects(cluster.settle(worker.join([TWO])), { code: 'ERR_JOIN_FAILED' });
+    cluster.runFor(15_000);
     assert.equal(network.standing, 'joining');
-  }
-  // A join through other seeds says nothing about this host.
-  await assert.rejects(cluster.settle(worker.join([TWO])), { code: 'ERR_JOIN_FAILED' });
-  cluster.runFor(15_000);
-  assert.equal(network.standing, 'joining');
-  await cluster.settle(neighbour.close());
-  assert.ok(cluster.runUntil(() => network.standing === 'ready', 15_000));
-  await cluster.close();
-});
+    await cluster.settle(localProcess.close());
+    assert.ok(cluster.runUntil(() => network.standing === 'ready', 15_000));
+    await cluster.close();
+  },
+);
 
 test('the other ports of a host are not tried once one of its workers has answered', async () => {
   const cluster = new Cluster();

@@ -9,12 +9,12 @@ type Context = Uses<'clock' | 'life' | 'membership' | 'options' | 'warn'>;
 /** One wait for a network, and the warnings that it may still raise once. */
 interface Wait {
   readonly since: number;
-  mayNameNeighbour: boolean;
+  mayNameLocalProcess: boolean;
   mayExplainCall: boolean;
   timer?: Timer;
 }
 
-const NEIGHBOUR_AFTER_MS = 3_000;
+const LOCAL_PROCESS_AFTER_MS = 3_000;
 const CALL_AFTER_MS = 10_000;
 
 /**
@@ -39,7 +39,7 @@ export class JoiningWarnings {
     const since = this.#context.clock.now();
     const wait = this.#waits.get(network) ?? {
       since,
-      mayNameNeighbour: true,
+      mayNameLocalProcess: true,
       mayExplainCall: false,
     };
     wait.mayExplainCall ||= isCalledFor;
@@ -62,9 +62,12 @@ export class JoiningWarnings {
     const standing = this.#standingOf(network);
     if (standing !== undefined && standing.value !== 'joining') return this.end(network);
     this.#lookLater(network, wait);
-    if (wait.mayNameNeighbour && Math.round(clock.now() - wait.since) >= NEIGHBOUR_AFTER_MS) {
-      const reason = membership.readinessEvidence?.awaitedNeighbour(network) ?? null;
-      wait.mayNameNeighbour = reason === null;
+    if (
+      wait.mayNameLocalProcess &&
+      Math.round(clock.now() - wait.since) >= LOCAL_PROCESS_AFTER_MS
+    ) {
+      const reason = membership.readinessEvidence?.awaitedLocalProcess(network) ?? null;
+      wait.mayNameLocalProcess = reason === null;
       if (reason !== null) warn.stillJoining(network, reason);
     }
     if (standing === undefined) return;

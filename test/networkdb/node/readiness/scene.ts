@@ -54,7 +54,7 @@ export function scene() {
           bootstrapBlockers: () => cluster.blockers,
           enterNetwork: () => undefined,
           leaveNetwork: () => undefined,
-          awaitedNeighbour: () => null,
+          awaitedLocalProcess: () => null,
           askSeedsAgain: () => (did.searches += 1),
         },
       },
