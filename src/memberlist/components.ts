@@ -32,7 +32,7 @@ import { Prober } from './probe/probe.ts';
 import { BrokenLinks } from './probe/broken-links.ts';
 import { EarlySuspicions } from './probe/early-suspicions.ts';
 import { RollCall } from './probe/quorum-probe.ts';
-import { Namesake } from './push-pull/name-conflict.ts';
+import { NameConflictResolver } from './push-pull/name-conflict.ts';
 import { PushPull } from './push-pull/push-pull.ts';
 import { createAnswerer } from './queries/answerer.ts';
 import { QueryServer } from './queries/query-server.ts';
@@ -64,7 +64,7 @@ export class MemberComponents extends MemberContext {
   readonly early: EarlySuspicions = new EarlySuspicions(this);
   readonly rollCall: RollCall = new RollCall(this);
   readonly holders: AddressHolders = new AddressHolders(this);
-  readonly namesake: Namesake = new Namesake(this);
+  readonly nameConflicts: NameConflictResolver = new NameConflictResolver(this);
   readonly seeds: SeedSurvey = new SeedSurvey(this);
   readonly localProcesses: LocalProcesses = new LocalProcesses(this);
   readonly networkMarkers: NetworkMarkerSockets = new NetworkMarkerSockets(this);
@@ -143,7 +143,8 @@ export class MemberComponents extends MemberContext {
   /** Stops all tickers, streams and timers. Resolves once the sockets are closed. */
   async stop(): Promise<void> {
     const { gossip, inbound, prober, pushPull, rejoin, sender } = this;
-    for (const part of [this.ownAddress, this.rollCall, this.namesake, this.sameHost]) part.stop();
+    for (const part of [this.ownAddress, this.rollCall, this.nameConflicts, this.sameHost])
+      part.stop();
     const keysSaved = new Promise<void>((resolve) => this.clusterKeys.stop(resolve));
     for (const part of [inbound, sender, gossip, prober, pushPull, rejoin]) part.stop();
     for (const part of [this.client, this.queries, this.longLived, this.server]) part.stop();
@@ -183,7 +184,7 @@ export class MemberComponents extends MemberContext {
         return this.pushPull.serve(request, stream);
       case 'ping':
         if (request.node !== '' && request.node !== this.local.name) return null;
-        if (!this.namesake.answers(request, 'streams')) return null;
+        if (!this.nameConflicts.answers(request, 'streams')) return null;
         return { type: 'ack', seq: request.seq, payload: this.holders.ackPayload(request) };
       case 'user': {
         const deliver = (): void => this.delegates.user?.onUserMessage?.(request.payload);

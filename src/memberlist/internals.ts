@@ -45,8 +45,8 @@ export class MemberInternals {
       searchedMs: () => parts.seeds.searchedMs,
       askSeedsAgain: () => parts.rejoin.askAgain(),
       ownAddress: () => parts.local.address,
-      nameHolder: () => parts.namesake.holder,
-      afterNameCheck: (done) => parts.namesake.afterCheck(done),
+      nameHolder: () => parts.nameConflicts.holder,
+      afterNameCheck: (done) => parts.nameConflicts.afterCheck(done),
       roundTrip: (member, timeoutMs, done) => {
         const record = parts.table.get(member);
         if (record === undefined) done(false);
@@ -98,7 +98,7 @@ export class MemberInternals {
 
   /** Stops waiting for a name that another process holds. */
   giveUpName(): void {
-    this.#parts.namesake.stop();
+    this.#parts.nameConflicts.stop();
   }
 
   /** Like `updateNode` without the wait, and only if the metadata has changed. */

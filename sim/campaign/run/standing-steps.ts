@@ -56,7 +56,7 @@ export async function rollOut(fleet: Fleet, step: Step): Promise<void> {
 }
 
 /** A second process starts under the name of a running member, and both call a third. */
-export async function startNamesake(fleet: Fleet, step: Step): Promise<void> {
+export async function startNameConflict(fleet: Fleet, step: Step): Promise<void> {
   const { world, instances, settings, networks } = fleet;
   const [first, third] = [nth(instances, step.node), nth(instances, step.node + 1)];
   if (first === undefined || third === undefined || first === third) return;

@@ -9,7 +9,7 @@ import { attemptJoin, leak, rekey, revoke, rotateByHand, stray } from './key-ste
 import { operate, survey } from './operator-steps.ts';
 import { blackout, deploy, startAlone, startOne, startTwin, wrongDate } from './process-steps.ts';
 import type { Step, StepKind } from './script.ts';
-import { callLeaver, rollOut, startNamesake } from './standing-steps.ts';
+import { callLeaver, rollOut, startNameConflict } from './standing-steps.ts';
 
 /*
  * Executes steps. A step's numbers select among the nodes, networks and keys that exist at that time. Steps that do not
@@ -73,7 +73,7 @@ const HANDLERS: Readonly<Record<Exclude<StepKind, Act>, Handler>> = {
     fleet.begin(fleet.stop(instance, true).then((former) => fleet.former.push(former)));
   }),
   start: async (fleet, step) => {
-    if (isToday(fleet) && step.ms % 4 === 0) await startNamesake(fleet, step);
+    if (isToday(fleet) && step.ms % 4 === 0) await startNameConflict(fleet, step);
     await startOne(fleet, step);
   },
   lone: startAlone,

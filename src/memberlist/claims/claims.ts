@@ -57,7 +57,7 @@ interface Context
     release(record: MemberRecord): void;
   };
   readonly longLived: { heardAt(member: string): number };
-  readonly namesake: { claimedBy(address: Address): void };
+  readonly nameConflicts: { claimedBy(address: Address): void };
   readonly prober: { isRefusing(record: MemberRecord): boolean };
   readonly rollCall: {
     readonly missing: ReadonlySet<string>;
@@ -408,7 +408,7 @@ export class ClaimHandler {
     this.#pingHolder(local.name, endpoint, (answers) => {
       if (!answers) return;
       this.#reportConflict(local, claim, endpoint);
-      this.#context.namesake.claimedBy(endpoint);
+      this.#context.nameConflicts.claimedBy(endpoint);
     });
   }
 

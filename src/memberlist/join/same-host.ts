@@ -50,9 +50,9 @@ export class SameHost {
    */
   join(done: (error: ConfigError | null) => void): void {
     const { local } = this.#context;
-    this.#scan((taken, namesake) => {
-      if (namesake === null) return this.#contact(taken, () => done(null));
-      const rule = `different in each worker, but the one at ${formatAddress(namesake)} has the same: leave it out, or add the process id`;
+    this.#scan((taken, nameHolder) => {
+      if (nameHolder === null) return this.#contact(taken, () => done(null));
+      const rule = `different in each worker, but the one at ${formatAddress(nameHolder)} has the same: leave it out, or add the process id`;
       done(new ConfigError([{ path: 'nodeName', value: local.name, rule }]));
     });
   }
@@ -63,18 +63,18 @@ export class SameHost {
   }
 
   /** Finds the ports that are taken, and the worker with this node's name if there is one. */
-  #scan(done: (taken: readonly Address[], namesake: Address | null) => void): void {
+  #scan(done: (taken: readonly Address[], nameHolder: Address | null) => void): void {
     const { config, local, pinger, seeds } = this.#context;
     const ports = emptyLocalPorts(this.#context);
     if (ports.length === 0) return done([], null);
     const open = new Map<Address, () => void>();
     const taken: Address[] = [];
-    let namesake: Address | null = null;
+    let nameHolder: Address | null = null;
     const end = this.#endsWithoutStrangers(
       () => [...open.keys()],
       () => {
         for (const cancel of open.values()) cancel();
-        done([...taken, ...open.keys()], namesake);
+        done([...taken, ...open.keys()], nameHolder);
       },
     );
     let left = ports.length;
@@ -83,7 +83,7 @@ export class SameHost {
       const peer = { name: local.name, address };
       const cancel = pinger.streamPing(peer, 2 * config.probe.timeoutMs, (outcome, error) => {
         const isEmpty = outcome === 'refused' || error?.fields['isConnected'] === false;
-        if (outcome === 'answered') namesake = address;
+        if (outcome === 'answered') nameHolder = address;
         else if (isEmpty) seeds.contacted(address, error);
         else taken.push(address);
         open.delete(address);

@@ -12,13 +12,13 @@ import type { PingContext } from '../packets/pinger.ts';
 import { STREAM_PING_SHARE } from '../packets/pinger.ts';
 import { callHook, peerPort, requireBytes } from '../member-context.ts';
 import { endpointOf, isMember, suspectClaim } from '../members/member.ts';
-import type { Namesake } from '../push-pull/name-conflict.ts';
+import type { NameConflictResolver } from '../push-pull/name-conflict.ts';
 
 type Context = Uses<
   'config' | 'counters' | 'delegates' | 'local' | 'ports' | 'reachability' | 'table' | 'warn'
 > &
   PingContext & {
-    readonly namesake: Pick<Namesake, 'answers' | 'pingedBy'>;
+    readonly nameConflicts: Pick<NameConflictResolver, 'answers' | 'pingedBy'>;
     readonly seedChecks: { probedBy(from: Address): void };
   };
 
@@ -40,13 +40,13 @@ export class ProbeAnswers {
   }
 
   onPing(ping: PingMessage, from: Address): void {
-    const { counters, local, namesake, ports } = this.#context;
+    const { counters, local, nameConflicts, ports } = this.#context;
     if (ping.node !== '' && ping.node !== local.name) {
       counters.add('pings.wrongName');
       return ports.logger.warn({ node: ping.node, ...from }, 'a probe was meant for another name');
     }
     if (this.#lacksName(ping.sourceNode)) return counters.add('pings.unnamed');
-    if (!namesake.answers(ping, 'packets')) return;
+    if (!nameConflicts.answers(ping, 'packets')) return;
     counters.add('pings.answered');
     if (ping.sourceNode !== local.name) {
       this.#context.reachability.reached('packets');
@@ -55,7 +55,7 @@ export class ProbeAnswers {
     const ack = { type: 'ack', seq: ping.seq, payload: this.#ackPayload(ping.sourceNode) } as const;
     const sender = this.#replyAddress(ping, from);
     this.#send(ping.sourceNode, sender, ack);
-    namesake.pingedBy(ping.sourceNode, sender);
+    nameConflicts.pingedBy(ping.sourceNode, sender);
   }
 
   #ackPayload(asker: string): Uint8Array {

@@ -34,7 +34,7 @@ const FIRST_ASK = 2;
 const SETTLING_CHECKS = 3;
 
 /** The other process that holds this node's name. */
-export class Namesake {
+export class NameConflictResolver {
   holder: Address | null = null;
   readonly #context: Context;
   /** A process with our name that came to us while both were alone. It gives way. */
@@ -99,7 +99,7 @@ export class Namesake {
     if (listed === undefined || sameAddress(listed.address, address) || !isMember(listed)) return;
     if (delegates.readiness?.hearsOfFailure(listed.metadata) !== true || this.holder !== null)
       return;
-    if (throttle.isDue('namesake', formatAddress(address)))
+    if (throttle.isDue('nameTaken', formatAddress(address)))
       sender.sendTogether(address, [aliveClaim(listed)]);
   }
 

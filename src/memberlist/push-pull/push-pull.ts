@@ -23,7 +23,7 @@ import { pushPullScaleMs } from '../members/formulas.ts';
 import type { MemberFacts, MemberRecord } from '../members/member.ts';
 import { isLivePeer, toMember } from '../members/member.ts';
 import { LocalRecords } from './local-records.ts';
-import type { Namesake } from './name-conflict.ts';
+import type { NameConflictResolver } from './name-conflict.ts';
 import { bucketCountFor } from './record-sums.ts';
 import type { PathOf } from '../claims/broadcast-claim.ts';
 import { asExchange } from '../claims/broadcast-claim.ts';
@@ -40,7 +40,7 @@ type Context = Uses<'config' | 'counters' | 'delegates' | 'local' | 'ports' | 't
   readonly clusterKeys: { readonly check: KeyCheck };
   readonly client: StreamClient;
   readonly claims: ClaimHandler;
-  readonly namesake: Namesake;
+  readonly nameConflicts: NameConflictResolver;
   readonly prober: { probeNow(name: string): void };
   readonly seeds: {
     refusing(address: Address, error: GossipError): void;
@@ -114,8 +114,8 @@ export class PushPull {
   exchange(to: Address, isJoin: boolean, done: PushPullCallback): () => void {
     this.#countStart(to, isJoin);
     let isWanted = true;
-    const { claims, config, namesake, table } = this.#context;
-    const decidesName = namesake.isDecidedBy(to);
+    const { claims, config, nameConflicts, table } = this.#context;
+    const decidesName = nameConflicts.isDecidedBy(to);
     const isFirstContact = isJoin && usesCircleRelay(config) && table.size <= 1;
     const first = isFirstContact ? (this.#firstContacts ??= new InitialExchanges()) : null;
     const finish: PushPullCallback = (error) => {
@@ -123,7 +123,7 @@ export class PushPull {
       if (isWanted) done(error);
     };
     const cancel = this.#send(to, this.#fullState(isJoin), finish, (reply) => {
-      if (decidesName) namesake.heard(reply.nodes, to);
+      if (decidesName) nameConflicts.heard(reply.nodes, to);
       this.#merge(reply, isJoin, first?.pathsOf(reply.nodes, claims) ?? asExchange, (error) => {
         if (error === null) this.#context.seeds.merged(to, reply.nodes);
         finish(error);
@@ -142,7 +142,7 @@ export class PushPull {
    * @returns the reply: our state as it was before theirs is merged
    */
   serve(request: PushPullMessage, stream: ServedStream): StreamMessage {
-    const { config, counters, namesake, ports } = this.#context;
+    const { config, counters, nameConflicts, ports } = this.#context;
     const { maxConcurrentPushPulls: limit } = config.limits;
     if (this.servedCount >= limit) {
       counters.add('pushPulls.refused');
@@ -155,7 +155,7 @@ export class PushPull {
       return refusal;
     }
     counters.add('pushPulls.served');
-    if (request.join && namesake.isDecidedBy(null)) namesake.heard(request.nodes, null);
+    if (request.join && nameConflicts.isDecidedBy(null)) nameConflicts.heard(request.nodes, null);
     const reply = this.#replyTo(request);
     watchStateSize(this.#context, 'sent', reply);
     this.servedCount += 1;
@@ -167,7 +167,7 @@ export class PushPull {
     stream.whenClosed(finishOne);
     // A joiner without peers sends only its own record.
     const pathOf = request.join && request.nodes.length === 1 ? asNewcomer : asExchange;
-    const isHeard = pathOf !== asNewcomer || !namesake.isTaken(request.nodes);
+    const isHeard = pathOf !== asNewcomer || !nameConflicts.isTaken(request.nodes);
     this.#merge(
       isHeard ? request : { ...request, userState: NO_BYTES },
       request.join,

@@ -180,7 +180,7 @@ for (const [name, start] of Object.entries({ etcd: etcdServer, Kubernetes: kuber
     }
   });
 
-  test(`on ${name}, no warning comes from a call beside the work, after it, or for a namesake elsewhere`, async () => {
+  test(`on ${name}, no warning comes from a call beside the work, after it, or for a lock of the same name elsewhere`, async () => {
     const { clock, open } = start();
     const printed: string[] = [];
     const [store, elsewhere] = [open(printed), kubernetesServer().open(printed)];
