@@ -57,7 +57,7 @@ export class MemberInternals {
         return Math.min(measuredMs ?? parts.prober.roundTripMs, parts.config.probe.timeoutMs);
       },
       pushPull: (member, done) => parts.pushPull.runNow(member, done),
-      silentMembers: () => parts.rollCall.silentMembers(),
+      silentMembers: () => parts.quorumProbe.silentMembers(),
       overdue: (member) => void parts.prober.probeQuietly(member),
       suspicionOf: (member) => parts.early.reasonFor(member),
       accusedSince: (member) => {

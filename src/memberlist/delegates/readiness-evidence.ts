@@ -85,7 +85,7 @@ export interface ReadinessEvidence {
   /** Runs a push/pull with a member now. `done` is told whether the member's state has been handed over. */
   pushPull(member: string, done: (hasSucceeded: boolean) => void): void;
   /**
-   * The members that missed the latest roll call (`quorum-probe.ts`). Once this has been called, every suspicion starts
+   * The members that missed the latest quorum probe (`quorum-probe.ts`). Once this has been called, every suspicion starts
    * one.
    */
   silentMembers(): ReadonlySet<string>;

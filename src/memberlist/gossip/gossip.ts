@@ -6,7 +6,7 @@ import type { PacketSender } from '../packets/packet-sender.ts';
 import { isMember } from '../members/member.ts';
 
 type Context = Uses<'config' | 'loopHealth' | 'newcomers' | 'ports' | 'table'> & {
-  readonly rollCall: { isUnreachable(record: MemberRecord): boolean };
+  readonly quorumProbe: { isUnreachable(record: MemberRecord): boolean };
   readonly sender: PacketSender;
 };
 
@@ -182,14 +182,14 @@ export class Gossip {
    * give their place to a member that answers, or after a mass failure they would use up every retransmission.
    */
   #targets(): MemberRecord[] {
-    const { table, config, ports, rollCall } = this.#context;
+    const { table, config, ports, quorumProbe } = this.#context;
     const goneSince = ports.clock.now() - config.gossip.toTheDeadMs;
     const picked = table.pick(config.gossip.nodes, (record) => {
       if (record.isLocal || record.state === 'left') return false;
       return record.state !== 'dead' || record.stateChangedAt > goneSince;
     });
     const isGone = (record: MemberRecord): boolean =>
-      !isMember(record) || rollCall.isUnreachable(record);
+      !isMember(record) || quorumProbe.isUnreachable(record);
     const gone = picked.filter(isGone);
     if (gone.length <= 1) return picked;
     const others = table.pick(

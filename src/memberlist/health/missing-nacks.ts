@@ -40,5 +40,5 @@ export class MissingNacks {
   }
 }
 
-/** No more probes than this can fail during one roll call. */
+/** No more probes than this can fail during one quorum probe. */
 const MAX_CHARGES = 2;

@@ -16,7 +16,7 @@ import type { EarlySuspicions } from './early-suspicions.ts';
 import type { PathSize } from './path-size.ts';
 import type { PingContext, StreamOutcome } from '../packets/pinger.ts';
 import { STREAM_PING_SHARE } from '../packets/pinger.ts';
-import type { RollCall } from './quorum-probe.ts';
+import type { QuorumProbe } from './quorum-probe.ts';
 import { checkUdpBlocked } from './udp-blocked.ts';
 import { sendsNacks } from '../older/index.ts';
 
@@ -42,7 +42,7 @@ type Context = Uses<
     readonly longLived: { heardAt(member: string): number };
     readonly ownAddress: OwnAddress;
     readonly pathSize: PathSize;
-    readonly rollCall: RollCall;
+    readonly quorumProbe: QuorumProbe;
     readonly streamGossip: StreamGossip;
   };
 
@@ -116,7 +116,7 @@ export class Prober {
     this.#context = context;
     this.#missingNacks = new MissingNacks(
       context.awareness,
-      (helper) => !isMember(helper) || context.rollCall.isUnreachable(helper),
+      (helper) => !isMember(helper) || context.quorumProbe.isUnreachable(helper),
     );
     const { intervalMs } = context.config.probe;
     this.#ticker = new Ticker(context.ports, {
@@ -176,7 +176,7 @@ export class Prober {
     return true;
   }
 
-  /** A roll call has ended, which may explain why helpers sent no nack. */
+  /** A quorum probe has ended, which may explain why helpers sent no nack. */
   excuseHelpers(): void {
     this.#missingNacks.review();
   }
@@ -302,10 +302,10 @@ export class Prober {
 
   /** Chooses the members for an indirect probe. Those in a crash loop come last, because they have probably died. */
   #helpersFor(target: MemberRecord): MemberRecord[] {
-    const { claims, config, rollCall, table } = this.#context;
+    const { claims, config, quorumProbe, table } = this.#context;
     const { indirectChecks } = config.probe;
     const canHelp = (each: MemberRecord): boolean =>
-      isLivePeer(each) && each !== target && !rollCall.isUnreachable(each);
+      isLivePeer(each) && each !== target && !quorumProbe.isUnreachable(each);
     const pick = (count: number, isShortLived: boolean): MemberRecord[] =>
       table.pick(count, (each) => canHelp(each) && claims.isShortLived(each) === isShortLived);
     const lasting = pick(indirectChecks, false);
@@ -331,7 +331,7 @@ export class Prober {
 
   #overdue(probe: Probe): void {
     if (!probe.isQuiet && probe.stream !== 'answered' && !this.#isHeard(probe))
-      this.#context.rollCall.overdue(probe.record);
+      this.#context.quorumProbe.overdue(probe.record);
   }
 
   #accuse({ record, incarnation }: Probe): void {
@@ -403,7 +403,7 @@ export class Prober {
     } else if (probe.stream === 'answered') {
       awareness.apply(probe.successDelta);
       counters.add('probes.answeredByStream');
-      this.#context.rollCall.answeredByStream();
+      this.#context.quorumProbe.answeredByStream();
       this.#context.streamGossip.answeredByStream(record);
       this.#checkUdp(record);
       early.answered(record);

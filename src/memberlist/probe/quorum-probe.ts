@@ -25,17 +25,17 @@ type Context = Uses<'config' | 'counters' | 'delegates' | 'listening' | 'ports' 
     readonly prober: { excuseHelpers(): void; probeNow(name: string): boolean };
   };
 
-/** Pings per member in one roll call. At 10 % packet loss, one member in 20,000 misses them all. */
+/** Pings per member in one quorum probe. At 10 % packet loss, one member in 20,000 misses them all. */
 const TRIES = 6;
 const TRIES_PER_INTERVAL = 4;
 /** Silent members that are pinged again in each probe interval, in turn. */
 const RECHECKS = 4;
-/** In a larger cluster, roll calls begin only once somebody has asked for their result. */
+/** In a larger cluster, quorum probes begin only once somebody has asked for their result. */
 const MAX_MEMBERS_UNASKED = 200;
-/** For this many probe intervals after a member answered only by stream, roll calls use streams too. */
+/** For this many probe intervals after a member answered only by stream, quorum probes use streams too. */
 const STREAM_INTERVALS = 600;
 
-interface Call {
+interface Round {
   readonly unanswered: Set<MemberRecord>;
   readonly cancels: (() => void)[];
   readonly startedAt: number;
@@ -43,15 +43,15 @@ interface Call {
   mustRepeat: boolean;
 }
 
-/** The roll calls of one node. */
-export class RollCall {
+/** The quorum probes of one node. */
+export class QuorumProbe {
   /** The silent members that have been probed out of turn. */
   readonly missing: Set<string> = new Set();
   readonly #context: Context;
   readonly #silent = new Set<string>();
   /** For the silent members that are not missing yet, the listening time at which they became silent. */
   readonly #silentSince = new Map<string, number>();
-  #call: Call | null = null;
+  #round: Round | null = null;
   #timer: Timer | null = null;
   #isAskedFor = false;
   #usesStreamsUntil = -Infinity;
@@ -102,13 +102,13 @@ export class RollCall {
   /** A member has failed or left, so it no longer counts in any way. */
   gone(record: MemberRecord): void {
     this.#endSilence(record.name);
-    this.#call?.unanswered.delete(record);
+    this.#round?.unanswered.delete(record);
   }
 
   stop(): void {
     this.#timer?.cancel();
-    for (const cancel of this.#call?.cancels ?? []) cancel();
-    this.#call = null;
+    for (const cancel of this.#round?.cancels ?? []) cancel();
+    this.#round = null;
   }
 
   #hearsSomebody(): boolean {
@@ -124,8 +124,8 @@ export class RollCall {
 
   #recountFor(record: MemberRecord): void {
     if (!isMember(record) || this.#silent.has(record.name)) return;
-    if (this.#call === null) this.#begin();
-    else this.#call.mustRepeat ||= !this.#call.unanswered.has(record);
+    if (this.#round === null) this.#begin();
+    else this.#round.mustRepeat ||= !this.#round.unanswered.has(record);
   }
 
   #begin(): void {
@@ -133,43 +133,43 @@ export class RollCall {
     this.stop();
     counters.add('rollCalls');
     const unanswered = new Set(table.all().filter((each) => isMember(each) && !each.isLocal));
-    this.#call = {
+    this.#round = {
       unanswered,
       cancels: [],
       startedAt: ports.clock.now(),
       mustRepeat: false,
     };
-    this.#try(this.#call, TRIES);
+    this.#try(this.#round, TRIES);
   }
 
-  #try(call: Call, triesLeft: number): void {
+  #try(round: Round, triesLeft: number): void {
     const { config, listening } = this.#context;
-    if (triesLeft === 0 || call.unanswered.size === 0) return this.#end(call);
+    if (triesLeft === 0 || round.unanswered.size === 0) return this.#end(round);
     const stepMs = probeIntervalMs(config) / TRIES_PER_INTERVAL;
-    for (const record of call.unanswered) {
+    for (const record of round.unanswered) {
       const answered = (): void => {
-        call.unanswered.delete(record);
+        round.unanswered.delete(record);
         if (this.#endSilence(record.name))
           this.#context.delegates.readiness?.onSilence(record.name);
       };
-      call.cancels.push(...this.#ping(record, triesLeft * stepMs, triesLeft === TRIES, answered));
+      round.cancels.push(...this.#ping(record, triesLeft * stepMs, triesLeft === TRIES, answered));
     }
-    this.#timer = listening.schedule(stepMs, () => this.#try(call, triesLeft - 1));
+    this.#timer = listening.schedule(stepMs, () => this.#try(round, triesLeft - 1));
   }
 
-  #end(call: Call): void {
+  #end(round: Round): void {
     const { delegates, listening, longLived, prober } = this.#context;
     this.stop();
     const { size } = this.#silent;
-    for (const { name } of call.unanswered) {
-      if (this.#silent.has(name) || longLived.heardAt(name) > call.startedAt) continue;
+    for (const { name } of round.unanswered) {
+      if (this.#silent.has(name) || longLived.heardAt(name) > round.startedAt) continue;
       this.#silent.add(name);
       this.#silentSince.set(name, listening.now());
     }
     if (this.#silent.size > size) delegates.readiness?.onSilence();
     prober.excuseHelpers();
     this.#findMissing();
-    if (call.mustRepeat) this.#begin();
+    if (round.mustRepeat) this.#begin();
     else this.#recheck();
   }
 
@@ -189,7 +189,7 @@ export class RollCall {
     claims.reviewSuspicions();
   }
 
-  /** Pings a few silent members again. An answer may mean that a partition has healed, so it starts a new roll call. */
+  /** Pings a few silent members again. An answer may mean that a partition has healed, so it starts a new quorum probe. */
   #recheck(): void {
     const { config, delegates, ports, table } = this.#context;
     if (this.#silent.size === 0) return;
@@ -202,7 +202,7 @@ export class RollCall {
       this.#ping(record, intervalMs, true, () => {
         if (!this.#endSilence(name)) return;
         delegates.readiness?.onSilence(name);
-        if (this.#silent.size > 0 && this.#call === null) this.#begin();
+        if (this.#silent.size > 0 && this.#round === null) this.#begin();
       });
     }
     this.#timer = ports.clock.schedule(intervalMs, () => {

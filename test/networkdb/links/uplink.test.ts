@@ -191,7 +191,7 @@ test('a member that answers no probe lives while its link carries bytes, and no 
   });
 });
 
-test('a link proves life to the member that dialled it too, also in a roll call', async () => {
+test('a link proves life to the member that dialled it too, also in a quorum probe', async () => {
   await withMembers(3, async (world, [listener, talker, crashing]) => {
     const { host } = talker.node;
     const counts = (): boolean => listener.network.membersFor('key', { majorityOf: 3 }).length > 0;
