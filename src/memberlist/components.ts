@@ -24,7 +24,7 @@ import { chooseBindHost } from './config/choose-address.ts';
 import { OwnAddress } from './own-address.ts';
 import { Journal } from './queries/journal.ts';
 import { PacketSender } from './packets/packet-sender.ts';
-import { AddressHolders } from './probe/address-reuse.ts';
+import { AddressReuse } from './probe/address-reuse.ts';
 import { PathSize } from './probe/path-size.ts';
 import { Pinger } from './packets/pinger.ts';
 import { ProbeAnswers } from './probe/probe-answers.ts';
@@ -63,7 +63,7 @@ export class MemberComponents extends MemberContext {
   readonly brokenLinks: BrokenLinks = new BrokenLinks(this);
   readonly early: EarlySuspicions = new EarlySuspicions(this);
   readonly quorumProbe: QuorumProbe = new QuorumProbe(this);
-  readonly holders: AddressHolders = new AddressHolders(this);
+  readonly addressReuse: AddressReuse = new AddressReuse(this);
   readonly nameConflicts: NameConflictResolver = new NameConflictResolver(this);
   readonly seeds: SeedSurvey = new SeedSurvey(this);
   readonly localProcesses: LocalProcesses = new LocalProcesses(this);
@@ -185,7 +185,7 @@ export class MemberComponents extends MemberContext {
       case 'ping':
         if (request.node !== '' && request.node !== this.local.name) return null;
         if (!this.nameConflicts.answers(request, 'streams')) return null;
-        return { type: 'ack', seq: request.seq, payload: this.holders.ackPayload(request) };
+        return { type: 'ack', seq: request.seq, payload: this.addressReuse.ackPayload(request) };
       case 'user': {
         const deliver = (): void => this.delegates.user?.onUserMessage?.(request.payload);
         callHook(this, 'onUserMessage', deliver, undefined);

@@ -51,7 +51,7 @@ interface Context
     PingContext,
     GossipContext {
   readonly early: { heardOfOwn(): void; wasReported(record: MemberRecord): boolean };
-  readonly holders: {
+  readonly addressReuse: {
     announced(record: MemberRecord, isOwnJoiner: boolean): void;
     ifReplaced(record: MemberRecord, run: () => void): void;
     release(record: MemberRecord): void;
@@ -269,7 +269,7 @@ export class ClaimHandler {
    * wait if another member answers at the same address.
    */
   verdict(claim: DeadMessage, sender: Address): void {
-    const { config, holders, local, ports, table } = this.#context;
+    const { config, addressReuse, local, ports, table } = this.#context;
     const { from, incarnation, node } = claim;
     const record = table.get(node);
     if (record === local && !this.#isLeaving) {
@@ -282,7 +282,7 @@ export class ClaimHandler {
     const apply = (): void => this.dead(claim);
     this.#suspicions.get(node)?.condemn(apply);
     const isSudden = ports.clock.now() - record.stateChangedAt < config.probe.timeoutMs;
-    if (isSudden && isMember(record)) holders.ifReplaced(record, apply);
+    if (isSudden && isMember(record)) addressReuse.ifReplaced(record, apply);
   }
 
   /**
@@ -419,13 +419,13 @@ export class ClaimHandler {
   }
 
   #accept(record: MemberRecord, claim: AliveMessage, facts: MemberFacts, path: ClaimPath): void {
-    const { counters, events, holders, ports } = this.#context;
+    const { counters, events, addressReuse, ports } = this.#context;
     const wasGone = !isMember(record);
     const isNewcomer = record.incarnation === 0 || !equalBytes(record.startId, claim.startId);
     const { name: node, address: former } = record;
     if (!sameAddress(former, facts.address)) {
       ports.logger.info({ node, ...facts.address, former }, 'member is at another address');
-      holders.release(record);
+      addressReuse.release(record);
     }
     const hasChanged = !equalBytes(record.metadata, claim.metadata);
     this.#falsePositives.beforeAlive(record, claim.startId);
@@ -436,7 +436,7 @@ export class ClaimHandler {
     counters.add('claims.alive');
     if (isNewcomer) this.#broadcasts.spreadNewcomer(claim, path);
     else this.#broadcasts.spread(claim);
-    if (isNewcomer || wasGone) holders.announced(record, path === 'newcomer');
+    if (isNewcomer || wasGone) addressReuse.announced(record, path === 'newcomer');
     if (wasGone) this.#absences.joined(record);
     if (wasGone) events.joined(record);
     else if (hasChanged) events.updated(record);

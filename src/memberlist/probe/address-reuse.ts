@@ -26,10 +26,10 @@ type Context = Uses<'config' | 'counters' | 'delegates' | 'local' | 'ports' | 't
  *
  * A load balancer can put two live members behind one address, so the former one is pinged once more.
  */
-export class AddressHolders {
+export class AddressReuse {
   readonly #context: Context;
   /** By address, the node that has last answered a ping there. A record has at most one entry. */
-  readonly #holders = new Map<string, MemberRecord>();
+  readonly #lastResponders = new Map<string, MemberRecord>();
   /** Members that still answered after another process had answered at their address. */
   readonly #sharing = new WeakSet<MemberRecord>();
   /** The processes whose successor has been looked for. Gossip repeats a verdict, and the search reads the whole table. */
@@ -46,16 +46,16 @@ export class AddressHolders {
 
   /** A member has answered a direct ping at its address. */
   answered(record: MemberRecord): void {
-    const former = this.#holderOf(record.address);
+    const former = this.#lastResponderAt(record.address);
     if (former === record || !isMember(record)) return;
-    this.#holders.set(sharedAddressText(record.address), record);
+    this.#lastResponders.set(sharedAddressText(record.address), record);
     if (former !== undefined) this.#endUnlessHeard(former);
   }
 
   /** Forgets that a node has answered at its address. Call it before the record takes another address. */
   release(record: MemberRecord): void {
-    if (this.#holderOf(record.address) === record)
-      this.#holders.delete(sharedAddressText(record.address));
+    if (this.#lastResponderAt(record.address) === record)
+      this.#lastResponders.delete(sharedAddressText(record.address));
   }
 
   /**
@@ -63,7 +63,7 @@ export class AddressHolders {
    * it in any case, so that one member knows of its answer even if it crashes before its first probe.
    */
   announced(record: MemberRecord, isOwnJoiner: boolean): void {
-    const former = this.#holderOf(record.address);
+    const former = this.#lastResponderAt(record.address);
     const isSeed = isOwnJoiner && this.#context.delegates.readiness !== undefined;
     if (former === undefined ? isSeed : former !== record)
       this.#verify(record, () => this.answered(record));
@@ -90,9 +90,9 @@ export class AddressHolders {
   declined(record: MemberRecord): void {
     const { config, pinger } = this.#context;
     const { address } = record;
-    if (this.#holderOf(address) !== record) return;
+    if (this.#lastResponderAt(address) !== record) return;
     pinger.streamPing({ name: '', address }, config.probe.timeoutMs, (_outcome, _error, name) => {
-      if (name === undefined || this.#holderOf(address) !== record) return;
+      if (name === undefined || this.#lastResponderAt(address) !== record) return;
       if (name.length === 0) this.#answeredNamelessly(record);
       else if (!equalBytes(name, utf8(record.name))) this.#endUnlessHeard(record);
     });
@@ -110,13 +110,16 @@ export class AddressHolders {
   #answeredNamelessly(record: MemberRecord): void {
     const { config, pinger } = this.#context;
     pinger.streamPing(record, config.probe.timeoutMs, (_outcome, error) => {
-      if (error !== null && isClosedPort(error) && this.#holderOf(record.address) === record)
-        this.#endUnlessHeard(record, Math.max(FORMER_HOLDER.timeoutMs, probeIntervalMs(config)));
+      if (error !== null && isClosedPort(error) && this.#lastResponderAt(record.address) === record)
+        this.#endUnlessHeard(
+          record,
+          Math.max(FORMER_PROCESS_CHECK.timeoutMs, probeIntervalMs(config)),
+        );
     });
   }
 
-  #holderOf(address: Address): MemberRecord | undefined {
-    return this.#holders.get(sharedAddressText(address));
+  #lastResponderAt(address: Address): MemberRecord | undefined {
+    return this.#lastResponders.get(sharedAddressText(address));
   }
 
   /** Calls back if a member answers at its address. */
@@ -125,13 +128,13 @@ export class AddressHolders {
     const { address } = record;
     if (this.#verifyingCount >= MAX_CHECKS || config.probe.intervalMs === false) return;
     this.#verifyingCount += 1;
-    pinger.check(record, NEW_HOLDER, (hasAnswered) => {
+    pinger.check(record, NEW_PROCESS_CHECK, (hasAnswered) => {
       this.#verifyingCount -= 1;
       if (hasAnswered && sameAddress(record.address, address)) answered();
     });
   }
 
-  #endUnlessHeard(record: MemberRecord, timeoutMs = FORMER_HOLDER.timeoutMs): void {
+  #endUnlessHeard(record: MemberRecord, timeoutMs = FORMER_PROCESS_CHECK.timeoutMs): void {
     const { claims, counters, local, longLived, pinger, ports } = this.#context;
     const isBusy = this.#underCheck.has(record) || this.#underCheck.size >= MAX_CHECKS;
     if (isBusy || !isMember(record) || this.#sharing.has(record)) return;
@@ -148,7 +151,7 @@ export class AddressHolders {
       ports.logger.info({ node, ...address }, 'another process has the address of a member');
       claims.dead({ type: 'dead', incarnation, node, from: local.name });
     };
-    const cancels = [pinger.check(record, { ...FORMER_HOLDER, timeoutMs }, end)];
+    const cancels = [pinger.check(record, { ...FORMER_PROCESS_CHECK, timeoutMs }, end)];
     if (!pinger.wantsStreamPing(record)) return;
     const byStream = pinger.streamPing(record, timeoutMs, (outcome) => {
       if (outcome === 'answered') end(true);
@@ -158,8 +161,8 @@ export class AddressHolders {
 }
 
 /** A process that has just started may be too busy to answer at once. */
-const NEW_HOLDER = { timeoutMs: 5_000, tries: 6, retryMs: 150 };
+const NEW_PROCESS_CHECK = { timeoutMs: 5_000, tries: 6, retryMs: 150 };
 /** Short with every profile, because the verdict rests on the successor's answer and not on this silence. */
-const FORMER_HOLDER = { timeoutMs: 300, tries: 6, retryMs: 30 };
+const FORMER_PROCESS_CHECK = { timeoutMs: 300, tries: 6, retryMs: 30 };
 /** Maximum concurrent checks of each kind. Further members are left to the probes. */
 const MAX_CHECKS = 64;

@@ -11,7 +11,7 @@ import type { OwnAddress } from '../own-address.ts';
 import { SAFE_PACKET_BYTES } from '../packets/packet-sender.ts';
 import { isClosedPort } from '../health/refusals.ts';
 import { MissingNacks } from '../health/missing-nacks.ts';
-import type { AddressHolders } from './address-reuse.ts';
+import type { AddressReuse } from './address-reuse.ts';
 import type { EarlySuspicions } from './early-suspicions.ts';
 import type { PathSize } from './path-size.ts';
 import type { PingContext, StreamOutcome } from '../packets/pinger.ts';
@@ -38,7 +38,7 @@ type Context = Uses<
     readonly brokenLinks: { wasRefused(record: MemberRecord): boolean };
     readonly claims: ClaimHandler;
     readonly early: EarlySuspicions;
-    readonly holders: AddressHolders;
+    readonly addressReuse: AddressReuse;
     readonly longLived: { heardAt(member: string): number };
     readonly ownAddress: OwnAddress;
     readonly pathSize: PathSize;
@@ -341,7 +341,7 @@ export class Prober {
 
   #tryStream(probe: Probe): void {
     if (probe.stream !== 'untried') return;
-    const { brokenLinks, config, counters, early, holders, listening, pinger } = this.#context;
+    const { brokenLinks, config, counters, early, addressReuse, listening, pinger } = this.#context;
     probe.stream = pinger.wantsStreamPing(probe.record) ? 'pending' : 'unwanted';
     if (probe.stream === 'unwanted') return;
     const { intervalMs, timeoutMs: directMs } = config.probe;
@@ -360,7 +360,7 @@ export class Prober {
         if (outcome === 'refused') counters.add('probes.refused');
         else if (isClosed) {
           probe.wasRefused = false;
-          holders.declined(probe.record);
+          addressReuse.declined(probe.record);
         }
         if (probe.hasExpired) this.#conclude(probe);
         else if (outcome === 'refused') this.#refused(probe);
@@ -375,7 +375,7 @@ export class Prober {
 
   #succeed(probe: Probe, roundTripMs: number, payload: Uint8Array): void {
     if (!this.#running.has(probe)) return;
-    const { awareness, claims, delegates, early, holders, pathSize } = this.#context;
+    const { awareness, claims, delegates, early, addressReuse, pathSize } = this.#context;
     const { record, isIndirect } = probe;
     const { ping } = delegates;
     if (!isIndirect && ping?.onPingComplete !== undefined) {
@@ -389,7 +389,7 @@ export class Prober {
       this.roundTripMs = (this.roundTripMs + roundTripMs) / 2;
       this.#context.roundTrips.note(record.address.host, roundTripMs);
       pathSize.answered(record);
-      if (isSameProcess(probe)) holders.answered(record);
+      if (isSameProcess(probe)) addressReuse.answered(record);
     }
     this.#end(probe);
   }
