@@ -22,7 +22,7 @@ import {
   hasSameContent,
   matchesRecord,
 } from '../members/precedence.ts';
-import { Absences } from './rejoin-notices.ts';
+import { RejoinNotices } from './rejoin-notices.ts';
 import { CrashLoops } from './crash-loops.ts';
 import { FalsePositiveGuard } from './false-positives.ts';
 import { asExchange, ClaimBroadcaster } from './broadcast-claim.ts';
@@ -81,7 +81,7 @@ export class ClaimHandler {
   /** Names whose old endpoint is being pinged. Bounded by the table's size. */
   readonly #verifying = new Set<string>();
   readonly #falsePositives: FalsePositiveGuard;
-  readonly #absences: Absences;
+  readonly #rejoinNotices: RejoinNotices;
   readonly #crashLoops: CrashLoops;
   #isLeaving = false;
 
@@ -89,7 +89,7 @@ export class ClaimHandler {
     this.#context = context;
     this.#broadcasts = new ClaimBroadcaster(context);
     this.#falsePositives = new FalsePositiveGuard(context);
-    this.#absences = new Absences(context);
+    this.#rejoinNotices = new RejoinNotices(context);
     this.#crashLoops = new CrashLoops(context);
   }
 
@@ -274,7 +274,7 @@ export class ClaimHandler {
     const record = table.get(node);
     if (record === local && !this.#isLeaving) {
       this.dead(claim);
-      return this.#absences.heardVerdict(claim, sender);
+      return this.#rejoinNotices.heardVerdict(claim, sender);
     }
     const mayRefute = config.suspicion.secondChance && from !== node && record?.isLocal === false;
     if (!mayRefute || incarnation < record.incarnation) return this.dead(claim);
@@ -297,7 +297,7 @@ export class ClaimHandler {
     if (record === undefined || claim.incarnation < record.incarnation || !isMember(record)) return;
     this.#enter(record, claim.from === claim.node ? 'left' : 'dead', claim.incarnation);
     counters.add('claims.dead');
-    if (record.state === 'dead' && record !== local) this.#absences.failed(record);
+    if (record.state === 'dead' && record !== local) this.#rejoinNotices.failed(record);
     this.#broadcasts.spread(claim, finished);
     events.gone(record);
   }
@@ -330,7 +330,7 @@ export class ClaimHandler {
    */
   merge(nodes: readonly PushPullNode[], pathOf: PathOf = asExchange): void {
     const from = this.#context.local.name;
-    const readOwn = this.#absences.beforeMerge(nodes);
+    const readOwn = this.#rejoinNotices.beforeMerge(nodes);
     for (const node of nodes) {
       const { incarnation, name, state } = node;
       if (state === 'alive') this.alive(aliveClaim(node), pathOf(name));
@@ -437,7 +437,7 @@ export class ClaimHandler {
     if (isNewcomer) this.#broadcasts.spreadNewcomer(claim, path);
     else this.#broadcasts.spread(claim);
     if (isNewcomer || wasGone) addressReuse.announced(record, path === 'newcomer');
-    if (wasGone) this.#absences.joined(record);
+    if (wasGone) this.#rejoinNotices.joined(record);
     if (wasGone) events.joined(record);
     else if (hasChanged) events.updated(record);
     if (!isNewcomer || wasGone) return;

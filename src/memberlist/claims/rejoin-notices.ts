@@ -23,7 +23,7 @@ const MIN_NOTICES = 4;
 const MAX_SENDER_PINGS = 8;
 
 /** The absences of other members, and of this one. */
-export class Absences {
+export class RejoinNotices {
   readonly #context: Context;
   /** Oldest first. It outlasts the member table's records of the dead. */
   readonly #failed = new Map<string, Pick<MemberRecord, 'incarnation' | 'startId'>>();
