@@ -11,7 +11,7 @@ import type { ListedNode } from './queries/member-list.ts';
 import { fetchMemberList, listedNode } from './queries/member-list.ts';
 import type { Presence } from './queries/presence-at.ts';
 import { presenceAt } from './queries/presence-at.ts';
-import { Disclaimers, sendDisclaimer } from './streams/cli-refusal-notice.ts';
+import { RefusalNotices, sendRefusalNotice } from './streams/cli-refusal-notice.ts';
 import type { AnswerLine, Query } from './delegates/query.ts';
 
 /** An empty name matches any node at the address. */
@@ -94,8 +94,8 @@ export class QueryClient {
   }
 
   /** Tells a member that this client sent the requests that it has just refused. @internal */
-  async disclaim(at: Address): Promise<void> {
-    return sendDisclaimer(this.#parts, at);
+  async explainRefusals(at: Address): Promise<void> {
+    return sendRefusalNotice(this.#parts, at);
   }
 
   /**
@@ -133,7 +133,7 @@ export class QueryClient {
 
   /** Closes its port and every stream. */
   async close(): Promise<void> {
-    await this.#parts.client.disclaimers?.finish();
+    await this.#parts.client.refusalNotices?.finish();
     await this.#parts.stop();
   }
 
@@ -147,7 +147,7 @@ export class QueryClient {
     clusterKeys.requests.useStreamsEarly();
     this.#parts.localProcesses.startAsCommand();
     const inbound = new Inbound(this.#parts, 'queryClient');
-    this.#parts.client.disclaimers = new Disclaimers(this.#parts);
+    this.#parts.client.refusalNotices = new RefusalNotices(this.#parts);
     const { streamTimeoutMs, maxStreamMessageBytes } = config.limits;
     const limits = {
       maxInboundStreams: 0,

@@ -8,15 +8,17 @@ import type { Uses } from '../member-context.ts';
  * can send it, but it only takes the sender's own refusals out of the verdict. They stay in the log and the counters.
  */
 
-const DISCLAIMER = utf8('networkdb: the refused requests came from the command line\n');
+const REFUSAL_NOTICE = utf8('networkdb: the refused requests came from the command line\n');
 
-/** Whether the first bytes of a stream are the disclaimer. */
-export function isDisclaimer(bytes: Uint8Array): boolean {
-  return bytes.length === DISCLAIMER.length && bytes.every((byte, at) => byte === DISCLAIMER[at]);
+/** Whether the first bytes of a stream are the refusal notice. */
+export function isRefusalNotice(bytes: Uint8Array): boolean {
+  return (
+    bytes.length === REFUSAL_NOTICE.length && bytes.every((byte, at) => byte === REFUSAL_NOTICE[at])
+  );
 }
 
-/** Sends the disclaimer, and resolves when the other side has closed the stream or a second has passed. */
-export async function sendDisclaimer({ ports }: Uses<'ports'>, to: Address): Promise<void> {
+/** Sends the refusal notice, and resolves when the other side has closed the stream or a second has passed. */
+export async function sendRefusalNotice({ ports }: Uses<'ports'>, to: Address): Promise<void> {
   return new Promise((resolve) => {
     const timer = ports.clock.schedule(LIMIT_MS, () => connection.destroy());
     const connection = ports.transport.dial(to, {
@@ -26,13 +28,13 @@ export async function sendDisclaimer({ ports }: Uses<'ports'>, to: Address): Pro
         resolve();
       },
     });
-    connection.write(DISCLAIMER);
+    connection.write(REFUSAL_NOTICE);
     connection.end();
   });
 }
 
-/** Sends the disclaimer to each member that has refused a command's key, unless that was routine. */
-export class Disclaimers {
+/** Sends the refusal notice to each member that has refused a command's key, unless that was routine. */
+export class RefusalNotices {
   readonly #context: Uses<'ports'>;
   readonly #owed = new Map<string, Address>();
   readonly #sending = new Set<Promise<void>>();
@@ -48,7 +50,7 @@ export class Disclaimers {
   /** Call it when the request for the member's key has ended. @param isRoutine - it fetched a rotated key, so nobody warned */
   settle(at: Address, isRoutine: boolean): void {
     if (!this.#owed.delete(formatAddress(at)) || isRoutine) return;
-    const sent = sendDisclaimer(this.#context, at).then(() => void this.#sending.delete(sent));
+    const sent = sendRefusalNotice(this.#context, at).then(() => void this.#sending.delete(sent));
     this.#sending.add(sent);
   }
 

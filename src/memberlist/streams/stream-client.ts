@@ -12,7 +12,7 @@ import {
 import type { Uses } from '../member-context.ts';
 import type { KeysContext } from '../keys/key-manager.ts';
 import { lackingKey } from '../keys/key-check.ts';
-import type { Disclaimers } from './cli-refusal-notice.ts';
+import type { RefusalNotices } from './cli-refusal-notice.ts';
 import { GREETING } from './other-service-prefix.ts';
 import { MessageStream } from './message-stream.ts';
 
@@ -61,7 +61,7 @@ export interface ExchangeOptions {
 /** The client side of streams: one request, at most one reply, then the stream ends. */
 export class StreamClient {
   /** Set by the CLI, which tells members that the requests refused for their key were its own. */
-  disclaimers: Disclaimers | null = null;
+  refusalNotices: RefusalNotices | null = null;
   readonly #context: Context;
   /** For each open stream, the function that abandons it. */
   readonly #open = new Set<() => void>();
@@ -100,9 +100,9 @@ export class StreamClient {
           asksLeft -= 1;
           options.onOtherKey?.(error);
           clusterKeys.openLacking(error);
-          this.disclaimers?.refused(to);
+          this.refusalNotices?.refused(to);
           const retry = (isShared: boolean): void => {
-            this.disclaimers?.settle(to, isShared && clusterKeys.shared.keys.state.rotation > 0);
+            this.refusalNotices?.settle(to, isShared && clusterKeys.shared.keys.state.rotation > 0);
             if (isCancelled) return;
             if (isShared) abandon = attempt();
             else done(clusterKeys.explain(error), null);

@@ -11,7 +11,7 @@ import type { Uses } from '../member-context.ts';
 import type { KeysContext } from '../keys/key-manager.ts';
 import { keyDatagramReader } from '../keys/key-stream.ts';
 import { asksForTime } from '../replay-guard.ts';
-import { isDisclaimer } from './cli-refusal-notice.ts';
+import { isRefusalNotice } from './cli-refusal-notice.ts';
 import { withoutGreeting } from './other-service-prefix.ts';
 import { MessageStream } from './message-stream.ts';
 import { StreamAdmission } from './stream-admission.ts';
@@ -162,7 +162,7 @@ export class StreamServer {
         });
       }
       if (readKeyDatagram !== null) return readKeyDatagram(bytes);
-      if (stream.receivedBytes > 0 || !isDisclaimer(bytes)) return stream.handlers.onData(bytes);
+      if (stream.receivedBytes > 0 || !isRefusalNotice(bytes)) return stream.handlers.onData(bytes);
       stream.stopReading();
       clusterKeys.foreign.warnNow(connection.remote.host);
       this.#context.journal.excuse(connection.remote.host);

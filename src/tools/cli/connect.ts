@@ -220,13 +220,14 @@ async function tryWires(
     if (client === null) break;
     try {
       const nodes = await client.members(seed);
-      // A Go member would only log the disclaimer as junk.
-      if (wasRefused() && nodes.map(traitsOf).some(actsForOperators)) await client.disclaim(seed);
+      // A Go member would only log the refusal notice as junk.
+      if (wasRefused() && nodes.map(traitsOf).some(actsForOperators))
+        await client.explainRefusals(seed);
       return { client, wire, secrets, seed, nodes };
     } catch (error) {
       if (!(error instanceof GossipError)) throw error;
       errors.push(error);
-      if (wire === wires.at(-1) && wasRefused()) await client.disclaim(seed);
+      if (wire === wires.at(-1) && wasRefused()) await client.explainRefusals(seed);
       await clients.close(client);
       // Another wire format would not help if nothing is listening, or if the member got as far as the key.
       if (error.code === 'ERR_DIAL_FAILED' || isKeyRefused(error)) break;

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
-import { sendDisclaimer } from '../../../src/memberlist/streams/cli-refusal-notice.ts';
+import { sendRefusalNotice } from '../../../src/memberlist/streams/cli-refusal-notice.ts';
 import { MemoryFiles } from '../../../src/simulator/index.ts';
 import { KeyCluster } from '../../support/key-cluster.ts';
 import { NEW, OLD, R1 } from '../../support/key-events.ts';
@@ -70,7 +70,7 @@ test('a member keeps no timer after close, just after a command has owned up to 
   command.member.sendBestEffort(member.localMember, Uint8Array.of(1));
   cluster.runFor(100);
   const ports = { clock: cluster.clock, transport: command.runtime.transport };
-  await cluster.settle(sendDisclaimer({ ports } as never, member.localMember));
+  await cluster.settle(sendRefusalNotice({ ports } as never, member.localMember));
   await cluster.settle(member.close());
   assert.equal(runtime.held()['timers'], 0);
   await cluster.close();
