@@ -293,7 +293,7 @@ export const BREAKAGES: readonly Breakage[] = [
   {
     name: 'streams to another service begin without a greeting',
     file: 'memberlist/streams/stream-client.js',
-    find: 'dialled.write(GREETING);',
+    find: 'dialled.write(OTHER_SERVICE_PREFIX);',
     replace: ';',
     noticedBy: 14,
   },

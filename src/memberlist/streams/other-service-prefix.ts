@@ -6,30 +6,32 @@ import { utf8 } from '../../runtime/index.ts';
  * They only keep a refusal of that stream from raising a warning. The command line sends them to every service on its host.
  */
 
-export const GREETING: Uint8Array = utf8('networkdb: from another service on this machine\n');
+export const OTHER_SERVICE_PREFIX: Uint8Array = utf8(
+  'networkdb: from another service on this machine\n',
+);
 
 /**
- * Returns a function that takes the pieces of a stream, and passes them on without a greeting at its start.
+ * Returns a function that takes the pieces of a stream, and passes them on without a prefix at its start.
  *
- * @param mayGreet - asked once a greeting is whole; with false, it is passed on like any other bytes
+ * @param acceptsPrefix - asked once a prefix is whole; with false, it is passed on like any other bytes
  */
-export function withoutGreeting(
-  mayGreet: () => boolean,
-  onData: (bytes: Uint8Array, hasGreeted: boolean) => void,
+export function withoutPrefix(
+  acceptsPrefix: () => boolean,
+  onData: (bytes: Uint8Array, hasPrefix: boolean) => void,
 ): (bytes: Uint8Array) => void {
   let matched = 0;
-  let hasGreeted: boolean | null = null;
+  let hasPrefix: boolean | null = null;
   return (bytes) => {
-    if (hasGreeted !== null) return onData(bytes, hasGreeted);
-    const start = bytes.subarray(0, GREETING.length - matched);
-    const isMatch = start.every((byte, at) => byte === GREETING[matched + at]);
-    if (isMatch && matched + start.length < GREETING.length) {
+    if (hasPrefix !== null) return onData(bytes, hasPrefix);
+    const start = bytes.subarray(0, OTHER_SERVICE_PREFIX.length - matched);
+    const isMatch = start.every((byte, at) => byte === OTHER_SERVICE_PREFIX[matched + at]);
+    if (isMatch && matched + start.length < OTHER_SERVICE_PREFIX.length) {
       matched += start.length;
       return;
     }
-    hasGreeted = isMatch && mayGreet();
-    if (!hasGreeted && matched > 0) onData(GREETING.slice(0, matched), false);
-    const rest = hasGreeted ? bytes.subarray(start.length) : bytes;
-    if (rest.length > 0) onData(rest, hasGreeted);
+    hasPrefix = isMatch && acceptsPrefix();
+    if (!hasPrefix && matched > 0) onData(OTHER_SERVICE_PREFIX.slice(0, matched), false);
+    const rest = hasPrefix ? bytes.subarray(start.length) : bytes;
+    if (rest.length > 0) onData(rest, hasPrefix);
   };
 }

@@ -13,7 +13,7 @@ import type { Uses } from '../member-context.ts';
 import type { KeysContext } from '../keys/key-manager.ts';
 import { lackingKey } from '../keys/key-check.ts';
 import type { RefusalNotices } from './cli-refusal-notice.ts';
-import { GREETING } from './other-service-prefix.ts';
+import { OTHER_SERVICE_PREFIX } from './other-service-prefix.ts';
 import { MessageStream } from './message-stream.ts';
 
 type Context = Uses<
@@ -175,7 +175,7 @@ export class StreamClient {
     });
     this.#open.add(abandon);
     const send = (isOtherService: boolean): void => {
-      if (isOtherService) dialled.write(GREETING);
+      if (isOtherService) dialled.write(OTHER_SERVICE_PREFIX);
       stream.write(dialled, codec.request, request, (error) => {
         unwritable = error;
         if (error !== null) dialled.destroy();

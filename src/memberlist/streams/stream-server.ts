@@ -12,7 +12,7 @@ import type { KeysContext } from '../keys/key-manager.ts';
 import { keyDatagramReader } from '../keys/key-stream.ts';
 import { asksForTime } from '../replay-guard.ts';
 import { isRefusalNotice } from './cli-refusal-notice.ts';
-import { withoutGreeting } from './other-service-prefix.ts';
+import { withoutPrefix } from './other-service-prefix.ts';
 import { MessageStream } from './message-stream.ts';
 import { StreamAdmission } from './stream-admission.ts';
 
@@ -148,8 +148,8 @@ export class StreamServer {
     const evicted = this.#admission.enter(connection);
     if (evicted !== null) this.#drop(evicted, 'crowded');
     let readKeyDatagram: ((bytes: Uint8Array) => void) | null = null;
-    const onData = (bytes: Uint8Array, hasGreeted: boolean): void => {
-      isOtherService = hasGreeted;
+    const onData = (bytes: Uint8Array, hasPrefix: boolean): void => {
+      isOtherService = hasPrefix;
       if (stream.receivedBytes === 0 && isKeyMessage(bytes)) {
         readKeyDatagram ??= keyDatagramReader((datagram) => {
           stream.stopReading();
@@ -168,9 +168,9 @@ export class StreamServer {
       this.#context.journal.excuse(connection.remote.host);
       connection.end();
     };
-    const mayGreet = (): boolean =>
+    const acceptsPrefix = (): boolean =>
       this.#context.localProcesses.mayBeLocalProcess(connection.remote.host);
-    return { ...stream.handlers, onData: withoutGreeting(mayGreet, onData) };
+    return { ...stream.handlers, onData: withoutPrefix(acceptsPrefix, onData) };
   }
 
   /** Streams that count against `maxInboundStreams`. */
