@@ -7,7 +7,7 @@ import { untilGossiped } from './gossip/until-gossiped.ts';
 import { awaitedLocalProcess, bootstrapBlockers } from './join/bootstrap-blockers.ts';
 import type { ListOrigin } from './join/seed-source.ts';
 import { assertStreamSize } from './gossip/user-messages.ts';
-import type { LifeCycle } from './open-state.ts';
+import type { OpenState } from './open-state.ts';
 import { isMember } from './members/member.ts';
 import type { RecordWatcher } from './members/member-table.ts';
 import type { MemberSender } from './packets/packet-sender.ts';
@@ -26,11 +26,11 @@ export class MemberInternals {
   /** The evidence of this node's place in the cluster. */
   readonly readinessEvidence: ReadinessEvidence;
   readonly #parts: MemberComponents;
-  readonly #life: LifeCycle;
+  readonly #openState: OpenState;
 
-  constructor(parts: MemberComponents, life: LifeCycle) {
+  constructor(parts: MemberComponents, openState: OpenState) {
     this.#parts = parts;
-    this.#life = life;
+    this.#openState = openState;
     this.sender = parts.sender;
     this.longLived = parts.longLived;
     this.queries = QueryClient.of(parts);
@@ -72,9 +72,9 @@ export class MemberInternals {
 
   /** Joins the workers at the other ports of `bindPorts`, if that is set. */
   async joinSameHost(wait: WaitOptions = {}): Promise<void> {
-    this.#life.assertOpen();
+    this.#openState.assertOpen();
     if (this.#parts.config.bindPorts === null) return;
-    await this.#life.await('the workers on this host', wait, (done) => {
+    await this.#openState.await('the workers on this host', wait, (done) => {
       this.#parts.sameHost.join(done);
       return null;
     });
@@ -82,7 +82,7 @@ export class MemberInternals {
 
   /** Calls back once the peers of `rejoin.peersFile` have been tried, or a join has succeeded. */
   afterSavedPeers(done: () => void): void {
-    this.#life.assertOpen();
+    this.#openState.assertOpen();
     this.#parts.rejoin.afterFirstSearch(done);
   }
 
@@ -103,7 +103,7 @@ export class MemberInternals {
 
   /** Like `updateNode` without the wait, and only if the metadata has changed. */
   announceMetadata(): void {
-    this.#life.assertActive();
+    this.#openState.assertActive();
     const metadata = this.#parts.localMetadata();
     if (!equalBytes(metadata, this.#parts.local.metadata)) this.#parts.claims.announce(metadata);
   }
@@ -120,7 +120,7 @@ export class MemberInternals {
     done: (error: GossipError | null) => void,
     readsBrotli = false,
   ): () => void {
-    this.#life.assertOpen();
+    this.#openState.assertOpen();
     assertStreamSize(this.#parts, message);
     const timeoutMs = this.#parts.config.limits.streamTimeoutMs;
     const options = { wantsReply: false, timeoutMs, readsBrotli };
@@ -136,8 +136,8 @@ export class MemberInternals {
 
   /** Waits until a higher layer's update has been gossiped often enough. */
   async untilGossiped(wait: WaitOptions, update: LocalUpdate): Promise<void> {
-    this.#life.assertOpen();
-    return untilGossiped(this.#parts, this.#life.waiters, wait, update);
+    this.#openState.assertOpen();
+    return untilGossiped(this.#parts, this.#openState.waiters, wait, update);
   }
 
   /** Counts an event dropped because of a slow reader, in this layer or a higher one. */
@@ -152,12 +152,12 @@ export class MemberInternals {
     fields: Readonly<Record<string, unknown>>,
     traits?: WarningTraits,
   ): void {
-    if (this.#life.phase !== 'closed') this.#parts.events.warn(code, message, fields, traits);
+    if (this.#openState.phase !== 'closed') this.#parts.events.warn(code, message, fields, traits);
   }
 
   /** Whether exactly these nodes are members. Avoids the copies that `members()` makes. */
   hasMembers(names: readonly string[]): boolean {
-    this.#life.assertOpen();
+    this.#openState.assertOpen();
     const { table } = this.#parts;
     if (table.memberCount() !== names.length) return false;
     return names.every((name) => {
@@ -177,13 +177,13 @@ export class MemberInternals {
 
   /** The sums that a push/pull compares. For simulations. */
   pushPullSums(): Readonly<Record<'records' | 'state', Uint8Array>> {
-    this.#life.assertOpen();
+    this.#openState.assertOpen();
     return this.#parts.pushPull.sums(1);
   }
 
   /** Marks the simulated process as dead. Calls throw and pending promises reject; nothing else runs. */
   abandon(death: () => StateError): void {
-    this.#life.death = death;
-    this.#life.waiters.abandonAll(death());
+    this.#openState.death = death;
+    this.#openState.waiters.abandonAll(death());
   }
 }

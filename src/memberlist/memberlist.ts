@@ -28,7 +28,7 @@ import type { RotateKeyOptions } from './keys/rotate-key.ts';
 import { rotateKey } from './keys/rotate-key.ts';
 import type { KeyRotationResult } from './keys/rotation-driver.ts';
 import { MemberInternals } from './internals.ts';
-import { LifeCycle } from './open-state.ts';
+import { OpenState } from './open-state.ts';
 import { hookFailed, requireBytes } from './member-context.ts';
 import type { Member, MemberRecord } from './members/member.ts';
 import { isMember, toMember } from './members/member.ts';
@@ -48,16 +48,16 @@ export class Memberlist implements AsyncDisposable {
   /** What the layer above and the simulator use. @internal */
   readonly internals: MemberInternals;
   readonly #parts: MemberComponents;
-  readonly #life: LifeCycle;
+  readonly #openState: OpenState;
   #joins = 0;
   #leaving: Promise<void> | null = null;
 
   private constructor(parts: MemberComponents) {
     if (!(parts instanceof MemberComponents)) throw constructorError('Memberlist');
     this.#parts = parts;
-    this.#life = new LifeCycle(parts.ports.clock);
-    this.keyring = new RingKeys(parts, () => this.#life.assertOpen());
-    this.internals = new MemberInternals(parts, this.#life);
+    this.#openState = new OpenState(parts.ports.clock);
+    this.keyring = new RingKeys(parts, () => this.#openState.assertOpen());
+    this.internals = new MemberInternals(parts, this.#openState);
   }
 
   /**
@@ -114,8 +114,8 @@ export class Memberlist implements AsyncDisposable {
     const memberlist = new Memberlist(parts);
     ports.clock.onCrash?.((death) => memberlist.internals.abandon(death));
     try {
-      memberlist.#life.assertOpen();
-      const bound = await memberlist.#life.await<Address>('binding', {}, (done) => {
+      memberlist.#openState.assertOpen();
+      const bound = await memberlist.#openState.await<Address>('binding', {}, (done) => {
         parts.listen(done);
         return null;
       });
@@ -149,19 +149,19 @@ export class Memberlist implements AsyncDisposable {
 
   /** Returns the alive and suspect nodes, including this one, sorted by name. */
   members(): readonly Member[] {
-    this.#life.assertOpen();
+    this.#openState.assertOpen();
     return this.#sorted(isMember);
   }
 
   /** Returns all known nodes, including those that failed or left, sorted by name. */
   nodes(): readonly Member[] {
-    this.#life.assertOpen();
+    this.#openState.assertOpen();
     return this.#sorted(() => true);
   }
 
   /** Returns the named node in any state, or undefined if it is unknown. */
   member(name: string): Member | undefined {
-    this.#life.assertOpen();
+    this.#openState.assertOpen();
     const record = this.#parts.table.get(name);
     return record === undefined ? undefined : toMember(record);
   }
@@ -177,7 +177,7 @@ export class Memberlist implements AsyncDisposable {
    * @throws StateError with `ERR_ARGUMENT_INVALID`, `ERR_NODE_NAME_REQUIRED`, `ERR_LEFT` or `ERR_CLOSED`
    */
   async join(targets: readonly JoinTarget[], wait: WaitOptions = {}): Promise<number> {
-    this.#life.assertActive();
+    this.#openState.assertActive();
     tolerateFields(waitFields('join'), wait, this.#parts.warn);
     return this.#join(targets, wait, () => {
       this.#parts.seeds.setTargets(targets);
@@ -202,9 +202,9 @@ export class Memberlist implements AsyncDisposable {
    * `NetworkDB`, since it also leaves each network: create a new instance instead.
    */
   async rejoin(targets?: readonly JoinTarget[], wait: WaitOptions = {}): Promise<number> {
-    this.#life.assertOpen();
+    this.#openState.assertOpen();
     tolerateFields(waitFields('rejoin'), wait, this.#parts.warn);
-    if (this.#life.phase !== 'left') {
+    if (this.#openState.phase !== 'left') {
       throw new StateError('ERR_NOT_LEFT', 'this node has not left its cluster');
     }
     if (this.#joins > 0) {
@@ -216,7 +216,7 @@ export class Memberlist implements AsyncDisposable {
     const { rejoin, claims } = this.#parts;
     const metadata = this.#parts.localMetadata();
     return this.#join(targets === undefined ? rejoin.lastKnown() : targets, wait, () => {
-      this.#life.phase = 'open';
+      this.#openState.phase = 'open';
       this.#leaving = null;
       if (targets !== undefined) this.#parts.seeds.setTargets(targets);
       claims.rejoin(metadata);
@@ -231,7 +231,7 @@ export class Memberlist implements AsyncDisposable {
    * @throws StateError with `ERR_ARGUMENT_INVALID` (nothing has changed), `ERR_LEFT` or `ERR_CLOSED`
    */
   setBootstrap(targets: readonly JoinTarget[]): void {
-    this.#life.assertActive();
+    this.#openState.assertActive();
     this.#parts.rejoin.setTargets(targets);
   }
 
@@ -241,8 +241,8 @@ export class Memberlist implements AsyncDisposable {
    * @throws the same errors as `NetworkDB.rotateKey`
    */
   async rotateKey(options: RotateKeyOptions = {}): Promise<KeyRotationResult> {
-    this.#life.assertActive();
-    return rotateKey(this.#parts, this.#life.waiters, options);
+    this.#openState.assertActive();
+    return rotateKey(this.#parts, this.#openState.waiters, options);
   }
 
   /**
@@ -252,7 +252,7 @@ export class Memberlist implements AsyncDisposable {
    * @throws TimeoutError with `ERR_TIMEOUT`; the signal's reason; StateError with `ERR_CLOSED`
    */
   async waitForMembers(count: number, wait: WaitOptions = {}): Promise<readonly Member[]> {
-    this.#life.assertOpen();
+    this.#openState.assertOpen();
     tolerateFields(waitFields('waitForMembers'), wait, this.#parts.warn);
     const { listeners } = this.#parts.events;
     const check = (): void => {
@@ -264,7 +264,7 @@ export class Memberlist implements AsyncDisposable {
       });
     }
     const progress = (): string => `only ${this.memberCount} of ${count} members`;
-    const waiter = this.#life.waiters.create<readonly Member[]>(progress, wait, () => {
+    const waiter = this.#openState.waiters.create<readonly Member[]>(progress, wait, () => {
       listeners.off('join', check);
     });
     if (waiter.isOpen) listeners.on('join', check);
@@ -280,7 +280,7 @@ export class Memberlist implements AsyncDisposable {
    * @throws TimeoutError with `ERR_TIMEOUT`, or the signal's reason: the announcement is under way
    */
   async updateNode(wait: WaitOptions = {}): Promise<void> {
-    this.#life.assertActive();
+    this.#openState.assertActive();
     tolerateFields(waitFields('updateNode'), wait, this.#parts.warn);
     const { claims } = this.#parts;
     const metadata = this.#parts.localMetadata();
@@ -299,13 +299,13 @@ export class Memberlist implements AsyncDisposable {
    * @throws TimeoutError with `ERR_NO_PING_RESPONSE`, or the signal's reason
    */
   async ping(to: MessageTarget, wait: WaitOptions = {}): Promise<number> {
-    this.#life.assertOpen();
+    this.#openState.assertOpen();
     tolerateFields(waitFields('ping'), wait, this.#parts.warn);
     checkWait(wait);
     const { config, pinger } = this.#parts;
     const peer = resolveTarget(this.#parts, to);
     const timeoutMs = wait.timeoutMs ?? config.probe.timeoutMs;
-    return this.#life.await<number>('a ping', { signal: wait.signal }, (done) =>
+    return this.#openState.await<number>('a ping', { signal: wait.signal }, (done) =>
       pinger.ping(peer, timeoutMs, (roundTripMs) => {
         if (roundTripMs !== null) return done(null, roundTripMs);
         const node = peer.name || formatAddress(peer.address);
@@ -317,7 +317,7 @@ export class Memberlist implements AsyncDisposable {
 
   /** Returns the size of the largest `sendBestEffort` message that fits within `maxPacketBytes`. */
   packetRoomBytes(): number {
-    this.#life.assertOpen();
+    this.#openState.assertOpen();
     return this.#parts.sender.packetRoomBytes;
   }
 
@@ -328,7 +328,7 @@ export class Memberlist implements AsyncDisposable {
    * `ERR_ARGUMENT_INVALID`, `ERR_NODE_NAME_REQUIRED` or `ERR_CLOSED`
    */
   sendBestEffort(to: MessageTarget, message: Uint8Array): void {
-    this.#life.assertOpen();
+    this.#openState.assertOpen();
     const { address } = resolveTarget(this.#parts, to);
     this.#parts.sender.sendUserMessage([address], requireBytes(message, 'a message'));
   }
@@ -345,11 +345,11 @@ export class Memberlist implements AsyncDisposable {
     message: Uint8Array,
     wait: WaitOptions = {},
   ): Promise<void> {
-    this.#life.assertOpen();
+    this.#openState.assertOpen();
     tolerateFields(waitFields('sendReliable'), wait, this.#parts.warn);
     const { address } = resolveTarget(this.#parts, to);
     assertStreamSize(this.#parts, message);
-    await this.#life.await(`a message to be sent to ${formatAddress(address)}`, wait, (done) =>
+    await this.#openState.await(`a message to be sent to ${formatAddress(address)}`, wait, (done) =>
       // A copy, because it is encoded only once the stream is open.
       this.internals.sendStream(address, new Uint8Array(message), done),
     );
@@ -366,7 +366,7 @@ export class Memberlist implements AsyncDisposable {
    * `ERR_CLOSED`; nothing was queued
    */
   broadcast(message: Uint8Array, options: BroadcastOptions = {}): void {
-    this.#life.assertActive();
+    this.#openState.assertActive();
     queueBroadcast(this.#parts, message, options);
     this.internals.nudge();
   }
@@ -377,7 +377,7 @@ export class Memberlist implements AsyncDisposable {
    * @throws StateError with `ERR_CLOSED`
    */
   pruneBroadcasts(keep: number): void {
-    this.#life.assertOpen();
+    this.#openState.assertOpen();
     this.#parts.userQueue.prune(keep);
   }
 
@@ -391,7 +391,7 @@ export class Memberlist implements AsyncDisposable {
    * @throws TimeoutError with `ERR_TIMEOUT`: the announcement was sent but may not have reached every member
    */
   async leave(wait: WaitOptions = {}): Promise<void> {
-    this.#life.assertOpen();
+    this.#openState.assertOpen();
     tolerateFields(waitFields('leave'), wait, this.#parts.warn);
     checkWait(wait);
     this.#leaving ??= this.#leave({ ...wait, timeoutMs: wait.timeoutMs ?? LEAVE_TIMEOUT_MS });
@@ -404,14 +404,14 @@ export class Memberlist implements AsyncDisposable {
    * It first waits for a leave in progress. Without a leave, peers detect the shutdown as a failure.
    */
   async close(): Promise<void> {
-    if (this.#life.death !== null) return;
-    this.#life.closing ??= this.#close();
-    return this.#life.closing;
+    if (this.#openState.death !== null) return;
+    this.#openState.closing ??= this.#close();
+    return this.#openState.closing;
   }
 
   /** Leaves (at most 1 s), then closes. */
   async [Symbol.asyncDispose](): Promise<void> {
-    const isOpen = this.#life.phase !== 'closed';
+    const isOpen = this.#openState.phase !== 'closed';
     if (isOpen) await this.leave({ timeoutMs: DISPOSE_LEAVE_MS }).catch(() => undefined);
     await this.close();
   }
@@ -421,7 +421,7 @@ export class Memberlist implements AsyncDisposable {
     name: Name,
     listener: Listener<MemberEventMap[Name]>,
   ): this {
-    this.#life.assertOpen();
+    this.#openState.assertOpen();
     this.#parts.events.listeners.on(name, listener);
     return this;
   }
@@ -443,7 +443,7 @@ export class Memberlist implements AsyncDisposable {
    * @throws StateError with `ERR_ARGUMENT_INVALID` or `ERR_CLOSED`
    */
   events(options: EventStreamOptions = {}): EventStream<MemberEventMap> {
-    this.#life.assertOpen();
+    this.#openState.assertOpen();
     tolerateFields(EVENT_STREAM_FIELDS, options, this.#parts.warn);
     return new EventStream(this.#parts.events.listeners, options, () => {
       this.internals.countLostEvent();
@@ -452,7 +452,7 @@ export class Memberlist implements AsyncDisposable {
 
   /** Returns the current sizes and counters. */
   stats(): MemberlistStats {
-    this.#life.assertOpen();
+    this.#openState.assertOpen();
     return collectStats(this.#parts);
   }
 
@@ -468,7 +468,7 @@ export class Memberlist implements AsyncDisposable {
       else waiter.reject(error);
     });
     this.#joins += 1;
-    const waiter = this.#life.waiters.create<number>('the join to finish', wait, () => {
+    const waiter = this.#openState.waiters.create<number>('the join to finish', wait, () => {
       this.#joins -= 1;
       joiner.abandon();
       joinRetry.joinEnded(joiner, !hasSucceeded && wait.signal?.aborted !== true);
@@ -483,14 +483,14 @@ export class Memberlist implements AsyncDisposable {
 
   async #leave(wait: WaitOptions): Promise<void> {
     const onEnd = this.#parts.gossip.hurry();
-    this.#life.phase = 'left';
+    this.#openState.phase = 'left';
     this.#parts.rejoin.joinRetry.end();
     const { claims, streamGossip } = this.#parts;
     const enqueue = (done: () => void): void => claims.leave(() => streamGossip.tellLeave(done));
     const what = 'the leave announcement to be gossiped';
     const gossiped = this.internals.untilGossiped(wait, { what, enqueue, onEnd });
     if (this.#parts.config.rejoin.peersFile === null) return gossiped;
-    const saved = this.#life.await('the peers file', wait, (done) => {
+    const saved = this.#openState.await('the peers file', wait, (done) => {
       void this.#parts.rejoin.savePeers().then(() => done(null));
       return null;
     });
@@ -500,9 +500,9 @@ export class Memberlist implements AsyncDisposable {
 
   async #close(): Promise<void> {
     await this.#leaving?.catch(() => undefined);
-    if (this.#life.death !== null) return;
-    this.#life.phase = 'closed';
-    this.#life.waiters.failAll(closedError());
+    if (this.#openState.death !== null) return;
+    this.#openState.phase = 'closed';
+    this.#openState.waiters.failAll(closedError());
     await this.#parts.stop();
   }
 

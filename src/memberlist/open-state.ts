@@ -2,7 +2,7 @@ import type { Clock, GossipError, WaitOptions } from '../runtime/index.ts';
 import { closedError, StateError, Waiters } from '../runtime/index.ts';
 
 /** Whether a member still takes calls, and the calls that are waiting. */
-export class LifeCycle {
+export class OpenState {
   readonly waiters: Waiters;
   phase: 'open' | 'left' | 'closed' = 'open';
   /** Set by the first `close()`, which may still wait for a leave. */
