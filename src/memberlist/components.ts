@@ -15,7 +15,7 @@ import { Rejoin } from './join/rejoin.ts';
 import { SameHost } from './join/same-host.ts';
 import { SeedChecks } from './join/seed-checks.ts';
 import { SeedSurvey } from './join/seed-survey.ts';
-import { ClusterKeys } from './keys/key-manager.ts';
+import { KeyManager } from './keys/key-manager.ts';
 import type { SavedKeys } from './keys/key-file.ts';
 import { callHook, MemberContext, requireBytes } from './member-context.ts';
 import { aliveClaim } from './members/member.ts';
@@ -81,7 +81,7 @@ export class MemberComponents extends MemberContext {
   readonly journal: Journal = new Journal(this);
   readonly server: StreamServer = new StreamServer(this, this.#serve.bind(this));
   readonly queries: QueryServer = new QueryServer(this, createAnswerer(this));
-  readonly clusterKeys: ClusterKeys;
+  readonly keyManager: KeyManager;
 
   constructor(
     config: MemberlistConfig,
@@ -91,7 +91,7 @@ export class MemberComponents extends MemberContext {
   ) {
     const { keys } = config.encryption;
     super(config, ports, delegates, savedKeys?.keys.ring.map(({ bytes }) => bytes) ?? keys);
-    this.clusterKeys = new ClusterKeys(this, savedKeys);
+    this.keyManager = new KeyManager(this, savedKeys);
   }
 
   /** Binds the sockets and starts receiving. @param done - called with the bound address */
@@ -131,13 +131,13 @@ export class MemberComponents extends MemberContext {
 
   /** Chooses the advertised address, announces this member and starts all tickers. */
   start(bound: Address): void {
-    const { clusterKeys, gossip, local, ports, prober, pushPull, rejoin } = this;
+    const { keyManager, gossip, local, ports, prober, pushPull, rejoin } = this;
     this.localProcesses.start(bound);
     this.networkMarkers.start(bound);
     this.ownAddress.choose(bound);
     ports.logger.debug({ bound, advertised: local.address }, 'listening');
     this.claims.announce(this.localMetadata());
-    for (const part of [gossip, prober, pushPull, rejoin, clusterKeys]) part.start();
+    for (const part of [gossip, prober, pushPull, rejoin, keyManager]) part.start();
   }
 
   /** Stops all tickers, streams and timers. Resolves once the sockets are closed. */
@@ -145,7 +145,7 @@ export class MemberComponents extends MemberContext {
     const { gossip, inbound, prober, pushPull, rejoin, sender } = this;
     for (const part of [this.ownAddress, this.quorumProbe, this.nameConflicts, this.sameHost])
       part.stop();
-    const keysSaved = new Promise<void>((resolve) => this.clusterKeys.stop(resolve));
+    const keysSaved = new Promise<void>((resolve) => this.keyManager.stop(resolve));
     for (const part of [inbound, sender, gossip, prober, pushPull, rejoin]) part.stop();
     for (const part of [this.client, this.queries, this.longLived, this.server]) part.stop();
     this.seedChecks.stop();

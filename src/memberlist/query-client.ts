@@ -128,7 +128,7 @@ export class QueryClient {
 
   /** Goes on with other keys. Answers that are under way break off. @throws CryptoError for a key of the wrong size */
   useKeys(keys: readonly Uint8Array[]): void {
-    this.#parts.clusterKeys.shared.apply({ type: 'startOver', keys: keys.map(ringKeyOf) });
+    this.#parts.keyManager.shared.apply({ type: 'startOver', keys: keys.map(ringKeyOf) });
   }
 
   /** Closes its port and every stream. */
@@ -143,8 +143,8 @@ export class QueryClient {
   }
 
   async #listen(): Promise<void> {
-    const { clusterKeys, config, ports, server } = this.#parts;
-    clusterKeys.requests.useStreamsEarly();
+    const { keyManager, config, ports, server } = this.#parts;
+    keyManager.requests.useStreamsEarly();
     this.#parts.localProcesses.startAsCommand();
     const inbound = new Inbound(this.#parts, 'queryClient');
     this.#parts.client.refusalNotices = new RefusalNotices(this.#parts);

@@ -72,7 +72,7 @@ class Member {
       post: { send: note('answers') },
     };
     this.shared = shared;
-    this.calls = new RingKeys({ ...context, clusterKeys: { shared } } as never, ignore);
+    this.calls = new RingKeys({ ...context, keyManager: { shared } } as never, ignore);
     this.#parts = parts as never;
     this.#file = saved ?? undefined;
   }

@@ -15,7 +15,7 @@ import { CryptoError, GossipError } from '../../runtime/index.ts';
 import type { ClaimHandler } from '../claims/claims.ts';
 import type { Rejoin } from '../join/rejoin.ts';
 import type { Uses } from '../member-context.ts';
-import type { ClusterKeys } from '../keys/key-manager.ts';
+import type { KeyManager } from '../keys/key-manager.ts';
 import { PADDING_SEQ } from '../packets/acks.ts';
 import type { PathSize } from '../probe/path-size.ts';
 import type { PingContext } from '../packets/pinger.ts';
@@ -37,7 +37,7 @@ type Context = Uses<
   PingContext & {
     readonly answers: ProbeAnswers;
     readonly claims: ClaimHandler;
-    readonly clusterKeys: ClusterKeys;
+    readonly keyManager: KeyManager;
     readonly pathSize: PathSize;
     readonly rejoin: Rejoin;
   };
@@ -79,7 +79,7 @@ export class Inbound {
     const { counters, endpoints, replays, wire } = this.#context;
     counters.add('packets.received');
     counters.add('packets.receivedBytes', datagram.length);
-    if (isKeyMessage(datagram)) return this.#context.clusterKeys.receive(datagram, from);
+    if (isKeyMessage(datagram)) return this.#context.keyManager.receive(datagram, from);
     const opened = wire.packets.read(datagram);
     if (opened instanceof Refusal) return this.#refuse(opened, from);
     if (opened.nonce !== null && !replays.admits(opened.nonce, from)) {
@@ -93,7 +93,7 @@ export class Inbound {
     if (opened.keyFingerprint === null) return;
     endpoints.noteKey(from, opened.keyFingerprint);
     if (this.#isAcknowledgement as boolean)
-      this.#context.clusterKeys.check.acknowledged(from, opened.keyFingerprint);
+      this.#context.keyManager.check.acknowledged(from, opened.keyFingerprint);
   }
 
   /** Skips a corrupt part and continues. Errors are expensive, so many corrupt parts end the packet. */
@@ -177,7 +177,7 @@ export class Inbound {
 
   #refuse(refusal: Refusal, from: Address): void {
     this.#context.counters.add(`packets.dropped.${refusal.code}`);
-    if (!this.#isQueryClient) this.#context.clusterKeys.foreign.refused('packets', from, refusal);
+    if (!this.#isQueryClient) this.#context.keyManager.foreign.refused('packets', from, refusal);
   }
 }
 

@@ -50,7 +50,7 @@ type Context = Uses<
 
 /** The context of a component that needs the cluster's keys. */
 export interface KeysContext {
-  readonly clusterKeys: ClusterKeys;
+  readonly keyManager: KeyManager;
 }
 
 /**
@@ -66,7 +66,7 @@ export interface KeysContext {
  *                └──── requests
  * ```
  */
-export class ClusterKeys {
+export class KeyManager {
   readonly shared: SharedKeys;
   readonly driver: RotationDriver;
   readonly requests: KeyRequests;

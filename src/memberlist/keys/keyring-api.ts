@@ -110,12 +110,12 @@ export class RingKeys {
 
   #call(type: 'add' | 'use' | 'remove', given: Uint8Array | string): void {
     this.#assertOpen();
-    const { clusterKeys, config } = this.#context;
+    const { keyManager, config } = this.#context;
     const { bytes } = readKey(given, wireKeyLengths(config.wire));
     const key = bytes === null ? null : ringKeyOf(bytes);
     const copy = this.#copy();
     // A key with which processes can join can be used and removed, even if a rotation has taken it out of the keyring.
-    if (key !== null && includesKey(admittingKeys(clusterKeys.shared.keys), key))
+    if (key !== null && includesKey(admittingKeys(keyManager.shared.keys), key))
       copy.add(key.bytes);
     copy[type](given);
     if (key === null) return;
@@ -131,9 +131,9 @@ export class RingKeys {
   }
 
   #apply(call: KeyringCall): void {
-    const { clusterKeys, ports, table, warn } = this.#context;
-    const before = clusterKeys.shared.keys;
-    const { keys } = clusterKeys.shared.apply(call);
+    const { keyManager, ports, table, warn } = this.#context;
+    const before = keyManager.shared.keys;
+    const { keys } = keyManager.shared.apply(call);
     const isSame =
       isSameList(before.ring, keys.ring) && isSameList(admittingKeys(before), admittingKeys(keys));
     if (isSame) return;
@@ -145,9 +145,9 @@ export class RingKeys {
 
   /** After a rotation the operator's key no longer encrypts, but every start still needs it. */
   #assertNotLast(key: RingKey): void {
-    const { clusterKeys, config } = this.#context;
-    const { ring } = clusterKeys.shared.keys;
-    const admitting = admittingKeys(clusterKeys.shared.keys);
+    const { keyManager, config } = this.#context;
+    const { ring } = keyManager.shared.keys;
+    const admitting = admittingKeys(keyManager.shared.keys);
     const isLast = admitting.length === 1 && isSameKey(key, admitting[0]);
     if (!isLast || isSameKey(key, ring[0]) || config.encryption.keyFile !== null) return;
     const text = 'cannot remove the only key with which a process can join: add another first';

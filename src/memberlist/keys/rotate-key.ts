@@ -50,7 +50,7 @@ export async function rotateKey(
   checkWait(options);
   checkFields('rotateKey', options, ['key', 'revoke', 'signal', 'timeoutMs']);
   const { signal, timeoutMs = DEFAULT_TIMEOUT_MS } = options;
-  const { driver } = context.clusterKeys;
+  const { driver } = context.keyManager;
   const rotation = newRotation(context, options);
   if (rotation.isRevoking && rotation.source === 'random')
     await requireWritableKeyFile(context, waiters, { signal, timeoutMs });
@@ -77,12 +77,12 @@ export async function rotateKey(
 
 /** Rejects if the key file is not writable. Processes could then join only with a random key that is stored nowhere. */
 async function requireWritableKeyFile(
-  { clusterKeys }: KeysContext,
+  { keyManager }: KeysContext,
   waiters: Waiters,
   wait: WaitOptions,
 ): Promise<void> {
   const waiter = waiters.create<GossipError | null>('a write of the key file', wait);
-  clusterKeys.tryKeyFile((error) => waiter.resolve(error));
+  keyManager.tryKeyFile((error) => waiter.resolve(error));
   const error = await waiter.promise;
   if (error === null) return;
   const text = `rotateKey: revoke needs a key or a writable key file, or new members would have no key to join with: ${error.message}`;
@@ -91,7 +91,7 @@ async function requireWritableKeyFile(
 
 /** Validates the options and chooses the key. @throws StateError, CryptoError */
 export function newRotation(
-  { clusterKeys: { shared }, config, ports }: Uses<'config' | 'ports'> & KeysContext,
+  { keyManager: { shared }, config, ports }: Uses<'config' | 'ports'> & KeysContext,
   { key, revoke = false }: RotateKeyOptions,
 ): NewRotation {
   if (shared.keys.ring.length === 0 || !config.encryption.verifyOutgoing) {

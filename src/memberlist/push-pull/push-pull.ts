@@ -37,7 +37,7 @@ import { ComparingPeers } from '../older/index.ts';
 export type PushPullCallback = (error: GossipError | null) => void;
 
 type Context = Uses<'config' | 'counters' | 'delegates' | 'local' | 'ports' | 'table' | 'warn'> & {
-  readonly clusterKeys: { readonly check: KeyCheck };
+  readonly keyManager: { readonly check: KeyCheck };
   readonly client: StreamClient;
   readonly claims: ClaimHandler;
   readonly nameConflicts: NameConflictResolver;
@@ -149,7 +149,7 @@ export class PushPull {
       this.#context.warn.pushPullsFull(limit);
       return { type: 'error', reason: 'busy', text: 'too many push/pulls at once' };
     }
-    const refusal = this.#context.clusterKeys.check.refusalOf(request, stream.keyFingerprint);
+    const refusal = this.#context.keyManager.check.refusalOf(request, stream.keyFingerprint);
     if (refusal !== null) {
       counters.add('streams.rejected.ERR_KEY_MISMATCH');
       return refusal;

@@ -81,13 +81,13 @@ export class StreamClient {
     options: ExchangeOptions,
     done: ExchangeCallback,
   ): () => void {
-    const { clusterKeys } = this.#context;
+    const { keyManager } = this.#context;
     let isCancelled = false;
     // Our key and our clock may both be wrong. The key may change again while we fetch it.
     let [asksLeft, hasRetimed] = [MAX_KEY_REQUESTS, false];
     const current = (): StreamMessage =>
       request.type === 'pushPull' && options.listsKeys === true
-        ? clusterKeys.check.offer(request)
+        ? keyManager.check.offer(request)
         : request;
     const attempt = (): (() => void) =>
       this.#attempt(to, current(), options, (error, reply) => {
@@ -99,15 +99,15 @@ export class StreamClient {
           // We may have missed a key rotation, so ask the peer for the current key.
           asksLeft -= 1;
           options.onOtherKey?.(error);
-          clusterKeys.openLacking(error);
+          keyManager.openLacking(error);
           this.refusalNotices?.refused(to);
           const retry = (isShared: boolean): void => {
-            this.refusalNotices?.settle(to, isShared && clusterKeys.shared.keys.state.rotation > 0);
+            this.refusalNotices?.settle(to, isShared && keyManager.shared.keys.state.rotation > 0);
             if (isCancelled) return;
             if (isShared) abandon = attempt();
-            else done(clusterKeys.explain(error), null);
+            else done(keyManager.explain(error), null);
           };
-          clusterKeys.requests.ask(to, retry, request.type === 'pushPull' && request.join);
+          keyManager.requests.ask(to, retry, request.type === 'pushPull' && request.join);
         } else done(error, reply);
       });
     let abandon = attempt();

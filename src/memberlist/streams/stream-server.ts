@@ -67,7 +67,7 @@ export class StreamServer {
       connection.destroy();
       return { onData: () => undefined, onClose: () => undefined };
     }
-    const { clusterKeys, config, counters, ports, reachability, replays, wire } = this.#context;
+    const { keyManager, config, counters, ports, reachability, replays, wire } = this.#context;
     counters.add('streams.accepted');
     ports.logger.debug({ ...connection.remote }, 'a stream was opened');
     const codec = wire.streams.accept();
@@ -89,7 +89,7 @@ export class StreamServer {
         ports.logger.error({ error }, 'a stream handler threw');
       } else if (!isRoutine) {
         counters.add(`streams.rejected.${code}`);
-        clusterKeys.foreign.refused('streams', connection.remote, new Refusal(code, () => error));
+        keyManager.foreign.refused('streams', connection.remote, new Refusal(code, () => error));
       }
       const reply = { type: 'error', reason: REASONS[code] ?? 'malformed', text: code } as const;
       for (const chunk of codec.refuse(reply)) connection.write(chunk);
@@ -153,7 +153,7 @@ export class StreamServer {
       if (stream.receivedBytes === 0 && isKeyMessage(bytes)) {
         readKeyDatagram ??= keyDatagramReader((datagram) => {
           stream.stopReading();
-          clusterKeys.receive(
+          keyManager.receive(
             datagram,
             connection.remote,
             (answer) => void connection.write(answer),
@@ -164,7 +164,7 @@ export class StreamServer {
       if (readKeyDatagram !== null) return readKeyDatagram(bytes);
       if (stream.receivedBytes > 0 || !isRefusalNotice(bytes)) return stream.handlers.onData(bytes);
       stream.stopReading();
-      clusterKeys.foreign.warnNow(connection.remote.host);
+      keyManager.foreign.warnNow(connection.remote.host);
       this.#context.journal.excuse(connection.remote.host);
       connection.end();
     };
