@@ -128,7 +128,7 @@ export class QueryClient {
 
   /** Goes on with other keys. Answers that are under way break off. @throws CryptoError for a key of the wrong size */
   useKeys(keys: readonly Uint8Array[]): void {
-    this.#parts.keyManager.shared.apply({ type: 'startOver', keys: keys.map(ringKeyOf) });
+    this.#parts.keyManager.store.apply({ type: 'startOver', keys: keys.map(ringKeyOf) });
   }
 
   /** Closes its port and every stream. */

@@ -60,7 +60,7 @@ export interface StatsContext extends Uses<
   | 'userQueue'
 > {
   readonly claims: { accusersOf(name: string): readonly string[] };
-  readonly keyManager: { readonly shared: { readonly ageMs: number } };
+  readonly keyManager: { readonly store: { readonly ageMs: number } };
   readonly localProcesses: { isStranger(target: string): boolean };
   readonly server: { readonly openCount: number };
   readonly longLived: { readonly inboundLinkCount: number };
@@ -94,7 +94,7 @@ export function collectStats(context: StatsContext): MemberlistStats {
     stalledMs: loopHealth.stalledMs,
     stalledShare: loopHealth.lastMinute(ports.clock.now()).share,
     longestStallMs: loopHealth.stalls.longestMs,
-    keyAgeMs: Math.round(context.keyManager.shared.ageMs),
+    keyAgeMs: Math.round(context.keyManager.store.ageMs),
     keyPeriodMs: config.encryption.rotateEveryMs || 0,
     limits: {
       maxMembers: use('maxMembers', table.memberCount()),

@@ -12,7 +12,7 @@ import type { StoredKeys } from '../../src/memberlist/key-state/stored-keys.ts';
 import { parseKeyFile } from '../../src/memberlist/keys/key-file-text.ts';
 import { hearKeyMessage } from '../../src/memberlist/keys/key-listener.ts';
 import { RingKeys } from '../../src/memberlist/keys/keyring-api.ts';
-import { SharedKeys } from '../../src/memberlist/keys/key-store.ts';
+import { KeyStore } from '../../src/memberlist/keys/key-store.ts';
 import { randomBelow, SeededRandom } from '../../src/runtime/index.ts';
 
 /*
@@ -35,7 +35,7 @@ function handWritten(keys: readonly RingKey[]): StoredKeys {
 }
 
 class Member {
-  readonly shared: SharedKeys;
+  readonly store: KeyStore;
   readonly calls: RingKeys;
   memberCount = 3;
   /** What the member did besides changing its keys. */
@@ -62,36 +62,36 @@ class Member {
       onReturn: ignore,
       onOlder: ignore,
     };
-    const shared = new SharedKeys(context as never, { configured, saved }, observer);
+    const store = new KeyStore(context as never, { configured, saved }, observer);
     const parts = {
-      shared,
+      store,
       driver: { overtaken: note('adopts'), confirmed: note('confirms'), sawDriver: note('waits') },
       requests: { answered: () => true, ask: note('asks'), end: note('shares') },
       retirement: { heard: ignore },
       renewal: { withheld: ignore },
       post: { send: note('answers') },
     };
-    this.shared = shared;
-    this.calls = new RingKeys({ ...context, keyManager: { shared } } as never, ignore);
+    this.store = store;
+    this.calls = new RingKeys({ ...context, keyManager: { store } } as never, ignore);
     this.#parts = parts as never;
     this.#file = saved ?? undefined;
   }
 
   /** Every key with which the member can seal or open a key message. */
   get sealingKeys(): readonly RingKey[] {
-    const { keys } = this.shared;
+    const { keys } = this.store;
     return [...usableKeys(keys), ...keysWith(keys, 'spare')].sort(
       (a, b) => a.bytes[0]! - b.bytes[0]!,
     );
   }
 
   edit(read: StoredKeys, wasSaved: boolean): void {
-    this.shared.apply({ type: 'file', read, known: wasSaved ? this.shared.stored : this.#file });
+    this.store.apply({ type: 'file', read, known: wasSaved ? this.store.stored : this.#file });
     this.#file = read;
   }
 
   send(kind: KeyMessage['kind'], token: number, seal: RingKey): KeyMessage {
-    return this.shared.message(kind, token, seal);
+    return this.store.message(kind, token, seal);
   }
 
   hear(message: KeyMessage, seal: RingKey): void {
@@ -103,7 +103,7 @@ class Member {
   }
 
   describe(): string {
-    const { keys, stored } = this.shared;
+    const { keys, stored } = this.store;
     const [target, mayReturnToFile] = [targetKey(keys), keys.fallbackFile !== null];
     const { isByFile, isGiven, isRevoking, newKey, rotation, step } = stored.state;
     const sorted = (some: readonly (RingKey | string)[]): string => some.map(nameOf).sort().join();
@@ -150,17 +150,17 @@ export function walkKeys(seed: number, events: number): string[] {
       return `${text} throws ${(error as { code: string }).code}`;
     }
   };
-  const rotate = ({ shared }: Member): string => {
-    if (shared.isRotating) {
+  const rotate = ({ store }: Member): string => {
+    if (store.isRotating) {
       const name = pick(['advance', 'advance', 'advance', 'retire', 'stop'] as const);
-      if (name !== 'stop' || shared.keys.state.step === 'added') shared.apply({ type: name });
+      if (name !== 'stop' || store.keys.state.step === 'added') store.apply({ type: name });
       return name;
     }
     const source = pick(['random', 'random', 'random', 'user', 'retirement'] as const);
-    const given = source === 'user' ? pick([B, C]) : operatorKeys(shared.keys)[0];
+    const given = source === 'user' ? pick([B, C]) : operatorKeys(store.keys)[0];
     const key = (source === 'random' ? unused.shift() : given) ?? C;
     const isRevoking = source !== 'retirement' && pick([false, false, true]);
-    shared.apply({ type: 'begin', key, source, isRevoking });
+    store.apply({ type: 'begin', key, source, isRevoking });
     return `begin ${source} ${nameOf(key)}`;
   };
   const edit = (member: Member): string => {
@@ -170,7 +170,7 @@ export function walkKeys(seed: number, events: number): string[] {
   };
   const restart = (member: Member, at: number): string => {
     const keys = pick(LISTS);
-    const saved = pick([null, member.shared.stored, member.shared.stored, handWritten([A, B])]);
+    const saved = pick([null, member.store.stored, member.store.stored, handWritten([A, B])]);
     members[at] = new Member(keys, saved);
     return `start ${listOf(keys)} file=${saved?.version ?? 'none'}`;
   };

@@ -2,7 +2,7 @@ import type { Refusal } from '../../codec/index.ts';
 import type { Address, Timer } from '../../runtime/index.ts';
 import type { Uses } from '../member-context.ts';
 import type { KeyRequests } from './key-requests.ts';
-import type { SharedKeys } from './key-store.ts';
+import type { KeyStore } from './key-store.ts';
 
 export type ForeignTrafficContext = Uses<
   'config' | 'endpoints' | 'ports' | 'reachability' | 'table' | 'warn'
@@ -33,16 +33,16 @@ const MAX_HOSTS = 64;
  */
 export class ForeignTraffic {
   readonly #context: ForeignTrafficContext;
-  readonly #shared: SharedKeys;
+  readonly #store: KeyStore;
   readonly #requests: KeyRequests;
   /** Hosts whose traffic we could not decrypt, each with its warning and the timer for it. */
   readonly #pending = new Map<string, Pending>();
   /** Hosts whose key we did not know before we had joined. */
   readonly #refusedAlone = new Set<string>();
 
-  constructor(context: ForeignTrafficContext, shared: SharedKeys, requests: KeyRequests) {
+  constructor(context: ForeignTrafficContext, store: KeyStore, requests: KeyRequests) {
     this.#context = context;
-    this.#shared = shared;
+    this.#store = store;
     this.#requests = requests;
   }
 
@@ -56,7 +56,7 @@ export class ForeignTraffic {
     const member = endpoints.find(from);
     const isMember = member !== undefined;
     if (isMember) reachability.undecryptable(member);
-    const hasRotated = this.#shared.keys.state.rotation > 0;
+    const hasRotated = this.#store.keys.state.rotation > 0;
     const isNew = !hasRotated && table.memberCount() <= 1;
     const isLooking = isNew && (seeds.hasAny || config.bindPorts !== null);
     if (isMember) this.#requests.ask(from);

@@ -5,7 +5,7 @@ import type { Uses } from '../member-context.ts';
 import type { MemberFacts } from '../members/member.ts';
 import { isSendable, namesOf, operatorKeys, without } from '../key-state/state.ts';
 import { listsKeys } from '../older/index.ts';
-import type { SharedKeys } from './key-store.ts';
+import type { KeyStore } from './key-store.ts';
 
 type Context = Uses<'config' | 'endpoints' | 'keyring'>;
 
@@ -17,13 +17,13 @@ type Context = Uses<'config' | 'endpoints' | 'keyring'>;
  */
 export class KeyCheck {
   readonly #context: Context;
-  readonly #shared: SharedKeys;
+  readonly #store: KeyStore;
   /** By fingerprint, the last member that answered our probe with that key. It read `primary`, so it has both keys. */
   readonly #users = new Map<string, { readonly facts: MemberFacts; readonly primary: string }>();
 
-  constructor(context: Context, shared: SharedKeys) {
+  constructor(context: Context, store: KeyStore) {
     this.#context = context;
-    this.#shared = shared;
+    this.#store = store;
   }
 
   /** Adds our keys to a request. */
@@ -53,7 +53,7 @@ export class KeyCheck {
       // sender has yet to fetch the rotated key. On a wire where no member lists its keys, the sender may also be a
       // member that has gone back to one of the operator's keys, so every key that decrypts is accepted there.
       const inUse = listsKeys(config) ? keyring.entries() : keyring.openers();
-      const isBehind = isSendable(this.#shared.keys, primary) && !namesOf(inUse).includes(seal);
+      const isBehind = isSendable(this.#store.keys, primary) && !namesOf(inUse).includes(seal);
       return isBehind ? refusal(primary.fingerprint) : null;
     }
     const offered: readonly string[] =
@@ -66,7 +66,7 @@ export class KeyCheck {
   /** The operator's keys with which other live members encrypt. They differ from ours in the middle of step 2. */
   #usedByOthers(): readonly string[] {
     const { endpoints, keyring } = this.#context;
-    const { keys } = this.#shared;
+    const { keys } = this.#store;
     return namesOf(without(operatorKeys(keys), keys.sendable)).filter((name) => {
       const user = this.#users.get(name);
       if (user?.primary !== keyring.primary.fingerprint) return false;

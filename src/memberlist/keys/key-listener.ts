@@ -7,10 +7,10 @@ import type { KeyRenewal } from './key-renewal.ts';
 import type { KeyRequests } from './key-requests.ts';
 import type { Retirement } from './retirement.ts';
 import type { RotationDriver } from './rotation-driver.ts';
-import type { SharedKeys } from './key-store.ts';
+import type { KeyStore } from './key-store.ts';
 
 interface Parts {
-  readonly shared: SharedKeys;
+  readonly store: KeyStore;
   readonly driver: RotationDriver;
   readonly requests: KeyRequests;
   readonly retirement: Retirement;
@@ -20,7 +20,7 @@ interface Parts {
 
 /** Applies a key message, and carries out the reaction that `key-state/on-message.ts` has decided on. */
 export function hearKeyMessage(
-  { driver, post, renewal, requests, retirement, shared }: Parts,
+  { driver, post, renewal, requests, retirement, store }: Parts,
   message: KeyMessage,
   envelope: Envelope,
   from: Address,
@@ -33,7 +33,7 @@ export function hearKeyMessage(
     if (!requests.answered(message, envelope)) return;
   }
   const heard = { message, seal, hasOnlyRotatedKeys: sendsOnlyRotatedKeys(message) };
-  const reaction = shared.apply({ type: isForRequest ? 'answer' : 'message', ...heard });
+  const reaction = store.apply({ type: isForRequest ? 'answer' : 'message', ...heard });
   if (reaction.hasAdopted === true) driver.overtaken();
   if (reaction.isConfirmed === true) driver.confirmed(token);
   if (reaction.hasDriver === true) driver.sawDriver();

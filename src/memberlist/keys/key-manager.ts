@@ -29,7 +29,7 @@ import { Reinstatement } from './reinstatement.ts';
 import { Retirement } from './retirement.ts';
 import { randomKey } from './random-key.ts';
 import { RotationDriver } from './rotation-driver.ts';
-import { SharedKeys } from './key-store.ts';
+import { KeyStore } from './key-store.ts';
 
 type Context = Uses<
   | 'config'
@@ -67,7 +67,7 @@ export interface KeysContext {
  * ```
  */
 export class KeyManager {
-  readonly shared: SharedKeys;
+  readonly store: KeyStore;
   readonly driver: RotationDriver;
   readonly requests: KeyRequests;
   readonly retirement: Retirement;
@@ -89,7 +89,7 @@ export class KeyManager {
     const { keyFile, keyLogFile, keys, rotateEveryMs } = context.config.encryption;
     this.#logKeys = keyLogFile === null ? null : keyLog(context, keyLogFile);
     const start = { configured: keys.map(ringKeyOf), saved: saved?.keys ?? null };
-    this.shared = new SharedKeys(context, start, {
+    this.store = new KeyStore(context, start, {
       onStep: () => {
         if (this.#isRunning) this.driver.changed();
         this.foreign.rotated();
@@ -108,17 +108,17 @@ export class KeyManager {
       onReturn: ({ fingerprint }) => context.warn.keyReturned(fingerprint),
       onOlder: () => this.#file?.saveAge(),
     });
-    this.post = new KeyPost(context, this.shared, (datagram, from) => this.receive(datagram, from));
-    this.driver = new RotationDriver(context, this.shared, this.post);
-    this.requests = new KeyRequests(context, this.shared, this.post, (request) =>
-      warnOfLackingKey(context, this.shared.keys, request),
+    this.post = new KeyPost(context, this.store, (datagram, from) => this.receive(datagram, from));
+    this.driver = new RotationDriver(context, this.store, this.post);
+    this.requests = new KeyRequests(context, this.store, this.post, (request) =>
+      warnOfLackingKey(context, this.store.keys, request),
     );
-    this.foreign = new ForeignTraffic(context, this.shared, this.requests);
+    this.foreign = new ForeignTraffic(context, this.store, this.requests);
     this.retirement = new Retirement(context, this);
-    this.#reinstatement = new Reinstatement(context, this.shared, this.post);
-    this.renewal = new KeyRenewal(context, this.shared, this.driver);
-    this.check = new KeyCheck(context, this.shared);
-    this.#file = keyFile === null ? null : new KeyFile(context, this.shared, keyFile, saved);
+    this.#reinstatement = new Reinstatement(context, this.store, this.post);
+    this.renewal = new KeyRenewal(context, this.store, this.driver);
+    this.check = new KeyCheck(context, this.store);
+    this.#file = keyFile === null ? null : new KeyFile(context, this.store, keyFile, saved);
     if (rotateEveryMs === false) return;
     this.#schedule = new Ticker(context.ports, {
       intervalMs: () => Math.min(MAX_CHECK_MS, rotateEveryMs / 20),
@@ -130,14 +130,14 @@ export class KeyManager {
     this.#isRunning = true;
     this.#file?.start();
     const { events, table } = this.#context;
-    if (this.shared.keys.fallbackFile !== null) {
+    if (this.store.keys.fallbackFile !== null) {
       events.listeners.on('join', () => {
-        if (table.memberCount() > 1) this.shared.apply({ type: 'joined' });
+        if (table.memberCount() > 1) this.store.apply({ type: 'joined' });
       });
     }
     this.#schedule?.start();
     // Resume a rotation that a restart interrupted.
-    if (this.shared.isRotating) this.driver.changed();
+    if (this.store.isRotating) this.driver.changed();
     this.#logKeys?.();
     this.#keepTelling();
     this.retirement.review();
@@ -161,8 +161,8 @@ export class KeyManager {
   fileReport(): Record<'revokedInFile' | 'validInFile', readonly string[]> {
     const listed = this.#file?.listed ?? [];
     return {
-      revokedInFile: listed.filter((name) => isRevoked(this.shared.keys, name)),
-      validInFile: listed.filter((name) => !isRevoked(this.shared.keys, name)),
+      revokedInFile: listed.filter((name) => isRevoked(this.store.keys, name)),
+      validInFile: listed.filter((name) => !isRevoked(this.store.keys, name)),
     };
   }
 
@@ -187,10 +187,10 @@ export class KeyManager {
 
   /** Decrypts again with the key that a peer's refusal names, if it is an operator's key that has left our keyring. */
   openLacking({ fields }: GossipError): void {
-    const lacking = operatorKeys(this.shared.keys).find(
+    const lacking = operatorKeys(this.store.keys).find(
       ({ fingerprint }) => fingerprint === fields['lackingKey'],
     );
-    if (lacking !== undefined) this.shared.apply({ type: 'refused', lacking });
+    if (lacking !== undefined) this.store.apply({ type: 'refused', lacking });
   }
 
   /** Extends the error for a peer's refusal of our keys, so that it names the key file as well as the option. */
@@ -209,7 +209,7 @@ export class KeyManager {
    * current key would otherwise not learn how old that key is, nor which of its keys are new or revoked.
    */
   #keepTelling(): void {
-    if (!this.#isRunning || this.#telling !== null || this.shared.keys.ring.length === 0) return;
+    if (!this.#isRunning || this.#telling !== null || this.store.keys.ring.length === 0) return;
     const { events, ports, table } = this.#context;
     const tellOne = (): void => {
       this.#telling = ports.clock.schedule(TELL_MS, tellOne);
@@ -231,7 +231,7 @@ export class KeyManager {
    */
   #checkFirstKey(): void {
     const { config, warn } = this.#context;
-    const { keys } = this.shared;
+    const { keys } = this.store;
     const isConfigurationOutdated = keys.isChosenAtRunTime || keys.state.isRevoking;
     if (this.#hasReportedFirstKey || isConfigurationOutdated || keys.revocations.size === 0) return;
     const [first, ...others] = config.encryption.keys.map(ringKeyOf);
@@ -252,7 +252,7 @@ export class KeyManager {
   }
 
   #tell({ address, metadata }: MemberRecord): void {
-    const { isRotating, keys } = this.shared;
+    const { isRotating, keys } = this.store;
     const { config, delegates } = this.#context;
     // Without a delegate that knows the peer, only a rotation or a schedule shows that all members read key messages.
     const isRotated = keys.state.rotation > 0 || config.encryption.rotateEveryMs !== false;
@@ -262,7 +262,7 @@ export class KeyManager {
   }
 
   #rotateIfDue(everyMs: number): void {
-    const { ageMs, isRotating, keys } = this.shared;
+    const { ageMs, isRotating, keys } = this.store;
     const { warn } = this.#context;
     if (isRotating || ageMs < everyMs) return;
     const target = targetKey(keys);

@@ -1,7 +1,7 @@
 import type { Uses } from '../member-context.ts';
 import { randomKey } from './random-key.ts';
 import type { RotationDriver } from './rotation-driver.ts';
-import type { SharedKeys } from './key-store.ts';
+import type { KeyStore } from './key-store.ts';
 
 type Context = Uses<'ports' | 'warn'>;
 
@@ -13,27 +13,27 @@ type Context = Uses<'ports' | 'warn'>;
  */
 export class KeyRenewal {
   readonly #context: Context;
-  readonly #shared: SharedKeys;
+  readonly #store: KeyStore;
   readonly #driver: RotationDriver;
   /** The tokens of the latest requests whose answer withheld the key. */
   #tokens: readonly number[] = [];
   #isOrdered = false;
 
-  constructor(context: Context, shared: SharedKeys, driver: RotationDriver) {
+  constructor(context: Context, store: KeyStore, driver: RotationDriver) {
     this.#context = context;
-    this.#shared = shared;
+    this.#store = store;
     this.#driver = driver;
   }
 
   /** Notes that our answer to the request with this token withholds the current key. */
   withheld(token: number): void {
     if (!this.#tokens.includes(token)) this.#tokens = [token, ...this.#tokens].slice(0, MAX_TOKENS);
-    else if (!this.#isOrdered && !this.#shared.isRotating) this.#rotate();
+    else if (!this.#isOrdered && !this.#store.isRotating) this.#rotate();
   }
 
   #rotate(): void {
     const { ports, warn } = this.#context;
-    const key = randomKey(ports.entropy, this.#shared.keys);
+    const key = randomKey(ports.entropy, this.#store.keys);
     this.#isOrdered = true;
     this.#driver.order({ key, source: 'request', isRevoking: false }, (error) => {
       this.#isOrdered = false;

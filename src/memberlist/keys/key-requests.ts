@@ -7,7 +7,7 @@ import type { KeyMessage } from '../key-state/key-state.ts';
 import { FIRST_REQUEST_TOKEN } from '../key-state/key-state.ts';
 import { requestSeals } from '../key-state/outgoing.ts';
 import { asksKeysByStream } from '../older/index.ts';
-import type { SharedKeys } from './key-store.ts';
+import type { KeyStore } from './key-store.ts';
 
 type Context = Uses<'config' | 'counters' | 'ports' | 'table'>;
 
@@ -39,7 +39,7 @@ interface KeyRequest extends AskedPeer {
  */
 export class KeyRequests {
   readonly #context: Context;
-  readonly #shared: SharedKeys;
+  readonly #store: KeyStore;
   readonly #post: KeyPost;
   readonly #onFailed: (peer: AskedPeer) => void;
   /** By token. */
@@ -49,12 +49,12 @@ export class KeyRequests {
   /** @param onFailed - called when a request runs out of time */
   constructor(
     context: Context,
-    shared: SharedKeys,
+    store: KeyStore,
     post: KeyPost,
     onFailed: (peer: AskedPeer) => void,
   ) {
     this.#context = context;
-    this.#shared = shared;
+    this.#store = store;
     this.#post = post;
     this.#onFailed = onFailed;
     this.#streamAttempts = asksKeysByStream(context.config) ? MEMBER_STREAM_ATTEMPTS : [];
@@ -134,7 +134,7 @@ export class KeyRequests {
   }
 
   #candidates(isJoin: boolean): readonly RingKey[] {
-    return requestSeals(this.#shared.keys, isJoin || this.#context.table.memberCount() <= 1);
+    return requestSeals(this.#store.keys, isJoin || this.#context.table.memberCount() <= 1);
   }
 }
 

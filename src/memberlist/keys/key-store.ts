@@ -43,7 +43,7 @@ export interface KeysObserver {
  * Holds this member's keys. It decides nothing: it passes each event to `nextKeys()`, copies the result into the
  * keyring that encrypts the traffic, and tells the observer what has changed.
  */
-export class SharedKeys {
+export class KeyStore {
   readonly #context: Context;
   readonly #observer: KeysObserver;
   #keys: MemberKeys;

@@ -9,7 +9,7 @@ import { includesKey, usableKeys } from '../key-state/state.ts';
 import { openingKeys } from '../key-state/outgoing.ts';
 import { readVersion1, sharesTime, writeVersion1 } from '../older/index.ts';
 import { sendOverStream } from './key-stream.ts';
-import type { SharedKeys } from './key-store.ts';
+import type { KeyStore } from './key-store.ts';
 
 type Context = Uses<'config' | 'datedNonces' | 'ports' | 'replays'>;
 
@@ -24,18 +24,18 @@ export interface Envelope {
 /** Sends and opens key datagrams. It sends only what `messageOf()` returns. */
 export class KeyPost {
   readonly #context: Context;
-  readonly #shared: SharedKeys;
+  readonly #store: KeyStore;
   readonly #codec: KeyMessageCodec;
   readonly #onStreamAnswer: (datagram: Uint8Array, from: Address) => void;
 
   constructor(
     context: Context,
-    shared: SharedKeys,
+    store: KeyStore,
     onStreamAnswer: (datagram: Uint8Array, from: Address) => void,
   ) {
     const { config, datedNonces, ports } = context;
     this.#context = context;
-    this.#shared = shared;
+    this.#store = store;
     this.#onStreamAnswer = onStreamAnswer;
     const entropy = sharesTime(config) ? datedNonces : ports.entropy;
     this.#codec = new KeyMessageCodec({ label: config.label, entropy });
@@ -46,7 +46,7 @@ export class KeyPost {
    * only repeats, for older members, one that was also sent in version 2.
    */
   open(datagram: Uint8Array): (Envelope & { readonly message: KeyMessage | null }) | null {
-    const opened = this.#codec.open(datagram, openingKeys(this.#shared.keys));
+    const opened = this.#codec.open(datagram, openingKeys(this.#store.keys));
     if (opened === null) return null;
     const { body, key } = opened;
     const lengths = wireKeyLengths(this.#context.config.wire);
@@ -67,7 +67,7 @@ export class KeyPost {
   isReplay(datagram: Uint8Array, message: KeyMessage, key: RingKey, from: Address): boolean {
     if (message.kind === 'ask' || answersRequest(message)) return false;
     // Under a key that is out of use, such a message changes no key. It must not advance the cluster's time either.
-    if (!includesKey(usableKeys(this.#shared.keys), key)) return false;
+    if (!includesKey(usableKeys(this.#store.keys), key)) return false;
     return !this.#context.replays.admits(keyMessageNonce(datagram), from);
   }
 
@@ -77,9 +77,9 @@ export class KeyPost {
     kind: KeyMessage['kind'],
     token: number,
   ): void {
-    const message = this.#shared.message(kind, token, key);
+    const message = this.#store.message(kind, token, key);
     const body =
-      version === 2 ? encodeKeyBody(message) : writeVersion1(message, key, this.#shared.keys);
+      version === 2 ? encodeKeyBody(message) : writeVersion1(message, key, this.#store.keys);
     if (body === null) return;
     const datagram = this.#codec.seal(body, key);
     if (carry === undefined) this.#context.ports.transport.sendPacket(to, datagram);

@@ -115,8 +115,7 @@ export class RingKeys {
     const key = bytes === null ? null : ringKeyOf(bytes);
     const copy = this.#copy();
     // A key with which processes can join can be used and removed, even if a rotation has taken it out of the keyring.
-    if (key !== null && includesKey(admittingKeys(keyManager.shared.keys), key))
-      copy.add(key.bytes);
+    if (key !== null && includesKey(admittingKeys(keyManager.store.keys), key)) copy.add(key.bytes);
     copy[type](given);
     if (key === null) return;
     if (type === 'remove') this.#assertNotLast(key);
@@ -132,8 +131,8 @@ export class RingKeys {
 
   #apply(call: KeyringCall): void {
     const { keyManager, ports, table, warn } = this.#context;
-    const before = keyManager.shared.keys;
-    const { keys } = keyManager.shared.apply(call);
+    const before = keyManager.store.keys;
+    const { keys } = keyManager.store.apply(call);
     const isSame =
       isSameList(before.ring, keys.ring) && isSameList(admittingKeys(before), admittingKeys(keys));
     if (isSame) return;
@@ -146,8 +145,8 @@ export class RingKeys {
   /** After a rotation the operator's key no longer encrypts, but every start still needs it. */
   #assertNotLast(key: RingKey): void {
     const { keyManager, config } = this.#context;
-    const { ring } = keyManager.shared.keys;
-    const admitting = admittingKeys(keyManager.shared.keys);
+    const { ring } = keyManager.store.keys;
+    const admitting = admittingKeys(keyManager.store.keys);
     const isLast = admitting.length === 1 && isSameKey(key, admitting[0]);
     if (!isLast || isSameKey(key, ring[0]) || config.encryption.keyFile !== null) return;
     const text = 'cannot remove the only key with which a process can join: add another first';

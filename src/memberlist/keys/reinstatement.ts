@@ -7,7 +7,7 @@ import type { MemberRecord } from '../members/member.ts';
 import { isMember } from '../members/member.ts';
 import type { KeyPost } from './key-transport.ts';
 import { newToken } from './key-requests.ts';
-import type { SharedKeys } from './key-store.ts';
+import type { KeyStore } from './key-store.ts';
 
 type Context = Uses<'ports' | 'table'> & {
   readonly rejoin: { readonly lost: { readonly size: number } };
@@ -32,22 +32,22 @@ interface Poll {
  */
 export class Reinstatement {
   readonly #context: Context;
-  readonly #shared: SharedKeys;
+  readonly #store: KeyStore;
   readonly #post: KeyPost;
   /** The relisted keys at the last review. */
   #relisted: readonly RingKey[] = [];
   #poll: Poll | null = null;
   #timer: Timer | null = null;
 
-  constructor(context: Context, shared: SharedKeys, post: KeyPost) {
+  constructor(context: Context, store: KeyStore, post: KeyPost) {
     this.#context = context;
-    this.#shared = shared;
+    this.#store = store;
     this.#post = post;
   }
 
   /** Call it after each change of the keys. */
   review(): void {
-    const { relisted } = this.#shared.keys;
+    const { relisted } = this.#store.keys;
     const hasGained = without(relisted, this.#relisted).length > 0;
     this.#relisted = relisted;
     if (!hasGained) return;
@@ -80,10 +80,10 @@ export class Reinstatement {
     if (open.length === 0 || poll.rounds === MAX_ROUNDS) {
       this.stop();
       if (open.length === 0 && rejoin.lost.size === 0)
-        this.#shared.apply({ type: 'reinstate', keys: poll.keys });
+        this.#store.apply({ type: 'reinstate', keys: poll.keys });
       return;
     }
-    const key = primaryKey(this.#shared.keys);
+    const key = primaryKey(this.#store.keys);
     for (const record of open.slice(0, MAX_BATCH)) {
       const token = newToken(ports.entropy, poll.asked);
       poll.asked.set(token, record);

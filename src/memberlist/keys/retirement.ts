@@ -10,12 +10,12 @@ import { newToken } from './key-requests.ts';
 import type { KeyMessage } from '../key-state/key-state.ts';
 import { holdsUpRetirement, retirementKey } from '../key-state/on-rotation.ts';
 import type { RotationDriver } from './rotation-driver.ts';
-import type { SharedKeys } from './key-store.ts';
+import type { KeyStore } from './key-store.ts';
 
 type Context = Uses<'ports' | 'table'>;
 
 interface Parts {
-  readonly shared: SharedKeys;
+  readonly store: KeyStore;
   readonly driver: RotationDriver;
   readonly post: KeyPost;
 }
@@ -68,14 +68,14 @@ export class Retirement {
     const member = search?.asked.get(token);
     if (search === null || member === undefined || !isSameKey(seal, search.key)) return;
     search.triesLeft.set(member, 0);
-    if (!holdsUpRetirement(this.#parts.shared.keys, inventory?.operatorKeys ?? [])) return;
+    if (!holdsUpRetirement(this.#parts.store.keys, inventory?.operatorKeys ?? [])) return;
     this.#behind = member;
     this.#pause();
   }
 
   /** The key to go back to, or null if no retirement is due. */
   #target(): RingKey | null {
-    return retirementKey(this.#parts.shared.keys) ?? null;
+    return retirementKey(this.#parts.store.keys) ?? null;
   }
 
   #pause(): void {
@@ -113,14 +113,14 @@ export class Retirement {
   }
 
   #retire({ fingerprint }: RingKey): void {
-    const { driver, shared } = this.#parts;
-    const fields = { key: fingerprint, exposedTo: shared.keys.exposedTo };
+    const { driver, store } = this.#parts;
+    const fields = { key: fingerprint, exposedTo: store.keys.exposedTo };
     this.#context.ports.logger.info(
       fields,
       'retiring the keys that a removed key could have fetched',
     );
     this.stop();
-    shared.apply({ type: 'retire' });
+    store.apply({ type: 'retire' });
     driver.takeOver();
   }
 }

@@ -91,10 +91,10 @@ async function requireWritableKeyFile(
 
 /** Validates the options and chooses the key. @throws StateError, CryptoError */
 export function newRotation(
-  { keyManager: { shared }, config, ports }: Uses<'config' | 'ports'> & KeysContext,
+  { keyManager: { store }, config, ports }: Uses<'config' | 'ports'> & KeysContext,
   { key, revoke = false }: RotateKeyOptions,
 ): NewRotation {
-  if (shared.keys.ring.length === 0 || !config.encryption.verifyOutgoing) {
+  if (store.keys.ring.length === 0 || !config.encryption.verifyOutgoing) {
     const text =
       'there is no key to rotate, since this member does not encrypt: set CLUSTER_KEYS or the option encryption.keys';
     throw new StateError('ERR_ROTATION_BLOCKED', text, { members: [] });
@@ -108,7 +108,7 @@ export function newRotation(
     throw new StateError('ERR_ARGUMENT_INVALID', text, { argument: 'key' });
   }
   if (key === undefined)
-    return { key: randomKey(ports.entropy, shared.keys), source: 'random', isRevoking: revoke };
+    return { key: randomKey(ports.entropy, store.keys), source: 'random', isRevoking: revoke };
   const { bytes, rule } = readKey(key, wireKeyLengths(config.wire));
   if (bytes !== null) return { key: ringKeyOf(bytes), source: 'user', isRevoking: revoke };
   throw new CryptoError('ERR_KEY_INVALID', `the key must be ${rule}`);

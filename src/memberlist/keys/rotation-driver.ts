@@ -11,7 +11,7 @@ import { isRetiring, MAX_ROTATION } from '../key-state/key-state.ts';
 import type { NewRotation } from '../key-state/on-rotation.ts';
 import { otherStepSeals, stepSeal } from '../key-state/outgoing.ts';
 import { sealForVersion1 } from '../older/index.ts';
-import type { SharedKeys } from './key-store.ts';
+import type { KeyStore } from './key-store.ts';
 
 type Context = Uses<'delegates' | 'ports' | 'table' | 'warn'>;
 
@@ -50,7 +50,7 @@ interface Order extends NewRotation {
  */
 export class RotationDriver {
   readonly #context: Context;
-  readonly #shared: SharedKeys;
+  readonly #store: KeyStore;
   readonly #post: KeyPost;
   readonly #orders = new Set<Order>();
   /** Every member seen while driving, with the token that identifies its replies. */
@@ -74,10 +74,10 @@ export class RotationDriver {
   #takeoverJitter = 1;
   #timer: Timer | null = null;
 
-  constructor(context: Context, shared: SharedKeys, post: KeyPost) {
+  constructor(context: Context, store: KeyStore, post: KeyPost) {
     this.#context = context;
     this.#post = post;
-    this.#shared = shared;
+    this.#store = store;
   }
 
   /** Queues a rotation behind any that are in progress. */
@@ -92,7 +92,7 @@ export class RotationDriver {
   /** Stops waiting, and aborts the rotation if its key is not in use yet. */
   cancel(order: Order): void {
     this.#orders.delete(order);
-    if (!this.#isOurs(order) || this.#shared.keys.state.step !== 'added') return;
+    if (!this.#isOurs(order) || this.#store.keys.state.step !== 'added') return;
     this.#stopRotation();
     // Tell the members now, because the caller may exit on its error, and they would then finish the rotation.
     this.#drive();
@@ -120,7 +120,7 @@ export class RotationDriver {
     this.#rounds = 0;
     this.#awaited = null;
     this.#endStreams();
-    const { step } = this.#shared.keys.state;
+    const { step } = this.#store.keys.state;
     for (const order of this.#orders) {
       const isGoingOn = this.#isOurs(order) && step !== 'stopped';
       if (isGoingOn) order.isUsed = step !== 'added';
@@ -162,7 +162,7 @@ export class RotationDriver {
   /** Schedules a turn if there is work to do. */
   #scheduleTurn(delayMs: number): void {
     this.#timer?.cancel();
-    if (this.#orders.size === 0 && !this.#shared.isRotating && !this.#hasTakenOver)
+    if (this.#orders.size === 0 && !this.#store.isRotating && !this.#hasTakenOver)
       return this.#endStreams();
     this.#timer = this.#context.ports.clock.schedule(delayMs, () => this.#turn());
   }
@@ -171,20 +171,20 @@ export class RotationDriver {
     // Schedule first, so that a state change below can bring the next turn forward.
     this.#scheduleTurn(this.#scaled(TURN_MS));
     const [order] = this.#orders;
-    if (order?.rotation === null && !this.#shared.isRotating) this.#begin(order);
+    if (order?.rotation === null && !this.#store.isRotating) this.#begin(order);
     else if (this.#isDriving()) this.#drive();
     if (this.#round.length > 0) this.#scheduleTurn(NEXT_BATCH_MS);
   }
 
   /** We drive rotations requested here, and those whose driver has gone silent. */
   #isDriving(): boolean {
-    if (this.#shared.keys.isUrgent) this.#hasTakenOver = true;
+    if (this.#store.keys.isUrgent) this.#hasTakenOver = true;
     if ([...this.#orders].some((order) => this.#isOurs(order))) return true;
     // If a rotation is queued here, we take over a step that makes no progress, even if its driver still sends.
     const since = this.#orders.size > 0 ? this.#changedAt : this.#driverSeenAt;
     const silenceMs = this.#context.ports.clock.now() - since;
     const isAbandoned = silenceMs > 3 * this.#takeoverJitter * this.#scaled(FULL_ROUND_MS);
-    if (isAbandoned && this.#shared.isRotating) this.#hasTakenOver = true;
+    if (isAbandoned && this.#store.isRotating) this.#hasTakenOver = true;
     return this.#hasTakenOver;
   }
 
@@ -192,13 +192,13 @@ export class RotationDriver {
     const unable = this.#unable();
     if (unable.length > 0) return this.#refuse(unable);
     this.#tokens.clear();
-    order.rotation = Math.min(MAX_ROTATION, this.#shared.keys.state.rotation + 1);
+    order.rotation = Math.min(MAX_ROTATION, this.#store.keys.state.rotation + 1);
     const { isRevoking, key, source } = order;
-    this.#shared.apply({ type: 'begin', key, source, isRevoking });
+    this.#store.apply({ type: 'begin', key, source, isRevoking });
   }
 
   #drive(): void {
-    const { isByFile, step } = this.#shared.keys.state;
+    const { isByFile, step } = this.#store.keys.state;
     const members = this.#peers();
     for (const record of members) {
       if (!this.#tokens.has(record)) this.#tokens.set(record, this.#tokens.size);
@@ -215,8 +215,8 @@ export class RotationDriver {
       this.#awaited = new Map([...this.#tokens.keys()].map((record) => [record, record.startId]));
     const isWaiting = late.some((record) => this.#isAwaited(record));
     if ((isWaiting || isBlocked) && !isOverdue) return this.#sendState(able, late);
-    if (this.#shared.isRotating) {
-      this.#shared.apply({ type: 'advance' });
+    if (this.#store.isRotating) {
+      this.#store.apply({ type: 'advance' });
       return;
     }
     this.#hasTakenOver = false;
@@ -226,7 +226,7 @@ export class RotationDriver {
 
   /** How long a step waits for a member that is alive. */
   #patienceMs(): number {
-    const { isUrgent, state } = this.#shared.keys;
+    const { isUrgent, state } = this.#store.keys;
     if (isRetiring(state)) return RETIRING_MS;
     if (isUrgent) return URGENT_MS;
     const isRequested = [...this.#orders].some(
@@ -247,12 +247,12 @@ export class RotationDriver {
       if (isForAll) this.#sentToAllAt = now;
     }
     if (now - this.#changedAt >= LATE_MS) {
-      const { newKey, isByFile } = this.#shared.keys.state;
+      const { newKey, isByFile } = this.#store.keys.state;
       this.#context.warn.rotationWaits(newKey, isByFile, () =>
         namesOf(this.#late().filter(isMember)),
       );
     }
-    const { keys } = this.#shared;
+    const { keys } = this.#store;
     const key = stepSeal(keys, this.#rounds % 3 === 0);
     const keyFor1 = sealForVersion1(keys, this.#stepAgeMs()) ?? key;
     const otherKeys = this.#otherSeals(key);
@@ -274,7 +274,7 @@ export class RotationDriver {
    * So we do that only if a rotation was requested here.
    */
   #otherSeals(used: RingKey): readonly RingKey[] {
-    return this.#orders.size === 0 ? [] : otherStepSeals(this.#shared.keys, used);
+    return this.#orders.size === 0 ? [] : otherStepSeals(this.#store.keys, used);
   }
 
   /**
@@ -286,7 +286,7 @@ export class RotationDriver {
     const last = this.#streams.get(record);
     if (last !== undefined && at - last.at < this.#scaled(STREAM_MS)) return;
     last?.end();
-    const key = stepSeal(this.#shared.keys, false);
+    const key = stepSeal(this.#store.keys, false);
     const ends = [key, ...this.#otherSeals(key)].map((seal) =>
       this.#post.stream(record.address, seal, 'step', token),
     );
@@ -312,9 +312,9 @@ export class RotationDriver {
 
   /** Aborts the rotation and notifies all members, so that none of them resumes it. */
   #stopRotation(): void {
-    if (this.#shared.keys.state.step !== 'added') return;
+    if (this.#store.keys.state.step !== 'added') return;
     this.#hasTakenOver = true;
-    this.#shared.apply({ type: 'stop' });
+    this.#store.apply({ type: 'stop' });
   }
 
   #finish(order: Order, error: GossipError | null = null): void {
@@ -348,7 +348,7 @@ export class RotationDriver {
   }
 
   #isOurs(order: Order): boolean {
-    const { newKey, rotation } = this.#shared.keys.state;
+    const { newKey, rotation } = this.#store.keys.state;
     return order.rotation === rotation && order.newKey === newKey;
   }
 

@@ -44,7 +44,7 @@ import type { StreamClient } from './stream-client.ts';
  */
 
 interface Context extends Uses<'config' | 'counters' | 'delegates' | 'keyring' | 'ports' | 'warn'> {
-  readonly keyManager: { readonly shared: { readonly withdrawals: number } };
+  readonly keyManager: { readonly store: { readonly withdrawals: number } };
   readonly client: StreamClient;
   readonly queries: {
     accept(greeting: Uint8Array, stream: LongLivedStream, asker: Asker): AcceptedStream;
@@ -224,7 +224,7 @@ export class LongLivedStreams {
     const sealer = new RecordSealer(sealKey);
     const opener = new RecordOpener(openKey);
     // Each change to the keyring makes a new list.
-    const keysNow = (): unknown => (isForQuery ? keyManager.shared.withdrawals : keyring.openers());
+    const keysNow = (): unknown => (isForQuery ? keyManager.store.withdrawals : keyring.openers());
     const keysAtStart = keysNow();
     const isOutdated = (): boolean => keysNow() !== keysAtStart || sealer.isSpent;
     let isBroken = false;

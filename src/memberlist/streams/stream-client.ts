@@ -102,7 +102,7 @@ export class StreamClient {
           keyManager.openLacking(error);
           this.refusalNotices?.refused(to);
           const retry = (isShared: boolean): void => {
-            this.refusalNotices?.settle(to, isShared && keyManager.shared.keys.state.rotation > 0);
+            this.refusalNotices?.settle(to, isShared && keyManager.store.keys.state.rotation > 0);
             if (isCancelled) return;
             if (isShared) abandon = attempt();
             else done(keyManager.explain(error), null);

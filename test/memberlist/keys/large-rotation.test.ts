@@ -4,7 +4,7 @@ import { test } from 'node:test';
 import type { RingKey } from '../../../src/codec/index.ts';
 import { Keyring } from '../../../src/codec/index.ts';
 import { RotationDriver } from '../../../src/memberlist/keys/rotation-driver.ts';
-import { SharedKeys } from '../../../src/memberlist/keys/key-store.ts';
+import { KeyStore } from '../../../src/memberlist/keys/key-store.ts';
 import { SeededRandom, silentLogger } from '../../../src/runtime/index.ts';
 import { VirtualClock } from '../../../src/simulator/index.ts';
 import { OLD, R1, R2 } from '../../support/key-events.ts';
@@ -26,7 +26,7 @@ function driverOfMany() {
     table: { all: () => members, memberCount: () => COUNT },
   } as never;
   const ignore = (): void => undefined;
-  const shared = new SharedKeys(
+  const store = new KeyStore(
     context,
     { configured: [OLD], saved: null },
     {
@@ -40,7 +40,7 @@ function driverOfMany() {
   const sent: { host: string; token: number }[] = [];
   const send = ({ host }: { host: string }, _envelope: unknown, _kind: unknown, token: number) =>
     sent.push({ host, token });
-  const driver: RotationDriver = new RotationDriver(context, shared, { send } as never);
+  const driver: RotationDriver = new RotationDriver(context, store, { send } as never);
   const order = (key: RingKey) =>
     driver.order({ key, source: 'random', isRevoking: false }, ignore);
   return { clock, driver, members, order, sent };
