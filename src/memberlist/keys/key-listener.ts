@@ -2,7 +2,7 @@ import type { Address } from '../../runtime/index.ts';
 import type { KeyMessage } from '../key-state/key-state.ts';
 import { answersRequest } from '../key-state/key-state.ts';
 import { sendsOnlyRotatedKeys } from '../older/index.ts';
-import type { Envelope, KeyPost } from './key-transport.ts';
+import type { Envelope, KeyTransport } from './key-transport.ts';
 import type { KeyRenewal } from './key-renewal.ts';
 import type { KeyRequests } from './key-requests.ts';
 import type { Retirement } from './retirement.ts';
@@ -14,13 +14,13 @@ interface Parts {
   readonly driver: RotationDriver;
   readonly requests: KeyRequests;
   readonly retirement: Retirement;
-  readonly post: KeyPost;
+  readonly transport: KeyTransport;
   readonly renewal: KeyRenewal;
 }
 
 /** Applies a key message, and carries out the reaction that `key-state/on-message.ts` has decided on. */
 export function hearKeyMessage(
-  { driver, post, renewal, requests, retirement, store }: Parts,
+  { driver, transport, renewal, requests, retirement, store }: Parts,
   message: KeyMessage,
   envelope: Envelope,
   from: Address,
@@ -40,5 +40,5 @@ export function hearKeyMessage(
   if (reaction.isShared === true) requests.end(token, true);
   if (reaction.asks === true) requests.ask(from);
   if (reaction.withholds === true) renewal.withheld(token);
-  if (reaction.answers === true) post.send(from, envelope, 'answer', token);
+  if (reaction.answers === true) transport.send(from, envelope, 'answer', token);
 }

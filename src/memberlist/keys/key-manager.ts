@@ -21,7 +21,7 @@ import { hearKeyMessage } from './key-listener.ts';
 import { keyLog } from './key-log.ts';
 import { shownKeyPath } from './key-path.ts';
 import type { Envelope } from './key-transport.ts';
-import { KeyPost } from './key-transport.ts';
+import { KeyTransport } from './key-transport.ts';
 import { KeyRenewal } from './key-renewal.ts';
 import { KeyRequests } from './key-requests.ts';
 import { warnOfLackingKey } from './lacking-key.ts';
@@ -72,7 +72,7 @@ export class KeyManager {
   readonly requests: KeyRequests;
   readonly retirement: Retirement;
   readonly renewal: KeyRenewal;
-  readonly post: KeyPost;
+  readonly transport: KeyTransport;
   readonly check: KeyCheck;
   readonly foreign: ForeignTraffic;
   readonly #context: Context;
@@ -108,14 +108,16 @@ export class KeyManager {
       onReturn: ({ fingerprint }) => context.warn.keyReturned(fingerprint),
       onOlder: () => this.#file?.saveAge(),
     });
-    this.post = new KeyPost(context, this.store, (datagram, from) => this.receive(datagram, from));
-    this.driver = new RotationDriver(context, this.store, this.post);
-    this.requests = new KeyRequests(context, this.store, this.post, (request) =>
+    this.transport = new KeyTransport(context, this.store, (datagram, from) =>
+      this.receive(datagram, from),
+    );
+    this.driver = new RotationDriver(context, this.store, this.transport);
+    this.requests = new KeyRequests(context, this.store, this.transport, (request) =>
       warnOfLackingKey(context, this.store.keys, request),
     );
     this.foreign = new ForeignTraffic(context, this.store, this.requests);
     this.retirement = new Retirement(context, this);
-    this.#reinstatement = new Reinstatement(context, this.store, this.post);
+    this.#reinstatement = new Reinstatement(context, this.store, this.transport);
     this.renewal = new KeyRenewal(context, this.store, this.driver);
     this.check = new KeyCheck(context, this.store);
     this.#file = keyFile === null ? null : new KeyFile(context, this.store, keyFile, saved);
@@ -174,10 +176,10 @@ export class KeyManager {
 
   /** Handles a key datagram. @param carry - takes the answer, if the datagram came over a stream */
   receive(datagram: Uint8Array, from: Address, carry?: Envelope['carry']): void {
-    const opened = this.post.open(datagram);
+    const opened = this.transport.open(datagram);
     if (opened === null) return this.#context.counters.add('keys.dropped');
     if (opened.message === null) return;
-    if (this.post.isReplay(datagram, opened.message, opened.key, from))
+    if (this.transport.isReplay(datagram, opened.message, opened.key, from))
       return this.#context.counters.add('keys.dropped');
     if (opened.message.kind === 'ask') this.foreign.askedBy(from.host);
     else this.foreign.exchanged(from.host);
@@ -258,7 +260,7 @@ export class KeyManager {
     const isRotated = keys.state.rotation > 0 || config.encryption.rotateEveryMs !== false;
     const follows = delegates.user?.followsKeyRotation?.(metadata) ?? isRotated;
     if (!this.#isRunning || keys.ring.length === 0 || isRotating || !follows) return;
-    for (const key of newsSeals(keys)) this.post.send(address, { key, version: 2 }, 'tell', 0);
+    for (const key of newsSeals(keys)) this.transport.send(address, { key, version: 2 }, 'tell', 0);
   }
 
   #rotateIfDue(everyMs: number): void {

@@ -2,7 +2,7 @@ import type { RingKey } from '../../codec/index.ts';
 import type { Address, Entropy, Timer } from '../../runtime/index.ts';
 import { sameAddress } from '../../runtime/index.ts';
 import type { Uses } from '../member-context.ts';
-import type { Envelope, KeyPost } from './key-transport.ts';
+import type { Envelope, KeyTransport } from './key-transport.ts';
 import type { KeyMessage } from '../key-state/key-state.ts';
 import { FIRST_REQUEST_TOKEN } from '../key-state/key-state.ts';
 import { requestSeals } from '../key-state/outgoing.ts';
@@ -40,7 +40,7 @@ interface KeyRequest extends AskedPeer {
 export class KeyRequests {
   readonly #context: Context;
   readonly #store: KeyStore;
-  readonly #post: KeyPost;
+  readonly #transport: KeyTransport;
   readonly #onFailed: (peer: AskedPeer) => void;
   /** By token. */
   readonly #open = new Map<number, KeyRequest>();
@@ -50,12 +50,12 @@ export class KeyRequests {
   constructor(
     context: Context,
     store: KeyStore,
-    post: KeyPost,
+    transport: KeyTransport,
     onFailed: (peer: AskedPeer) => void,
   ) {
     this.#context = context;
     this.#store = store;
-    this.#post = post;
+    this.#transport = transport;
     this.#onFailed = onFailed;
     this.#streamAttempts = asksKeysByStream(context.config) ? MEMBER_STREAM_ATTEMPTS : [];
   }
@@ -122,11 +122,11 @@ export class KeyRequests {
         return this.end(token, false);
       }
       for (const key of this.#candidates(request.isJoin)) {
-        this.#post.send(request.to, { key, version: 2 }, 'ask', token);
+        this.#transport.send(request.to, { key, version: 2 }, 'ask', token);
         if (this.#streamAttempts.includes(attempts))
-          request.streams.push(this.#post.stream(request.to, key, 'ask', token));
+          request.streams.push(this.#transport.stream(request.to, key, 'ask', token));
         if (attempts === 0 || request.isCurrent) continue;
-        this.#post.send(request.to, { key, version: 1 }, 'ask', token);
+        this.#transport.send(request.to, { key, version: 1 }, 'ask', token);
       }
       request.timer = this.#context.ports.clock.schedule(RETRY_MS, () => send(attempts + 1));
     };

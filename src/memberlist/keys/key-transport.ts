@@ -22,7 +22,7 @@ export interface Envelope {
 }
 
 /** Sends and opens key datagrams. It sends only what `messageOf()` returns. */
-export class KeyPost {
+export class KeyTransport {
   readonly #context: Context;
   readonly #store: KeyStore;
   readonly #codec: KeyMessageCodec;

@@ -5,7 +5,7 @@ import { primaryKey, without } from '../key-state/state.ts';
 import type { Uses } from '../member-context.ts';
 import type { MemberRecord } from '../members/member.ts';
 import { isMember } from '../members/member.ts';
-import type { KeyPost } from './key-transport.ts';
+import type { KeyTransport } from './key-transport.ts';
 import { newToken } from './key-requests.ts';
 import type { KeyStore } from './key-store.ts';
 
@@ -33,16 +33,16 @@ interface Poll {
 export class Reinstatement {
   readonly #context: Context;
   readonly #store: KeyStore;
-  readonly #post: KeyPost;
+  readonly #transport: KeyTransport;
   /** The relisted keys at the last review. */
   #relisted: readonly RingKey[] = [];
   #poll: Poll | null = null;
   #timer: Timer | null = null;
 
-  constructor(context: Context, store: KeyStore, post: KeyPost) {
+  constructor(context: Context, store: KeyStore, transport: KeyTransport) {
     this.#context = context;
     this.#store = store;
-    this.#post = post;
+    this.#transport = transport;
   }
 
   /** Call it after each change of the keys. */
@@ -87,7 +87,7 @@ export class Reinstatement {
     for (const record of open.slice(0, MAX_BATCH)) {
       const token = newToken(ports.entropy, poll.asked);
       poll.asked.set(token, record);
-      this.#post.send(record.address, { key, version: 2 }, 'ask', token);
+      this.#transport.send(record.address, { key, version: 2 }, 'ask', token);
     }
     poll.rounds += 1;
     this.#timer = ports.clock.schedule(ROUND_MS, () => this.#round(poll));

@@ -5,7 +5,7 @@ import type { Uses } from '../member-context.ts';
 import type { MemberRecord } from '../members/member.ts';
 import { isMember } from '../members/member.ts';
 import { isSameKey } from '../key-state/state.ts';
-import type { KeyPost } from './key-transport.ts';
+import type { KeyTransport } from './key-transport.ts';
 import { newToken } from './key-requests.ts';
 import type { KeyMessage } from '../key-state/key-state.ts';
 import { holdsUpRetirement, retirementKey } from '../key-state/on-rotation.ts';
@@ -17,7 +17,7 @@ type Context = Uses<'ports' | 'table'>;
 interface Parts {
   readonly store: KeyStore;
   readonly driver: RotationDriver;
-  readonly post: KeyPost;
+  readonly transport: KeyTransport;
 }
 
 /** One search for a member that has yet to take the operator's step. */
@@ -106,7 +106,7 @@ export class Retirement {
       const token = newToken(ports.entropy, search.asked);
       search.asked.set(token, record);
       search.triesLeft.set(record, left(record) - 1);
-      this.#parts.post.send(record.address, { key, version: 2 }, 'ask', token);
+      this.#parts.transport.send(record.address, { key, version: 2 }, 'ask', token);
     }
     search.rounds += 1;
     this.#timer = ports.clock.schedule(ROUND_MS, () => this.#round());

@@ -6,7 +6,7 @@ import { listed } from '../warner.ts';
 import type { Uses } from '../member-context.ts';
 import type { MemberRecord } from '../members/member.ts';
 import { isMember } from '../members/member.ts';
-import type { KeyPost } from './key-transport.ts';
+import type { KeyTransport } from './key-transport.ts';
 import { isRetiring, MAX_ROTATION } from '../key-state/key-state.ts';
 import type { NewRotation } from '../key-state/on-rotation.ts';
 import { otherStepSeals, stepSeal } from '../key-state/outgoing.ts';
@@ -51,7 +51,7 @@ interface Order extends NewRotation {
 export class RotationDriver {
   readonly #context: Context;
   readonly #store: KeyStore;
-  readonly #post: KeyPost;
+  readonly #transport: KeyTransport;
   readonly #orders = new Set<Order>();
   /** Every member seen while driving, with the token that identifies its replies. */
   readonly #tokens = new Map<MemberRecord, number>();
@@ -74,9 +74,9 @@ export class RotationDriver {
   #takeoverJitter = 1;
   #timer: Timer | null = null;
 
-  constructor(context: Context, store: KeyStore, post: KeyPost) {
+  constructor(context: Context, store: KeyStore, transport: KeyTransport) {
     this.#context = context;
-    this.#post = post;
+    this.#transport = transport;
     this.#store = store;
   }
 
@@ -258,12 +258,12 @@ export class RotationDriver {
     const otherKeys = this.#otherSeals(key);
     for (const record of this.#round.splice(0, BATCH_MEMBERS)) {
       const token = this.#tokens.get(record) ?? 0;
-      this.#post.send(record.address, { key, version: 2 }, 'step', token);
+      this.#transport.send(record.address, { key, version: 2 }, 'step', token);
       if (this.#rounds === 1 || !this.#isLate(record)) continue;
       // A member that stays silent may read only version 1, or heed only the key that it was told to use.
-      this.#post.send(record.address, { key: keyFor1, version: 1 }, 'step', token);
+      this.#transport.send(record.address, { key: keyFor1, version: 1 }, 'step', token);
       for (const own of otherKeys)
-        this.#post.send(record.address, { key: own, version: 2 }, 'step', token);
+        this.#transport.send(record.address, { key: own, version: 2 }, 'step', token);
       // Or its UDP may be blocked.
       if (this.#stepAgeMs() >= STREAM_AFTER_MS) this.#stream(record, token);
     }
@@ -288,7 +288,7 @@ export class RotationDriver {
     last?.end();
     const key = stepSeal(this.#store.keys, false);
     const ends = [key, ...this.#otherSeals(key)].map((seal) =>
-      this.#post.stream(record.address, seal, 'step', token),
+      this.#transport.stream(record.address, seal, 'step', token),
     );
     const end = (): void => {
       for (const endOne of ends) endOne();
