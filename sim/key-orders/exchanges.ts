@@ -3,7 +3,7 @@ import {
   FIRST_REQUEST_TOKEN,
   isRetiring,
   isUnderWay,
-} from '../../src/memberlist/key-state/key-state.ts';
+} from '../../src/memberlist/key-state/key-message.ts';
 import {
   decryptingKeys,
   includesKey,

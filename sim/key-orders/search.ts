@@ -1,4 +1,4 @@
-import { isUnderWay } from '../../src/memberlist/key-state/key-state.ts';
+import { isUnderWay } from '../../src/memberlist/key-state/key-message.ts';
 import {
   targetKey,
   includesKey,

@@ -36,7 +36,7 @@ import {
   wrapGossip,
 } from '../../src/codec/index.ts';
 import { decodeKeyBody, encodeKeyBody } from '../../src/memberlist/key-state/key-body.ts';
-import type { KeyMessage } from '../../src/memberlist/key-state/key-state.ts';
+import type { KeyMessage } from '../../src/memberlist/key-state/key-message.ts';
 import type { Body1 } from '../../src/memberlist/older/key-body-1.ts';
 import { decodeKeys, encodeKeys } from '../../src/memberlist/older/key-body-1.ts';
 import { decodeCapabilities, encodeCapabilities } from '../../src/networkdb/index.ts';

@@ -4,7 +4,7 @@ import type { RingKey } from '../../src/codec/index.ts';
 import { isKeyMessage, KeyMessageCodec, NO_BYTES, ringKeyOf } from '../../src/codec/index.ts';
 import type { MemberlistDelegates, MemberlistOptions } from '../../src/memberlist/index.ts';
 import { decodeKeyBody } from '../../src/memberlist/key-state/key-body.ts';
-import type { KeyMessage } from '../../src/memberlist/key-state/key-state.ts';
+import type { KeyMessage } from '../../src/memberlist/key-state/key-message.ts';
 import { decodeKeys } from '../../src/memberlist/older/key-body-1.ts';
 import { silentLogger } from '../../src/runtime/index.ts';
 import type { MemoryFiles } from '../../src/simulator/index.ts';

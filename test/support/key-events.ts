@@ -1,7 +1,7 @@
 import type { RingKey } from '../../src/codec/index.ts';
 import { ringKeyOf, toHex } from '../../src/codec/index.ts';
-import type { KeyMessage } from '../../src/memberlist/key-state/key-state.ts';
-import { FIRST_REQUEST_TOKEN } from '../../src/memberlist/key-state/key-state.ts';
+import type { KeyMessage } from '../../src/memberlist/key-state/key-message.ts';
+import { FIRST_REQUEST_TOKEN } from '../../src/memberlist/key-state/key-message.ts';
 import type { MemberKeys, Moment } from '../../src/memberlist/key-state/state.ts';
 import { NO_KEYS } from '../../src/memberlist/key-state/state.ts';
 import type { KeyEvent, Outcome } from '../../src/memberlist/key-state/next-keys.ts';

@@ -1,7 +1,7 @@
 import type { RingKey } from '../../src/codec/index.ts';
 import { Keyring, ringKeyOf } from '../../src/codec/index.ts';
-import type { KeyMessage } from '../../src/memberlist/key-state/key-state.ts';
-import { FIRST_REQUEST_TOKEN } from '../../src/memberlist/key-state/key-state.ts';
+import type { KeyMessage } from '../../src/memberlist/key-state/key-message.ts';
+import { FIRST_REQUEST_TOKEN } from '../../src/memberlist/key-state/key-message.ts';
 import {
   targetKey,
   keysWith,

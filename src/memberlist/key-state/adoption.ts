@@ -1,7 +1,7 @@
 import type { RingKey } from '../../codec/index.ts';
 import { equalBytes } from '../../codec/index.ts';
-import type { Inventory, KeyView, NamedKey } from './key-state.ts';
-import { compareRotations, isRetiring, isUnderWay } from './key-state.ts';
+import type { Inventory, KeyView, NamedKey } from './key-message.ts';
+import { compareRotations, isRetiring, isUnderWay } from './key-message.ts';
 import type { MemberKeys, Moment } from './state.ts';
 import {
   targetKey,

@@ -1,13 +1,13 @@
 import type { RingKey } from '../../codec/index.ts';
 import { KEY_BODY_BYTES, ringKeyOf, toHex } from '../../codec/index.ts';
-import type { Inventory, KeyMessage, NamedKey } from './key-state.ts';
+import type { Inventory, KeyMessage, NamedKey } from './key-message.ts';
 import {
   KEY_MESSAGE_KINDS,
   KEY_STEPS,
   MAX_LINEAGE,
   MAX_SENT_KEYS,
   MAX_SENT_REVOCATIONS,
-} from './key-state.ts';
+} from './key-message.ts';
 
 /*
  * The body of a key datagram, version 2. Every field has a fixed place, and what is unused is zero:

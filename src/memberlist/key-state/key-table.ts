@@ -3,7 +3,7 @@
  *
  *   a change of key  The operator takes step 1 (the member has `old,new`), step 2 (`new,old`) and step 3 (`new`) on every
  *                    member, as `docs/run/keys.md` describes. A step with a number is always one of these.
- *   a rotation       One member takes all others to a new key. Its steps have names, which `key-state.ts` lists.
+ *   a rotation       One member takes all others to a new key. Its steps have names, which `key-message.ts` lists.
  *
  * A key *admits* if the member answers a request for the current key that is sealed with it. The answer holds the
  * current key if that is sendable, so the admitting key alone is then enough to join. If the current key is secret, a

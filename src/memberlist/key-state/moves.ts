@@ -1,7 +1,7 @@
 import type { RingKey } from '../../codec/index.ts';
 import { KeySet } from './key-set.ts';
-import type { Revocations } from './key-state.ts';
-import { isUnderWay, newest } from './key-state.ts';
+import type { Revocations } from './key-message.ts';
+import { isUnderWay, newest } from './key-message.ts';
 import type { KeyCause, KeyRole } from './key-table.ts';
 import { nextRole } from './key-table.ts';
 import type { HeldKey, MemberKeys, Moment } from './state.ts';

@@ -20,7 +20,7 @@ import type { NewRotation } from './on-rotation.ts';
 import { advance, begin, retire, stop } from './on-rotation.ts';
 import type { Start } from './on-start.ts';
 import { onStart, startOver } from './on-start.ts';
-import type { KeyMessage } from './key-state.ts';
+import type { KeyMessage } from './key-message.ts';
 
 /** Everything that can change a member's keys. */
 export type KeyEvent =

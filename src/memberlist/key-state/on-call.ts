@@ -1,5 +1,5 @@
 import type { RingKey } from '../../codec/index.ts';
-import { isUnderWay } from './key-state.ts';
+import { isUnderWay } from './key-message.ts';
 import type { MemberKeys, Moment } from './state.ts';
 import { includesKey, isSameKey, isSendable, primaryKey, usableKeys, without } from './state.ts';
 import { leaveFile, move, putFirst, setRing, settle } from './moves.ts';

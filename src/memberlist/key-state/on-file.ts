@@ -1,5 +1,5 @@
 import type { RingKey } from '../../codec/index.ts';
-import { compareRotations, isUnderWay } from './key-state.ts';
+import { compareRotations, isUnderWay } from './key-message.ts';
 import type { MemberKeys, Moment } from './state.ts';
 import {
   targetKey,

@@ -1,13 +1,13 @@
 import type { PeerView } from './adoption.ts';
 import { adopt, merge, sentKey, takeExposure, unknownOf } from './adoption.ts';
-import type { KeyMessage } from './key-state.ts';
+import type { KeyMessage } from './key-message.ts';
 import {
   compareRotations,
   compareSides,
   FIRST_REQUEST_TOKEN,
   isUnderWay,
   lineageName,
-} from './key-state.ts';
+} from './key-message.ts';
 import type { MemberKeys, Moment } from './state.ts';
 import {
   admittingKeys,

@@ -1,5 +1,5 @@
 import type { RingKey } from '../../codec/index.ts';
-import type { RotationState } from './key-state.ts';
+import type { RotationState } from './key-message.ts';
 import {
   compareRotations,
   isRetiring,
@@ -8,7 +8,7 @@ import {
   MAX_LINEAGE,
   MAX_ROTATION,
   newest,
-} from './key-state.ts';
+} from './key-message.ts';
 import type { MemberKeys, Moment } from './state.ts';
 import {
   admittingKeys,

@@ -1,5 +1,5 @@
 import type { RingKey } from '../../codec/index.ts';
-import { isUnderWay, NO_ROTATION } from './key-state.ts';
+import { isUnderWay, NO_ROTATION } from './key-message.ts';
 import type { MemberKeys, Moment } from './state.ts';
 import {
   admittingKeys,

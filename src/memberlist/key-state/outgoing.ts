@@ -1,12 +1,12 @@
 import type { RingKey } from '../../codec/index.ts';
-import type { KeyMessage, NamedKey } from './key-state.ts';
+import type { KeyMessage, NamedKey } from './key-message.ts';
 import {
   isRetiring,
   isUnderWay,
   MAX_SENT_KEYS,
   MAX_SENT_REVOCATIONS,
   newest,
-} from './key-state.ts';
+} from './key-message.ts';
 import type { MemberKeys, Moment } from './state.ts';
 import {
   admittingKeys,

@@ -1,8 +1,8 @@
 import type { RingKey } from '../../codec/index.ts';
 import { equalBytes } from '../../codec/index.ts';
 import { KeySet } from './key-set.ts';
-import type { Revocations, RotationState } from './key-state.ts';
-import { isUnderWay, NO_ROTATION } from './key-state.ts';
+import type { Revocations, RotationState } from './key-message.ts';
+import { isUnderWay, NO_ROTATION } from './key-message.ts';
 import type { KeyRole } from './key-table.ts';
 import type { StoredKeys } from './stored-keys.ts';
 

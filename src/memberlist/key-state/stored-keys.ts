@@ -1,5 +1,5 @@
 import type { RingKey } from '../../codec/index.ts';
-import type { Revocations, RotationState } from './key-state.ts';
+import type { Revocations, RotationState } from './key-message.ts';
 
 /** The contents of a key file. `keys/key-file-text.ts` has the format. */
 export interface StoredKeys {

@@ -6,7 +6,7 @@ import {
   MAX_LINEAGE,
   MAX_RING_KEYS,
   NO_ROTATION,
-} from '../key-state/key-state.ts';
+} from '../key-state/key-message.ts';
 import type { StoredKeys } from '../key-state/stored-keys.ts';
 
 /*

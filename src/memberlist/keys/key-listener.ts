@@ -1,6 +1,6 @@
 import type { Address } from '../../runtime/index.ts';
-import type { KeyMessage } from '../key-state/key-state.ts';
-import { answersRequest } from '../key-state/key-state.ts';
+import type { KeyMessage } from '../key-state/key-message.ts';
+import { answersRequest } from '../key-state/key-message.ts';
 import { sendsOnlyRotatedKeys } from '../older/index.ts';
 import type { Envelope, KeyTransport } from './key-transport.ts';
 import type { KeyRenewal } from './key-renewal.ts';

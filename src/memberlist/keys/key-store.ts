@@ -1,6 +1,6 @@
 import type { RingKey } from '../../codec/index.ts';
-import type { KeyMessage } from '../key-state/key-state.ts';
-import { isUnderWay } from '../key-state/key-state.ts';
+import type { KeyMessage } from '../key-state/key-message.ts';
+import { isUnderWay } from '../key-state/key-message.ts';
 import type { MemberKeys, Moment } from '../key-state/state.ts';
 import {
   admittingKeys,

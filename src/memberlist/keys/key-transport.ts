@@ -3,8 +3,8 @@ import { KeyMessageCodec, keyMessageNonce, wireKeyLengths } from '../../codec/in
 import type { Address } from '../../runtime/index.ts';
 import type { Uses } from '../member-context.ts';
 import { decodeKeyBody, encodeKeyBody, isKeyBody } from '../key-state/key-body.ts';
-import type { KeyMessage } from '../key-state/key-state.ts';
-import { answersRequest } from '../key-state/key-state.ts';
+import type { KeyMessage } from '../key-state/key-message.ts';
+import { answersRequest } from '../key-state/key-message.ts';
 import { includesKey, usableKeys } from '../key-state/state.ts';
 import { openingKeys } from '../key-state/outgoing.ts';
 import { readVersion1, sharesTime, writeVersion1 } from '../older/index.ts';

@@ -1,6 +1,6 @@
 import type { RingKey } from '../../codec/index.ts';
 import type { Timer } from '../../runtime/index.ts';
-import type { KeyMessage } from '../key-state/key-state.ts';
+import type { KeyMessage } from '../key-state/key-message.ts';
 import { primaryKey, without } from '../key-state/state.ts';
 import type { Uses } from '../member-context.ts';
 import type { MemberRecord } from '../members/member.ts';

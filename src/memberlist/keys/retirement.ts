@@ -7,7 +7,7 @@ import { isMember } from '../members/member.ts';
 import { isSameKey } from '../key-state/state.ts';
 import type { KeyTransport } from './key-transport.ts';
 import { newToken } from './key-requests.ts';
-import type { KeyMessage } from '../key-state/key-state.ts';
+import type { KeyMessage } from '../key-state/key-message.ts';
 import { holdsUpRetirement, retirementKey } from '../key-state/on-rotation.ts';
 import type { RotationDriver } from './rotation-driver.ts';
 import type { KeyStore } from './key-store.ts';

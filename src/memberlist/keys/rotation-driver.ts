@@ -7,7 +7,7 @@ import type { Uses } from '../member-context.ts';
 import type { MemberRecord } from '../members/member.ts';
 import { isMember } from '../members/member.ts';
 import type { KeyTransport } from './key-transport.ts';
-import { isRetiring, MAX_ROTATION } from '../key-state/key-state.ts';
+import { isRetiring, MAX_ROTATION } from '../key-state/key-message.ts';
 import type { NewRotation } from '../key-state/on-rotation.ts';
 import { otherStepSeals, stepSeal } from '../key-state/outgoing.ts';
 import { sealForVersion1 } from '../older/index.ts';
@@ -37,7 +37,7 @@ interface Order extends NewRotation {
 }
 
 /**
- * Takes the cluster through the steps of a rotation (`key-state.ts`).
+ * Takes the cluster through the steps of a rotation (`key-message.ts`).
  *
  * Invariant: no member takes a step until all have taken the previous one, so members can always
  * decrypt each other's traffic. Only the rotations that `#patienceMs()` names go on without a silent member.

@@ -1,7 +1,7 @@
 import type { RingKey } from '../../codec/index.ts';
 import { equalBytes, KEY_BODY_BYTES, ringKeyOf, toHex } from '../../codec/index.ts';
 import { setUint48, uint48 } from '../key-state/key-body.ts';
-import type { KeyMessage, RotationState, NamedKey } from '../key-state/key-state.ts';
+import type { KeyMessage, RotationState, NamedKey } from '../key-state/key-message.ts';
 import {
   FIRST_REQUEST_TOKEN,
   isUnderWay,
@@ -10,7 +10,7 @@ import {
   MAX_SENT_KEYS,
   newest,
   NO_ROTATION,
-} from '../key-state/key-state.ts';
+} from '../key-state/key-message.ts';
 
 /*
  * The body of a key datagram as members of 0.2 write it, and its translation to and from a `KeyMessage`.

@@ -1,5 +1,5 @@
 import type { RingKey } from '../../codec/index.ts';
-import type { KeyMessage, KeyView } from '../key-state/key-state.ts';
+import type { KeyMessage, KeyView } from '../key-state/key-message.ts';
 import type { MemberKeys } from '../key-state/state.ts';
 import { admittingKeys, includesKey, isSendable } from '../key-state/state.ts';
 import { decodeKeys, encodeKeys, fromBody1, toBody1 } from './key-body-1.ts';

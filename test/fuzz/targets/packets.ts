@@ -17,7 +17,7 @@ import {
 } from '../../../src/codec/index.ts';
 import { decodeKeys, encodeKeys, fromBody1 } from '../../../src/memberlist/older/key-body-1.ts';
 import { decodeKeyBody, encodeKeyBody } from '../../../src/memberlist/key-state/key-body.ts';
-import { NO_ROTATION } from '../../../src/memberlist/key-state/key-state.ts';
+import { NO_ROTATION } from '../../../src/memberlist/key-state/key-message.ts';
 import { CodecError, GossipError } from '../../../src/runtime/index.ts';
 import { PACKET_MESSAGES, joined, utf8 } from '../samples.ts';
 import type { FuzzTarget } from '../target.ts';

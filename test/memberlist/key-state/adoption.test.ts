@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
-import { compareSides } from '../../../src/memberlist/key-state/key-state.ts';
+import { compareSides } from '../../../src/memberlist/key-state/key-message.ts';
 import { decryptingKeys, roleOf } from '../../../src/memberlist/key-state/state.ts';
 import {
   ADVANCE,

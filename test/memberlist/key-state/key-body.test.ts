@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
 import { decodeKeyBody, encodeKeyBody } from '../../../src/memberlist/key-state/key-body.ts';
-import type { KeyMessage } from '../../../src/memberlist/key-state/key-state.ts';
+import type { KeyMessage } from '../../../src/memberlist/key-state/key-message.ts';
 import { NEW, OLD, R1, R2, R3 } from '../../support/key-events.ts';
 
 /** A message in which no field is empty, and in which the numbers of six bytes need more than four. */

@@ -4,7 +4,7 @@ import { test } from 'node:test';
 import type { RingKey } from '../../../src/codec/index.ts';
 import { ringKeyOf, toHex } from '../../../src/codec/index.ts';
 import { decodeKeyBody, encodeKeyBody } from '../../../src/memberlist/key-state/key-body.ts';
-import type { KeyMessage } from '../../../src/memberlist/key-state/key-state.ts';
+import type { KeyMessage } from '../../../src/memberlist/key-state/key-message.ts';
 import type { KeyCause, KeyRole } from '../../../src/memberlist/key-state/key-table.ts';
 import { KEY_ROLES } from '../../../src/memberlist/key-state/key-table.ts';
 import type { MemberKeys } from '../../../src/memberlist/key-state/state.ts';

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
-import { MAX_SENT_REVOCATIONS } from '../../../src/memberlist/key-state/key-state.ts';
+import { MAX_SENT_REVOCATIONS } from '../../../src/memberlist/key-state/key-message.ts';
 import { isRevoked, operatorKeys } from '../../../src/memberlist/key-state/state.ts';
 import { after, hear, keyOf, NEW, OLD, start, toldRevoked } from '../../support/key-events.ts';
 

@@ -5,7 +5,7 @@ import { test } from 'node:test';
 import { ringKeyOf, toHex } from '../../../src/codec/index.ts';
 import { Memberlist } from '../../../src/memberlist/index.ts';
 import { decodeKeyBody, encodeKeyBody } from '../../../src/memberlist/key-state/key-body.ts';
-import type { KeyMessage } from '../../../src/memberlist/key-state/key-state.ts';
+import type { KeyMessage } from '../../../src/memberlist/key-state/key-message.ts';
 import { createMemoryRuntime } from '../../../src/simulator/index.ts';
 import { MemberCluster } from '../../../testkit/memberlists.ts';
 import { loadRelease } from '../../../testkit/released.ts';

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
 import { KEY_MESSAGE_BYTES, KeyMessageCodec, NO_BYTES } from '../../../src/codec/index.ts';
-import { FIRST_REQUEST_TOKEN, NO_ROTATION } from '../../../src/memberlist/key-state/key-state.ts';
+import { FIRST_REQUEST_TOKEN, NO_ROTATION } from '../../../src/memberlist/key-state/key-message.ts';
 import { keyDatagramReader } from '../../../src/memberlist/keys/key-stream.ts';
 import { encodeKeys } from '../../../src/memberlist/older/key-body-1.ts';
 import { MemoryFiles } from '../../../src/simulator/index.ts';

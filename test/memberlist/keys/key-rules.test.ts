@@ -25,8 +25,8 @@ import {
 import { Memberlist } from '../../../src/memberlist/index.ts';
 import { encodeKeyBody } from '../../../src/memberlist/key-state/key-body.ts';
 import { keyFileText, parseKeyFile } from '../../../src/memberlist/keys/key-file-text.ts';
-import type { KeyMessage, Side } from '../../../src/memberlist/key-state/key-state.ts';
-import { compareSides, NO_ROTATION } from '../../../src/memberlist/key-state/key-state.ts';
+import type { KeyMessage, Side } from '../../../src/memberlist/key-state/key-message.ts';
+import { compareSides, NO_ROTATION } from '../../../src/memberlist/key-state/key-message.ts';
 import type { FileStore } from '../../../src/runtime/index.ts';
 import { GossipError } from '../../../src/runtime/index.ts';
 import { nodeFiles } from '../../../src/runtime/node/files.ts';

@@ -15,7 +15,7 @@ import {
   rotation,
   start,
 } from '../../support/key-events.ts';
-import type { KeyMessage } from '../../../src/memberlist/key-state/key-state.ts';
+import type { KeyMessage } from '../../../src/memberlist/key-state/key-message.ts';
 import type { MemberKeys } from '../../../src/memberlist/key-state/state.ts';
 import { messageOf } from '../../../src/memberlist/key-state/outgoing.ts';
 import { readVersion1, writeVersion1 } from '../../../src/memberlist/older/index.ts';
