@@ -2,7 +2,7 @@ import type { RingKey } from '../../src/codec/index.ts';
 import { ringKeyOf, toHex } from '../../src/codec/index.ts';
 import type { KeyMessage } from '../../src/memberlist/key-state/key-message.ts';
 import { FIRST_REQUEST_TOKEN } from '../../src/memberlist/key-state/key-message.ts';
-import type { MemberKeys, Moment } from '../../src/memberlist/key-state/state.ts';
+import type { KeyState, Moment } from '../../src/memberlist/key-state/state.ts';
 import {
   admittingKeys,
   decryptingKeys,
@@ -46,7 +46,7 @@ export type Rules = typeof nextKeys;
 export class Violation extends Error {}
 
 interface Member {
-  readonly keys: MemberKeys;
+  readonly keys: KeyState;
   /** The last step that the operator took here. */
   readonly step: number;
   readonly file: StoredKeys | null;
@@ -106,7 +106,7 @@ export class Model {
     return copy;
   }
 
-  keysOf(at: number): MemberKeys {
+  keysOf(at: number): KeyState {
     return this.#members[at]!.keys;
   }
 
@@ -256,7 +256,7 @@ function momentWith(memberCount: number): Moment {
 }
 
 /** Shows every field on which a later decision can depend. */
-function describe(keys: MemberKeys): string {
+function describe(keys: KeyState): string {
   const { isByFile, isGiven, isRevoking, newKey, rotation, step } = keys.state;
   const list = (some: readonly (RingKey | string)[]): string => named(some).join();
   const flag = (name: string, isSet: boolean): string => (isSet ? ` ${name}` : '');

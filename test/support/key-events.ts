@@ -2,7 +2,7 @@ import type { RingKey } from '../../src/codec/index.ts';
 import { ringKeyOf, toHex } from '../../src/codec/index.ts';
 import type { KeyMessage } from '../../src/memberlist/key-state/key-message.ts';
 import { FIRST_REQUEST_TOKEN } from '../../src/memberlist/key-state/key-message.ts';
-import type { MemberKeys, Moment } from '../../src/memberlist/key-state/state.ts';
+import type { KeyState, Moment } from '../../src/memberlist/key-state/state.ts';
 import { NO_KEYS } from '../../src/memberlist/key-state/state.ts';
 import type { KeyEvent, Outcome } from '../../src/memberlist/key-state/next-keys.ts';
 import { nextKeys } from '../../src/memberlist/key-state/next-keys.ts';
@@ -25,16 +25,16 @@ export const R3: RingKey = keyOf(5);
 export const MOMENT: Moment = { now: 0, date: 0, memberCount: 3 };
 export const ADVANCE: KeyEvent = { type: 'advance' };
 
-export function after(keys: MemberKeys, ...events: KeyEvent[]): MemberKeys {
+export function after(keys: KeyState, ...events: KeyEvent[]): KeyState {
   return events.reduce((before, event) => nextKeys(before, event, MOMENT).keys, keys);
 }
 
-export function start(configured: RingKey[], saved: StoredKeys | null = null): MemberKeys {
+export function start(configured: RingKey[], saved: StoredKeys | null = null): KeyState {
   return after(NO_KEYS, { type: 'start', configured, saved });
 }
 
 /** The key file as the member writes it. */
-export const saved = (keys: MemberKeys): StoredKeys => storedOf(keys, MOMENT);
+export const saved = (keys: KeyState): StoredKeys => storedOf(keys, MOMENT);
 
 export function handWritten(...keys: RingKey[]): StoredKeys {
   return parseKeyFile(keys.map(({ bytes }) => toHex(bytes)).join(), { label: '', lengths: [32] });
@@ -53,7 +53,7 @@ export function rotation(key: RingKey, source: 'random' | 'user' | 'file' = 'ran
 /** A message between two members. `answer` is the answer to a request for the current key. */
 export interface Sending {
   readonly kind: KeyMessage['kind'];
-  readonly from: MemberKeys;
+  readonly from: KeyState;
   readonly seal: RingKey;
   /** Replaces fields of the message. */
   readonly fields?: Partial<KeyMessage>;
@@ -61,7 +61,7 @@ export interface Sending {
   readonly isAlone?: boolean;
 }
 
-export function hear(keys: MemberKeys, { fields, from, isAlone, kind, seal }: Sending): Outcome {
+export function hear(keys: KeyState, { fields, from, isAlone, kind, seal }: Sending): Outcome {
   const token = kind === 'ask' || kind === 'answer' ? FIRST_REQUEST_TOKEN : 0;
   const message = { ...messageOf(from, { kind, seal, token }, MOMENT), ...fields };
   const heard = { message, seal, hasOnlyRotatedKeys: message.lineage !== null };
@@ -70,7 +70,7 @@ export function hear(keys: MemberKeys, { fields, from, isAlone, kind, seal }: Se
 }
 
 /** The member hears from a peer, under its own primary key, that a key is revoked. */
-export function toldRevoked(keys: MemberKeys, { fingerprint }: RingKey): MemberKeys {
+export function toldRevoked(keys: KeyState, { fingerprint }: RingKey): KeyState {
   const fields = { revocations: new Map([[fingerprint, 1]]) };
   return hear(keys, { kind: 'tell', from: keys, seal: keys.ring[0]!, fields }).keys;
 }

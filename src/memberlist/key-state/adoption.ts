@@ -2,7 +2,7 @@ import type { RingKey } from '../../codec/index.ts';
 import { equalBytes } from '../../codec/index.ts';
 import type { Inventory, KeyView, NamedKey } from './key-message.ts';
 import { compareRotations, isRetiring, isUnderWay } from './key-message.ts';
-import type { MemberKeys, Moment } from './state.ts';
+import type { KeyState, Moment } from './state.ts';
 import {
   targetKey,
   decryptingKeys,
@@ -53,7 +53,7 @@ interface NextRing {
 }
 
 /** Takes a peer's revocations, learnt keys and exposure, and the age of the key if the peer has known it for longer. */
-export function merge(before: MemberKeys, peer: PeerView, moment: Moment): MemberKeys {
+export function merge(before: KeyState, peer: PeerView, moment: Moment): KeyState {
   const keys = learn(before, peer);
   if (compareRotations(peer.message.state, keys.state) !== 0) return settle(before, keys);
   const members = Math.max(keys.members, peer.message.members);
@@ -61,7 +61,7 @@ export function merge(before: MemberKeys, peer: PeerView, moment: Moment): Membe
 }
 
 /** Enters a peer's step of the rotation. Returns null if we cannot or must not. */
-export function adopt(before: MemberKeys, peer: PeerView, moment: Moment): MemberKeys | null {
+export function adopt(before: KeyState, peer: PeerView, moment: Moment): KeyState | null {
   const { message, seal } = peer;
   const { lineage, members, state } = message;
   // A rotation with `isGiven` lifts a revocation of its new key.
@@ -97,10 +97,10 @@ export function adopt(before: MemberKeys, peer: PeerView, moment: Moment): Membe
 
 /** Does what the last step of our own rotation would have done, if the peer shows that the others have taken it. */
 function finishOurRotation(
-  before: MemberKeys,
+  before: KeyState,
   { message, seal }: PeerView,
   ring: readonly RingKey[],
-): MemberKeys {
+): KeyState {
   const [ours, theirs] = [before.state, message.state];
   const hasRotatedAgain = theirs.newKey !== ours.newKey;
   const hasEnded = hasRotatedAgain ? ours.step === 'used' : theirs.step === 'removed';
@@ -126,7 +126,7 @@ function finishOurRotation(
  * Our keyring in a peer's rotation by file. Its new key is never sent, so we follow only if that key sealed the message.
  * It is enough that we decrypt with that key, as after the operator's step 1: our own key file need not put it first.
  */
-function ringInRotationByFile(keys: MemberKeys, { message, seal }: PeerView): NextRing | null {
+function ringInRotationByFile(keys: KeyState, { message, seal }: PeerView): NextRing | null {
   const { other, primary, state } = message;
   if (seal.fingerprint !== state.newKey) return null;
   // A member that starts now also needs the rotated key that the others are leaving.
@@ -138,7 +138,7 @@ function ringInRotationByFile(keys: MemberKeys, { message, seal }: PeerView): Ne
 }
 
 /** Our keyring at the peer's step. We switch to a key that the message only names if that key sealed the message. */
-function ringOf(keys: MemberKeys, { message, seal }: PeerView, moment: Moment): NextRing | null {
+function ringOf(keys: KeyState, { message, seal }: PeerView, moment: Moment): NextRing | null {
   const { other, primary: named, state } = message;
   const namedSeal = named.bytes === null && named.fingerprint === seal.fingerprint;
   const [theirs] = namedSeal ? [findKey(keys, seal.fingerprint)] : sentKey(keys, named);
@@ -157,7 +157,7 @@ function ringOf(keys: MemberKeys, { message, seal }: PeerView, moment: Moment): 
 
 /** The keys that decrypt beside `primary`. @param second - the other key of the peer's rotation, if it was sent */
 function ringAround(
-  keys: MemberKeys,
+  keys: KeyState,
   { other, state }: KeyView,
   primary: RingKey,
   second: readonly RingKey[],
@@ -176,7 +176,7 @@ function ringAround(
 
 /** Two members may encrypt with different keys of their operator, as long as each can read the other. */
 function keepsPrimary(
-  keys: MemberKeys,
+  keys: KeyState,
   { inventory, primary, revocations, state }: KeyView,
   { memberCount }: Moment,
 ): boolean {
@@ -203,7 +203,7 @@ function keepsPrimary(
  * key, and the peer may be a process that is being shut out. A member without other peers has no choice but to follow.
  */
 function goesAgainstOperator(
-  keys: MemberKeys,
+  keys: KeyState,
   { revocations, state }: KeyView,
   primary: RingKey,
   { memberCount }: Moment,
@@ -216,7 +216,7 @@ function goesAgainstOperator(
 }
 
 /** Takes what a peer knows: which keys are revoked, which admit, which were added, and which could fetch rotated ones. */
-function learn(before: MemberKeys, { hasOnlyRotatedKeys, message }: PeerView): MemberKeys {
+function learn(before: KeyState, { hasOnlyRotatedKeys, message }: PeerView): KeyState {
   const { admitting, inventory, other, primary, revocations } = message;
   let keys = takeRevocations(before, revocations);
   for (const named of admitting) {
@@ -235,12 +235,12 @@ function learn(before: MemberKeys, { hasOnlyRotatedKeys, message }: PeerView): M
 }
 
 /** Takes what a peer knows about the sendable keys that its message holds. */
-export function takeExposure(keys: MemberKeys, inventory: Inventory | undefined): MemberKeys {
+export function takeExposure(keys: KeyState, inventory: Inventory | undefined): KeyState {
   return markNarrow(expose(keys, inventory?.exposedTo ?? []), inventory?.narrow);
 }
 
 /** The age of a key belongs to the cluster, so of two members with the same primary key, the earlier start counts. */
-function takeAge(keys: MemberKeys, { ageMs, primary }: KeyView, { now }: Moment): MemberKeys {
+function takeAge(keys: KeyState, { ageMs, primary }: KeyView, { now }: Moment): KeyState {
   if (primary.fingerprint !== primaryKey(keys).fingerprint) return keys;
   return { ...keys, usedSince: Math.min(keys.usedSince, now - ageMs) };
 }
@@ -249,7 +249,7 @@ function takeAge(keys: MemberKeys, { ageMs, primary }: KeyView, { now }: Moment)
  * The key that a message holds, as a list of one. It is empty if we have another key with the same fingerprint. A peer
  * that withholds a narrow key still names it, which is enough if we have that key.
  */
-export function sentKey(keys: MemberKeys, named: NamedKey | null): readonly RingKey[] {
+export function sentKey(keys: KeyState, named: NamedKey | null): readonly RingKey[] {
   if (named === null) return [];
   if (named.bytes === null)
     return keys.ring.filter((key) => key.fingerprint === named.fingerprint && isNarrow(keys, key));
@@ -259,6 +259,6 @@ export function sentKey(keys: MemberKeys, named: NamedKey | null): readonly Ring
 }
 
 /** The keys that we did not have. They came in a message, so they are sendable. */
-export function unknownOf(keys: MemberKeys, some: readonly RingKey[]): RingKey[] {
+export function unknownOf(keys: KeyState, some: readonly RingKey[]): RingKey[] {
   return some.filter(({ fingerprint }) => findKey(keys, fingerprint) === undefined);
 }

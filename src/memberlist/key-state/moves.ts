@@ -4,7 +4,7 @@ import type { Revocations } from './key-message.ts';
 import { isUnderWay, newest } from './key-message.ts';
 import type { KeyCause, KeyRole } from './key-table.ts';
 import { nextRole } from './key-table.ts';
-import type { HeldKey, MemberKeys, Moment } from './state.ts';
+import type { HeldKey, KeyState, Moment } from './state.ts';
 import {
   targetKey,
   credibleCount,
@@ -27,7 +27,7 @@ import {
  */
 
 /** Applies one row of `key-table.ts` to each of some keys. */
-export function move(keys: MemberKeys, cause: KeyCause, moved: readonly RingKey[]): MemberKeys {
+export function move(keys: KeyState, cause: KeyCause, moved: readonly RingKey[]): KeyState {
   const role = nextRole('absent', cause, false);
   if (role !== 'own' && role !== 'added') return moveEach(keys, cause, moved);
   // Each single move copies the held keys. Once the operator has a key, further new ones are only appended, so a long
@@ -40,7 +40,7 @@ export function move(keys: MemberKeys, cause: KeyCause, moved: readonly RingKey[
   return rest.length === 0 ? begun : { ...begun, held: [...begun.held, ...rest] };
 }
 
-function moveEach(keys: MemberKeys, cause: KeyCause, moved: readonly RingKey[]): MemberKeys {
+function moveEach(keys: KeyState, cause: KeyCause, moved: readonly RingKey[]): KeyState {
   return moved.reduce((before, key) => {
     const role = roleOf(before, key);
     const next = nextRole(role, cause, isSendable(before, key));
@@ -57,7 +57,7 @@ function moveEach(keys: MemberKeys, cause: KeyCause, moved: readonly RingKey[]):
  * Takes the higher counts of a peer or a key file. These name keys only by fingerprint, so `move()` cannot serve. An odd
  * count has the effect of the row `revoke`, and an even one that of `unrevoke`.
  */
-export function takeRevocations(keys: MemberKeys, theirs: Revocations): MemberKeys {
+export function takeRevocations(keys: KeyState, theirs: Revocations): KeyState {
   return [...theirs].reduce((before, [fingerprint, count]) => {
     const isNews = credibleCount(count) > (before.revocations.get(fingerprint) ?? 0);
     return isNews ? withCount(before, fingerprint, count) : before;
@@ -65,20 +65,20 @@ export function takeRevocations(keys: MemberKeys, theirs: Revocations): MemberKe
 }
 
 /** Applies the row `markAdded`, unless that would mark all of the operator's keys: one of them was there first. */
-export function markAdded(keys: MemberKeys, fingerprints: readonly string[]): MemberKeys {
+export function markAdded(keys: KeyState, fingerprints: readonly string[]): KeyState {
   const own = keysWith(keys, 'own');
   const marked = own.filter(({ fingerprint }) => fingerprints.includes(fingerprint));
   return marked.length === own.length ? keys : move(keys, 'markAdded', marked);
 }
 
 /** Makes one of the operator's keys the first of them. */
-export function putFirst(keys: MemberKeys, key: RingKey): MemberKeys {
+export function putFirst(keys: KeyState, key: RingKey): KeyState {
   const first = keys.held.filter((each) => isSameKey(each.key, key));
   return { ...keys, held: [...first, ...keys.held.filter((each) => !first.includes(each))] };
 }
 
 /** Appends a key to the keyring, unless it is there already. */
-export function addToRing(keys: MemberKeys, key: RingKey): MemberKeys {
+export function addToRing(keys: KeyState, key: RingKey): KeyState {
   return includesKey(keys.ring, key) ? keys : { ...keys, ring: [...keys.ring, key] };
 }
 
@@ -86,7 +86,7 @@ export function addToRing(keys: MemberKeys, key: RingKey): MemberKeys {
  * Appends a rotated key to the keyring, in place of one that was appended in this way before, so that the keyring cannot
  * grow. The first two keys, the secret keys and the key of our own rotation stay.
  */
-export function addFetchedToRing(keys: MemberKeys, fetched: RingKey): MemberKeys {
+export function addFetchedToRing(keys: KeyState, fetched: RingKey): KeyState {
   const ring = keys.ring.filter(
     (key, at) => at < 2 || !isSendable(keys, key) || key.fingerprint === keys.state.newKey,
   );
@@ -97,7 +97,7 @@ export function addFetchedToRing(keys: MemberKeys, fetched: RingKey): MemberKeys
  * Replaces the keyring. The first wanted key becomes the primary one. The keys that stay keep their order, so the
  * second key is always the one that encrypted before.
  */
-export function setRing(keys: MemberKeys, wanted: readonly RingKey[], { now }: Moment): MemberKeys {
+export function setRing(keys: KeyState, wanted: readonly RingKey[], { now }: Moment): KeyState {
   const kept = without(keys.ring, without(keys.ring, wanted));
   const ring = distinct([...wanted.slice(0, 1), ...kept, ...wanted]);
   const isSwitch = ring[0] !== undefined && !isSameKey(ring[0], keys.ring[0]);
@@ -105,32 +105,32 @@ export function setRing(keys: MemberKeys, wanted: readonly RingKey[], { now }: M
 }
 
 /** Makes keys sendable. Call it only for a key that a rotation made or was given, or that a peer has sent. */
-export function allowSending(keys: MemberKeys, some: readonly RingKey[]): MemberKeys {
+export function allowSending(keys: KeyState, some: readonly RingKey[]): KeyState {
   const sendable = distinct([...keys.sendable, ...some]);
   return sendable.length === keys.sendable.length ? keys : { ...keys, sendable };
 }
 
 /** Notes that the keys with these fingerprints could have fetched our sendable keys, if we have any. */
-export function expose(keys: MemberKeys, fingerprints: readonly string[]): MemberKeys {
+export function expose(keys: KeyState, fingerprints: readonly string[]): KeyState {
   if (keys.sendable.length === 0) return keys;
   const exposedTo = [...new Set([...keys.exposedTo, ...fingerprints])].slice(0, MAX_EXPOSED);
   return { ...keys, exposedTo };
 }
 
 /** Notes that the sendable keys with these fingerprints are narrow. A key stays so for as long as we have it. */
-export function markNarrow(keys: MemberKeys, fingerprints: readonly string[] = []): MemberKeys {
+export function markNarrow(keys: KeyState, fingerprints: readonly string[] = []): KeyState {
   const marked = [...keys.narrow, ...fingerprints];
   return { ...keys, narrow: namesOf(keys.sendable).filter((name) => marked.includes(name)) };
 }
 
 /** Gives up the fallback file and its spare keys, because the configured keys have proved right. */
-export function leaveFile(keys: MemberKeys): MemberKeys {
+export function leaveFile(keys: KeyState): KeyState {
   if (keys.fallbackFile === null) return keys;
   return { ...move(keys, 'dropSpare', keysWith(keys, 'spare')), fallbackFile: null };
 }
 
 /** Ends every change of a running member: draws the consequences that do not depend on the kind of change. */
-export function settle(before: MemberKeys, changed: MemberKeys): MemberKeys {
+export function settle(before: KeyState, changed: KeyState): KeyState {
   const tidied = tidy(before, takeBackRelisted(changed));
   const keys = {
     ...tidied,
@@ -142,7 +142,7 @@ export function settle(before: MemberKeys, changed: MemberKeys): MemberKeys {
 }
 
 /** A relisted key that is no longer revoked becomes the operator's, as the key file has asked. */
-function takeBackRelisted(keys: MemberKeys): MemberKeys {
+function takeBackRelisted(keys: KeyState): KeyState {
   const lifted = keys.relisted.filter(({ fingerprint }) => !isRevoked(keys, fingerprint));
   if (lifted.length === 0) return keys;
   const relisted = without(keys.relisted, lifted);
@@ -154,13 +154,13 @@ function takeBackRelisted(keys: MemberKeys): MemberKeys {
  * the old key of the next change. Otherwise the key that step 1 adds would become the operator's first key, which must
  * not happen before step 2.
  */
-function keepOperatorKey(keys: MemberKeys): MemberKeys {
+function keepOperatorKey(keys: KeyState): KeyState {
   if (operatorKeys(keys).length > 0) return keys;
   return move(keys, 'confirm', keysWith(keys, 'learnt').slice(-1));
 }
 
 /** Takes revoked keys out of the keyring, forgets sendable keys that are gone, and notes who can fetch new ones. */
-export function tidy(before: MemberKeys, changed: MemberKeys): MemberKeys {
+export function tidy(before: KeyState, changed: KeyState): KeyState {
   const target = targetKey(changed);
   // The primary key stays even if it is revoked, because a member must encrypt with something.
   const ring = changed.ring.filter(
@@ -192,7 +192,7 @@ function placed(
 }
 
 /** Sets the held keys. If the operator has lost a key or has only one, it applies the row `confirm` to the first. */
-function setHeldAndConfirm(before: MemberKeys, held: readonly HeldKey[]): MemberKeys {
+function setHeldAndConfirm(before: KeyState, held: readonly HeldKey[]): KeyState {
   const keys = { ...before, held };
   const fromOperator = operatorKeys(keys);
   const isFinal = fromOperator.length < operatorKeys(before).length || fromOperator.length === 1;
@@ -200,7 +200,7 @@ function setHeldAndConfirm(before: MemberKeys, held: readonly HeldKey[]): Member
 }
 
 /** Sets how often a key was revoked or installed again. An odd count revokes it. */
-function withCount(keys: MemberKeys, fingerprint: string, count: number): MemberKeys {
+function withCount(keys: KeyState, fingerprint: string, count: number): KeyState {
   // A message holds only the first and the newest revocations, so a changed one moves to the end.
   const counts = new Map(keys.revocations);
   const [first] = counts.keys();

@@ -1,5 +1,5 @@
 import type { RingKey } from '../../codec/index.ts';
-import type { MemberKeys, Moment } from './state.ts';
+import type { KeyState, Moment } from './state.ts';
 import { isSendable } from './state.ts';
 import { addToRing, expose, leaveFile, settle } from './moves.ts';
 import type { KeyringCall } from './on-call.ts';
@@ -53,7 +53,7 @@ export type KeyEvent =
 
 /** A member's keys after an event, and what the member must do about the event. */
 export interface Outcome extends Reaction {
-  readonly keys: MemberKeys;
+  readonly keys: KeyState;
   /** The key file holds an earlier state of the keys or has lost what the member saved, and must be written again. */
   readonly isFileOutdated?: boolean;
   /** The member has refused an edit of the key file, because it puts this revoked key first. */
@@ -64,7 +64,7 @@ export interface Outcome extends Reaction {
  * Returns a member's keys after an event. It changes no argument and reads nothing else, so the member and the
  * exhaustive search in `sim/key-orders/` run the same rules. `key-table.ts` has the roles and the invariants.
  */
-export function nextKeys(keys: MemberKeys, event: KeyEvent, moment: Moment): Outcome {
+export function nextKeys(keys: KeyState, event: KeyEvent, moment: Moment): Outcome {
   switch (event.type) {
     case 'start':
       return { keys: onStart(event, moment) };

@@ -1,6 +1,6 @@
 import type { RingKey } from '../../codec/index.ts';
 import { isUnderWay } from './key-message.ts';
-import type { MemberKeys, Moment } from './state.ts';
+import type { KeyState, Moment } from './state.ts';
 import { includesKey, isSameKey, isSendable, primaryKey, usableKeys, without } from './state.ts';
 import { leaveFile, move, putFirst, setRing, settle } from './moves.ts';
 import { abandon, enter, revokeOutsideRing } from './on-rotation.ts';
@@ -11,7 +11,7 @@ export type KeyringCall =
   | { readonly type: 'replace'; readonly keys: readonly RingKey[] };
 
 /** Applies a call. A call that `keyring` refuses, such as removing the primary key, changes nothing here. */
-export function onCall(keys: MemberKeys, call: KeyringCall, moment: Moment): MemberKeys {
+export function onCall(keys: KeyState, call: KeyringCall, moment: Moment): KeyState {
   switch (call.type) {
     case 'add':
       return settle(keys, add(keys, call.key, moment));
@@ -25,13 +25,13 @@ export function onCall(keys: MemberKeys, call: KeyringCall, moment: Moment): Mem
   }
 }
 
-function add(keys: MemberKeys, key: RingKey, moment: Moment): MemberKeys {
+function add(keys: KeyState, key: RingKey, moment: Moment): KeyState {
   if (includesKey(keys.ring, key)) return keys;
   return move(setRing(keys, [...keys.ring, key], moment), 'add', [key]);
 }
 
 /** Encrypts with the first key of `ring`. The operator's choice ends a rotation to any other key. */
-function use(before: MemberKeys, ring: readonly RingKey[], moment: Moment): MemberKeys {
+function use(before: KeyState, ring: readonly RingKey[], moment: Moment): KeyState {
   const primary = ring[0] as RingKey;
   let keys = leaveFile(setRing(before, ring, moment));
   keys = move(keys, 'choose', [primary, ...without(ring, before.ring)]);
@@ -47,7 +47,7 @@ function use(before: MemberKeys, ring: readonly RingKey[], moment: Moment): Memb
  * rotated one. If the named key could have fetched that, a retirement gives it up later (`retirementKey()`).
  * While a secret key encrypts, this also revokes the sendable keys and every key outside the keyring at once.
  */
-function remove(before: MemberKeys, key: RingKey, moment: Moment): MemberKeys {
+function remove(before: KeyState, key: RingKey, moment: Moment): KeyState {
   if (!includesKey(usableKeys(before), key) || isSameKey(key, before.ring[0])) return before;
   let keys = move(setRing(before, without(before.ring, [key]), moment), 'remove', [key]);
   keys = { ...keys, isChosenAtRunTime: true };
@@ -60,7 +60,7 @@ function remove(before: MemberKeys, key: RingKey, moment: Moment): MemberKeys {
 }
 
 /** Revokes the keys that leave the keyring. If the new primary key is secret, it revokes all unlisted keys. */
-function replace(before: MemberKeys, ring: readonly RingKey[], moment: Moment): MemberKeys {
+function replace(before: KeyState, ring: readonly RingKey[], moment: Moment): KeyState {
   const known = isSendable(before, ring[0] as RingKey)
     ? before.ring
     : [...before.ring, ...before.held.map(({ key }) => key)];

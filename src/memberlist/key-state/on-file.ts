@@ -1,6 +1,6 @@
 import type { RingKey } from '../../codec/index.ts';
 import { compareRotations, isUnderWay } from './key-message.ts';
-import type { MemberKeys, Moment } from './state.ts';
+import type { KeyState, Moment } from './state.ts';
 import {
   targetKey,
   includesKey,
@@ -56,7 +56,7 @@ interface Edit {
 }
 
 /** Whether a member that shares the file has written an earlier rotated key into it. That is no operator's edit. */
-export function isOutdatedFile(keys: MemberKeys, { known, read }: FileChange): boolean {
+export function isOutdatedFile(keys: KeyState, { known, read }: FileChange): boolean {
   const first = read.ring[0] as RingKey;
   const isRotated = read.sendable.includes(first.fingerprint) && !isSameKey(first, known?.ring[0]);
   return isRotated && compareRotations(read.state, keys.state) < 0;
@@ -71,7 +71,7 @@ export function erasesSavedState({ known, read }: FileChange): boolean {
  * Returns the first key of an edit that would begin a rotation to a revoked key. Such an edit is refused, because it is
  * most likely an earlier text of the file, and following it would hand the cluster back to a key that has leaked.
  */
-export function revokedFirstKey(keys: MemberKeys, change: FileChange): RingKey | undefined {
+export function revokedFirstKey(keys: KeyState, change: FileChange): RingKey | undefined {
   if (compareRotations(change.read.state, keys.state) > 0) return undefined;
   const edit = editOf(keys, change);
   return isRevoked(keys, edit.first.fingerprint) && hasNewFirst(keys, edit)
@@ -83,12 +83,12 @@ export function revokedFirstKey(keys: MemberKeys, change: FileChange): RingKey |
  * Refuses an edit that puts a revoked key first. It only adds that key to `lastEdit`, so that the key does not count as
  * newly listed if the operator's next list has it further back.
  */
-export function refuseEdit(keys: MemberKeys, { fingerprint }: RingKey): MemberKeys {
+export function refuseEdit(keys: KeyState, { fingerprint }: RingKey): KeyState {
   return { ...keys, lastEdit: [...new Set([...keys.lastEdit, fingerprint])] };
 }
 
 /** Follows a change of the key file. */
-export function onFile(before: MemberKeys, change: FileChange, moment: Moment): MemberKeys {
+export function onFile(before: KeyState, change: FileChange, moment: Moment): KeyState {
   const { read } = change;
   if (compareRotations(read.state, before.state) > 0)
     return settle(before, loadFile(before, read, moment));
@@ -110,7 +110,7 @@ export function onFile(before: MemberKeys, change: FileChange, moment: Moment): 
 }
 
 /** Lifts the revocation of the keys that all live members have relisted, unless our own file has lost them meanwhile. */
-export function reinstate(keys: MemberKeys, agreed: readonly RingKey[]): MemberKeys {
+export function reinstate(keys: KeyState, agreed: readonly RingKey[]): KeyState {
   const lifted = agreed.filter((key) => includesKey(keys.relisted, key));
   return settle(keys, move(keys, 'unrevoke', lifted));
 }
@@ -119,7 +119,7 @@ export function reinstate(keys: MemberKeys, agreed: readonly RingKey[]): MemberK
  * Comes after every message. A member that starts with a hand-written `new,old` cannot tell step 2 from step 1. When a
  * peer tells it that its first key is the added one, it begins the rotation that the edit begins on a running member.
  */
-export function takeMissedStep(before: MemberKeys, keys: MemberKeys): MemberKeys {
+export function takeMissedStep(before: KeyState, keys: KeyState): KeyState {
   const [key] = operatorKeys(keys);
   if (key === undefined || !keys.hasHandWrittenStart || key.fingerprint !== keys.lastEdit[0])
     return keys;
@@ -128,7 +128,7 @@ export function takeMissedStep(before: MemberKeys, keys: MemberKeys): MemberKeys
   return begin(keys, { key, source: 'file', isRevoking: true });
 }
 
-function editOf(keys: MemberKeys, { known, read }: FileChange): Edit {
+function editOf(keys: KeyState, { known, read }: FileChange): Edit {
   const { admitting, ring } = read;
   const [first, before, isPlain] = [ring[0] as RingKey, known?.ring ?? [], read.version === 1];
   const earlier = isPlain ? keys.lastEdit : namesOf([...before, ...(known?.admitting ?? [])]);
@@ -143,18 +143,18 @@ function editOf(keys: MemberKeys, { known, read }: FileChange): Edit {
  * operator's first. Otherwise the edit would look like step 2, and would begin a rotation to the old key, which revokes
  * the new one.
  */
-function takeLearntAsOld(keys: MemberKeys, { first, isPlain, ring }: Edit): MemberKeys {
+function takeLearntAsOld(keys: KeyState, { first, isPlain, ring }: Edit): KeyState {
   const bringsKey = isPlain && ring.some((key) => roleOf(keys, key) === 'absent');
   if (!bringsKey || roleOf(keys, first) !== 'learnt') return keys;
   return putFirst(move(keys, 'configure', [first]), first);
 }
 
 /** The key to which a rotation by file is going. */
-function rotationTarget(keys: MemberKeys): RingKey | undefined {
+function rotationTarget(keys: KeyState): RingKey | undefined {
   return isUnderWay(keys.state) && keys.state.isByFile ? targetKey(keys) : undefined;
 }
 
-function hasNewFirst(keys: MemberKeys, edit: Edit): boolean {
+function hasNewFirst(keys: KeyState, edit: Edit): boolean {
   const { before, dropped, earlier, first, isPlain, ring } = edit;
   const [primary, target] = [primaryKey(keys), rotationTarget(keys)];
   if (target === undefined && includesKey(dropped, primary)) return true;
@@ -167,7 +167,7 @@ function hasNewFirst(keys: MemberKeys, edit: Edit): boolean {
 }
 
 /** Whether the edit takes out, or moves back, the key for which a rotation by file still waits. */
-function callsOff(keys: MemberKeys, { earlier, first, isPlain, ring }: Edit): boolean {
+function callsOff(keys: KeyState, { earlier, first, isPlain, ring }: Edit): boolean {
   const target = rotationTarget(keys);
   if (target === undefined || keys.state.step !== 'added' || !keys.state.isRevoking) return false;
   const isMovedBack = isPlain && target.fingerprint === earlier[0] && !isSameKey(target, first);
@@ -175,7 +175,7 @@ function callsOff(keys: MemberKeys, { earlier, first, isPlain, ring }: Edit): bo
 }
 
 /** The keys that the edit brings, apart from its first one. */
-function addedBy(keys: MemberKeys, { before, earlier, ring }: Edit): readonly RingKey[] {
+function addedBy(keys: KeyState, { before, earlier, ring }: Edit): readonly RingKey[] {
   const { isByFile, newKey, step } = keys.state;
   // An aborted rotation by file has dropped its key. A file that still lists that key has gone back to step 1.
   const isDropped = (key: RingKey): boolean =>
@@ -189,7 +189,7 @@ function addedBy(keys: MemberKeys, { before, earlier, ring }: Edit): readonly Ri
 }
 
 /** A rotation needs its keyring until it ends. A rotation by file then revokes all old keys by itself. */
-function removedBy(keys: MemberKeys, { before, dropped, ring }: Edit): readonly RingKey[] {
+function removedBy(keys: KeyState, { before, dropped, ring }: Edit): readonly RingKey[] {
   if (rotationTarget(keys) !== undefined) return [];
   if (isUnderWay(keys.state)) return dropped;
   const unlisted = without(before, ring);

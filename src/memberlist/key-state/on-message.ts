@@ -8,7 +8,7 @@ import {
   isUnderWay,
   lineageName,
 } from './key-message.ts';
-import type { MemberKeys, Moment } from './state.ts';
+import type { KeyState, Moment } from './state.ts';
 import {
   admittingKeys,
   targetKey,
@@ -62,17 +62,17 @@ export interface Reaction {
   readonly isShared?: boolean;
 }
 
-type Result = Reaction & { readonly keys: MemberKeys };
+type Result = Reaction & { readonly keys: KeyState };
 
 /**
  * Comes before every message. A member that joins during a retirement can end up encrypting with the operator's second
  * key. It goes to the first as soon as a peer encrypts with that one, because the peer may no longer read the second.
  */
 export function returnToFirstKey(
-  keys: MemberKeys,
+  keys: KeyState,
   { message, seal }: Heard,
   moment: Moment,
-): MemberKeys {
+): KeyState {
   const [first, ...later] = operatorKeys(keys);
   const ours = primaryKey(keys);
   const isOnLaterKey = includesKey(later, ours) && !isSendable(keys, ours);
@@ -82,7 +82,7 @@ export function returnToFirstKey(
 }
 
 /** Handles every message but the answer to one of our requests. */
-export function onMessage(before: MemberKeys, heard: Heard, moment: Moment): Result {
+export function onMessage(before: KeyState, heard: Heard, moment: Moment): Result {
   const { message, seal } = heard;
   const { kind } = message;
   const isCurrent = isCurrentSeal(before, heard);
@@ -103,7 +103,7 @@ export function onMessage(before: MemberKeys, heard: Heard, moment: Moment): Res
 }
 
 /** Handles the answer to our request for the current key. */
-export function onAnswer(before: MemberKeys, heard: Heard, moment: Moment): Result {
+export function onAnswer(before: KeyState, heard: Heard, moment: Moment): Result {
   const { message, seal } = heard;
   let keys = roleOf(before, seal) === 'spare' ? returnToFile(before, moment) : before;
   if (!heeds(keys, heard)) return decryptForPeer(keys, heard);
@@ -125,7 +125,7 @@ export function onAnswer(before: MemberKeys, heard: Heard, moment: Moment): Resu
  * operator has yet to make that call. A thief of the old key may have chosen their key, so we only decrypt with it, as
  * we still do with the old key. `keyring.remove()` ends both.
  */
-function decryptForPeer(before: MemberKeys, { message, seal }: Heard): Result {
+function decryptForPeer(before: KeyState, { message, seal }: Heard): Result {
   const { inventory, primary } = message;
   const ours = namesOf(operatorKeys(before));
   const isUnderTarget = before.isByHand && isSameKey(seal, targetKey(before));
@@ -141,7 +141,7 @@ function decryptForPeer(before: MemberKeys, { message, seal }: Heard): Result {
  * A request holds no key, so it teaches us none. It can show that we are the side that must ask: we lack the sender's
  * key, or the sender will never take ours. A process that is joining has no other way to tell us that.
  */
-function onRequest(keys: MemberKeys, heard: Heard, moment: Moment): Result {
+function onRequest(keys: KeyState, heard: Heard, moment: Moment): Result {
   const { message } = heard;
   const isApart = !namesOf(keys.ring).includes(message.primary.fingerprint);
   // A rotation that is under way ends first, because it replaces our key or lifts the revocation.
@@ -155,7 +155,7 @@ function onRequest(keys: MemberKeys, heard: Heard, moment: Moment): Result {
 }
 
 /** Whether our primary key is revoked, and the sender's is not. If both are, the two would ask each other for ever. */
-function isOnlyOursRevoked(keys: MemberKeys, { primary, revocations }: KeyMessage): boolean {
+function isOnlyOursRevoked(keys: KeyState, { primary, revocations }: KeyMessage): boolean {
   return (
     isRevoked(keys, primaryKey(keys).fingerprint, revocations) &&
     !isRevoked(keys, primary.fingerprint, revocations)
@@ -163,7 +163,7 @@ function isOnlyOursRevoked(keys: MemberKeys, { primary, revocations }: KeyMessag
 }
 
 /** Handles a message from a member with which we share a current key. */
-function follow(keys: MemberKeys, heard: Heard, moment: Moment): Result {
+function follow(keys: KeyState, heard: Heard, moment: Moment): Result {
   const { inventory, kind, primary, state } = heard.message;
   const ours = primaryKey(keys).fingerprint;
   const readsUs = primary.fingerprint === ours || inventory?.operatorKeys.includes(ours) === true;
@@ -174,14 +174,14 @@ function follow(keys: MemberKeys, heard: Heard, moment: Moment): Result {
 }
 
 /** Whether the seal decrypts our traffic, or is the operator's first key and a rotation by file is going to it. */
-function isCurrentSeal(keys: MemberKeys, { message: { state }, seal }: Heard): boolean {
+function isCurrentSeal(keys: KeyState, { message: { state }, seal }: Heard): boolean {
   if (targetKey(keys) !== undefined) return includesKey(keys.ring, seal);
   const isReturn = state.isByFile && isUnderWay(state) && isSameKey(seal, operatorKeys(keys)[0]);
   return isReturn || includesKey(decryptingKeys(keys), seal);
 }
 
 /** Whether a message may change our keys. That is in doubt only while we have a target key. */
-function heeds(keys: MemberKeys, { message, seal }: Heard): boolean {
+function heeds(keys: KeyState, { message, seal }: Heard): boolean {
   const target = targetKey(keys);
   if (target === undefined) return true;
   if (!isSameKey(target, seal)) return false;
@@ -206,7 +206,7 @@ function heeds(keys: MemberKeys, { message, seal }: Heard): boolean {
  * Whether a member has finished the change, or has started without the old key, while step 2 in our key file still waits
  * for somebody. That member cannot read us and cannot go back, so we must go on to step 3 too.
  */
-function showsLastStep(keys: MemberKeys, { message, seal }: Heard): boolean {
+function showsLastStep(keys: KeyState, { message, seal }: Heard): boolean {
   if (!isSameKey(seal, targetKey(keys)) || !includesKey(operatorKeys(keys), seal)) return false;
   if (message.state.step === 'removed' && message.state.newKey === seal.fingerprint) return true;
   const old = primaryKey(keys);
@@ -216,13 +216,13 @@ function showsLastStep(keys: MemberKeys, { message, seal }: Heard): boolean {
 }
 
 /** Whether we give up our primary key for that of a side with which we share none. */
-function yieldsTo(keys: MemberKeys, theirs: KeyMessage, { memberCount }: Moment): boolean {
+function yieldsTo(keys: KeyState, theirs: KeyMessage, { memberCount }: Moment): boolean {
   if (isRevoked(keys, primaryKey(keys).fingerprint, theirs.revocations)) return true;
   return compareSides(theirs, { ...keys, members: Math.max(keys.members, memberCount) }) > 0;
 }
 
 /** Whether we take the keys of the member that has answered our request. */
-function takesAnswer(keys: MemberKeys, { message, seal }: Heard, moment: Moment): boolean {
+function takesAnswer(keys: KeyState, { message, seal }: Heard, moment: Moment): boolean {
   if (yieldsTo(keys, message, moment) || roleOf(keys, seal) === 'spare') return true;
   if (compareRotations(message.state, keys.state) !== 0) return false;
   // Both have seen the same rotations. We follow if only the peer has the rotated key, or if we have no other peer.

@@ -9,7 +9,7 @@ import {
   MAX_ROTATION,
   newest,
 } from './key-message.ts';
-import type { MemberKeys, Moment } from './state.ts';
+import type { KeyState, Moment } from './state.ts';
 import {
   admittingKeys,
   targetKey,
@@ -47,7 +47,7 @@ export interface NewRotation {
 }
 
 /** Takes the first step: the new key decrypts. A rotation by file replaces a rotation that is under way. */
-export function begin(before: MemberKeys, { isRevoking, key, source }: NewRotation): MemberKeys {
+export function begin(before: KeyState, { isRevoking, key, source }: NewRotation): KeyState {
   const isByFile = source === 'file' || source === 'retirement';
   const isGiven = isRevoking || isByFile || source === 'user';
   const rotation = Math.min(MAX_ROTATION, before.state.rotation + 1);
@@ -59,20 +59,20 @@ export function begin(before: MemberKeys, { isRevoking, key, source }: NewRotati
 }
 
 /** Takes the next step. The driver calls it once every member has taken the current one. */
-export function advance(keys: MemberKeys, moment: Moment): MemberKeys {
+export function advance(keys: KeyState, moment: Moment): KeyState {
   const next = findKey(keys, keys.state.newKey);
   if (next === undefined || !includesKey(keys.ring, next)) return settle(keys, abandon(keys));
   const step = keys.state.step === 'added' ? useNewKey : removeOldKeys;
   return settle(keys, step(keys, next, moment));
 }
 
-function useNewKey(before: MemberKeys, next: RingKey, moment: Moment): MemberKeys {
+function useNewKey(before: KeyState, next: RingKey, moment: Moment): KeyState {
   let keys = setRing(before, [next, ...before.ring], moment);
   if (keys.state.isGiven) keys = move(keys, 'makeAdmitting', [next]);
   return enter(extendLineage(keys), { step: 'used' });
 }
 
-function removeOldKeys(before: MemberKeys, next: RingKey, moment: Moment): MemberKeys {
+function removeOldKeys(before: KeyState, next: RingKey, moment: Moment): KeyState {
   const keys = enter(setRing(before, [next], moment), { step: 'removed' });
   if (keys.state.isRevoking)
     return revokeOutsideRing(move(keys, 'revoke', without(before.ring, [next])));
@@ -83,13 +83,13 @@ function removeOldKeys(before: MemberKeys, next: RingKey, moment: Moment): Membe
 }
 
 /** Aborts a rotation whose key is not in use yet. */
-export function stop(keys: MemberKeys, moment: Moment): MemberKeys {
+export function stop(keys: KeyState, moment: Moment): KeyState {
   const ring = keys.ring.filter((key, at) => at === 0 || key.fingerprint !== keys.state.newKey);
   return settle(keys, abandon(setRing(keys, ring, moment)));
 }
 
 /** Lets a rotation by file go on without the members that lack its key. */
-export function hurry(before: MemberKeys, moment: Moment): MemberKeys {
+export function hurry(before: KeyState, moment: Moment): KeyState {
   const { isUrgent, state } = before;
   if (!isUnderWay(state) || !state.isByFile || isUrgent) return before;
   const keys = { ...before, isUrgent: true };
@@ -100,7 +100,7 @@ export function hurry(before: MemberKeys, moment: Moment): MemberKeys {
 }
 
 /** Numbers our rotation by file above a `rotateKey()` that began beside it. Otherwise each would wait for the other. */
-export function outbid(keys: MemberKeys, theirs: RotationState): MemberKeys {
+export function outbid(keys: KeyState, theirs: RotationState): KeyState {
   const isWaiting = keys.state.isByFile && keys.state.step === 'added';
   if (!isWaiting || theirs.isByFile || theirs.rotation >= MAX_ROTATION) return keys;
   if (compareRotations(theirs, keys.state) <= 0) return keys;
@@ -111,7 +111,7 @@ export function outbid(keys: MemberKeys, theirs: RotationState): MemberKeys {
  * Returns the operator's first key if a retirement to it is due. That is so when a key which the operator has taken
  * away could have fetched our sendable keys.
  */
-export function retirementKey(keys: MemberKeys): RingKey | undefined {
+export function retirementKey(keys: KeyState): RingKey | undefined {
   const fromOperator = operatorKeys(keys);
   const [first] = fromOperator;
   if (first === undefined || keys.exposedTo.every((name) => namesOf(fromOperator).includes(name)))
@@ -126,14 +126,14 @@ export function retirementKey(keys: MemberKeys): RingKey | undefined {
 }
 
 /** Whether a peer with these operator's keys has yet to take our step, so that a retirement must wait for it. */
-export function holdsUpRetirement(keys: MemberKeys, theirs: readonly string[]): boolean {
+export function holdsUpRetirement(keys: KeyState, theirs: readonly string[]): boolean {
   const ours = namesOf(operatorKeys(keys));
   const [first = ours[0], ...others] = theirs;
   return first !== ours[0] || others.some((name) => !ours.includes(name));
 }
 
 /** Begins the retirement that is due, or hurries the rotation by file that does the same. */
-export function retire(keys: MemberKeys, moment: Moment): MemberKeys {
+export function retire(keys: KeyState, moment: Moment): KeyState {
   const key = retirementKey(keys);
   if (key === undefined) return keys;
   if (isUnderWay(keys.state) && keys.state.isByFile) return hurry(keys, moment);
@@ -141,25 +141,25 @@ export function retire(keys: MemberKeys, moment: Moment): MemberKeys {
 }
 
 /** Revokes every admitting or spare key that is not in the keyring. */
-export function revokeOutsideRing(keys: MemberKeys): MemberKeys {
+export function revokeOutsideRing(keys: KeyState): KeyState {
   const held = keys.held.map(({ key }) => key);
   return move(keys, 'revoke', without(held, keys.ring));
 }
 
 /** Ends a rotation that is under way, and leaves the keys as they are. */
-export function abandon(keys: MemberKeys): MemberKeys {
+export function abandon(keys: KeyState): KeyState {
   if (!isUnderWay(keys.state)) return keys;
   const step = keys.state.step === 'added' ? 'stopped' : 'removed';
   return enter(keys, { step, isRevoking: false });
 }
 
 /** Changes the state of the rotation. The count of members starts again with each step. */
-export function enter(keys: MemberKeys, change: Partial<RotationState>): MemberKeys {
+export function enter(keys: KeyState, change: Partial<RotationState>): KeyState {
   return { ...keys, state: { ...keys.state, ...change }, members: 0 };
 }
 
 /** Records in the lineage that a rotation has put the primary key into use. */
-export function extendLineage(keys: MemberKeys): MemberKeys {
+export function extendLineage(keys: KeyState): KeyState {
   const name = lineageName(primaryKey(keys).fingerprint);
   if (keys.lineage.at(-1) === name) return keys;
   return { ...keys, lineage: newest([...keys.lineage, name], MAX_LINEAGE) };

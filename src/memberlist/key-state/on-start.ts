@@ -1,6 +1,6 @@
 import type { RingKey } from '../../codec/index.ts';
 import { isUnderWay, NO_ROTATION } from './key-message.ts';
-import type { MemberKeys, Moment } from './state.ts';
+import type { KeyState, Moment } from './state.ts';
 import {
   admittingKeys,
   includesKey,
@@ -48,8 +48,8 @@ export interface Start {
 }
 
 /** Returns the keys of a process that starts. */
-export function onStart({ configured, saved }: Start, moment: Moment): MemberKeys {
-  let keys: MemberKeys = { ...NO_KEYS, configured: namesOf(configured) };
+export function onStart({ configured, saved }: Start, moment: Moment): KeyState {
+  let keys: KeyState = { ...NO_KEYS, configured: namesOf(configured) };
   if (saved === null) keys = admitRing(setRing(keys, configured, moment));
   else if (replacesFile(configured, saved)) {
     keys = takeRevocations(setRing(keys, configured, moment), saved.revocations);
@@ -68,7 +68,7 @@ export function onStart({ configured, saved }: Start, moment: Moment): MemberKey
 }
 
 /** Goes back to the fallback file, because a seed has its keys and not the configured ones. */
-export function returnToFile(before: MemberKeys, moment: Moment): MemberKeys {
+export function returnToFile(before: KeyState, moment: Moment): KeyState {
   const { fallbackFile: saved } = before;
   if (saved === null) return before;
   const configured = operatorKeys(before);
@@ -82,18 +82,14 @@ export function returnToFile(before: MemberKeys, moment: Moment): MemberKeys {
 }
 
 /** Forgets all keys and rotations, as if the process had started with these keys. It revokes nothing. */
-export function startOver(
-  before: MemberKeys,
-  ring: readonly RingKey[],
-  moment: Moment,
-): MemberKeys {
+export function startOver(before: KeyState, ring: readonly RingKey[], moment: Moment): KeyState {
   let keys = move(before, 'unconfigure', admittingKeys(before));
   keys = move(setRing(keys, ring, moment), 'configure', ring);
   return settle(before, enter({ ...keys, lineage: [] }, NO_ROTATION));
 }
 
 /** Takes the keyring, the roles and the rotation from a key file. */
-export function loadFile(before: MemberKeys, saved: StoredKeys, moment: Moment): MemberKeys {
+export function loadFile(before: KeyState, saved: StoredKeys, moment: Moment): KeyState {
   const { admitting, isByHand, lineage, own, ring, state, usedAt } = saved;
   const sendable = [...ring, ...admitting].filter((key) =>
     saved.sendable.includes(key.fingerprint),
@@ -110,7 +106,7 @@ export function loadFile(before: MemberKeys, saved: StoredKeys, moment: Moment):
   return { ...keys, state, lineage, isByHand, isUrgent, usedSince: moment.now - ageMs };
 }
 
-function startFromFile(before: MemberKeys, saved: StoredKeys, moment: Moment): MemberKeys {
+function startFromFile(before: KeyState, saved: StoredKeys, moment: Moment): KeyState {
   const keys = loadFile(before, saved, moment);
   const { newKey, rotation } = saved.state;
   if (rotation === 0) return admitRing(keys);
@@ -120,14 +116,14 @@ function startFromFile(before: MemberKeys, saved: StoredKeys, moment: Moment): M
 }
 
 /** Takes the secret keys of the keyring for the operator's, with the primary key as the first of them. */
-function admitRing(before: MemberKeys, ring: readonly RingKey[] = before.ring): MemberKeys {
+function admitRing(before: KeyState, ring: readonly RingKey[] = before.ring): KeyState {
   const keys = move(before, 'makeAdmitting', without(ring, before.sendable));
   const [primary] = keys.ring;
   return primary === undefined || isSendable(keys, primary) ? keys : putFirst(keys, primary);
 }
 
 /** Makes these the only spare keys. One that is in the keyring or has another role stays as it is. */
-function replaceSpareKeys(keys: MemberKeys, spare: readonly RingKey[]): MemberKeys {
+function replaceSpareKeys(keys: KeyState, spare: readonly RingKey[]): KeyState {
   const cleared = move(keys, 'dropSpare', keysWith(keys, 'spare'));
   return move(cleared, 'makeSpare', without(spare, keys.ring));
 }
@@ -147,11 +143,11 @@ function replacesFile(configured: readonly RingKey[], saved: StoredKeys): boolea
  * @param before - fingerprints of the keys that were configured then; empty if the file does not say
  */
 function followConfiguration(
-  saved: MemberKeys,
+  saved: KeyState,
   before: readonly string[],
   now: readonly RingKey[],
   moment: Moment,
-): MemberKeys {
+): KeyState {
   const [first] = now;
   const wasThere = ({ fingerprint }: RingKey): boolean => before.includes(fingerprint);
   const isChanged = before.length > 0 && namesOf(now).join() !== before.join();

@@ -7,7 +7,7 @@ import {
   MAX_SENT_REVOCATIONS,
   newest,
 } from './key-message.ts';
-import type { MemberKeys, Moment } from './state.ts';
+import type { KeyState, Moment } from './state.ts';
 import {
   admittingKeys,
   targetKey,
@@ -33,7 +33,7 @@ import type { StoredKeys } from './stored-keys.ts';
 
 /** Returns a message. It names secret and withheld keys by fingerprint only. Call it only for a member that has a key. */
 export function messageOf(
-  keys: MemberKeys,
+  keys: KeyState,
   { kind, seal, token }: Pick<KeyMessage, 'kind' | 'token'> & { readonly seal: RingKey },
   { now }: Moment,
 ): KeyMessage {
@@ -76,7 +76,7 @@ function shortList(admitting: readonly RingKey[], seal: RingKey): readonly RingK
 }
 
 /** The keys with which we open key messages. The target key is first, so that it wins if fingerprints collide. */
-export function openingKeys(keys: MemberKeys): readonly RingKey[] {
+export function openingKeys(keys: KeyState): readonly RingKey[] {
   const target = targetKey(keys);
   const all = [...usableKeys(keys), ...keysWith(keys, 'spare')];
   return target === undefined ? all : [target, ...all];
@@ -88,7 +88,7 @@ export function openingKeys(keys: MemberKeys): readonly RingKey[] {
  * @param trustsPeer - whether the peer is a seed, or we have no other. A spare key may be one that has leaked, so we
  * never try it on a lost member, which may be the thief.
  */
-export function requestSeals(keys: MemberKeys, trustsPeer: boolean): readonly RingKey[] {
+export function requestSeals(keys: KeyState, trustsPeer: boolean): readonly RingKey[] {
   const target = targetKey(keys);
   if (target !== undefined) return [target];
   return trustsPeer ? [...usableKeys(keys), ...keysWith(keys, 'spare')] : usableKeys(keys);
@@ -99,7 +99,7 @@ export function requestSeals(keys: MemberKeys, trustsPeer: boolean): readonly Ri
  *
  * @param triesNewKey - picks the new key instead, for members that are ahead
  */
-export function stepSeal(keys: MemberKeys, triesNewKey: boolean): RingKey {
+export function stepSeal(keys: KeyState, triesNewKey: boolean): RingKey {
   const { ring, state } = keys;
   const old = state.step === 'used' ? ring[1] : ring[0];
   const next = ring.find(({ fingerprint }) => fingerprint === state.newKey);
@@ -107,20 +107,20 @@ export function stepSeal(keys: MemberKeys, triesNewKey: boolean): RingKey {
 }
 
 /** Further seals for a step: the keys to which the operator may have moved other members with `keyring.use()`. */
-export function otherStepSeals(keys: MemberKeys, used: RingKey): readonly RingKey[] {
+export function otherStepSeals(keys: KeyState, used: RingKey): readonly RingKey[] {
   const fromOperator = operatorKeys(keys);
   return keys.state.isByFile || fromOperator.length < 2 ? [] : without(fromOperator, [used]);
 }
 
 /** The keys under which we send news: the primary one, and the operator's first if that withholds a key which admits. */
-export function newsSeals(keys: MemberKeys): readonly RingKey[] {
+export function newsSeals(keys: KeyState): readonly RingKey[] {
   const primary = primaryKey(keys);
   const isPartial = admittingKeys(keys).some((key) => isWithheld(keys, key, primary));
   return isPartial ? [primary, ...operatorKeys(keys).slice(0, 1)] : [primary];
 }
 
 /** What `networkdb keys` learns about a member, by fingerprint. `queries/lines.ts` describes the fields. */
-export function reportOf(keys: MemberKeys): Record<
+export function reportOf(keys: KeyState): Record<
   'admits' | 'given' | 'added' | 'returned' | 'exposedTo',
   readonly string[]
 > & {
@@ -140,7 +140,7 @@ export function reportOf(keys: MemberKeys): Record<
 }
 
 /** Returns what the key file keeps. */
-export function storedOf(keys: MemberKeys, { date, now }: Moment): StoredKeys {
+export function storedOf(keys: KeyState, { date, now }: Moment): StoredKeys {
   const { configured, exposedTo, isByHand, isUrgent, lineage, revocations, ring, state } = keys;
   const usable = usableKeys(keys);
   const secret = namesOf(without(usable, keys.sendable));

@@ -13,7 +13,7 @@ export interface HeldKey {
 }
 
 /** All that one member knows about keys. The value never changes: `nextKeys()` returns a new one. */
-export interface MemberKeys {
+export interface KeyState {
   /** The keyring. Its first key, the primary one, encrypts. It is empty on a member without encryption. */
   readonly ring: readonly RingKey[];
   /** The keys with a role other than absent or revoked. The operator's keys stand in the operator's order. */
@@ -72,7 +72,7 @@ export interface Moment {
 }
 
 /** A member before it has read its configuration. */
-export const NO_KEYS: MemberKeys = Object.freeze({
+export const NO_KEYS: KeyState = Object.freeze({
   ring: [],
   held: [],
   revocations: new Map(),
@@ -94,28 +94,28 @@ export const NO_KEYS: MemberKeys = Object.freeze({
 });
 
 /** The column of `key-table.ts` in which a key stands. */
-export function roleOf(keys: MemberKeys, key: RingKey): KeyRole {
+export function roleOf(keys: KeyState, key: RingKey): KeyRole {
   if (isRevoked(keys, key.fingerprint)) return 'revoked';
   return keys.held.find((each) => isSameKey(each.key, key))?.role ?? 'absent';
 }
 
 /** The keys that have one of these roles. */
-export function keysWith({ held }: MemberKeys, ...roles: HeldKey['role'][]): RingKey[] {
+export function keysWith({ held }: KeyState, ...roles: HeldKey['role'][]): RingKey[] {
   return held.filter(({ role }) => roles.includes(role)).map(({ key }) => key);
 }
 
 /** The keys that the operator gave this member, the operator's first key first. */
-export function operatorKeys(keys: MemberKeys): RingKey[] {
+export function operatorKeys(keys: KeyState): RingKey[] {
   return keysWith(keys, 'own', 'added');
 }
 
 /** The keys whose role lets a process fetch the current key. */
-export function admittingKeys(keys: MemberKeys): RingKey[] {
+export function admittingKeys(keys: KeyState): RingKey[] {
   return keysWith(keys, 'learnt', 'own', 'added');
 }
 
 /** The keyring and the admitting keys, each key once. */
-export function usableKeys(keys: MemberKeys): RingKey[] {
+export function usableKeys(keys: KeyState): RingKey[] {
   return [...keys.ring, ...without(admittingKeys(keys), keys.ring)];
 }
 
@@ -123,13 +123,13 @@ export function usableKeys(keys: MemberKeys): RingKey[] {
  * The keys that decrypt packets and streams. While the operator has several keys, a change is under way and members
  * may differ in which one is first. So all of them decrypt, even after a rotation has taken them out of the keyring.
  */
-export function decryptingKeys(keys: MemberKeys): readonly RingKey[] {
+export function decryptingKeys(keys: KeyState): readonly RingKey[] {
   const fromOperator = operatorKeys(keys);
   return fromOperator.length > 1 ? [...keys.ring, ...without(fromOperator, keys.ring)] : keys.ring;
 }
 
 /** The key that encrypts. Call it only for a member that has a key. */
-export function primaryKey({ ring }: MemberKeys): RingKey {
+export function primaryKey({ ring }: KeyState): RingKey {
   return ring[0] as RingKey;
 }
 
@@ -138,26 +138,26 @@ export function primaryKey({ ring }: MemberKeys): RingKey {
  * key, whether or not that encrypts yet. After `keyring.use()` it is the primary key, until the other keys are removed.
  * Those may have leaked, so until the move is complete no message that they seal changes our keys.
  */
-export function targetKey(keys: MemberKeys): RingKey | undefined {
+export function targetKey(keys: KeyState): RingKey | undefined {
   const { isByHand, ring, state } = keys;
   if (state.isByFile && isUnderWay(state)) return findKey(keys, state.newKey);
   return isByHand ? ring[0] : undefined;
 }
 
 /** Finds a key by its fingerprint. A peer could craft a key with the same fingerprint, so a secret key wins. */
-export function findKey(keys: MemberKeys, fingerprint: string): RingKey | undefined {
+export function findKey(keys: KeyState, fingerprint: string): RingKey | undefined {
   const all = [...keys.ring, ...keys.held.map(({ key }) => key)];
   const found = all.filter((key) => key.fingerprint === fingerprint);
   return found.find((key) => !isSendable(keys, key)) ?? found[0];
 }
 
 /** Whether a key may be sent: a rotation made it, or it was passed to `rotateKey()`. A rotation by file sends no key. */
-export function isSendable(keys: MemberKeys, key: RingKey): boolean {
+export function isSendable(keys: KeyState, key: RingKey): boolean {
   return includesKey(keys.sendable, key);
 }
 
 /** Whether a key was made by a member that knew of no change of key. */
-export function isNarrow(keys: MemberKeys, key: RingKey): boolean {
+export function isNarrow(keys: KeyState, key: RingKey): boolean {
   return keys.narrow.includes(key.fingerprint) && isSendable(keys, key);
 }
 
@@ -165,7 +165,7 @@ export function isNarrow(keys: MemberKeys, key: RingKey): boolean {
  * Whether the member knows of a change of key: it has several of the operator's keys, or its sendable keys are exposed
  * to several.
  */
-export function knowsOfChange(keys: MemberKeys): boolean {
+export function knowsOfChange(keys: KeyState): boolean {
   return operatorKeys(keys).length > 1 || keys.exposedTo.length > 1;
 }
 
@@ -174,7 +174,7 @@ export function knowsOfChange(keys: MemberKeys): boolean {
  * does not remove, or under another narrow key of the keyring. Any other rotated key may reach a thief later, who could
  * then read the recorded message.
  */
-export function isWithheld(keys: MemberKeys, key: RingKey, seal: RingKey): boolean {
+export function isWithheld(keys: KeyState, key: RingKey, seal: RingKey): boolean {
   if (!isNarrow(keys, key) || !knowsOfChange(keys)) return false;
   // The operator has chosen to keep this key of `rotateKey()`, so neither step 3 nor a rotation would end it.
   if (includesKey(operatorKeys(keys), key)) return false;
@@ -184,7 +184,7 @@ export function isWithheld(keys: MemberKeys, key: RingKey, seal: RingKey): boole
 }
 
 /** Whether a key is revoked. @param theirs - a peer's revocations, which count too */
-export function isRevoked(keys: MemberKeys, fingerprint: string, theirs?: Revocations): boolean {
+export function isRevoked(keys: KeyState, fingerprint: string, theirs?: Revocations): boolean {
   const ours = keys.revocations.get(fingerprint) ?? 0;
   return Math.max(ours, credibleCount(theirs?.get(fingerprint))) % 2 === 1;
 }

@@ -28,6 +28,6 @@ export interface StoredKeys {
   readonly narrow: readonly string[];
   /** Fingerprints of `encryption.keys` of the member that wrote the file. */
   readonly configured: readonly string[];
-  /** The revoked keys among `MemberKeys.lastEdit`. If the operator's next list has them too, they stay revoked. */
+  /** The revoked keys among `KeyState.lastEdit`. If the operator's next list has them too, they stay revoked. */
   readonly listed: readonly string[];
 }

@@ -1,7 +1,7 @@
 import type { RingKey } from '../../codec/index.ts';
 import type { KeyMessage } from '../key-state/key-message.ts';
 import { isUnderWay } from '../key-state/key-message.ts';
-import type { MemberKeys, Moment } from '../key-state/state.ts';
+import type { KeyState, Moment } from '../key-state/state.ts';
 import {
   admittingKeys,
   decryptingKeys,
@@ -46,7 +46,7 @@ export interface KeysObserver {
 export class KeyStore {
   readonly #context: Context;
   readonly #observer: KeysObserver;
-  #keys: MemberKeys;
+  #keys: KeyState;
   #withdrawals = 0;
 
   constructor(context: Context, start: Start, observer: KeysObserver) {
@@ -56,7 +56,7 @@ export class KeyStore {
     this.#fillKeyring();
   }
 
-  get keys(): MemberKeys {
+  get keys(): KeyState {
     return this.#keys;
   }
 
@@ -111,7 +111,7 @@ export class KeyStore {
     keyring.alsoOpen(without(decryptingKeys(this.#keys), ring));
   }
 
-  #report(before: MemberKeys, keys: MemberKeys): void {
+  #report(before: KeyState, keys: KeyState): void {
     if (withdrawsAccess(before, keys)) this.#withdrawals += 1;
     const isStep = keys.state !== before.state;
     if (isStep) {
@@ -130,7 +130,7 @@ export class KeyStore {
 }
 
 /** Whether a key has stopped admitting, has been revoked, or can no longer have fetched one of our keys. */
-function withdrawsAccess(before: MemberKeys, keys: MemberKeys): boolean {
+function withdrawsAccess(before: KeyState, keys: KeyState): boolean {
   return (
     without(admittingKeys(before), admittingKeys(keys)).length > 0 ||
     [...keys.revocations.keys()].some(
@@ -141,7 +141,7 @@ function withdrawsAccess(before: MemberKeys, keys: MemberKeys): boolean {
 }
 
 /** A text that changes when the key file must be written, apart from a step of the rotation and the key's age. */
-function summaryOf(keys: MemberKeys): string {
+function summaryOf(keys: KeyState): string {
   const { exposedTo, held, isByHand, isUrgent, revocations, ring, sendable, fallbackFile } = keys;
   const roles = held.map(({ key, role }) => `${key.fingerprint} ${role}`);
   const lists = [namesOf(ring), roles, namesOf(sendable), exposedTo, [...revocations]];

@@ -1,4 +1,4 @@
-import type { MemberKeys } from '../key-state/state.ts';
+import type { KeyState } from '../key-state/state.ts';
 import { isRevoked, isSendable, namesOf, primaryKey, usableKeys } from '../key-state/state.ts';
 import type { Uses } from '../member-context.ts';
 import type { AskedPeer } from './key-requests.ts';
@@ -14,7 +14,7 @@ import type { AskedPeer } from './key-requests.ts';
 /** Warns if a request has failed because one side encrypts with an operator's key that the other lacks. */
 export function warnOfLackingKey(
   { endpoints, warn }: Uses<'endpoints' | 'warn'>,
-  keys: MemberKeys,
+  keys: KeyState,
   { answer, answeredUnder, to }: AskedPeer,
 ): void {
   const held = namesOf(usableKeys(keys));

@@ -1,6 +1,6 @@
 import type { RingKey } from '../../codec/index.ts';
 import type { KeyMessage, KeyView } from '../key-state/key-message.ts';
-import type { MemberKeys } from '../key-state/state.ts';
+import type { KeyState } from '../key-state/state.ts';
 import { admittingKeys, includesKey, isSendable } from '../key-state/state.ts';
 import { decodeKeys, encodeKeys, fromBody1, toBody1 } from './key-body-1.ts';
 
@@ -21,7 +21,7 @@ export function readVersion1(
 export function writeVersion1(
   message: KeyMessage,
   seal: RingKey,
-  keys: MemberKeys,
+  keys: KeyState,
 ): Uint8Array | null {
   const fields = toBody1(message, seal, includesKey(admittingKeys(keys), seal));
   return fields && encodeKeys(fields);
@@ -38,7 +38,7 @@ export function sendsOnlyRotatedKeys({ lineage }: KeyView): boolean {
  *
  * @returns undefined if any key will do
  */
-export function sealForVersion1(keys: MemberKeys, stepAgeMs: number): RingKey | undefined {
+export function sealForVersion1(keys: KeyState, stepAgeMs: number): RingKey | undefined {
   const { ring, state } = keys;
   const old = (state.step === 'used' ? ring[1] : undefined) ?? ring[0];
   if (old === undefined || state.isByFile || !isSendable(keys, old)) return old;

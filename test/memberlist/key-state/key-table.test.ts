@@ -7,7 +7,7 @@ import { decodeKeyBody, encodeKeyBody } from '../../../src/memberlist/key-state/
 import type { KeyMessage } from '../../../src/memberlist/key-state/key-message.ts';
 import type { KeyCause, KeyRole } from '../../../src/memberlist/key-state/key-table.ts';
 import { KEY_ROLES } from '../../../src/memberlist/key-state/key-table.ts';
-import type { MemberKeys } from '../../../src/memberlist/key-state/state.ts';
+import type { KeyState } from '../../../src/memberlist/key-state/state.ts';
 import { includesKey, NO_KEYS, roleOf } from '../../../src/memberlist/key-state/state.ts';
 import { allowSending, move } from '../../../src/memberlist/key-state/moves.ts';
 import type { KeyEvent } from '../../../src/memberlist/key-state/next-keys.ts';
@@ -24,9 +24,9 @@ const keyOf = (byte: number): RingKey => ringKeyOf(new Uint8Array(32).fill(byte)
 const [A, X, OTHER] = [keyOf(1), keyOf(2), keyOf(3)];
 const MOMENT = { now: 0, date: 0, memberCount: 3 };
 
-const after = (keys: MemberKeys, ...events: KeyEvent[]): MemberKeys =>
+const after = (keys: KeyState, ...events: KeyEvent[]): KeyState =>
   events.reduce((before, event) => nextKeys(before, event, MOMENT).keys, keys);
-const start = (configured: RingKey[], saved: StoredKeys | null = null): MemberKeys =>
+const start = (configured: RingKey[], saved: StoredKeys | null = null): KeyState =>
   after(NO_KEYS, { type: 'start', configured, saved });
 const handWritten = (...keys: RingKey[]): StoredKeys =>
   parseKeyFile(keys.map(({ bytes }) => toHex(bytes)).join(), { label: '', lengths: [32] });
@@ -48,7 +48,7 @@ function rotation(key: RingKey, source: 'random' | 'user', isRevoking: boolean):
   return [{ type: 'begin', key, source, isRevoking }, { type: 'advance' }, { type: 'advance' }];
 }
 
-const WITH: Record<KeyRole, MemberKeys> = {
+const WITH: Record<KeyRole, KeyState> = {
   absent: start([A]),
   spare: start([X], handWritten(A)),
   learnt: after(start([A]), news({ admitting: [X] })),
@@ -57,7 +57,7 @@ const WITH: Record<KeyRole, MemberKeys> = {
   revoked: after(start([A, X]), { type: 'remove', key: X }),
 };
 
-function assertRow(expected: string, change: (keys: MemberKeys) => MemberKeys): void {
+function assertRow(expected: string, change: (keys: KeyState) => KeyState): void {
   const roles = KEY_ROLES.map((role) => roleOf(change(WITH[role]), X));
   assert.deepEqual(roles, expected.trim().split(/ +/));
 }
@@ -99,9 +99,9 @@ for (const [cause, [secret, sendable = secret]] of Object.entries(CAUSES)) {
   });
 }
 
-type Events = (keys: MemberKeys) => KeyEvent[];
+type Events = (keys: KeyState) => KeyEvent[];
 
-const saved = (keys: MemberKeys): StoredKeys => storedOf(keys, MOMENT);
+const saved = (keys: KeyState): StoredKeys => storedOf(keys, MOMENT);
 const edit = (...list: RingKey[]): Events => {
   return (keys) => [{ type: 'file', read: handWritten(...list), known: saved(keys) }];
 };
@@ -150,19 +150,19 @@ const R = keyOf(4);
 const ROTATED = after(start([A]), ...rotation(R, 'random', false));
 
 /** A member's answer under a seal, as it arrives. */
-function answerOf(keys: MemberKeys, seal: RingKey): KeyMessage {
+function answerOf(keys: KeyState, seal: RingKey): KeyMessage {
   const message = messageOf(keys, { kind: 'answer', seal, token: 0 }, MOMENT);
   return decodeKeyBody(encodeKeyBody(message), [32])!;
 }
 
-const fetching = (keys: MemberKeys, from: MemberKeys): MemberKeys =>
+const fetching = (keys: KeyState, from: KeyState): KeyState =>
   after(keys, { type: 'answer', message: answerOf(from, A), seal: A, hasOnlyRotatedKeys: true });
 
 const CHANGING = fetching(start([A, X]), ROTATED);
 const RENEWING = after(CHANGING, ...rotation(OTHER, 'random', false).slice(0, 1));
 
 // prettier-ignore
-const SEALS: readonly (readonly [string, 'sent' | 'withheld', MemberKeys, RingKey])[] = [
+const SEALS: readonly (readonly [string, 'sent' | 'withheld', KeyState, RingKey])[] = [
   ['the first key',                                'sent',     CHANGING, A],
   ['itself',                                       'sent',     CHANGING, R],
   ['the second key',                               'withheld', CHANGING, X],

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
-import type { MemberKeys } from '../../../src/memberlist/key-state/state.ts';
+import type { KeyState } from '../../../src/memberlist/key-state/state.ts';
 import { operatorKeys } from '../../../src/memberlist/key-state/state.ts';
 import type { Outcome } from '../../../src/memberlist/key-state/next-keys.ts';
 import { nextKeys } from '../../../src/memberlist/key-state/next-keys.ts';
@@ -22,7 +22,7 @@ import {
 /* What a member makes of a key file that somebody else has written, or that it finds at its start. */
 
 /** A member that shares the file overwrites it. */
-const overwritten = (keys: MemberKeys, writer: MemberKeys): Outcome =>
+const overwritten = (keys: KeyState, writer: KeyState): Outcome =>
   nextKeys(keys, { type: 'file', read: saved(writer), known: saved(keys) }, MOMENT);
 
 const ONCE = after(start([OLD]), ...rotation(R1));
