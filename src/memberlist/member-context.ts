@@ -11,7 +11,7 @@ import { Refusals } from './health/refusals.ts';
 import { RoundTrips } from './health/round-trips.ts';
 import { Reachability } from './health/reachability.ts';
 import { Warnings } from './warnings.ts';
-import { hasStartIds, keyWearWatcher, knowsCircle, meansCommonPort } from './older/index.ts';
+import { hasStartIds, nonceBudgetWatcher, knowsCircle, meansCommonPort } from './older/index.ts';
 import { ReplayGuard, ClusterTime } from './replay-guard.ts';
 import { ListeningClock } from './health/listening-clock.ts';
 import { LoopHealth, observedClock } from './health/loop-health.ts';
@@ -98,7 +98,7 @@ export class MemberContext {
       () => retransmitLimit(config.gossip.retransmitMult, this.table.size),
     );
 
-    const onSealed = keyWearWatcher(config, this.table, this.warn);
+    const onSealed = nonceBudgetWatcher(config, this.table, this.warn);
     this.keyring = new Keyring(keys, wireKeyLengths(config.wire), onSealed);
     const time = new ClusterTime(clock, (from, aheadMs) => this.warn.clockBehind(from, aheadMs));
     this.replays = new ReplayGuard(clock, time);

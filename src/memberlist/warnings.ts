@@ -246,7 +246,7 @@ export class Warnings extends Warner {
     this.raise('WARN_UNENCRYPTED', text, { host });
   }
 
-  keyWorn(fingerprint: string, sealedMessages: number, members: number): void {
+  nonceBudgetLow(fingerprint: string, sealedMessages: number, members: number): void {
     const text =
       `the cluster has encrypted about 2^${Math.floor(Math.log2(sealedMessages * Math.max(1, members)))} messages with ` +
       `key ${fingerprint}, and AES-GCM allows 2^32: rotate the key (rotateKey)`;

@@ -3,7 +3,7 @@ import { wireStreamLimits } from '../../codec/index.ts';
 import type { Address } from '../../runtime/index.ts';
 import type { MemberlistConfig } from '../config/config.ts';
 import type { EndpointIndex } from '../members/endpoint-index.ts';
-import { watchKeyWear } from './nonce-budget.ts';
+import { watchNonceBudget } from './nonce-budget.ts';
 import { maxVersionOf } from './peers.ts';
 
 /*
@@ -81,9 +81,9 @@ export function sizeForGo(
 }
 
 /** The callback for each encrypted message. Null unless the wire's cipher limits how often a key may be used. */
-export function keyWearWatcher(
+export function nonceBudgetWatcher(
   config: Config,
-  ...parts: Parameters<typeof watchKeyWear>
-): ReturnType<typeof watchKeyWear> | null {
-  return isGoWire(config) ? watchKeyWear(...parts) : null;
+  ...parts: Parameters<typeof watchNonceBudget>
+): ReturnType<typeof watchNonceBudget> | null {
+  return isGoWire(config) ? watchNonceBudget(...parts) : null;
 }

@@ -14,18 +14,18 @@ import type { Warnings } from '../warnings.ts';
  *
  * @returns the function to call for each sealed message, with the key's running total. It warns once per key.
  */
-export function watchKeyWear(
+export function watchNonceBudget(
   table: { memberCount(): number },
-  warn: Pick<Warnings, 'keyWorn'>,
+  warn: Pick<Warnings, 'nonceBudgetLow'>,
 ): (key: RingKey, sealedMessages: number) => void {
   const reported = new WeakSet<RingKey>();
   return (key, sealedMessages) => {
     const members = table.memberCount();
-    if (sealedMessages * Math.max(1, members) < WORN_AT_MESSAGES || reported.has(key)) return;
+    if (sealedMessages * Math.max(1, members) < WARN_AT_MESSAGES || reported.has(key)) return;
     reported.add(key);
-    warn.keyWorn(key.fingerprint, sealedMessages, members);
+    warn.nonceBudgetLow(key.fingerprint, sealedMessages, members);
   };
 }
 
 /** The cluster-wide message count at which a key should be replaced: half of 2^32. */
-const WORN_AT_MESSAGES = 2 ** 31;
+const WARN_AT_MESSAGES = 2 ** 31;

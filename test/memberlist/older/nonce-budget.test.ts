@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
 import type { Warning } from '../../../src/memberlist/index.ts';
-import { watchKeyWear } from '../../../src/memberlist/older/nonce-budget.ts';
+import { watchNonceBudget } from '../../../src/memberlist/older/nonce-budget.ts';
 import { MemberCluster } from '../../../testkit/memberlists.ts';
 import { ClaimsBench } from '../../support/claims-bench.ts';
 
@@ -34,9 +34,9 @@ test('reaching half the AES-GCM usage limit warns once per key', () => {
 
 test('the usage limit of a key is divided among the members', () => {
   const worn: number[] = [];
-  const onSealed = watchKeyWear(
+  const onSealed = watchNonceBudget(
     { memberCount: () => 1000 },
-    { keyWorn: (_key, sealed) => worn.push(sealed) },
+    { nonceBudgetLow: (_key, sealed) => worn.push(sealed) },
   );
   const key = { bytes: KEY, fingerprint: '0' };
   for (let sealed = 1; sealed <= 3_000_000; sealed += 1) onSealed(key, sealed);
