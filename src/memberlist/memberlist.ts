@@ -26,7 +26,7 @@ import { openKeyFile } from './keys/key-file.ts';
 import { RingKeys } from './keys/keyring-api.ts';
 import type { RotateKeyOptions } from './keys/rotate-key.ts';
 import { rotateKey } from './keys/rotate-key.ts';
-import type { KeyRotationResult } from './keys/rotation-driver.ts';
+import type { KeyRotationResult } from './keys/rotation-coordinator.ts';
 import { MemberInternals } from './internals.ts';
 import { OpenState } from './open-state.ts';
 import { hookFailed, requireBytes } from './member-context.ts';

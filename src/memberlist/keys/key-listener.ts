@@ -6,7 +6,7 @@ import type { Envelope, KeyTransport } from './key-transport.ts';
 import type { KeyRenewal } from './key-renewal.ts';
 import type { KeyRequests } from './key-requests.ts';
 import type { Retirement } from './retirement.ts';
-import type { RotationDriver } from './rotation-driver.ts';
+import type { RotationDriver } from './rotation-coordinator.ts';
 import type { KeyStore } from './key-store.ts';
 
 interface Parts {

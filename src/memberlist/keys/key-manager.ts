@@ -28,7 +28,7 @@ import { warnOfLackingKey } from './lacking-key.ts';
 import { Reinstatement } from './reinstatement.ts';
 import { Retirement } from './retirement.ts';
 import { randomKey } from './random-key.ts';
-import { RotationDriver } from './rotation-driver.ts';
+import { RotationDriver } from './rotation-coordinator.ts';
 import { KeyStore } from './key-store.ts';
 
 type Context = Uses<

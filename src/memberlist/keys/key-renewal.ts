@@ -1,6 +1,6 @@
 import type { Uses } from '../member-context.ts';
 import { randomKey } from './random-key.ts';
-import type { RotationDriver } from './rotation-driver.ts';
+import type { RotationDriver } from './rotation-coordinator.ts';
 import type { KeyStore } from './key-store.ts';
 
 type Context = Uses<'ports' | 'warn'>;

@@ -9,7 +9,7 @@ import type { KeyTransport } from './key-transport.ts';
 import { newToken } from './key-requests.ts';
 import type { KeyMessage } from '../key-state/key-message.ts';
 import { holdsUpRetirement, retirementKey } from '../key-state/on-rotation.ts';
-import type { RotationDriver } from './rotation-driver.ts';
+import type { RotationDriver } from './rotation-coordinator.ts';
 import type { KeyStore } from './key-store.ts';
 
 type Context = Uses<'ports' | 'table'>;

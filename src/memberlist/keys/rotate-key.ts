@@ -11,7 +11,7 @@ import {
 import type { NewRotation } from '../key-state/on-rotation.ts';
 import type { Uses } from '../member-context.ts';
 import type { KeysContext } from './key-manager.ts';
-import type { KeyRotationResult } from './rotation-driver.ts';
+import type { KeyRotationResult } from './rotation-coordinator.ts';
 import { randomKey } from './random-key.ts';
 import { listed } from '../warner.ts';
 

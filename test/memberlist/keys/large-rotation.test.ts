@@ -3,7 +3,7 @@ import { test } from 'node:test';
 
 import type { RingKey } from '../../../src/codec/index.ts';
 import { Keyring } from '../../../src/codec/index.ts';
-import { RotationDriver } from '../../../src/memberlist/keys/rotation-driver.ts';
+import { RotationDriver } from '../../../src/memberlist/keys/rotation-coordinator.ts';
 import { KeyStore } from '../../../src/memberlist/keys/key-store.ts';
 import { SeededRandom, silentLogger } from '../../../src/runtime/index.ts';
 import { VirtualClock } from '../../../src/simulator/index.ts';
