@@ -33,7 +33,7 @@ export interface Route {
   readonly isAnswerLost?: boolean;
 }
 
-/** The keys under which a driver may send its step. @param isRequested - whether the rotation was requested there */
+/** The keys under which a coordinator may send its step. @param isRequested - whether the rotation was requested there */
 export function stepSeals(model: Model, from: number, isRequested: boolean): readonly RingKey[] {
   const keys = model.keysOf(from);
   const usual = stepSeal(keys, false);
@@ -107,12 +107,12 @@ function takeTurn(model: Model, from: number): void {
   const key = retirementKey(model.keysOf(from));
   if (key !== undefined && !peers.some((route) => holdsUp(model, route, key)))
     model.apply(from, { type: 'retire' });
-  drive(model, from, peers);
+  coordinate(model, from, peers);
   for (const route of peers) tell(model, route);
 }
 
 /** Takes a rotation as far as the peers confirm it. An urgent one and a retirement do not wait for them. */
-function drive(model: Model, from: number, peers: readonly Route[]): void {
+function coordinate(model: Model, from: number, peers: readonly Route[]): void {
   if (!isUnderWay(model.keysOf(from).state)) return;
   for (;;) {
     const { isUrgent, state } = model.keysOf(from);

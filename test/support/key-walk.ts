@@ -65,7 +65,11 @@ class Member {
     const store = new KeyStore(context as never, { configured, saved }, observer);
     const parts = {
       store,
-      driver: { overtaken: note('adopts'), confirmed: note('confirms'), sawDriver: note('waits') },
+      coordinator: {
+        overtaken: note('adopts'),
+        confirmed: note('confirms'),
+        sawCoordinator: note('waits'),
+      },
       requests: { answered: () => true, ask: note('asks'), end: note('shares') },
       retirement: { heard: ignore },
       renewal: { withheld: ignore },

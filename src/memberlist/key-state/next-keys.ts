@@ -38,7 +38,7 @@ export type KeyEvent =
   | { readonly type: 'reinstate'; readonly keys: readonly RingKey[] }
   /** This member begins a rotation. */
   | ({ readonly type: 'begin' } & NewRotation)
-  /** The rotation that this member drives takes its next step, or is aborted. */
+  /** The rotation that this member coordinates takes its next step, or is aborted. */
   | { readonly type: 'advance' | 'stop' }
   /** A retirement is due, and no member holds it up. */
   | { readonly type: 'retire' }

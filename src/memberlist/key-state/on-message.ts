@@ -52,12 +52,12 @@ export interface Reaction {
   readonly asks?: boolean;
   /** The sender lacks our primary key, and our answer withholds it. Rotate, unless it gets the key under another seal. */
   readonly withholds?: boolean;
-  /** We have taken the sender's state, so we stop driving a rotation that we had taken over. */
+  /** We have taken the sender's state, so we stop coordinating a rotation that we had taken over. */
   readonly hasAdopted?: boolean;
   /** The sender confirms that it has reached our step of the rotation. */
   readonly isConfirmed?: boolean;
-  /** The sender drives our step of the rotation, so we need not take it over. */
-  readonly hasDriver?: boolean;
+  /** The sender coordinates our step of the rotation, so we need not take it over. */
+  readonly hasCoordinator?: boolean;
   /** We now share a key with the member that we asked, which ends the request. */
   readonly isShared?: boolean;
 }
@@ -98,7 +98,7 @@ export function onMessage(before: KeyState, heard: Heard, moment: Moment): Resul
     ...result,
     answers: kind === 'step',
     isConfirmed: isAtOurStep && kind === 'answer',
-    hasDriver: isAtOurStep && kind === 'step' && heeds(result.keys, heard),
+    hasCoordinator: isAtOurStep && kind === 'step' && heeds(result.keys, heard),
   };
 }
 

@@ -26,7 +26,7 @@ import {
 import { addToRing, allowSending, markNarrow, move, setRing, settle } from './moves.ts';
 
 /*
- * The steps of a rotation at the member that drives it. The other members copy each step in `adoption.ts`.
+ * The steps of a rotation at the member that coordinates it. The other members copy each step in `adoption.ts`.
  */
 
 /** The parameters of a new rotation. */
@@ -58,7 +58,7 @@ export function begin(before: KeyState, { isRevoking, key, source }: NewRotation
   return settle(before, { ...keys, isUrgent: false });
 }
 
-/** Takes the next step. The driver calls it once every member has taken the current one. */
+/** Takes the next step. The coordinator calls it once every member has taken the current one. */
 export function advance(keys: KeyState, moment: Moment): KeyState {
   const next = findKey(keys, keys.state.newKey);
   if (next === undefined || !includesKey(keys.ring, next)) return settle(keys, abandon(keys));

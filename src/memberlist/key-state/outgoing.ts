@@ -95,7 +95,7 @@ export function requestSeals(keys: KeyState, trustsPeer: boolean): readonly Ring
 }
 
 /**
- * The key under which the driver sends a step: the old key, which late members have.
+ * The key under which the coordinator sends a step: the old key, which late members have.
  *
  * @param triesNewKey - picks the new key instead, for members that are ahead
  */

@@ -6,12 +6,12 @@ import type { Envelope, KeyTransport } from './key-transport.ts';
 import type { KeyRenewal } from './key-renewal.ts';
 import type { KeyRequests } from './key-requests.ts';
 import type { Retirement } from './retirement.ts';
-import type { RotationDriver } from './rotation-coordinator.ts';
+import type { RotationCoordinator } from './rotation-coordinator.ts';
 import type { KeyStore } from './key-store.ts';
 
 interface Parts {
   readonly store: KeyStore;
-  readonly driver: RotationDriver;
+  readonly coordinator: RotationCoordinator;
   readonly requests: KeyRequests;
   readonly retirement: Retirement;
   readonly transport: KeyTransport;
@@ -20,7 +20,7 @@ interface Parts {
 
 /** Applies a key message, and carries out the reaction that `key-state/on-message.ts` has decided on. */
 export function hearKeyMessage(
-  { driver, transport, renewal, requests, retirement, store }: Parts,
+  { coordinator, transport, renewal, requests, retirement, store }: Parts,
   message: KeyMessage,
   envelope: Envelope,
   from: Address,
@@ -34,9 +34,9 @@ export function hearKeyMessage(
   }
   const heard = { message, seal, hasOnlyRotatedKeys: sendsOnlyRotatedKeys(message) };
   const reaction = store.apply({ type: isForRequest ? 'answer' : 'message', ...heard });
-  if (reaction.hasAdopted === true) driver.overtaken();
-  if (reaction.isConfirmed === true) driver.confirmed(token);
-  if (reaction.hasDriver === true) driver.sawDriver();
+  if (reaction.hasAdopted === true) coordinator.overtaken();
+  if (reaction.isConfirmed === true) coordinator.confirmed(token);
+  if (reaction.hasCoordinator === true) coordinator.sawCoordinator();
   if (reaction.isShared === true) requests.end(token, true);
   if (reaction.asks === true) requests.ask(from);
   if (reaction.withholds === true) renewal.withheld(token);

@@ -28,7 +28,7 @@ import { warnOfLackingKey } from './lacking-key.ts';
 import { Reinstatement } from './reinstatement.ts';
 import { Retirement } from './retirement.ts';
 import { randomKey } from './random-key.ts';
-import { RotationDriver } from './rotation-coordinator.ts';
+import { RotationCoordinator } from './rotation-coordinator.ts';
 import { KeyStore } from './key-store.ts';
 
 type Context = Uses<
@@ -60,7 +60,7 @@ export interface KeysContext {
  * ```
  *   datagram ─▶ post ─▶ listener ─▶ shared-keys ─▶ nextKeys()
  *                ▲                    ▲    ▲
- *                ├──── driver ────────┤    ├── key-file
+ *                ├──── coordinator ────────┤    ├── key-file
  *                ├──── retirement ────┤    └── ring-keys
  *                ├──── reinstatement ─┘
  *                └──── requests
@@ -68,7 +68,7 @@ export interface KeysContext {
  */
 export class KeyManager {
   readonly store: KeyStore;
-  readonly driver: RotationDriver;
+  readonly coordinator: RotationCoordinator;
   readonly requests: KeyRequests;
   readonly retirement: Retirement;
   readonly renewal: KeyRenewal;
@@ -91,7 +91,7 @@ export class KeyManager {
     const start = { configured: keys.map(ringKeyOf), saved: saved?.keys ?? null };
     this.store = new KeyStore(context, start, {
       onStep: () => {
-        if (this.#isRunning) this.driver.changed();
+        if (this.#isRunning) this.coordinator.changed();
         this.foreign.rotated();
       },
       onChange: () => {
@@ -111,14 +111,14 @@ export class KeyManager {
     this.transport = new KeyTransport(context, this.store, (datagram, from) =>
       this.receive(datagram, from),
     );
-    this.driver = new RotationDriver(context, this.store, this.transport);
+    this.coordinator = new RotationCoordinator(context, this.store, this.transport);
     this.requests = new KeyRequests(context, this.store, this.transport, (request) =>
       warnOfLackingKey(context, this.store.keys, request),
     );
     this.foreign = new ForeignTraffic(context, this.store, this.requests);
     this.retirement = new Retirement(context, this);
     this.#reinstatement = new Reinstatement(context, this.store, this.transport);
-    this.renewal = new KeyRenewal(context, this.store, this.driver);
+    this.renewal = new KeyRenewal(context, this.store, this.coordinator);
     this.check = new KeyCheck(context, this.store);
     this.#file = keyFile === null ? null : new KeyFile(context, this.store, keyFile, saved);
     if (rotateEveryMs === false) return;
@@ -139,7 +139,7 @@ export class KeyManager {
     }
     this.#schedule?.start();
     // Resume a rotation that a restart interrupted.
-    if (this.store.isRotating) this.driver.changed();
+    if (this.store.isRotating) this.coordinator.changed();
     this.#logKeys?.();
     this.#keepTelling();
     this.retirement.review();
@@ -148,7 +148,7 @@ export class KeyManager {
   /** Cancels all timers. @param done - called once the last change is saved to the key file */
   stop(done: () => void): void {
     this.#isRunning = false;
-    this.driver.stop();
+    this.coordinator.stop();
     this.requests.stop();
     this.retirement.stop();
     this.#reinstatement.stop();
@@ -274,7 +274,7 @@ export class KeyManager {
       return warn.rotationFailed(new StateError('ERR_ROTATION_BLOCKED', text, { members: [] }));
     }
     const key = randomKey(this.#context.ports.entropy, keys);
-    this.driver.order({ key, source: 'schedule', isRevoking: false }, (error) => {
+    this.coordinator.order({ key, source: 'schedule', isRevoking: false }, (error) => {
       if (error !== null) warn.rotationFailed(error);
     });
   }

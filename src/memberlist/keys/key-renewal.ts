@@ -1,6 +1,6 @@
 import type { Uses } from '../member-context.ts';
 import { randomKey } from './random-key.ts';
-import type { RotationDriver } from './rotation-coordinator.ts';
+import type { RotationCoordinator } from './rotation-coordinator.ts';
 import type { KeyStore } from './key-store.ts';
 
 type Context = Uses<'ports' | 'warn'>;
@@ -14,15 +14,15 @@ type Context = Uses<'ports' | 'warn'>;
 export class KeyRenewal {
   readonly #context: Context;
   readonly #store: KeyStore;
-  readonly #driver: RotationDriver;
+  readonly #coordinator: RotationCoordinator;
   /** The tokens of the latest requests whose answer withheld the key. */
   #tokens: readonly number[] = [];
   #isOrdered = false;
 
-  constructor(context: Context, store: KeyStore, driver: RotationDriver) {
+  constructor(context: Context, store: KeyStore, coordinator: RotationCoordinator) {
     this.#context = context;
     this.#store = store;
-    this.#driver = driver;
+    this.#coordinator = coordinator;
   }
 
   /** Notes that our answer to the request with this token withholds the current key. */
@@ -35,7 +35,7 @@ export class KeyRenewal {
     const { ports, warn } = this.#context;
     const key = randomKey(ports.entropy, this.#store.keys);
     this.#isOrdered = true;
-    this.#driver.order({ key, source: 'request', isRevoking: false }, (error) => {
+    this.#coordinator.order({ key, source: 'request', isRevoking: false }, (error) => {
       this.#isOrdered = false;
       if (error !== null) warn.rotationFailed(error);
     });

@@ -9,14 +9,14 @@ import type { KeyTransport } from './key-transport.ts';
 import { newToken } from './key-requests.ts';
 import type { KeyMessage } from '../key-state/key-message.ts';
 import { holdsUpRetirement, retirementKey } from '../key-state/on-rotation.ts';
-import type { RotationDriver } from './rotation-coordinator.ts';
+import type { RotationCoordinator } from './rotation-coordinator.ts';
 import type { KeyStore } from './key-store.ts';
 
 type Context = Uses<'ports' | 'table'>;
 
 interface Parts {
   readonly store: KeyStore;
-  readonly driver: RotationDriver;
+  readonly coordinator: RotationCoordinator;
   readonly transport: KeyTransport;
 }
 
@@ -113,7 +113,7 @@ export class Retirement {
   }
 
   #retire({ fingerprint }: RingKey): void {
-    const { driver, store } = this.#parts;
+    const { coordinator, store } = this.#parts;
     const fields = { key: fingerprint, exposedTo: store.keys.exposedTo };
     this.#context.ports.logger.info(
       fields,
@@ -121,7 +121,7 @@ export class Retirement {
     );
     this.stop();
     store.apply({ type: 'retire' });
-    driver.takeOver();
+    coordinator.takeOver();
   }
 }
 

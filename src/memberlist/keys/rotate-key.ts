@@ -50,17 +50,17 @@ export async function rotateKey(
   checkWait(options);
   checkFields('rotateKey', options, ['key', 'revoke', 'signal', 'timeoutMs']);
   const { signal, timeoutMs = DEFAULT_TIMEOUT_MS } = options;
-  const { driver } = context.keyManager;
+  const { coordinator } = context.keyManager;
   const rotation = newRotation(context, options);
   if (rotation.isRevoking && rotation.source === 'random')
     await requireWritableKeyFile(context, waiters, { signal, timeoutMs });
-  const order = driver.order(rotation, (error) => {
-    if (error === null) waiter.resolve(driver.resultOf(order));
+  const order = coordinator.order(rotation, (error) => {
+    if (error === null) waiter.resolve(coordinator.resultOf(order));
     else waiter.reject(error);
   });
   const timer = context.ports.clock.schedule(timeoutMs, () => {
-    if (order.isUsed) return waiter.resolve(driver.resultOf(order));
-    const { missing } = driver.resultOf(order);
+    if (order.isUsed) return waiter.resolve(coordinator.resultOf(order));
+    const { missing } = coordinator.resultOf(order);
     const who =
       missing.length === 0
         ? 'another rotation is under way; the old key stays in use'
@@ -70,7 +70,7 @@ export async function rotateKey(
   });
   const waiter = waiters.create<KeyRotationResult>('a key rotation', { signal }, () => {
     timer.cancel();
-    driver.cancel(order);
+    coordinator.cancel(order);
   });
   return waiter.promise;
 }

@@ -43,17 +43,17 @@ interface Order extends NewRotation {
  * decrypt each other's traffic. Only the rotations that `#patienceMs()` names go on without a silent member.
  * A process that joins or restarts in the middle of a long step is told of it, but not waited for, or a crash loop would hold the step for ever.
  *
- * One member drives. It sends its state to each member until that member echoes it, then takes the next step.
- * There is no election: any member takes over if the driver is silent for a few seconds. Two drivers are
- * harmless, since they send the same state. The driver does not wait for members that are gone. They
+ * One member coordinates. It sends its state to each member until that member echoes it, then takes the next step.
+ * There is no election: any member takes over if the coordinator is silent for a few seconds. Two coordinators are
+ * harmless, since they send the same state. The coordinator does not wait for members that are gone. They
  * request the keys when they return (`key-requests.ts`).
  */
-export class RotationDriver {
+export class RotationCoordinator {
   readonly #context: Context;
   readonly #store: KeyStore;
   readonly #transport: KeyTransport;
   readonly #orders = new Set<Order>();
-  /** Every member seen while driving, with the token that identifies its replies. */
+  /** Every member seen while coordinating, with the token that identifies its replies. */
   readonly #tokens = new Map<MemberRecord, number>();
   /** Tokens of the members that have reached our state. */
   readonly #followed = new Set<number>();
@@ -65,9 +65,9 @@ export class RotationDriver {
   readonly #streams = new Map<MemberRecord, { readonly at: number; readonly end: () => void }>();
   #rounds = 0;
   #hasTakenOver = false;
-  /** Clock times of the last change, message from another driver, round, and round to all members. */
+  /** Clock times of the last change, message from another coordinator, round, and round to all members. */
   #changedAt = 0;
-  #driverSeenAt = 0;
+  #coordinatorSeenAt = 0;
   #sentAt = 0;
   #sentToAllAt = 0;
   /** A random factor from 1 to 2, so that members do not all take over at once. */
@@ -95,7 +95,7 @@ export class RotationDriver {
     if (!this.#isOurs(order) || this.#store.keys.state.step !== 'added') return;
     this.#stopRotation();
     // Tell the members now, because the caller may exit on its error, and they would then finish the rotation.
-    this.#drive();
+    this.#coordinate();
   }
 
   /**
@@ -112,7 +112,7 @@ export class RotationDriver {
   changed(): void {
     const { clock, random } = this.#context.ports;
     this.#changedAt = clock.now();
-    this.#driverSeenAt = this.#changedAt;
+    this.#coordinatorSeenAt = this.#changedAt;
     this.#sentAt = -Infinity;
     this.#sentToAllAt = -Infinity;
     this.#takeoverJitter = 1 + randomFraction(random);
@@ -132,12 +132,12 @@ export class RotationDriver {
     this.#scheduleTurn(0);
   }
 
-  /** Drives the rotation that is under way, without waiting for another driver. */
+  /** Coordinates the rotation that is under way, without waiting for another coordinator. */
   takeOver(): void {
     this.#hasTakenOver = true;
   }
 
-  /** Yields to a driver that is further ahead. */
+  /** Yields to a coordinator that is further ahead. */
   overtaken(): void {
     this.#hasTakenOver = false;
   }
@@ -147,9 +147,9 @@ export class RotationDriver {
     if (token < this.#tokens.size) this.#followed.add(token);
   }
 
-  /** Notes that another member drives the current step. */
-  sawDriver(): void {
-    this.#driverSeenAt = this.#context.ports.clock.now();
+  /** Notes that another member coordinates the current step. */
+  sawCoordinator(): void {
+    this.#coordinatorSeenAt = this.#context.ports.clock.now();
   }
 
   stop(): void {
@@ -172,16 +172,16 @@ export class RotationDriver {
     this.#scheduleTurn(this.#scaled(TURN_MS));
     const [order] = this.#orders;
     if (order?.rotation === null && !this.#store.isRotating) this.#begin(order);
-    else if (this.#isDriving()) this.#drive();
+    else if (this.#isCoordinating()) this.#coordinate();
     if (this.#round.length > 0) this.#scheduleTurn(NEXT_BATCH_MS);
   }
 
-  /** We drive rotations requested here, and those whose driver has gone silent. */
-  #isDriving(): boolean {
+  /** We coordinate rotations requested here, and those whose coordinator has gone silent. */
+  #isCoordinating(): boolean {
     if (this.#store.keys.isUrgent) this.#hasTakenOver = true;
     if ([...this.#orders].some((order) => this.#isOurs(order))) return true;
-    // If a rotation is queued here, we take over a step that makes no progress, even if its driver still sends.
-    const since = this.#orders.size > 0 ? this.#changedAt : this.#driverSeenAt;
+    // If a rotation is queued here, we take over a step that makes no progress, even if its coordinator still sends.
+    const since = this.#orders.size > 0 ? this.#changedAt : this.#coordinatorSeenAt;
     const silenceMs = this.#context.ports.clock.now() - since;
     const isAbandoned = silenceMs > 3 * this.#takeoverJitter * this.#scaled(FULL_ROUND_MS);
     if (isAbandoned && this.#store.isRotating) this.#hasTakenOver = true;
@@ -197,7 +197,7 @@ export class RotationDriver {
     this.#store.apply({ type: 'begin', key, source, isRevoking });
   }
 
-  #drive(): void {
+  #coordinate(): void {
     const { isByFile, step } = this.#store.keys.state;
     const members = this.#peers();
     for (const record of members) {
@@ -322,7 +322,7 @@ export class RotationDriver {
     order.done(error);
   }
 
-  /** Returns the members seen while driving that have not reached our state, including dead ones. */
+  /** Returns the members seen while coordinating that have not reached our state, including dead ones. */
   #late(): readonly MemberRecord[] {
     const all = [...this.#tokens.keys()];
     return all.filter((record) => this.#isLate(record) && record.state !== 'left');

@@ -69,7 +69,7 @@ async function* rotate(
   yield { fingerprint: rotation.key.fingerprint };
   await sleep(context.ports.clock, READ_GRACE_MS);
   await new Promise<void>((resolve, reject) => {
-    context.keyManager.driver.order(rotation, (error) => {
+    context.keyManager.coordinator.order(rotation, (error) => {
       if (error === null) resolve();
       else reject(error);
     });

@@ -55,7 +55,7 @@ test('a member revokes its old key at the end of step 2, although the peer never
   assert.equal(roleOf(keys, OLD), 'revoked');
 });
 
-test("a member decrypts with its own old key until a rotation ends, although the driver's old key is another", () => {
+test("a member decrypts with its own old key until a rotation ends, although the coordinator's old key is another", () => {
   const from = after(start([OLD]), ...rotation(R2), begin(R3), ADVANCE);
   const { keys } = hear(after(ROTATED, begin(R3)), { kind: 'step', from, seal: R3 });
   assert.deepEqual(decryptingKeys(keys), [R3, R1]);

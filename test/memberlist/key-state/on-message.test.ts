@@ -77,9 +77,9 @@ test('a member asks back if a request revokes its primary key, unless the sender
   assert.equal(asksBack(toldRevoked(rotated, R1)), false);
 });
 
-test('a member that waits at step 2 of its key file leaves the rotation to a peer that drives it', () => {
+test('a member that waits at step 2 of its key file leaves the rotation to a peer that coordinates it', () => {
   const waiting = after(STEP_1, begin(NEW, 'file'));
-  assert.ok(hear(waiting, { kind: 'step', from: waiting, seal: NEW }).hasDriver);
+  assert.ok(hear(waiting, { kind: 'step', from: waiting, seal: NEW }).hasCoordinator);
 });
 
 test('step 2 in a key file takes a number above a later rotation, and keeps its own beside an earlier one', () => {

@@ -15,7 +15,7 @@ import {
   start,
 } from '../../support/key-events.ts';
 
-/* Rotations and retirements at the member that drives them, when the operator acts at the same time. */
+/* Rotations and retirements at the member that coordinates them, when the operator acts at the same time. */
 
 test('a rotation reaches its new key, although the operator removes another key meanwhile', () => {
   const keys = after(start([OLD, NEW]), begin(R1), { type: 'remove', key: NEW }, ADVANCE, ADVANCE);

@@ -111,12 +111,12 @@ slow(
 
 slow('a member of either release catches up after a pause', needs('0.2'), async () => {
   const { allUse, cluster, nodes } = await mixed();
-  for (const [sleeper, driver] of [
+  for (const [sleeper, coordinator] of [
     [3, 0],
     [2, 1],
   ] as const) {
     nodes[sleeper].runtime.pause(90_000);
-    const { fingerprint } = await cluster.settle(nodes[driver].member.rotateKey());
+    const { fingerprint } = await cluster.settle(nodes[coordinator].member.rotateKey());
     cluster.runFor(90_000);
     allUse(fingerprint);
   }

@@ -3,13 +3,13 @@ import { test } from 'node:test';
 
 import type { RingKey } from '../../../src/codec/index.ts';
 import { Keyring } from '../../../src/codec/index.ts';
-import { RotationDriver } from '../../../src/memberlist/keys/rotation-coordinator.ts';
+import { RotationCoordinator } from '../../../src/memberlist/keys/rotation-coordinator.ts';
 import { KeyStore } from '../../../src/memberlist/keys/key-store.ts';
 import { SeededRandom, silentLogger } from '../../../src/runtime/index.ts';
 import { VirtualClock } from '../../../src/simulator/index.ts';
 import { OLD, R1, R2 } from '../../support/key-events.ts';
 
-/* A driver with more members than it addresses in one turn. The members are scripted, because real ones would be slow. */
+/* A coordinator with more members than it addresses in one turn. The members are scripted, because real ones would be slow. */
 
 const COUNT = 500;
 
@@ -30,7 +30,7 @@ function driverOfMany() {
     context,
     { configured: [OLD], saved: null },
     {
-      onStep: () => driver.changed(),
+      onStep: () => coordinator.changed(),
       onChange: ignore,
       onNews: ignore,
       onReturn: ignore,
@@ -40,10 +40,12 @@ function driverOfMany() {
   const sent: { host: string; token: number }[] = [];
   const send = ({ host }: { host: string }, _envelope: unknown, _kind: unknown, token: number) =>
     sent.push({ host, token });
-  const driver: RotationDriver = new RotationDriver(context, store, { send } as never);
+  const coordinator: RotationCoordinator = new RotationCoordinator(context, store, {
+    send,
+  } as never);
   const order = (key: RingKey) =>
-    driver.order({ key, source: 'random', isRevoking: false }, ignore);
-  return { clock, driver, members, order, sent };
+    coordinator.order({ key, source: 'random', isRevoking: false }, ignore);
+  return { clock, coordinator, members, order, sent };
 }
 
 test('a step goes to 500 members in batches, and reaches all within 40 ms', () => {
@@ -56,11 +58,11 @@ test('a step goes to 500 members in batches, and reaches all within 40 ms', () =
 });
 
 test('an abort between two batches is sent once to every member', () => {
-  const { clock, driver, members, order, sent } = driverOfMany();
+  const { clock, coordinator, members, order, sent } = driverOfMany();
   const rotation = order(R1);
   clock.runFor(1);
   sent.length = 0;
-  driver.cancel(rotation);
+  coordinator.cancel(rotation);
   clock.runFor(40);
   assert.deepEqual(
     sent.map(({ host }) => host),
@@ -69,14 +71,14 @@ test('an abort between two batches is sent once to every member', () => {
 });
 
 test('a rotation does not report as missing a member that died before it, during an aborted one', () => {
-  const { clock, driver, members, order, sent } = driverOfMany();
+  const { clock, coordinator, members, order, sent } = driverOfMany();
   const aborted = order(R1);
   clock.runFor(40);
-  driver.cancel(aborted);
+  coordinator.cancel(aborted);
   members[0]!.state = 'dead';
   const next = order(R2);
   sent.length = 0;
   clock.runFor(40);
-  for (const { token } of sent) driver.confirmed(token);
-  assert.deepEqual(driver.resultOf(next).missing, []);
+  for (const { token } of sent) coordinator.confirmed(token);
+  assert.deepEqual(coordinator.resultOf(next).missing, []);
 });

@@ -13,7 +13,7 @@ import {
 import { NEW, OLD, R1, R2 } from '../../support/key-events.ts';
 import { slow } from '../../support/slow.ts';
 
-/* Who drives a rotation, what that costs, and what happens when a live member does not follow. */
+/* Who coordinates a rotation, what that costs, and what happens when a live member does not follow. */
 
 test('a rotation sends each step once to each member, takes no pause, and is logged', async () => {
   const cluster = new KeyCluster();
@@ -41,7 +41,7 @@ test('a finished rotation leaves no timer behind', async () => {
 });
 
 slow(
-  'a rotation that waits for a member slows down, keeps its driver, and names that member',
+  'a rotation that waits for a member slows down, keeps its coordinator, and names that member',
   async () => {
     const cluster = new KeyCluster();
     const [a, b, c] = await cluster.trio([OLD]);
@@ -92,7 +92,7 @@ test('a rotation is not repeated if the next one begins before its last step is 
 });
 
 slow(
-  'members hear of an abort at once, and its driver leaves the next rotation to the caller',
+  'members hear of an abort at once, and its coordinator leaves the next rotation to the caller',
   async () => {
     const cluster = new KeyCluster();
     const [a, b, c] = await cluster.trio([OLD]);
@@ -162,21 +162,23 @@ test('the line "now" in a key file switches within 13 s, although a live member 
   await cluster.close();
 });
 
-slow('members do not all take over at once from a driver that has fallen silent', async () => {
+slow('members do not all take over at once from a coordinator that has fallen silent', async () => {
   const cluster = new KeyCluster();
-  const [driver, ...others] = await cluster.spawnJoined(7, { encryption: { keys: [OLD.bytes] } });
-  const { host, member } = driver!;
+  const [coordinator, ...others] = await cluster.spawnJoined(7, {
+    encryption: { keys: [OLD.bytes] },
+  });
+  const { host, member } = coordinator!;
   cluster.loses = ({ to }) => to === host;
   const rotated = member.rotateKey();
   cluster.runFor(10);
   cluster.loses = ({ from, to }) => [from, to].includes(host);
   cluster.runFor(7000);
-  const driving = others.filter(
+  const coordinating = others.filter(
     (each) => cluster.sent({ kind: 'step', from: each.host }).length > 0,
   );
   assert.ok(
-    driving.length > 0 && driving.length < others.length,
-    `${driving.length} members drive`,
+    coordinating.length > 0 && coordinating.length < others.length,
+    `${coordinating.length} members coordinate`,
   );
   cluster.loses = () => false;
   await cluster.settle(rotated);
