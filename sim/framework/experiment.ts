@@ -3,8 +3,8 @@ import type { Report } from '../../testkit/report/report.ts';
 import type { OnProgress } from './progress.ts';
 
 /**
- * An experiment is one simulated experiment: a list of independent runs, a function that simulates one, and a report
- * over all outcomes. Runs are plain data, so they can be reordered, repeated and spread over processes.
+ * An experiment is a list of independent runs, a function that simulates one, and a report over all outcomes. Runs are
+ * plain data, so they can be reordered, repeated and spread over processes.
  */
 
 /** A JSON value. */

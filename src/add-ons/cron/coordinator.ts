@@ -24,7 +24,7 @@ import { isTurnOf } from './older/index.ts';
  *
  *   call ──> covered by a run? ──> no run
  *     └──> waits until the next run is due, if that is later
- *            └──> took the latest run, and on time ─────────────────┐
+ *            └──> took the latest run, and on time ──────────────────┐
  *            └──> else waits for its turn ──> reserved ──> no run    │
  *                                       └──> not reserved ───────────┴─> reserves, tells the others, runs
  *

@@ -8,10 +8,9 @@ import type { Times } from './older/index.ts';
 /*
  * Tracks which member has reserved each run of a task.
  *
- * Each member keeps one entry per task, listing its latest runs. An entry per run would leave a
- * tombstone per run, and a shared entry would lose one of two concurrent reservations. Entries disappear
- * with their owner, but its runs must stay reserved for members with slower clocks, so received
- * reservations are cached here.
+ * Each member keeps one entry per task, listing its latest runs. An entry per run would leave a tombstone per run, and
+ * a shared entry would lose one of two concurrent reservations. Entries disappear with their owner, but its runs must
+ * stay reserved for members with slower clocks, so received reservations are cached here.
  */
 
 export const RESERVATIONS_TABLE = 'cron';
@@ -24,7 +23,7 @@ interface Reservation {
   readonly task: string;
   /** When the runs were due, the latest first, in milliseconds since 1970. */
   readonly runs: readonly number[];
-  /** For each run. Members of 0.2 neither write nor read this. */
+  /** The times of each run in `runs`. Members of 0.2 neither write nor read this. */
   readonly times: readonly (Times | null)[];
 }
 
@@ -111,7 +110,8 @@ export class RunReservations {
 
   async #follow(): Promise<void> {
     try {
-      // The watch ends with the node. Without a signal, each new coordinator would look like a listener that a hot reload has left.
+      // This signal never aborts, because the watch ends with the node. Without one, the node would take each new
+      // coordinator's watch for a leak after a hot reload.
       const { signal } = new AbortController();
       for await (const change of this.#table.watch({ overflow: 'resync', signal })) {
         if (change.kind === 'resync') continue;
@@ -179,8 +179,8 @@ function isTimes(value: unknown): boolean {
   return Array.isArray(value) && value.length === 3 && value.every(Number.isFinite);
 }
 
-/** Runs published per task. Clocks may differ by this many periods before a run is duplicated. */
+/** How many runs a member lists per task. Clocks may differ by this many periods before a run is duplicated. */
 const MAX_RUNS = 8;
-/** Number of recent reserving members remembered per task. */
+/** For each task, the reservations of this many members are remembered. */
 const MAX_MEMBERS = 8;
 export const MAX_TASKS = 4096;

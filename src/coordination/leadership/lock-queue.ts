@@ -3,12 +3,15 @@ import type { LockWait } from './lock-wait.ts';
 import type { Tasks } from './tasks.ts';
 
 /**
- * Lines up a store's calls for each lock, so that only the first one campaigns. Otherwise every release would make all
- * of them try, and n calls would cost n² requests.
+ * Queues a store's calls for each lock, so that only the first one campaigns. Otherwise every release would make all of
+ * them try, and n calls would cost n² requests.
  */
 export class LockQueue {
   readonly #tasks: Tasks;
-  /** For each name, what lets each call go on, and its wait, in the order of the calls. The first one campaigns. */
+  /**
+   * For each lock, its calls in order: the function that lets a call proceed, and the call's wait. The first one
+   * campaigns.
+   */
   readonly #queues = new Map<string, Map<() => void, LockWait | undefined>>();
 
   constructor(tasks: Tasks) {

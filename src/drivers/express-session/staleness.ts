@@ -2,14 +2,15 @@ import type { LocalNode, Network } from '../../networkdb/index.ts';
 import type { Timer } from '../../runtime/index.ts';
 
 /*
- * Writers go on without a member that does not answer. That is safe because the member then distrusts its own sessions,
- * and asks others (`lookups.ts`). This file has both sides of that rule:
+ * Writers go on without a member that does not answer. That is safe because the member then treats its own sessions as
+ * stale, and asks others (`lookups.ts`). This file has both sides of that rule:
  *
  *   a writer skips a member                 the member knows from
  *   after `waitMs`, or a missed probe       its own stall, or the news that it was suspected or counted as failed
  *   at once, if its port is closed          that news, or its own end of the broken link
  *
- * A member that is cut off has none of these signs. So a missed probe counts only if the member looks frozen.
+ * A member that is partitioned away notices none of these signs. So a writer skips a member for a missed probe only if
+ * the member looks frozen.
  */
 
 /** The interval of the heartbeat timer that detects stalls, as a fraction of the time that writers wait for a member. */
@@ -19,9 +20,12 @@ const BEAT_SHARE = 0.25;
  * includes up to one heartbeat interval, so a stall of 0.9 always counts, and one below 0.65 never does.
  */
 const STALL_SHARE = 0.9;
-/** Shorter stalls are everyday jitter. A member that is suspected for one is told so. */
+/**
+ * Shorter stalls are everyday jitter, and are ignored. If one does get this member suspected, it hears of the
+ * suspicion.
+ */
 const MIN_PATIENCE_MS = 200;
-/** Time that repairs get after a stall, a suspicion or a return. */
+/** How long the sessions count as stale after a stall, a suspicion or a return, so that anti-entropy can catch up. */
 const CATCH_UP_MS = 10_000;
 
 /**
@@ -70,7 +74,7 @@ export class Staleness {
 
   /** Whether this member has lately been stalled, suspected or counted as failed, or lacks the tables. */
   get wasAway(): boolean {
-    // After a freeze, a request can come before the timer.
+    // Check for a stall now, because after a freeze a request can be handled before the heartbeat timer fires.
     this.#noteRunning();
     const suspectedAt = this.#network.node.detector?.suspectedAt ?? -Infinity;
     const sinceMs = this.#ranAt - Math.max(this.#returnedAt, suspectedAt);
@@ -100,7 +104,10 @@ export class Staleness {
     this.#timer = this.#network.node.clock.schedule(beatMs, () => this.#beat());
   }
 
-  /** The monotonic clock stands still while a machine is suspended. Only the date shows that. */
+  /**
+   * Detects a stall. It also reads the wall clock, because the monotonic clock stands still while a machine is
+   * suspended.
+   */
   #noteRunning(): void {
     const { clock } = this.#network.node;
     const now = clock.now();

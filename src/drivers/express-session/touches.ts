@@ -4,18 +4,19 @@ import { cookieOf, haveSameLife, settingsOf } from './cookies.ts';
 import { parseSession } from './format.ts';
 
 /*
- * Extends sessions. A touch is a touch, which counts here at once and reaches the other members a moment later,
- * together with others. If this member crashes or closes first, the session keeps its former deadline until its next
- * request.
+ * Extends sessions with touches, which move a deadline without a new write. A touch takes effect here at once, and
+ * reaches the other members a moment later, in a batch.
  *
  * A member that saves the session in that moment does not know the new deadline, and a save beats a touch. So this
  * member remembers its latest touches, and repeats one that such a save has undone.
  */
 
-/** A session with less time left could end on another member before a collected touch arrives, so it goes at once. */
+/**
+ * A session with less time left could expire on another member before a batch arrives, so its touch is sent at once.
+ */
 const NEAR_END_MS = 60_000;
 
-/** The time for which a touch is collected, and as long again for its way and that of a save that crosses it. */
+/** How long a touch is remembered: the delay of its batch, and as long again for it and a concurrent save to travel. */
 const REMEMBERED_MS = 500;
 
 interface RecentTouch {
@@ -55,7 +56,10 @@ export class Touches {
     this.#latest.delete(key);
   }
 
-  /** Call this when a session has changed. A save that gives its cookie another life keeps its own deadline. */
+  /**
+   * Call this when a session has changed. Repeats a recent touch that the change has undone, unless the save gave the
+   * cookie a different lifetime.
+   */
   changed(key: string, deadline: number): void {
     const recent = this.#latest.get(key);
     if (recent === undefined || deadline >= recent.expiresAt) return;

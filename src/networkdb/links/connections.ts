@@ -13,10 +13,10 @@ import type { Backoff } from './backoff.ts';
  *
  * The dialler writes first. Until then the acceptor ignores the connection, which may be an abandoned dial.
  *
- * A connection that falls silent is either dead or slow, so this end marks it as "in doubt" and dials a second one.
- * After a partition, the new connection opens sooner than TCP would retransmit on the old one. On a slow path, its
- * handshake waits behind the old one's bytes. So the old connection stays until the new one has opened. If the old one
- * makes progress first, the dial is cancelled and nothing is sent twice.
+ * A connection that falls silent is either dead or slow, so this end marks it as silent and dials a second one. After a
+ * partition, the new connection opens sooner than TCP would retransmit on the old one. On a slow path, its handshake
+ * waits behind the old one's bytes. So the old connection stays until the new one has opened. If the old one makes
+ * progress first, the dial is cancelled and nothing is sent twice.
  */
 
 type Context = Uses<'clock' | 'counters' | 'life' | 'membership' | 'random'>;
@@ -46,7 +46,7 @@ export class Connections {
   readonly #own: LinkGreeting;
   readonly #events: ConnectionEvents;
   readonly #streams: Record<Side, LongLivedStream | null> = { dialled: null, accepted: null };
-  /** Accepted streams that have not carried a record, oldest first. */
+  /** Accepted streams on which the dialler has not written yet, oldest first. */
   readonly #unproven = new Set<LongLivedStream>();
   #peer: LinkGreeting | null;
   #current: LongLivedStream | null = null;
@@ -111,13 +111,13 @@ export class Connections {
     if (!this.isWorking && this.#events.isNeeded()) this.#dial();
   }
 
-  /** The other end is silent, so a new connection is to replace the present one. */
+  /** Marks the present connection as silent, and dials another to replace it. */
   markSilent(): void {
     this.#isSilent = this.isOpen;
     this.connect();
   }
 
-  /** The other end has made progress. @returns whether that clears a connection that was in doubt */
+  /** Notes that the other end has made progress. @returns whether the connection was marked as silent */
   noteProgress(): boolean {
     this.backoff.reset();
     if (!this.#isSilent) return false;

@@ -2,12 +2,12 @@ import type { LaneId } from '../../codec/index.ts';
 import type { Uses } from '../replica/context.ts';
 
 /*
- * Members send to a node as soon as they see it on a network, while its caller still awaits `joinNetwork()` and
- * can neither watch nor serve yet. What arrives meanwhile is kept for whoever first takes its lane, until a
- * second after the join.
+ * Members send to a node as soon as they see it on a network, while the application still awaits `joinNetwork()` and
+ * can neither watch nor serve yet. The node keeps what arrives meanwhile for the first watch or handler of that channel
+ * or service, until a second after the join.
  */
 
-/** What is kept during one join. */
+/** The items that are kept during one join. */
 export class KeptItems<T> {
   /** Whether the join itself has ended. */
   isSynced = false;
@@ -43,7 +43,7 @@ export class KeptItems<T> {
   }
 }
 
-/** Keeps the items of one kind of lane for users that cannot exist yet. */
+/** Keeps the items of one kind of lane until the application has had a chance to watch or serve. */
 export class EarlyItems<T> {
   readonly #state: Uses<'life'>;
   readonly #onUntaken: (item: T) => void;

@@ -3,7 +3,7 @@ import { GrowingBytes, MAX_HEADERS_FRAME_BYTES, MAX_LINK_FRAME_BYTES } from '../
 import { CodecError, StateError } from '../../runtime/index.ts';
 import { HEADERS_LANE, HUGE_BYTES, ITEM_COST_BYTES, MAX_UNFINISHED, WINDOW_BYTES } from './lane.ts';
 
-/** What the receiving halves of a node's links share. */
+/** The limits and the delivery callback that all links of a node share for receiving. */
 export interface Reception {
   /** The size of the largest item that this node accepts. */
   maxItemBytes(): number;
@@ -24,15 +24,15 @@ interface Unfinished {
 interface Pause {
   readonly lane: LaneId;
   count: number;
-  /** Cost of the items that began to arrive during the pause. */
+  /** The memory cost of the items that began to arrive during the pause. */
   lateBytes: number;
 }
 
-/** The receiving half of a link: skips repeated frames, reassembles items and knows the paused lanes. */
+/** The receiving half of a link. It skips repeated frames, reassembles items and tracks which lanes are paused. */
 export class Incoming {
   /** How many frames have been handled. */
   arrived: number;
-  /** Cost of the frames since the last status. */
+  /** The memory cost of the frames that this end has received and not yet acknowledged. */
   unconfirmedBytes = 0;
   readonly #from: string;
   readonly #reception: Reception;
@@ -66,7 +66,9 @@ export class Incoming {
     for (const { lane } of this.#pauses.values()) yield lane;
   }
 
-  /** Adds or removes one pause on a lane. @returns whether the sender must be told */
+  /**
+   * Adds or removes one pause on a lane. @returns whether the lane has paused or resumed, which the sender must learn
+   */
   changePause(lane: LaneId, change: 1 | -1): boolean {
     const pause = this.#pauses.get(lane.key) ?? { lane, count: 0, lateBytes: 0 };
     pause.count += change;
@@ -75,7 +77,11 @@ export class Incoming {
     return pause.count === (change === 1 ? 1 : 0);
   }
 
-  /** Handles the frames of a record. @throws GossipError if the connection must close; it can resume */
+  /**
+   * Handles the frames that have arrived together, of which the first has the number `first`.
+   *
+   * @throws GossipError if the connection must close. The link can resume on a new one
+   */
   accept(first: number, frames: readonly IncomingFrame[]): void {
     if (first > this.arrived) throw malformed('frames of a link are missing');
     for (let at = this.arrived - first; at < frames.length && !this.#isDiscarded; at += 1) {
@@ -102,8 +108,8 @@ export class Incoming {
   }
 
   /**
-   * Throws if the sender ignores a pause. Every acknowledgement lists the paused lanes, so a correct sender can start only
-   * about one window of items after the pause begins. The check allows two.
+   * Throws if the sender ignores a pause. Every acknowledgement lists the paused lanes, so a correct sender can start
+   * only about one window of items after the pause begins. The check allows two.
    */
   #checkCredit({ lane, itemBytes }: IncomingFrame): void {
     const pause = this.#pauses.get(lane);
@@ -150,7 +156,7 @@ export class Incoming {
   }
 }
 
-/** A view would keep its whole record alive. @returns null if they are too large */
+/** Copies headers, because a view would keep the whole receive buffer alive. @returns null if they are too large */
 function copyHeaders(item: Uint8Array | null): Uint8Array | null {
   return item === null || item.length > MAX_HEADERS_FRAME_BYTES ? null : new Uint8Array(item);
 }

@@ -3,6 +3,8 @@ import { LANE, laneId, totalBytes } from '../../codec/index.ts';
 import type { Waiter } from '../../runtime/index.ts';
 import { Fifo, StateError } from '../../runtime/index.ts';
 
+/* A lane is one ordered queue of messages (items) in a link, with its own flow control, like a stream of HTTP/2. */
+
 /** One item of a lane, in parts. They are not copied, so nobody may modify them. */
 export type Item = readonly Uint8Array[];
 
@@ -16,7 +18,7 @@ export type Item = readonly Uint8Array[];
  */
 export type LinkLoss = 'silent' | 'gone' | 'full' | 'closed';
 
-/** Makes a lane's items when there is credit for them, so that what waits can still be replaced. */
+/** Produces a lane's items only when they can be sent, so that a newer write can still replace one that waits. */
 export interface LaneSource {
   /** Returns the next item. After null, it is not asked again until the lane is woken. */
   take(): Item | null;
@@ -26,7 +28,7 @@ export interface LaneSource {
   acknowledged?(): void;
 }
 
-/** The part that uses one kind of lane. */
+/** The callbacks of the component that uses one kind of lane, such as channels or services. */
 export interface LaneHandler {
   /** Gets each item once, in its lane's order, and may keep the bytes. */
   receive(from: string, lane: LaneId, item: Uint8Array, headers: Uint8Array | null): void;
@@ -44,14 +46,16 @@ export interface LaneHandler {
   interrupted?(member: string, lane: LaneId): void;
   /** A dial failed while the lane waits. The link keeps trying until it gives up as `silent`. */
   unreachable?(member: string, lane: LaneId): void;
-  /** A link ended other than by being idle, or its other end is new. */
+  /** A link has ended for another reason than being idle, or its other end has been replaced. */
   reset?(member: string, isRestart: boolean): void;
 }
 
 /** A condition for sending an item. Until it holds, the items behind that one in its lane wait too. */
 export interface Gate {
   isOpen(): boolean;
-  /** Says that an item waits. The gate's owner answers later, with `Links.recheckGates` or `Links.dropGated`. */
+  /**
+   * Tells the gate's owner that an item waits. The owner answers later, with `Links.recheckGates` or `Links.dropGated`.
+   */
   request(): void;
 }
 
@@ -97,13 +101,13 @@ export class QueuedItem {
   }
 }
 
-/** An item, a piece of it or its headers, kept until it is acknowledged. */
+/** The unit that a link numbers and keeps until it is acknowledged: an item, a piece of one, or its headers. */
 export interface Frame extends OutgoingFrame {
   readonly queuedItem: QueuedItem;
   readonly isLast: boolean;
   /** Where the frame ended when it was last written, in the count of bytes that `Uplink` keeps for all links. */
   position: number;
-  /** Whether it is a small item that was sent although the node's window was full. */
+  /** Whether it is a small item that was sent although the node's congestion window was full. */
   isExempt: boolean;
 }
 
@@ -142,11 +146,11 @@ export class Lane {
   /** Items that are queued or unacknowledged, and their cost in memory. */
   count = 0;
   costBytes = 0;
-  /** Cost of the unacknowledged frames. */
+  /** The size of the unacknowledged frames, plus `ITEM_COST_BYTES` for each. */
   flightBytes = 0;
   /** Size of the unacknowledged frames. */
   sentBytes = 0;
-  /** Whether it has the turn, or waits in line for it. */
+  /** Whether the lane is sending now, or waits in the round-robin line of its link. */
   isInLine = false;
   /** Callers that wait for `costBytes` to fall. */
   waiters: Set<Waiter<boolean>> | null = null;
@@ -165,7 +169,7 @@ export class Lane {
     return this.costBytes < HIGH_WATER_BYTES;
   }
 
-  /** Starts afresh after everything that was on its way has been given up. */
+  /** Resets the counts of what is in flight, after the link has given up those frames. */
   forgetSent(): void {
     this.unfinished = null;
     this.flightBytes = this.sentBytes = this.#cutBytes = 0;
@@ -218,9 +222,9 @@ function rangeOf(parts: Item, start: number, end: number): Item {
   return range;
 }
 
-/** What the objects around an item cost in memory. All limits add it to the item's size. */
+/** The memory overhead of one queued item. An item's cost, which all limits count, is its size plus this. */
 export const ITEM_COST_BYTES = 256;
-/** A lane's credit: the cost of the frames that may be unacknowledged. */
+/** A lane's flow-control window: the most that its unacknowledged frames may cost. */
 export const WINDOW_BYTES = 1_048_576;
 /** The most items that a link may be sending in pieces at once. Only one may be larger than `HUGE_BYTES`. */
 export const MAX_UNFINISHED = 16;

@@ -16,14 +16,17 @@ import { SLOW_MS } from './stalls.ts';
 import type { Uplink } from './uplink.ts';
 
 /*
- * One end of a link. It outlives its connections, and ends when the member goes, stays silent or is not
- * needed. An end that has ended is never revived: it gives up what it had to send, and the next link has another
- * serial.
+ * One end of a link. It outlives its connections, and ends when the member leaves or fails, stays silent for too long,
+ * or the link is idle. An ended link is never revived: it gives up what it had to send, and the next link has a higher
+ * serial number.
  *
- * The other end may not notice for a long time, and go on writing into a dead connection. So an end that gives up
- * leaves a resume point: the number of frames that it has received. The next link continues from that number, so the other
- * end can resend its unacknowledged frames. Without a resume point, the other end cannot tell which of them arrived, and
- * must report them as lost.
+ * Each end writes records, which are encrypted chunks of the stream. A record holds either numbered frames of data, or
+ * a status, which acknowledges frames and lists the paused lanes.
+ *
+ * The other end may not notice for a long time that the link has ended, and go on writing into a dead connection. So an
+ * end that gives up leaves a resume point: the number of frames that it has received. The next link continues from that
+ * number, so the other end can resend its unacknowledged frames. Without a resume point, the other end cannot tell
+ * which of them arrived, and must report them as lost.
  *
  * An idle link first closes its connection, and ends much later. By then the other end has either reconnected or given
  * up, so an idle link needs no resume point.
@@ -33,7 +36,7 @@ export type LinkContext = Uses<'clock' | 'counters' | 'life' | 'membership' | 'r
 
 /** What an ended link passes to the next link to that member: its count of received frames, and its backoff. */
 export interface ResumePoint {
-  /** The serial of this node's first link whose received frames `arrived` counts. */
+  /** The serial number of the link on which this node began to count `arrived`. */
   readonly since: number;
   /** The end whose frames were counted. */
   readonly peer: LinkGreeting | null;
@@ -41,7 +44,7 @@ export interface ResumePoint {
   readonly backoff: Backoff;
 }
 
-/** What a link needs of the node's other links. */
+/** The state that all links of a node share, and the events that a link reports to `Links`. */
 export interface LinkOwner {
   readonly reception: Reception;
   readonly writer: LinkRecordWriter;
@@ -52,7 +55,7 @@ export interface LinkOwner {
   /** Calls `link.flush()` again when other links next write, if the window has room by then. */
   flushWithRoom(link: Link): void;
   mayDial(): boolean;
-  /** Whether links have lately waited long for bytes that did arrive. */
+  /** Whether a link has lately seemed silent although its data was only delayed, which suggests a slow uplink. */
   isUplinkSlow(): boolean;
   opened(link: Link): void;
   /**
@@ -63,7 +66,7 @@ export interface LinkOwner {
   recovered(link: Link, wasSlow: boolean): void;
   dialFailed(link: Link): void;
   broke(link: Link): void;
-  /** The other end is new, and these lanes were dropped. */
+  /** The member has restarted or begun a new link. The lanes in `lost` have lost items because of that. */
   renewed(link: Link, lost: readonly Lane[], isRestart: boolean): void;
   /** @param reason - null for an idle link */
   ended(
@@ -81,7 +84,7 @@ export class Link {
   readonly member: string;
   readonly outgoing: Outgoing;
   readonly connections: Connections;
-  /** When a frame was last queued or received, to the precision of a check. */
+  /** When a frame was last queued or received. Only the idle check updates it, so it may be a minute off. */
   usedAt: number;
   /** When bytes last arrived. */
   heardAt: number = -Infinity;
@@ -92,7 +95,7 @@ export class Link {
   readonly #drainers = new Map<Waiter<void>, LaneFilter>();
   readonly #watchdog: Watchdog;
   #incoming: Incoming;
-  /** What was last learnt of the member's stalls, and when. */
+  /** The stall of its event loop that the member last reported, and when the report arrived. */
   #memberStall = { ms: 0, at: -Infinity };
   #statusTimer: Timer | null = null;
   #statusDelayMs = 0;
@@ -167,7 +170,10 @@ export class Link {
     return this.#incoming.unfinishedKinds;
   }
 
-  /** The stall that the member has lately reported. Infinity if its host has accepted a dial, and no status has followed. */
+  /**
+   * The stall of its event loop that the member has lately reported. Infinity if its host has accepted a dial but the
+   * member has not answered, because its process may be blocked for any length of time.
+   */
   get memberStallMs(): number {
     return this.#state.clock.now() - this.#memberStall.at < SLOW_MS ? this.#memberStall.ms : 0;
   }
@@ -315,7 +321,7 @@ export class Link {
       // has paused a lane. A member that answers but takes none of the outstanding frames is stuck.
       const isTaking = outgoing.confirm(record) || record.isReceiving;
       if (isTaking || !outgoing.hasUnacknowledged) this.#progress(hadBacklog);
-      // The member's window may be waiting for this answer, so it does not wait for the end of the turn.
+      // Answer at once, not at the end of the turn, because the member may be unable to send until it has this status.
       if (record.wantsStatus) this.#sendStatus();
       if (this.#hasWork || this.#drainers.size > 0) this.#owner.flushSoon(this);
       return;
@@ -337,7 +343,10 @@ export class Link {
     if (isCurrent) this.#progress(false);
   }
 
-  /** A slow node does not wait for its timer, which would fire so late that the member took the path for broken. */
+  /**
+   * Acknowledges at once if this node's event loop has lately stalled. The timer would probably fire so late that the
+   * member would consider the path broken.
+   */
   #statusIfSlow(): void {
     if (this.heardAt - this.#statusAt >= STATUS_MS && this.#owner.stalls.isSlow) this.#sendStatus();
   }
@@ -410,8 +419,8 @@ const TURN_BYTES = 262_144;
 const STATUS_MS = 200;
 /**
  * The longer delay of a status, used because sending one costs as much as a small table write. It applies to table
- * writes and their confirmations, because a flush has receipts of its own. It also applies when the status only shows
- * that this end is alive: while a record is still arriving, or a lane is paused.
+ * writes and their confirmations, because a flush has acknowledgements of its own. It also applies when the status only
+ * shows that this end is alive: while a record is still arriving, or a lane is paused.
  */
 export const LATE_STATUS_MS = 1_000;
 /** A silence is blamed on a slow uplink only if at least this much was queued or unacknowledged. */

@@ -17,13 +17,13 @@ import type { Uplink } from './uplink.ts';
 import { OWN_BYTES } from './uplink.ts';
 
 /*
- * The sending half of a link. Lanes with credit take turns. A turn is one piece of a large item, or as
- * many whole items as would fill a piece:
+ * The sending half of a link. Lanes take turns, round-robin, as far as their flow control allows. A turn is one piece
+ * of a large item, or as many whole items as would fill a piece:
  *
  *   lanes ─▶ [ frames written to the connection | frames to write ] ─▶ removed when acknowledged
  *
- * While the node's window is full, a turn can take long to come. So the small items of a lane that has little in
- * flight are exempt from the window, up to `OWN_BYTES` for the whole link.
+ * While the node's congestion window (`uplink.ts`) is full, a lane may wait long for its turn. So the small items of a
+ * lane that has little in flight are exempt from the window, up to `OWN_BYTES` for the whole link.
  *
  * Invariant: a frame keeps its number and stays here until it is acknowledged. A new connection repeats all
  * of them, and the receiver skips those that it has.
@@ -33,9 +33,9 @@ import { OWN_BYTES } from './uplink.ts';
 export class Outgoing {
   /** By key. A lane exists only while it has something queued or unacknowledged. */
   readonly lanes: Map<string, Lane> = new Map();
-  /** Cost of the items of all lanes. */
+  /** The memory cost of the items of all lanes. */
   costBytes = 0;
-  /** If set, the other lanes pass their turns while one of these waits for its own. */
+  /** Picks the lanes with priority, if any. The others skip their turns while one of these has something to send. */
   isPreferred: LaneFilter | null = null;
   readonly #clock: Clock;
   readonly #uplink: Uplink;
@@ -49,7 +49,7 @@ export class Outgoing {
   #frames: Frame[] = [];
   /** Number of `#frames[0]`. */
   #first = 0;
-  /** The unacknowledged frames that the present connection has got, and their size. */
+  /** The number and size of the unacknowledged frames that have been written to the present connection. */
   #writtenCount = 0;
   #writtenBytes = 0;
   #paused: ReadonlySet<string> | 'all' = NONE;
@@ -100,9 +100,9 @@ export class Outgoing {
     this.#writtenCount = this.#writtenBytes = 0;
   }
 
-  /** Fills a record with about `maxBytes` at most. @returns it, or null if there is nothing that may be sent */
+  /** Encodes the next frames, up to about `maxBytes`, for one write. @returns null if nothing may be sent */
   nextRecord(writer: LinkRecordWriter, maxBytes: number): Uint8Array | null {
-    // Sources run before the shared writer is used, since they may send on other links.
+    // Take the items from their sources before using the shared writer, because a source may send on other links.
     const roomBytes = Math.min(this.#uplink.roomFor(this.#writtenBytes), maxBytes);
     let end = this.#writtenCount;
     for (let sizeBytes = 0; sizeBytes < Math.min(roomBytes, MAX_LINK_FRAME_BYTES); end += 1) {
@@ -125,10 +125,15 @@ export class Outgoing {
     return writer.finish();
   }
 
-  /** Applies the receiver's status. @returns whether it acknowledged a frame @throws CodecError */
+  /**
+   * Applies an acknowledgement and its list of paused lanes.
+   *
+   * @returns whether it acknowledged a frame
+   * @throws CodecError
+   */
   confirm({ arrived, paused }: LinkStatus): boolean {
     const count = arrived - this.#first;
-    // An older status came late on another connection.
+    // Ignore an outdated acknowledgement, which has arrived late on another connection.
     if (count < 0) return false;
     if (count > this.#frames.length) {
       throw new CodecError('ERR_CODEC_MALFORMED', 'a member acknowledged an unsent frame');
@@ -175,7 +180,7 @@ export class Outgoing {
     });
   }
 
-  /** Drops the unsent items of the lane that costs most. @returns that lane */
+  /** Drops the unsent items of the lane that takes the most memory. @returns that lane */
   shed(): Lane {
     const lane = [...this.lanes.values()].reduce((a, b) => (b.costBytes > a.costBytes ? b : a));
     this.#dropQueue(lane);
@@ -212,7 +217,7 @@ export class Outgoing {
   }
 
   /**
-   * Numbers from 0 again, for a receiver that knows nothing of the frames so far.
+   * Numbers the frames from 0 again, for a receiver that knows nothing of the earlier ones.
    *
    * @param which - `all` drops the items of every lane. `begun` affects only the lanes that have unacknowledged frames
    * or a half-sent item, and keeps their unsent items if they are `SELF_CONTAINED`
@@ -306,8 +311,8 @@ export class Outgoing {
   }
 
   /**
-   * Makes the next frame from the lane whose turn it is or the next that may send, or returns null if none may. If that
-   * frame holds headers, it also makes the one after it.
+   * Makes the next frame, from the lane whose turn it is or else from the next lane that may send. Returns null if no
+   * lane may. For an item with headers, it queues both frames and returns the one with the headers.
    *
    * @param roomBytes - the room in the node's window. An item that exceeds both this and `OWN_BYTES` goes in pieces,
    * unless too many already do
@@ -399,7 +404,7 @@ export class Outgoing {
   #peek(lane: Lane): QueuedItem | null {
     const { queue, source } = lane;
     if (queue.length === 0 && source !== null) {
-      // Cleared first, because `take` may wake the lane again.
+      // Clear the source before calling `take`, which may wake the lane and so set it again.
       lane.source = null;
       const item = source.take();
       if (item === null) return null;
@@ -409,7 +414,9 @@ export class Outgoing {
     return queue.peek() ?? null;
   }
 
-  /** Obeys the item's gate, and bounds what the receiver must reassemble at once. */
+  /**
+   * Whether an item may start: its gate must be open, and the receiver must not have too much to reassemble at once.
+   */
   #mayStart({ gate, sizeBytes }: QueuedItem): boolean {
     if (gate?.isOpen() === false) {
       gate.request();

@@ -5,8 +5,8 @@ import { Fifo } from '../../runtime/index.ts';
  * Measures how long bytes wait in the queue of this node's uplink. Whatever the node sends waits there, so without this
  * figure a member's late answer would be blamed on the path to that member.
  *
- * Only frames that members acknowledge at once can be timed. A frame that a later one overtakes gives no measurement:
- * a queue keeps its order, so that frame was held up by its own path or receiver.
+ * Only frames that members acknowledge at once can be timed. If a later frame is acknowledged first, the earlier one
+ * gives no measurement: the uplink's queue keeps its order, so that frame was delayed by its own path or receiver.
  */
 
 interface Timed {

@@ -1,17 +1,22 @@
 import type { Clock } from '../../runtime/index.ts';
 
-/** A stall is remembered for this long. So is one that a member has reported. */
+/** How long a node remembers a stall of its own event loop, or one that a member has reported. */
 export const SLOW_MS = 5_000;
 
-/** After a shorter stall, an answer still comes within the usual time. Only some clocks report those. */
+/**
+ * Shorter stalls are ignored, because answers still come within the usual time. Not every clock reports them anyway.
+ */
 const MIN_STALL_MS = 100;
 
-/** A stall of this length outlasts the time in which answers to writes are expected. */
+/**
+ * Stalls from this length count towards overload, because they outlast the time in which peers expect answers to
+ * writes.
+ */
 const LONG_STALL_MS = 300;
 
 /**
- * Overload is measured as the time in long stalls, less the time between them. A stall counts with at most `perStall`,
- * so that a single freeze is no overload. The cap `most` lets an overload end within seconds.
+ * Overload is measured as the time in long stalls, less the time between them, and begins at `from`. One stall adds at
+ * most `perStall`, so that a single freeze is no overload. The cap `most` lets an overload end within seconds.
  */
 const OVERLOAD_MS = { perStall: 1_000, from: 1_500, most: 5_000 };
 

@@ -13,21 +13,22 @@ import { QueueDelay } from './queue-delay.ts';
  * - The rate at which they have acknowledged the current burst. After a pause, this opens the window of a fast path
  *   within a round trip or two.
  *
- * After a pause, both are zero, so the window has a floor. That is `START_BYTES`, or what the uplink carried when it was
- * last busy if that is less. A short probe timeout lowers the floor and the burst allowance in proportion, because members then
- * lose patience sooner.
+ * After a pause, both are zero, so the window has a floor. That is `START_BYTES`, or what the uplink carried when it
+ * was last busy if that is less. A short probe timeout lowers the floor and the burst allowance (see below) in
+ * proportion, because members then suspect a silent node sooner.
  *
  * Acknowledgements are read only once in each turn of the event loop. So on a busy host, a burst that exceeds the floor
  * starts a turn or two late, even on a fast uplink.
  *
- * Nothing can be measured in the first round trip of a burst, and on a long path that wait is costly. So links get
- * a burst allowance, which grows with the round trip and stands in for the window while it is larger. The uplink may turn out
- * to be slow. Therefore links take turns to use the burst allowance in small pieces, so that every receiver keeps getting some,
- * and the burst allowance never exceeds what the uplink carried when it was last busy.
+ * Nothing can be measured in the first round trip of a burst, and on a long path that wait is costly. So links get a
+ * burst allowance, which grows with the round trip and replaces the window while it is larger. The uplink may turn out
+ * to be slow. Therefore links take turns to use the allowance in small pieces, so that every receiver keeps getting
+ * data, and the allowance never exceeds what the uplink carried when it was last busy.
  *
- * No measurement foresees that a fast uplink is about to slow down. The whole window then waits in its queue, and a member
- * hears from this node only when a record of its own link arrives. So links that write at the same time always take
- * turns, with records so small that one round of them passes a slow uplink before a member loses patience.
+ * No measurement foresees that a fast uplink is about to slow down. The whole window then waits in its queue, and a
+ * member hears from this node only when a record (one encrypted write) of its own link arrives. So links that write at
+ * the same time always take turns, with records so small that one round of them passes a slow uplink before a member
+ * declares this node failed.
  *
  * Bytes count as in flight until they, or any that were written after them on any link, are acknowledged: a queue
  * keeps its order. And each link may always have {@link OWN_BYTES} in flight. So members that have stopped reading
@@ -65,7 +66,7 @@ export class Uplink {
   /** A burst begins with a large frame, and is measured for one probe timeout. */
   #burst = { position: 0, beganAt: -Infinity, acknowledgedBytes: 0 };
 
-  /** The window, while `during` runs. */
+  /** The fixed size of the window while `during` runs. */
   #fixedBytes: number | null = null;
 
   constructor(clock: Clock, probes: ProbeTimes) {
@@ -93,7 +94,9 @@ export class Uplink {
     return this.#writtenTo - this.#passedTo;
   }
 
-  /** Runs a round of writing with the window as it is now, because links ask for it several times per record. */
+  /**
+   * Calls `write` with the window fixed at its present size, because links would recompute it several times per record.
+   */
   during(write: () => void): void {
     this.#fixedBytes = this.#windowBytes();
     try {
@@ -122,7 +125,7 @@ export class Uplink {
       this.#burst = { position: this.#writtenTo, beganAt: this.#clock.now(), acknowledgedBytes: 0 };
     }
     this.#writtenTo += sizeBytes;
-    // Links ask for the acknowledgement of such a frame at once, so its delay is the uplink's.
+    // Time this frame. The receiver is asked to acknowledge it at once, so its delay measures the uplink's queue.
     if (sizeBytes >= OWN_BYTES && this.isHalfFull) this.delay.time(this.#writtenTo);
     return this.#writtenTo;
   }
@@ -202,14 +205,14 @@ function boundsFor(probeTimeoutMs: number, rememberedBytes: number): Bounds {
   };
 }
 
-/** How long members wait for a silent node, as a share of what they wait by default. At most 1. */
+/** How long members wait for a silent node, as a fraction of what they wait by default. At most 1. */
 function patienceOf(probeTimeoutMs: number): number {
   return Math.min(1, probeTimeoutMs / USUAL_PROBE_TIMEOUT_MS);
 }
 
 /** What a link may have in flight even when the window is full. */
 export const OWN_BYTES = 4_096;
-/** The window until the uplink has proved slow. An uplink of 1 Mbit/s needs a second for it. */
+/** The window's floor until the uplink has proved slow. An uplink of 1 Mbit/s carries it in a second. */
 const START_BYTES = 131_072;
 /** The probe timeout for which `START_BYTES`, `MAX_ALLOWANCE_BYTES` and `ROUND_BYTES` are chosen. */
 const USUAL_PROBE_TIMEOUT_MS = 500;
@@ -219,7 +222,9 @@ const USUAL_PROBE_TIMEOUT_MS = 500;
  * trip restores it if the measurement was too low.
  */
 const MAX_GROWTH = 4;
-/** The burst allowance assumes an uplink of 200 Mbit/s. So it exceeds the window only if a round trip takes over 5 ms. */
+/**
+ * The burst allowance assumes an uplink of 200 Mbit/s. So it exceeds the window only if a round trip takes over 5 ms.
+ */
 const ASSUMED_BYTES_PER_MS = 25_000;
 /**
  * The largest burst allowance. An uplink of 1 Mbit/s carries it in just under five seconds. By default, that is how long a
@@ -227,7 +232,10 @@ const ASSUMED_BYTES_PER_MS = 25_000;
  */
 const MAX_ALLOWANCE_BYTES = 589_824;
 const ALLOWANCE_PIECE_BYTES = 8_192;
-/** One record of each link that is writing. An uplink of 1 Mbit/s carries it in half of the shortest suspicion. */
+/**
+ * The budget for one round, in which each writing link sends one record. An uplink of 1 Mbit/s carries it in half of
+ * the shortest suspicion timeout.
+ */
 const ROUND_BYTES = 262_144;
 const FULL_RECORD_BYTES = 65_536;
 /** Smaller records would cost a fast path too much processor time. */

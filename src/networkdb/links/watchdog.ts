@@ -1,23 +1,23 @@
 import type { Clock, Timer } from '../../runtime/index.ts';
 
 /*
- * Watches a link that waits for the other end:
+ * Watches for progress while a link waits for the other end:
  *
- *   progress ── 2.5 s without ──▶ doubt: dial a second connection ── its patience without ──▶ give up
+ *   progress ── 2.5 s without ──▶ dial a second connection ── the timeout without ──▶ give up
  *
- * A firewall may forget a connection that was quiet, so its first use is doubted after one second. A link whose
- * bytes may still wait behind those of other links, on a slow uplink, gets at least a minute.
+ * A firewall may forget an idle connection, so the first use of one counts as silent after only one second. On a slow
+ * uplink, a link's bytes may still wait behind those of other links, so it gives up after a minute at the earliest.
  *
  * Each check adds its planned interval to the silence, not the time that really passed. So a stall of this process is
  * not blamed on the member.
  */
 
-/** What the watch asks and tells its link. */
+/** What the watchdog asks and tells its link. */
 export interface WatchdogEvents {
   isWaiting(): boolean;
   isUplinkSlow(): boolean;
   patienceMs(): number;
-  /** @param isLastChance - whether the next check may give up */
+  /** The link has made no progress since the last check. @param isLastChance - whether the next check may give up */
   silent(isLastChance: boolean): void;
   giveUp(): void;
 }
@@ -37,12 +37,12 @@ export class Watchdog {
     this.#progressAt = clock.now();
   }
 
-  /** Whether the link has waited for longer than a healthy path explains. */
+  /** Whether the link has waited for longer than it would on a healthy path. */
   get isLongSilent(): boolean {
     return this.#silentMs >= CHECK_MS;
   }
 
-  /** Starts to watch, if it does not yet. @returns whether the other end must be asked to answer at once */
+  /** Starts the checks, unless they are running. @returns whether the other end must be asked to answer at once */
   begin(isConnected: boolean): boolean {
     if (this.#timer !== null) return false;
     const wasQuiet = isConnected && this.#clock.now() - this.#progressAt >= QUIET_MS;

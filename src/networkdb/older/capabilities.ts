@@ -3,10 +3,10 @@ import { readFeatures } from '../../codec/index.ts';
 /*
  * A node announces its optional features in its metadata (`codec/node-metadata.ts`).
  *
- * Its leading byte is for Go. Its NetworkDB announces nothing as of Docker 29.7.2, and a one-byte level in later source.
- * At level 1 the attachment relay queue compares Lamport times, so an older attachment from a bulk sync
- * cannot evict a newer one. Without this byte, Go would read our first byte as level 247. It is sent only
- * on the memberlist wire, and the decoder accepts both forms.
+ * The metadata's first byte is for Go. Go's NetworkDB announces nothing as of Docker 29.7.2, and a one-byte level in
+ * later source. At level 1 the attachment relay queue compares Lamport times, so an older attachment from a bulk sync
+ * cannot evict a newer one. Without this byte, Go would read our first byte as level 247. It is sent only on the
+ * memberlist wire, and the decoder accepts both forms.
  *
  * Any other metadata is either a Go node's, starting with its level, or purely user data. Such a node
  * has none of our features.
@@ -28,7 +28,7 @@ export interface Capabilities {
 export const FEATURE = {
   /** Reads and honours `own_only` of a bulk sync. */
   ownOnlySync: 1,
-  /** Holds entries that belong to their network: see `keyspaces.ts`. */
+  /** Holds lasting entries, which outlive their writer: see `keyspaces.ts`. */
   lastingEntries: 2,
   /** Takes part when the key of the cluster is rotated. */
   keyRotation: 4,
@@ -36,7 +36,7 @@ export const FEATURE = {
   channels: 8,
   /** Answers operators' queries. */
   queries: 16,
-  /** Compares tables by sums, and fetches what it lacks: see `repair/scheduler.ts`. */
+  /** Compares tables by checksums, and fetches what it lacks: see `repair/scheduler.ts`. */
   comparison: 32,
   /** Changes entries and forgets members for operators, and reports checksums and events. */
   operations: 2048,
@@ -48,28 +48,40 @@ export const FEATURE = {
   links: 64,
   /** Leaves draining members out of `membersFor`. */
   draining: 512,
-  /** Knows touches and remnants, and says when it is still joining: see `expiry.ts` and `join-barrier/flusher.ts`. */
+  /**
+   * Supports touches and expired stubs, and says when it is still joining: see `expiry.ts` and
+   * `join-barrier/flusher.ts`.
+   */
   touches: 8192,
-  /** Acknowledges direct packets, and passes writes on to the recipients that their sender names. */
+  /**
+   * Acknowledges packets of writes that are addressed to it, and forwards writes to the recipients that their sender
+   * names.
+   */
   forwarding: 32768,
   /** Says in its attachments whether it is joining, and is told when it counted as failed. */
   standing: 4096,
-  /** Remembers the serial numbers of lasting writes, and evicts tombstones by table: see `version-vectors.ts`. */
+  /** Keeps version vectors of lasting writes, and evicts tombstones by table: see `version-vectors.ts`. */
   serials: 131072,
   /**
-   * Answers questions about its networks, takes join notes in packets, shares keys when all drain, and discards
-   * withdrawn items of a link.
+   * Answers questions about its networks, accepts the join barrier's messages in packets, takes its share of the keys
+   * when all members drain, and discards withdrawn items of a link.
    */
   returns: 65536,
   /** Reads the headers of requests and messages. */
   headers: 262144,
-  /** Keeps a write that only repeats a value from its watches: see `repeats.ts`. */
+  /** Does not report a write to its watches if the write only repeats the value: see `repeats.ts`. */
   repeats: 524288,
-  /** Tells its add-ons of its broken links and of suspicions against it, so its session store can be skipped at once. */
+  /**
+   * Tells its add-ons of broken links and of suspicions against it. Its session store then knows that it may be stale,
+   * so writers need not wait for it.
+   */
   suspicions: 1048576,
-  /** Checks the sums of ranges that arrive over a link: see `reconcile-ranges.ts`. */
+  /** Reconciles ranges by checksums over a link, for a flush: see `reconcile-ranges.ts`. */
   auditRanges: 4194304,
-  /** Says which of a bulk sync's entries it lacks, and lets a request choose the lasting entries: see `offer.ts`. */
+  /**
+   * Supports delta sync: it says which of a bulk sync's entries it lacks. It also lets a request choose the lasting
+   * entries.
+   */
   offers: 8388608,
 } as const;
 

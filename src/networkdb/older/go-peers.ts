@@ -3,7 +3,7 @@ import { isGo, takesAttachments } from './abilities.ts';
 import type { Push, Syncs } from './ports.ts';
 
 /*
- * Helps the Go nodes on our networks converge in bounded time:
+ * Helps the Go nodes on our networks to converge in bounded time, with two kinds of extra bulk sync:
  *
  *   visits      Go spreads entries too large for a packet only by bulk sync with a random peer. So each
  *               of our sync rounds also visits one Go node, round-robin.
@@ -16,7 +16,10 @@ import type { Push, Syncs } from './ports.ts';
 
 type Context = Uses<'attachments' | 'counters' | 'life' | 'localName' | 'nodes'>;
 
-/** Time for news of a return to spread. A peer rejects a reminder about a node that it considers failed. */
+/**
+ * Time for the news of a return to spread. Until then, a Go node would reject the entries of a member that it considers
+ * failed.
+ */
 const SETTLE_MS = 1_500;
 
 /** Maximum number of queued reminders. */
@@ -27,7 +30,10 @@ export class GoPeers {
   readonly #state: Context;
   readonly #bulkSync: Syncs;
   readonly #waiting: Push[] = [];
-  /** Visits in progress. On a slow path one may span rounds, and a second would send everything twice. */
+  /**
+   * The Go nodes with which a sync is running. On a slow path one may span rounds, and a second would send everything
+   * twice.
+   */
   readonly #visited = new Set<string>();
   #isSending = false;
   #turn = 0;
@@ -54,7 +60,10 @@ export class GoPeers {
     }
   }
 
-  /** Schedules reminders after failed members return, for the Go nodes on either side of the outage. */
+  /**
+   * Schedules a resend of entries and attachments after failed members return, for the Go nodes on either side of the
+   * outage.
+   */
   returned(names: readonly string[]): void {
     this.#state.life.after(SETTLE_MS, () => this.#remind(new Set(names)));
   }

@@ -4,22 +4,22 @@ import type { Syncs } from './ports.ts';
 import { tupleKey } from '../store/map-keys.ts';
 
 /*
- * Large values are not relayed to members that cannot compare tables, and such a joiner may skip its initial
- * sync. It would lack a value that was written while it joined until a periodic sync picks it. So if one
- * appears soon after a large write, the writer sends it all its own entries.
+ * Go members and members of 0.1 have no anti-entropy by checksums. Large values are not relayed to them, and they may
+ * skip their initial sync. So such a member would lack a value that was written while it joined, until a periodic sync
+ * happens to bring it. If one appears soon after a large write, the writer therefore sends it all its own entries.
  */
 
 type Context = Uses<
   'attachments' | 'clock' | 'life' | 'limits' | 'localName' | 'nodes' | 'options'
 >;
 
-/** Late joiners that are served at once. */
+/** How many late joiners are served at once. */
 const MAX_PUSHES = 2;
 
 /** A peer that appears within this time after a write may have joined before it. */
 const RECENT_MS = 5_000;
 
-/** Time for a new peer to learn of this node, or it would reject our entries. */
+/** The wait before sending, because a new peer rejects our entries until it has learnt of this node. */
 const SETTLE_MS = 500;
 
 /** Serves Go members and members of 0.1 that may have missed a large write. */

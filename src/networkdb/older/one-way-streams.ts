@@ -7,12 +7,12 @@ import { tupleKey } from '../store/map-keys.ts';
 import { networkOf } from '../store/spaces.ts';
 
 /*
- * Stands in for links: with Go members, with releases 0.1 and 0.2, and where no link can be opened. Each batch
- * takes a connection of its own, one at a time per member and within the send budget. Nothing says whether it
- * was applied.
+ * Carries writes where there is no link: to Go members, to releases 0.1 and 0.2, and to members to which no link can be
+ * opened. Each batch takes a connection of its own, one at a time per member and within the send budget. The receiver
+ * sends no acknowledgement.
  *
- * When a stream fails, what its member should have relayed is handed back at once. Its other writes wait for one
- * more attempt, because by then a crashed member is known to have failed.
+ * When a stream fails, the writes that its member should have relayed go back to the router at once, which chooses
+ * another path. The other writes wait for one more attempt, because by then a crashed member is known to have failed.
  */
 
 type Context = Uses<
@@ -28,10 +28,10 @@ type Context = Uses<
   | 'store'
 >;
 
-/** Takes back writes that no stream could deliver. */
+/** Returns writes to the router, because no stream could deliver them. */
 type HandBack = (writes: readonly Write[], isRelayed: boolean) => void;
 
-/** The writes to one table. */
+/** The writes to one table that wait for one member. */
 interface Line {
   readonly network: string;
   readonly queue: WriteQueue;
@@ -45,7 +45,7 @@ const MAX_STREAMS = 32;
 /** After a stream to a member has failed, the next one waits this long. */
 const RETRY_MS = 3_000;
 
-/** A failure is remembered for this long, which outlasts the timeouts of the streams to the members after it. */
+/** How long a failure is remembered. It must outlast the timeouts of the streams to the members that are tried next. */
 const REMEMBERED_MS = 120_000;
 
 /** Sends writes over one-way streams. */
@@ -113,7 +113,8 @@ export class OneWayStreams {
     const { life, pacer } = this.#state;
     this.#timer?.cancel();
     this.#timer = null;
-    // A member that has been served goes to the end, where the loop passes over it.
+    // A member that has been served moves to the end of the map. The loop meets it again there, and skips it while its
+    // stream runs.
     for (const [member, lines] of this.#waiting) {
       if (this.#running.size === MAX_STREAMS) return;
       if (this.#running.has(member) || this.#hasFailedWithin(member, RETRY_MS)) continue;

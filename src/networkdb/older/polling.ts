@@ -11,8 +11,8 @@ import type { Queries, Query } from './ports.ts';
  * Confirms writes without a link: with members of 0.2, and where no link can be opened. The member is
  * asked, again and again, whether it has the same sum for the writes up to the time at which the poll began.
  *
- * A key that is overwritten meanwhile leaves that sum, so a member that has neither of its values would
- * match. The query therefore travels behind the new values of such keys, in one message.
+ * A key that is overwritten meanwhile drops out of that checksum, so a member that has neither of its values would
+ * match. Each query therefore carries the new values of such keys in front of it, in the same message.
  *
  * The sum covers all of this node's entries, whichever tables a flush names. So a poll can keep failing although the
  * member has the flushed writes: if it lacks another entry, if a touch is always on its way, if its clock is so far
@@ -46,7 +46,9 @@ const MAX_OPEN_QUERIES = 8;
  */
 const QUERIES_WITH_LATEST = 3;
 
-/** While a member is busy, a query is sent only if it carries no more than this. */
+/**
+ * While earlier queries are still carrying many bytes to a member, a new one is sent only if it carries at most this.
+ */
 const LIGHT_BYTES = 1_024;
 
 interface Progress {

@@ -2,7 +2,7 @@ import type { ComparedKeyspace, Comparison, Keyspace } from '../../codec/index.t
 import type { EntryPlace, EntryVersion } from '../store/entry.ts';
 
 /*
- * What this folder needs from replication, which lies above it.
+ * The interfaces through which this folder calls replication. That is a higher layer, so this folder cannot import it.
  */
 
 /** Some owners' attachments and entries, for one peer. */
@@ -18,7 +18,7 @@ export interface Syncs {
   tell(push: Push, done: () => void): void;
 }
 
-/** A question about sums. An answer without keyspaces means that they match. */
+/** A request to compare checksums. An answer that lists no keyspaces means that they match. */
 export interface Query {
   sendBehind(peer: string, events: readonly Uint8Array[], sums: readonly ComparedKeyspace[]): void;
   cancel(): void;
@@ -33,7 +33,7 @@ export interface Queries {
   summarize(keyspace: Keyspace, owners: readonly string[], time: number): ComparedKeyspace;
 }
 
-/** Has entries written again: our own, or those of other owners. */
+/** What `equal-times.ts` needs to rewrite this node's entries, and to make other owners rewrite theirs. */
 export interface Rewriting {
   readonly writer: {
     encode(kind: 'create' | 'delete', address: EntryPlace, version: EntryVersion): Uint8Array;

@@ -2,18 +2,18 @@ import { randomBelow } from '../../runtime/index.ts';
 import type { Uses } from '../replica/context.ts';
 
 /*
- * Earlier releases relay a backlog along the circle of names: each member sends what is new to it to its successor
- * and to one distant member. The circle reaches everybody, and the distant members double the coverage with each hop.
- * The chain runs through us too.
+ * Earlier releases relay a backlog along the gossip ring, in which members are ordered by name. Each member sends what
+ * is new to it to its successor and to one distant member. The ring reaches everybody, and the distant members double
+ * the coverage with each hop. This node must relay in the same way, or it would break their chain.
  */
 
-/** Unreachable successors that are skipped before relaying falls back to packets. */
+/** How many unreachable successors are skipped before relaying falls back to packets. */
 const MAX_PASSED_OVER = 3;
 
 /** Chooses the next members of the chain. */
 export class CircleRelay {
   readonly #state: Uses<'random'>;
-  /** Drawn once per circle, so that relaying needs only two links. */
+  /** The distant member is drawn once for each state of the ring, so that relaying needs only two links. */
   readonly #distant = new WeakMap<readonly string[], string>();
 
   constructor(state: Uses<'random'>) {

@@ -6,9 +6,9 @@ import { compares } from './abilities.ts';
 /*
  * Bulk syncs with Go, 0.1 and 0.2, whose answers do not name their requests.
  *
- * Go's rule: any message from the peer with a time above the request's is the answer. We also require that
- * it has the scope that we asked for, and omits no requested network that the peer is on. The rest of an
- * answer to an earlier request can still pass for the new one.
+ * Go's rule is that any message from the peer with a Lamport time above the request's is the answer. We also require
+ * that it has the scope that we asked for, and omits no requested network that the peer is on. Even so, a late part of
+ * an earlier answer can be mistaken for the new one.
  *
  * A joiner also asks nodes that may not be on the network. 0.2 names such networks in its answer, and
  * expects the same of us. Go and 0.1 omit them, so their answer may belong to another request.
@@ -16,7 +16,7 @@ import { compares } from './abilities.ts';
 
 type Context = Uses<'attachments' | 'localName' | 'nodes'>;
 
-/** How long to wait for a better answer after one that `may` end a request. */
+/** How long to wait for a better answer after `endsRequest` has returned `may`. */
 export const SECOND_ANSWER_MS = 250;
 
 /** Limits on the networks that an answer names although we are not on them. The peer chooses the names. */
@@ -31,7 +31,7 @@ interface SentRequest {
   readonly isToMember: boolean;
 }
 
-/** Guesses whether a message without numbers ends a request. */
+/** Guesses whether a message is the answer to a request, for a peer that does not number its answers. */
 export function endsRequest(
   state: Context,
   { node, networks, ownOnly, isRequest, time }: BulkSyncMessage,

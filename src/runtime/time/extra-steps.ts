@@ -1,10 +1,12 @@
 import type { Clock } from './clock.ts';
 
 /*
- * With one step in each turn, readers on a busy host would fall ever further behind a steady source. So the number of
- * their steps doubles in each turn in which their backlog has grown. A burst that has arrived only shrinks.
+ * Watches and subscriptions (readers) consume a bounded number of items, called a step, and then yield to the event
+ * loop. With one step per turn, readers on a busy host would fall ever further behind a steady source. So their number
+ * of steps doubles in each turn in which their backlog has grown. A single burst earns no extra steps, because its
+ * backlog only shrinks.
  *
- * Further steps begin only until the readers have run twice as long as they had waited. So turns stay short on a host that
+ * Extra steps stop once the readers have run for twice as long as they had waited. So turns stay short on a host that
  * has nothing else to do, and the number falls back to one when the readers have caught up.
  */
 

@@ -24,7 +24,7 @@ export class ClusterView {
     this.#terminal = terminal;
   }
 
-  /** Whether the last survey would give the verdict SPLIT or CUT OFF. No change or backup counts as complete then. */
+  /** Whether `status` would call the last survey SPLIT or CUT OFF. No change or backup counts as complete then. */
   get isDivided(): boolean {
     return this.#isDivided;
   }

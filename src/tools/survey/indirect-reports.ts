@@ -17,7 +17,7 @@ export class IndirectReports {
     this.#client = client;
   }
 
-  /** Returns the survey with the `indirect` of its members. */
+  /** Returns the survey with an indirect report for each member that did not answer, where one can be had. */
   async complete(survey: Survey): Promise<Survey> {
     const able = answeredOf(survey).filter(actsForOperators);
     const wanted = survey.members.filter((one) => isUnreached(one) && answersQueries(one));
@@ -47,7 +47,7 @@ export class IndirectReports {
     return { ...survey, members };
   }
 
-  /** Asks a few members, spread over the list, because neighbours by name tend to share a zone. */
+  /** Asks a few members to relay a query. They are spread over the list, because similar names tend to share a zone. */
   async #relay(name: string, able: readonly Answered[]): Promise<IndirectReport | null> {
     const step = Math.ceil(able.length / RELAYS);
     const relays = able.filter((_, at) => (able.length - 1 - at) % step === 0);

@@ -5,10 +5,11 @@ import type { Arrival, ChannelMessage, MessageDecoder } from './channel-feed.ts'
 import type { ChannelTracer, TracedCall } from './channel-tracer.ts';
 
 /*
- * Many listeners behind one subscription, so that a message is queued and traced once, however many clients want it.
+ * Puts many listeners behind one subscription, so that a message is queued and traced once, however many clients want
+ * it.
  *
- * The subscription passes the same message again until all listeners have had it. So each call counts against the
- * channel's budget, and no later message overtakes it.
+ * The subscription passes the same message again until all listeners have had it. So each listener's call counts
+ * against the channel's budget for one turn of the event loop, and no later message overtakes it.
  */
 
 type Item = Required<ChannelMessage<unknown>>;
@@ -23,7 +24,7 @@ export interface RawMessage {
 /** What an audience uses of its channel. */
 export interface AudienceParts {
   readonly subscribe: (pass: (message: RawMessage) => void, hasMore: () => boolean) => Subscription;
-  /** Says where a new listener begins. @throws as `Channel.subscribe` */
+  /** Returns the position of the first message that a new listener gets. @throws as `Channel.subscribe` */
   readonly admit: () => { readonly position: number; readonly ready: Promise<void> };
   readonly decode: MessageDecoder<Item>;
   /** Whether all listeners get the same object. */
@@ -33,7 +34,7 @@ export interface AudienceParts {
 }
 
 interface Listener {
-  /** That of the first message that it may get. */
+  /** The position, in this node's order of arrival, of the first message that the listener may get. */
   readonly position: number;
   readonly call: (round: Round) => void;
   isClosed: boolean;
@@ -82,7 +83,7 @@ export class Audience {
     const round = this.#round ?? this.#begin(message);
     const listener = round.next;
     const position = message.arrival.position + message.index;
-    // Listeners are in the order of their positions, so all after a latecomer are late too.
+    // Listeners are sorted by position. If this one was added after the message arrived, so were all that follow it.
     const isDue = listener !== undefined && listener.position <= position;
     if (isDue && !listener.isClosed) listener.call(round);
     round.next = isDue ? round.rest.next().value : undefined;

@@ -4,7 +4,7 @@ import { ITEM_COST_BYTES } from '../../links/lane.ts';
 import type { Links } from '../../links/links.ts';
 import type { Readers } from './readers.ts';
 
-/** What a receiver has room for. */
+/** What a receiver has room for: messages with their tracing headers, messages alone, or nothing. */
 export type Room = 'all' | 'messages' | 'nothing';
 
 /**
@@ -28,7 +28,7 @@ export class Backlogs {
     return room === 'nothing' && this.#links.hasRoom(member, lane) ? 'messages' : room;
   }
 
-  /** The room in the fullest of this node's own watches. */
+  /** What the fullest of this node's own watches has room for. */
   roomHere(lane: LaneId): Room {
     let least: Room = 'all';
     for (const { queuedBytes, headerBytes } of this.#readers.of(lane)?.full ?? []) {
@@ -38,7 +38,10 @@ export class Backlogs {
     return least;
   }
 
-  /** Counts an item's headers while it waits. They bear its fixed cost too, because they make batches small. */
+  /**
+   * Charges an item's headers to the member's budget until the item is acknowledged or lost. The item's fixed overhead
+   * is charged too, because headers split a burst into many small items.
+   */
   chargeHeaders(member: string, queuedItem: QueuedItem): void {
     if (queuedItem.headers === null) return;
     const costBytes = queuedItem.headers.length + ITEM_COST_BYTES;
@@ -58,6 +61,6 @@ function roomBeside(queuedBytes: number, headerBytes: number): Room {
   return headerBytes < MAX_HEADER_BYTES ? 'all' : 'messages';
 }
 
-/** Together they leave 24 of a link's 64 MiB to calls, writes and other channels. */
+/** The budgets for messages and for headers. They leave 24 of a link's 64 MiB to calls, writes and other channels. */
 const MAX_MESSAGE_BYTES = 33_554_432;
 const MAX_HEADER_BYTES = 8_388_608;

@@ -5,8 +5,8 @@ import { ITEM_COST_BYTES } from '../../links/lane.ts';
 import type { ReceivedHeaders } from '../../tracing/headers.ts';
 
 /*
- * Senders pause once a megabyte is queued for a reader. If the reader then takes nothing in time, its
- * watch fails, so that it cannot block them any longer.
+ * A feed is the queue behind one watch or subscription of a channel. Senders pause once it holds a megabyte. If a watch
+ * is then not read in time, it fails, so that it cannot block them any longer.
  */
 
 /** One message of a channel. */
@@ -33,9 +33,11 @@ export interface Arrival {
   readonly headers: ReceivedHeaders | null;
   /** How many messages had arrived at this node before its first. */
   readonly position: number;
-  /** The feeds that got it. */
+  /** How many feeds got it. */
   readerCount: number;
-  /** For each message of a `send()`: the feeds that could not decode it, or ended before it. Made on demand. */
+  /**
+   * For each message of a `send()`: how many feeds could not decode it, or ended before reading it. Created on demand.
+   */
   missCounts?: Uint32Array;
 }
 
@@ -44,7 +46,10 @@ export function costOf({ batch, headers }: Arrival): number {
   return batch.messages.sizeBytes + (headers?.sizeBytes ?? 0) + ITEM_COST_BYTES;
 }
 
-/** The part of that which is due to headers. They bear the fixed cost too, because they make batches small. */
+/**
+ * The part of `costOf` that is due to headers. It includes the fixed overhead, because headers split a burst into many
+ * small batches.
+ */
 function headerCostOf({ headers }: Arrival): number {
   return headers === null ? 0 : headers.sizeBytes + ITEM_COST_BYTES;
 }
@@ -53,7 +58,7 @@ function headerCostOf({ headers }: Arrival): number {
 export interface FeedEvents {
   /** The queue is no longer full. */
   resume(): void;
-  /** Messages of this member were discarded or undecodable, and it should hear of that. */
+  /** Messages of this member were discarded or could not be decoded, and the member should be told. */
   unread(from: string): void;
   /** How many calls of this node have found a queue full. */
   waitCount(): number;
@@ -66,11 +71,15 @@ export class ChannelFeed<T> extends Feed<T> {
   headerBytes = 0;
   /** Whether it gets what this node publishes. */
   isLocal = false;
-  /** A subscription never stops reading. It can only wait for the listeners of earlier messages. */
+  /**
+   * Whether it feeds a subscription. That is exempt from the read timeout, because only earlier listeners can delay it.
+   */
   isSubscription = false;
-  /** Null for all topics. */
+  /** The topics that it reads, or null for all. */
   topics: Set<string> | null = null;
-  /** For `passes.ts`: the wait count when the reader took its latest message, and the passes given since. */
+  /**
+   * For `deadlock-breaker.ts`: its `waitCount` when the reader took its latest message, and the bypasses granted since.
+   */
   waitsBeforeRead: number = Infinity;
   usedBypasses = 0;
   readonly #clock: Clock;
@@ -82,7 +91,7 @@ export class ChannelFeed<T> extends Feed<T> {
   #reader: MessageReader | null = null;
   #leftCount = 0;
   #queuedBytes = 0;
-  /** Set while the queue is full. */
+  /** Fails the watch if it is not read. It runs only while the queue is full. */
   #stallTimer: Timer | null = null;
   #hasRead = false;
   #hasOverflowed = false;
@@ -191,7 +200,11 @@ export class ChannelFeed<T> extends Feed<T> {
   }
 }
 
-/** Notes that one feed does not read a range of a batch. @returns whether no feed reads some message of a `send()` */
+/**
+ * Notes that one feed will not read a range of a batch.
+ *
+ * @returns whether the batch came from `send()`, and all feeds have now missed one of those messages
+ */
 function miss(arrival: Arrival, start: number, end: number): boolean {
   const { batch, readerCount } = arrival;
   if (!batch.isDirect) return false;

@@ -40,7 +40,10 @@ export class ChannelTracer {
     return TRACING.publish.trace(event, () => send(event.headers));
   }
 
-  /** A watch decodes a message at the moment when it yields it. The loop's body is not ours to call. */
+  /**
+   * Traces a watch's message when it is decoded, which is when the watch yields it. The trace cannot enclose the body
+   * of the user's loop, because the library does not call that.
+   */
   watch<T>(decode: MessageDecoder<Item<T>>): MessageDecoder<Item<T>> {
     return (bytes, arrival, index) => {
       const item = decode(bytes, arrival, index);
@@ -51,7 +54,8 @@ export class ChannelTracer {
   }
 
   /**
-   * A subscription holds one message at a time, so its listener always gets the one that was decoded last.
+   * Adds tracing to a subscription. It holds one message at a time, so its listener always gets the one that was
+   * decoded last, and the headers can be remembered from decoding.
    *
    * @param report - gets the failure of a traced listener, in the async context that the tracer gave it
    */
@@ -71,8 +75,9 @@ export class ChannelTracer {
   }
 
   /**
-   * Traces the first listener of a message. Further ones run in the context that the tracer has made for it. If one of
-   * those fails, it gets an event of its own, because the first one's may be over, or never end.
+   * Traces the first listener of a message. Further listeners run in the context that the tracer has made for the
+   * first. If one of them fails, it gets a trace event of its own, because the first event may have ended already, or
+   * never end.
    */
   delivery<T>(
     item: Item<T>,

@@ -247,7 +247,7 @@ export class Channel<T> {
       subscribe: (pass, hasMore) => subscribe(state, { ...source, hasMore }, pass, undefined),
       admit: () => {
         this.#assertJoined();
-        // What this node has sent so far precedes the listener.
+        // Send the open batch now, so that the new listener does not get messages that were published before it.
         channels.senders.close(this.#lane);
         return { position: channels.readers.startOf(this.#lane), ready: this.#ownWatches.known() };
       },
@@ -287,7 +287,7 @@ export class Channel<T> {
       count(-1);
       topics?.clear();
     };
-    // What this node has sent so far precedes the watch.
+    // Send the open batch now, so that the new watch does not get messages that were published before it.
     channels.senders.close(lane);
     count(1);
     const filter = { isLocal: options.local === true, topics };
@@ -375,7 +375,8 @@ const SEND_FIELDS: ToleratedFields = {
   what: 'send',
   known: WAIT_FIELDS,
   decisive: ['topics', 'afterWrites'],
-  // How brokers and socket.io name a message's receivers. '0' is a list in place of the options.
+  // These are the option names with which brokers and socket.io choose a message's receivers. The key '0' shows that an
+  // array was passed in place of the options.
   foreign:
     /^(?:to|for|0)$|topic|room|channel|subject|rout|tag|group|member|recipient|receiver|target|only|except|exclude|filter/i,
 };

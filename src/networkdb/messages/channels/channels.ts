@@ -70,7 +70,7 @@ export class Channels {
         losses.notRead(from);
         losses.missed(from);
       },
-      // A sender that has crashed or closed cannot send a notice.
+      // The receiver reports this loss itself, because a sender that has crashed or closed cannot tell it.
       cutOff: (from) => losses.missed(from),
       // One event stands for all channels that lost messages at once.
       lost: (member, _lane, reason, isFirst) => {
@@ -90,9 +90,9 @@ export class Channels {
   }
 
   /**
-   * Acknowledges what has arrived, then waits up to a second until all that was sent is acknowledged or lost.
-   * What has not been sent by then is given up, while this node can still tell its receivers so. The same goes for
-   * what was kept for a watch that has not begun.
+   * Acknowledges what has arrived, then waits up to a second until all that was sent is acknowledged or lost. It gives
+   * up what is still unsent by then, while this node can still tell the receivers of the loss. It also discards the
+   * messages that were kept during a join for a watch that has not been opened.
    */
   async finish(): Promise<void> {
     this.senders.closeAll();
@@ -120,14 +120,15 @@ export class Channels {
     this.#losses.notDelivered(member, 'gone');
   }
 
-  /** Ends every feed, and the streams of older members. */
+  /** Ends every watch and subscription, and the streams to and from members of release 0.2. */
   stop(): void {
     this.older.stop();
     this.readers.stop();
   }
 
   #receive(from: string, lane: LaneId, item: Uint8Array, headers: Uint8Array | null): void {
-    // A view that waits would keep its whole record alive, which the reader's limit does not count.
+    // Copy a small item that will wait in a queue. As a view, it would keep its whole receive buffer alive, and the
+    // reader's limit does not count that memory.
     const mustCopy =
       this.readers.of(lane)?.keepUp() !== true && 4 * item.length < item.buffer.byteLength;
     const own = mustCopy ? slabCopy(item, 0, item.length) : item;

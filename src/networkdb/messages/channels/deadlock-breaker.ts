@@ -3,21 +3,22 @@ import type { Uses } from '../../replica/context.ts';
 import type { ChannelFeed } from './channel-feed.ts';
 
 /*
- * A reader that answers inside its loop can wait for a member whose reader waits in the same way:
+ * Backpressure can deadlock. A reader that publishes inside its loop can wait for a member whose reader does the same:
  *
  *   A's reader ─ waits for room at ─▶ B's full watch, whose reader ─ waits for room at ─▶ A's full watch
  *
- * Every reader in such a circle has a full watch. So a call need not wait for room if it may come from the reader
- * of a full watch, which is so if it began after that reader took its latest message.
+ * Every reader in such a cycle has a full watch. So a call may bypass the wait if it could come from the reader of a
+ * full watch. The node cannot see who calls, so it assumes this of any call that began after that reader took its
+ * latest message.
  *
- * Other callers must still wait, or a fast publisher would fill the memory. So each message that is read lets only a
- * few calls pass. A caller that then waits is older than the next message, and stays waiting. If it was the reader
- * after all, no next message is taken, and a timer lets it go.
+ * Other callers must still wait, or a fast publisher would fill the memory. So each message that is read grants only a
+ * few bypasses. A call that gets none began before the next message is taken, so it gets none for that message either.
+ * If it came from the reader after all, the reader takes no next message, and a timer releases the call.
  */
 
 interface Wait {
   readonly number: number;
-  /** Whether its queues are below the limit that even a pass must keep. */
+  /** Whether the call's queues are below the hard limit, which applies even to a bypass. */
   readonly mayBypass: () => boolean;
   readonly release: () => void;
 }
@@ -46,7 +47,7 @@ export class DeadlockBreaker {
     this.#full.delete(feed);
   }
 
-  /** Waits like `untilRoom`, unless the caller gets a pass. @returns null in that case */
+  /** Waits like `untilRoom`, unless the call may bypass the wait. @returns null in that case */
   async wait<T>(mayBypass: () => boolean, untilRoom: () => Promise<T>): Promise<T | null> {
     const number = (this.waitCount += 1);
     if (this.#takeBypass({ number, mayBypass })) return null;

@@ -21,7 +21,7 @@ export class EarlyMessages extends EarlyItems<Arrival> {
     this.#losses = losses;
   }
 
-  /** Offers a batch of a channel that has no watch. @returns whether it was kept */
+  /** Tries to keep a batch of a channel that has no watch. @returns whether it was kept */
   keep(lane: LaneId, arrival: Arrival): boolean {
     const kept = this.of(lane.network);
     if (kept === undefined) return false;
@@ -37,7 +37,7 @@ export class EarlyMessages extends EarlyItems<Arrival> {
     return true;
   }
 
-  /** Hands over what was kept for a channel, and reports what did not fit. */
+  /** Removes and returns what was kept for a channel, and reports what did not fit as lost. */
   take(lane: LaneId): readonly Arrival[] {
     const kept = this.of(lane.network);
     if (kept === undefined) return [];

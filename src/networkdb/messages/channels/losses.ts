@@ -32,7 +32,9 @@ export class Losses {
   readonly #emit: (loss: MessagesLost) => void;
   readonly #missed: Notices;
   readonly #unread: Notices;
-  /** Failed members for which something was published. Most never return, so nobody is told before they do. */
+  /**
+   * Failed members that have missed a published message. Most never return, so the loss is reported only if they do.
+   */
   readonly #absent = new Set<string>();
   /** Receivers with a drop reported in the last second, and whether more was dropped since. */
   readonly #dropping = new Map<string, boolean>();
@@ -44,15 +46,15 @@ export class Losses {
     this.#unread = new Notices(state, links, UNREAD);
   }
 
-  /** Messages of this node may not have reached a member. */
+  /** Reports that messages of this node may not have reached a member. */
   notDelivered(to: string, reason: MessagesLost['reason']): void {
     this.#missed.owe(to);
     this.#emit({ from: this.#state.localName, to, reason });
   }
 
   /**
-   * A receiver was left out because it is far behind. That is reported once a second at most, and always once after
-   * the last drop, so that a receiver which repairs its state on the event misses nothing.
+   * Reports that a receiver was left out because it is far behind. That is reported at most once a second, and always
+   * once after the last drop, so that a receiver which repairs its state on the event misses nothing.
    */
   dropped(to: string): void {
     const isReported = this.#dropping.has(to);
@@ -66,7 +68,7 @@ export class Losses {
     this.#reportDrop(to);
   }
 
-  /** Reports the drops that wait for their second, because this node is about to stop. */
+  /** Reports the drops that the rate limit has deferred, because this node is about to stop. */
   flushDrops(): void {
     for (const [to, hasMore] of this.#dropping) {
       this.#dropping.set(to, false);
@@ -74,19 +76,19 @@ export class Losses {
     }
   }
 
-  /** A message was published without these members, because they count as failed. */
+  /** Notes that a message was published without these members, because they count as failed. */
   leftOut(members: readonly string[]): void {
     for (const member of members) if (this.#state.nodes.isFailed(member)) this.#absent.add(member);
   }
 
-  /** A member's messages arrived, and nobody read them. */
+  /** Tells a member that its messages arrived, and nobody read them. */
   notRead(from: string): void {
     const { life, localName } = this.#state;
     if (from !== localName) this.#unread.owe(from);
     else life.after(0, () => this.#emit({ from, to: from, reason: 'unread' }));
   }
 
-  /** This node's watches lack messages of a member. */
+  /** Reports that this node's watches have missed messages of a member. */
   missed(from: string): void {
     this.#emit({ from, to: this.#state.localName, reason: 'missed' });
   }
@@ -122,7 +124,7 @@ export class Losses {
   }
 }
 
-/** The notices of one kind that this node owes. */
+/** Sends one kind of loss notice to members, and keeps it for a failed member until that returns. */
 class Notices {
   readonly #state: Context;
   readonly #links: Links;

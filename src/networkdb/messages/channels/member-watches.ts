@@ -5,27 +5,27 @@ import type { Links } from '../../links/links.ts';
 import { listLane } from './watch-keys.ts';
 
 /*
- * This node's copies of what the other members watch in one network. It subscribes to a member's list when it
- * first routes by it. Invariant: a member is left out only on the word of a whole list from its current
- * attachment. In every other state it gets everything.
+ * This node's copies of what the other members watch in one network. It subscribes to a member's list when it first
+ * publishes with `route: 'watchers'`. Invariant: a member is left out only if this node has its complete list, received
+ * since the member last joined the network. Otherwise the member gets every message.
  */
 
 type Context = Uses<'attachments'>;
 
 interface Copy {
-  /** `unknown`: not subscribed. `oversized`: the list passed the limit. */
+  /** `unknown` means that this node has not subscribed, and `oversized` that the list exceeds `MAX_LIST_BYTES`. */
   state: 'unknown' | 'asked' | 'arriving' | 'whole' | 'oversized';
-  /** Time of the attachment that the subscription was made under. A restarted member has another. */
+  /** The Lamport time of the member's join when this node subscribed. It changes if the member restarts. */
   attachedAt: number | undefined;
   readonly keys: Set<string>;
   costBytes: number;
-  /** Whether a message has passed the member by. */
+  /** Whether this node has left the member out of a message because of this list. */
   wasLeftOut: boolean;
 }
 
 /** Knows which members of a network watch what. */
 export class MemberWatches {
-  /** Changes whenever an answer of `watches` may have. */
+  /** Changes whenever a result of `watches` may have changed, so that callers can cache their routes. */
   version = 0;
   readonly #state: Context;
   readonly #links: Links;
@@ -42,7 +42,10 @@ export class MemberWatches {
     return this.#copies.size === 0;
   }
 
-  /** Whether a member lists one of the keys, or null if its list is not known. On false it counts as left out. */
+  /**
+   * Whether a member's list has one of the keys, or null if the list is not known yet. A result of false also records
+   * that the member was left out.
+   */
   watches(member: string, keys: readonly string[]): boolean | null {
     const attachedAt = this.#state.attachments.peer(member, this.#lane.network)?.time;
     let copy = this.#copies.get(member);
@@ -61,7 +64,7 @@ export class MemberWatches {
     return false;
   }
 
-  /** Applies and confirms a member's changes. @returns whether it missed messages because they came late */
+  /** Applies and confirms a member's changes. @returns whether it missed messages because the changes came late */
   apply(member: string, changes: WatchListChanges): boolean {
     const { version } = changes;
     if (version > 0) {
@@ -78,7 +81,7 @@ export class MemberWatches {
     return hasMissed;
   }
 
-  /** Stops trusting a member's list. The next message subscribes again. @returns whether it had a copy */
+  /** Discards the copy of a member's list. The next message subscribes again. @returns whether there was a copy */
   invalidate(member: string): boolean {
     const copy = this.#copies.get(member);
     if (copy !== undefined) this.#empty(copy, 'unknown');
@@ -105,7 +108,10 @@ export class MemberWatches {
     } else if (endsList) copy.state = 'whole';
   }
 
-  /** Follows only the size of a list that is too large to keep. Once it fits well, the next message subscribes again. */
+  /**
+   * Tracks only the size of a list that is too large to keep. Once the list is well below the limit, the next message
+   * subscribes again.
+   */
   #weigh(copy: Copy, { keys }: WatchListChanges): void {
     for (const [key, isListed] of keys)
       copy.costBytes += (isListed ? 1 : -1) * (key.length + KEY_COST_BYTES);
@@ -121,5 +127,5 @@ export class MemberWatches {
 }
 
 const KEY_COST_BYTES = 64;
-/** About 300,000 short topics. */
+/** The limit on one member's list. It allows about 300,000 short topics. */
 const MAX_LIST_BYTES = 33_554_432;

@@ -11,8 +11,9 @@ import { listLane } from './watch-keys.ts';
  * The list of what this node watches in one network. Members that route to watchers subscribe to it, and get
  * the whole list and then each change. Where nobody routes that way, watching sends nothing.
  *
- * A watch is ready when all subscribers have applied the version that lists it. One that has failed or is silent
- * is not awaited. It is told later that its copy was out of date, and reports what it left out as lost.
+ * A watch is ready when all subscribers have applied the version that lists it. It does not wait for a subscriber that
+ * has failed or is silent. Such a subscriber is told later that its copy was out of date, and then reports the messages
+ * that it did not send here as lost.
  */
 
 type Context = Uses<'life' | 'membership' | 'nodes' | 'waiters'>;
@@ -20,7 +21,10 @@ type Context = Uses<'life' | 'membership' | 'nodes' | 'waiters'>;
 interface Subscriber {
   /** The newest version that it has confirmed. */
   applied: number;
-  /** `recovering`: it has been sent the whole list after a loss. `away`: it gets that when it returns. */
+  /**
+   * A `recovering` subscriber has been sent the whole list again after a loss. One that is `away` gets it when it
+   * returns.
+   */
   state: 'current' | 'recovering' | 'away';
 }
 
@@ -50,7 +54,7 @@ export class OwnWatches {
     return this.#counts.size === 0 && this.#subscribers.size === 0;
   }
 
-  /** Counts a watch for a key, or no longer. */
+  /** Adds or removes one watch of a key, and tells the subscribers if that changes the list. */
   count(key: string, change: 1 | -1): void {
     const wasListed = this.#counts.has(key);
     tally(this.#counts, key, change);
@@ -76,7 +80,7 @@ export class OwnWatches {
   }
 
   subscribe(member: string): void {
-    // Until it has the list, a new subscriber sends everything.
+    // No watch needs to wait for a new subscriber, because that sends every message until it has the list.
     const subscriber = this.#subscribers.get(member) ?? {
       applied: this.#version,
       state: 'current',
@@ -94,7 +98,9 @@ export class OwnWatches {
     this.#resolveWaiters();
   }
 
-  /** A member may have missed changes, or has gone. */
+  /**
+   * Sends the whole list to a subscriber that may have missed changes. If it has gone, it gets the list on its return.
+   */
   resync(member: string): void {
     const { life, nodes } = this.#state;
     const subscriber = this.#subscribers.get(member);
@@ -145,7 +151,10 @@ export class OwnWatches {
     }
   }
 
-  /** Starts and requests await a watch, so they do not wait longer for a silent member where links do. */
+  /**
+   * Stops waiting for silent subscribers after the default timeout, even where links are configured to wait longer.
+   * Applications await `ready` at startup and in requests, which must not be delayed for so long.
+   */
   #passSilentLater(version: number): void {
     this.#state.life.after(USUAL_PATIENCE_MS, () => {
       for (const [member, { applied, state }] of this.#subscribers) {

@@ -37,7 +37,8 @@ export class Readers {
     onEnd: () => void,
   ): ChannelFeed<T> {
     const watched = this.#watched.get(lane.key) ?? new WatchedChannel();
-    // A reader may await a call or a flush, so it gets as long as a silent member.
+    // A reader may be awaiting a call or a flush to a silent member, so its read timeout is as long as a link's
+    // timeout.
     const limitMs = patienceMs(this.#state);
     const feed: ChannelFeed<T> = new ChannelFeed(this.#state.clock, limitMs, decode, {
       resume: () => {
@@ -89,17 +90,19 @@ export class Readers {
       if (batch.isDirect) this.#losses.notRead(from);
       return;
     }
-    // A watch that is opened from now on lacks this batch, so the early ones would be followed by a gap.
+    // Stop replaying the messages from the join. A watch that opens later lacks this batch, so it would see a gap after
+    // them.
     watched.early = null;
     this.#push(watched, arrival);
     if (watched.full.size === 0) return;
     if (pause === undefined) {
-      // This node's own callers need not wait for room, so only a limit stops them.
+      // This node's own publishers cannot be paused if they do not await `publish()`, so fail the watch at a hard
+      // limit.
       for (const feed of watched.full)
         if (feed.queuedBytes > MAX_LOCAL_BYTES) feed.overflow(FLOODED);
       return;
     }
-    // The former pause may belong to a link that has ended since.
+    // Replace the sender's earlier pause, because that may belong to a link that has ended since.
     const endFormer = watched.paused.get(from);
     watched.paused.set(from, pause());
     endFormer?.();
@@ -109,7 +112,7 @@ export class Readers {
     return (this.#watched.get(key)?.full.size ?? 0) === 0;
   }
 
-  /** What waits in the fullest watch, if one is full. */
+  /** The bytes that wait in the fullest watch, or 0 if no watch is full. */
   queuedBytes({ key }: LaneId): number {
     let most = 0;
     for (const feed of this.#watched.get(key)?.full ?? []) most = Math.max(most, feed.queuedBytes);
@@ -146,7 +149,7 @@ export class Readers {
   }
 
   #push(watched: WatchedChannel, arrival: Arrival): void {
-    // Counted first, because a feed may read during the push.
+    // Count the readers before pushing, because a feed may read the batch during the push, and then needs the count.
     const readers = watched.readersOf(arrival.batch, arrival.from === this.#state.localName);
     arrival.readerCount = readers.length;
     for (const feed of readers) {

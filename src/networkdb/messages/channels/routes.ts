@@ -9,7 +9,7 @@ type Context = Uses<'attachments' | 'localName' | 'nodes'>;
 
 /** The other members that a message is meant for. */
 export interface Route {
-  /** Reached by links. */
+  /** Members that are reached over links. */
   readonly linked: readonly string[];
   /** Members of release 0.2. */
   readonly older: readonly string[];
@@ -22,7 +22,7 @@ export interface Route {
 /** Chooses the receivers of messages. */
 export class Routes {
   readonly #state: Context;
-  /** By a network's list of participants, which is replaced whenever a member changes. */
+  /** Cached routes. The key is a network's list of members, which is replaced whenever a member changes. */
   readonly #toAll = new WeakMap<readonly string[], Route>();
 
   constructor(state: Context) {
@@ -53,7 +53,11 @@ export class Routes {
     return everyone;
   }
 
-  /** Members whose lists have not arrived get the message too. @throws StateError `ERR_CHANNEL_LIMIT` */
+  /**
+   * Chooses the members that watch, and those whose lists of watches have not arrived yet.
+   *
+   * @throws StateError `ERR_CHANNEL_LIMIT`
+   */
   toWatchers(
     everyone: Route,
     { name }: LaneId,

@@ -30,14 +30,14 @@ import type { WatchLists } from './watch-lists.ts';
 
 type Context = Uses<'attachments' | 'clock' | 'counters' | 'localName' | 'membership' | 'nodes'>;
 
-/** The parts that messages leave through. */
+/** The components that `Senders` sends messages through. */
 export interface SenderParts {
   readonly links: Links;
   readonly older: OlderMembers;
   readonly readers: Readers;
   readonly lists: WatchLists;
   readonly losses: Losses;
-  /** Hears of each message that is meant for all members of a network. */
+  /** Called for each message that is meant for all members of a network. */
   readonly onPublish: (network: string) => void;
   readonly gateFor: GateFor;
 }
@@ -53,7 +53,7 @@ export interface Destination {
   readonly topics: readonly string[];
 }
 
-/** What the caller of `send` must still attend to. */
+/** The result of `send`: where the message went, and which receivers the caller may have to wait for. */
 export interface Sent {
   readonly route: Route;
   /** Receivers whose queues are full, this node included. */
@@ -63,14 +63,14 @@ export interface Sent {
 interface Batch extends Sent {
   readonly lane: LaneId;
   readonly destination: Destination;
-  /** What the route was derived from. */
+  /** The inputs of the route. If either has changed, the next message begins a new batch. */
   readonly everyone: Route;
   readonly listVersion: number;
   readonly isLocal: boolean;
   readonly out: ByteWriter;
   readonly headBytes: number;
   sizeBytes: number;
-  /** A block for each message. */
+  /** The encoded tracing headers, one block for each message. */
   headers: ByteWriter | null;
   count: number;
 }
@@ -193,7 +193,7 @@ export class Senders {
     const { lists } = this.#parts;
     const everyone = this.#routes.everyone(lane.network);
     const listVersion = destination.isForWatchers ? lists.of(lane.network).members.version : 0;
-    // Closing runs listeners and codecs, which may open another batch.
+    // This is a loop because closing a batch runs listeners and codecs, which may open another batch.
     for (let open = this.#open.get(lane.key); open !== undefined; open = this.#open.get(lane.key)) {
       const isSameRoute = open.everyone === everyone && open.listVersion === listVersion;
       const fits = open.sizeBytes + sizeBytes <= MAX_BATCH_BYTES && takesHeaders(open, headers);
@@ -278,7 +278,7 @@ export class Senders {
     };
     for (const member of route.linked) {
       const room = destination.mayDrop ? this.#backlogs.roomAt(member, lane) : 'all';
-      // One that has left since the batch began still reads for a moment.
+      // A member that has left since the batch began still reads its link for a moment, so it is sent the batch.
       if (!isActive(member) && nodes.get(member)?.state !== 'left') gone.push(member);
       else if (room === 'nothing') dropped.push(member);
       else {
@@ -287,7 +287,7 @@ export class Senders {
         if (destination.mayDrop) this.#backlogs.chargeHeaders(member, queuedItem);
       }
     }
-    // A stream to a member without links cannot hold a message back.
+    // Report the message as lost for members of 0.2, because their streams cannot delay it until writes are confirmed.
     if (destination.afterWrites) gone.push(...route.older);
     else if (route.older.length > 0) {
       older.send(route.older.filter(isActive), lane, bytes.subarray(headBytes), large);
@@ -317,9 +317,14 @@ function isSameDestination(a: Destination, b: Destination): boolean {
   return a.topics.length === b.topics.length && a.topics.every((topic, i) => topic === b.topics[i]);
 }
 
-/** With this much queued, even a reader waits. It stays well below the size at which queues are dropped. */
+/**
+ * With this much queued, no call may bypass backpressure (`deadlock-breaker.ts`). It is well below the size at which
+ * queues are dropped.
+ */
 const MAX_BYPASS_BYTES = 33_554_432;
-/** A quarter of a link's credit, so that acknowledgements can keep up. */
+/**
+ * What `onSlow: 'drop'` sends before it yields. It is a quarter of a lane's window, so that acknowledgements keep up.
+ */
 const TURN_BYTES = 262_144;
 const MAX_LENGTH_BYTES = 5;
 const WRITER_BYTES = 4_096;

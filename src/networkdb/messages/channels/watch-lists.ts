@@ -44,19 +44,20 @@ export class WatchLists {
     if (message.kind === 'subscribe') lists?.own.subscribe(from);
     else if (message.kind === 'applied') lists?.own.applied(from, message.version);
     else if (lists === undefined) {
-      // This node sends nothing there, so the member's watches need not wait for it.
+      // This node publishes nothing on that network. Confirm the changes anyway, so that the member's watches become
+      // ready.
       const applied = encodeWatchListMessage({ kind: 'applied', version: message.version });
       if (message.version > 0) this.#links.send(from, listLane(network), [applied]);
     } else if (lists.members.apply(from, message)) this.#losses.notDelivered(from, 'gone');
   }
 
-  /** Messages about a network's lists may not have reached a member. */
+  /** Resynchronises both lists with a member, after messages about them may have been lost. */
   lost(member: string, network: string): void {
     const { life, nodes } = this.#state;
     const lists = this.#networks.get(network);
     if (lists === undefined || life.isClosed) return;
     lists.own.resync(member);
-    // A confirmation may be among them. Subscribing again brings the whole list, and a new confirmation.
+    // The lost messages may include a confirmation. Subscribing again brings the whole list, which is then confirmed.
     const wasSubscribed = lists.members.invalidate(member);
     if (wasSubscribed && nodes.isActive(member) && this.#links.supports(member)) {
       lists.members.watches(member, []);
@@ -69,7 +70,7 @@ export class WatchLists {
     for (const [network, { own, members }] of this.#networks) {
       own.resync(member);
       members.invalidate(member);
-      // A subscriber that is not away may be a newcomer that this node has yet to hear of.
+      // Keep an unknown subscriber that was never seen to go. It may be a new member that this node has yet to hear of.
       own.forget((name, isAway) => isAway && isOver(name));
       members.forget(isOver);
       const isLeft = attachments.joined(network) === undefined;

@@ -17,9 +17,9 @@ export class WatchedChannel {
   early: readonly Arrival[] | null = null;
   readonly #ofAllTopics = new Set<AnyFeed>();
   readonly #byTopic = new Map<string, Set<AnyFeed>>();
-  /** Has all feeds with unread messages, and some that have caught up since. */
+  /** Contains all feeds with unread messages. Feeds that have caught up are removed lazily. */
   readonly #behind = new Set<AnyFeed>();
-  /** `feeds` as a list, until they change. */
+  /** A cached array of `feeds`. */
   #all: readonly AnyFeed[] | null = null;
   #localCount = 0;
 
@@ -60,7 +60,7 @@ export class WatchedChannel {
     return isOwn && !isDirect ? readers.filter(({ isLocal }) => isLocal) : readers;
   }
 
-  /** Notes what a batch has left in a feed. @returns whether it is full */
+  /** Call this after pushing a batch to a feed. @returns whether the feed is now full */
   pushed(feed: AnyFeed): boolean {
     if (feed.bufferedCount === 0 || feed.isEnded) return false;
     this.#behind.add(feed);

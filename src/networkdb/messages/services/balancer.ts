@@ -82,7 +82,8 @@ export class Balancer {
         return result;
       } catch (error) {
         const isUnserved = error instanceof StateError && error.fields['reason'] === 'unserved';
-        // An abort counts too, because many callers set their time limit with a signal.
+        // An abort counts as a failure of the server, because many callers set their time limit with a signal. The
+        // exception is a caller that already has the answer it needs from another call.
         if (!isUnserved) ended(error === SATISFIED);
         signal?.throwIfAborted();
         if (!(error instanceof StateError)) throw error;
@@ -107,7 +108,7 @@ export class Balancer {
     const { membership, waiters } = this.#state;
     const timeoutMs = Math.min(withinMs, membership.probeTimeoutMs);
     const answered = waiters.create<boolean>('a ping', { signal, timeoutMs });
-    // The ping also calls back when its own time is up, so that must come later.
+    // The ping also calls back when it times out. Give it the longer timeout, so that this is not taken for an answer.
     membership.readinessEvidence?.roundTrip(member, 2 * timeoutMs + 1, () =>
       answered.resolve(true),
     );
@@ -126,5 +127,5 @@ export class Balancer {
 }
 
 const PATIENCE_GROWTH = 4;
-/** For a service whose pool was dropped, the node only has to learn again who serves. */
+/** Beyond this, the oldest pool is dropped. That is harmless: the node only has to learn again who serves. */
 const MAX_POOLS = 4_096;

@@ -24,7 +24,7 @@ const REFUSALS = {
   unreadable: 'it could not read the request',
 } as const;
 
-/** The handler has not run, and will not. */
+/** Creates the error for a call whose handler has not run, and never will. */
 export function refusedError(
   to: CallTarget,
   reason: keyof typeof REFUSALS,
@@ -40,7 +40,7 @@ export function refusedError(
   });
 }
 
-/** Every member has said that it does not serve. */
+/** Creates the error for a `callAny()` after every member has said that it does not serve. */
 export function noServerError(service: string, label: string): StateError {
   const fields = { service, mayHaveRun: false, reason: 'unserved' };
   return new StateError('ERR_CALL_REFUSED', `cannot call ${label}: no member serves it`, fields);
@@ -62,7 +62,7 @@ export function closedCallError(fields: ErrorDetails): StateError {
 
 /** Call this before a request is sent. @throws StateError `ERR_CLOSED`, which says that the request has not run */
 export function assertOpenFor(service: string, { life }: Uses<'life'>): void {
-  // A crashed process of the simulator has an error of its own.
+  // Skip this for a process that the simulator has crashed, because its calls fail with another error.
   if (life.isClosed && life.death === null) throw closedCallError({ service, mayHaveRun: false });
 }
 
@@ -92,13 +92,13 @@ export function encodeError(error: unknown, field?: unknown): Uint8Array {
   }
 }
 
-/** Never throws. */
+/** Rebuilds an error from the result of `encodeError`. Never throws. */
 export function decodeError(body: Uint8Array): Error {
   let fields: Record<string, unknown> = {};
   try {
     fields = Object(JSON.parse(new TextDecoder().decode(body))) as Record<string, unknown>;
   } catch {
-    // The call has failed all the same.
+    // The call has failed even if its error is unreadable, so go on with the defaults.
   }
   const { name, message, field } = fields;
   const error = new Error(

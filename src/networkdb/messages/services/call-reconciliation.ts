@@ -2,23 +2,23 @@ import type { Timer } from '../../../runtime/index.ts';
 import type { Uses } from '../../replica/context.ts';
 
 /*
- * After a loss, one side may hold a call that has ended on the other. So both review their open calls:
+ * After lost messages, one side may keep a call open that has ended on the other. So both reconcile their open calls:
  *
- *   either side   doubt ───▶  the other side reviews too
- *   caller        waiting ─▶  `lost`, unless the handler will still answer
- *   server        running ─▶  `cancel`, unless the caller still waits
+ *   either side   reconcile ─▶  the other side reconciles too
+ *   caller        waiting ───▶  `lost`, unless the handler will still answer
+ *   server        running ───▶  `cancel`, unless the caller still waits
  *
  * `waiting` follows the request on its lane, and `lost` follows the reply, so no call that is on its way is given up.
- * Losing any of these messages starts another review. Nothing is kept of a call that has ended.
+ * Losing any of these messages starts another reconciliation. Neither side keeps any state for a call that has ended.
  */
 
 type Context = Uses<'life' | 'nodes'>;
 
-/** Decides when the calls with a member are reviewed: shortly after a loss, or after its return if it has failed. */
+/** Decides when to reconcile the calls with a member: shortly after a loss, or after its return if it has failed. */
 export class CallReconciliation {
   readonly #state: Context;
   readonly #reconcile: (member: string, mustTell: boolean) => void;
-  /** By member: whether it must be told to review as well. */
+  /** The members that are due, and whether each must be asked to reconcile its side too. */
   readonly #due = new Map<string, boolean>();
   #timer: Timer | null = null;
 
@@ -27,13 +27,13 @@ export class CallReconciliation {
     this.#reconcile = reconcile;
   }
 
-  /** This node has lost or given up something that the member may not know of. */
+  /** Schedules a reconciliation on both sides, because this node has lost a message or given up a call. */
   owe(member: string): void {
     this.#due.set(member, true);
     this.wake();
   }
 
-  /** The member has. */
+  /** Schedules a reconciliation that the member has asked for. */
   asked(member: string): void {
     if (!this.#due.has(member)) this.#due.set(member, false);
     this.wake();
@@ -54,5 +54,5 @@ export class CallReconciliation {
   }
 }
 
-/** Bounds how often losses, or a member, can cause a review. */
+/** The delay limits how often losses, or a member's requests, can cause a reconciliation. */
 const DELAY_MS = 500;

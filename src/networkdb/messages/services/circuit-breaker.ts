@@ -1,13 +1,15 @@
 /*
- * A server that fails at once, or whose calls have timed out, owes no answers and would look idle. So a failed call
- * goes on counting as unanswered, until a call that began after the failure has succeeded.
+ * `callAny()` prefers the server with the fewest unanswered calls. A server that fails at once, or whose calls have
+ * timed out, has none and would look idle. So a failed call goes on counting as unanswered, until a call that began
+ * after the failure has succeeded.
  *
- * That adds to a server's load, and excludes nobody. So calls still spread when all servers fail, and a handler that
- * throws on purpose does not drive them to a server that hangs.
+ * Unlike a classic circuit breaker, this only raises a server's apparent load, and excludes nobody. So calls still
+ * spread when all servers fail, and a handler that throws on purpose does not drive them to a server that hangs.
  *
- * A server needs a call to succeed again, so its failures are overlooked for one call after a pause. Pauses are counted
- * in calls, so that a broken server costs the same small share at any rate. A pause begins anew with each failure, or it
- * would pass while a call hangs, and the repeat of that call would be the trial.
+ * A server can recover only by getting a call. So after a pause its failures are ignored for one trial call (the
+ * half-open state). Pauses are counted in calls, so that a broken server gets the same small share at any rate. Each
+ * failure restarts the pause. Otherwise the pause could run out while a call hangs, and that call's retry would go to
+ * the same server as the trial.
  */
 
 /** How the calls of one service to one server have ended. */
@@ -15,9 +17,9 @@ export class CircuitBreaker {
   readonly #callCount: () => number;
   #failedCount = 0;
   #forgivenCount = 0;
-  /** In a round, each server gets one call. 0 after a success. */
+  /** The length of the pause in rounds, of one call for each server. It is 0 after a success. */
   #pauseRounds = 0;
-  /** The count of calls when the server last got one, or failed one. */
+  /** The service's count of calls when this server last got a call or failed one. The pause runs from there. */
   #pausedAt = 0;
 
   /** @param callCount - returns how many calls of the service have begun */
@@ -38,7 +40,7 @@ export class CircuitBreaker {
   /** Notes that the server gets a call. @returns the function that notes how it has ended */
   begin(): (hasSucceeded: boolean) => void {
     const failedBefore = this.#failedCount;
-    // Fixed now, so that calls which fail together double the pause only once.
+    // Compute the next pause now, so that calls which fail together double it only once.
     const longerRounds = Math.min(Math.max(1, 2 * this.#pauseRounds), MAX_PAUSE_ROUNDS);
     this.#pausedAt = this.#callCount();
     return (hasSucceeded) => {

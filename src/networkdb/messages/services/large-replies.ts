@@ -4,13 +4,13 @@ import type { QueuedItem } from '../../links/lane.ts';
 import type { CallPort } from './callers.ts';
 
 /*
- * Replies have no order, so a reply need not wait for a much larger one. Each class of size has its own lane. Callers of
- * every release match a reply to its call by number, on whichever lane of replies it comes.
+ * Replies need no order, so a reply should not wait behind a much larger one. Each size class therefore has its own
+ * lane. Callers of every release match a reply to its call by ID, on whichever lane of replies it comes.
  *
  * Requests cannot do the same, because `serve()` promises that calls begin in each caller's order.
  */
 
-/** A larger reply leaves the service's usual lane of replies. */
+/** Replies up to this size use the service's usual lane of replies. */
 export const SMALL_REPLY_BYTES = 4_096;
 
 /** Sends large replies, and knows those that are still on their way. */

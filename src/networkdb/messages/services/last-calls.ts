@@ -4,7 +4,10 @@ import { RunningCall } from './running-call.ts';
 
 type Context = Uses<'clock' | 'life' | 'waiters'>;
 
-/** A leave's wait for the running calls. Each holds it up until it ends, its caller gives up, or its grace is over. */
+/**
+ * Makes a leaving node wait for its running calls: for each until it ends, its caller gives up, or its grace period is
+ * over.
+ */
 export class LastCalls {
   readonly #state: Context;
   readonly #calls: RunningCall[];

@@ -2,11 +2,11 @@ import type { Timer } from '../../../runtime/index.ts';
 import type { Uses } from '../../replica/context.ts';
 
 /*
- * After a stall, a request may lie in the socket with its cancellation behind it. So a request begins only once the
- * input behind it has been read.
+ * After the event loop has stalled, the socket may hold both a request and its cancellation. So that no handler runs
+ * needlessly, a request begins only once the input behind it has been read.
  *
- * Usually the read that brought it has emptied the socket, and it begins in a microtask. It waits for the event loop
- * only behind a backlog, or if the handlers before it have stalled the loop themselves.
+ * Usually the read that brought the request has emptied the socket, and the request begins in a microtask. It waits for
+ * the next turn only if more input is pending, or if the handlers before it have stalled the loop themselves.
  */
 
 type Context = Uses<'clock' | 'life' | 'membership'>;
@@ -30,7 +30,9 @@ export class RequestScheduler<Request> {
     this.#begin = begin;
   }
 
-  /** Call this while the request's record is being delivered. */
+  /**
+   * Call this synchronously when the request arrives, because `hasReadAll` describes the current read of the socket.
+   */
   add(from: string, request: Request): void {
     const { clock, membership } = this.#state;
     const queue = this.#queues.get(from) ?? { requests: [], isDue: false, timer: null };
@@ -48,13 +50,13 @@ export class RequestScheduler<Request> {
     const { clock } = this.#state;
     const since = clock.now();
     queue.timer = clock.afterPendingInput(() => {
-      // On a host whose turns are long, the handlers still get half of the time.
+      // Run handlers for at least as long as they have waited, so that they get half of the time on a busy host.
       const now = clock.now();
       this.#beginSome(from, queue, now + Math.max(STALL_MS, now - since));
     });
   }
 
-  /** @param until - from then on, the input must be read again */
+  /** Begins requests until the time `until`. The rest wait until the input has been read again. */
   #beginSome(from: string, queue: CallerQueue<Request>, until: number): void {
     const { clock, life } = this.#state;
     const { requests } = queue;

@@ -15,7 +15,10 @@ export interface CallContext {
   readonly signal: AbortSignal;
 }
 
-/** A call whose handler runs, or that waits for one. Its signal and timer are made on demand, since they cost more than the call. */
+/**
+ * A call whose handler is running, or that waits for a handler. Its signal and timer are created on demand, because
+ * they cost more than the rest of the call.
+ */
 export class RunningCall implements CallContext {
   readonly from: string;
   readonly #state: Context;
@@ -64,7 +67,10 @@ export class RunningCall implements CallContext {
     return call.#reason !== null;
   }
 
-  /** Whether the caller has said that it needs no reply, or the handler can have noticed an abort. */
+  /**
+   * Whether the handler's result must be discarded: the caller has cancelled, or the handler has read the signal of an
+   * aborted call, and so may have stopped half way.
+   */
   static isOutcomeUseless(call: RunningCall): boolean {
     return call.#isCancelled || (call.#reason !== null && call.#controller !== null);
   }
@@ -100,7 +106,7 @@ export class RunningCall implements CallContext {
   }
 }
 
-/** Whether a handler has only obeyed its signal, which is no failure of its own. */
+/** Whether a handler threw only because its signal aborted. That does not count as a failure of the handler. */
 export function isAbortOf(call: RunningCall, error: unknown): boolean {
   if (!RunningCall.isAbandoned(call)) return false;
   return error === call.signal.reason || readThrown(error).name === 'AbortError';

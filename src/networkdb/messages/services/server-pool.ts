@@ -25,7 +25,10 @@ export interface PoolParts {
   readonly servers: Servers;
 }
 
-/** Members are asked in this order. One that is joining holds a call back until it knows whether it serves. */
+/**
+ * Members are asked in this order. A joining member comes late, because it delays a call until it knows whether it
+ * serves.
+ */
 const RANK = { ready: 0, draining: 1, suspect: 2, notServing: 3, joining: 4, unlikely: 5 } as const;
 
 /** A member has said that it does not serve. */
@@ -39,13 +42,21 @@ export class ServerPool {
   readonly lane: LaneId;
   readonly #state: PoolContext;
   readonly #parts: PoolParts;
-  /** A member that restarts or becomes ready gets a new attachment, and so is asked again. */
+  /**
+   * The key is the member's attachment to the network. A restart or becoming ready replaces that, so the member is
+   * asked again.
+   */
   readonly #refusals = new WeakMap<Attachment, Refusal>();
-  /** When each member was first asked after it had last been heard. */
+  /** When each member was first sent a request since this node last heard from it. */
   readonly #askedAt = new WeakMap<Attachment, number>();
-  /** By name, because each announcement of a member replaces its attachment, and any join can cause one. */
+  /**
+   * The key is the member's name. An attachment would not do, because any node's join can make a member announce a new
+   * one.
+   */
   readonly #breakers = new Map<string, CircuitBreaker>();
-  /** The members that have just become ready, with the time until which they may still hold calls back. */
+  /**
+   * The members that have just become ready, with the time until which they may delay calls while awaiting `serve()`.
+   */
   readonly #newcomers = new Map<string, number>();
   /** Where the search for the next member begins. It starts at random, so that callers do not move in step. */
   #turn: number;
@@ -105,7 +116,7 @@ export class ServerPool {
     return breaker.begin();
   }
 
-  /** Notes what a member's answer has shown. */
+  /** Notes whether a member serves, as its answer has shown. */
   learn(member: string, isServing: boolean): void {
     const attachment = this.#state.attachments.peer(member, this.lane.network);
     if (attachment === undefined) return;
@@ -123,7 +134,7 @@ export class ServerPool {
     if (readyMs < CHANCE_MS) this.#newcomers.set(member, now + CHANCE_MS - readyMs);
   }
 
-  /** Counts a call. @returns now and then a member that has refused, because it may have begun to serve since */
+  /** Counts a call. @returns occasionally a member to ask again, which has refused but may have begun to serve since */
   takeRecheck(): string | undefined {
     if ((this.#callCount += 1) % CALLS_PER_RECHECK !== 0) return undefined;
     const now = this.#state.clock.now();
@@ -140,7 +151,7 @@ export class ServerPool {
     return due.member;
   }
 
-  /** Infinity for a member whose release has no services. */
+  /** Returns the member's `RANK`, or Infinity if its release has no services. */
   #rank(member: string): number {
     const { localName } = this.#state;
     const { links, servers } = this.#parts;
@@ -155,7 +166,10 @@ export class ServerPool {
     return isDraining(this.#state, member) ? RANK.draining : RANK.ready;
   }
 
-  /** A count of unanswered calls cannot show a freeze: healthy servers with slow handlers have more. */
+  /**
+   * Whether a member is suspect, cannot be dialled, or is late in acknowledging a request. The count of unanswered
+   * calls cannot reveal a frozen member, because a healthy one with slow handlers may have more.
+   */
   #seemsUnresponsive(member: string): boolean {
     const { clock, membership } = this.#state;
     if (membership.isSuspect(member) || !this.#parts.links.isUsable(member)) return true;
@@ -163,7 +177,10 @@ export class ServerPool {
     return clock.now() - this.#silentSince(member) > limitMs;
   }
 
-  /** Since when a member's link has owed the acknowledgement of a request. Infinity if it owes none, or there is no link. */
+  /**
+   * When the oldest request was sent after which nothing has arrived from the member. Infinity if there is none, or no
+   * link.
+   */
   #silentSince(member: string): number {
     const attachment = this.#state.attachments.peer(member, this.lane.network);
     const askedAt = (attachment && this.#askedAt.get(attachment)) ?? -Infinity;

@@ -89,7 +89,10 @@ export type ServiceHandler<Request, Reply> = (
   call: CallContext,
 ) => Reply | Promise<Reply>;
 
-/** A member's name, if the request may be `undefined`. Without `strictNullChecks`, every request may. */
+/**
+ * The type of `member` in a call without a request: `string` if the request may be `undefined`, and otherwise `never`.
+ * Without `strictNullChecks`, every request may be `undefined`.
+ */
 type MemberIfOptional<Request> = undefined extends string
   ? string
   : Request extends NonNullable<unknown> | null // eslint-disable-line @typescript-eslint/no-generated-empty-object-type -- all but undefined
@@ -202,7 +205,7 @@ export class Service<Request, Reply> {
         return body;
       };
       const reply = handler(request as Request, call);
-      // At once if possible, because the next call may reuse the reply's buffer.
+      // Encode a synchronous reply at once, because the next call may reuse its buffer.
       return isThenable(reply) ? Promise.resolve(reply).then(encode) : encode(reply);
     };
     const stop = this.#parts.services.servers.add({
@@ -319,7 +322,7 @@ export class Service<Request, Reply> {
     try {
       let result: Result<Reply>;
       if (to === ANY_MEMBER) {
-        // Copied, because the caller may reuse its buffer before the next member is asked.
+        // Copy the body, because the caller may reuse its buffer before the next member is asked.
         const copy = { body: new Uint8Array(body), headers };
         result = await services.balancer.call(
           this.#lanes,

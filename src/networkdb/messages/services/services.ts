@@ -77,7 +77,10 @@ export class Services {
     links.handle(LANE.replies, handler);
   }
 
-  /** A member that has left may still be sending its last answers, which say for certain if a call has run. */
+  /**
+   * Fails the calls with a member. If it has left, they first wait a moment for its last answers, which say for certain
+   * whether a call has run.
+   */
   memberGone(member: string, hasLeft: boolean): void {
     const hasCalled = this.callers.failAll(member, hasLeft ? LAST_ANSWERS_MS : 0);
     if (this.servers.callerGone(member) || hasCalled) this.#reconciliation.owe(member);
@@ -125,7 +128,7 @@ export class Services {
     else this.callers.answered(from, kind, message);
   }
 
-  /** Lets a cancellation that is right behind a request pass it. */
+  /** Defers the start of a request, so that a cancellation right behind it takes effect first. */
   #queue(from: string, request: Request): void {
     if (from !== this.#state.localName) this.#scheduler.add(from, request);
     else this.#links.beforeFlush(() => this.servers.start(request));
@@ -134,5 +137,7 @@ export class Services {
 
 const LAST_ANSWERS_MS = 1_000;
 
-/** For the messages of a review that need no order. No network has this name. */
+/**
+ * The lane for the reconciliation messages that need no order. Its network is the empty name, which no real one has.
+ */
 const RECONCILIATION_LANE = laneId(LANE.replies, '', 'reviews');

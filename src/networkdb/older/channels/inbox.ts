@@ -12,11 +12,12 @@ import { StateError } from '../../../runtime/index.ts';
 import type { Uses } from '../../replica/context.ts';
 
 /*
- * Batches are numbered from 1 in each session, and a new stream resumes after the last one received. So each
- * batch is delivered once, however often the stream breaks.
+ * Receives channel messages from members of release 0.2. Batches are numbered from 1 in each session, and a new stream
+ * resumes after the last one received. So each batch is delivered once, however often the stream breaks.
  *
- * A receipt is sent after 256 KiB, after half a second, or on request. While a reader's queue is full,
- * receipts ask the sender to pause. They repeat, because the sender drops a session after 10 s of silence.
+ * An acknowledgement (`ChannelReceipt` on the wire) is sent after 256 KiB, after half a second, or on request. While a
+ * reader's queue is full, acknowledgements ask the sender to pause. They repeat, because the sender drops a session
+ * after 10 s of silence.
  */
 
 type Context = Uses<'clock' | 'life' | 'localName' | 'membership'>;

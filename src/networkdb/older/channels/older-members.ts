@@ -10,9 +10,9 @@ import type { QueueLoss, SessionId } from './send-queue.ts';
 import { SendQueue } from './send-queue.ts';
 
 /*
- * Channels with members of release 0.2, which have no links. Each direction has a stream of its own, on which
- * all channels share one order and one credit. Such members know nothing of topics, lists of watches or
- * unread messages.
+ * Channels with members of release 0.2, which have no links. Each direction has a stream of its own, on which all
+ * channels share one order and one flow-control window. Such members know nothing of topics, lists of watches or unread
+ * messages.
  */
 
 type Context = Uses<'clock' | 'life' | 'localName' | 'membership' | 'nodes' | 'random' | 'waiters'>;
@@ -38,7 +38,7 @@ export class OlderMembers {
   }
 
   /**
-   * @param messages - each with its length
+   * @param messages - the encoded messages, each with its length in front
    * @param large - instead, one message that is too large for a batch
    */
   send(
@@ -79,7 +79,10 @@ export class OlderMembers {
     this.#sendQueues.get(member)?.memberBack();
   }
 
-  /** Drops the queue of a member that has restarted with links. It would arrive behind later messages. */
+  /**
+   * Drops the queue of a member that has restarted with a release that has links. The queued messages would otherwise
+   * arrive after later ones that take the link.
+   */
   memberUpdated(member: string): void {
     const sendQueue = this.#sendQueues.get(member);
     if (sendQueue === undefined || !hasLinks(this.#state, member)) return;
