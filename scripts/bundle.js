@@ -122,6 +122,11 @@ await bundle.write({
   minifyInternalExports: false,
   generatedCode: 'es2015',
 });
+// npx starts the command without --enable-source-maps, so its own map would only add 100 kB to the package.
+const command = join('dist', 'cli', 'networkdb.js');
+rmSync(`${command}.map`);
+writeFileSync(command, readFileSync(command, 'utf8').replace(/^\/\/# sourceMappingURL=.*\n/m, ''));
+
 const licenceOf = (name) =>
   `${name}\n\n${readFileSync(join('node_modules', name, 'LICENSE'), 'utf8')}`;
 writeFileSync(join('dist', 'THIRD-PARTY.txt'), INLINED.map(licenceOf).join('\n\n'));
