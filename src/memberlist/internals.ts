@@ -175,7 +175,7 @@ export class MemberInternals {
     });
   }
 
-  /** The sums that a push/pull compares. For simulations. */
+  /** The checksums that a push/pull compares. For simulations. */
   pushPullSums(): Readonly<Record<'records' | 'state', Uint8Array>> {
     this.#openState.assertOpen();
     return this.#parts.pushPull.sums(1);

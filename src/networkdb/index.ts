@@ -67,7 +67,7 @@ export { DEFAULT_TABLES_OPTIONS } from './config.ts';
 export type { TableStats } from './node/engine/stats.ts';
 export type { OperationStats } from './replica/operations.ts';
 export type { TraceEvents } from './tracing/events.ts';
-export type { Sum } from './store/sums.ts';
+export type { Checksum } from './store/sums.ts';
 export type { EntryStore } from './store/store.ts';
 export type { KeyRange, TableEntry } from './tables/table-snapshot.ts';
 export { TableSnapshot } from './tables/table-snapshot.ts';

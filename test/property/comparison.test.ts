@@ -1,4 +1,4 @@
-// A known member sends well-formed comparisons and sums whose fields are extreme or inconsistent.
+// A known member sends well-formed comparisons and checksums whose fields are extreme or inconsistent.
 import assert from 'node:assert/strict';
 
 import type { ComparedRange, ComparedKeyspace, Comparison } from '../../src/codec/index.ts';
@@ -9,7 +9,7 @@ import {
   GOSSIP_TYPE,
   MAX_COMPARED_IDS,
 } from '../../src/codec/index.ts';
-import { SUM_BUCKETS } from '../../src/networkdb/replica/peers/attachments.ts';
+import { CHECKSUM_BUCKETS } from '../../src/networkdb/replica/peers/attachments.ts';
 import { keyspacesOf } from '../../src/networkdb/store/spaces.ts';
 import { comparisonBytes } from '../../src/networkdb/replication/repair/client.ts';
 import { sample, SeededRandom } from '../../src/runtime/index.ts';
@@ -40,8 +40,8 @@ class Lies {
     return sample(this.#random, values, 1)[0] as T;
   }
 
-  sum(): Uint8Array {
-    const length = this.pick([0, 1, 8, 8, 4 * SUM_BUCKETS, 4 * SUM_BUCKETS + 1]);
+  checksum(): Uint8Array {
+    const length = this.pick([0, 1, 8, 8, 4 * CHECKSUM_BUCKETS, 4 * CHECKSUM_BUCKETS + 1]);
     return new Uint8Array(length).fill(this.pick([0, 255]));
   }
 
@@ -61,9 +61,9 @@ class Lies {
     const places = this.pick([sorted, sorted, sorted, drawn]);
     const ranges = places.map((place): ComparedRange => {
       const usual = isAnswer ? 'differs' : 'ids';
-      const kind = this.pick(['same', 'sum', 'ids', 'differs', usual, usual] as const);
+      const kind = this.pick(['same', 'checksum', 'ids', 'differs', usual, usual] as const);
       const [hash, count] = [this.pick(UINT32S), this.pick(UINT32S)];
-      const hashes = kind === 'sum' ? this.#hashes(1) : this.#hashes();
+      const hashes = kind === 'checksum' ? this.#hashes(1) : this.#hashes();
       return { ...place, kind, hash, count, hashes, late: this.#hashes() };
     });
     return { name: asKeyspace(this.pick(KEYSPACES)), ranges, timeTotal: this.pick(UINT32S) };
@@ -132,8 +132,8 @@ for (let seed = 1; seed <= SEEDS; seed += 1) {
       () => tell(lies.comparison(true)),
       () => tell({ ...lies.comparison(false), keyspaces: [] }),
       () => comparison.hurry('liar'),
-      () => events.probeAnswered('liar', lies.sum()),
-      () => b.engine.events.mergeRemoteState(events.differingState(lies.sum())),
+      () => events.probeAnswered('liar', lies.checksum()),
+      () => b.engine.events.mergeRemoteState(events.differingState(lies.checksum())),
     ];
     for (let i = 0; i < STEPS; i += 1) {
       lies.pick(steps)();

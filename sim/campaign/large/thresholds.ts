@@ -20,7 +20,7 @@ export const THRESHOLDS: readonly Threshold[] = [
   ['peers', 8, 'SYNCS_AT_ONCE', "a joiner's syncs wait for each other"],
   ['peers', 15, 'MAX_DIRECT', 'gossip is relayed'],
   ['peers', 32, 'MAX_ONE_GROUP', 'writes travel through forwarders'],
-  ['peers', 64, 'MAX_IN_ONE_SUM', "a network's member list has several checksums"],
+  ['peers', 64, 'MAX_IN_ONE_CHECKSUM', "a network's member list has several checksums"],
   ['peers', 128, 'MAX_NOTIFIED', 'some members hear of a join only by gossip'],
   ['peers', 128, 'MAX_PROMISES', 'a flush has to ask a joiner whether it is ready'],
   ['entries', 64, 'FEW_ENTRIES', 'an audit compares ranges before it lists entries'],

@@ -141,6 +141,9 @@ function withKeyspaces(inspector: Inspector, oldName: 'network' | 'space'): Insp
     attached(store) {
       const snapshot: (filter: object) => FrozenTable[] = store.snapshot.bind(store);
       store.snapshot = (filter) => snapshot({ [oldName]: filter.keyspace, ...filter });
+      // They also say `sumOf`.
+      const { sumOf } = store as unknown as { readonly sumOf: typeof store.checksumOf };
+      store.checksumOf = sumOf;
       watcher.attached?.(store);
     },
     stored: translated(watcher.stored.bind(watcher)),

@@ -25,11 +25,11 @@ export interface ComparedRange {
   readonly time: WireTime;
   /** uint32. */
   readonly hash: number;
-  /** `same`: equal or skipped. `sum`: the sender's sum. `ids`: the sender's entries. `differs`: in replies. */
-  readonly kind: 'same' | 'sum' | 'ids' | 'differs';
-  /** int32 each, two for a sum and two for each entry. */
+  /** `same`: equal or skipped. `checksum`: the sender's checksum. `ids`: the sender's entries. `differs`: in replies. */
+  readonly kind: 'same' | 'checksum' | 'ids' | 'differs';
+  /** int32 each, two for a checksum and two for each entry. */
   readonly hashes: readonly number[];
-  /** Hashes of entries that are about to expire, which sums exclude. */
+  /** Hashes of entries that are about to expire, which checksums exclude. */
   readonly late: readonly number[];
   /** uint32. In a range that differs, the number of the sender's entries. Absent for 0. */
   readonly count?: number;
@@ -71,7 +71,7 @@ export interface Comparison {
   /** In a request: the ranges describe entries that a bulk sync is about to send. Absent for false. */
   readonly isOffer?: boolean;
   /**
-   * In the reply to that, a uint32 for each range that is not skipped: an {@link OFFERED_SUM}, or a bit for each listed
+   * In the reply to that, a uint32 for each range that is not skipped: an {@link OFFERED_CHECKSUM}, or a bit for each listed
    * entry that the receiver lacks. Absent for none.
    */
   readonly lacks?: readonly number[];
@@ -91,10 +91,10 @@ export interface Comparison {
   readonly replyByPacket?: boolean;
 }
 
-/** What the receiver of an offer says of a range's sum. */
-export const OFFERED_SUM = { same: 0, differs: 1, empty: 2 } as const;
+/** What the receiver of an offer says of a range's checksum. */
+export const OFFERED_CHECKSUM = { same: 0, differs: 1, empty: 2 } as const;
 
-const KINDS = ['same', 'sum', 'ids', 'differs'] as const;
+const KINDS = ['same', 'checksum', 'ids', 'differs'] as const;
 const LASTING = [undefined, 'none', 'all'] as const;
 
 /** Encodes the body of a comparison. */
@@ -179,7 +179,7 @@ function rangeOf(m: ReadRange): ComparedRange {
   const ids = Math.max(hashes.length, late.length) / 2;
   requireWithin('entries of a range', ids, MAX_COMPARED_IDS);
   const isWhole = hashes.length % 2 === 0 && late.length % 2 === 0;
-  if (!isWhole || (kind === 'sum' && hashes.length !== 2)) {
+  if (!isWhole || (kind === 'checksum' && hashes.length !== 2)) {
     throw malformedError('a comparison range has the wrong number of hashes');
   }
   const time = fromWireTime(m.time);

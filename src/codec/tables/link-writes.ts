@@ -22,13 +22,13 @@ export const WRITES_KIND = {
   relayed: 2,
   /** Table events whose values are replaced by 4 bytes of the entry's hash. Nothing is applied. */
   offer: 3,
-  /** The sum of all entries of the network, in 8 bytes. It counts as one event, held if the sums match. */
-  sumOfAll: 4,
+  /** The checksum of all entries of the network, in 8 bytes. It counts as one event, held if the checksums match. */
+  checksumOfAll: 4,
   /** The same for the network's lasting entries. */
-  sumOfLasting: 5,
+  checksumOfLasting: 5,
   /** Like `direct`, but the receiver also sends the events to the item's recipients. */
   forwarded: 6,
-  /** A comparison with the sums of ranges. Each sum counts as one event, held if the sums match. */
+  /** A comparison with the checksums of ranges. Each checksum counts as one event, held if the checksums match. */
   ranges: 7,
 } as const;
 

@@ -40,14 +40,14 @@ export interface UserDelegate {
   /** Returns the state to send in a push/pull; empty for none. */
   localState?(join: boolean): Uint8Array;
   /**
-   * Returns a sum of the state, at most 64 bytes; empty for none. If a peer has the same sum, a periodic
+   * Returns a checksum of the state, at most 64 bytes; empty for none. If a peer has the same checksum, a periodic
    * push/pull calls neither `localState` nor `mergeRemoteState`. A join always calls both.
    *
    * @internal
    */
   stateSum?(): Uint8Array;
   /** Replaces `localState` for a peer whose `stateSum` differs, and may omit what it has. @internal */
-  differingState?(peerSum: Uint8Array): Uint8Array;
+  differingState?(peerChecksum: Uint8Array): Uint8Array;
   /** Receives a peer's state, after its member records were merged. The state is never empty. */
   mergeRemoteState?(state: Uint8Array, join: boolean): void;
 }

@@ -22,21 +22,21 @@ export function sendsNacks(peer: Peer): boolean {
   return (maxVersionOf(peer) ?? 0) >= 4;
 }
 
-/** The peers that can compare sums in a push/pull. Nothing announces that, so each is tried once. */
+/** The peers that can compare checksums in a push/pull. Nothing announces that, so each is tried once. */
 export class ComparingPeers {
-  readonly #wireHasSums: boolean;
+  readonly #wireHasChecksums: boolean;
   /** A restart replaces a member's facts, so we notice an upgrade. */
-  readonly #withoutSums = new WeakSet<MemberFacts>();
+  readonly #withoutChecksums = new WeakSet<MemberFacts>();
 
   constructor({ wire }: Pick<MemberlistConfig, 'wire'>) {
-    this.#wireHasSums = wire === 'protobuf';
+    this.#wireHasChecksums = wire === 'protobuf';
   }
 
   mayInclude(peer: MemberFacts): boolean {
-    return this.#wireHasSums && !this.#withoutSums.has(peer);
+    return this.#wireHasChecksums && !this.#withoutChecksums.has(peer);
   }
 
-  repliedWithoutSums(peer: MemberFacts): void {
-    this.#withoutSums.add(peer);
+  repliedWithoutChecksums(peer: MemberFacts): void {
+    this.#withoutChecksums.add(peer);
   }
 }

@@ -3,7 +3,7 @@ import { MAX_RECORD_BUCKETS, RECORD_SUM_BYTES } from '../../codec/index.ts';
 import type { VersionedNode } from '../config/compatibility.ts';
 import { isMember, toNode } from '../members/member.ts';
 import type { MemberTable } from '../members/member-table.ts';
-import { bucketOf, differingBuckets, RecordSums } from './record-sums.ts';
+import { bucketOf, differingBuckets, RecordChecksums } from './record-sums.ts';
 
 /** Larger tables take too long to scan in one turn of the event loop. */
 export const MAX_SCANNED_RECORDS = 4_096;
@@ -25,15 +25,15 @@ export class LocalRecords {
     return this.#index?.nodes(() => true) ?? this.#table.all().map(toNode);
   }
 
-  /** Returns the encoded sums. @param bucketCount - a power of two */
+  /** Returns the encoded checksums. @param bucketCount - a power of two */
   sums(bucketCount: number): Uint8Array {
     if (this.#index !== null) return this.#index.sums.encode(bucketCount);
-    const sums = new RecordSums(bucketCount);
+    const sums = new RecordChecksums(bucketCount);
     for (const record of this.#table.all()) sums.add(toNode(record));
     return sums.encode(bucketCount);
   }
 
-  /** Compares a peer's sums with ours. @returns our sums, and all our records in the buckets that differ */
+  /** Compares a peer's checksums with ours. @returns our checksums, and all our records in the buckets that differ */
   compare(theirs: Uint8Array): { sums: Uint8Array; nodes: readonly PushPullNode[] } {
     const count = theirs.length / RECORD_SUM_BYTES;
     const sums = this.sums(count);
@@ -51,9 +51,9 @@ export class LocalRecords {
   }
 }
 
-/** A table's records, sums and version vectors, updated at each change. */
+/** A table's records, checksums and version vectors, updated at each change. */
 class RecordIndex {
-  readonly sums = new RecordSums(MAX_RECORD_BUCKETS);
+  readonly sums = new RecordChecksums(MAX_RECORD_BUCKETS);
   readonly #buckets = Array.from({ length: MAX_RECORD_BUCKETS }, (): Bucket => new Map());
   /** A nameless node that counts the members of each version vector, keyed by the vector packed into a number. */
   readonly versions = new Map<number, VersionedNode & { count: number }>();

@@ -52,17 +52,17 @@ type Context = Uses<'config' | 'counters' | 'delegates' | 'local' | 'ports' | 't
  * Exchanges member records and the delegate's state with a peer. Nodes use it to join and to recover
  * updates that gossip missed.
  *
- * A join sends everything both ways, as does any exchange with a Go node or a node without sums. Other
+ * A join sends everything both ways, as does any exchange with a Go node or a node without checksums. Other
  * exchanges compare first (`record-sums.ts`):
  *
  * ```
- *   request  ─▶  our sums
- *   reply    ◀─  the peer's sums, and its records in the buckets that differ
+ *   request  ─▶  our checksums
+ *   reply    ◀─  the peer's checksums, and its records in the buckets that differ
  *   push     ─▶  our records in the buckets that still differ, if any, on a second stream
  * ```
  *
  * The delegate's state travels in the request and the reply. If the delegate has a `stateSum`, the state
- * travels in the reply and the push instead, and only if the sums differ.
+ * travels in the reply and the push instead, and only if the checksums differ.
  *
  * Merging starts only after the whole message has been read and found compatible. It runs in slices,
  * so that thousands of records do not block the event loop.
@@ -240,7 +240,7 @@ export class PushPull {
     else this.exchange(target.address, false, done);
   }
 
-  /** Returns the sums of our records and of the delegate's state. */
+  /** Returns the checksums of our records and of the delegate's state. */
   sums(bucketCount: number): PushPullSums {
     return { records: this.#records.sums(bucketCount), state: this.#stateSum() };
   }
@@ -252,7 +252,7 @@ export class PushPull {
     this.#send(peer.address, partial(ours, [], userState), done, (reply) => {
       const theirs = reply.sums;
       const canCompare = theirs?.records.length === ours.records.length;
-      if (!canCompare) this.#comparing.repliedWithoutSums(peer);
+      if (!canCompare) this.#comparing.repliedWithoutChecksums(peer);
       this.#merge(reply, false, asExchange, (error) => {
         if (error !== null) done(error);
         else if (canCompare) this.#push(peer.address, ours, theirs, done);
@@ -322,10 +322,10 @@ export class PushPull {
     return { type: 'pushPull', join, nodes: this.#records.all(), userState };
   }
 
-  #userState(isJoin: boolean, peerSum?: Uint8Array): Uint8Array {
+  #userState(isJoin: boolean, peerChecksum?: Uint8Array): Uint8Array {
     const { user } = this.#context.delegates;
     const read = (): Uint8Array =>
-      (peerSum && user?.differingState?.(peerSum)) ??
+      (peerChecksum && user?.differingState?.(peerChecksum)) ??
       requireBytes(user?.localState?.(isJoin) ?? NO_BYTES, 'localState');
     return callHook(this.#context, 'localState', read, NO_BYTES);
   }

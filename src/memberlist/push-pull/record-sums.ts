@@ -3,17 +3,17 @@ import { MAX_RECORD_BUCKETS, RECORD_SUM_BYTES } from '../../codec/index.ts';
 import { isMember } from '../members/member.ts';
 
 /*
- * Sums of member records. A record's name selects its bucket, and a bucket's sum adds up the 64-bit hashes
+ * Checksums of member records. A record's name selects its bucket, and a bucket's checksum adds up the 64-bit hashes
  * of its records. The hash is part of the protocol: see docs/internals/protocol.md.
  *
  * Dead and left records count as absent. Nodes reap them at different times, and merging one changes
- * nothing unless the receiver still lists the member, in which case the sums differ anyway.
+ * nothing unless the receiver still lists the member, in which case the checksums differ anyway.
  *
  * The hash is not cryptographic. A peer that could forge a collision could also forge the records.
  */
 
-/** The sums of a set of records, by bucket. */
-export class RecordSums {
+/** The checksums of a set of records, by bucket. */
+export class RecordChecksums {
   /** Two 32-bit halves per bucket, which wrap independently. */
   readonly #halves: Int32Array;
 
@@ -39,7 +39,7 @@ export class RecordSums {
     halves[at + 1] = (halves[at + 1] as number) + sign * (hash[1] as number);
   }
 
-  /** Encodes the sums. @param bucketCount - a power of two, at most the constructor's */
+  /** Encodes the checksums. @param bucketCount - a power of two, at most the constructor's */
   encode(bucketCount: number): Uint8Array {
     const bytes = new Uint8Array(bucketCount * RECORD_SUM_BYTES);
     const view = new DataView(bytes.buffer);
@@ -67,7 +67,7 @@ export function bucketOf(name: string, bucketCount: number): number {
   return hash[0] & (bucketCount - 1);
 }
 
-/** Returns the buckets in which two encoded sums of the same length differ. */
+/** Returns the buckets in which two encoded checksums of the same length differ. */
 export function differingBuckets(ours: Uint8Array, theirs: Uint8Array): Set<number> {
   const buckets = new Set<number>();
   ours.forEach((byte, at) => {
@@ -90,5 +90,5 @@ function mix(value: number): void {
 
 /** The hash in progress. Sharing it is safe because all use is synchronous. */
 const hash = new Int32Array(2);
-/** Records per bucket to aim for. Sums then cost at most one byte per record. */
+/** Records per bucket to aim for. Checksums then cost at most one byte per record. */
 const BUCKET_RECORDS = 16;

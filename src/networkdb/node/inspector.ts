@@ -24,7 +24,7 @@ export interface Inspector {
   watchState(watcher: NodeWatcher): void;
   /** Reports every entry stored from now on, local or remote. */
   watchEntries(stored: StoreWatcher['stored']): void;
-  /** The sums that a push/pull compares. */
+  /** The checksums that a push/pull compares. */
   pushPullSums(): Readonly<Record<'records' | 'state', Uint8Array>>;
   /** Counts leaked resources by name. All should be 0 after closing. */
   leftBehind(): Readonly<Record<string, number>>;

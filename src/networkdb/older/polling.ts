@@ -9,7 +9,7 @@ import type { Queries, Query } from './ports.ts';
 
 /*
  * Confirms writes without a link: with members of 0.2, and where no link can be opened. The member is
- * asked, again and again, whether it has the same sum for the writes up to the time at which the poll began.
+ * asked, again and again, whether it has the same checksum for the writes up to the time at which the poll began.
  *
  * A key that is overwritten meanwhile drops out of that checksum, so a member that has neither of its values would
  * match. Each query therefore carries the new values of such keys in front of it, in the same message.
@@ -24,13 +24,13 @@ type Context = StoreContext & Uses<'clock' | 'nodes' | 'tableClock'>;
 
 /** The writes that a poll confirms. */
 export interface Polled {
-  /** By keyspace: the owners whose sums are compared. */
+  /** By keyspace: the owners whose checksums are compared. */
   readonly owners: ReadonlyMap<Keyspace, readonly string[]>;
-  /** Keys that the sums do not cover. A member holds the writes only once queries have carried their values to it. */
+  /** Keys that the checksums do not cover. A member holds the writes only once queries have carried their values to it. */
   readonly required: readonly EntryPlace[];
   /** Whether a member is known to have the value at an index of `required` already. Queries then do not carry it. */
   readonly isHeld?: (stay: object, index: number) => boolean;
-  /** Writes that the sums cover, but that may still be on their way. They travel with the first queries. */
+  /** Writes that the checksums cover, but that may still be on their way. They travel with the first queries. */
   readonly latest: readonly EntryPlace[];
 }
 
@@ -124,11 +124,11 @@ export class Poll {
       onAnswer(isComplete && keyspaces.length === 0);
     });
     if (progress.requests.push(request) > MAX_OPEN_QUERIES) progress.requests.shift()?.cancel();
-    const sums = [...this.#polled.owners]
+    const checksums = [...this.#polled.owners]
       .filter(([keyspace]) => knowsKeyspace(state, member, keyspace))
       .map(([keyspace, owners]) => this.#client.summarize(keyspace, owners, this.#time));
     const events = writes.map(({ message }) => message);
-    request.sendBehind(member, events, sums);
+    request.sendBehind(member, events, checksums);
   }
 
   stop(): void {

@@ -20,7 +20,7 @@ export interface Syncs {
 
 /** A request to compare checksums. An answer that lists no keyspaces means that they match. */
 export interface Query {
-  sendBehind(peer: string, events: readonly Uint8Array[], sums: readonly ComparedKeyspace[]): void;
+  sendBehind(peer: string, events: readonly Uint8Array[], checksums: readonly ComparedKeyspace[]): void;
   cancel(): void;
 }
 
@@ -29,7 +29,7 @@ export interface Queries {
   open(onAnswer: (answer: Comparison) => void): Query;
   /** Whether a peer should get only small queries, as while earlier ones are still carrying many bytes to it. */
   isBusy(peer: string): boolean;
-  /** The sums of some owners' writes up to a Lamport time. */
+  /** The checksums of some owners' writes up to a Lamport time. */
   summarize(keyspace: Keyspace, owners: readonly string[], time: number): ComparedKeyspace;
 }
 

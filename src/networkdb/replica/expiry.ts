@@ -16,7 +16,7 @@ import { REMOVAL_BYTES } from '../store/store.ts';
  *   live ── deadline ──> lapsed: a remnant, which still beats older writes ── `reapEntryMs` ──> freed
  *
  * A sweep would have to write deletes, and could delete a value that another member has just renewed.
- * A remnant stays in the sums almost until it is freed, as a tombstone does, so members whose clocks
+ * A remnant stays in the checksums almost until it is freed, as a tombstone does, so members whose clocks
  * differ by a few minutes find nothing to repair. It never takes a value from a member whose own date is
  * before the deadline.
  *

@@ -5,7 +5,7 @@ import type { Page, Paged } from './entry-pages.ts';
 import { EntryPages } from './entry-pages.ts';
 import { endOf, hashIn, isRemnant, remnantOf } from './expired-stubs.ts';
 import { isExpiring } from './spaces.ts';
-import type { Sum } from './sums.ts';
+import type { Checksum } from './sums.ts';
 import { hashOf, hashStartOf } from './sums.ts';
 import { compareText } from './text-order.ts';
 import { fitsPage, lastPage, lengthAt, pageText, putInPage } from './value-pages.ts';
@@ -43,7 +43,7 @@ export interface NewVersion extends Omit<EntryVersion, 'owner'> {
   /** The value's location in a received buffer. Values received together are stored together. */
   readonly valuePlace?: BytePlace;
   /** Takes the place of the hash of its fields. */
-  readonly sum?: Sum;
+  readonly checksum?: Checksum;
   /** Whether this node has just moved its deadline. */
   readonly isTouchedHere?: boolean;
 }
@@ -77,7 +77,7 @@ export class OwnerGroup {
   tombstoneCount = 0;
   /** Number of live entries per table. */
   readonly liveCounts: Map<string, number> = new Map();
-  readonly hashStart: Sum;
+  readonly hashStart: Checksum;
 
   constructor(keyspace: Keyspace, owner: string, state: OwnerGroup['state']) {
     this.keyspace = keyspace;
@@ -116,7 +116,7 @@ export class StoredEntry implements EntryVersion, EntryPlace, Paged {
   readonly table: string;
   readonly key: string;
   readonly time: number;
-  /** The entry's contribution to a sum. */
+  /** The entry's contribution to a checksum. */
   readonly hashA: number;
   readonly hashB: number;
   page: Page<this> | null = null;
@@ -132,7 +132,7 @@ export class StoredEntry implements EntryVersion, EntryPlace, Paged {
     this.key = key;
     this.time = time;
     const fields = { keyspace: group.keyspace, owner: group.owner, table, key, time, isDeleted };
-    const hash = version.sum ?? hashOf(fields, valuePlace ?? version.value, group.hashStart);
+    const hash = version.checksum ?? hashOf(fields, valuePlace ?? version.value, group.hashStart);
     this.hashA = hash.hashA;
     this.hashB = hash.hashB;
     if (valuePlace !== undefined && fitsPage(valuePlace.end - valuePlace.start)) {
@@ -334,7 +334,7 @@ export class Tombstone extends StoredEntry {
     return this.#history;
   }
 
-  leaveSums(): void {
+  leaveChecksums(): void {
     this.#isCounted = false;
   }
 }
@@ -370,12 +370,12 @@ export function lapsedEntry(
   const { keyspace, owner } = group;
   const { table, key } = address;
   const end = endOf(value);
-  const sum = isRemnant(value)
+  const checksum = isRemnant(value)
     ? hashIn(value)
-    : (version.sum ?? hashOf({ keyspace, owner, table, key, time, isDeleted: false }, value));
-  const lapsed = { time, isDeleted: false, value: remnantOf(end, sum), outlasts };
+    : (version.checksum ?? hashOf({ keyspace, owner, table, key, time, isDeleted: false }, value));
+  const lapsed = { time, isDeleted: false, value: remnantOf(end, checksum), outlasts };
   if (end > now) return new Tombstone(expiresAt, group, address, lapsed, 'lapsed early');
-  return new Tombstone(expiresAt, group, address, { ...lapsed, sum }, 'lapsed');
+  return new Tombstone(expiresAt, group, address, { ...lapsed, checksum }, 'lapsed');
 }
 
 export function isLapsed(entry: StoredEntry): entry is Tombstone {

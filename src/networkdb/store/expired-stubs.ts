@@ -1,15 +1,15 @@
 import type { KeptBytes } from '../../codec/index.ts';
 import { bytesOf, keepBytes } from '../../codec/index.ts';
 import { DEADLINE_BYTES, deadlineOf, withDeadline } from './deadlines.ts';
-import type { Sum } from './sums.ts';
-import { encodeSum } from './sums.ts';
+import type { Checksum } from './sums.ts';
+import { encodeChecksum } from './sums.ts';
 
 /*
  * A remnant takes the place of a value whose deadline has passed: in memory, in events and in the file.
  *
  *   six zero bytes | ff 01 | the deadline (6) | the hash that the entry had (8)
  *
- * With the hash, a member that has freed the value has the same sums as one whose clock is not there yet.
+ * With the hash, a member that has freed the value has the same checksums as one whose clock is not there yet.
  * A remnant is itself a value with the deadline 0. So a release that knows no remnants never shows one,
  * never prefers it to the whole value, and still lets it replace older writes.
  */
@@ -19,10 +19,10 @@ const HASH_AT = HEAD.length + DEADLINE_BYTES;
 const REMNANT_BYTES = HASH_AT + 8;
 
 /** Returns the remnant of an entry. */
-export function remnantOf(deadline: number, hash: Readonly<Sum>): KeptBytes {
+export function remnantOf(deadline: number, hash: Readonly<Checksum>): KeptBytes {
   const bytes = new Uint8Array(REMNANT_BYTES);
   bytes.set(bytesOf(HEAD));
-  bytes.set(withDeadline(encodeSum(hash), deadline), HEAD.length);
+  bytes.set(withDeadline(encodeChecksum(hash), deadline), HEAD.length);
   return keepBytes(bytes);
 }
 
@@ -37,7 +37,7 @@ export function endOf(value: KeptBytes): number {
 }
 
 /** The hash of the entry that a remnant stands for. */
-export function hashIn(remnant: string): Sum {
+export function hashIn(remnant: string): Checksum {
   const int32At = (at: number): number =>
     (remnant.charCodeAt(at) << 24) |
     (remnant.charCodeAt(at + 1) << 16) |

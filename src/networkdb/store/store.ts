@@ -8,8 +8,8 @@ import { tally } from './map-keys.ts';
 import type { RadixSnapshot } from './radix.ts';
 import { RadixTree } from './radix.ts';
 import { isLasting, keyspacesOf } from './spaces.ts';
-import type { Sum } from './sums.ts';
-import { addSum, noSum } from './sums.ts';
+import type { Checksum } from './sums.ts';
+import { addChecksum, emptyChecksum } from './sums.ts';
 import { TableBytes } from './table-bytes.ts';
 import { compareText, sortedTexts } from './text-order.ts';
 import { Tombstones } from './tombstones.ts';
@@ -209,7 +209,7 @@ export class EntryStore {
   /** Ends a stored entry at its deadline, and frees its value. That is no write. */
   lapse(entry: TimedEntry, expiresAt: number): void {
     const { group, time, value, outlasts, deadline } = entry;
-    const version = { time, isDeleted: false, value, outlasts, sum: entry };
+    const version = { time, isDeleted: false, value, outlasts, checksum: entry };
     this.#replace(lapsedEntry(group, entry, version, { expiresAt, now: deadline }));
   }
 
@@ -254,10 +254,10 @@ export class EntryStore {
   }
 
   /** Checksum of the entries that all members of a keyspace should share. Linear in the number of owners. */
-  sumOf(keyspace: Keyspace): Sum {
-    const sum = noSum();
-    for (const { entries } of this.presentGroups(keyspace)) addSum(sum, entries.sum);
-    return sum;
+  checksumOf(keyspace: Keyspace): Checksum {
+    const checksum = emptyChecksum();
+    for (const { entries } of this.presentGroups(keyspace)) addChecksum(checksum, entries.checksum);
+    return checksum;
   }
 
   /** Returns a snapshot of all network-owned entries, including hidden and deleted ones. */

@@ -3,30 +3,30 @@ import { MAX_TEXT_BYTES } from '../../codec/index.ts';
 import { utf8 } from '../../runtime/index.ts';
 
 /*
- * A set's checksum is the sum of its entries' hashes, in two halves modulo 2^32. Members with equal sums
- * hold the same entries. Unequal sums do not show which is right. Addition is used because duplicates would
+ * A set's checksum is the sum of its entries' hashes, in two halves modulo 2^32. Members with equal checksums
+ * hold the same entries. Unequal checksums do not show which is right. Addition is used because duplicates would
  * cancel under XOR. The hash is unkeyed: forged collisions evade comparisons, but gossip still spreads them.
  */
 
 /** Both halves, each as an int32. */
-export interface Sum {
+export interface Checksum {
   hashA: number;
   hashB: number;
 }
 
-/** Adds one sum to another, or subtracts it. */
-export function addSum(to: Sum, { hashA, hashB }: Readonly<Sum>, sign: 1 | -1 = 1): void {
+/** Adds one checksum to another, or subtracts it. */
+export function addChecksum(to: Checksum, { hashA, hashB }: Readonly<Checksum>, sign: 1 | -1 = 1): void {
   to.hashA = (to.hashA + sign * hashA) | 0;
   to.hashB = (to.hashB + sign * hashB) | 0;
 }
 
-/** The sum of the empty set. */
-export function noSum(): Sum {
+/** The checksum of the empty set. */
+export function emptyChecksum(): Checksum {
   return { hashA: 0, hashB: 0 };
 }
 
-/** Encodes a sum in 8 bytes. */
-export function encodeSum({ hashA, hashB }: Readonly<Sum>): Uint8Array {
+/** Encodes a checksum in 8 bytes. */
+export function encodeChecksum({ hashA, hashB }: Readonly<Checksum>): Uint8Array {
   const bytes = new Uint8Array(8);
   const view = new DataView(bytes.buffer);
   view.setInt32(0, hashA);
@@ -34,7 +34,7 @@ export function encodeSum({ hashA, hashB }: Readonly<Sum>): Uint8Array {
   return bytes;
 }
 
-export function isSameSum(one: Readonly<Sum>, other: Readonly<Sum>): boolean {
+export function isSameChecksum(one: Readonly<Checksum>, other: Readonly<Checksum>): boolean {
   return one.hashA === other.hashA && one.hashB === other.hashB;
 }
 
@@ -54,7 +54,7 @@ let left = 0;
 let right = 0;
 
 /** The hash state after the names that all entries of a group share. */
-export function hashStartOf({ keyspace, owner }: Pick<Hashed, 'keyspace' | 'owner'>): Sum {
+export function hashStartOf({ keyspace, owner }: Pick<Hashed, 'keyspace' | 'owner'>): Checksum {
   mixText(keyspace, 0x2545_f491, 0x2722_0a95);
   mixText(owner, left, right);
   return { hashA: left, hashB: right };
@@ -64,8 +64,8 @@ export function hashStartOf({ keyspace, owner }: Pick<Hashed, 'keyspace' | 'owne
 export function hashOf(
   entry: Hashed,
   value: KeptBytes | BytePlace,
-  start: Sum = hashStartOf(entry),
-): Sum {
+  start: Checksum = hashStartOf(entry),
+): Checksum {
   mixText(entry.table, start.hashA, start.hashB);
   const a = left;
   const b = right;

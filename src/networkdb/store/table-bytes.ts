@@ -34,10 +34,10 @@ export class TableBytes {
 
   /** The bytes of live entries in each table of a network. */
   byTable(network: string): ReadonlyMap<string, number> {
-    const sums = new Map<string, number>();
+    const checksums = new Map<string, number>();
     for (const keyspace of keyspacesOf(network)) {
-      for (const [table, bytes] of this.#byKeyspace.get(keyspace) ?? []) tally(sums, table, bytes);
+      for (const [table, bytes] of this.#byKeyspace.get(keyspace) ?? []) tally(checksums, table, bytes);
     }
-    return sums;
+    return checksums;
   }
 }

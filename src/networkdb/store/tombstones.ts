@@ -65,7 +65,7 @@ export class Tombstones {
   budget: TombstoneBudget | null = null;
   readonly #expiring = new Shares(() => new ExpiringTombstones());
   readonly #lasting = new Shares(() => new Heap<Tombstone>(isOlder, 'index'));
-  /** Tombstones that expire by this time are excluded from the sums, since members reap at different times. */
+  /** Tombstones that expire by this time are excluded from the checksums, since members reap at different times. */
   #lateUntil = 0;
 
   get size(): number {
@@ -73,7 +73,7 @@ export class Tombstones {
   }
 
   add(tombstone: Tombstone): void {
-    if (tombstone.expiresAt <= this.#lateUntil && !isPermanent(tombstone)) tombstone.leaveSums();
+    if (tombstone.expiresAt <= this.#lateUntil && !isPermanent(tombstone)) tombstone.leaveChecksums();
     (isPermanent(tombstone) ? this.#lasting : this.#expiring).add(tombstone);
     this.budget?.add(tombstone);
   }
@@ -107,7 +107,7 @@ export class Tombstones {
       while (queue.first !== undefined && queue.first.expiresAt <= time) yield queue.first;
   }
 
-  /** Advances the time up to which tombstones leave the sums, and yields those that it newly covers. */
+  /** Advances the time up to which tombstones leave the checksums, and yields those that it newly covers. */
   *nearExpiry(lateUntil: number): Generator<Tombstone, void> {
     const before = this.#lateUntil;
     this.#lateUntil = Math.max(before, lateUntil);

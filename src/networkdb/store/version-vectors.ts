@@ -7,7 +7,7 @@ import type { TablePlace } from './map-keys.ts';
 import { TableMap } from './map-keys.ts';
 import { SerialRanges } from './serial-ranges.ts';
 import { isExpiring } from './spaces.ts';
-import type { Sum } from './sums.ts';
+import type { Checksum } from './sums.ts';
 import { hashOf } from './sums.ts';
 
 /*
@@ -101,7 +101,7 @@ export class ForgottenDeletes {
   }
 
   /** Takes the serial number for a local write or touch. @param draw - returns 64 random bits */
-  nextSerial(place: TablePlace, draw: () => Sum): number {
+  nextSerial(place: TablePlace, draw: () => Checksum): number {
     const remembered = this.#open(place);
     const serial = remembered.lastOwn > 0 ? remembered.lastOwn + 1 : serialOfHash(draw());
     remembered.lastOwn = serial;
@@ -121,7 +121,7 @@ export class ForgottenDeletes {
   }
 
   /** Remembers a stored version as it is replaced. One from an earlier release has no number, so its hash stands in. */
-  seeReplaced(entry: TablePlace & Sum & { readonly serial: number }): void {
+  seeReplaced(entry: TablePlace & Checksum & { readonly serial: number }): void {
     this.see(entry, entry.serial || serialOfHash(entry));
   }
 
@@ -242,6 +242,6 @@ function sizeOf({ seen }: Remembered): number {
   return Math.max(1, seen.ranges.length);
 }
 
-function serialOfHash({ hashA, hashB }: Sum): number {
+function serialOfHash({ hashA, hashB }: Checksum): number {
   return 1 + (((hashA >>> 12) * 2 ** 32 + (hashB >>> 0)) % SERIAL_STARTS);
 }

@@ -11,7 +11,7 @@ import { LastingChecker } from './lasting.ts';
 import { LeaksChecker } from './leaks.ts';
 import { MembershipChecker } from './membership.ts';
 import { SizesChecker } from './sizes.ts';
-import { SumSampler, SumsChecker } from './sums.ts';
+import { ChecksumSampler, ChecksumsChecker } from './sums.ts';
 import { TablesChecker } from './tables.ts';
 import { configOf, endpointText, sizesOf, watchNode } from './watch-node.ts';
 
@@ -30,7 +30,7 @@ interface Watched {
   readonly db: NetworkDB;
   readonly config: NetworkDBConfig;
   readonly endpoint: string;
-  readonly sums: SumSampler;
+  readonly checksums: ChecksumSampler;
   readonly clock: Clock;
 }
 
@@ -83,7 +83,7 @@ export class Checks {
       this.lasting,
       this.expiring,
       this.sizes,
-      new SumsChecker(),
+      new ChecksumsChecker(),
       new LeaksChecker(),
     ];
   }
@@ -112,15 +112,15 @@ export class Checks {
     this.#counts.set(`lives of ${name}`, before + 1);
     const life = before === 0 ? name : `${name}'${before + 1}`;
     const config = configOf(options);
-    const sums = new SumSampler();
-    this.#watched.set(life, { db, config, endpoint, sums, clock });
+    const checksums = new ChecksumSampler();
+    this.#watched.set(life, { db, config, endpoint, checksums, clock });
     this.#gone.delete(name);
     this.#noteEndpoints();
     const report = (fact: Fact): void => {
-      sums.see(fact);
+      checksums.see(fact);
       if (this.#watched.has(life)) this.report(fact);
     };
-    watchNode(db, life, { now: this.#parts.now, ownNow, config, sums, report });
+    watchNode(db, life, { now: this.#parts.now, ownNow, config, checksums, report });
     return life;
   }
 
@@ -172,7 +172,7 @@ export class Checks {
     this.report({ kind: 'calm', atMs: this.#parts.now(), isCalm: false, isStill: false });
   }
 
-  /** Samples sizes and sums at most once per virtual second. */
+  /** Samples sizes and checksums at most once per virtual second. */
   sample(): void {
     const now = this.#parts.now();
     if (now < this.#nextSampleMs) return;
@@ -180,13 +180,13 @@ export class Checks {
     this.sampleNow();
   }
 
-  /** Samples sizes and sums now. */
+  /** Samples sizes and checksums now. */
   sampleNow(): void {
     const atMs = this.#parts.now();
-    for (const [life, { db, config, sums }] of this.#watched) {
+    for (const [life, { db, config, checksums }] of this.#watched) {
       if (!inspect(db).isOpen()) continue;
       for (const fact of sizesOf(db, { life, atMs }, config)) this.report(fact);
-      for (const fact of sums.sample(db, { life, atMs })) this.report(fact);
+      for (const fact of checksums.sample(db, { life, atMs })) this.report(fact);
     }
   }
 

@@ -151,10 +151,10 @@ export interface SizeFact extends At {
 }
 
 /** A checksum that a process compares with its peers, and the state that it covers. */
-export interface SumFact extends At {
+export interface ChecksumFact extends At {
   readonly kind: 'sum';
   readonly what: string;
-  /** The sum as the process keeps it. */
+  /** The checksum as the process keeps it. */
   readonly sum: string;
   /** Only for tables. */
   readonly recomputed?: string;
@@ -196,7 +196,7 @@ export type Fact =
   | FarewellFact
   | NodeFact
   | SizeFact
-  | SumFact
+  | ChecksumFact
   | CalmFact
   | ResidueFact;
 

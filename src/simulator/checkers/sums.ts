@@ -1,56 +1,56 @@
 import type { Keyspace } from '../../codec/index.ts';
 import { bytesOf } from '../../codec/index.ts';
 import type { MemberRecord } from '../../memberlist/index.ts';
-import type { EntryStore, NetworkDB, StoredEntry, Sum } from '../../networkdb/index.ts';
+import type { EntryStore, NetworkDB, StoredEntry, Checksum } from '../../networkdb/index.ts';
 import { endOf, hashIn, inspect, isExpiring, isRemnant } from '../../networkdb/index.ts';
 import { digestOf } from '../trace.ts';
 import type { Checker } from './checker.ts';
 import { CheckError } from './checker.ts';
-import type { AttachmentFact, Fact, SumFact } from './facts.ts';
+import type { AttachmentFact, Fact, ChecksumFact } from './facts.ts';
 import { factText } from './facts.ts';
 
 /*
  * Nodes skip a repair when their checksums are equal, so three rules must hold:
  *
- * - a table sum that a node updates with each change equals the sum recomputed from its entries;
- * - equal sums mean equal states, across all nodes, networks and moments of a run. Networks count too,
+ * - a table checksum that a node updates with each change equals the checksum recomputed from its entries;
+ * - equal checksums mean equal states, across all nodes, networks and moments of a run. Networks count too,
  *   because a probe carries one total for all of them;
- * - equal states have equal sums. This catches a drifting sum of members or attachments.
+ * - equal states have equal checksums. This catches a drifting checksum of members or attachments.
  *
  * A state is identified by a SHA-256 of its entries, which shares no code with the checksum.
  */
 
 /** Checks the checksums that nodes compare. */
-export class SumsChecker implements Checker {
+export class ChecksumsChecker implements Checker {
   readonly name = 'sums';
-  readonly #firstBySum = new Map<string, SumFact>();
-  readonly #sumByState = new Map<string, string>();
+  readonly #firstByChecksum = new Map<string, ChecksumFact>();
+  readonly #checksumByState = new Map<string, string>();
 
   see(fact: Fact): void {
     if (fact.kind !== 'sum') return;
     if (fact.recomputed !== undefined && fact.sum !== fact.recomputed) {
       this.#fail(fact, `a kept sum equals the recomputed one, which is ${fact.recomputed}`);
     }
-    const first = this.#firstBySum.get(fact.sum);
-    if (first === undefined) this.#firstBySum.set(fact.sum, fact);
+    const first = this.#firstByChecksum.get(fact.sum);
+    if (first === undefined) this.#firstByChecksum.set(fact.sum, fact);
     else if (first.state !== fact.state) {
       this.#fail(fact, `equal sums mean equal states, and at ${factText(first).trim()}`);
     }
-    const sum = this.#sumByState.get(fact.state) ?? fact.sum;
+    const sum = this.#checksumByState.get(fact.state) ?? fact.sum;
     if (sum !== fact.sum) this.#fail(fact, `equal states have equal sums, and this one had ${sum}`);
-    this.#sumByState.set(fact.state, sum);
+    this.#checksumByState.set(fact.state, sum);
   }
 
-  #fail(fact: SumFact, expected: string): never {
+  #fail(fact: ChecksumFact, expected: string): never {
     throw new CheckError({ checker: this.name, expected, found: factText(fact).trim() });
   }
 }
 
-/** Reads the sums of one node's tables, members and attachments. */
-export class SumSampler {
-  /** Stays null for a node of 0.1, which has no sums. */
+/** Reads the checksums of one node's tables, members and attachments. */
+export class ChecksumSampler {
+  /** Stays null for a node of 0.1, which has no checksums. */
   store: EntryStore | null = null;
-  /** The last sampled sum of each keyspace, or null if its entries have changed since. */
+  /** The last sampled checksum of each keyspace, or null if its entries have changed since. */
   readonly #sampled = new Map<Keyspace, string | null>();
   readonly #records = new Map<string, Readonly<MemberRecord>>();
   readonly #attachments = new Map<string, AttachmentFact>();
@@ -81,12 +81,12 @@ export class SumSampler {
   }
 
   /** Yields a fact for each state that changed since the last sample. */
-  *sample(db: NetworkDB, at: At): Generator<SumFact, void> {
+  *sample(db: NetworkDB, at: At): Generator<ChecksumFact, void> {
     const { store } = this;
     if (store === null) return;
     if (this.#hasMembershipChanged) yield* this.#sampleMembership(db, at);
     for (const [keyspace, last] of this.#sampled) {
-      const sum = totalOf([store.sumOf(keyspace)]);
+      const sum = totalOf([store.checksumOf(keyspace)]);
       if (sum === last) continue;
       this.#sampled.set(keyspace, sum);
       const entries = store
@@ -98,15 +98,15 @@ export class SumSampler {
     }
   }
 
-  *#sampleMembership(db: NetworkDB, at: At): Generator<SumFact, void> {
+  *#sampleMembership(db: NetworkDB, at: At): Generator<ChecksumFact, void> {
     this.#hasMembershipChanged = false;
-    const fact = (what: string, sum: Uint8Array, items: string[]): SumFact => {
+    const fact = (what: string, sum: Uint8Array, items: string[]): ChecksumFact => {
       const state = digestOf(what, items.sort().join());
       return { kind: 'sum', ...at, what, sum: `${what}:${sum.join('.')}`, state };
     };
     const { records, state } = inspect(db).pushPullSums();
     yield fact('members', records, Array.from(this.#records.values(), recordText));
-    // An empty sum is never compared.
+    // An empty checksum is never compared.
     if (state.length === 0) return;
     const joins = [...this.#attachments]
       .filter(
@@ -117,7 +117,7 @@ export class SumSampler {
   }
 }
 
-type At = Pick<SumFact, 'life' | 'atMs'>;
+type At = Pick<ChecksumFact, 'life' | 'atMs'>;
 
 function recordText({ facts, state, incarnation }: Readonly<MemberRecord>): string {
   const { name, address, addressBytes, metadata, versions, startId } = facts;
@@ -126,14 +126,14 @@ function recordText({ facts, state, incarnation }: Readonly<MemberRecord>): stri
   );
 }
 
-/** Sums leave out only the entries of absent owners and ended entries that will soon be freed. */
+/** Checksums leave out only the entries of absent owners and ended entries that will soon be freed. */
 function isSummed({ group, isLive, isCounted }: StoredEntry): boolean {
   return group.state === 'present' && (isLive || isCounted);
 }
 
-function totalOf(sums: readonly Readonly<Sum>[]): string {
-  const half = (name: keyof Sum): string =>
-    sums.reduce((total, sum) => (total + sum[name]) >>> 0, 0).toString(16);
+function totalOf(checksums: readonly Readonly<Checksum>[]): string {
+  const half = (name: keyof Checksum): string =>
+    checksums.reduce((total, sum) => (total + sum[name]) >>> 0, 0).toString(16);
   return `${half('hashA')}-${half('hashB')}`;
 }
 

@@ -16,7 +16,7 @@ import {
 } from '../../networkdb/index.ts';
 import type { AttachmentFact, ExpiringFact, Fact, LastingFact, SizeFact } from './facts.ts';
 import { Growth } from './growth.ts';
-import type { SumSampler } from './sums.ts';
+import type { ChecksumSampler } from './sums.ts';
 
 /*
  * The only source of facts about running nodes: every change to a record or entry as it happens, and
@@ -32,11 +32,11 @@ export function watchNode(
     /** The node's own clock. */
     readonly ownNow: () => number;
     readonly config: NetworkDBConfig;
-    readonly sums: SumSampler;
+    readonly checksums: ChecksumSampler;
     readonly report: (fact: Fact) => void;
   },
 ): void {
-  const { now, ownNow, config, sums, report } = o;
+  const { now, ownNow, config, checksums, report } = o;
   const { name, host, port } = db.localMember;
   const endpoint = endpointText({ host, port });
   const growth = new Growth(name, config.tables.limits);
@@ -68,20 +68,20 @@ export function watchNode(
       network: networkOf(entry.keyspace),
       ...more,
       held: () => {
-        const stored = sums.store?.get(entry.keyspace, entry.table, entry.key);
+        const stored = checksums.store?.get(entry.keyspace, entry.table, entry.key);
         if (stored?.group.state !== 'present') return 'nothing';
         // Any other replacement is reported as a newer fact.
         return stored === entry ? 'all' : 'remnant';
       },
     };
   };
-  // The checkers' rules are those of entries that stay. Of expiring ones, only the spread, sums and sizes are checked.
+  // The checkers' rules are those of entries that stay. Of expiring ones, only the spread, checksums and sizes are checked.
   const reportOn = (keyspace: Keyspace, fact: Fact): void => {
     if (!isExpiring(keyspace)) report(fact);
   };
   inspect(db).watchState({
     record: (record, what) => {
-      sums.recordChanged(record);
+      checksums.recordChanged(record);
       const node = { atMs: now(), life, node: record.name };
       if (what === 'forgotten') return report({ kind: 'memberForgotten', ...node });
       const { state, incarnation, address, isLocal } = record;
@@ -109,10 +109,10 @@ export function watchNode(
     },
     store: {
       attached: (store) => {
-        sums.store = store;
+        checksums.store = store;
       },
       stored: (entry, isNew, occupied) => {
-        sums.changed(entry.keyspace);
+        checksums.changed(entry.keyspace);
         const isHidden = entry.group.state === 'hidden';
         if (isExpiring(entry.keyspace)) report(expiring(entry));
         else if (isLasting(entry.keyspace)) report(lasting(entry, false));
@@ -120,12 +120,12 @@ export function watchNode(
         for (const size of growth.stored(at(), entry, isNew, occupied)) report(size);
       },
       removed: (entry) => {
-        sums.changed(entry.keyspace);
+        checksums.changed(entry.keyspace);
         if (isLasting(entry.keyspace)) reportOn(entry.keyspace, lasting(entry, true));
         else reportOn(entry.keyspace, { kind: 'entryForgotten', ...at(), ...entryOf(entry) });
       },
       groupChanged: ({ keyspace: network, owner, state, entries }: OwnerGroup) => {
-        sums.changed(network);
+        checksums.changed(network);
         if (!isLasting(network))
           reportOn(network, { kind: 'owner', ...at(), network, owner, state });
         // These entries were kept in a file while the node was off the network.

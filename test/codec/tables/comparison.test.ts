@@ -32,7 +32,7 @@ test('a comparison round-trips, and a truncated one throws or decodes to less', 
   const comparison = comparisonOf([
     range,
     { ...range, kind: 'same', hashes: [], late: [] },
-    { ...range, kind: 'sum', hashes: [7, -7], late: [] },
+    { ...range, kind: 'checksum', hashes: [7, -7], late: [] },
     { ...range, kind: 'differs', hashes: [], late: [], count: 70_000 },
   ]);
   const bytes = encodeComparison(comparison);
@@ -48,7 +48,7 @@ test('a comparison round-trips, and a truncated one throws or decodes to less', 
   }
 });
 
-test('ranges over a limit, of unknown kind or with a malformed sum are rejected', () => {
+test('ranges over a limit, of unknown kind or with a malformed checksum are rejected', () => {
   const refuses = (ranges: readonly ComparedRange[], code: string): void => {
     const bytes = encodeComparison(comparisonOf(ranges));
     assert.throws(() => decodeComparison(bytes), { name: 'CodecError', code });
@@ -58,8 +58,8 @@ test('ranges over a limit, of unknown kind or with a malformed sum are rejected'
   refuses([{ ...range, late: many }], 'ERR_CODEC_LIMIT');
   refuses(new Array<ComparedRange>(MAX_COMPARED_RANGES + 1).fill(range), 'ERR_CODEC_LIMIT');
   refuses([{ ...range, late: [1] }], 'ERR_CODEC_MALFORMED');
-  refuses([{ ...range, kind: 'sum' }], 'ERR_CODEC_MALFORMED');
-  refuses([{ ...range, kind: 'other' as 'sum' }], 'ERR_CODEC_MALFORMED');
+  refuses([{ ...range, kind: 'checksum' }], 'ERR_CODEC_MALFORMED');
+  refuses([{ ...range, kind: 'other' as 'checksum' }], 'ERR_CODEC_MALFORMED');
   assert.throws(() => decodeComparison(new Uint8Array(0)), { code: 'ERR_CODEC_MALFORMED' });
 });
 

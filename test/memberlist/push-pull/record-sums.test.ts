@@ -1,4 +1,4 @@
-// A push/pull compares sums and sends only the records that differ.
+// A push/pull compares checksums and sends only the records that differ.
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { isDeepStrictEqual } from 'node:util';
@@ -12,7 +12,7 @@ import {
   LocalRecords,
   MAX_SCANNED_RECORDS,
 } from '../../../src/memberlist/push-pull/local-records.ts';
-import { RecordSums } from '../../../src/memberlist/push-pull/record-sums.ts';
+import { RecordChecksums } from '../../../src/memberlist/push-pull/record-sums.ts';
 import { hostToBytes } from '../../../src/runtime/index.ts';
 import { createMemoryRuntime } from '../../../src/simulator/index.ts';
 import type { MemberNode } from '../../../testkit/memberlists.ts';
@@ -159,7 +159,7 @@ test('a push/pull does not scan a large table', () => {
 
 test('the hash of a record is fixed and covers every field', () => {
   const sumOf = (change: Partial<PushPullNode>): string => {
-    const sums = new RecordSums(1);
+    const sums = new RecordChecksums(1);
     sums.add({ ...alive('a', 1), name: 'a', state: 'alive', ...change });
     return Buffer.from(sums.encode(1)).toString('hex');
   };
@@ -174,7 +174,7 @@ test('the hash of a record is fixed and covers every field', () => {
   for (const change of changes) assert.notEqual(sumOf(change), sumOf({}));
 });
 
-test('sums of an invalid size are neither written nor read', () => {
+test('checksums of an invalid size are neither written nor read', () => {
   const sized = (bytes: number[]): number[] => {
     const { length } = bytes;
     return [(length & 127) | 128, ((length >> 7) & 127) | 128, length >> 14, ...bytes];
@@ -263,7 +263,7 @@ for (const Ours of [Bits, SummedBits]) {
       const bytes = (): number => counter(a, 'streams.sentBytes') + counter(b, 'streams.sentBytes');
       const before = bytes();
       runRound(cluster, a);
-      // A summed state goes in a push if the peer has no sum to compare it with.
+      // A summed state goes in a push if the peer has no checksum to compare it with.
       const pushes = Ours === SummedBits && Theirs === Bits ? 1 : 0;
       assert.ok(bytes() - before < 64 * (1 + pushes), `${bytes() - before} bytes`);
       assert.deepEqual(calls(), new Set([Ours === SummedBits && Theirs === SummedBits ? 2 : 3]));
@@ -301,7 +301,7 @@ test('a member of 0.1 gets full exchanges', needs('0.1'), async () => {
   await cluster.close();
 });
 
-test('each side of a round chooses its state by the sum of the other', async () => {
+test('each side of a round chooses its state by the checksum of the other', async () => {
   const sent: number[] = [];
   class MissingBits extends SummedBits {
     differingState([theirs = 0]: Uint8Array): Uint8Array {

@@ -183,7 +183,7 @@ test('the ownOnly extension is sent only to peers that announce support', () => 
       metadata: encodeCapabilities(LOCAL_FEATURES & ~FEATURE.comparison, new Uint8Array(0)),
       isTold: true,
     },
-    // Peers that compare sums confirm the first copy by packet, so they get no request.
+    // Peers that compare checksums confirm the first copy by packet, so they get no request.
     { metadata: encodeCapabilities(ALL_FEATURES, utf8('of a user')), isTold: false, asked: 1 },
   ];
   for (const { metadata, isTold, asked = 3 } of cases) {

@@ -16,7 +16,7 @@ export async function openAll(world: World, options?: TableOptions): Promise<Tab
   return Promise.all(world.nodes.map(({ db }) => open(db, options)));
 }
 
-/** The sum of a counter over some nodes. */
+/** The checksum of a counter over some nodes. */
 export function total(
   { nodes }: { readonly nodes: readonly { readonly db: NetworkDB }[] },
   counter: string,

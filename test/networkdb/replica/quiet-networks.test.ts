@@ -15,7 +15,7 @@ test('idle members look at none of their networks for two minutes', async (t) =>
     }
     await world.sleep(40_000);
     const visits = {
-      sums: t.mock.method(EntryStore.prototype, 'sumOf'),
+      checksums: t.mock.method(EntryStore.prototype, 'checksumOf'),
       counts: t.mock.method(EntryStore.prototype, 'visibleCount'),
       members: t.mock.method(Attachments.prototype, 'participants'),
       attachments: t.mock.method(Attachments.prototype, 'joined'),

@@ -48,16 +48,16 @@ test("a failed owner's entries are freed and counted after the retention", () =>
   assert.deepEqual([state.store.counts().entries, node.counted('reaped')], [0, 3]);
 });
 
-test('a tombstone leaves the sums shortly before it is freed', () => {
+test('a tombstone leaves the checksums shortly before it is freed', () => {
   const { node, state, tick } = withEntries(0);
-  const sumNow = (): string => JSON.stringify(state.store.sumOf(placeOf('k').keyspace));
-  const empty = sumNow();
+  const checksumNow = (): string => JSON.stringify(state.store.checksumOf(placeOf('k').keyspace));
+  const empty = checksumNow();
   node.set('k');
   node.writer.delete(placeOf('k'));
   tick(4);
-  assert.notEqual(sumNow(), empty);
+  assert.notEqual(checksumNow(), empty);
   tick();
-  assert.deepEqual([sumNow(), state.store.tombstoneCount], [empty, 1]);
+  assert.deepEqual([checksumNow(), state.store.tombstoneCount], [empty, 1]);
   tick();
   assert.equal(state.store.tombstoneCount, 0);
 });

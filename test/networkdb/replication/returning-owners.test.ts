@@ -56,7 +56,7 @@ test('after a false alarm one check shows the entries, and leaves no timer or re
   assert.deepEqual([checks.size, node.clock.pendingCount], [0, 0]);
 });
 
-test('sums that differ lead to one sync, and then to a repair with repeated checks', () => {
+test('checksums that differ lead to one sync, and then to a repair with repeated checks', () => {
   const { node, steps, checks, syncs, answer, isShown } = afterReturn();
   answer(false);
   assert.deepEqual([steps.splice(0), checks.size], [['check', 'sync'], 0]);

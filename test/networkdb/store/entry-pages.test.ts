@@ -10,7 +10,7 @@ import {
   LAST_PLACE,
 } from '../../../src/networkdb/store/entry-pages.ts';
 import { StoredEntry, OwnerGroup, Tombstone } from '../../../src/networkdb/store/entry.ts';
-import { addSum, hashOf, noSum } from '../../../src/networkdb/store/sums.ts';
+import { addChecksum, hashOf, emptyChecksum } from '../../../src/networkdb/store/sums.ts';
 import { randomBelow, SeededRandom } from '../../../src/runtime/index.ts';
 
 const group = new OwnerGroup(asKeyspace('n'), 'a', 'present');
@@ -56,9 +56,9 @@ test('pages track added and deleted entries and the checksum of every range', ()
     const within = [...held].filter(
       (entry) => comparePlaces(after, entry) < 0 && comparePlaces(entry, upTo) <= 0,
     );
-    const sum = noSum();
-    for (const entry of within) if (entry.isCounted) addSum(sum, entry);
-    assert.deepEqual(pages.within({ after, upTo }), { size: within.length, sum });
+    const checksum = emptyChecksum();
+    for (const entry of within) if (entry.isCounted) addChecksum(checksum, entry);
+    assert.deepEqual(pages.within({ after, upTo }), { size: within.length, checksum });
     const pieces = [...pages.ends({ after, upTo }, 40)];
     assert.equal(
       pieces.reduce((count, { size }) => count + size, 0),
@@ -67,21 +67,21 @@ test('pages track added and deleted entries and the checksum of every range', ()
     for (const [at, piece] of pieces.entries()) {
       assert.ok(piece.size <= 40);
       const before = pieces[at - 1]?.upTo ?? after;
-      assert.deepEqual(pages.within({ after: before, upTo: piece.upTo }).sum, {
-        hashA: piece.sum.hashA,
-        hashB: piece.sum.hashB,
+      assert.deepEqual(pages.within({ after: before, upTo: piece.upTo }).checksum, {
+        hashA: piece.checksum.hashA,
+        hashB: piece.checksum.hashB,
       });
     }
   }
 });
 
-test('a snapshot keeps its entries and sums, which include uncounted tombstones, while the pages change', () => {
+test('a snapshot keeps its entries and checksums, which include uncounted tombstones, while the pages change', () => {
   const random = new SeededRandom(4);
   const pages = new EntryPages<StoredEntry>();
-  const sumOf = (entries: readonly StoredEntry[]): unknown => {
-    const sum = noSum();
-    for (const entry of entries) addSum(sum, entry);
-    return sum;
+  const checksumOf = (entries: readonly StoredEntry[]): unknown => {
+    const checksum = emptyChecksum();
+    for (const entry of entries) addChecksum(checksum, entry);
+    return checksum;
   };
   for (let round = 0; round < 20; round += 1) {
     const [snapshot, before] = [pages.snapshot(), pages.toArray()];
@@ -97,11 +97,11 @@ test('a snapshot keeps its entries and sums, which include uncounted tombstones,
       snapshot.flatMap(({ entries }) => entries.map(({ key }) => key)),
       before.map(({ key }) => key),
     );
-    for (const { entries, sum } of snapshot) assert.deepEqual(sum, sumOf(entries));
+    for (const { entries, checksum } of snapshot) assert.deepEqual(checksum, checksumOf(entries));
     const all = pages.toArray();
     assert.deepEqual(
-      pages.fullSum({ after: all[9] as Place, upTo: LAST_PLACE }),
-      sumOf(all.slice(10)),
+      pages.fullChecksum({ after: all[9] as Place, upTo: LAST_PLACE }),
+      checksumOf(all.slice(10)),
     );
   }
 });
@@ -194,7 +194,7 @@ test('hashes keep their values, because members of different versions compare th
   ]);
 });
 
-test('entries that arrive newest first do not pile up in one page, which every sum would scan', () => {
+test('entries that arrive newest first do not pile up in one page, which every checksum would scan', () => {
   const pages = new EntryPages<StoredEntry>();
   const entries = Array.from({ length: 1_000 }, (_, at) => entryAt(1_000 - at, `k${at}`));
   for (const entry of entries) pages.add(entry);

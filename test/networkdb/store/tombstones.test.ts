@@ -84,7 +84,7 @@ test('of tombstones that expire, the one that expires first is evicted, whatever
   assert.ok(!keptOf(offered).includes(`k${LIMIT}`));
 });
 
-test('a tombstone that arrives close to its expiry stays out of the sums, as on members that had it earlier', () => {
+test('a tombstone that arrives close to its expiry stays out of the checksums, as on members that had it earlier', () => {
   const tombstones = new Tombstones();
   assert.deepEqual([...tombstones.nearExpiry(1_005)], []);
   const arrivals = [tombstoneOf('t', 5, 'owner'), tombstoneOf('t', 6, 'owner')];

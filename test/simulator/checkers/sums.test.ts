@@ -14,28 +14,28 @@ async function write({ db }: SimNode, network: string, value: string): Promise<S
   return stored[0];
 }
 
-test('a kept sum that drifts from its entries fails the simulation', async () => {
+test('a kept checksum that drifts from its entries fails the simulation', async () => {
   const run = simulate({ nodes: 1, checks: true }, async (world) => {
     const { group } = await write(world.node('n1'), 'prod', 'up');
     await world.sleep(3_000);
-    group.entries.sum.hashB ^= 1;
+    group.entries.checksum.hashB ^= 1;
     await world.sleep(3_000);
   });
   await assert.rejects(run, { checker: 'sums', expected: /equals the recomputed one/ });
 });
 
-test('two nodes with equal sums and different entries fail the simulation', async () => {
+test('two nodes with equal checksums and different entries fail the simulation', async () => {
   const run = simulate({ nodes: 1, checks: true }, async (world) => {
     const { hashA, hashB } = await write(world.node('n1'), 'prod', 'up');
     const entry = await write(await world.spawn({ join: false }), 'prod', 'down');
-    for (const sum of [entry, entry.group.entries.sum]) Object.assign(sum, { hashA, hashB });
+    for (const checksum of [entry, entry.group.entries.checksum]) Object.assign(checksum, { hashA, hashB });
     await world.sleep(3_000);
   });
   await assert.rejects(run, { checker: 'sums', expected: /equal sums mean equal states/ });
 });
 
 for (const field of ['records', 'state'] as const) {
-  for (const [fault, sumOf, expected] of [
+  for (const [fault, checksumOf, expected] of [
     ['ignores a change', () => 0, /equal sums mean equal states/],
     [
       'differs between nodes that agree',
@@ -43,11 +43,11 @@ for (const field of ['records', 'state'] as const) {
       /equal states have equal sums/,
     ],
   ] as const) {
-    test(`a push/pull sum of the ${field} that ${fault} fails the simulation`, async () => {
+    test(`a push/pull checksum of the ${field} that ${fault} fails the simulation`, async () => {
       const run = simulate({ nodes: 2, checks: true }, async (world) => {
         for (const { db, name } of world.nodes) {
           const real = inspect(db).pushPullSums;
-          inspect(db).pushPullSums = () => ({ ...real(), [field]: Uint8Array.of(sumOf(name)) });
+          inspect(db).pushPullSums = () => ({ ...real(), [field]: Uint8Array.of(checksumOf(name)) });
           await db.joinNetwork('prod');
         }
         await world.sleep(3_000);
@@ -66,7 +66,7 @@ for (const [where, network, value] of [
   ['the last byte of a long value', 'prod', `${long('a').slice(0, -1)}!`],
   ['their network', 'test', long('a')],
 ] as const) {
-  test(`writes that differ only in ${where} have different sums`, async () => {
+  test(`writes that differ only in ${where} have different checksums`, async () => {
     const [one, other] = [await firstWrite('prod', long('a')), await firstWrite(network, value)];
     assert.equal(other.time, one.time);
     assert.notEqual(other.hashA, one.hashA);

@@ -11,7 +11,7 @@ import { sameAddress, sharedAddress } from '../../../runtime/index.ts';
 import { followsKeyRotation, hearsOfFailure } from '../../older/index.ts';
 import type { Channels } from '../../messages/channels/channels.ts';
 import type { TableContext } from '../../replica/context.ts';
-import { attachmentSum, localPushPull } from '../../replication/inbound/attachment-exchange.ts';
+import { attachmentChecksum, localPushPull } from '../../replication/inbound/attachment-exchange.ts';
 import type { HandlerParts } from '../../replication/inbound/handlers.ts';
 import { replay } from '../../replication/inbound/handlers.ts';
 import type { Inbound } from '../../replication/inbound/inbound.ts';
@@ -87,19 +87,19 @@ export function membershipHandler(parts: EngineParts): MembershipHandler {
     },
     probedBy: (node) => {
       state.nodes.heardFrom(node, state.clock.now());
-      return state.life.isClosed ? NO_BYTES : comparison.sumFor(node);
+      return state.life.isClosed ? NO_BYTES : comparison.checksumFor(node);
     },
     probeAnswered: (node, payload) => {
       state.nodes.heardFrom(node, state.clock.now());
-      if (!state.life.isClosed) comparison.heardSum(node, payload);
+      if (!state.life.isClosed) comparison.heardChecksum(node, payload);
     },
     followsKeyRotation,
     onUserMessage: inbound.message.bind(inbound),
     getBroadcasts: (...room) => (isMute() ? [] : clusterGossip.take(...room)),
     hasBroadcasts: () => !isMute() && clusterGossip.length > 0,
-    stateSum: () => attachmentSum(state),
+    stateSum: () => attachmentChecksum(state),
     localState: (join) => (isMute() ? NO_BYTES : localPushPull(state, join)),
-    differingState: (sum) => (isMute() ? NO_BYTES : localPushPull(state, false, sum)),
+    differingState: (checksum) => (isMute() ? NO_BYTES : localPushPull(state, false, checksum)),
     mergeRemoteState: (bytes) => {
       if (!state.life.isClosed) inbound.pushPull(bytes);
     },

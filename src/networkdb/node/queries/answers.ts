@@ -7,8 +7,8 @@ import { isExpiring, keyspacesFor, keyspacesOf } from '../../store/spaces.ts';
 import { TableSnapshot } from '../../tables/table-snapshot.ts';
 import { readBytes } from '../../replica/watch/change.ts';
 import { flushLines, writeLines } from './changes.ts';
-import { copyLines, copySumLines } from './copies.ts';
-import { digestLines, networkSum, versionLines } from './digests.ts';
+import { copyLines, copyChecksumLines } from './copies.ts';
+import { digestLines, networkChecksum, versionLines } from './digests.ts';
 import type { FailedMember, FailedMembers } from './failed-members.ts';
 import type { FileTrouble } from './file-health.ts';
 import type {
@@ -51,7 +51,7 @@ export function tableAnswers(
     digest: (query, signal) => digestLines(state, query, signal),
     versions: (query, signal) => versionLines(state, query, signal),
     copy: (query) => copyLines(state, query),
-    copySum: (query, signal) => copySumLines(state, query, signal),
+    copySum: (query, signal) => copyChecksumLines(state, query, signal),
     write: async (query, signal, body) => writeLines(engine, query, await body, signal),
     flush: ({ network }, signal) => flushLines(node().network(String(network)), signal),
     forget: async ({ name }, _signal, body): Promise<ForgetLine[]> => {
@@ -74,7 +74,7 @@ function* statusLines(engine: TableEngine, node: Node): Generator<TableStatusLin
   for (const network of engine.networks()) {
     let entries = 0;
     for (const [, count] of engine.state.store.visibleCounts(network)) entries += count;
-    const sum = networkSum(engine.state, network);
+    const sum = networkChecksum(engine.state, network);
     const isSynced = engine.state.attachments.joined(network)?.isSynced;
     const { standing, joiningReason, joiningMs } = tables.networks[network] ?? {};
     const members = engine.peers(network).length;

@@ -4,7 +4,7 @@ import { payloadOf } from '../../store/deadlines.ts';
 import type { StoredEntry } from '../../store/entry.ts';
 import { isVisible } from '../../store/entry.ts';
 import { keyspacesFor } from '../../store/spaces.ts';
-import { addSum, noSum } from '../../store/sums.ts';
+import { addChecksum, emptyChecksum } from '../../store/sums.ts';
 import { valueText } from '../../tables/file/tables-file-text.ts';
 import type { CopyLine, SumLine } from './lines.ts';
 import { walk } from './walk.ts';
@@ -27,14 +27,14 @@ export function* copyLines(state: Context, query: Query): Generator<CopyLine, vo
 }
 
 /** Answers `copySum` with a checksum of what `copy` would answer. */
-export async function copySumLines(
+export async function copyChecksumLines(
   state: Context,
   query: Query,
   signal: AbortSignal,
 ): Promise<SumLine[]> {
-  const sum = noSum();
+  const sum = emptyChecksum();
   await walk({ clock: state.clock, signal }, storedIn(state, query), (entry) => {
-    addSum(sum, entry);
+    addChecksum(sum, entry);
     return true;
   });
   return [{ sum: `${sum.hashA}/${sum.hashB}` }];

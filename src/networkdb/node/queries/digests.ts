@@ -5,7 +5,7 @@ import type { Uses } from '../../replica/context.ts';
 import type { StoredEntry } from '../../store/entry.ts';
 import { isVisible } from '../../store/entry.ts';
 import { isLasting, keyspacesOf } from '../../store/spaces.ts';
-import { addSum, hashOf, noSum } from '../../store/sums.ts';
+import { addChecksum, hashOf, emptyChecksum } from '../../store/sums.ts';
 import type { DigestLine, VersionLine } from './lines.ts';
 import { walk } from './walk.ts';
 
@@ -13,21 +13,21 @@ import { walk } from './walk.ts';
  * Lets an operator's tool find the keys whose values differ between members, without fetching the tables.
  * Each step is asked only if the one before it differs:
  *
- *   the sum of a network  ─▶  the sums of its 1,024 buckets  ─▶  the versions in some buckets
+ *   the checksum of a network  ─▶  the checksums of its 1,024 buckets  ─▶  the versions in some buckets
  *
- * The first is the sum that the store keeps anyway. The others cover only what readers see.
+ * The first is the checksum that the store keeps anyway. The others cover only what readers see.
  */
 
 type Context = Uses<'clock' | 'store'>;
 
 /** The checksum of all entries of a network. Linear in the number of owners. */
-export function networkSum({ store }: Context, network: string): string {
-  const sum = noSum();
-  for (const keyspace of keyspacesOf(network)) addSum(sum, store.sumOf(keyspace));
-  return `${(sum.hashA >>> 0).toString(16)}-${(sum.hashB >>> 0).toString(16)}`;
+export function networkChecksum({ store }: Context, network: string): string {
+  const checksum = emptyChecksum();
+  for (const keyspace of keyspacesOf(network)) addChecksum(checksum, store.checksumOf(keyspace));
+  return `${(checksum.hashA >>> 0).toString(16)}-${(checksum.hashB >>> 0).toString(16)}`;
 }
 
-/** Answers `digest` with the sum of each bucket. */
+/** Answers `digest` with the checksum of each bucket. */
 export async function digestLines(
   state: Context,
   query: Query,

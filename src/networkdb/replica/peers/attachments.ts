@@ -3,8 +3,8 @@ import { asKeyspace } from '../../../codec/index.ts';
 import { StateError } from '../../../runtime/index.ts';
 import { ChangeLog } from '../../store/change-log.ts';
 import { tally } from '../../store/map-keys.ts';
-import type { Sum } from '../../store/sums.ts';
-import { addSum, hashOf, noSum } from '../../store/sums.ts';
+import type { Checksum } from '../../store/sums.ts';
+import { addChecksum, hashOf, emptyChecksum } from '../../store/sums.ts';
 import { sortedTexts } from '../../store/text-order.ts';
 import type { AttachmentObserver } from './nodes.ts';
 
@@ -18,7 +18,7 @@ import type { AttachmentObserver } from './nodes.ts';
  */
 
 /** Attachments are summed in this many buckets, by node name. */
-export const SUM_BUCKETS = 16;
+export const CHECKSUM_BUCKETS = 16;
 
 type ByNetwork = Map<string, Attachment>;
 
@@ -73,11 +73,11 @@ export class Attachments {
   /** The networks that only failed peers are on. */
   readonly #deserted = new Set<string>();
   readonly #encoded = new Map<string, Uint8Array>();
-  /** Sums and number of the attachments of the peers that are participants. */
-  readonly #peerSums = Array.from({ length: SUM_BUCKETS }, noSum);
+  /** Checksums and number of the attachments of the peers that are participants. */
+  readonly #peerChecksums = Array.from({ length: CHECKSUM_BUCKETS }, emptyChecksum);
   #summedCount = 0;
-  /** The sum of our own attachments, until one changes. */
-  #ownSum: Sum | null = null;
+  /** The checksum of our own attachments, until one changes. */
+  #ownChecksum: Checksum | null = null;
 
   /** Number of networks that we are on. */
   get joinedCount(): number {
@@ -315,15 +315,15 @@ export class Attachments {
     this.#noteIfDeserted(network);
   }
 
-  /** The number of attachments of all participants, including this node, and their sums by {@link bucketOf}. */
-  sums(localName: string): { readonly count: number; readonly buckets: readonly Sum[] } {
-    const buckets = this.#peerSums.map((sum) => ({ ...sum }));
-    if (this.#ownSum === null) {
-      this.#ownSum = noSum();
+  /** The number of attachments of all participants, including this node, and their checksums by {@link bucketOf}. */
+  checksums(localName: string): { readonly count: number; readonly buckets: readonly Checksum[] } {
+    const buckets = this.#peerChecksums.map((checksum) => ({ ...checksum }));
+    if (this.#ownChecksum === null) {
+      this.#ownChecksum = emptyChecksum();
       for (const { network, time, isLeaving } of this.#own.values())
-        if (!isLeaving) addSum(this.#ownSum, hashAttachment(localName, network, time));
+        if (!isLeaving) addChecksum(this.#ownChecksum, hashAttachment(localName, network, time));
     }
-    addSum(buckets[bucketOf(localName)] as Sum, this.#ownSum);
+    addChecksum(buckets[bucketOf(localName)] as Checksum, this.#ownChecksum);
     return { count: this.#summedCount + this.joinedCount, buckets };
   }
 
@@ -336,7 +336,7 @@ export class Attachments {
 
   #ownChanged(network: string): void {
     const own = this.#own.get(network);
-    this.#ownSum = null;
+    this.#ownChecksum = null;
     if (own?.isLeaving === true) this.#ownLeaving.set(network, own);
     else this.#ownLeaving.delete(network);
   }
@@ -351,8 +351,8 @@ export class Attachments {
     const attachment = this.#peers.get(node)?.get(network);
     if (attachment === undefined || !this.isParticipant(network, node)) return;
     this.#summedCount += sign;
-    const bucket = this.#peerSums[bucketOf(node)] as Sum;
-    addSum(bucket, hashAttachment(node, network, attachment.time), sign);
+    const bucket = this.#peerChecksums[bucketOf(node)] as Checksum;
+    addChecksum(bucket, hashAttachment(node, network, attachment.time), sign);
   }
 
   /** Removes a peer's attachment to a network. @returns whether it had one */
@@ -370,10 +370,10 @@ const NONE: ReadonlyMap<string, Attachment> = new Map();
 
 /** The bucket in which a node's attachments are summed. */
 export function bucketOf(node: string): number {
-  return (hashAttachment(node, '', 0).hashA >>> 0) % SUM_BUCKETS;
+  return (hashAttachment(node, '', 0).hashA >>> 0) % CHECKSUM_BUCKETS;
 }
 
-function hashAttachment(node: string, network: string, time: number): Sum {
+function hashAttachment(node: string, network: string, time: number): Checksum {
   return hashOf(
     { owner: node, keyspace: asKeyspace(network), table: '', key: '', time, isDeleted: false },
     '',

@@ -2,7 +2,7 @@ import type { ComparedRange, Keyspace } from '../../../codec/index.ts';
 import type { Place } from '../../store/entry-pages.ts';
 import { comparePlaces, LAST_PLACE } from '../../store/entry-pages.ts';
 import type { OwnerGroup, StoredEntry } from '../../store/entry.ts';
-import { addSum, noSum } from '../../store/sums.ts';
+import { addChecksum, emptyChecksum } from '../../store/sums.ts';
 import type { ComparisonClient, Request } from '../repair/client.ts';
 import { rangeTo } from '../repair/ranges.ts';
 
@@ -125,11 +125,11 @@ type Series = [StoredEntry, ...StoredEntry[]];
 function rangesOf(series: Series): RunRanges {
   const [first] = series;
   const { owner, time, hash } = series.at(-1) ?? first;
-  const sum = noSum();
-  for (const entry of series) addSum(sum, entry);
+  const checksum = emptyChecksum();
+  for (const entry of series) addChecksum(checksum, entry);
   return {
     gap: rangeTo({ owner, ...placeBefore(first) }, 'same'),
-    range: { ...rangeTo({ owner, time, hash }, 'sum'), hashes: [sum.hashA, sum.hashB] },
+    range: { ...rangeTo({ owner, time, hash }, 'checksum'), hashes: [checksum.hashA, checksum.hashB] },
   };
 }
 

@@ -15,7 +15,7 @@ import type { Stay } from './member-epochs.ts';
  * the time, and those cost one comparison for each stay of a member.
  *
  * An audit has the same gap when a member overwrites our write and then leaves, because its entry leaves with it. Another
- * member may still serve our earlier value of the key. A poll notices that, since the value is in the sum of our entries.
+ * member may still serve our earlier value of the key. A poll notices that, since the value is in the checksum of our entries.
  *
  * A check covers the deletes up to the time at which it began. A lasting delete takes the date for its time
  * (`local-writes/stamps.ts`), which can be behind the table clock. So that no earlier check seems to cover it, such a

@@ -12,12 +12,12 @@ import type { PollListener } from './shared-retries.ts';
 import type { OwnWrites } from './own-writes.ts';
 
 /*
- * Chooses what a confirmation asks the members without a link (`older/polling.ts`). A poll compares sums by owner, but
+ * Chooses what a confirmation asks the members without a link (`older/polling.ts`). A poll compares checksums by owner, but
  * a flush is also about some entries of other owners (`own-writes.ts`). Either of two polls covers them all:
  *
- *   1. The first compares the sums of those owners too. It needs few bytes, and usually matches at once.
- *   2. Those sums can differ for long, because they include entries that are not our concern. For example, members do
- *      not fetch the entries of a failed owner. So after a while, a second poll compares only our own sum, and carries
+ *   1. The first compares the checksums of those owners too. It needs few bytes, and usually matches at once.
+ *   2. Those checksums can differ for long, because they include entries that are not our concern. For example, members do
+ *      not fetch the entries of a failed owner. So after a while, a second poll compares only our own checksum, and carries
  *      the entries of the other owners along, unless the member shows that it has them (`entry-checks.ts`). Its cost
  *      grows with the tables, so it is only for members that answer.
  */
@@ -44,7 +44,7 @@ interface Second {
   readonly covers: number;
 }
 
-/** A query has room for the sums of this many owners. */
+/** A query has room for the checksums of this many owners. */
 const MAX_POLLED_OWNERS = 500;
 
 /** The second poll starts after this long. Writes that were only on their way have arrived by then. */

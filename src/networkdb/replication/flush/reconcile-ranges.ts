@@ -4,21 +4,21 @@ import type { Uses } from '../../replica/context.ts';
 import type { FrozenPage, Place } from '../../store/entry-pages.ts';
 import type { OwnerGroup, StoredEntry } from '../../store/entry.ts';
 import { networkOf } from '../../store/spaces.ts';
-import type { Sum } from '../../store/sums.ts';
-import { addSum, noSum } from '../../store/sums.ts';
-import { boundsOf, hasSum, rangeTo } from '../repair/ranges.ts';
+import type { Checksum } from '../../store/sums.ts';
+import { addChecksum, emptyChecksum } from '../../store/sums.ts';
+import { boundsOf, hasChecksum, rangeTo } from '../repair/ranges.ts';
 
 /*
  * Narrows an audit (`reconcile.ts`) down to the entries that a member may lack. A range is a run of one owner's entries in
- * the order of their times. If the member has the same checksum (sum) for a range, it holds all those entries. A range
- * that differs is split, until it is small enough to list. The store keeps a sum for each page, so only the pages that
+ * the order of their times. If the member has the same checksum (checksum) for a range, it holds all those entries. A range
+ * that differs is split, until it is small enough to list. The store keeps a checksum for each page, so only the pages that
  * differ are read.
  *
  * Two things differ from the periodic comparison (`repair/compare/`), because here a match is a proof:
  *
  *   - The ranges come from a snapshot. In the store, an overwrite could move a key out of a range that is still to be
  *     checked, and into one that has passed.
- *   - The sums include hidden entries, and tombstones that are about to expire. A member that lacks such a tombstone may
+ *   - The checksums include hidden entries, and tombstones that are about to expire. A member that lacks such a tombstone may
  *     still serve the deleted entry, which lies in another range.
  */
 
@@ -69,7 +69,7 @@ export function* narrow(
   }
 }
 
-/** Encodes ranges as a comparison. Each becomes a sum, after a skipped range unless it follows the previous one. */
+/** Encodes ranges as a comparison. Each becomes a checksum, after a skipped range unless it follows the previous one. */
 export function encodeRanges(node: string, asked: readonly AuditRange[]): Uint8Array {
   const keyspaces: { name: Keyspace; ranges: ComparedRange[] }[] = [];
   let ranges: ComparedRange[] = [];
@@ -79,8 +79,8 @@ export function encodeRanges(node: string, asked: readonly AuditRange[]): Uint8A
     if (keyspaces.at(-1)?.name !== keyspace)
       keyspaces.push({ name: keyspace, ranges: (ranges = []) });
     if (after !== end) ranges.push(rangeTo({ owner, time: after.time, hash: after.hash }, 'same'));
-    const { hashA, hashB } = totalOf(pages.map(({ sum }) => sum));
-    ranges.push({ ...rangeTo(lastOf(pages), 'sum'), hashes: [hashA, hashB] });
+    const { hashA, hashB } = totalOf(pages.map(({ checksum }) => checksum));
+    ranges.push({ ...rangeTo(lastOf(pages), 'checksum'), hashes: [hashA, hashB] });
     end = lastOf(pages);
   }
   return encodeComparison({ node, isAnswer: false, number: 0, settled: 0, keyspaces });
@@ -89,7 +89,7 @@ export function encodeRanges(node: string, asked: readonly AuditRange[]): Uint8A
 /**
  * Checks the ranges that a member has sent.
  *
- * @param differing - gets the positions of the sums that are not ours
+ * @param differing - gets the positions of the checksums that are not ours
  * @throws CodecError if the body is malformed
  */
 export function* checkRanges(
@@ -100,9 +100,9 @@ export function* checkRanges(
   let position = 0;
   for (const { name, ranges } of decodeComparison(body).keyspaces) {
     for (const { range, within } of boundsOf(ranges)) {
-      if (range.kind !== 'sum') continue;
+      if (range.kind !== 'checksum') continue;
       const group = attachments.joined(networkOf(name)) && store.findGroup(name, range.owner);
-      if (group === undefined || !hasSum(range, group.entries.fullSum(within)))
+      if (group === undefined || !hasChecksum(range, group.entries.fullChecksum(within)))
         differing.push(position);
       position += 1;
       yield PAGE_BYTES;
@@ -120,7 +120,7 @@ function split({ group, after, pages }: AuditRange): AuditRange[] {
 function smallPagesOf(page: FrozenPage<StoredEntry>): FrozenPage<StoredEntry>[] {
   return chunksOf(page.entries, LISTED_ENTRIES).map((entries) => ({
     entries,
-    sum: totalOf(entries),
+    checksum: totalOf(entries),
   }));
 }
 
@@ -130,9 +130,9 @@ function chunksOf<T>(items: readonly T[], size: number): T[][] {
   return chunks;
 }
 
-function totalOf(sums: readonly Readonly<Sum>[]): Sum {
-  const total = noSum();
-  for (const sum of sums) addSum(total, sum);
+function totalOf(checksums: readonly Readonly<Checksum>[]): Checksum {
+  const total = emptyChecksum();
+  for (const checksum of checksums) addChecksum(total, checksum);
   return total;
 }
 

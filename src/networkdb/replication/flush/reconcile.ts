@@ -5,7 +5,7 @@ import type { Uses } from '../../replica/context.ts';
 import type { OwnerGroup, StoredEntry } from '../../store/entry.ts';
 import { isLasting, keyspacesOf } from '../../store/spaces.ts';
 import type { FrozenTable } from '../../store/store.ts';
-import { addSum, encodeSum, noSum } from '../../store/sums.ts';
+import { addChecksum, encodeChecksum, emptyChecksum } from '../../store/sums.ts';
 import type { AuditRange } from './reconcile-ranges.ts';
 import { encodeRanges, narrow, rangesOf } from './reconcile-ranges.ts';
 import type { Verdict } from './ack-progress.ts';
@@ -16,8 +16,8 @@ import type { Outbox } from '../spread/outboxes/outbox.ts';
 /*
  * An audit makes sure that a member holds some of our entries, however they were sent so far. Every step uses its link.
  *
- *   1. If the member has the same sum for the whole network, it holds everything. In a quiet network it has.
- *   2. Otherwise the sums of ever smaller ranges show where the two differ (`reconcile-ranges.ts`).
+ *   1. If the member has the same checksum for the whole network, it holds everything. In a quiet network it has.
+ *   2. Otherwise the checksums of ever smaller ranges show where the two differ (`reconcile-ranges.ts`).
  *   3. This node lists its entries in those ranges, and sends the ones that the member lacks (`have-want.ts`).
  *
  * Small tables skip step 2, and so does a member whose release lacks it. The entries come from a snapshot, so an audit
@@ -39,7 +39,7 @@ export interface Audited {
   readonly onNarrowed?: () => void;
 }
 
-type SumKind = typeof WRITES_KIND.sumOfAll | typeof WRITES_KIND.sumOfLasting;
+type ChecksumKind = typeof WRITES_KIND.checksumOfAll | typeof WRITES_KIND.checksumOfLasting;
 
 /** Up to this many entries are listed at once, which takes fewer round trips than comparing ranges. */
 const FEW_ENTRIES = 64;
@@ -47,13 +47,13 @@ const FEW_ENTRIES = 64;
 /** Ranges in one item. With a skipped range before each, they stay within `MAX_COMPARED_RANGES`. */
 const BATCH_RANGES = 1_024;
 
-/** The sum that an item of this kind carries. */
-export function sumFor({ store }: Uses<'store'>, network: string, kind: SumKind): Uint8Array {
-  const sum = noSum();
+/** The checksum that an item of this kind carries. */
+export function checksumFor({ store }: Uses<'store'>, network: string, kind: ChecksumKind): Uint8Array {
+  const checksum = emptyChecksum();
   for (const keyspace of keyspacesOf(network)) {
-    if (kind === WRITES_KIND.sumOfAll || isLasting(keyspace)) addSum(sum, store.sumOf(keyspace));
+    if (kind === WRITES_KIND.checksumOfAll || isLasting(keyspace)) addChecksum(checksum, store.checksumOf(keyspace));
   }
-  return encodeSum(sum);
+  return encodeChecksum(checksum);
 }
 
 /** One audit of one member. */
@@ -78,8 +78,8 @@ export class Audit {
     this.#pass = () => done('holds');
     this.#onNarrowed = audited.onNarrowed;
     state.counters.add('tables.audits');
-    const kind = isHandOver ? WRITES_KIND.sumOfLasting : WRITES_KIND.sumOfAll;
-    this.#offers.ask(kind, sumFor(state, outbox.network, kind), ({ lacking }) => {
+    const kind = isHandOver ? WRITES_KIND.checksumOfLasting : WRITES_KIND.checksumOfAll;
+    this.#offers.ask(kind, checksumFor(state, outbox.network, kind), ({ lacking }) => {
       if (lacking.length === 0) this.#pass();
       else this.#search(outbox, audited);
     });

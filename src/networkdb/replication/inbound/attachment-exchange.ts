@@ -13,8 +13,8 @@ import {
 } from '../../../codec/index.ts';
 import type { Uses } from '../../replica/context.ts';
 import type { Attachment } from '../../replica/peers/attachments.ts';
-import { asSent, bucketOf, SUM_BUCKETS } from '../../replica/peers/attachments.ts';
-import { addSum, encodeSum, noSum } from '../../store/sums.ts';
+import { asSent, bucketOf, CHECKSUM_BUCKETS } from '../../replica/peers/attachments.ts';
+import { addChecksum, encodeChecksum, emptyChecksum } from '../../store/sums.ts';
 import type { HandlerParts } from './handlers.ts';
 import { handleNetworkEvent, handleNodeEvent } from './handlers.ts';
 
@@ -37,32 +37,32 @@ const FRAME_BYTES = 1_024;
 /** Slice budget charged per attachment. */
 const ENTRY_BYTES = 64;
 
-/** Up to this many attachments share one sum. They take about as many bytes as a packet. */
-const MAX_IN_ONE_SUM = 64;
+/** Up to this many attachments share one checksum. They take about as many bytes as a packet. */
+const MAX_IN_ONE_CHECKSUM = 64;
 
 const BUCKET_BYTES = 4;
 
 /**
- * Returns one sum of the attachments or, if there are many, one per bucket. A periodic push/pull carries
- * only the buckets whose sums differ.
+ * Returns one checksum of the attachments or, if there are many, one per bucket. A periodic push/pull carries
+ * only the buckets whose checksums differ.
  *
- * Sums exclude leaves and the attachments of failed nodes, because a later member never learns of those.
+ * Checksums exclude leaves and the attachments of failed nodes, because a later member never learns of those.
  * A missed leave still shows, as a join that only one side counts.
  */
-export function attachmentSum({ attachments, localName }: Context): Uint8Array {
-  const { count, buckets } = attachments.sums(localName);
-  if (count > MAX_IN_ONE_SUM)
-    return Uint8Array.from(buckets.flatMap((sum) => [...encodeSum(sum).subarray(0, BUCKET_BYTES)]));
-  const total = noSum();
-  for (const sum of buckets) addSum(total, sum);
-  return encodeSum(total);
+export function attachmentChecksum({ attachments, localName }: Context): Uint8Array {
+  const { count, buckets } = attachments.checksums(localName);
+  if (count > MAX_IN_ONE_CHECKSUM)
+    return Uint8Array.from(buckets.flatMap((checksum) => [...encodeChecksum(checksum).subarray(0, BUCKET_BYTES)]));
+  const total = emptyChecksum();
+  for (const checksum of buckets) addChecksum(total, checksum);
+  return encodeChecksum(total);
 }
 
-/** Returns the peers in the buckets whose sums differ. Returns all unless both sides have buckets. */
+/** Returns the peers in the buckets whose checksums differ. Returns all unless both sides have buckets. */
 function peersToSend(state: Context, theirs: Uint8Array): Iterable<string> {
   const peers = state.attachments.peers();
-  if (theirs.length !== SUM_BUCKETS * BUCKET_BYTES) return peers;
-  const ours = attachmentSum(state);
+  if (theirs.length !== CHECKSUM_BUCKETS * BUCKET_BYTES) return peers;
+  const ours = attachmentChecksum(state);
   const differing = new Set<number>();
   for (const [at, byte] of theirs.entries())
     if (byte !== ours[at]) differing.add(Math.floor(at / BUCKET_BYTES));
@@ -74,12 +74,12 @@ function peersToSend(state: Context, theirs: Uint8Array): Iterable<string> {
  *
  * @param join - whether a node is joining the cluster. If so, local attachments get a new time, so that
  * a peer that still considers us gone accepts them. The failed members go along too (`failure-reports.ts`).
- * @param peerSum - the peer's {@link attachmentSum}, if it sent one
+ * @param peerChecksum - the peer's {@link attachmentChecksum}, if it sent one
  */
 export function localPushPull(
   state: Context & FailureContext,
   join: boolean,
-  peerSum: Uint8Array = NO_BYTES,
+  peerChecksum: Uint8Array = NO_BYTES,
 ): Uint8Array {
   const { attachments, localName, networkClock } = state;
   const own = attachments.ownList();
@@ -90,7 +90,7 @@ export function localPushPull(
   const runs = [encodedOwn(state), ...(join ? encodedFailures(state) : [])];
   let count = own.length;
   let sizeBytes = runs.reduce((sum, { length }) => sum + length, FRAME_BYTES);
-  for (const node of peersToSend(state, peerSum)) {
+  for (const node of peersToSend(state, peerChecksum)) {
     const run = encodedPeer(state, node);
     count += attachments.networkCountOf(node) + attachments.leftBy(node).size;
     sizeBytes += run.length;

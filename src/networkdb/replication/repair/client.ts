@@ -18,14 +18,14 @@ export type Route = 'packets' | 'stream';
 /** A request that may go to several peers, and may be repeated. It has no timeout, so its owner must cancel it. */
 export interface Request {
   /**
-   * Without `settled`, the peer only checks the sums, and an answer without keyspaces means that they match.
+   * Without `settled`, the peer only checks the checksums, and an answer without keyspaces means that they match.
    *
    * @returns whether it went by packet
    */
   send(peer: string, keyspaces: Comparison['keyspaces'], settled?: number): boolean;
-  /** Has sums checked once the peer has applied some table events, which travel in the same message. */
+  /** Has checksums checked once the peer has applied some table events, which travel in the same message. */
   sendBehind(peer: string, events: readonly Uint8Array[], keyspaces: Comparison['keyspaces']): void;
-  /** Asks for the memory of deletes of each keyspace whose sum matches. The peer answers only if one does. */
+  /** Asks for the memory of deletes of each keyspace whose checksum matches. The peer answers only if one does. */
   askForMemory(peer: string, keyspaces: Comparison['keyspaces']): void;
   cancel(): void;
 }

@@ -30,9 +30,9 @@ import {
  * One comparison with one peer, which fetches the entries that we lack:
  *
  *   us                                          peer
- *   the sum of each keyspace                 ---->
+ *   the checksum of each keyspace                 ---->
  *                                         <---- keyspaces that differ, with their sizes
- *   sums of sixteen parts of each         ---->
+ *   checksums of sixteen parts of each         ---->
  *                                         <---- parts that differ, and so on
  *   a list of each part with few entries  ---->
  *                                         <---- entries that are not listed
@@ -99,7 +99,7 @@ export class Repair {
   readonly peer: string;
   /** Whether the peer has answered at all. */
   isAnswered = false;
-  /** Whether any sum differed. */
+  /** Whether any checksum differed. */
   hasDiffered = false;
   /** Whether some differences were left unexamined. */
   isPartial = false;
@@ -208,7 +208,7 @@ export class Repair {
     this.#round = null;
   }
 
-  /** Describes each differing range by a list of its entries, or by the sums of its parts. */
+  /** Describes each differing range by a list of its entries, or by the checksums of its parts. */
   *#narrow(
     keyspaces: readonly ComparedKeyspace[],
     next: ComparedKeyspace[],

@@ -2,11 +2,11 @@ import type { Timer } from '../../../runtime/index.ts';
 import { compares, knowsKeyspace } from '../../older/index.ts';
 import type { Uses } from '../../replica/context.ts';
 import { keyspacesOf } from '../../store/spaces.ts';
-import type { Sum } from '../../store/sums.ts';
-import { isSameSum } from '../../store/sums.ts';
+import type { Checksum } from '../../store/sums.ts';
+import { isSameChecksum } from '../../store/sums.ts';
 import { comparingOn, othersOn } from '../sync/peers.ts';
 import type { ComparisonClient, Request } from './client.ts';
-import { summarizeKeyspace, sumOfKeyspaces } from './ranges.ts';
+import { summarizeKeyspace, checksumOfKeyspaces } from './ranges.ts';
 
 /*
  * Detects that all members of a network hold the same entries. When the local checksum and the member
@@ -35,7 +35,7 @@ const MAX_BACKOFF_MS = 4_000;
 
 /** Collects the confirmations for one state of one network. */
 interface Poll {
-  readonly sum: Sum;
+  readonly checksum: Checksum;
   /** `Attachments` returns the same array until the members change. */
   readonly members: readonly string[];
   readonly request: Request;
@@ -79,7 +79,7 @@ export class ConvergenceMonitor {
       const isCurrent =
         state.attachments.joined(network)?.isSynced === true &&
         state.attachments.participants(network) === poll.members &&
-        isSameSum(poll.sum, sumOfKeyspaces(state.store, keyspacesOf(network)));
+        isSameChecksum(poll.checksum, checksumOfKeyspaces(state.store, keyspacesOf(network)));
       if (!isCurrent) this.#discard(network);
       else if (poll.waiting.size > 0) budget -= this.#ask(network, poll, budget);
       else if (poll.isReported !== true) {
@@ -100,8 +100,8 @@ export class ConvergenceMonitor {
     const request = this.#client.open(({ node, keyspaces }) => {
       if (keyspaces.length === 0) waiting.delete(node);
     });
-    const sum = sumOfKeyspaces(store, keyspacesOf(network));
-    this.#polls.set(network, { sum, members: attachments.participants(network), request, waiting });
+    const checksum = checksumOfKeyspaces(store, keyspacesOf(network));
+    this.#polls.set(network, { checksum, members: attachments.participants(network), request, waiting });
   }
 
   /** @returns the number of requests sent, at most `budget` */
@@ -109,13 +109,13 @@ export class ConvergenceMonitor {
     const { clock, store } = this.#state;
     const due = [...poll.waiting].filter(([, { dueAt }]) => dueAt <= clock.now()).slice(0, budget);
     if (due.length === 0) return 0;
-    const sums = keyspacesOf(network).map((keyspace) => summarizeKeyspace(store, keyspace));
+    const checksums = keyspacesOf(network).map((keyspace) => summarizeKeyspace(store, keyspace));
     for (const [peer, retry] of due) {
       retry.attempts += 1;
       retry.dueAt = clock.now() + Math.min(TICK_MS * 2 ** retry.attempts, MAX_BACKOFF_MS);
       poll.request.send(
         peer,
-        sums.filter(({ name }) => knowsKeyspace(this.#state, peer, name)),
+        checksums.filter(({ name }) => knowsKeyspace(this.#state, peer, name)),
       );
     }
     this.#polls.delete(network);

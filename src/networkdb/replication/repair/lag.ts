@@ -5,8 +5,8 @@ import type { Clock } from '../../../runtime/index.ts';
  * ack shows that the member lacks nothing. A comparison that the member runs against us shows how many
  * entries it lacks. Comparisons ignore writes in flight, so a healthy member has no lag under load.
  *
- * Comparing a sum of our writes up to some time would not work. An overwrite removes the old entry
- * from our sum before it reaches the member, so a healthy member would seem to lag under load.
+ * Comparing a checksum of our writes up to some time would not work. An overwrite removes the old entry
+ * from our checksum before it reaches the member, so a healthy member would seem to lag under load.
  */
 
 /** How far a member was behind this node at the latest check, over all networks that they share. */

@@ -2,8 +2,8 @@ import type { Keyspace } from '../../../codec/index.ts';
 import { knowsKeyspace } from '../../older/index.ts';
 import type { Uses } from '../../replica/context.ts';
 import { networkOf, keyspacesOf } from '../../store/spaces.ts';
-import type { Sum } from '../../store/sums.ts';
-import { addSum, noSum } from '../../store/sums.ts';
+import type { Checksum } from '../../store/sums.ts';
+import { addChecksum, emptyChecksum } from '../../store/sums.ts';
 
 /*
  * Every probe carries the checksum of all networks that are compared with its peer (`comparedNetworks`). This keeps a
@@ -14,23 +14,23 @@ import { addSum, noSum } from '../../store/sums.ts';
 
 type Context = Uses<'attachments' | 'nodes' | 'store'>;
 
-/** A keyspace of each kind, in the order of the sums. */
+/** A keyspace of each kind, in the order of the checksums. */
 const KINDS: readonly Keyspace[] = keyspacesOf('any');
 
 /** What a network has added to the totals. */
 interface Counted {
   readonly members: readonly string[];
   /** Empty keyspaces, which are the majority, have none. */
-  readonly sums: readonly (Sum | null)[];
+  readonly checksums: readonly (Checksum | null)[];
 }
 
 interface Total {
   networkCount: number;
-  readonly sums: readonly Sum[];
+  readonly checksums: readonly Checksum[];
 }
 
 /** The checksums of the networks that this node shares with each peer. */
-export class PeerSums {
+export class PeerChecksums {
   readonly #state: Context;
   readonly #changedKeyspaces: () => readonly Keyspace[];
   readonly #changedNetworks: () => readonly string[];
@@ -47,14 +47,14 @@ export class PeerSums {
   }
 
   /** The checksum over the keyspaces that the peer's release knows, or null if no network is compared with it. */
-  sumFor(peer: string): Sum | null {
+  checksumFor(peer: string): Checksum | null {
     this.update();
     const total = this.#totals.get(peer);
     if (total === undefined) return null;
-    const sum = noSum();
+    const checksum = emptyChecksum();
     for (const [at, kind] of KINDS.entries())
-      if (knowsKeyspace(this.#state, peer, kind)) addSum(sum, total.sums[at] as Sum);
-    return sum;
+      if (knowsKeyspace(this.#state, peer, kind)) addChecksum(checksum, total.checksums[at] as Checksum);
+    return checksum;
   }
 
   /** Applies the changes so far. Call it periodically too, since they pile up on a node that nobody probes. */
@@ -70,28 +70,28 @@ export class PeerSums {
     const own = attachments.joined(network);
     if (own?.isSynced !== false) this.#stale.delete(network);
     if (own?.isSynced === true) {
-      const sums = keyspacesOf(network).map((keyspace) =>
-        store.has(keyspace) ? store.sumOf(keyspace) : null,
+      const checksums = keyspacesOf(network).map((keyspace) =>
+        store.has(keyspace) ? store.checksumOf(keyspace) : null,
       );
-      const counted = { members: attachments.participants(network), sums };
+      const counted = { members: attachments.participants(network), checksums };
       this.#counted.set(network, counted);
       this.#add(counted, 1);
     } else this.#counted.delete(network);
     if (former !== undefined) this.#add(former, -1);
   }
 
-  #add({ members, sums }: Counted, sign: 1 | -1): void {
+  #add({ members, checksums }: Counted, sign: 1 | -1): void {
     for (const member of members) {
       let total = this.#totals.get(member);
       if (total === undefined) {
-        total = { networkCount: 0, sums: KINDS.map(noSum) };
+        total = { networkCount: 0, checksums: KINDS.map(emptyChecksum) };
         this.#totals.set(member, total);
       }
       total.networkCount += sign;
       if (total.networkCount === 0) this.#totals.delete(member);
-      for (let at = 0; at < sums.length; at += 1) {
-        const sum = sums[at];
-        if (sum) addSum(total.sums[at] as Sum, sum, sign);
+      for (let at = 0; at < checksums.length; at += 1) {
+        const checksum = checksums[at];
+        if (checksum) addChecksum(total.checksums[at] as Checksum, checksum, sign);
       }
     }
   }

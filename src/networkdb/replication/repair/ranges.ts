@@ -4,13 +4,13 @@ import type { Place, Span } from '../../store/entry-pages.ts';
 import { comparePlaces, countLeading, FIRST_PLACE, LAST_PLACE } from '../../store/entry-pages.ts';
 import type { OwnerGroup, StoredEntry } from '../../store/entry.ts';
 import type { EntryStore } from '../../store/store.ts';
-import type { Sum } from '../../store/sums.ts';
-import { addSum, noSum } from '../../store/sums.ts';
+import type { Checksum } from '../../store/sums.ts';
+import { addChecksum, emptyChecksum } from '../../store/sums.ts';
 import { compareText } from '../../store/text-order.ts';
 
 /*
  * Orders a keyspace's present entries by owner, then time, then hash. A range in that order is described
- * by its sum or, if it is small, by a list of its entries.
+ * by its checksum or, if it is small, by a list of its entries.
  */
 
 /** An entry's position in its keyspace. */
@@ -53,27 +53,27 @@ export function compareKeyspacePlaces(a: KeyspacePlace, b: KeyspacePlace): numbe
   return compareOwners(a.owner, b.owner) || comparePlaces(a, b);
 }
 
-/** Returns the number of entries in a range, and the sum of the counted ones. */
+/** Returns the number of entries in a range, and the checksum of the counted ones. */
 export function measure(
   store: EntryStore,
   keyspace: Keyspace,
   range: Range,
-): { size: number; sum: Sum } {
-  const sum = noSum();
+): { size: number; checksum: Checksum } {
+  const checksum = emptyChecksum();
   let size = 0;
   for (const { group, span } of partsOf(store, keyspace, range)) {
     const part = isAll(span) ? group.entries : group.entries.within(span);
-    addSum(sum, part.sum);
+    addChecksum(checksum, part.checksum);
     size += part.size;
   }
-  return { size, sum };
+  return { size, checksum };
 }
 
-/** The sum of all entries in some keyspaces. */
-export function sumOfKeyspaces(store: EntryStore, keyspaces: readonly Keyspace[]): Sum {
-  const sum = noSum();
-  for (const keyspace of keyspaces) addSum(sum, store.sumOf(keyspace));
-  return sum;
+/** The checksum of all entries in some keyspaces. */
+export function checksumOfKeyspaces(store: EntryStore, keyspaces: readonly Keyspace[]): Checksum {
+  const checksum = emptyChecksum();
+  for (const keyspace of keyspaces) addChecksum(checksum, store.checksumOf(keyspace));
+  return checksum;
 }
 
 /** The total of the Lamport times in a keyspace, as a uint32. */
@@ -84,12 +84,12 @@ export function timeTotalOf(store: EntryStore, keyspace: Keyspace): number {
   return total;
 }
 
-/** Describes a whole keyspace by one sum. */
+/** Describes a whole keyspace by one checksum. */
 export function summarizeKeyspace(store: EntryStore, name: Keyspace): ComparedKeyspace {
-  return { name, ranges: [sumRange(KEYSPACE_END, store.sumOf(name))] };
+  return { name, ranges: [checksumRange(KEYSPACE_END, store.checksumOf(name))] };
 }
 
-/** Describes the writes of some owners up to a Lamport time by one sum each, and skips the rest. */
+/** Describes the writes of some owners up to a Lamport time by one checksum each, and skips the rest. */
 export function summarizeOwners(
   store: EntryStore,
   name: Keyspace,
@@ -98,7 +98,7 @@ export function summarizeOwners(
 ): ComparedKeyspace {
   const ranges = [...owners].sort(compareOwners).flatMap((owner) => {
     const range = rangeOfOwner(owner, time);
-    return [rangeTo(range.after, 'same'), sumRange(range.upTo, measure(store, name, range).sum)];
+    return [rangeTo(range.after, 'same'), checksumRange(range.upTo, measure(store, name, range).checksum)];
   });
   return { name, ranges };
 }
@@ -122,30 +122,30 @@ export function* entriesIn(
     yield* group.entries.entriesOf(span);
 }
 
-/** Whether a peer's range carries this sum. */
-export function hasSum({ hashes }: ComparedRange, { hashA, hashB }: Sum): boolean {
+/** Whether a peer's range carries this checksum. */
+export function hasChecksum({ hashes }: ComparedRange, { hashA, hashB }: Checksum): boolean {
   return hashes[0] === hashA && hashes[1] === hashB;
 }
 
-/** Describes a range by the sums of its parts: at most {@link PARTS}, and one for the rest. */
+/** Describes a range by the checksums of its parts: at most {@link PARTS}, and one for the rest. */
 export function split(store: EntryStore, keyspace: Keyspace, range: Range): ComparedRange[] {
   const partSize = Math.max(
     MIN_PART_ENTRIES,
     Math.ceil(measure(store, keyspace, range).size / PARTS),
   );
   const parts: ComparedRange[] = [];
-  let [count, sum] = [0, noSum()];
+  let [count, checksum] = [0, emptyChecksum()];
   const closePart = (end: KeyspacePlace): void => {
-    parts.push(sumRange(end, sum));
-    [count, sum] = [0, noSum()];
+    parts.push(checksumRange(end, checksum));
+    [count, checksum] = [0, emptyChecksum()];
   };
   for (const { group, span } of partsOf(store, keyspace, range)) {
     const { entries } = group;
-    const whole = { upTo: LAST_PLACE, size: entries.size, sum: entries.sum };
+    const whole = { upTo: LAST_PLACE, size: entries.size, checksum: entries.checksum };
     const isSmall = isAll(span) && entries.size <= partSize;
     for (const end of isSmall ? [whole] : entries.ends(span, partSize)) {
       count += end.size;
-      addSum(sum, end.sum);
+      addChecksum(checksum, end.checksum);
       if (count >= partSize)
         closePart({ owner: group.owner, time: end.upTo.time, hash: end.upTo.hash });
     }
@@ -191,8 +191,8 @@ export function rangeTo(
   return { owner, time, hash, kind, hashes: [], late: [] };
 }
 
-function sumRange(end: KeyspacePlace, { hashA, hashB }: Sum): ComparedRange {
-  return { ...rangeTo(end, 'sum'), hashes: [hashA, hashB] };
+function checksumRange(end: KeyspacePlace, { hashA, hashB }: Checksum): ComparedRange {
+  return { ...rangeTo(end, 'checksum'), hashes: [hashA, hashB] };
 }
 
 /** Describes a range by the hashes of its entries. */

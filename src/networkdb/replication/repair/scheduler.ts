@@ -4,14 +4,14 @@ import { CodecError, sample } from '../../../runtime/index.ts';
 import { compares } from '../../older/index.ts';
 import type { Uses } from '../../replica/context.ts';
 import type { StoredEntry } from '../../store/entry.ts';
-import type { Sum } from '../../store/sums.ts';
-import { encodeSum } from '../../store/sums.ts';
+import type { Checksum } from '../../store/sums.ts';
+import { encodeChecksum } from '../../store/sums.ts';
 import type { Arrivals } from '../spread/outboxes/link-watermarks.ts';
 import type { BulkSync } from '../sync/bulk-sync.ts';
 import { comparedNetworks, comparingOn } from '../sync/peers.ts';
 import type { Route } from './client.ts';
 import { ComparisonClient } from './client.ts';
-import { PeerSums } from './peer-sums.ts';
+import { PeerChecksums } from './peer-sums.ts';
 import { isInOrder } from './ranges.ts';
 import { Repair } from './comparison.ts';
 import type { LinkBacklogs } from './server.ts';
@@ -21,7 +21,7 @@ import { ComparisonServer } from './server.ts';
  * Decides when to compare tables, and with which peer. A node runs one repair (`comparison.ts`) at a time,
  * so it receives nothing twice.
  *
- *   the sum in a peer's ack differs from ours    compare half a second later; during writes, only at the second mismatch
+ *   the checksum in a peer's ack differs from ours    compare half a second later; during writes, only at the second mismatch
  *   a peer returns, or invites us                compare at once
  *   a peer hands its entries over to us          compare at once, even during a backoff
  *   a flush looks for entries that we deleted    compare thoroughly at once, even during a backoff
@@ -35,9 +35,9 @@ import { ComparisonServer } from './server.ts';
  * Fetched entries are not gossiped. Invitations spread them as fast, and each member receives them
  * once.
  *
- * Sums exclude two kinds of entries. Counting those of failed owners would make each joiner fetch
+ * Checksums exclude two kinds of entries. Counting those of failed owners would make each joiner fetch
  * entries that nobody can read. Counting tombstones in the last sixth of their retention would make
- * sums differ, because members reap them at different times. If an excluded entry beats one that we
+ * checksums differ, because members reap them at different times. If an excluded entry beats one that we
  * fetched, we send it back to the peer.
  */
 
@@ -60,7 +60,7 @@ type Context = Uses<
   | 'tableClock'
 >;
 
-/** Delay before rechecking a mismatched sum. Most in-flight writes arrive by then. */
+/** Delay before rechecking a mismatched checksum. Most in-flight writes arrive by then. */
 const RECHECK_MS = 500;
 
 /** Many members often return at once. We collect them for this long and pick a few at random, to spread the load. */
@@ -86,8 +86,8 @@ const RANDOM_INVITATIONS = 3;
 /** They are drawn from at most this many networks, which bounds the work. */
 const INVITED_NETWORKS = 8;
 
-/** The short sum of empty tables. An ack without bytes has no sum at all. */
-const EMPTY_SUM = Uint8Array.of(0);
+/** The short checksum of empty tables. An ack without bytes has no checksum at all. */
+const EMPTY_CHECKSUM = Uint8Array.of(0);
 
 type Cause = 'mismatch' | 'urgent' | 'thorough';
 
@@ -98,7 +98,7 @@ type OnSearched = (hasNone: boolean) => void;
 export class TableComparison {
   readonly client: ComparisonClient;
   readonly server: ComparisonServer;
-  readonly sums: PeerSums;
+  readonly checksums: PeerChecksums;
   readonly #state: Context;
   readonly #bulkSync: BulkSync;
   readonly #arrivals: Arrivals;
@@ -123,9 +123,9 @@ export class TableComparison {
   #hasReceivedDeleted = false;
   /** Whether a limit has refused an entry since then, and whether that has been reported. */
   #refusal: 'none' | 'new' | 'reported' = 'reported';
-  /** The peer named in the warning about refused entries, until our sums match or it is gone. */
+  /** The peer named in the warning about refused entries, until our checksums match or it is gone. */
   #divergedFrom: string | null = null;
-  /** Whether the latest sum in an ack matched ours. Null if none has arrived in this round. */
+  /** Whether the latest checksum in an ack matched ours. Null if none has arrived in this round. */
   #hasMatched: boolean | null = null;
   /** Writes up to this Lamport time should have spread. */
   #settled = 0;
@@ -143,39 +143,39 @@ export class TableComparison {
     this.#state = state;
     this.#bulkSync = bulkSync;
     this.#arrivals = arrivals;
-    this.sums = new PeerSums(state);
+    this.checksums = new PeerChecksums(state);
     this.client = new ComparisonClient(state);
     this.server = new ComparisonServer(state, bulkSync, links);
   }
 
   /** Returns the checksum of the networks shared with a peer, for our ack to its probe. */
-  sumFor(peer: string): Uint8Array {
-    return this.#encoded(this.sums.sumFor(peer), peer);
+  checksumFor(peer: string): Uint8Array {
+    return this.#encoded(this.checksums.checksumFor(peer), peer);
   }
 
-  #encoded(sum: Sum | null, peer: string): Uint8Array {
+  #encoded(checksum: Checksum | null, peer: string): Uint8Array {
     if (!compares(this.#state, peer)) return NO_BYTES;
     this.#sampleClock();
-    return sum === null || (sum.hashA === 0 && sum.hashB === 0) ? EMPTY_SUM : encodeSum(sum);
+    return checksum === null || (checksum.hashA === 0 && checksum.hashB === 0) ? EMPTY_CHECKSUM : encodeChecksum(checksum);
   }
 
   /** Handles the checksum in a peer's ack. */
-  heardSum(peer: string, theirs: Uint8Array): void {
-    const sum = this.sums.sumFor(peer);
-    const ours = this.#encoded(sum, peer);
+  heardChecksum(peer: string, theirs: Uint8Array): void {
+    const checksum = this.checksums.checksumFor(peer);
+    const ours = this.#encoded(checksum, peer);
     if (ours.length === 0 || theirs.length === 0) return;
     const isFirstMismatch = this.#hasMatched === true && !this.#backoffs.has(peer);
     this.#hasMatched = equalBytes(ours, theirs);
     this.client.route = 'packets';
-    if (sum === null) this.server.lag.forget(peer);
+    if (checksum === null) this.server.lag.forget(peer);
     else if (this.#hasMatched) this.server.lag.record(peer, 0);
     if (this.#hasMatched) return this.#forgive(peer);
     if (!this.#isIdle || this.#backoffMs(peer) > 0) return;
     this.#plan(RECHECK_MS, () => {
-      // If the previous ack matched and our sum has changed since this one, a write in flight was
+      // If the previous ack matched and our checksum has changed since this one, a write in flight was
       // the likely cause, so we wait. The backoff of 0 ms delays nothing. It records the mismatch,
       // so that the next one with this peer starts a repair.
-      if (isFirstMismatch && !equalBytes(ours, this.sumFor(peer))) this.#backOff(peer, 0);
+      if (isFirstMismatch && !equalBytes(ours, this.checksumFor(peer))) this.#backOff(peer, 0);
       else this.#begin(peer, 'mismatch');
     });
   }
@@ -208,12 +208,12 @@ export class TableComparison {
     this.hurry(peer);
   }
 
-  /** Runs periodically. If no ack has carried a sum since the last round, compares with one peer by stream. */
+  /** Runs periodically. If no ack has carried a checksum since the last round, compares with one peer by stream. */
   round(): void {
     const state = this.#state;
-    const hasReceivedSums = this.#hasMatched !== null;
+    const hasReceivedChecksums = this.#hasMatched !== null;
     this.#hasMatched = null;
-    if (hasReceivedSums || !this.#isIdle) return;
+    if (hasReceivedChecksums || !this.#isIdle) return;
     const [peer] = sample(state.random, comparingOn(state, state.attachments.joinedNetworks()), 1);
     if (peer === undefined) return;
     this.client.route = 'stream';
@@ -333,7 +333,7 @@ export class TableComparison {
     const searches = this.#takeSearches(peer);
     // A repair usually leaves out the latest writes, because gossip is still delivering them. It asks for all writes if
     // it serves `searchForDeleted`, which must miss nothing, or if packets do not get through, so that no gossip is in
-    // flight. `settled` is at least 1, because 0 would ask the peer only to check the sums.
+    // flight. `settled` is at least 1, because 0 would ask the peer only to check the checksums.
     const awaitsGossip = this.client.route === 'packets' && searches.length === 0;
     const repair = new Repair(this.#state, this.client, {
       peer,

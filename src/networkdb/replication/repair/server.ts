@@ -14,7 +14,7 @@ import { LagTracker } from './lag.ts';
 import {
   boundsOf,
   entriesIn,
-  hasSum,
+  hasChecksum,
   measure,
   RANGE_BYTES,
   rangeTo,
@@ -59,7 +59,7 @@ const MAX_PACKETS = 128;
 /** Slice budget charged per entry examined. */
 const ENTRY_BYTES = 64;
 
-/** Answers comparison requests: names the ranges whose sums differ, and sends the entries that lists lack. */
+/** Answers comparison requests: names the ranges whose checksums differ, and sends the entries that lists lack. */
 export class ComparisonServer {
   readonly lag: LagTracker;
   readonly #state: Context;
@@ -89,14 +89,14 @@ export class ComparisonServer {
     const state = this.#state;
     const { node, number } = request;
     const newest = Math.max(Number(request.settled), settled);
-    // A mere check of sums has no settled time.
+    // A mere check of checksums has no settled time.
     const isRepair = Number(request.settled) > 0;
     const reply = (
       keyspaces: readonly ComparedKeyspace[],
       hasEntries = false,
       hasWithheld = false,
     ): void => {
-      // A flush counts a member whose sums match as holding its writes. A node that is leaving will
+      // A flush counts a member whose checksums match as holding its writes. A node that is leaving will
       // not keep them, so it does not answer a check.
       if (!isRepair && state.life.hasLeft) return;
       const answer = {
@@ -113,7 +113,7 @@ export class ComparisonServer {
       (!isRepair || state.attachments.joined(network)?.hasFetched === true);
     const keyspaces = request.keyspaces.filter(({ name }) => isServed(networkOf(name)));
     if (keyspaces.length === 0) {
-      // We compare none of these keyspaces with the sender. An empty answer would mean that the sums
+      // We compare none of these keyspaces with the sender. An empty answer would mean that the checksums
       // match, so we tell a check that every keyspace differs. A repair gets no answer, and asks
       // again.
       if (!isRepair) reply(request.keyspaces.map(({ name }) => ({ name, ranges: [] })));
@@ -137,7 +137,7 @@ export class ComparisonServer {
       });
       if (!isRepair) return;
       const isFirst = keyspaces.every(
-        ({ ranges }) => ranges.length === 1 && ranges[0]?.kind === 'sum',
+        ({ ranges }) => ranges.length === 1 && ranges[0]?.kind === 'checksum',
       );
       const isLast = differing.length === 0;
       this.lag.addRound(node, { missing: missing.length + withheldCount, isFirst, isLast });
@@ -149,7 +149,7 @@ export class ComparisonServer {
     const { attachments, forgotten, store } = this.#state;
     const memories = keyspaces.flatMap(({ name: keyspace, ranges: [whole] }) => {
       if (!isLasting(keyspace) || attachments.joined(networkOf(keyspace)) === undefined) return [];
-      if (whole === undefined || !hasSum(whole, store.sumOf(keyspace))) return [];
+      if (whole === undefined || !hasChecksum(whole, store.checksumOf(keyspace))) return [];
       return [{ keyspace, entries: 0, tables: forgotten.list(keyspace) }];
     });
     if (memories.length > 0)
@@ -189,7 +189,7 @@ export class ComparisonServer {
   /**
    * Whether an entry has expired and the peer will not store what is left of it (`expired-stubs.ts`),
    * because its release is too old or the retention is over. The caller then excludes the entry
-   * from our sums, which would otherwise keep differing from the peer's.
+   * from our checksums, which would otherwise keep differing from the peer's.
    */
   #isNeverKept(peer: string, entry: StoredEntry): boolean {
     if (!isLapsed(entry)) return false;
@@ -209,8 +209,8 @@ export class ComparisonServer {
       const ranges: ComparedRange[] = [];
       for (const { range, within } of boundsOf(theirs)) {
         yield RANGE_BYTES;
-        const ours = range.kind === 'sum' ? measure(store, name, within) : null;
-        if (ours === null || hasSum(range, ours.sum)) skipTo(ranges, within.upTo);
+        const ours = range.kind === 'checksum' ? measure(store, name, within) : null;
+        if (ours === null || hasChecksum(range, ours.checksum)) skipTo(ranges, within.upTo);
         else ranges.push({ ...rangeTo(within.upTo, 'differs'), count: ours.size });
         if (range.kind !== 'ids') continue;
         const [listed, late] = [idsOf(range.hashes), idsOf(range.late)];

@@ -19,7 +19,7 @@ import { othersOn } from '../sync/peers.ts';
  * entry that we have not received yet for a deleted one. There are two ways to know that we do:
  *
  *   a bulk sync covers a whole keyspace    its last chunk has the memory, and the number of entries
- *   our sum of a keyspace equals a peer's  we ask with the sum, and the peer answers with the memory if it matches
+ *   our checksum of a keyspace equals a peer's  we ask with the checksum, and the peer answers with the memory if it matches
  *
  * We ask only after we may have missed a write, so a cluster in which every write arrives sends nothing.
  */

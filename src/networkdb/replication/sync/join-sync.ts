@@ -302,11 +302,11 @@ export class JoinSync {
       end(false);
     });
     const request = comparison.client.open(({ keyspaces }) => end(keyspaces.length === 0));
-    const sumsOf = (keyspace: Keyspace) =>
+    const checksumsOf = (keyspace: Keyspace) =>
       isLasting(keyspace)
         ? summarizeKeyspace(state.store, keyspace)
         : summarizeOwners(state.store, keyspace, [peer, state.localName]);
-    request.send(peer, keyspacesWith(state, peer, this.#network).map(sumsOf));
+    request.send(peer, keyspacesWith(state, peer, this.#network).map(checksumsOf));
   }
 
   #request(peer: string, needsCopy: boolean = this.#needsCopy): void {

@@ -26,7 +26,7 @@ export type SyncScope = 'all' | 'own';
 
 /** What a request says about its answer. */
 export interface SyncWishes {
-  /** For the scope `own`: the sums of what the requester already holds. */
+  /** For the scope `own`: the checksums of what the requester already holds. */
   readonly summary?: readonly ComparedKeyspace[];
   /** For the scope `own`: which network-owned entries the answer covers. With `none`, the request has none either. */
   readonly lasting?: Comparison['lasting'];

@@ -7,7 +7,7 @@ import type { StoredEntry } from '../../store/entry.ts';
 import { isLasting, keyspacesFor } from '../../store/spaces.ts';
 import {
   boundsOf,
-  hasSum,
+  hasChecksum,
   measure,
   rangeOfOwner,
   rangeTo,
@@ -24,8 +24,8 @@ import type { SyncContent } from './sync-content.ts';
  * Its request says whether the answer covers all of them or none. By default an answer covers all if they are few, and
  * otherwise this node's. A sync that leaves the receiver with a whole lasting keyspace ends with our memory of its deletes.
  *
- * A request for a member's own entries may carry a summary: the sums of what the requester already holds.
- * The answer leaves out the ranges with equal sums, which often saves the offer's round trips.
+ * A request for a member's own entries may carry a summary: the checksums of what the requester already holds.
+ * The answer leaves out the ranges with equal checksums, which often saves the offer's round trips.
  */
 
 type Context = Uses<'forgotten' | 'localName' | 'nodes' | 'store'>;
@@ -63,7 +63,7 @@ export function select(state: Context, content: SyncContent): Selection {
     store.findGroup(keyspace, owner)?.entries.toArray() ?? [];
   const ofAll = (keyspace: Keyspace) =>
     store.groupsOf(keyspace).map(({ entries }) => entries.toArray());
-  const sumsOf = (keyspace: Keyspace) => summary.find(({ name }) => name === keyspace);
+  const checksumsOf = (keyspace: Keyspace) => summary.find(({ name }) => name === keyspace);
   const memories: KeyspaceMemory[] = [];
   if (entries !== undefined) return { lists: [entries], memories };
   const keyspaces = networks.flatMap((network) => keyspacesWith(state, peer, network));
@@ -78,13 +78,13 @@ export function select(state: Context, content: SyncContent): Selection {
     };
   const ownedLists = owned.flatMap((keyspace) => {
     if (scope === 'all') return ofAll(keyspace);
-    const [own, sums] = [ofOwner(keyspace, localName), sumsOf(keyspace)];
-    return sums === undefined ? [own] : differingRanges(state, own, sums);
+    const [own, checksums] = [ofOwner(keyspace, localName), checksumsOf(keyspace)];
+    return checksums === undefined ? [own] : differingRanges(state, own, checksums);
   });
   const writers = lastingWriters(content, store.sizeOf(lasting));
   const lastingLists = (writers === 'none' ? [] : lasting).flatMap((keyspace) => {
-    const theirs = sumsOf(keyspace)?.ranges[0];
-    const isEqual = theirs !== undefined && hasSum(theirs, store.sumOf(keyspace));
+    const theirs = checksumsOf(keyspace)?.ranges[0];
+    const isEqual = theirs !== undefined && hasChecksum(theirs, store.checksumOf(keyspace));
     if (!isEqual && writers === 'own') return [ofOwner(keyspace, localName)];
     const tables = remembersSerials(state, peer) ? forgotten.list(keyspace) : [];
     if (tables.length > 0)
@@ -109,7 +109,7 @@ function lastingWriters(content: SyncContent, count: number): 'all' | 'own' | 'n
   return lasting ?? (count <= MAX_LASTING_IN_EVERY_ANSWER ? 'all' : 'own');
 }
 
-/** The parts of our own entries for which a peer has another sum. */
+/** The parts of our own entries for which a peer has another checksum. */
 function differingRanges(
   { localName, store }: Context,
   own: readonly StoredEntry[],
@@ -118,6 +118,6 @@ function differingRanges(
   const countUpTo = (end: Place): number => countLeading(own, (it) => comparePlaces(it, end) <= 0);
   return [...boundsOf(ranges)]
     .filter(({ within }) => within.after.owner === localName && within.upTo.owner === localName)
-    .filter(({ range, within }) => !hasSum(range, measure(store, name, within).sum))
+    .filter(({ range, within }) => !hasChecksum(range, measure(store, name, within).checksum))
     .map(({ within }) => own.slice(countUpTo(within.after), countUpTo(within.upTo)));
 }

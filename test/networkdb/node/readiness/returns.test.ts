@@ -212,7 +212,7 @@ test('a write that a returning owner has flushed can be read on its holders', as
     await world.sleep(1_000);
     world.partition([['n1']]);
     await world.sleep(20_000);
-    // The checks of the sums get lost, so the entries stay hidden for the whole second.
+    // The checks of the checksums get lost, so the entries stay hidden for the whole second.
     world.node('n2').db.on('join', () => world.cut('n2', 'n1', 'both', 'packets'));
     world.heal();
     await world.until(() => owner.peers().length === 2 && reader.peers().length === 2);

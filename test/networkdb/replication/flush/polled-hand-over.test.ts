@@ -37,7 +37,7 @@ test('a member without a link takes a hand-over although its earlier repairs wit
   const cluster = new FakeCluster({ links: false, tables: { bulkSyncIntervalMs: false } });
   const [leaver, stayer] = cluster.startOn('prod', ['leaver', 'stayer']);
   assert.ok(leaver && stayer);
-  // Under steady writes, sums differ in every ack although nothing is missing.
+  // Under steady writes, checksums differ in every ack although nothing is missing.
   for (let second = 0; second < 40; second += 1) {
     stayer.engine.events.probeAnswered('leaver', new Uint8Array(8).fill(1));
     cluster.clock.runFor(1_000);

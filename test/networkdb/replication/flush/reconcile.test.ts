@@ -59,7 +59,7 @@ test('an audit sends only the entries that the member lacks, and counts them', (
   );
 });
 
-test('a member with the same sum is offered nothing', () => {
+test('a member with the same checksum is offered nothing', () => {
   const node = new BareOutboxes();
   store(node, 'k');
   const verdicts = audit(node);
@@ -73,7 +73,7 @@ test('a member with the same sum is offered nothing', () => {
 test('a member that lacks none of the offered entries is sent nothing', () => {
   const node = new BareOutboxes();
   store(node, 'k');
-  node.links.receiptFor = ({ kind }) => (kind === WRITES_KIND.sumOfAll ? { lacking: [0] } : {});
+  node.links.receiptFor = ({ kind }) => (kind === WRITES_KIND.checksumOfAll ? { lacking: [0] } : {});
   const verdicts = audit(node);
   node.run(100);
   assert.deepEqual([verdicts, node.links.carried.length], [['holds'], 2]);
@@ -106,7 +106,7 @@ test('large entries go in several items, at a pace that the user has set', () =>
   assert.deepEqual([verdicts, itemsOf(node, WRITES_KIND.direct).length], [['holds'], 2]);
 });
 
-test('an audit of the lasting entries neither sums nor offers the owned ones', () => {
+test('an audit of the lasting entries neither checksums nor offers the owned ones', () => {
   const node = new BareOutboxes();
   node.links.receiptFor = lacksAll;
   store(node, 'lasting', { keyspace: keyspaceOf('prod', 'network') });

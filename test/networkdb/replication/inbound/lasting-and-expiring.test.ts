@@ -145,7 +145,7 @@ test('a write that expired longer ago than the retention is neither stored nor r
   }
 });
 
-test('a peer whose repair brings a replaced value is sent the remnant that has left the sums', () => {
+test('a peer whose repair brings a replaced value is sent the remnant that has left the checksums', () => {
   const node = start();
   const { cluster, self } = node;
   const network = LASTING_EXPIRING;

@@ -135,26 +135,26 @@ test('truncated state is merged up to the cut, and does not block a join', () =>
   assert.ok(told(self).length > 290);
 });
 
-test('attachment sums differ after a missed join or leave, and ignore failed nodes and old leaves', () => {
+test('attachment checksums differ after a missed join or leave, and ignore failed nodes and old leaves', () => {
   const cluster = new FakeCluster();
   const [a, b, c] = cluster.startOn('prod', ['a', 'b', 'c']) as [FakeNode, FakeNode, FakeNode];
-  const sumOf = ({ engine }: FakeNode): string => engine.events.stateSum().join();
+  const checksumOf = ({ engine }: FakeNode): string => engine.events.stateSum().join();
   for (const change of ['joinNetwork', 'leaveNetwork'] as const) {
     b.engine[change]('other');
-    assert.notEqual(sumOf(a), sumOf(b));
+    assert.notEqual(checksumOf(a), checksumOf(b));
     cluster.pushPull(a, b, false);
-    assert.equal(sumOf(a), sumOf(b));
+    assert.equal(checksumOf(a), checksumOf(b));
   }
-  const withC = sumOf(a);
+  const withC = checksumOf(a);
   a.engine.events.nodeGone(c.asClusterNode());
-  assert.notEqual(sumOf(a), withC);
+  assert.notEqual(checksumOf(a), withC);
   a.engine.events.nodeJoined(c.asClusterNode());
-  assert.equal(sumOf(a), withC);
+  assert.equal(checksumOf(a), withC);
   cluster.crash(c);
   cluster.clock.runFor(3_000);
   const late = cluster.start('late');
   cluster.join(late);
-  assert.equal(sumOf(late), sumOf(a));
+  assert.equal(checksumOf(late), checksumOf(a));
 });
 
 test('periodic push/pulls carry no attachments while members agree', async () => {
@@ -169,7 +169,7 @@ test('periodic push/pulls carry no attachments while members agree', async () =>
   await cluster.close();
 });
 
-test('of many attachments, only those in buckets with different sums are sent', () => {
+test('of many attachments, only those in buckets with different checksums are sent', () => {
   const cluster = new FakeCluster();
   const [a, b] = cluster.startAll(['a', 'b']) as [FakeNode, FakeNode];
   const entries = Array.from({ length: 200 }, (_, i) => {

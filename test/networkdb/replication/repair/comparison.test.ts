@@ -18,7 +18,7 @@ import { slow } from '../../../support/slow.ts';
 
 const at = (key: string) => ({ keyspace: asKeyspace('prod'), table: 't', key });
 
-/** Starts members without probes, so that each test decides who hears which sum. */
+/** Starts members without probes, so that each test decides who hears which checksum. */
 function scene(count: number, options: FakeClusterOptions = {}) {
   const cluster = new FakeCluster({
     ...options,
@@ -93,7 +93,7 @@ test('a member that returns during a repair is compared right after it', () => {
   assert.deepEqual(view(a), { k: 'x' });
 });
 
-test('scattered overwrites cost few sums and no stale versions, whichever side probes', () => {
+test('scattered overwrites cost few checksums and no stale versions, whichever side probes', () => {
   for (const isLaggingProber of [true, false]) {
     const { cluster, nodes, total, settle } = scene(2);
     const [a, b] = nodes;
@@ -263,7 +263,7 @@ test('without packets, one round fetches an entry from a member that is behind',
   assert.equal(view(a)['rare'], 'x');
 });
 
-test('the sum of empty tables takes one byte, and still reveals a difference', () => {
+test('the checksum of empty tables takes one byte, and still reveals a difference', () => {
   const { cluster, nodes, settle } = scene(2);
   const [a, b] = nodes;
   assert.equal(a.engine.events.probedBy(b.localName).length, 1);
@@ -274,7 +274,7 @@ test('the sum of empty tables takes one byte, and still reveals a difference', (
   assert.deepEqual(view(a), { k: 'x' });
 });
 
-test('during writes, only the second differing sum starts a comparison', () => {
+test('during writes, only the second differing checksum starts a comparison', () => {
   const { cluster, nodes, total, settle } = scene(2);
   const [a, b] = nodes;
   store([b], 'missed');

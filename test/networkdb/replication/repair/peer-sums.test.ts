@@ -6,17 +6,17 @@ import {
   comparedKeyspaces,
 } from '../../../../src/networkdb/replication/sync/peers.ts';
 import { keyspacesOf } from '../../../../src/networkdb/store/spaces.ts';
-import type { Sum } from '../../../../src/networkdb/store/sums.ts';
-import { addSum, noSum } from '../../../../src/networkdb/store/sums.ts';
+import type { Checksum } from '../../../../src/networkdb/store/sums.ts';
+import { addChecksum, emptyChecksum } from '../../../../src/networkdb/store/sums.ts';
 import { randomBelow, SeededRandom } from '../../../../src/runtime/index.ts';
 import { names, OLD, ScriptedNode } from '../sync/scripted-node.ts';
 
 /** The checksum for a peer, added up from all entries' groups. */
-function recounted({ state }: ScriptedNode, peer: string): Sum | null {
+function recounted({ state }: ScriptedNode, peer: string): Checksum | null {
   if (comparedNetworks(state, peer).length === 0) return null;
-  const sum = noSum();
-  for (const keyspace of comparedKeyspaces(state, peer)) addSum(sum, state.store.sumOf(keyspace));
-  return sum;
+  const checksum = emptyChecksum();
+  for (const keyspace of comparedKeyspaces(state, peer)) addChecksum(checksum, state.store.checksumOf(keyspace));
+  return checksum;
 }
 
 test('the running checksum for each peer equals a recount, whatever has changed', () => {
@@ -73,9 +73,9 @@ test('the running checksum for each peer equals a recount, whatever has changed'
     pick(changes)(pick(networks), pick(peers));
     if (randomBelow(random, 2) === 0) continue;
     for (const peer of peers) {
-      const sum = recounted(node, peer);
-      assert.deepEqual(node.comparison.sums.sumFor(peer), sum, `step ${step}, ${peer}`);
-      seen.add(sum?.hashA);
+      const checksum = recounted(node, peer);
+      assert.deepEqual(node.comparison.checksums.checksumFor(peer), checksum, `step ${step}, ${peer}`);
+      seen.add(checksum?.hashA);
     }
   }
   assert.ok(seen.size > 50, `only ${seen.size} different sums`);
@@ -89,11 +89,11 @@ test('a probe reads only the networks that have changed since the last one', (t)
     node.attach('a', network);
     node.put('key', { keyspace: keyspacesOf(network)[0] ?? assert.fail() });
   }
-  const before = node.comparison.sumFor('a');
-  const { mock } = t.mock.method(node.state.store, 'sumOf');
-  node.comparison.heardSum('a', before);
+  const before = node.comparison.checksumFor('a');
+  const { mock } = t.mock.method(node.state.store, 'checksumOf');
+  node.comparison.heardChecksum('a', before);
   assert.equal(mock.callCount(), 0);
   node.put('other', { keyspace: keyspacesOf('m7')[0] ?? assert.fail() });
-  assert.notDeepEqual(node.comparison.sumFor('a'), before);
+  assert.notDeepEqual(node.comparison.checksumFor('a'), before);
   assert.equal(mock.callCount(), 1);
 });

@@ -94,7 +94,7 @@ test('in a large keyspace, only the parts in which the peer has as many entries 
   ] as const) {
     const { repair, answer, first } = scene(600);
     const second = only(answer(first, [differing(700)]));
-    assert.deepEqual(new Set(kindsOf(second)), new Set(['sum']));
+    assert.deepEqual(new Set(kindsOf(second)), new Set(['checksum']));
     const [part] = only(second.keyspaces).ranges;
     const end = { owner: 'self', time: Number(part?.time) + 5, hash: 0 };
     const ranges = [

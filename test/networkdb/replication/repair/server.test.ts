@@ -24,7 +24,7 @@ import {
 } from '../sync/scripted-node.ts';
 
 const NOTHING = rangeTo(WHOLE_KEYSPACE.upTo, 'ids');
-const OTHER_SUM = { ...rangeTo(WHOLE_KEYSPACE.upTo, 'sum'), hashes: [1, 1] };
+const OTHER_CHECKSUM = { ...rangeTo(WHOLE_KEYSPACE.upTo, 'checksum'), hashes: [1, 1] };
 
 const whole = (range: ComparedRange, name = OWNED): ComparedKeyspace[] => [
   { name, ranges: [range] },
@@ -73,7 +73,7 @@ test('eight requests are compared at once, and none for a member that has failed
 
 test('a check is told that a network differs if this node is not on it, and a repair is told nothing', () => {
   const node = nodeWith(['a']);
-  const keyspaces = whole(OTHER_SUM, keyspaceOf('elsewhere', 'owner'));
+  const keyspaces = whole(OTHER_CHECKSUM, keyspaceOf('elsewhere', 'owner'));
   ask(node, 1, keyspaces);
   node.receiveComparison('a', { number: 2, keyspaces });
   const { number, keyspaces: differing } = only(node.comparisons());
@@ -92,23 +92,23 @@ test('a node that is leaving serves repairs, but confirms no check', () => {
 test('an answer marks equal ranges too, so that the range that differs has the right start', () => {
   const node = nodeWith(['a']);
   const equal = [1, 2].map((time) => rangeTo({ owner: 'a', time, hash: 0 }, 'same'));
-  ask(node, 1, [{ name: OWNED, ranges: [...equal, OTHER_SUM] }]);
+  ask(node, 1, [{ name: OWNED, ranges: [...equal, OTHER_CHECKSUM] }]);
   const { ranges } = only(only(node.comparisons()).keyspaces);
   assert.deepEqual([ranges.map(({ kind }) => kind), ranges[0]?.time], [['same', 'differs'], 2]);
 });
 
-test("a tombstone that has left a peer's sums leaves this node's too, and is not sent", () => {
+test("a tombstone that has left a peer's checksums leaves this node's too, and is not sent", () => {
   const [node, peer] = [nodeWith(['a']), nodeWith([])];
-  const sumAt = ({ state }: ScriptedNode) => state.store.sumOf(LASTING);
+  const checksumAt = ({ state }: ScriptedNode) => state.store.checksumOf(LASTING);
   node.put('key', { keyspace: LASTING, isDeleted: true });
   const tombstone = peer.put('key', { keyspace: LASTING, isDeleted: true });
   tombstone.group.entries.uncount(tombstone);
-  assert.notDeepEqual(sumAt(node), sumAt(peer));
+  assert.notDeepEqual(checksumAt(node), checksumAt(peer));
   ask(node, 1, whole(listOf(peer.state.store, LASTING, WHOLE_KEYSPACE), LASTING));
-  assert.deepEqual([sumAt(node), node.syncs()], [sumAt(peer), []]);
+  assert.deepEqual([checksumAt(node), node.syncs()], [checksumAt(peer), []]);
 });
 
-test('an expired entry leaves the sums once a member of 0.3, which keeps nothing of it, has been sent it', () => {
+test('an expired entry leaves the checksums once a member of 0.3, which keeps nothing of it, has been sent it', () => {
   const keyspace = keyspaceOf('prod', 'network', true);
   for (const features of [LOCAL_FEATURES, LOCAL_FEATURES & ~FEATURE.touches]) {
     const node = nodeWith(['a'], { features });
@@ -122,7 +122,7 @@ test('an expired entry leaves the sums once a member of 0.3, which keeps nothing
   }
 });
 
-test('the memory of deletes is shared only for a lasting keyspace of a joined network whose sum matches', () => {
+test('the memory of deletes is shared only for a lasting keyspace of a joined network whose checksum matches', () => {
   const node = nodeWith(['a']);
   const askFor = (keyspaces: ComparedKeyspace[]): unknown[] => {
     node.receiveComparison('a', { number: 1, wantsMemory: true, keyspaces });
@@ -133,7 +133,7 @@ test('the memory of deletes is shared only for a lasting keyspace of a joined ne
     [LASTING],
   ]);
   assert.deepEqual(
-    [askFor(whole(OTHER_SUM, LASTING)), askFor([{ name: LASTING, ranges: [] }])],
+    [askFor(whole(OTHER_CHECKSUM, LASTING)), askFor([{ name: LASTING, ranges: [] }])],
     [[], []],
   );
 });
@@ -160,24 +160,24 @@ test('lag comes only from a repair that was seen from its first request to its l
     keyspaces: [summarizeKeyspace(node.state.store, OWNED)],
   });
   assert.equal(missingAt(node), undefined);
-  ask(node, 3, whole(OTHER_SUM));
+  ask(node, 3, whole(OTHER_CHECKSUM));
   fetch(4);
   assert.equal(missingAt(node), 2);
   node.put('third');
   fetch(5);
   assert.equal(missingAt(node), 2);
-  ask(node, 6, whole(OTHER_SUM));
+  ask(node, 6, whole(OTHER_CHECKSUM));
   node.remove('a');
   node.state.replica.activate(node.record('a'));
   fetch(7);
   assert.equal(missingAt(node), undefined);
 });
 
-test('a member with a matching sum has no lag, and one that shares no network any more is not listed', () => {
+test('a member with a matching checksum has no lag, and one that shares no network any more is not listed', () => {
   const node = nodeWith(['a']);
   const seen = [true, false].map((isMember) => {
     if (!isMember) node.state.replica.detach('a', 'prod', 2);
-    node.comparison.heardSum('a', node.comparison.sumFor('a'));
+    node.comparison.heardChecksum('a', node.comparison.checksumFor('a'));
     return missingAt(node);
   });
   assert.deepEqual(seen, [0, undefined]);
@@ -190,6 +190,6 @@ test('the bytes of an answer are counted', () => {
     ...node.state.membership.sender,
     sendToMembers: (_members, message) => void sizes.push(message.length),
   };
-  ask(node, 1, whole(OTHER_SUM));
+  ask(node, 1, whole(OTHER_CHECKSUM));
   assert.equal(node.count('comparisons.bytes'), only(sizes));
 });

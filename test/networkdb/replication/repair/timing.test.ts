@@ -7,19 +7,19 @@ import { rangeTo, WHOLE_KEYSPACE } from '../../../../src/networkdb/replication/r
 import type { ScriptedNode, SentComparison } from '../sync/scripted-node.ts';
 import { contentOf, names, nodeWith, OLD, only, OWNED, peersOf } from '../sync/scripted-node.ts';
 
-const OTHER_SUM = new Uint8Array(8).fill(1);
+const OTHER_CHECKSUM = new Uint8Array(8).fill(1);
 
-/** An answer which says that the peer holds so many entries, and that its sum differs. */
+/** An answer which says that the peer holds so many entries, and that its checksum differs. */
 const holding = (count: number) => ({
   keyspaces: [{ name: OWNED, ranges: [{ ...rangeTo(WHOLE_KEYSPACE.upTo, 'differs'), count }] }],
 });
 
 const agree = (node: ScriptedNode, peer: string): void =>
-  node.comparison.heardSum(peer, node.comparison.sumFor(peer));
+  node.comparison.heardChecksum(peer, node.comparison.checksumFor(peer));
 
 /** Lets an ack differ. @returns what the node sends in the next half second */
 function differ(node: ScriptedNode, peer = 'a'): SentComparison[] {
-  node.comparison.heardSum(peer, OTHER_SUM);
+  node.comparison.heardChecksum(peer, OTHER_CHECKSUM);
   return node.comparisons(500);
 }
 
@@ -69,7 +69,7 @@ test('a long pause holds against invitations, but not for other members', () => 
   assert.deepEqual([invite(node), peersOf(invite(node, 'b'))], [[], ['b']]);
 });
 
-test('a pause ends when sums match, when the member comes back, or when its entries arrive late', () => {
+test('a pause ends when checksums match, when the member comes back, or when its entries arrive late', () => {
   const ends: ((node: ScriptedNode) => void)[] = [
     (node) => agree(node, 'a'),
     (node) => {
@@ -90,22 +90,22 @@ test('a pause ends when sums match, when the member comes back, or when its entr
 
 test('a member that fails before its repair begins is not made to pause when it is back', () => {
   const node = nodeWith(['a']);
-  node.comparison.heardSum('a', OTHER_SUM);
+  node.comparison.heardChecksum('a', OTHER_CHECKSUM);
   node.remove('a');
   assert.deepEqual(node.comparisons(500), []);
   node.state.replica.activate(node.record('a'));
   assert.deepEqual(peersOf(differ(node)), ['a']);
 });
 
-test('members that have no sums, cannot compare or have failed start no repair and get no answer', () => {
+test('members that have no checksums, cannot compare or have failed start no repair and get no answer', () => {
   const node = nodeWith(['a', 'failed']);
   node.add(['old'], OLD);
   node.remove('failed');
-  node.comparison.heardSum('a', NO_BYTES);
-  node.comparison.heardSum('old', OTHER_SUM);
+  node.comparison.heardChecksum('a', NO_BYTES);
+  node.comparison.heardChecksum('old', OTHER_CHECKSUM);
   node.comparison.hurry('old');
   for (const peer of ['old', 'failed', 'unknown']) node.receiveComparison(peer, holding(1));
-  assert.deepEqual([node.comparisons(1_000), node.comparison.sumFor('old').length], [[], 0]);
+  assert.deepEqual([node.comparisons(1_000), node.comparison.checksumFor('old').length], [[], 0]);
 });
 
 test('of ten members that invite a node at once, it compares with three, one after the other', () => {
@@ -122,7 +122,7 @@ test('of ten members that invite a node at once, it compares with three, one aft
 
 test('an invitation replaces a planned repair', () => {
   const node = nodeWith(['a', 'b']);
-  node.comparison.heardSum('a', OTHER_SUM);
+  node.comparison.heardChecksum('a', OTHER_CHECKSUM);
   node.receiveComparison('b');
   assert.deepEqual([...new Set(peersOf(node.comparisons(1_000)))], ['b']);
 });
@@ -172,7 +172,7 @@ test('a peer that is behind is invited to fetch first, and examined thoroughly 3
   assert.ok(only(only(node.comparisons()).keyspaces).ranges.length > 1);
 });
 
-test('a round compares by stream only if no ack has brought a sum since the last one', () => {
+test('a round compares by stream only if no ack has brought a checksum since the last one', () => {
   nodeWith([]).comparison.round();
   const node = nodeWith(['a']);
   agree(node, 'a');
@@ -189,7 +189,7 @@ test('a repair leaves out the writes of the last second or two', () => {
   const times = [1, 2, 3].map((second) => {
     node.run(1_000);
     const { time } = node.put(`key ${second}`);
-    node.comparison.sumFor('a');
+    node.comparison.checksumFor('a');
     return time;
   });
   assert.equal(only(invite(node)).settled, times[1]);
@@ -214,7 +214,7 @@ test('a node that gets no acks still lets its writes settle, and so serves them'
   assert.deepEqual(contentOf(only(node.syncs())), ['@self', 'first', 'second']);
 });
 
-test('an entry that the sums exclude is sent back when it beats a fetched one', () => {
+test('an entry that the checksums exclude is sent back when it beats a fetched one', () => {
   const node = nodeWith(['a', 'failed']);
   const entries = [node.put('counted'), node.put('hidden', { owner: 'failed' })];
   node.remove('failed');
@@ -223,7 +223,7 @@ test('an entry that the sums exclude is sent back when it beats a fetched one', 
   assert.deepEqual(contentOf(only(node.syncs())), ['@failed', 'hidden']);
 });
 
-test('refused entries count once per repair, and are warned of again only after the sums have matched', (t) => {
+test('refused entries count once per repair, and are warned of again only after the checksums have matched', (t) => {
   const node = nodeWith(['a']);
   const warn = t.mock.method(node.state.limits, 'diverged');
   const seen = [false, false, true].map((hasMatched) => {
@@ -238,7 +238,7 @@ test('one mismatch is put down to a write in flight, but a second starts a repai
   const node = nodeWith(['a', 'b']);
   const repairs = ['first', 'second'].map((key) => {
     agree(node, 'b');
-    node.comparison.heardSum('a', OTHER_SUM);
+    node.comparison.heardChecksum('a', OTHER_CHECKSUM);
     node.put(key);
     return peersOf(node.comparisons(500));
   });

@@ -60,7 +60,7 @@ test('a key is sent although an overwrite moves it into a range that has matched
   assert.deepEqual(sync(sender, receiver, overwrite), ['k5']);
 });
 
-test('a tombstone that the sums exclude is sent although they match', () => {
+test('a tombstone that the checksums exclude is sent although they match', () => {
   const [sender, receiver] = pair();
   for (let time = 1; time <= 500; time += 1)
     for (const node of [sender, receiver]) node.put(`k${time}`, { time });
@@ -128,7 +128,7 @@ test('on a distant path, many ranges that differ are listed at once, and the rep
     receiver.bulkSync.offered({ ...second, node: 'a' }, 'stream');
     assert.deepEqual(
       [second.keyspaces[0]?.ranges.at(-1)?.kind, only(receiver.comparisons()).route],
-      roundTripMs === 1 ? ['sum', 'stream'] : ['ids', 'packets'],
+      roundTripMs === 1 ? ['checksum', 'stream'] : ['ids', 'packets'],
     );
   }
 });

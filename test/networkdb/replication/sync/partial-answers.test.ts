@@ -33,14 +33,14 @@ test('entries pushed after a large write do not count as the answer to a joiner'
   assert.equal(late.engine.stats().pendingSyncs, 1);
 });
 
-test('an answer that is repeated for a restarted joiner ignores the sums of the old process', () => {
+test('an answer that is repeated for a restarted joiner ignores the checksums of the old process', () => {
   const cluster = new FakeCluster({ tables });
   for (const { engine, localName } of cluster.startOn('prod', ['a', 'b']))
     engine.writer.set(at(localName), encode(`written by ${localName}`));
   cluster.clock.runFor(20_000);
   const late = cluster.start('late');
   cluster.join(late);
-  // Without a confirmation, the joiner sends its sums in a request.
+  // Without a confirmation, the joiner sends its checksums in a request.
   cluster.packet = () => undefined;
   late.engine.joinNetwork('prod');
   cluster.clock.runFor(100);

@@ -125,7 +125,7 @@ export class ScriptedNode extends BareNode {
     this.comparison.message(encodeComparison({ ...empty, ...fields }), 'packets');
   }
 
-  /** The peer answers a comparison request. By default it says that the sums match. */
+  /** The peer answers a comparison request. By default it says that the checksums match. */
   answerComparison({ to, number }: SentComparison, fields: Partial<Comparison> = {}): void {
     this.receiveComparison(to, { isAnswer: true, number, ...fields });
   }

@@ -71,7 +71,7 @@ test('the entries of a member that leaves during a sync are left out of its late
   assert.deepEqual(chunks(node).map(contentOf), [['@self']]);
 });
 
-test("a request for a member's own entries carries sums only of what this node holds of them", () => {
+test("a request for a member's own entries carries checksums only of what this node holds of them", () => {
   const node = nodeWith(['a']);
   const summed = (): string[] => {
     node.bulkSync.request('a', ['prod'], 'own');
@@ -86,7 +86,7 @@ test("a request for a member's own entries carries sums only of what this node h
   assert.deepEqual(summed(), [OWNED, LASTING]);
 });
 
-test('an answer leaves out the entries whose sums match, but still has the memory of deletes', () => {
+test('an answer leaves out the entries whose checksums match, but still has the memory of deletes', () => {
   const node = nodeWith(['a', 'b']);
   node.put('ours');
   node.put('of b', { owner: 'b' });

@@ -24,7 +24,7 @@ import { isExpiring, isLasting, networkOf, NEVER } from '../../../store/spaces.t
 import { compareText } from '../../../store/text-order.ts';
 import type { Arrivals } from './link-watermarks.ts';
 import { checkRanges } from '../../flush/reconcile-ranges.ts';
-import { sumFor } from '../../flush/reconcile.ts';
+import { checksumFor } from '../../flush/reconcile.ts';
 import { digestOf } from '../../flush/have-want.ts';
 import type { Outboxes } from './outboxes.ts';
 
@@ -162,8 +162,8 @@ export class WriteReceiver {
     const lacking: number[] = [];
     let position = 0;
     try {
-      if (kind === WRITES_KIND.sumOfAll || kind === WRITES_KIND.sumOfLasting) {
-        if (!equalBytes(body, sumFor(state, network, kind))) lacking.push(0);
+      if (kind === WRITES_KIND.checksumOfAll || kind === WRITES_KIND.checksumOfLasting) {
+        if (!equalBytes(body, checksumFor(state, network, kind))) lacking.push(0);
       } else if (kind === WRITES_KIND.ranges) yield* checkRanges(state, body, lacking);
       else if (body.length > 0) {
         const { type, data } = decodeGossip(body);

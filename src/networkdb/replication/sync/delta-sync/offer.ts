@@ -1,8 +1,8 @@
 import type { ComparedRange, ComparedKeyspace, Keyspace } from '../../../../codec/index.ts';
-import { MAX_COMPARED_IDS, OFFERED_SUM } from '../../../../codec/index.ts';
+import { MAX_COMPARED_IDS, OFFERED_CHECKSUM } from '../../../../codec/index.ts';
 import { LAST_PLACE } from '../../../store/entry-pages.ts';
 import type { StoredEntry } from '../../../store/entry.ts';
-import { addSum, noSum } from '../../../store/sums.ts';
+import { addChecksum, emptyChecksum } from '../../../store/sums.ts';
 import type { KeyspacePlace } from '../../repair/ranges.ts';
 import { compareKeyspacePlaces, PARTS, RANGE_BYTES, rangeTo } from '../../repair/ranges.ts';
 import type { Selection } from '../sync-selection.ts';
@@ -11,9 +11,9 @@ import type { Selection } from '../sync-selection.ts';
  * Before a bulk sync sends many entries, it offers them, and then sends only those that the receiver lacks:
  *
  *   sender                                          receiver
- *   sums of sixteen ranges of its snapshot  ---->
- *                                           <----   for each: the same sum, another sum, or no entries
- *   sums of parts of those that differ      ---->
+ *   checksums of sixteen ranges of its snapshot  ---->
+ *                                           <----   for each: the same checksum, another checksum, or no entries
+ *   checksums of parts of those that differ      ---->
  *                                           <----   and so on
  *   the hashes in each short range          ---->
  *                                           <----   which of them it lacks
@@ -37,7 +37,7 @@ const MAX_ROUND_TRIP_MS = 200;
 /** About what an entry takes in a sync, besides its key and its value. */
 const ENTRY_OVERHEAD_BYTES = 40;
 
-/** A differing range up to this size is listed. Its hashes take no more room than the sums of sixteen parts. */
+/** A differing range up to this size is listed. Its hashes take no more room than the checksums of sixteen parts. */
 const MAX_LISTED = 3 * MAX_COMPARED_IDS;
 
 /** About what a range takes in a message, what an entry takes in a list, and what fits into a packet. */
@@ -62,7 +62,7 @@ interface Piece {
   readonly of: Offered;
   readonly start: number;
   readonly end: number;
-  readonly kind: 'sum' | 'ids';
+  readonly kind: 'checksum' | 'ids';
 }
 
 /** Whether a sync is large enough for an offer. */
@@ -91,7 +91,7 @@ export class Offer {
       const entries = joined(parts);
       const of = { keyspace, entries, held: new Uint8Array(entries.length) };
       this.#keyspaces.push(of);
-      this.#open.push(...divide({ of, start: 0, end: entries.length, kind: 'sum' }));
+      this.#open.push(...divide({ of, start: 0, end: entries.length, kind: 'checksum' }));
     }
   }
 
@@ -109,7 +109,7 @@ export class Offer {
       if (previous?.of !== of) keyspaces.push({ name: of.keyspace, ranges: (ranges = []) });
       if (previous?.of !== of || previous.end < start)
         ranges.push(rangeTo(placeBefore(entryAt(of.entries, start)), 'same'));
-      const hashes = kind === 'sum' ? yield* sumOf(piece) : hashesOf(piece);
+      const hashes = kind === 'checksum' ? yield* checksumOf(piece) : hashesOf(piece);
       ranges.push({ ...rangeTo(entryAt(of.entries, end - 1), kind), hashes });
       previous = piece;
       yield RANGE_BYTES / PARTS;
@@ -124,8 +124,8 @@ export class Offer {
       if (answer === undefined) return [];
       if (kind === 'ids')
         for (let at = start; at < end; at += 1) of.held[at] = ~(answer >>> (at - start)) & 1;
-      else if (answer === OFFERED_SUM.same) of.held.fill(1, start, end);
-      else if (answer === OFFERED_SUM.differs) return [piece];
+      else if (answer === OFFERED_CHECKSUM.same) of.held.fill(1, start, end);
+      else if (answer === OFFERED_CHECKSUM.differs) return [piece];
       return [];
     });
     this.#open = narrowed(differing, roundTripMs).concat(this.#open);
@@ -146,7 +146,7 @@ export class Offer {
       const list: StoredEntry[] = [];
       for (let at = 0; at < entries.length; at += 1) {
         const entry = entryAt(entries, at);
-        // Sums exclude the oldest tombstones, so a match does not show that the receiver has those.
+        // Checksums exclude the oldest tombstones, so a match does not show that the receiver has those.
         if (held[at] === 0 || (!entry.isCounted && entry.isDeleted)) list.push(entry);
         if (at % STEP_ENTRIES === 0) yield RANGE_BYTES;
       }
@@ -180,7 +180,7 @@ function exceeds(
 }
 
 /**
- * The next question about pieces that differ. Sums that exceed a packet need a stream, as lists do. So the pieces are
+ * The next question about pieces that differ. Checksums that exceed a packet need a stream, as lists do. So the pieces are
  * listed at once if that takes only a fraction of the round trip that it saves.
  */
 function narrowed(differing: readonly Piece[], roundTripMs: number): Piece[] {
@@ -198,9 +198,9 @@ function needsStream(pieces: readonly Piece[]): boolean {
   return pieces.reduce((bytes, piece) => bytes + bytesOf(piece), 0) > packet;
 }
 
-/** Divides a piece into lists if it is short, and otherwise into parts with a sum each. */
+/** Divides a piece into lists if it is short, and otherwise into parts with a checksum each. */
 function divide({ of, start, end }: Piece, maxListed: number = MAX_LISTED): Piece[] {
-  const kind = end - start <= maxListed ? 'ids' : 'sum';
+  const kind = end - start <= maxListed ? 'ids' : 'checksum';
   const size = Math.max(MAX_COMPARED_IDS, kind === 'ids' ? 0 : Math.ceil((end - start) / PARTS));
   const isTied = (at: number): boolean =>
     compareKeyspacePlaces(entryAt(of.entries, at - 1), entryAt(of.entries, at)) === 0;
@@ -215,14 +215,14 @@ function divide({ of, start, end }: Piece, maxListed: number = MAX_LISTED): Piec
   return pieces;
 }
 
-function* sumOf({ of, start, end }: Piece): Generator<number, number[]> {
-  const sum = noSum();
+function* checksumOf({ of, start, end }: Piece): Generator<number, number[]> {
+  const checksum = emptyChecksum();
   for (let at = start; at < end; at += 1) {
     const entry = entryAt(of.entries, at);
-    if (entry.isCounted) addSum(sum, entry);
+    if (entry.isCounted) addChecksum(checksum, entry);
     if (at % STEP_ENTRIES === 0) yield RANGE_BYTES;
   }
-  return [sum.hashA, sum.hashB];
+  return [checksum.hashA, checksum.hashB];
 }
 
 function hashesOf({ of, start, end }: Piece): number[] {

@@ -1,10 +1,10 @@
 import type { ComparedRange, Comparison, Keyspace } from '../../../../codec/index.ts';
-import { OFFERED_SUM } from '../../../../codec/index.ts';
+import { OFFERED_CHECKSUM } from '../../../../codec/index.ts';
 import type { Uses } from '../../../replica/context.ts';
 import type { Route } from '../../repair/client.ts';
 import { NO_LOAD, sendComparison } from '../../repair/client.ts';
 import type { Range } from '../../repair/ranges.ts';
-import { boundsOf, entriesIn, hasSum, measure, RANGE_BYTES } from '../../repair/ranges.ts';
+import { boundsOf, entriesIn, hasChecksum, measure, RANGE_BYTES } from '../../repair/ranges.ts';
 import { addressOf, recipientOf } from '../peers.ts';
 import type { SyncStreams } from '../sync-streams.ts';
 
@@ -68,16 +68,16 @@ export class OfferReceiver {
         const { owner } = within.upTo;
         const where = within.after.owner === owner ? { ...within, onlyOwner: owner } : within;
         if (range.kind === 'ids') lacks.push(yield* this.#lackedBits(name, range, where));
-        else lacks.push(this.#judgeSum(name, range, where));
+        else lacks.push(this.#judgeChecksum(name, range, where));
         yield RANGE_BYTES;
       }
     }
   }
 
-  #judgeSum(keyspace: Keyspace, range: ComparedRange, where: Range): number {
-    const { size, sum } = measure(this.#state.store, keyspace, where);
-    if (size === 0) return OFFERED_SUM.empty;
-    return hasSum(range, sum) ? OFFERED_SUM.same : OFFERED_SUM.differs;
+  #judgeChecksum(keyspace: Keyspace, range: ComparedRange, where: Range): number {
+    const { size, checksum } = measure(this.#state.store, keyspace, where);
+    if (size === 0) return OFFERED_CHECKSUM.empty;
+    return hasChecksum(range, checksum) ? OFFERED_CHECKSUM.same : OFFERED_CHECKSUM.differs;
   }
 
   /** Returns a uint32 with a bit for each listed entry that this node lacks, the lowest for the first. */

@@ -121,7 +121,7 @@ export class OfferSender {
     this.#end(run, yield* run.offer.rest(run.storeId ?? 0));
   }
 
-  /** @param waitedMs - the waits so far. A sum, so that time in which this process was frozen does not count */
+  /** @param waitedMs - the waits so far. A checksum, so that time in which this process was frozen does not count */
   #send(run: Running, message: Partial<Comparison>, waitedMs: number): void {
     const { clock, life, options } = this.#state;
     const { peer } = run;

@@ -18,7 +18,7 @@ import {
 import type { TablesOptions } from '../../../../../src/networkdb/index.ts';
 import { DEFAULT_TABLES_OPTIONS } from '../../../../../src/networkdb/index.ts';
 import { messageOf } from '../../../../../src/networkdb/replica/write.ts';
-import { sumFor } from '../../../../../src/networkdb/replication/flush/reconcile.ts';
+import { checksumFor } from '../../../../../src/networkdb/replication/flush/reconcile.ts';
 import { digestOf } from '../../../../../src/networkdb/replication/flush/have-want.ts';
 import { WriteReceiver } from '../../../../../src/networkdb/replication/spread/outboxes/receiver.ts';
 import { withDeadline } from '../../../../../src/networkdb/store/deadlines.ts';
@@ -169,13 +169,13 @@ test('an offer is judged by its digest, and is never applied', () => {
   assert.deepEqual(node.applied, []);
 });
 
-test('a sum is confirmed only while the entries that it covers are the same', () => {
+test('a checksum is confirmed only while the entries that it covers are the same', () => {
   const node = new Receiving();
-  const sums = [WRITES_KIND.sumOfAll, WRITES_KIND.sumOfLasting].map((kind) => ({
+  const checksums = [WRITES_KIND.checksumOfAll, WRITES_KIND.checksumOfLasting].map((kind) => ({
     kind,
-    body: sumFor(node.state, 'prod', kind),
+    body: checksumFor(node.state, 'prod', kind),
   }));
-  const lacking = () => sums.map((sum) => node.lacking(sum));
+  const lacking = () => checksums.map((checksum) => node.lacking(checksum));
   assert.deepEqual(lacking(), [[], []]);
   node.store({});
   assert.deepEqual(lacking(), [[0], []]);

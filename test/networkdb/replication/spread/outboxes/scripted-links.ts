@@ -13,7 +13,7 @@ import { hasLinks } from '../../../../../src/networkdb/older/index.ts';
 import type { TableContext } from '../../../../../src/networkdb/replica/context.ts';
 import { writesIn } from '../gossip/bare-road.ts';
 
-const SUM_KINDS: number[] = [WRITES_KIND.sumOfAll, WRITES_KIND.sumOfLasting, WRITES_KIND.ranges];
+const CHECKSUM_KINDS: number[] = [WRITES_KIND.checksumOfAll, WRITES_KIND.checksumOfLasting, WRITES_KIND.ranges];
 
 /** An item of writes that a link has taken. */
 export interface Carried extends WritesItem {
@@ -122,8 +122,8 @@ export class ScriptedLinks {
     const bytes = Buffer.concat(parts);
     if (lane.kind === LANE.confirmations) return void this.receipts.push(decodeReceipt(bytes));
     const item = decodeWritesItem(bytes);
-    const isSum = SUM_KINDS.includes(item.kind);
-    const writes = isSum || item.body.length === 0 ? [] : writesIn({ message: item.body });
+    const isChecksum = CHECKSUM_KINDS.includes(item.kind);
+    const writes = isChecksum || item.body.length === 0 ? [] : writesIn({ message: item.body });
     const carried = { ...item, to, at: clock.now(), lane, writes };
     this.carried.push(carried);
     clock.schedule(this.answerMs, () => {
