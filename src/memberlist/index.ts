@@ -10,8 +10,8 @@ export { readMemberlistOptions, resolveMemberlistConfig } from './config/config.
 export type { MemberInternals } from './internals.ts';
 export { MAX_PORTS } from './config/port-range.ts';
 export { Listeners } from './events/events.ts';
-export type { Place, Raise, WarningTraits } from './warner.ts';
-export { listed, meaningOf, messageOf, placeFields, Warner } from './warner.ts';
+export type { Resource, Raise, WarningTraits } from './warner.ts';
+export { listed, meaningOf, messageOf, resourceFields, Warner } from './warner.ts';
 export type { LocalService } from './delegates/local-service.ts';
 export type { ListOrigin, Seeds, Seeker } from './join/seed-source.ts';
 export { originOf, withOrigin } from './join/seed-source.ts';

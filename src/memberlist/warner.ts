@@ -55,13 +55,13 @@ export type WarningCode =
   | 'WARN_READY_ALONE';
 
 /** What a callback or codec belongs to. A `topic` is one of presence. */
-export interface Place {
+export interface Resource {
   readonly kind: 'table' | 'channel' | 'service' | 'topic';
   readonly network: string;
   readonly name: string;
 }
 
-export function placeFields({ kind, network, name }: Place): LogFields {
+export function resourceFields({ kind, network, name }: Resource): LogFields {
   return { network, [kind]: name };
 }
 
@@ -113,13 +113,13 @@ export class Warner {
    * @param hook - what the user's function listens to
    * @param place - its table or channel, if it has one
    */
-  listenerThrew(hook: string, error: unknown, place?: Place): void {
+  listenerThrew(hook: string, error: unknown, resource?: Resource): void {
     // Such a listener also hears of its own failure, and may then fail with another message.
     if (hook === 'on warning' && !this.throttle.isDue(hook)) return;
-    const where = place && hook === 'subscribe' ? ` (${place.kind} ${place.name})` : '';
+    const where = resource && hook === 'subscribe' ? ` (${resource.kind} ${resource.name})` : '';
     const text = `a listener (${hook}) threw: ${readThrown(error).message}${where}`;
     const kind = { code: 'WARN_LISTENER', group: 'listeners', what: hook } as const;
-    this.failure(kind, text, { hook, ...(place && placeFields(place)), error });
+    this.failure(kind, text, { hook, ...(resource && resourceFields(resource)), error });
   }
 
   /** Passes on a likely mistake in how something is called, or with `fields.error` a failure of the application's code. */

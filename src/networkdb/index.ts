@@ -51,7 +51,7 @@ export { bytes, json, utf8 } from './replica/values/codecs.ts';
 export type { WriteConflict } from './replication/conflicts/conflicts.ts';
 export type { NetworkDBEventMap } from './node/engine/event-map.ts';
 export { TableEngine } from './node/engine/engine.ts';
-export type { EntryPlace, OwnerGroup, StoredEntry } from './store/entry.ts';
+export type { EntryLocation, OwnerGroup, StoredEntry } from './store/entry.ts';
 export type { ClusterNode } from './node/engine/membership-events.ts';
 export type { Membership } from './replica/peers/membership.ts';
 export { MAX_NAME_BYTES } from './store/names.ts';

@@ -1,5 +1,5 @@
-import type { Place, Raise } from '../memberlist/index.ts';
-import { listed, meaningOf, messageOf, placeFields, Warner } from '../memberlist/index.ts';
+import type { Resource, Raise } from '../memberlist/index.ts';
+import { listed, meaningOf, messageOf, resourceFields, Warner } from '../memberlist/index.ts';
 import type { Clock, Exposure, LogFields } from '../runtime/index.ts';
 import {
   byteSize,
@@ -98,12 +98,12 @@ export class TableWarnings extends Warner {
   // Codecs
 
   /** @param from - the member that wrote the value */
-  unreadableValue(place: Place, from: string, error: GossipError, key?: string): void {
-    const { kind, network, name } = place;
+  unreadableValue(resource: Resource, from: string, error: GossipError, key?: string): void {
+    const { kind, network, name } = resource;
     // `status` shows the text, and a field's path can contain the key of a record.
     const isSecret = this.hidesKeysOf(network, name);
     const part = isSecret ? 'it' : partOf(error);
-    const fields = unreadableFields(place, from, error);
+    const fields = unreadableFields(resource, from, error);
     const isNamed = key !== undefined && !isSecret;
     const problem =
       bugOf(error) ??
@@ -115,14 +115,14 @@ export class TableWarnings extends Warner {
     );
   }
 
-  unreadableMessage(place: Place, from: string, error: GossipError): void {
+  unreadableMessage(resource: Resource, from: string, error: GossipError): void {
     const problem =
       bugOf(error) ??
       `could not read ${partOf(error)}: open the channel with the same codec on every member`;
     this.failure(
-      { code: 'WARN_USAGE', group: place.kind, what: `channel ${place.name}` },
-      `a message on the channel ${place.name} was skipped, because its codec ${problem}`,
-      unreadableFields(place, from, error),
+      { code: 'WARN_USAGE', group: resource.kind, what: `channel ${resource.name}` },
+      `a message on the channel ${resource.name} was skipped, because its codec ${problem}`,
+      unreadableFields(resource, from, error),
     );
   }
 
@@ -406,11 +406,11 @@ export class TableWarnings extends Warner {
 }
 
 /** The fields of a report about a value that a codec could not read. */
-export function unreadableFields(place: Place, from: string, error: GossipError): LogFields {
+export function unreadableFields(resource: Resource, from: string, error: GossipError): LogFields {
   const { field } = error.fields;
   // Runs for each unreadable value, and a spread is several times slower.
   return Object.assign(
-    placeFields(place),
+    resourceFields(resource),
     field === undefined ? { from, error } : { from, field, error },
   );
 }

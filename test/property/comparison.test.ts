@@ -26,7 +26,7 @@ const KEYSPACES = ['prod', 'prod', ...keyspacesOf('prod'), 'unknown', '__proto__
 /** Owners and times are in the order of ranges. */
 const OWNERS = ['\0', 'a', 'b', 'liar', 'z'.repeat(2_000), ''];
 const TIMES = [0, 1, 50, 2 ** 39, 2 ** 41, 2 ** 53 - 1, 2n ** 53n, 2n ** 64n - 1n];
-const PLACES = OWNERS.flatMap((owner) => TIMES.map((time) => ({ owner, time })));
+const POSITIONS = OWNERS.flatMap((owner) => TIMES.map((time) => ({ owner, time })));
 
 /** Draws the fields of messages. */
 class Lies {
@@ -54,17 +54,17 @@ class Lies {
 
   #keyspace(isAnswer: boolean): ComparedKeyspace {
     const pool = this.pick([true, true, false])
-      ? PLACES.filter(({ time }) => typeof time === 'number')
-      : PLACES;
+      ? POSITIONS.filter(({ time }) => typeof time === 'number')
+      : POSITIONS;
     const drawn = sample(this.#random, pool, this.pick([0, 1, 1, 3, 30]));
-    const sorted = pool.filter((place) => drawn.includes(place));
-    const places = this.pick([sorted, sorted, sorted, drawn]);
-    const ranges = places.map((place): ComparedRange => {
+    const sorted = pool.filter((position) => drawn.includes(position));
+    const positions = this.pick([sorted, sorted, sorted, drawn]);
+    const ranges = positions.map((position): ComparedRange => {
       const usual = isAnswer ? 'differs' : 'ids';
       const kind = this.pick(['same', 'checksum', 'ids', 'differs', usual, usual] as const);
       const [hash, count] = [this.pick(UINT32S), this.pick(UINT32S)];
       const hashes = kind === 'checksum' ? this.#hashes(1) : this.#hashes();
-      return { ...place, kind, hash, count, hashes, late: this.#hashes() };
+      return { ...position, kind, hash, count, hashes, late: this.#hashes() };
     });
     return { name: asKeyspace(this.pick(KEYSPACES)), ranges, timeTotal: this.pick(UINT32S) };
   }

@@ -2,7 +2,7 @@ import { asKeyspace } from '../../src/codec/index.ts';
 import type { MemberSender, LongLivedDialler, WarningCode } from '../../src/memberlist/index.ts';
 import type {
   ClusterNode,
-  EntryPlace,
+  EntryLocation,
   Membership,
   TableEntry,
   TablesOptions,
@@ -133,7 +133,7 @@ export class FakeNode implements Membership {
   }
 
   /** Reads a visible entry without a table handle. */
-  get({ keyspace, table, key }: EntryPlace): TableEntry<Uint8Array> | undefined {
+  get({ keyspace, table, key }: EntryLocation): TableEntry<Uint8Array> | undefined {
     const entry = this.engine.state.store.visible(keyspace, table, key);
     return entry && readEntry(entry, readBytes);
   }

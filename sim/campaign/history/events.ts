@@ -15,7 +15,7 @@ export const TODAY = 'today';
 export type Release = Earlier | typeof TODAY;
 
 /** Where an entry is. */
-export interface Place {
+export interface EntryRef {
   readonly network: string;
   readonly table: string;
   readonly key: string;
@@ -70,7 +70,7 @@ export interface EventFields {
   exited: OnNetwork;
 
   /** `value` is null for a delete. `before` and `after` are what `get()` returned. */
-  wrote: Place & {
+  wrote: EntryRef & {
     value: string | null;
     time: number;
     before: Entry | null;
@@ -80,15 +80,15 @@ export interface EventFields {
     ttlMs?: number;
   };
   /** `before` and `after` are what `get()` returned, and `isTouched` is the answer of `touch()`. */
-  touched: Place & { before: Entry | null; after: Entry | null; isTouched: boolean; ttlMs: number };
+  touched: EntryRef & { before: Entry | null; after: Entry | null; isTouched: boolean; ttlMs: number };
   /** A write that the table must refuse; `isUnchanged` says whether the key read the same afterwards. */
-  misused: Place & Ended & { isUnchanged: boolean };
-  conflict: Place & { time: number; winner: string; loser: string };
+  misused: EntryRef & Ended & { isUnchanged: boolean };
+  conflict: EntryRef & { time: number; winner: string; loser: string };
   /** The old peer sent a member a tombstone for the version with this time. An event of the runner. */
-  forged: Place & { time: number };
+  forged: EntryRef & { time: number };
   following: OnNetwork & { table: string };
   /** A watch reported a change. `entry` is null for a delete, and `previous` for a create. */
-  saw: Place & { entry: Entry | null; previous: string | null };
+  saw: EntryRef & { entry: Entry | null; previous: string | null };
   /** A watch of a table or of presence ended with an error. */
   watchFailed: OnNetwork & Ended;
   /** A watch told its slow reader that it had fallen behind. */
@@ -287,6 +287,6 @@ export function replyTo(request: string, member: string): string {
   return `${request} by ${member}`;
 }
 
-export function placeText({ network, table, key }: Place): string {
+export function placeText({ network, table, key }: EntryRef): string {
   return `${network}/${table}/${key}`;
 }

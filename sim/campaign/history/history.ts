@@ -1,4 +1,4 @@
-import type { Event, Kind, Place, Release, Stamped } from './events.ts';
+import type { Event, Kind, EntryRef, Release, Stamped } from './events.ts';
 import { placeText } from './events.ts';
 
 /** One process from its start to its end. */
@@ -73,7 +73,7 @@ export class History {
   }
 
   /** All writes to a place. */
-  writesTo(place: Place): readonly Event<'wrote'>[] {
+  writesTo(place: EntryRef): readonly Event<'wrote'>[] {
     return this.#writes.get(placeText(place)) ?? [];
   }
 

@@ -36,7 +36,7 @@ export interface Seen {
 /** The values that a read may return. Null means no entry. */
 export type Allowed = readonly (Seen | null)[];
 
-interface Place {
+interface KeyHistory {
   readonly address: EntryAddress;
   readonly writes: Write[];
   /** Each process's standing write. */
@@ -47,13 +47,13 @@ interface Place {
 
 /** All writes of a run. */
 export class Model {
-  readonly #places = new Map<string, Place>();
+  readonly #places = new Map<string, KeyHistory>();
 
   /** A process wrote or deleted a key. */
   wrote(address: EntryAddress, write: Write): void {
     const id = placeId(address);
     const known = this.#places.get(id);
-    const place: Place = known ?? { address, writes: [], standing: new Map(), isTorn: false };
+    const place: KeyHistory = known ?? { address, writes: [], standing: new Map(), isTorn: false };
     if (known === undefined) this.#places.set(id, place);
     place.writes.push(write);
     place.standing.set(write.life, write);
@@ -86,7 +86,7 @@ export class Model {
   }
 }
 
-function allowedAt({ writes, standing, isTorn }: Omit<Place, 'address'>): Allowed {
+function allowedAt({ writes, standing, isTorn }: Omit<KeyHistory, 'address'>): Allowed {
   const puts = [...standing.values()].filter(({ isDeleted }) => !isDeleted).map(seenOf);
   if (isOneName(writes)) return puts.length > 0 ? puts : [null];
   if (isTorn) return [null, ...puts];
@@ -112,7 +112,7 @@ function isOneName(writes: readonly Write[]): boolean {
   return new Set(writes.map(({ life }) => life.name)).size <= 1;
 }
 
-function hasWriter({ writes }: Place, life: ProcessLife): boolean {
+function hasWriter({ writes }: KeyHistory, life: ProcessLife): boolean {
   return writes.some((write) => write.life === life);
 }
 

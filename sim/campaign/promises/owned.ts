@@ -1,4 +1,4 @@
-import type { Event, Place } from '../history/events.ts';
+import type { Event, EntryRef } from '../history/events.ts';
 import { isOwned, placeText } from '../history/events.ts';
 import type { History, Stay } from '../history/history.ts';
 import { during, lastsUntil, peersAt } from '../history/history.ts';
@@ -138,7 +138,7 @@ function isExpected(history: History, write: Event<'wrote'>, stay: Stay): boolea
   );
 }
 
-function idOf(place: Place, time: number | undefined): string {
+function idOf(place: EntryRef, time: number | undefined): string {
   return `${placeText(place)} ${time}`;
 }
 

@@ -1,8 +1,8 @@
-import type { Entry, Event, Place } from '../history/events.ts';
+import type { Entry, Event, EntryRef } from '../history/events.ts';
 import type { History } from '../history/history.ts';
 
 /** A write that a member is known to have held: it made it, or read it. */
-export interface Version extends Place {
+export interface Version extends EntryRef {
   /** The value that was written or, for a delete, removed. */
   readonly value: string;
   /** The Lamport time of that value. */
@@ -44,7 +44,7 @@ export function holds(
 const indexes = new WeakMap<readonly Entry[], ReadonlyMap<string, Entry>>();
 
 /** The entry that a read found. */
-export function entryIn(read: Event<'read'>, { table, key }: Place): Entry | undefined {
+export function entryIn(read: Event<'read'>, { table, key }: EntryRef): Entry | undefined {
   const entries = read.tables[table];
   if (entries === undefined) return undefined;
   if (!indexes.has(entries)) indexes.set(entries, new Map(entries.map((one) => [one.key, one])));

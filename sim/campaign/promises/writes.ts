@@ -1,4 +1,4 @@
-import type { Entry, Place } from '../history/events.ts';
+import type { Entry, EntryRef } from '../history/events.ts';
 import { isExpiring, placeText, SLOWLY_WATCHED } from '../history/events.ts';
 import type { History } from '../history/history.ts';
 import { during } from '../history/history.ts';
@@ -151,7 +151,7 @@ export const WRITE_RULES: readonly Rule[] = [
   },
 ];
 
-function* invented(history: History, life: string, place: Place, entry: Entry): Generator<string> {
+function* invented(history: History, life: string, place: EntryRef, entry: Entry): Generator<string> {
   const isWritten = history
     .writesTo(place)
     .some((write) => write.value === entry.value && history.lifeOf(write).name === entry.owner);

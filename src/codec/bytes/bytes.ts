@@ -120,7 +120,7 @@ interface ByteText {
 export const byteText = Buffer.prototype as unknown as ByteText;
 
 /** A byte range that is valid only while its message is being handled. */
-export interface BytePlace {
+export interface ByteRange {
   readonly bytes: Uint8Array;
   readonly start: number;
   readonly end: number;

@@ -1,7 +1,7 @@
 import { asKeyspace } from './space.ts';
 import type { Keyspace } from './space.ts';
 import { ByteWriter } from '../bytes/byte-writer.ts';
-import type { BytePlace } from '../bytes/bytes.ts';
+import type { ByteRange } from '../bytes/bytes.ts';
 import { copyRange, NO_BYTES, plainBytes, startsAt } from '../bytes/bytes.ts';
 import { decodeName } from '../bytes/cache.ts';
 import { FieldReader } from '../bytes/field-reader.ts';
@@ -152,7 +152,7 @@ function encodeGeneral(event: KeptTableEvent): Uint8Array {
     throw malformedError('the residual reap time must be a 32-bit integer');
   }
   const head = { type: TABLE_KINDS.indexOf(event.kind), lTime: toWireTime(event.time) };
-  const place = { nodeName: owner, networkId: keyspace, tableName: table, key };
+  const location = { nodeName: owner, networkId: keyspace, tableName: table, key };
   const content = { value: arrayOf(event.value), residualReapTime: residualReapSeconds };
   const { seenBefore = 0, blindSince = 0, outlasts = 0, serial = 0 } = event;
   const seen = { seenBefore: toWireTime(seenBefore), blindSince: toWireTime(blindSince) };
@@ -161,7 +161,7 @@ function encodeGeneral(event: KeptTableEvent): Uint8Array {
     serial: toWireTime(serial),
     sameSince: toWireTime(event.sameSince ?? 0),
   };
-  return encodeBody(schema.TableEvent, Object.assign(head, place, content, seen, lasting));
+  return encodeBody(schema.TableEvent, Object.assign(head, location, content, seen, lasting));
 }
 
 /**
@@ -174,7 +174,7 @@ export function decodeTableEvent(data: Uint8Array): TableEvent {
   try {
     const reader = sharedReader.read(plainBytes(data), 0, data.length);
     const { kind, time, owner, keyspace, table, key, residualReapSeconds } = reader;
-    const { bytes, start, end } = reader.valuePlace;
+    const { bytes, start, end } = reader.valueRange;
     const value = slabCopy(bytes, start, end);
     const plain = { kind, time, owner, network: keyspace, table, key, value, residualReapSeconds };
     const { seenBefore, blindSince, outlasts, serial, sameSince } = reader;
@@ -222,7 +222,7 @@ export class TableEventReader implements ReadTableEvent {
   }
 
   /** The location of the value in the input. */
-  get valuePlace(): BytePlace {
+  get valueRange(): ByteRange {
     return this.#value;
   }
 

@@ -2,8 +2,8 @@ import { randomFraction } from '../../runtime/index.ts';
 import type { Rewriting } from './ports.ts';
 import { isGo } from './abilities.ts';
 import type { Uses } from '../replica/context.ts';
-import type { EntryPlace, EntryVersion } from '../store/entry.ts';
-import { placeKey, tupleKey } from '../store/map-keys.ts';
+import type { EntryLocation, EntryVersion } from '../store/entry.ts';
+import { locationKey, tupleKey } from '../store/map-keys.ts';
 
 /*
  * Resolves concurrent writes on networks with Go nodes. For equal Lamport times Go keeps the first write
@@ -26,7 +26,7 @@ const DELAY_SPAN_MS = 1_000;
 /** Makes Go nodes agree with the others on two writes with equal times. They may have been seen before. */
 export function resolveCollision(
   parts: Rewriting & { readonly state: Context },
-  address: EntryPlace,
+  address: EntryLocation,
   winner: EntryVersion,
   loser: EntryVersion,
 ): void {
@@ -39,7 +39,7 @@ export function resolveCollision(
   const [rewritten, other] = isForeignWinner ? [loser, winner] : [winner, loser];
   if (isOneOwner || (winner.owner !== localName && loser.owner !== localName)) {
     const owners = tupleKey(winner.owner, loser.owner);
-    const id = tupleKey(placeKey(address), tupleKey(`${winner.time}`, owners));
+    const id = tupleKey(locationKey(address), tupleKey(`${winner.time}`, owners));
     const kind = other.isDeleted ? 'delete' : 'create';
     notices.send(rewritten.owner, id, () => writer.encode(kind, address, other));
   } else if (rewritten.owner === localName) {

@@ -1,7 +1,7 @@
 import type { Keyspace } from '../../codec/index.ts';
 import type { Uses } from '../replica/context.ts';
-import type { EntryPlace, StoredEntry } from '../store/entry.ts';
-import { placeKey } from '../store/map-keys.ts';
+import type { EntryLocation, StoredEntry } from '../store/entry.ts';
+import { locationKey } from '../store/map-keys.ts';
 import type { StoreContext, Write } from '../replica/write.ts';
 import { currentWrite } from '../replica/write.ts';
 import { knowsKeyspace } from './abilities.ts';
@@ -27,11 +27,11 @@ export interface Polled {
   /** By keyspace: the owners whose checksums are compared. */
   readonly owners: ReadonlyMap<Keyspace, readonly string[]>;
   /** Keys that the checksums do not cover. A member holds the writes only once queries have carried their values to it. */
-  readonly required: readonly EntryPlace[];
+  readonly required: readonly EntryLocation[];
   /** Whether a member is known to have the value at an index of `required` already. Queries then do not carry it. */
   readonly isHeld?: (stay: object, index: number) => boolean;
   /** Writes that the checksums cover, but that may still be on their way. They travel with the first queries. */
-  readonly latest: readonly EntryPlace[];
+  readonly latest: readonly EntryLocation[];
 }
 
 /** A query carries no further values once it has this size. */
@@ -66,9 +66,9 @@ export class Poll {
   readonly #polled: Polled;
   readonly #time: number;
   /** The latest writes, each key once. */
-  readonly #latest: readonly EntryPlace[];
+  readonly #latest: readonly EntryLocation[];
   /** The keys whose values go with the queries: the required ones, and then those that were overwritten. */
-  readonly #carried: EntryPlace[];
+  readonly #carried: EntryLocation[];
   readonly #overwrittenKeys = new Set<string>();
   readonly #progress = new Map<object, Progress>();
 
@@ -77,7 +77,7 @@ export class Poll {
     this.#client = client;
     this.#polled = polled;
     this.#time = state.tableClock.time;
-    this.#latest = [...new Map(polled.latest.map((it) => [placeKey(it), it])).values()];
+    this.#latest = [...new Map(polled.latest.map((it) => [locationKey(it), it])).values()];
     this.#carried = [...polled.required];
   }
 
@@ -85,8 +85,8 @@ export class Poll {
   overwritten({ keyspace, table, key, owner, time }: StoredEntry): void {
     if (time > this.#time || this.#polled.owners.get(keyspace)?.includes(owner) !== true) return;
     const address = { keyspace, table, key };
-    if (this.#overwrittenKeys.has(placeKey(address))) return;
-    this.#overwrittenKeys.add(placeKey(address));
+    if (this.#overwrittenKeys.has(locationKey(address))) return;
+    this.#overwrittenKeys.add(locationKey(address));
     this.#carried.push(address);
   }
 
@@ -103,7 +103,7 @@ export class Poll {
     this.#progress.set(stay, progress);
     const writes: Write[] = [];
     let [upTo, bytes] = [progress.delivered, 0];
-    const carry = (address: EntryPlace): void => {
+    const carry = (address: EntryLocation): void => {
       const write = currentWrite(state, address, state.clock.now());
       if (write === null || !knowsKeyspace(state, member, address.keyspace)) return;
       writes.push(write);
@@ -114,7 +114,7 @@ export class Poll {
       for (const address of this.#latest) carry(address);
     }
     for (; upTo < this.#carried.length && bytes < CARRIED_BYTES; upTo += 1) {
-      if (this.#polled.isHeld?.(stay, upTo) !== true) carry(this.#carried[upTo] as EntryPlace);
+      if (this.#polled.isHeld?.(stay, upTo) !== true) carry(this.#carried[upTo] as EntryLocation);
       if (isBusy && bytes > LIGHT_BYTES) return;
     }
     const isComplete = upTo === this.#carried.length;

@@ -1,5 +1,5 @@
 import type { ComparedKeyspace, Comparison, Keyspace } from '../../codec/index.ts';
-import type { EntryPlace, EntryVersion } from '../store/entry.ts';
+import type { EntryLocation, EntryVersion } from '../store/entry.ts';
 
 /*
  * The interfaces through which this folder calls replication. That is a higher layer, so this folder cannot import it.
@@ -36,11 +36,11 @@ export interface Queries {
 /** What `equal-times.ts` needs to rewrite this node's entries, and to make other owners rewrite theirs. */
 export interface Rewriting {
   readonly writer: {
-    encode(kind: 'create' | 'delete', address: EntryPlace, version: EntryVersion): Uint8Array;
+    encode(kind: 'create' | 'delete', address: EntryLocation, version: EntryVersion): Uint8Array;
   };
   readonly rewrites: {
     plan(rewrite: {
-      address: EntryPlace;
+      address: EntryLocation;
       mine: EntryVersion;
       delayMs: number;
       isNeeded: (held: EntryVersion) => boolean;

@@ -1,5 +1,5 @@
-import type { Place } from '../../memberlist/index.ts';
-import { placeFields } from '../../memberlist/index.ts';
+import type { Resource } from '../../memberlist/index.ts';
+import { resourceFields } from '../../memberlist/index.ts';
 import type { Clock, Counters, GossipError, Logger } from '../../runtime/index.ts';
 import { failureLogger, logInPresentContext, withoutProperties } from '../../runtime/index.ts';
 import type { TableWarnings } from '../warnings.ts';
@@ -33,39 +33,39 @@ export class Failures {
   }
 
   /** A subscriber, or a callback of an add-on, threw or rejected. */
-  callbackThrew(hook: string, error: unknown, place?: Place): void {
+  callbackThrew(hook: string, error: unknown, resource?: Resource): void {
     this.#parts.counters.add('listeners.failed');
-    logInPresentContext(() => this.#parts.warn.listenerThrew(hook, error, place));
+    logInPresentContext(() => this.#parts.warn.listenerThrew(hook, error, resource));
   }
 
   /** Like `callbackThrew`, for an event's listener or `onUnreadable`. These also log an error, and fail a simulation. */
-  listenerThrew(hook: string, error: unknown, place?: Place): void {
-    const fields = { hook, ...(place && placeFields(place)), error };
+  listenerThrew(hook: string, error: unknown, resource?: Resource): void {
+    const fields = { hook, ...(resource && resourceFields(resource)), error };
     logInPresentContext(() => this.#listenerLog.error(fields, 'a listener threw'));
     this.#parts.onListenerThrow?.(error);
-    this.callbackThrew(hook, error, place);
+    this.callbackThrew(hook, error, resource);
   }
 
   /** A service's handler threw or rejected, or its reply could not be encoded. */
-  handlerThrew(place: Place, from: string, error: unknown): void {
-    const text = `the handler of the service ${place.name} failed`;
-    logInPresentContext(() => this.#serviceLog.error({ ...placeFields(place), from, error }, text));
+  handlerThrew(resource: Resource, from: string, error: unknown): void {
+    const text = `the handler of the service ${resource.name} failed`;
+    logInPresentContext(() => this.#serviceLog.error({ ...resourceFields(resource), from, error }, text));
   }
 
   /** Counts and reports a value, message or request that a codec could not read. @param from - its writer */
-  unreadable(place: Place, from: string, error: GossipError, key?: string): void {
-    this.countUnreadable(place);
-    if (place.kind === 'service') {
-      const text = `the service ${place.name} could not read a request`;
-      this.#serviceLog.error(unreadableFields(place, from, error), text);
-    } else if (place.kind === 'channel') this.#parts.warn.unreadableMessage(place, from, error);
-    else this.#parts.warn.unreadableValue(place, from, error, key);
+  unreadable(resource: Resource, from: string, error: GossipError, key?: string): void {
+    this.countUnreadable(resource);
+    if (resource.kind === 'service') {
+      const text = `the service ${resource.name} could not read a request`;
+      this.#serviceLog.error(unreadableFields(resource, from, error), text);
+    } else if (resource.kind === 'channel') this.#parts.warn.unreadableMessage(resource, from, error);
+    else this.#parts.warn.unreadableValue(resource, from, error, key);
   }
 
   /** Counts an unreadable value. Call it directly if the error goes to a local caller or to `onUnreadable`. */
-  countUnreadable(place: Place): void {
-    const { kind } = place;
-    this.#parts.operations.unreadable(place);
+  countUnreadable(resource: Resource): void {
+    const { kind } = resource;
+    this.#parts.operations.unreadable(resource);
     const { counters } = this.#parts;
     if (kind === 'channel') counters.add('channels.unreadable');
     else if (kind === 'service') counters.add('services.unreadable');

@@ -1,4 +1,4 @@
-import type { Place } from '../../memberlist/index.ts';
+import type { Resource } from '../../memberlist/index.ts';
 import type { Clock, Durations } from '../../runtime/index.ts';
 import { GossipError, Histogram } from '../../runtime/index.ts';
 
@@ -10,30 +10,30 @@ type FlushOutcome = 'ok' | 'failed' | 'timeout' | 'cancelled';
 
 type Counts<Key extends string> = Readonly<Record<Key, number>>;
 /** Figures for up to 100 services, tables, channels or topics. */
-type ByPlace<Figures> = readonly (Place & Readonly<Figures>)[];
+type ByResource<Figures> = readonly (Resource & Readonly<Figures>)[];
 
 /** The calls, flushes and unreadable values of one node. */
 export interface OperationStats {
   /** The calls that this node has made. */
   readonly calls: Counts<CallOutcome>;
   readonly callDurations: Durations;
-  readonly callsByService: ByPlace<{ outcomes: Counts<CallOutcome>; totalMs: number }>;
+  readonly callsByService: ByResource<{ outcomes: Counts<CallOutcome>; totalMs: number }>;
   /** The calls that have reached a service of this node. */
   readonly handled: Counts<HandlerOutcome>;
-  readonly handledByService: ByPlace<{ outcomes: Counts<HandlerOutcome> }>;
+  readonly handledByService: ByResource<{ outcomes: Counts<HandlerOutcome> }>;
   readonly flushes: Counts<FlushOutcome>;
   readonly flushDurations: Durations;
   /** Failures of codecs to decode. */
-  readonly unreadable: Counts<Place['kind']>;
-  readonly unreadableByName: ByPlace<{ count: number }>;
+  readonly unreadable: Counts<Resource['kind']>;
+  readonly unreadableByName: ByResource<{ count: number }>;
 }
 
 /** A place with its key for maps. A handle keeps it, so that a call makes no text. */
-export interface KeyedPlace extends Place {
+export interface KeyedResource extends Resource {
   readonly key: string;
 }
 
-export function keyed({ kind, network, name }: Place): KeyedPlace {
+export function keyed({ kind, network, name }: Resource): KeyedResource {
   return { kind, network, name, key: `${kind} ${network.length} ${network}${name}` };
 }
 
@@ -54,7 +54,7 @@ export class Operations {
     this.#clock = clock;
   }
 
-  called(service: KeyedPlace, outcome: CallOutcome, startedAt: number): void {
+  called(service: KeyedResource, outcome: CallOutcome, startedAt: number): void {
     const now = this.#clock.now();
     this.#calls[outcome] += 1;
     this.#callDurations.add(now - startedAt);
@@ -65,7 +65,7 @@ export class Operations {
   }
 
   /** @param service - null if this node no longer serves it */
-  handled(service: KeyedPlace | null, outcome: HandlerOutcome): void {
+  handled(service: KeyedResource | null, outcome: HandlerOutcome): void {
     this.#handled[outcome] += 1;
     // Time stands still for these rows, so none becomes idle: `serviceEnded` removes them.
     const row = service && this.#handledByService.use(service, 0);
@@ -77,13 +77,13 @@ export class Operations {
     this.#flushDurations.add(this.#clock.now() - startedAt);
   }
 
-  unreadable(place: Place): void {
-    this.#unreadable[place.kind] += 1;
-    const row = this.#unreadableByName.use(keyed(place), this.#clock.now());
+  unreadable(resource: Resource): void {
+    this.#unreadable[resource.kind] += 1;
+    const row = this.#unreadableByName.use(keyed(resource), this.#clock.now());
     if (row !== null) row.count += 1;
   }
 
-  serviceEnded(service: KeyedPlace): void {
+  serviceEnded(service: KeyedResource): void {
     for (const rows of [this.#callsByService, this.#handledByService, this.#unreadableByName])
       rows.delete(service);
   }
@@ -121,7 +121,7 @@ export function interruptionOf(
 }
 
 interface Row<Figures> {
-  readonly place: Place;
+  readonly resource: Resource;
   readonly figures: Figures;
   usedAt: number;
 }
@@ -143,29 +143,29 @@ class Rows<Figures extends object> {
   }
 
   /** @returns null if there is no room for another place */
-  use(place: KeyedPlace, now: number): Figures | null {
-    const row = this.#rows.get(place.key) ?? this.#admit(place, now);
+  use(resource: KeyedResource, now: number): Figures | null {
+    const row = this.#rows.get(resource.key) ?? this.#admit(resource, now);
     if (row === undefined) return null;
     row.usedAt = now;
     return row.figures;
   }
 
-  delete({ key }: KeyedPlace): void {
+  delete({ key }: KeyedResource): void {
     this.#rows.delete(key);
     this.#displaced.delete(key);
   }
 
   /** Keeps only the rows of some networks. @returns those that have not given way */
-  retain(networks: ReadonlySet<string>): (Place & Figures)[] {
+  retain(networks: ReadonlySet<string>): (Resource & Figures)[] {
     for (const rows of [this.#rows, this.#displaced])
-      for (const [key, { place }] of rows) if (!networks.has(place.network)) rows.delete(key);
-    return Array.from(this.#rows.values(), ({ place, figures }) => ({ ...place, ...figures }));
+      for (const [key, { resource }] of rows) if (!networks.has(resource.network)) rows.delete(key);
+    return Array.from(this.#rows.values(), ({ resource, figures }) => ({ ...resource, ...figures }));
   }
 
-  #admit({ key, kind, network, name }: KeyedPlace, now: number): Row<Figures> | undefined {
+  #admit({ key, kind, network, name }: KeyedResource, now: number): Row<Figures> | undefined {
     const former = this.#displaced.get(key);
     if (this.#rows.size >= MAX_ROWS && !this.#displaceIdlest(now)) return former;
-    const row = former ?? { place: { kind, network, name }, figures: this.#create(), usedAt: now };
+    const row = former ?? { resource: { kind, network, name }, figures: this.#create(), usedAt: now };
     this.#displaced.delete(key);
     this.#rows.set(key, row);
     return row;

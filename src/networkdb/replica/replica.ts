@@ -14,7 +14,7 @@ import type { NodeRecord } from './peers/nodes.ts';
 import { NodeTable } from './peers/nodes.ts';
 import { LamportClock, ReaperClock, startOfClocks } from '../store/clocks.ts';
 import type {
-  EntryPlace,
+  EntryLocation,
   EntryVersion,
   NewVersion,
   OwnerGroup,
@@ -141,7 +141,7 @@ export class Replica {
    * @param known - the current entry (null for none), if the caller has just looked it up
    */
   write(
-    address: EntryPlace,
+    address: EntryLocation,
     version: EntryVersion & NewVersion,
     expiresAt: number,
     origin: Origin,
@@ -414,7 +414,7 @@ export class Replica {
 
   #put(
     group: OwnerGroup,
-    at: EntryPlace,
+    at: EntryLocation,
     version: NewVersion,
     expiresAt: number,
     replaced?: StoredEntry,
@@ -431,7 +431,7 @@ export class Replica {
   /** Stores a write to an expiring table. One that has ended is stored too, because it replaces older writes. */
   #putTimed(
     group: OwnerGroup,
-    at: EntryPlace,
+    at: EntryLocation,
     given: NewVersion,
     expiresAt: number,
     replaced: StoredEntry | undefined,

@@ -2,13 +2,13 @@ import { encodeCompoundMessage, encodeTableEventMessage } from '../../codec/inde
 import type { KeptTableEvent } from '../../codec/index.ts';
 import { isLasting } from '../store/spaces.ts';
 import type { Uses } from './context.ts';
-import type { EntryPlace, StoredEntry } from '../store/entry.ts';
+import type { EntryLocation, StoredEntry } from '../store/entry.ts';
 
 /** What it takes to encode a stored entry. */
 export type StoreContext = Uses<'countdown' | 'options' | 'store'>;
 
 /** A write on its way to other members. All their queues share it. */
-export interface Write extends EntryPlace {
+export interface Write extends EntryLocation {
   /** The encoded event, including its envelope. */
   readonly message: Uint8Array;
   /** When it was queued. */
@@ -20,7 +20,7 @@ export interface Write extends EntryPlace {
 }
 
 export function writeOf(
-  { keyspace, table, key }: EntryPlace,
+  { keyspace, table, key }: EntryLocation,
   message: Uint8Array,
   at: number,
   number?: number,
@@ -35,7 +35,7 @@ export function messageOf(events: readonly { readonly message: Uint8Array }[]): 
 }
 
 /** Encodes what is stored for a key now, which is the write to it or one that beats it. Null if nothing is. */
-export function currentWrite(state: StoreContext, address: EntryPlace, at: number): Write | null {
+export function currentWrite(state: StoreContext, address: EntryLocation, at: number): Write | null {
   const { keyspace, table, key } = address;
   const entry = state.store.get(keyspace, table, key);
   if (entry === undefined) return null;

@@ -1,4 +1,4 @@
-import type { BytePlace, KeptBytes, Keyspace } from '../../codec/index.ts';
+import type { ByteRange, KeptBytes, Keyspace } from '../../codec/index.ts';
 import { compareKept } from '../../codec/index.ts';
 import { deadlineOf } from './deadlines.ts';
 import type { Page, Paged } from './entry-pages.ts';
@@ -41,7 +41,7 @@ export interface EntryVersion {
 /** A write to be stored. */
 export interface NewVersion extends Omit<EntryVersion, 'owner'> {
   /** The value's location in a received buffer. Values received together are stored together. */
-  readonly valuePlace?: BytePlace;
+  readonly valueRange?: ByteRange;
   /** Takes the place of the hash of its fields. */
   readonly checksum?: Checksum;
   /** Whether this node has just moved its deadline. */
@@ -49,14 +49,14 @@ export interface NewVersion extends Omit<EntryVersion, 'owner'> {
 }
 
 /** Where the store keeps an entry. */
-export interface EntryPlace {
+export interface EntryLocation {
   readonly keyspace: Keyspace;
   readonly table: string;
   readonly key: string;
 }
 
 /** Identifies an entry within its network. */
-export type TableKey = Omit<EntryPlace, 'keyspace'>;
+export type TableKey = Omit<EntryLocation, 'keyspace'>;
 
 /**
  * All entries of one owner in one network. They share one state.
@@ -111,7 +111,7 @@ function historyOf(keyspace: Keyspace, version: NewVersion): History {
  *
  * Add no fifth class. V8 inlines a field access for up to four shapes, and with more, every table gets slower.
  */
-export class StoredEntry implements EntryVersion, EntryPlace, Paged {
+export class StoredEntry implements EntryVersion, EntryLocation, Paged {
   readonly group: OwnerGroup;
   readonly table: string;
   readonly key: string;
@@ -123,23 +123,23 @@ export class StoredEntry implements EntryVersion, EntryPlace, Paged {
   /** The value, or the page that it is in. */
   readonly #bytes: KeptBytes;
   /** The value's position in the page, or {@link NO_PAGE} for a standalone value. */
-  readonly #pagePlace: number;
+  readonly #pageLocation: number;
 
   constructor(group: OwnerGroup, { table, key }: TableKey, version: NewVersion) {
-    const { time, isDeleted, valuePlace } = version;
+    const { time, isDeleted, valueRange } = version;
     this.group = group;
     this.table = table;
     this.key = key;
     this.time = time;
     const fields = { keyspace: group.keyspace, owner: group.owner, table, key, time, isDeleted };
-    const hash = version.checksum ?? hashOf(fields, valuePlace ?? version.value, group.hashStart);
+    const hash = version.checksum ?? hashOf(fields, valueRange ?? version.value, group.hashStart);
     this.hashA = hash.hashA;
     this.hashB = hash.hashB;
-    if (valuePlace !== undefined && fitsPage(valuePlace.end - valuePlace.start)) {
-      this.#pagePlace = putInPage(valuePlace);
+    if (valueRange !== undefined && fitsPage(valueRange.end - valueRange.start)) {
+      this.#pageLocation = putInPage(valueRange);
       this.#bytes = lastPage();
     } else {
-      this.#pagePlace = NO_PAGE;
+      this.#pageLocation = NO_PAGE;
       this.#bytes = version.value;
     }
   }
@@ -147,12 +147,12 @@ export class StoredEntry implements EntryVersion, EntryPlace, Paged {
   /** A paged value is copied on every access. */
   get value(): KeptBytes {
     const bytes = this.#bytes;
-    return this.#pagePlace === NO_PAGE ? bytes : pageText(bytes as Uint8Array, this.#pagePlace);
+    return this.#pageLocation === NO_PAGE ? bytes : pageText(bytes as Uint8Array, this.#pageLocation);
   }
 
   /** The length of the value, without copying it. */
   get valueBytes(): number {
-    return this.#pagePlace === NO_PAGE ? this.#bytes.length : lengthAt(this.#pagePlace);
+    return this.#pageLocation === NO_PAGE ? this.#bytes.length : lengthAt(this.#pageLocation);
   }
 
   get keyspace(): Keyspace {
@@ -425,6 +425,6 @@ export function isCurrent(entry: StoredEntry): boolean {
 
 /** An entry read from the file. */
 export interface SavedEntry {
-  readonly address: EntryPlace;
+  readonly address: EntryLocation;
   readonly version: EntryVersion;
 }

@@ -1,12 +1,12 @@
 import type { Keyspace } from '../../codec/index.ts';
 
 /** Combines network, table and key into one map key. */
-export function placeKey(place: {
+export function locationKey(location: {
   readonly keyspace: Keyspace;
   readonly table: string;
   readonly key: string;
 }): string {
-  return tupleKey(place.keyspace, tupleKey(place.table, place.key));
+  return tupleKey(location.keyspace, tupleKey(location.table, location.key));
 }
 
 /** Combines two strings into a collision-free map key. */
@@ -22,7 +22,7 @@ export function tally(counts: Map<string, number>, name: string, change: number)
 }
 
 /** Names a table. */
-export interface TablePlace {
+export interface TableLocation {
   readonly keyspace: Keyspace;
   readonly table: string;
 }
@@ -31,16 +31,16 @@ export interface TablePlace {
 export class TableMap<Value> {
   readonly #keyspaces = new Map<Keyspace, Map<string, Value>>();
 
-  get({ keyspace, table }: TablePlace): Value | undefined {
+  get({ keyspace, table }: TableLocation): Value | undefined {
     return this.#keyspaces.get(keyspace)?.get(table);
   }
 
-  set({ keyspace, table }: TablePlace, value: Value): void {
+  set({ keyspace, table }: TableLocation, value: Value): void {
     const tables = this.#keyspaces.get(keyspace) ?? new Map<string, Value>();
     this.#keyspaces.set(keyspace, tables.set(table, value));
   }
 
-  delete({ keyspace, table }: TablePlace): void {
+  delete({ keyspace, table }: TableLocation): void {
     const tables = this.#keyspaces.get(keyspace);
     if (tables?.delete(table) === true && tables.size === 0) this.#keyspaces.delete(keyspace);
   }

@@ -1,4 +1,4 @@
-import type { BytePlace, KeptBytes, Keyspace } from '../../codec/index.ts';
+import type { ByteRange, KeptBytes, Keyspace } from '../../codec/index.ts';
 import { MAX_TEXT_BYTES } from '../../codec/index.ts';
 import { utf8 } from '../../runtime/index.ts';
 
@@ -63,7 +63,7 @@ export function hashStartOf({ keyspace, owner }: Pick<Hashed, 'keyspace' | 'owne
 /** Hashes an entry. A tombstone's value is ignored. */
 export function hashOf(
   entry: Hashed,
-  value: KeptBytes | BytePlace,
+  value: KeptBytes | ByteRange,
   start: Checksum = hashStartOf(entry),
 ): Checksum {
   mixText(entry.table, start.hashA, start.hashB);
@@ -121,7 +121,7 @@ function mixBytes(bytes: Uint8Array, start: number, end: number): void {
   mix(-1 - (end - start), a, b);
 }
 
-function mixValue(value: KeptBytes | BytePlace): void {
+function mixValue(value: KeptBytes | ByteRange): void {
   if (typeof value === 'string') return void mixText(value, left, right);
   const { bytes, start, end } = ArrayBuffer.isView(value)
     ? { bytes: value, start: 0, end: value.length }

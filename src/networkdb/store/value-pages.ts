@@ -1,4 +1,4 @@
-import type { BytePlace } from '../../codec/index.ts';
+import type { ByteRange } from '../../codec/index.ts';
 import { MAX_TEXT_BYTES, textAt } from '../../codec/index.ts';
 
 /*
@@ -30,7 +30,7 @@ export function lastPage(): Uint8Array {
 }
 
 /** Stores a value that passes {@link fitsPage}. @returns its location, for {@link pageText} */
-export function putInPage({ bytes, start, end }: BytePlace): number {
+export function putInPage({ bytes, start, end }: ByteRange): number {
   const length = end - start;
   if (used + length > page.length) {
     page = new Uint8Array(PAGE_BYTES);

@@ -2,8 +2,8 @@ import type { Keyspace, TableMemory } from '../../codec/index.ts';
 import { MAX_SERIAL_RANGES } from '../../codec/index.ts';
 import type { Random } from '../../runtime/index.ts';
 import { deadlineOf } from './deadlines.ts';
-import type { EntryPlace, EntryVersion } from './entry.ts';
-import type { TablePlace } from './map-keys.ts';
+import type { EntryLocation, EntryVersion } from './entry.ts';
+import type { TableLocation } from './map-keys.ts';
 import { TableMap } from './map-keys.ts';
 import { SerialRanges } from './serial-ranges.ts';
 import { isExpiring } from './spaces.ts';
@@ -37,7 +37,7 @@ const KEPT_SHARE = 3 / 4;
 /** What lacking an offered entry means. `doubtful`: we never saw it, but an evicted tombstone might have beaten it. */
 export type Absence = 'new' | 'deleted' | 'doubtful';
 
-interface Remembered extends TablePlace {
+interface Remembered extends TableLocation {
   /** Time of the table's newest evicted tombstone, or 0. */
   cutoff: number;
   readonly seen: SerialRanges;
@@ -80,15 +80,15 @@ export class ForgottenDeletes {
   }
 
   /** The time of a table's newest evicted tombstone, or 0. */
-  cutoffOf(place: TablePlace): number {
-    return Math.max(this.#tables.get(place)?.cutoff ?? 0, this.#sharedCutoff(place.keyspace));
+  cutoffOf(location: TableLocation): number {
+    return Math.max(this.#tables.get(location)?.cutoff ?? 0, this.#sharedCutoff(location.keyspace));
   }
 
   /** Judges a live version of a key for which we hold nothing. */
-  judge(place: EntryPlace, version: EntryVersion): Absence {
-    const { keyspace, table, key } = place;
+  judge(location: EntryLocation, version: EntryVersion): Absence {
+    const { keyspace, table, key } = location;
     const { time, owner, value, serial = 0 } = version;
-    if (time > this.cutoffOf(place)) return 'new';
+    if (time > this.cutoffOf(location)) return 'new';
     if (isExpiring(keyspace) && deadlineOf(value) <= this.#latestDate) return 'doubtful';
     // A file of 0.4 or before states that its writer had seen every entry up to this cutoff. That does not cover
     // touches.
@@ -97,37 +97,37 @@ export class ForgottenDeletes {
     const number =
       serial ||
       serialOfHash(hashOf({ keyspace, table, key, owner, time, isDeleted: false }, value));
-    return this.#tables.get(place)?.seen.has(number) === true ? 'deleted' : 'doubtful';
+    return this.#tables.get(location)?.seen.has(number) === true ? 'deleted' : 'doubtful';
   }
 
   /** Takes the serial number for a local write or touch. @param draw - returns 64 random bits */
-  nextSerial(place: TablePlace, draw: () => Checksum): number {
-    const remembered = this.#open(place);
+  nextSerial(location: TableLocation, draw: () => Checksum): number {
+    const remembered = this.#open(location);
     const serial = remembered.lastOwn > 0 ? remembered.lastOwn + 1 : serialOfHash(draw());
     remembered.lastOwn = serial;
-    this.see(place, serial);
+    this.see(location, serial);
     return serial;
   }
 
   /** Remembers a version that we hold, or that lost to one. @returns whether it began a new range */
-  see(place: TablePlace, serial: number): boolean {
-    const remembered = this.#open(place);
+  see(location: TableLocation, serial: number): boolean {
+    const remembered = this.#open(location);
     const { length } = remembered.seen.ranges;
     if (!this.#addRange(remembered, serial, serial)) return false;
     const isApart = remembered.seen.ranges.length > length;
-    this.#news?.see(place, serial);
+    this.#news?.see(location, serial);
     this.#limit();
     return isApart;
   }
 
   /** Remembers a stored version as it is replaced. One from an earlier release has no number, so its hash stands in. */
-  seeReplaced(entry: TablePlace & Checksum & { readonly serial: number }): void {
+  seeReplaced(entry: TableLocation & Checksum & { readonly serial: number }): void {
     this.see(entry, entry.serial || serialOfHash(entry));
   }
 
   /** Records that a tombstone was evicted, or found no room. */
-  forget(place: TablePlace, time: number): void {
-    this.#raiseCutoff(this.#open(place), time);
+  forget(location: TableLocation, time: number): void {
+    this.#raiseCutoff(this.#open(location), time);
     this.#limit();
   }
 
@@ -191,7 +191,7 @@ export class ForgottenDeletes {
     return this.#tables.get({ keyspace, table: ALL_TABLES })?.cutoff ?? 0;
   }
 
-  #open({ keyspace, table }: TablePlace): Remembered {
+  #open({ keyspace, table }: TableLocation): Remembered {
     let remembered = this.#tables.get({ keyspace, table });
     if (remembered === undefined) {
       remembered = { keyspace, table, cutoff: 0, seen: new SerialRanges(), lastOwn: 0 };

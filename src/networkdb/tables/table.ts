@@ -4,7 +4,7 @@ import { checkWait, guarded, StateError, tolerateFields } from '../../runtime/in
 import { ANY, checkArgument, checkOptions, CODEC, either, FLAG, FUNCTION } from '../arguments.ts';
 import type { Uses } from '../replica/context.ts';
 import { withDeadline } from '../store/deadlines.ts';
-import type { EntryPlace, StoredEntry } from '../store/entry.ts';
+import type { EntryLocation, StoredEntry } from '../store/entry.ts';
 import { isVisible } from '../store/entry.ts';
 import { checkName } from '../store/names.ts';
 import { RadixTree } from '../store/radix.ts';
@@ -197,14 +197,14 @@ export class Table<T> {
     this.#writers = writers;
     this.#onUnreadable = onUnreadable;
     const { failures } = parts.state;
-    const place = { kind: 'table', network, name } as const;
+    const resource = { kind: 'table', network, name } as const;
     const tell =
       onUnreadable &&
-      guarded(onUnreadable, (error) => failures.listenerThrew('onUnreadable', error, place));
+      guarded(onUnreadable, (error) => failures.listenerThrew('onUnreadable', error, resource));
     const read = readWith(codec, (unreadable) => {
       const { owner, error, key } = unreadable;
-      if (tell === undefined) return failures.unreadable(place, owner, error, key);
-      failures.countUnreadable(place);
+      if (tell === undefined) return failures.unreadable(resource, owner, error, key);
+      failures.countUnreadable(resource);
       tell(unreadable);
     });
     this.#read = cache ? cached(codec, read) : read;
@@ -431,7 +431,7 @@ export class Table<T> {
       'kind' in item ? item.kind === 'resync' : item.some(isResync);
     const { watches } = this.#parts.state;
     const source = {
-      place: { kind: 'table', network: networkOf(this.#keyspace), name: this.name } as const,
+      resource: { kind: 'table', network: networkOf(this.#keyspace), name: this.name } as const,
       open: () =>
         watches.openFeed({ ...options, overflow }, this.#read, this.#scope(options)) as Feed<never>,
       resumes: false,
@@ -505,7 +505,7 @@ export class Table<T> {
     return Math.ceil(expiresAt);
   }
 
-  #at(key: string): EntryPlace {
+  #at(key: string): EntryLocation {
     if (typeof key !== 'string') checkName('key', key);
     return { keyspace: this.#keyspace, table: this.name, key };
   }

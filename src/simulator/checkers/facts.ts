@@ -58,7 +58,7 @@ export interface MemberForgottenFact extends At {
 }
 
 /** The location of an entry. */
-export interface Place {
+export interface EntryRef {
   readonly network: string;
   readonly table: string;
   readonly key: string;
@@ -73,25 +73,25 @@ export interface Version {
 }
 
 /** A process stored an entry, replacing any previous version. */
-export interface EntryFact extends At, Place, Version {
+export interface EntryFact extends At, EntryRef, Version {
   readonly kind: 'entry';
   /** Readers cannot see it, because its owner has failed. */
   readonly isHidden: boolean;
 }
 
 /** A process has forgotten an entry. */
-export interface EntryForgottenFact extends AtOwn, Place, Version {
+export interface EntryForgottenFact extends AtOwn, EntryRef, Version {
   readonly kind: 'entryForgotten';
 }
 
 /** A process stored or forgot a network-owned entry. */
-export interface LastingFact extends At, Place, Version {
+export interface LastingFact extends At, EntryRef, Version {
   readonly kind: 'lasting';
   readonly isForgotten: boolean;
 }
 
 /** A process stored an entry of a table with `ttlMs`. */
-export interface ExpiringFact extends At, Place, Version {
+export interface ExpiringFact extends At, EntryRef, Version {
   readonly kind: 'expiring';
   /** In milliseconds since 1970; 0 for a delete. */
   readonly deadline: number;
@@ -251,7 +251,7 @@ function saidOf(fact: Fact): string {
 }
 
 /** A place as reports show it. */
-export function placeText({ network, table, key }: Place): string {
+export function placeText({ network, table, key }: EntryRef): string {
   return `${network}/${table}/${key}`;
 }
 

@@ -44,7 +44,7 @@ export interface MergedTable {
 }
 
 /** A lasting table, or one key of it. */
-export interface Place {
+export interface CopyScope {
   readonly network: string;
   readonly table: string;
   readonly key?: string;
@@ -69,7 +69,7 @@ type KeyedVersion = Version & { readonly key: string };
 export async function mergeCopies(
   { client, scratch }: { readonly client: Client; readonly scratch: Scratch },
   members: readonly Answered[],
-  place: Place,
+  place: CopyScope,
 ): Promise<MergedTable> {
   const doubts: string[] = [];
   const odd: string[] = [];
@@ -157,7 +157,7 @@ function* closing<Item>(spool: Spool<Item>): Generator<Item, void> {
 async function distinct(
   client: Client,
   members: readonly Answered[],
-  place: Place,
+  place: CopyScope,
   doubt: (member: Answered, error: unknown) => void,
 ): Promise<Answered[]> {
   const sums = new Map<Answered, string>();

@@ -81,8 +81,8 @@ test('a decoded value is a copy that retains at most 4 KiB, not the packet', () 
   }
   const buffers = [...new Set(values.map((value) => value.buffer))];
   assert.ok(buffers.length <= 4);
-  const places = values.map((value) => `${buffers.indexOf(value.buffer)} ${value.byteOffset}`);
-  assert.equal(new Set(places).size, values.length, 'each has bytes of its own');
+  const locations = values.map((value) => `${buffers.indexOf(value.buffer)} ${value.byteOffset}`);
+  assert.equal(new Set(locations).size, values.length, 'each has bytes of its own');
 });
 
 test('a large decoded value gets its own buffer', () => {

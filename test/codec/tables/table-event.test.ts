@@ -238,10 +238,10 @@ slow('decoding an event does not keep its input alive', async () => {
 });
 
 test('a value that is nearly all of an immutable input is not copied, and a smaller one is', () => {
-  const place = { owner: 'a', network: 'n', table: 't', key: 'k' };
+  const location = { owner: 'a', network: 'n', table: 't', key: 'k' };
   const value = new Uint8Array(20_000).fill(7);
   const body = encodeTableEvent({
-    ...place,
+    ...location,
     kind: 'create',
     time: 1,
     value,

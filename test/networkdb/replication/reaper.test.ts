@@ -7,7 +7,7 @@ import { Reaper } from '../../../src/networkdb/replication/reaper.ts';
 import { withDeadline } from '../../../src/networkdb/store/deadlines.ts';
 import type { Tombstone } from '../../../src/networkdb/store/entry.ts';
 import { keyspaceOf } from '../../../src/networkdb/store/spaces.ts';
-import { BareRouter, placeOf } from './spread/bare-router.ts';
+import { BareRouter, locationOf } from './spread/bare-router.ts';
 
 const PERIOD_MS = 2_000;
 
@@ -50,10 +50,10 @@ test("a failed owner's entries are freed and counted after the retention", () =>
 
 test('a tombstone leaves the checksums shortly before it is freed', () => {
   const { node, state, tick } = withEntries(0);
-  const checksumNow = (): string => JSON.stringify(state.store.checksumOf(placeOf('k').keyspace));
+  const checksumNow = (): string => JSON.stringify(state.store.checksumOf(locationOf('k').keyspace));
   const empty = checksumNow();
   node.set('k');
-  node.writer.delete(placeOf('k'));
+  node.writer.delete(locationOf('k'));
   tick(4);
   assert.notEqual(checksumNow(), empty);
   tick();
@@ -124,20 +124,20 @@ test('tombstones are evicted without regard to their tables while a member of an
 
 test('after a date that ran ahead is set back, what it ended is fetched again and does not pass for deleted', () => {
   const { node, state, tick } = withEntries(0);
-  const place = { ...placeOf('k'), keyspace: keyspaceOf('prod', 'network', true) };
+  const location = { ...locationOf('k'), keyspace: keyspaceOf('prod', 'network', true) };
   const value = withDeadline(new Uint8Array(1), 3_600_000);
   const version = { time: 1, owner: 'a', isDeleted: false, value, serial: 5 };
-  const held = () => state.store.get(place.keyspace, place.table, place.key);
+  const held = () => state.store.get(location.keyspace, location.table, location.key);
   let date = 3_601_000;
   Object.assign(node.clock, { wallTime: () => date });
-  state.replica.write(place, version, 0, 'remote');
+  state.replica.write(location, version, 0, 'remote');
   tick();
   const wasEarly = (held() as Tombstone).isEarly;
   date = 1_000;
   tick();
   assert.deepEqual([wasEarly, (held() as Tombstone).isEarly], [false, true]);
   state.forgotten.adopt([
-    { keyspace: place.keyspace, table: 't', cutoff: 1, seen: [[5, 5]], date: 0 },
+    { keyspace: location.keyspace, table: 't', cutoff: 1, seen: [[5, 5]], date: 0 },
   ]);
-  assert.equal(state.forgotten.judge(place, version), 'doubtful');
+  assert.equal(state.forgotten.judge(location, version), 'doubtful');
 });

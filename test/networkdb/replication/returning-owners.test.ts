@@ -6,7 +6,7 @@ import { ReturningOwners } from '../../../src/networkdb/replication/returning-ow
 import { isVisible } from '../../../src/networkdb/store/entry.ts';
 import type { Announced } from './bare-node.ts';
 import { BareNode } from './bare-node.ts';
-import { GO, placeOf } from './spread/bare-router.ts';
+import { GO, locationOf } from './spread/bare-router.ts';
 
 /** A node to which the owner `a` has just returned. The test answers its checks and syncs. */
 function afterReturn(announced: Announced = {}, isDeleted = false) {
@@ -27,7 +27,7 @@ function afterReturn(announced: Announced = {}, isDeleted = false) {
   const comparison = { client: { open }, hurry: () => steps.push('repair') };
   const owners = new ReturningOwners(node.state, { request } as never, comparison as never);
   node.add(['a'], announced);
-  replica.write(placeOf('k'), { time: 1, owner: 'a', isDeleted, value: 'v' }, 0, 'remote');
+  replica.write(locationOf('k'), { time: 1, owner: 'a', isDeleted, value: 'v' }, 0, 'remote');
   const fail = (): void => {
     replica.fail(node.record('a'));
     owners.memberGone('a');
@@ -43,7 +43,7 @@ function afterReturn(announced: Announced = {}, isDeleted = false) {
   const answer = (isMatch: boolean): void => {
     for (const onAnswer of [...checks]) onAnswer({ keyspaces: isMatch ? [] : [{}] });
   };
-  const isShown = (): boolean => isVisible(store.get(placeOf('k').keyspace, 't', 'k'));
+  const isShown = (): boolean => isVisible(store.get(locationOf('k').keyspace, 't', 'k'));
   return { node, owners, steps, checks, syncs, answer, isShown, fail, comeBack };
 }
 

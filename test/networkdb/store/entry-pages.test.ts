@@ -2,12 +2,12 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
 import { asKeyspace } from '../../../src/codec/index.ts';
-import type { Place } from '../../../src/networkdb/store/entry-pages.ts';
+import type { Position } from '../../../src/networkdb/store/entry-pages.ts';
 import {
-  comparePlaces,
+  comparePositions,
   EntryPages,
-  FIRST_PLACE,
-  LAST_PLACE,
+  FIRST_POSITION,
+  LAST_POSITION,
 } from '../../../src/networkdb/store/entry-pages.ts';
 import { StoredEntry, OwnerGroup, Tombstone } from '../../../src/networkdb/store/entry.ts';
 import { addChecksum, hashOf, emptyChecksum } from '../../../src/networkdb/store/sums.ts';
@@ -50,11 +50,11 @@ test('pages track added and deleted entries and the checksum of every range', ()
     }
     if (step % 500 !== 0) continue;
     assertHolds(pages, held);
-    const places: Place[] = [FIRST_PLACE, ...held, LAST_PLACE];
-    const ends = [0, 1].map(() => places[randomBelow(random, places.length)] as Place);
-    const [after, upTo] = ends.sort(comparePlaces) as [Place, Place];
+    const positions: Position[] = [FIRST_POSITION, ...held, LAST_POSITION];
+    const ends = [0, 1].map(() => positions[randomBelow(random, positions.length)] as Position);
+    const [after, upTo] = ends.sort(comparePositions) as [Position, Position];
     const within = [...held].filter(
-      (entry) => comparePlaces(after, entry) < 0 && comparePlaces(entry, upTo) <= 0,
+      (entry) => comparePositions(after, entry) < 0 && comparePositions(entry, upTo) <= 0,
     );
     const checksum = emptyChecksum();
     for (const entry of within) if (entry.isCounted) addChecksum(checksum, entry);
@@ -100,7 +100,7 @@ test('a snapshot keeps its entries and checksums, which include uncounted tombst
     for (const { entries, checksum } of snapshot) assert.deepEqual(checksum, checksumOf(entries));
     const all = pages.toArray();
     assert.deepEqual(
-      pages.fullChecksum({ after: all[9] as Place, upTo: LAST_PLACE }),
+      pages.fullChecksum({ after: all[9] as Position, upTo: LAST_POSITION }),
       checksumOf(all.slice(10)),
     );
   }
@@ -133,7 +133,7 @@ test('thousands of entries with one time and hash are all stored and form a sing
   for (const entry of forged) pages.add(entry);
   assertHolds(pages, new Set(forged));
   for (const most of [10, 1_000]) {
-    assert.equal([...pages.ends({ after: FIRST_PLACE, upTo: LAST_PLACE }, most)].length, 1);
+    assert.equal([...pages.ends({ after: FIRST_POSITION, upTo: LAST_POSITION }, most)].length, 1);
   }
   for (const entry of forged) assert.equal(pages.delete(entry), true);
 });
@@ -163,9 +163,9 @@ test('the hash covers owner, table, key, time, kind and value, but not how the v
   ];
   assert.equal(new Set(hashes.map(({ hashA, hashB }) => `${hashA} ${hashB}`)).size, hashes.length);
   const text = String.fromCharCode(...bytes.subarray(10, 210));
-  const place = { bytes, start: 10, end: 210 };
-  assert.deepEqual(hashOf(one, text), hashOf(one, place));
-  assert.deepEqual(hashOf(one, bytes.subarray(10, 210)), hashOf(one, place));
+  const position = { bytes, start: 10, end: 210 };
+  assert.deepEqual(hashOf(one, text), hashOf(one, position));
+  assert.deepEqual(hashOf(one, bytes.subarray(10, 210)), hashOf(one, position));
   assert.deepEqual(hashOf(one, bytes), hashOf(one, { bytes, start: 0, end: 700 }));
 });
 

@@ -75,17 +75,17 @@ test('ever new table names do not grow the memory past its limit', () => {
 
 test('what is handed to the tables file adds up to the whole memory, and nothing is handed twice', () => {
   const [forgotten, file] = [new ForgottenDeletes(), new ForgottenDeletes()];
-  const place = { keyspace: keyspaceOf('n', 'network', true), table: 't' };
-  const ofPeer = [{ ...place, cutoff: 0, seen: [[20, 29] as const], date: 1_000 }];
+  const location = { keyspace: keyspaceOf('n', 'network', true), table: 't' };
+  const ofPeer = [{ ...location, cutoff: 0, seen: [[20, 29] as const], date: 1_000 }];
   let wakeUps = 0;
   forgotten.collectNews(() => (wakeUps += 1));
   for (const learn of [
-    () => forgotten.see(place, 7),
-    () => forgotten.forget(place, 9),
+    () => forgotten.see(location, 7),
+    () => forgotten.forget(location, 9),
     () => forgotten.adopt(ofPeer),
     () => {
       forgotten.noteDate(2_000);
-      forgotten.see(place, 40);
+      forgotten.see(location, 40);
     },
   ]) {
     learn();
@@ -99,14 +99,14 @@ test('what is handed to the tables file adds up to the whole memory, and nothing
 
 test('own writes and replaced entries, also of earlier releases, count as deleted once they are gone', () => {
   const forgotten = new ForgottenDeletes();
-  const place = { keyspace, table: 't', key: 'k' };
+  const location = { keyspace, table: 't', key: 'k' };
   const version = { time: 1, owner: 'a', isDeleted: false, value: 'v' };
-  const hash = hashOf({ ...place, ...version }, version.value);
-  const own = forgotten.nextSerial(place, () => ({ hashA: 0, hashB: 500 }));
-  for (const serial of [7, 0]) forgotten.seeReplaced({ ...place, ...hash, serial });
-  forgotten.forget(place, 9);
+  const hash = hashOf({ ...location, ...version }, version.value);
+  const own = forgotten.nextSerial(location, () => ({ hashA: 0, hashB: 500 }));
+  for (const serial of [7, 0]) forgotten.seeReplaced({ ...location, ...hash, serial });
+  forgotten.forget(location, 9);
   assert.deepEqual(
-    [own, 7, 0, 8].map((serial) => forgotten.judge(place, { ...version, serial })),
+    [own, 7, 0, 8].map((serial) => forgotten.judge(location, { ...version, serial })),
     ['deleted', 'deleted', 'deleted', 'doubtful'],
   );
 });

@@ -1,6 +1,6 @@
 import type { LaneId, MessageHeaders } from '../../../codec/index.ts';
 import { LANE, laneId } from '../../../codec/index.ts';
-import type { Place } from '../../../memberlist/index.ts';
+import type { Resource } from '../../../memberlist/index.ts';
 import type { GossipError, ToleratedFields, WaitOptions } from '../../../runtime/index.ts';
 import {
   checkWait,
@@ -199,7 +199,7 @@ export class Channel<T> {
     checkOptions('channel', options, WATCH_RULES);
     const { state, channels } = this.#parts;
     const feed = this.#openFeed(options, this.#tracer?.watch(this.#decode) ?? this.#decode);
-    feed.budget = state.watches.readers.of(this.#place).budget;
+    feed.budget = state.watches.readers.of(this.#resource).budget;
     const parts = {
       feed,
       lane: this.#lane,
@@ -259,7 +259,7 @@ export class Channel<T> {
   }
 
   readonly #report = (error: unknown): void =>
-    this.#parts.state.failures.callbackThrew('subscribe', error, this.#place);
+    this.#parts.state.failures.callbackThrew('subscribe', error, this.#resource);
 
   #source<Item>(options: ChannelWatchOptions, decode: MessageDecoder<Item>): Subscribed<Item> {
     const kept = { ...options, topics: options.topics && [...options.topics] };
@@ -269,7 +269,7 @@ export class Channel<T> {
     });
     const open = () => Object.assign(this.#openFeed(kept, decode), { isSubscription: true });
     const ready = () => this.#ownWatches.known();
-    return { place: this.#place, open, ready, resumes: true, overflow };
+    return { resource: this.#resource, open, ready, resumes: true, overflow };
   }
 
   #openFeed<Item>(options: ChannelWatchOptions, decode: MessageDecoder<Item>): ChannelFeed<Item> {
@@ -302,7 +302,7 @@ export class Channel<T> {
     return this.#parts.channels.lists.of(this.#lane.network).own;
   }
 
-  get #place(): Place {
+  get #resource(): Resource {
     return { kind: 'channel', network: this.#lane.network, name: this.name };
   }
 
@@ -313,7 +313,7 @@ export class Channel<T> {
     try {
       return { from, message: decodeMessage(this.#codec, bytes), topics: batch.topics };
     } catch (error) {
-      this.#parts.state.failures.unreadable(this.#place, from, error as GossipError);
+      this.#parts.state.failures.unreadable(this.#resource, from, error as GossipError);
       return SKIPPED;
     }
   };

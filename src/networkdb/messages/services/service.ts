@@ -23,7 +23,7 @@ import {
   TEXT,
 } from '../../arguments.ts';
 import type { Uses } from '../../replica/context.ts';
-import type { KeyedPlace } from '../../replica/operations.ts';
+import type { KeyedResource } from '../../replica/operations.ts';
 import { keyed } from '../../replica/operations.ts';
 import { checkMessageSize } from '../../links/lane.ts';
 import { checkName } from '../../store/names.ts';
@@ -145,7 +145,7 @@ export class Service<Request, Reply> {
   readonly name: string;
   readonly #parts: ServiceParts;
   readonly #lanes: ServiceLanes;
-  readonly #place: KeyedPlace;
+  readonly #resource: KeyedResource;
   readonly #request: TableCodec<Request>;
   readonly #reply: TableCodec<Reply>;
   readonly #failureOf: ServiceOptions['failureOf'];
@@ -170,7 +170,7 @@ export class Service<Request, Reply> {
     for (const each of [request, reply]) checkArgument('service', 'codec', each, CODEC);
     this.name = name;
     this.#parts = parts;
-    this.#place = keyed({ kind: 'service', network, name: reportAs ?? name });
+    this.#resource = keyed({ kind: 'service', network, name: reportAs ?? name });
     this.#request = orAbsent(request as TableCodec<Request>);
     this.#reply = reply as TableCodec<Reply>;
     this.#failureOf = failureOf && synchronous('failureOf', failureOf);
@@ -178,7 +178,7 @@ export class Service<Request, Reply> {
       laneId(LANE.calls, network, name),
       laneId(LANE.replies, network, name),
     ];
-    this.#lanes = { calls, replies, label: this.#place.name, afterWrites: afterWrites === true };
+    this.#lanes = { calls, replies, label: this.#resource.name, afterWrites: afterWrites === true };
   }
 
   /**
@@ -210,7 +210,7 @@ export class Service<Request, Reply> {
     };
     const stop = this.#parts.services.servers.add({
       lanes: this.#lanes,
-      place: this.#place,
+      resource: this.#resource,
       graceMs: options.graceMs,
       decode: (body) => decodeMessage(this.#request, body),
       handle: (request, call, trace) =>
@@ -291,7 +291,7 @@ export class Service<Request, Reply> {
   ): ReturnType<Answer> {
     const frame = trace.headers;
     const { node, state } = this.#parts;
-    const { network, name: service } = this.#place;
+    const { network, name: service } = this.#resource;
     const headers = frame === null ? NO_HEADERS : new ReceivedHeaders(frame, state.counters).of(0);
     const run = (): ReturnType<Answer> => {
       trace.inHandlerContext = inContext((report) => report());
@@ -302,7 +302,7 @@ export class Service<Request, Reply> {
   }
 
   #callTraced(to: Target, request: Request | undefined, wait: WaitOptions): Promise<Reply> {
-    const { network, name: service } = this.#place;
+    const { network, name: service } = this.#resource;
     const member = typeof to === 'string' ? to : null;
     const event = { node: this.#parts.node, network, service, member, headers: {} };
     return TRACING.call.trace(event, () => this.#call(to, request, wait, event));
@@ -341,10 +341,10 @@ export class Service<Request, Reply> {
       }
       const { reply, failure } = result;
       if (failure !== undefined && event !== null) TRACING.call.fail(event, failure);
-      state.operations.called(this.#place, failure === undefined ? 'ok' : 'failed', startedAt);
+      state.operations.called(this.#resource, failure === undefined ? 'ok' : 'failed', startedAt);
       return reply;
     } catch (error) {
-      state.operations.called(this.#place, outcomeOf(error, wait.signal), startedAt);
+      state.operations.called(this.#resource, outcomeOf(error, wait.signal), startedAt);
       throw error;
     }
   }
@@ -378,7 +378,7 @@ export class Service<Request, Reply> {
       const cause = this.#failureOf?.(reply);
       return { reply, failure: cause ? failedError(target, cause) : undefined };
     } catch (error) {
-      this.#parts.state.failures.countUnreadable(this.#place);
+      this.#parts.state.failures.countUnreadable(this.#resource);
       throw failedError(target, error as Error);
     }
   }

@@ -4,7 +4,7 @@ import { GossipError, StateError, utf8 } from '../../../runtime/index.ts';
 import type { Uses } from '../../replica/context.ts';
 import type { Network } from '../network.ts';
 import { MAX_DEADLINE, withDeadline } from '../../store/deadlines.ts';
-import type { EntryPlace, StoredEntry } from '../../store/entry.ts';
+import type { EntryLocation, StoredEntry } from '../../store/entry.ts';
 import { isVisible } from '../../store/entry.ts';
 import { checkName } from '../../store/names.ts';
 import { isExpiring, isLasting, networkOf, keyspaceOf } from '../../store/spaces.ts';
@@ -46,7 +46,7 @@ export interface ChangeParts {
 }
 
 interface Change {
-  readonly address: EntryPlace;
+  readonly address: EntryLocation;
   /** As it is stored, so with its deadline. */
   readonly value: Uint8Array | null;
   readonly expiresAt: number | undefined;

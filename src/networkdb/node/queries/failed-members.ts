@@ -2,7 +2,7 @@ import { NO_BYTES, profileOf, startOf } from '../../../codec/index.ts';
 import type { Member } from '../../../memberlist/index.ts';
 import { formatAddress } from '../../../runtime/index.ts';
 import type { Uses } from '../../replica/context.ts';
-import type { Place, Run } from './replacements.ts';
+import type { Departure, Run } from './replacements.ts';
 import { mayBeLater, Newcomers, SCALE_DOWN_MS } from './replacements.ts';
 
 /*
@@ -38,8 +38,8 @@ type Context = Uses<'clock' | 'nodes' | 'options' | 'replica'>;
 export class FailedMembers {
   readonly #state: Context;
   /** By name, oldest first. */
-  readonly #failures = new Map<string, Place>();
-  readonly #leaves = new Map<string, Place>();
+  readonly #failures = new Map<string, Departure>();
+  readonly #leaves = new Map<string, Departure>();
   readonly #newcomers = new Newcomers();
 
   constructor(state: Context) {
@@ -53,7 +53,7 @@ export class FailedMembers {
     if (this.#leaves.delete(member.name) || own?.isReplaced === false) return;
     // If a failed member returns after it was replaced, the cluster has an extra member, which may replace another.
     const extra = (own && this.#newcomers.withdraw(own)) ?? runOf(member);
-    this.#newcomers.add(extra, this.#state.clock.now(), this.#placeFor(member));
+    this.#newcomers.add(extra, this.#state.clock.now(), this.#departureFor(member));
   }
 
   /**
@@ -63,7 +63,7 @@ export class FailedMembers {
   gone(member: Member): void {
     const { clock, nodes } = this.#state;
     const { name, metadata } = member;
-    const place: Place = {
+    const departure: Departure = {
       ...runOf(member),
       hostname: profileOf(metadata).hostname,
       hasFailed: nodes.isFailed(name),
@@ -71,13 +71,13 @@ export class FailedMembers {
       at: clock.now(),
       isReplaced: false,
     };
-    if (!place.hasFailed && this.#wasVisitor(place)) place.isReplaced = true;
-    else this.#newcomers.fill(place);
-    const places = place.hasFailed ? this.#failures : this.#leaves;
-    places.delete(name);
-    places.set(name, place);
-    const [oldest = ''] = places.keys();
-    if (places.size > MAX_PLACES) places.delete(oldest);
+    if (!departure.hasFailed && this.#wasVisitor(departure)) departure.isReplaced = true;
+    else this.#newcomers.fill(departure);
+    const departures = departure.hasFailed ? this.#failures : this.#leaves;
+    departures.delete(name);
+    departures.set(name, departure);
+    const [oldest = ''] = departures.keys();
+    if (departures.size > MAX_DEPARTURES) departures.delete(oldest);
   }
 
   /** Those that nobody has replaced first, then the latest first. */
@@ -105,35 +105,35 @@ export class FailedMembers {
    * A short-lived member that came after the others and has replaced nobody, such as a job, leaves no place to fill.
    * Beside an open failure that guess is not made: the member's successor would hide the failure.
    */
-  #wasVisitor(place: Place): boolean {
+  #wasVisitor(departure: Departure): boolean {
     const { nodes } = this.#state;
     if (this.list().some(({ isReplaced }) => !isReplaced)) return false;
     const isElder = (name: string): boolean =>
-      mayBeLater(place, { startedAt: startOf(nodes.get(name)?.metadata ?? NO_BYTES) });
-    return this.#newcomers.dropSpare(place.name, place.at) && nodes.names('active').some(isElder);
+      mayBeLater(departure, { startedAt: startOf(nodes.get(name)?.metadata ?? NO_BYTES) });
+    return this.#newcomers.dropSpare(departure.name, departure.at) && nodes.names('active').some(isElder);
   }
 
   /** The open place that a newcomer fills, if there is any. */
-  #placeFor(member: Member): Place | undefined {
+  #departureFor(member: Member): Departure | undefined {
     const { clock, nodes, options } = this.#state;
     const [address, { hostname }] = [formatAddress(member), profileOf(member.metadata)];
     // A failed member's record changes to `left` once a new process, probably this newcomer, has taken its address. So
     // also include the failures at this address, or the newcomer would replace some other member.
     const failures = [...this.#failures]
-      .filter(([name, place]) => nodes.isFailed(name) || place.address === address)
-      .map(([, place]) => place)
+      .filter(([name, departure]) => nodes.isFailed(name) || departure.address === address)
+      .map(([, departure]) => departure)
       .filter(({ isReplaced }) => !isReplaced);
     const scaledDownBefore = (failures[0]?.at ?? -Infinity) - SCALE_DOWN_MS;
     const leaves = [...this.#leaves]
       .filter(
         ([name, { at, isReplaced }]) => nodes.get(name) && !isReplaced && at > scaledDownBefore,
       )
-      .map(([, place]) => place);
-    const isRecent = ({ at }: Place): boolean => clock.now() - at < options.reapEntryMs;
+      .map(([, departure]) => departure);
+    const isRecent = ({ at }: Departure): boolean => clock.now() - at < options.reapEntryMs;
     const open = [...leaves.filter((it) => !isRecent(it)), ...failures, ...leaves.filter(isRecent)];
     return (
-      open.findLast((place) => place.address === address) ??
-      open.findLast((place) => hostname !== '' && place.hostname === hostname) ??
+      open.findLast((departure) => departure.address === address) ??
+      open.findLast((departure) => hostname !== '' && departure.hostname === hostname) ??
       open.at(-1)
     );
   }
@@ -145,4 +145,4 @@ function runOf(member: Member): Run {
 
 /** How long a failure usually takes to detect. It stands in where this node has not heard from a member since. */
 const DETECTION_MS = 10_000;
-const MAX_PLACES = 1_000;
+const MAX_DEPARTURES = 1_000;

@@ -36,7 +36,7 @@ export interface Run {
 }
 
 /** What a member leaves behind when it fails or leaves. */
-export interface Place extends Run {
+export interface Departure extends Run {
   readonly hostname: string;
   readonly hasFailed: boolean;
   /** The latest time at which the member is taken to have run. */
@@ -51,7 +51,7 @@ export interface Place extends Run {
 interface Newcomer extends Run {
   readonly arrivedAt: number;
   /** The place that it has taken. */
-  place: Place | null;
+  departure: Departure | null;
   isGone: boolean;
 }
 
@@ -60,34 +60,34 @@ export class Newcomers {
   /** The latest start first. */
   #recent: Newcomer[] = [];
   /** This node. */
-  #local: Omit<Newcomer, 'place' | 'isGone'> | null = null;
+  #local: Omit<Newcomer, 'departure' | 'isGone'> | null = null;
 
   /**
    * The first run must be that of this node. A member that started before it counts as having arrived at its start.
    *
    * @param place - an open one that it takes at once
    */
-  add(run: Run, now: number, place: Place | undefined): void {
+  add(run: Run, now: number, departure: Departure | undefined): void {
     this.#dropOlder(now);
     const local = (this.#local ??= { ...run, arrivedAt: now });
     const leadMs = leadOf(run, local);
     const arrivedAt = leadMs > 0 ? local.arrivedAt - leadMs : now;
-    const newcomer: Newcomer = { ...run, arrivedAt, place: null, isGone: false };
-    if (place !== undefined) take(newcomer, place);
+    const newcomer: Newcomer = { ...run, arrivedAt, departure: null, isGone: false };
+    if (departure !== undefined) take(newcomer, departure);
     const at = this.#recent.findIndex((other) => (other.startedAt ?? 0) <= (run.startedAt ?? 0));
     this.#recent.splice(at < 0 ? this.#recent.length : at, 0, newcomer);
     this.#recent.length = Math.min(this.#recent.length, MAX_NEWCOMERS);
   }
 
   /** Gives a new place to a newcomer that can replace its member, if there is one. */
-  fill(place: Place): void {
-    this.#dropOlder(place.at);
-    for (const one of this.#recent) one.isGone ||= one.name === place.name;
-    place.isOfDeploy = this.#recent.some((one) => one.place && mayBeLater(place, one.place));
+  fill(departure: Departure): void {
+    this.#dropOlder(departure.at);
+    for (const one of this.#recent) one.isGone ||= one.name === departure.name;
+    departure.isOfDeploy = this.#recent.some((one) => one.departure && mayBeLater(departure, one.departure));
     // A leave takes its successor back from a failure. A deploy that starts new processes first would otherwise hide that.
-    const successor = this.#recent.find((one) => isNearer(one, place) && canReplace(one, place));
-    const open = successor?.place ?? place;
-    if (successor !== undefined) take(successor, place);
+    const successor = this.#recent.find((one) => isNearer(one, departure) && canReplace(one, departure));
+    const open = successor?.departure ?? departure;
+    if (successor !== undefined) take(successor, departure);
     open.isReplaced = false;
     this.#fill(open, new Set(successor && [successor]));
   }
@@ -96,13 +96,13 @@ export class Newcomers {
   dropSpare(name: string, now: number): boolean {
     this.#dropOlder(now);
     const { length } = this.#recent;
-    this.#recent = this.#recent.filter((one) => one.name !== name || one.place !== null);
+    this.#recent = this.#recent.filter((one) => one.name !== name || one.departure !== null);
     return this.#recent.length < length;
   }
 
   /** Frees the newcomer that has taken the place of a member which turned out to run. @returns it, if it is recent */
-  withdraw(place: Place): Run | undefined {
-    const newcomer = this.#recent.find((one) => one.place === place);
+  withdraw(departure: Departure): Run | undefined {
+    const newcomer = this.#recent.find((one) => one.departure === departure);
     this.#recent = this.#recent.filter((one) => one !== newcomer);
     return newcomer;
   }
@@ -111,14 +111,14 @@ export class Newcomers {
    * Failures are detected in any order, so the only newcomer that fits may have been given to another member. It
    * changes places if that member can be replaced without it.
    */
-  #fill(place: Place, tried: Set<Newcomer>): boolean {
-    const fitting = this.#recent.filter((one) => !tried.has(one) && canReplace(one, place));
-    const spare = fitting.filter((one) => one.place === null || isAfterScaleDown(one, place));
+  #fill(departure: Departure, tried: Set<Newcomer>): boolean {
+    const fitting = this.#recent.filter((one) => !tried.has(one) && canReplace(one, departure));
+    const spare = fitting.filter((one) => one.departure === null || isAfterScaleDown(one, departure));
     const canMove = (one: Newcomer): boolean =>
-      one.place !== null && !tried.has(one) && this.#fill(one.place, tried.add(one));
+      one.departure !== null && !tried.has(one) && this.#fill(one.departure, tried.add(one));
     const successor =
-      spare.find(({ address }) => address === place.address) ?? spare[0] ?? fitting.find(canMove);
-    if (successor !== undefined) take(successor, place);
+      spare.find(({ address }) => address === departure.address) ?? spare[0] ?? fitting.find(canMove);
+    if (successor !== undefined) take(successor, departure);
     return successor !== undefined;
   }
 
@@ -132,40 +132,40 @@ export function mayBeLater(run: Run, other: Pick<Run, 'startedAt'>): boolean {
   return !(leadOf(other, run) < TOGETHER_MS);
 }
 
-function take(newcomer: Newcomer, place: Place): void {
-  newcomer.place = place;
-  place.isReplaced = true;
+function take(newcomer: Newcomer, departure: Departure): void {
+  newcomer.departure = departure;
+  departure.isReplaced = true;
 }
 
-function canReplace(newcomer: Newcomer, place: Place): boolean {
-  if (newcomer.name === place.name) return false;
-  if (newcomer.address === place.address) return !(leadOf(newcomer, place) > 0);
-  if (newcomer.arrivedAt > place.at) return true;
-  if (hasFollowed(newcomer, place)) return true;
+function canReplace(newcomer: Newcomer, departure: Departure): boolean {
+  if (newcomer.name === departure.name) return false;
+  if (newcomer.address === departure.address) return !(leadOf(newcomer, departure) > 0);
+  if (newcomer.arrivedAt > departure.at) return true;
+  if (hasFollowed(newcomer, departure)) return true;
   // It may have replaced a member that this node never met, and can no longer say so.
   if (newcomer.isGone) return false;
   // A leave is never reported, and one that stayed open would take the replacement of a later failure.
-  if (!place.hasFailed) return mayBeLater(newcomer, place);
-  const [leadMs, besideMs] = [leadOf(place, newcomer), place.heardAt - newcomer.arrivedAt];
+  if (!departure.hasFailed) return mayBeLater(newcomer, departure);
+  const [leadMs, besideMs] = [leadOf(departure, newcomer), departure.heardAt - newcomer.arrivedAt];
   if (leadMs > GENERATION_MS) return true;
-  return leadMs >= TOGETHER_MS && besideMs < (place.isOfDeploy === true ? PROMPT_MS : leadMs);
+  return leadMs >= TOGETHER_MS && besideMs < (departure.isOfDeploy === true ? PROMPT_MS : leadMs);
 }
 
 /** Whether a newcomer that has replaced a failed member elsewhere arrived nearer to this leave than to that failure. */
-function isNearer({ address, arrivedAt, place }: Newcomer, leave: Place): boolean {
-  if (leave.hasFailed || place?.hasFailed !== true || place.address === address) return false;
-  return leave.at - arrivedAt < arrivedAt - place.at;
+function isNearer({ address, arrivedAt, departure }: Newcomer, leave: Departure): boolean {
+  if (leave.hasFailed || departure?.hasFailed !== true || departure.address === address) return false;
+  return leave.at - arrivedAt < arrivedAt - departure.at;
 }
 
 /** Whether a newcomer has only taken the place of a scale-down, and arrived nearer to this departure than to that one. */
-function isAfterScaleDown({ arrivedAt, place }: Newcomer, { at }: Place): boolean {
+function isAfterScaleDown({ arrivedAt, departure }: Newcomer, { at }: Departure): boolean {
   return (
-    place?.hasFailed === false && arrivedAt - place.at > Math.max(SCALE_DOWN_MS, at - arrivedAt)
+    departure?.hasFailed === false && arrivedAt - departure.at > Math.max(SCALE_DOWN_MS, at - arrivedAt)
   );
 }
 
-function hasFollowed(newcomer: Newcomer, place: Place): boolean {
-  return newcomer.arrivedAt > place.heardAt && leadOf(place, newcomer) > 0;
+function hasFollowed(newcomer: Newcomer, departure: Departure): boolean {
+  return newcomer.arrivedAt > departure.heardAt && leadOf(departure, newcomer) > 0;
 }
 
 /** How long before the second run the first began. NaN if either does not say. */

@@ -1,4 +1,4 @@
-import type { Place } from '../../../memberlist/index.ts';
+import type { Resource } from '../../../memberlist/index.ts';
 import type { Feed, LogFields, Tally } from '../../../runtime/index.ts';
 import {
   addAbortListener,
@@ -31,7 +31,7 @@ export interface Subscription extends Disposable, AsyncDisposable {
 
 /** What is subscribed to. */
 export interface Subscribed<T> {
-  readonly place: Place;
+  readonly resource: Resource;
   readonly open: () => Feed<T>;
   /** Called once the feed is open. Without it, `ready` waits for the feed's initial entries. */
   readonly ready?: () => Promise<void>;
@@ -102,13 +102,13 @@ class Subscriber<T> implements Dispatched {
     this.#source = source;
     this.#signal = signal;
     this.#feed = this.#open();
-    this.#group = state.watches.readers.of(source.place);
+    this.#group = state.watches.readers.of(source.resource);
     this.#group.budget.join();
     this.serial = this.#group.dispatcher.nextSerial();
     this.initialized = new Promise((resolve) => (this.#onInitialized = resolve));
     const deliver = (): unknown => this.#deliver(listener);
     const report = (error: unknown): void =>
-      state.failures.callbackThrew('subscribe', error, source.place);
+      state.failures.callbackThrew('subscribe', error, source.resource);
     this.deliver = source.hasMore === undefined ? guarded(deliver, report) : deliver;
     const take = (): void => this.#take();
     // The codec must not see the async context of whoever wrote the item.

@@ -1,5 +1,5 @@
 import type { Keyspace } from '../../../codec/index.ts';
-import type { EntryPlace } from '../../store/entry.ts';
+import type { EntryLocation } from '../../store/entry.ts';
 
 /*
  * Finds the watches that a write concerns, so that its cost does not grow with the others:
@@ -62,10 +62,10 @@ export class WatchIndex<W> {
   }
 
   /** The watches that want an entry. */
-  find(place: EntryPlace): readonly W[] {
+  find(location: EntryLocation): readonly W[] {
     const found: W[] = [];
-    collect(this.#byKeyspace.get(place.keyspace), place, found);
-    collect(this.#byKeyspace.get(null), place, found);
+    collect(this.#byKeyspace.get(location.keyspace), location, found);
+    collect(this.#byKeyspace.get(null), location, found);
     return found;
   }
 
@@ -79,7 +79,7 @@ export class WatchIndex<W> {
 
 function collect<W>(
   tables: ReadonlyMap<string | null, Prefixes<W>> | undefined,
-  { table, key }: Pick<EntryPlace, 'table' | 'key'>,
+  { table, key }: Pick<EntryLocation, 'table' | 'key'>,
   found: W[],
 ): void {
   tables?.get(table)?.collect(key, found);

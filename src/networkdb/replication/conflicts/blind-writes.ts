@@ -1,6 +1,6 @@
 import { compareKept } from '../../../codec/index.ts';
 import type { Uses } from '../../replica/context.ts';
-import type { EntryPlace, EntryVersion } from '../../store/entry.ts';
+import type { EntryLocation, EntryVersion } from '../../store/entry.ts';
 import { networkOf } from '../../store/spaces.ts';
 
 /*
@@ -17,7 +17,7 @@ import { networkOf } from '../../store/spaces.ts';
 /** Warns if a blind write beats a different value that its writer had not seen. */
 export function reportIfBlind(
   { counters, warn }: Uses<'counters' | 'warn'>,
-  { keyspace, table, key }: EntryPlace,
+  { keyspace, table, key }: EntryLocation,
   winner: EntryVersion,
   loser: EntryVersion,
 ): void {
@@ -27,6 +27,6 @@ export function reportIfBlind(
   if (blindSince > 0 && loser.owner === owner && loser.time >= blindSince) return;
   if (!winner.isDeleted && compareKept(winner.value, loser.value) === 0) return;
   counters.add('tables.blindOverwrites');
-  const place = { network: networkOf(keyspace), table, key };
-  warn.blindOverwrite({ ...place, writer: owner, replacedWriter: loser.owner });
+  const location = { network: networkOf(keyspace), table, key };
+  warn.blindOverwrite({ ...location, writer: owner, replacedWriter: loser.owner });
 }

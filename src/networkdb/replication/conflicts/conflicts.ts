@@ -1,6 +1,6 @@
 import type { EntryAddress } from '../../replica/watch/change.ts';
-import type { EntryPlace, EntryVersion } from '../../store/entry.ts';
-import { placeKey, tupleKey } from '../../store/map-keys.ts';
+import type { EntryLocation, EntryVersion } from '../../store/entry.ts';
+import { locationKey, tupleKey } from '../../store/map-keys.ts';
 import { networkOf } from '../../store/spaces.ts';
 
 /*
@@ -31,16 +31,16 @@ export class Conflicts {
   }
 
   /** Records that two owners wrote a key with the same time. */
-  note(address: EntryPlace, winner: EntryVersion, loser: EntryVersion): void {
+  note(address: EntryLocation, winner: EntryVersion, loser: EntryVersion): void {
     const { table, key } = address;
-    const id = `${winner.time}:${tupleKey(placeKey(address), tupleKey(winner.owner, loser.owner))}`;
+    const id = `${winner.time}:${tupleKey(locationKey(address), tupleKey(winner.owner, loser.owner))}`;
     // Refresh a recurring conflict so that it is not evicted.
     const isKnown = this.#seen.delete(id);
     const [oldest = id] = this.#seen.add(id);
     if (this.#seen.size > REMEMBERED) this.#seen.delete(oldest);
     if (isKnown) return;
     const { time } = winner;
-    const place = { network: networkOf(address.keyspace), table, key };
-    this.#report(Object.freeze({ ...place, time, winner: winner.owner, loser: loser.owner }));
+    const location = { network: networkOf(address.keyspace), table, key };
+    this.#report(Object.freeze({ ...location, time, winner: winner.owner, loser: loser.owner }));
   }
 }

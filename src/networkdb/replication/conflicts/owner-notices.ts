@@ -4,7 +4,7 @@ import { compares, isGo } from '../../older/index.ts';
 import { eventOf } from '../../replica/write.ts';
 import type { Uses } from '../../replica/context.ts';
 import type { StoredEntry } from '../../store/entry.ts';
-import { placeKey, tupleKey } from '../../store/map-keys.ts';
+import { locationKey, tupleKey } from '../../store/map-keys.ts';
 import type { Router } from '../spread/router.ts';
 import { Cooldown } from './cooldown.ts';
 
@@ -50,7 +50,7 @@ export class OwnerNotices {
   writeLost(owner: string, winner: StoredEntry): void {
     if (winner.group.state !== 'hidden' || winner.owner === owner) return;
     if (compares(this.#state, owner)) return;
-    const id = tupleKey(placeKey(winner), tupleKey(owner, winner.owner));
+    const id = tupleKey(locationKey(winner), tupleKey(owner, winner.owner));
     this.send(owner, id, () => encodeTableEventMessage(eventOf(this.#state, winner)));
   }
 

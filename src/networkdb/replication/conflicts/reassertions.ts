@@ -1,7 +1,7 @@
 import type { Timer } from '../../../runtime/index.ts';
 import type { Uses } from '../../replica/context.ts';
-import type { EntryPlace, EntryVersion, StoredEntry } from '../../store/entry.ts';
-import { placeKey } from '../../store/map-keys.ts';
+import type { EntryLocation, EntryVersion, StoredEntry } from '../../store/entry.ts';
+import { locationKey } from '../../store/map-keys.ts';
 import { networkOf } from '../../store/spaces.ts';
 import type { Writer } from '../local-writes/writer.ts';
 import { Cooldown, MAX_RECENT } from './cooldown.ts';
@@ -20,7 +20,7 @@ const MAX_WAITING_BYTES = 8_388_608;
 
 /** A planned rewrite of a local entry. */
 export interface Rewrite {
-  readonly address: EntryPlace;
+  readonly address: EntryLocation;
   /** The version that this node wrote. */
   readonly mine: EntryVersion;
   readonly delayMs: number;
@@ -49,8 +49,8 @@ export class Reassertions {
 
   /** Schedules a rewrite, unless one is already queued for this or a later write of the key. */
   plan({ address, mine, delayMs, isNeeded }: Rewrite): void {
-    const place = placeKey(address);
-    const earlier = this.#waiting.get(place);
+    const location = locationKey(address);
+    const earlier = this.#waiting.get(location);
     if (earlier !== undefined && earlier.mine.time >= mine.time) return;
     const now = this.#state.clock.now();
     const freedBytes = earlier?.mine.value.length ?? 0;
@@ -62,24 +62,24 @@ export class Reassertions {
     }
     // The caller's address may be a reader that is reused.
     const { keyspace, table, key } = address;
-    const steps = this.#rewrite(place, {
+    const steps = this.#rewrite(location, {
       address: { keyspace, table, key },
       mine,
       delayMs,
       isNeeded,
     });
-    const waitMs = Math.max(delayMs, this.#done.freeAt(place) - now);
+    const waitMs = Math.max(delayMs, this.#done.freeAt(location) - now);
     const timer = this.#state.life.after(waitMs, () => this.#state.slices.run(steps));
     earlier?.timer.cancel();
-    this.#waiting.set(place, { mine, timer });
+    this.#waiting.set(location, { mine, timer });
     this.#waitingBytes = bytes;
   }
 
   /** A job of one step, so that rewrites that are due together run in slices. */
-  *#rewrite(place: string, { address, mine, isNeeded }: Rewrite): Generator<number, void> {
+  *#rewrite(location: string, { address, mine, isNeeded }: Rewrite): Generator<number, void> {
     const { attachments, clock, counters, store } = this.#state;
-    if (this.#waiting.get(place)?.mine !== mine) return;
-    this.#waiting.delete(place);
+    if (this.#waiting.get(location)?.mine !== mine) return;
+    this.#waiting.delete(location);
     this.#waitingBytes -= mine.value.length;
     const held = store.get(address.keyspace, address.table, address.key);
     if (
@@ -87,7 +87,7 @@ export class Reassertions {
       held !== undefined &&
       isNeeded(held)
     ) {
-      this.#done.add(place, clock.now());
+      this.#done.add(location, clock.now());
       this.#writer.rewrite(address, mine);
       counters.add('tables.rewrites.written');
     }

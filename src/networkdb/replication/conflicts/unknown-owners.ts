@@ -2,7 +2,7 @@ import type { TableEvent } from '../../../codec/index.ts';
 import { isGo } from '../../older/index.ts';
 import { MAX_RESIDUAL_MS } from '../../config.ts';
 import type { Uses } from '../../replica/context.ts';
-import type { EntryPlace, EntryVersion, StoredEntry } from '../../store/entry.ts';
+import type { EntryLocation, EntryVersion, StoredEntry } from '../../store/entry.ts';
 import { compareVersions } from '../../store/entry.ts';
 import { networkOf } from '../../store/spaces.ts';
 import type { Reassertions } from './reassertions.ts';
@@ -40,7 +40,7 @@ const MAX_OWNER_LENGTH = 1_400;
 export function handleUnknownOwner(
   state: Context,
   rewrites: Reassertions,
-  write: EntryPlace & EntryVersion & Pick<TableEvent, 'residualReapSeconds'>,
+  write: EntryLocation & EntryVersion & Pick<TableEvent, 'residualReapSeconds'>,
 ): void {
   const { keyspace, table, key, owner, time, isDeleted, residualReapSeconds } = write;
   const { attachments, localName, nodes } = state;

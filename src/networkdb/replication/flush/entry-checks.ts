@@ -1,6 +1,6 @@
 import type { ComparedRange, Keyspace } from '../../../codec/index.ts';
-import type { Place } from '../../store/entry-pages.ts';
-import { comparePlaces, LAST_PLACE } from '../../store/entry-pages.ts';
+import type { Position } from '../../store/entry-pages.ts';
+import { comparePositions, LAST_POSITION } from '../../store/entry-pages.ts';
 import type { OwnerGroup, StoredEntry } from '../../store/entry.ts';
 import { addChecksum, emptyChecksum } from '../../store/sums.ts';
 import type { ComparisonClient, Request } from '../repair/client.ts';
@@ -128,13 +128,13 @@ function rangesOf(series: Series): RunRanges {
   const checksum = emptyChecksum();
   for (const entry of series) addChecksum(checksum, entry);
   return {
-    gap: rangeTo({ owner, ...placeBefore(first) }, 'same'),
+    gap: rangeTo({ owner, ...positionBefore(first) }, 'same'),
     range: { ...rangeTo({ owner, time, hash }, 'checksum'), hashes: [checksum.hashA, checksum.hashB] },
   };
 }
 
-function placeBefore({ time, hash }: Place): Place {
-  return hash > 0 ? { time, hash: hash - 1 } : { time: time - 1, hash: LAST_PLACE.hash };
+function positionBefore({ time, hash }: Position): Position {
+  return hash > 0 ? { time, hash: hash - 1 } : { time: time - 1, hash: LAST_POSITION.hash };
 }
 
 /**
@@ -144,7 +144,7 @@ function placeBefore({ time, hash }: Place): Place {
  */
 function matches(range: ComparedRange, answered: readonly ComparedRange[] | undefined): boolean {
   if (answered === undefined) return true;
-  const placeOf = ({ time, hash }: ComparedRange): Place => ({ time: Number(time), hash });
-  const covering = answered.find((it) => comparePlaces(placeOf(it), placeOf(range)) >= 0);
+  const positionOf = ({ time, hash }: ComparedRange): Position => ({ time: Number(time), hash });
+  const covering = answered.find((it) => comparePositions(positionOf(it), positionOf(range)) >= 0);
   return covering?.kind === 'same';
 }

@@ -1,4 +1,4 @@
-import type { EntryPlace } from '../../store/entry.ts';
+import type { EntryLocation } from '../../store/entry.ts';
 import { MAX_KEPT_WRITES } from './write-numbers.ts';
 
 /*
@@ -12,7 +12,7 @@ type OnAnswer = (isHeld: boolean) => void;
 /** The writes to one table that are offered together. */
 interface Batch {
   readonly table: string;
-  readonly places: EntryPlace[];
+  readonly locations: EntryLocation[];
   /** The flushes that wait for the answer. Empty while no offer is under way. */
   readonly waiting: OnAnswer[];
 }
@@ -23,13 +23,13 @@ export class ForwardedWrites {
   #size = 0;
 
   /** @returns false if the list is full */
-  add(place: EntryPlace): boolean {
+  add(location: EntryLocation): boolean {
     if (this.#size === MAX_KEPT_WRITES) return false;
     this.#size += 1;
-    const { table } = place;
+    const { table } = location;
     const open = this.#batches.find((batch) => batch.table === table && batch.waiting.length === 0);
-    if (open === undefined) this.#batches.push({ table, places: [place], waiting: [] });
-    else open.places.push(place);
+    if (open === undefined) this.#batches.push({ table, locations: [location], waiting: [] });
+    else open.locations.push(location);
     return true;
   }
 
@@ -40,7 +40,7 @@ export class ForwardedWrites {
    */
   confirm(
     tables: readonly string[] | undefined,
-    offer: (table: string, places: readonly EntryPlace[], done: OnAnswer) => void,
+    offer: (table: string, locations: readonly EntryLocation[], done: OnAnswer) => void,
     done: OnAnswer,
   ): void {
     const due = this.#batches.filter(({ table }) => tables?.includes(table) ?? true);
@@ -53,14 +53,14 @@ export class ForwardedWrites {
     };
     for (const batch of due) {
       if (batch.waiting.push(collect) === 1)
-        offer(batch.table, batch.places, (isHeld) => this.#answered(batch, isHeld));
+        offer(batch.table, batch.locations, (isHeld) => this.#answered(batch, isHeld));
     }
   }
 
   #answered(batch: Batch, isHeld: boolean): void {
     if (isHeld) {
       this.#batches = this.#batches.filter((other) => other !== batch);
-      this.#size -= batch.places.length;
+      this.#size -= batch.locations.length;
     }
     for (const done of batch.waiting.splice(0)) done(isHeld);
   }

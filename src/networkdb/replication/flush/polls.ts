@@ -3,7 +3,7 @@ import type { Links } from '../../links/links.ts';
 import type { Polled, Queries } from '../../older/index.ts';
 import { hasLinks, Poll } from '../../older/index.ts';
 import type { Uses } from '../../replica/context.ts';
-import type { EntryPlace, StoredEntry } from '../../store/entry.ts';
+import type { EntryLocation, StoredEntry } from '../../store/entry.ts';
 import { isLasting, keyspacesOf } from '../../store/spaces.ts';
 import type { ComparisonClient } from '../repair/client.ts';
 import { summarizeOwners } from '../repair/ranges.ts';
@@ -32,7 +32,7 @@ export interface PollSubject {
   /** Whether it is every member's lasting entries, and not this node's writes. */
   readonly isHandOver: boolean;
   /** Writes that may still be on their way. */
-  readonly latest: readonly EntryPlace[];
+  readonly latest: readonly EntryLocation[];
   readonly startedAt: number;
   /** The number of the latest confirmation. A poll covers all that have started before it. */
   readonly lastNumber: () => number;

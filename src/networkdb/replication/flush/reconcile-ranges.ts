@@ -1,7 +1,7 @@
 import type { ComparedRange, Keyspace } from '../../../codec/index.ts';
 import { decodeComparison, encodeComparison } from '../../../codec/index.ts';
 import type { Uses } from '../../replica/context.ts';
-import type { FrozenPage, Place } from '../../store/entry-pages.ts';
+import type { FrozenPage, Position } from '../../store/entry-pages.ts';
 import type { OwnerGroup, StoredEntry } from '../../store/entry.ts';
 import { networkOf } from '../../store/spaces.ts';
 import type { Checksum } from '../../store/sums.ts';
@@ -26,7 +26,7 @@ import { boundsOf, hasChecksum, rangeTo } from '../repair/ranges.ts';
 export interface AuditRange {
   readonly group: OwnerGroup;
   /** The range begins after this position, and ends with its last entry. */
-  readonly after: Place;
+  readonly after: Position;
   readonly pages: readonly FrozenPage<StoredEntry>[];
 }
 
@@ -40,7 +40,7 @@ const LISTED_ENTRIES = 8;
 const PAGE_BYTES = 512;
 
 /** Sorts before every write, and can be encoded. */
-const START: Place = { time: 0, hash: 0 };
+const START: Position = { time: 0, hash: 0 };
 
 /** Takes a snapshot of an owner's entries, and returns the first ranges to ask about. */
 export function rangesOf(group: OwnerGroup): AuditRange[] {
@@ -73,7 +73,7 @@ export function* narrow(
 export function encodeRanges(node: string, asked: readonly AuditRange[]): Uint8Array {
   const keyspaces: { name: Keyspace; ranges: ComparedRange[] }[] = [];
   let ranges: ComparedRange[] = [];
-  let end: Place | null = null;
+  let end: Position | null = null;
   for (const { group, after, pages } of asked) {
     const { keyspace, owner } = group;
     if (keyspaces.at(-1)?.name !== keyspace)

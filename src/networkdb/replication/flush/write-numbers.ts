@@ -1,5 +1,5 @@
 import type { Write } from '../../replica/write.ts';
-import type { EntryPlace } from '../../store/entry.ts';
+import type { EntryLocation } from '../../store/entry.ts';
 import { networkOf } from '../../store/spaces.ts';
 
 /*
@@ -11,7 +11,7 @@ import { networkOf } from '../../store/spaces.ts';
  */
 
 /** The key of a write that a flush can send again. */
-export interface KeptWrite extends EntryPlace {
+export interface KeptWrite extends EntryLocation {
   readonly number: number;
   /** Set if forwarders were to pass it on. It is `large` if it exceeds a packet. */
   readonly forwarded?: 'small' | 'large' | undefined;

@@ -2,7 +2,7 @@ import type { Keyspace } from '../../../codec/index.ts';
 import type { Uses } from '../../replica/context.ts';
 import { startOfClocks } from '../../store/clocks.ts';
 import type { StoredEntry } from '../../store/entry.ts';
-import type { TablePlace } from '../../store/map-keys.ts';
+import type { TableLocation } from '../../store/map-keys.ts';
 import { hashOf } from '../../store/sums.ts';
 import { isExpiring, isLasting, networkOf } from '../../store/spaces.ts';
 
@@ -23,13 +23,13 @@ type Context = Uses<'clock' | 'forgotten' | 'tableClock'>;
 /** Takes the time for a write. @param held - the key's newest known version, even if hidden or deleted */
 export function stampOf(
   state: Context,
-  place: TablePlace,
+  location: TableLocation,
   held: Pick<StoredEntry, 'time'> | undefined,
 ): number {
   const { clock, forgotten, tableClock } = state;
-  const date = isLasting(place.keyspace) ? startOfClocks(clock) : 0;
+  const date = isLasting(location.keyspace) ? startOfClocks(clock) : 0;
   if (date === 0) return tableClock.increment();
-  const time = Math.max(date, (held?.time ?? 0) + 1, forgotten.cutoffOf(place) + 1);
+  const time = Math.max(date, (held?.time ?? 0) + 1, forgotten.cutoffOf(location) + 1);
   tableClock.witness(time);
   return time;
 }
@@ -37,13 +37,13 @@ export function stampOf(
 /** Takes the serial number for a write or touch. It is 0 unless the table is lasting. */
 export function serialOf(
   { clock, forgotten, localName, random }: Uses<'clock' | 'forgotten' | 'localName' | 'random'>,
-  place: TablePlace,
+  location: TableLocation,
 ): number {
-  if (!isLasting(place.keyspace)) return 0;
-  return forgotten.nextSerial(place, () => {
+  if (!isLasting(location.keyspace)) return 0;
+  return forgotten.nextSerial(location, () => {
     // The name and the date keep two processes apart even if their generators were given one seed.
     const [key, time] = [`${random.uint32()} ${random.uint32()}`, startOfClocks(clock)];
-    const { keyspace, table } = place;
+    const { keyspace, table } = location;
     return hashOf({ keyspace, table, key, owner: localName, time, isDeleted: false }, '');
   });
 }

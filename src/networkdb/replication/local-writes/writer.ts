@@ -10,7 +10,7 @@ import type { Uses } from '../../replica/context.ts';
 import type { Router } from '../spread/router.ts';
 import { Repeats } from './repeats.ts';
 import { blindnessOf, serialOf, stampOf } from './stamps.ts';
-import type { EntryPlace, EntryVersion, StoredEntry } from '../../store/entry.ts';
+import type { EntryLocation, EntryVersion, StoredEntry } from '../../store/entry.ts';
 import { isVisible } from '../../store/entry.ts';
 import { checkName } from '../../store/names.ts';
 import { isMarker, isSchedule } from '../../store/headroom.ts';
@@ -62,7 +62,7 @@ export class Writer {
   }
 
   /** Writes a key that has no visible entry. */
-  create(address: EntryPlace, value: Uint8Array): void {
+  create(address: EntryLocation, value: Uint8Array): void {
     const held = this.#lookUp(address, 'any');
     if (isVisible(held))
       throw this.#refusal('ERR_ENTRY_EXISTS', address, 'exists', { owner: held.owner });
@@ -70,12 +70,12 @@ export class Writer {
   }
 
   /** Writes a key that has a visible entry. */
-  update(address: EntryPlace, value: Uint8Array, writers: WritersPolicy = 'any'): void {
+  update(address: EntryLocation, value: Uint8Array, writers: WritersPolicy = 'any'): void {
     this.#put(address, value, this.#existing(address, writers));
   }
 
   /** Writes a key, whether or not it exists. */
-  set(address: EntryPlace, value: Uint8Array, writers: WritersPolicy = 'any'): void {
+  set(address: EntryLocation, value: Uint8Array, writers: WritersPolicy = 'any'): void {
     this.#put(address, value, this.#lookUp(address, writers));
   }
 
@@ -85,7 +85,7 @@ export class Writer {
    *
    * @returns false if there is no such entry
    */
-  touch(address: EntryPlace, deadline: number, writers: WritersPolicy): boolean {
+  touch(address: EntryLocation, deadline: number, writers: WritersPolicy): boolean {
     const state = this.#state;
     const held = this.#lookUp(address, writers);
     if (!isVisible(held)) return false;
@@ -115,7 +115,7 @@ export class Writer {
    *
    * @returns false if there is no such entry and `ifPresent` is set
    */
-  delete(address: EntryPlace, writers: WritersPolicy = 'any', ifPresent = false): boolean {
+  delete(address: EntryLocation, writers: WritersPolicy = 'any', ifPresent = false): boolean {
     const held = ifPresent ? this.#lookUp(address, writers) : this.#existing(address, writers);
     if (isLasting(address.keyspace)) {
       const existed = isVisible(held);
@@ -135,7 +135,7 @@ export class Writer {
    * too
    */
   rewrite(
-    address: EntryPlace,
+    address: EntryLocation,
     { isDeleted, value, after }: Pick<EntryVersion, 'isDeleted' | 'value'> & { after?: number },
     held?: StoredEntry,
   ): void {
@@ -157,7 +157,7 @@ export class Writer {
    * also beat later writes that we have not heard of.
    */
   supersede(
-    { keyspace, table, key }: EntryPlace,
+    { keyspace, table, key }: EntryLocation,
     outdated: EntryVersion,
     { isDeleted, value }: Pick<EntryVersion, 'isDeleted' | 'value'>,
   ): void {
@@ -182,7 +182,7 @@ export class Writer {
   }
 
   /** @throws StateError `ERR_VALUE_TOO_LARGE` if writing the value would */
-  checkSize(address: EntryPlace, value: Uint8Array): void {
+  checkSize(address: EntryLocation, value: Uint8Array): void {
     const { localName: owner, options, tableClock } = this.#state;
     this.#checkBytes(address, value.length, options.limits.maxValueBytes);
     if (options.oversize !== 'reject') return;
@@ -194,7 +194,7 @@ export class Writer {
    * @param held - the entry that the value would replace
    * @throws StateError `ERR_TABLES_FULL` if the value would grow the tables past `limits.maxBytes`
    */
-  checkRoom(address: EntryPlace, value: Uint8Array, held: StoredEntry | undefined): void {
+  checkRoom(address: EntryLocation, value: Uint8Array, held: StoredEntry | undefined): void {
     const { options, store, warn } = this.#state;
     const limitBytes = options.limits.maxBytes ?? null;
     if (limitBytes === null) return;
@@ -212,7 +212,7 @@ export class Writer {
   }
 
   /** Encodes a new write. A tombstone gets the full retention time. */
-  encode(kind: WriteKind, address: EntryPlace, version: EntryVersion): Uint8Array {
+  encode(kind: WriteKind, address: EntryLocation, version: EntryVersion): Uint8Array {
     const {
       time,
       owner,
@@ -249,19 +249,19 @@ export class Writer {
    * number does not count, so that programs can write values of the same size in every release. A write that only
    * this number makes too large goes over links.
    */
-  #checkFitsPacket(address: EntryPlace, version: EntryVersion): void {
+  #checkFitsPacket(address: EntryLocation, version: EntryVersion): void {
     const { length } = this.encode('update', address, { ...version, serial: 0 });
     this.#checkBytes(address, length + RESIDUAL_BYTES, this.#router.gossip.eventRoomBytes);
   }
 
-  #existing(address: EntryPlace, writers: WritersPolicy): StoredEntry {
+  #existing(address: EntryLocation, writers: WritersPolicy): StoredEntry {
     const held = this.#lookUp(address, writers);
     if (isVisible(held)) return held;
     throw this.#refusal('ERR_ENTRY_NOT_FOUND', address, 'does not exist');
   }
 
   /** Checks that we may write a key. Returns its entry, which may be hidden or a tombstone. */
-  #lookUp(address: EntryPlace, writers: WritersPolicy): StoredEntry | undefined {
+  #lookUp(address: EntryLocation, writers: WritersPolicy): StoredEntry | undefined {
     this.#state.life.assertWritable();
     const { attachments, expiry, localName, options } = this.#state;
     const { table, key } = address;
@@ -277,7 +277,7 @@ export class Writer {
   }
 
   /** Stores and publishes a value, unless we already own the entry with this value. */
-  #put(address: EntryPlace, value: Uint8Array, held: StoredEntry | undefined): void {
+  #put(address: EntryLocation, value: Uint8Array, held: StoredEntry | undefined): void {
     const { localName: owner, options } = this.#state;
     const exists = isVisible(held);
     const kept = keepBytes(value);
@@ -296,7 +296,7 @@ export class Writer {
 
   /** Stamps a value as this node's next write to a key. */
   #nextVersion(
-    address: EntryPlace,
+    address: EntryLocation,
     value: KeptBytes,
     held: StoredEntry | undefined,
     sameSince = 0,
@@ -310,7 +310,7 @@ export class Writer {
     return { time, owner, isDeleted, value, seenBefore, blindSince, outlasts, serial, sameSince };
   }
 
-  #checkBytes(address: EntryPlace, sizeBytes: number, limitBytes: number): void {
+  #checkBytes(address: EntryLocation, sizeBytes: number, limitBytes: number): void {
     if (sizeBytes <= limitBytes) return;
     const problem = `is too large: ${sizeBytes} bytes, but the limit is ${limitBytes}`;
     const fields = { sizeBytes, limitBytes };
@@ -320,7 +320,7 @@ export class Writer {
   /** An error may end in a log. So if a table's keys are secrets, its message lacks the key, and loggers skip its fields. */
   #refusal(
     code: ErrorCode,
-    { keyspace, table, key }: EntryPlace,
+    { keyspace, table, key }: EntryLocation,
     problem: string,
     fields = {},
     subject = 'the key',

@@ -1,7 +1,7 @@
 import type { ComparedRange, ComparedKeyspace, Keyspace } from '../../../codec/index.ts';
 import { MAX_COMPARED_IDS } from '../../../codec/index.ts';
-import type { Place, Span } from '../../store/entry-pages.ts';
-import { comparePlaces, countLeading, FIRST_PLACE, LAST_PLACE } from '../../store/entry-pages.ts';
+import type { Position, Span } from '../../store/entry-pages.ts';
+import { comparePositions, countLeading, FIRST_POSITION, LAST_POSITION } from '../../store/entry-pages.ts';
 import type { OwnerGroup, StoredEntry } from '../../store/entry.ts';
 import type { EntryStore } from '../../store/store.ts';
 import type { Checksum } from '../../store/sums.ts';
@@ -14,14 +14,14 @@ import { compareText } from '../../store/text-order.ts';
  */
 
 /** An entry's position in its keyspace. */
-export interface KeyspacePlace extends Place {
+export interface KeyspacePosition extends Position {
   readonly owner: string;
 }
 
 /** The range from `after` (exclusive) to `upTo` (inclusive). */
 export interface Range {
-  readonly after: KeyspacePlace;
-  readonly upTo: KeyspacePlace;
+  readonly after: KeyspacePosition;
+  readonly upTo: KeyspacePosition;
   /**
    * Set if the range covers a single owner. Unlike other ranges, it then includes hidden entries,
    * because we compare a returning owner's entries with its own before we show them again.
@@ -30,10 +30,10 @@ export interface Range {
 }
 
 /** The empty owner name sorts last and marks the end. */
-const KEYSPACE_END: KeyspacePlace = Object.freeze({ owner: '', ...LAST_PLACE });
+const KEYSPACE_END: KeyspacePosition = Object.freeze({ owner: '', ...LAST_POSITION });
 
 /** Sorts before every entry. No owner's name is a zero byte. */
-const KEYSPACE_START: KeyspacePlace = Object.freeze({ owner: '\0', ...FIRST_PLACE });
+const KEYSPACE_START: KeyspacePosition = Object.freeze({ owner: '\0', ...FIRST_POSITION });
 
 /** The range of all entries. */
 export const WHOLE_KEYSPACE: Range = Object.freeze({ after: KEYSPACE_START, upTo: KEYSPACE_END });
@@ -49,8 +49,8 @@ const MIN_PART_ENTRIES = MAX_COMPARED_IDS / 2;
 /** Slice budget charged per range examined. */
 export const RANGE_BYTES = 2_048;
 
-export function compareKeyspacePlaces(a: KeyspacePlace, b: KeyspacePlace): number {
-  return compareOwners(a.owner, b.owner) || comparePlaces(a, b);
+export function compareKeyspacePositions(a: KeyspacePosition, b: KeyspacePosition): number {
+  return compareOwners(a.owner, b.owner) || comparePositions(a, b);
 }
 
 /** Returns the number of entries in a range, and the checksum of the counted ones. */
@@ -104,10 +104,10 @@ export function summarizeOwners(
 }
 
 /** The range of an owner's writes up to a Lamport time. */
-export function rangeOfOwner(owner: string, time: number = LAST_PLACE.time): Range {
+export function rangeOfOwner(owner: string, time: number = LAST_POSITION.time): Range {
   const [after, upTo] = [
     { owner, time: 0, hash: 0 },
-    { owner, time, hash: LAST_PLACE.hash },
+    { owner, time, hash: LAST_POSITION.hash },
   ];
   return { after, upTo, onlyOwner: owner };
 }
@@ -135,13 +135,13 @@ export function split(store: EntryStore, keyspace: Keyspace, range: Range): Comp
   );
   const parts: ComparedRange[] = [];
   let [count, checksum] = [0, emptyChecksum()];
-  const closePart = (end: KeyspacePlace): void => {
+  const closePart = (end: KeyspacePosition): void => {
     parts.push(checksumRange(end, checksum));
     [count, checksum] = [0, emptyChecksum()];
   };
   for (const { group, span } of partsOf(store, keyspace, range)) {
     const { entries } = group;
-    const whole = { upTo: LAST_PLACE, size: entries.size, checksum: entries.checksum };
+    const whole = { upTo: LAST_POSITION, size: entries.size, checksum: entries.checksum };
     const isSmall = isAll(span) && entries.size <= partSize;
     for (const end of isSmall ? [whole] : entries.ends(span, partSize)) {
       count += end.size;
@@ -151,13 +151,13 @@ export function split(store: EntryStore, keyspace: Keyspace, range: Range): Comp
     }
   }
   // Extend to the end of the range, where the peer may have entries that we lack.
-  const last = parts.at(-1) as KeyspacePlace | undefined;
-  if (last === undefined || compareKeyspacePlaces(last, range.upTo) < 0) closePart(range.upTo);
+  const last = parts.at(-1) as KeyspacePosition | undefined;
+  if (last === undefined || compareKeyspacePositions(last, range.upTo) < 0) closePart(range.upTo);
   return parts;
 }
 
 /** Appends a skipped range, and merges it with a skipped one before it. */
-export function skipTo(ranges: ComparedRange[], end: KeyspacePlace): void {
+export function skipTo(ranges: ComparedRange[], end: KeyspacePosition): void {
   if (ranges.at(-1)?.kind === 'same') ranges.pop();
   ranges.push(rangeTo(end, 'same'));
 }
@@ -177,21 +177,21 @@ export function* boundsOf(
 /** Whether each range ends after the one before it, and at a time that an entry can have. */
 export function isInOrder(ranges: readonly ComparedRange[]): boolean {
   for (const { within } of boundsOf(ranges)) {
-    if (compareKeyspacePlaces(within.after, within.upTo) >= 0) return false;
-    if (within.upTo.time > LAST_PLACE.time) return false;
+    if (compareKeyspacePositions(within.after, within.upTo) >= 0) return false;
+    if (within.upTo.time > LAST_POSITION.time) return false;
   }
   return true;
 }
 
 /** A range without hashes. */
 export function rangeTo(
-  { owner, time, hash }: KeyspacePlace,
+  { owner, time, hash }: KeyspacePosition,
   kind: ComparedRange['kind'],
 ): ComparedRange {
   return { owner, time, hash, kind, hashes: [], late: [] };
 }
 
-function checksumRange(end: KeyspacePlace, { hashA, hashB }: Checksum): ComparedRange {
+function checksumRange(end: KeyspacePosition, { hashA, hashB }: Checksum): ComparedRange {
   return { ...rangeTo(end, 'checksum'), hashes: [hashA, hashB] };
 }
 
@@ -205,7 +205,7 @@ export function listOf(store: EntryStore, keyspace: Keyspace, range: Range): Com
 }
 
 function isAll({ after, upTo }: Span): boolean {
-  return after === FIRST_PLACE && upTo === LAST_PLACE;
+  return after === FIRST_POSITION && upTo === LAST_POSITION;
 }
 
 /** Caches each immutable set of groups, sorted by owner. */
@@ -229,8 +229,8 @@ function* partsOf(
   const start = countLeading(groups, ({ owner }) => compareOwners(owner, after.owner) < 0);
   const end = countLeading(groups, ({ owner }) => compareOwners(owner, upTo.owner) <= 0);
   for (const group of groups.slice(start, end)) {
-    const from = group.owner === after.owner ? after : FIRST_PLACE;
-    yield { group, span: { after: from, upTo: group.owner === upTo.owner ? upTo : LAST_PLACE } };
+    const from = group.owner === after.owner ? after : FIRST_POSITION;
+    yield { group, span: { after: from, upTo: group.owner === upTo.owner ? upTo : LAST_POSITION } };
   }
 }
 

@@ -66,9 +66,9 @@ function cut({ ownZone, peers, zones }: Circle, localName: string): Groups {
     });
   });
   const own = groups.find(({ members }) => members.includes(localName)) as Group;
-  const place = own.members.indexOf(localName);
+  const location = own.members.indexOf(localName);
   const inTurn = ({ recipients, members }: Group): Group => {
-    const first = place % members.length;
+    const first = location % members.length;
     return { recipients, members: [...members.slice(first), ...members.slice(0, first)] };
   };
   return {

@@ -7,7 +7,7 @@ import { CircleRelay, forwards, isGo, OneWayStreams } from '../../older/index.ts
 import type { Uses } from '../../replica/context.ts';
 import type { Write } from '../../replica/write.ts';
 import { currentWrite, writeOf } from '../../replica/write.ts';
-import type { EntryPlace } from '../../store/entry.ts';
+import type { EntryLocation } from '../../store/entry.ts';
 import { keyspaceOf } from '../../store/spaces.ts';
 import { BusyKeyspaces } from './busy-spaces.ts';
 import type { Circle } from './gossip-ring.ts';
@@ -144,13 +144,13 @@ export class Router {
       this.#circles,
       {
         backlog: (circle, list) => this.#wayForBacklog(circle, list),
-        unanswered: (member, places) => this.#packetsUnanswered(member, places),
+        unanswered: (member, locations) => this.#packetsUnanswered(member, locations),
       },
       () => links.isOverloaded,
     );
     this.outboxes = new Outboxes(state, links, {
-      silent: (member, errand, places) => this.#linkSilent(member, errand, places),
-      lost: (member, places) => this.#linkLost(member, places),
+      silent: (member, errand, locations) => this.#linkSilent(member, errand, locations),
+      lost: (member, locations) => this.#linkLost(member, locations),
       refused: (member, errand, writes) => this.#linkRefused(member, errand, writes),
     });
     this.streams = new OneWayStreams(state, (writes, isRelayed) =>
@@ -164,15 +164,15 @@ export class Router {
   }
 
   /** Sends a local write. */
-  publish(place: EntryPlace, message: Uint8Array): void {
+  publish(location: EntryLocation, message: Uint8Array): void {
     this.touches.release();
-    const circle = this.#circles.of(place.keyspace);
+    const circle = this.#circles.of(location.keyspace);
     const number = this.numbers.next(circle.network);
-    this.#route(writeOf(place, message, this.#state.clock.now(), number), circle);
+    this.#route(writeOf(location, message, this.#state.clock.now(), number), circle);
   }
 
   /** Sends a local touch later (`spread/held-touches.ts`). It gets its number now, so that a flush covers it. */
-  hold({ keyspace, table, key }: EntryPlace, valueBytes: number): void {
+  hold({ keyspace, table, key }: EntryLocation, valueBytes: number): void {
     const number = this.numbers.next(this.#circles.of(keyspace).network);
     this.touches.add({ keyspace, table, key, number }, valueBytes);
   }
@@ -432,14 +432,14 @@ export class Router {
     kept: readonly KeptWrite[],
   ): readonly Write[] {
     const outboxes = members.map((member) => this.outboxes.of(network, member));
-    return kept.flatMap((place) => {
-      const open = outboxes.filter(({ evidence }) => evidence.isHole(place.number));
+    return kept.flatMap((location) => {
+      const open = outboxes.filter(({ evidence }) => evidence.isHole(location.number));
       if (open.length === 0) return [];
-      if (place.forwarded === 'large') {
-        for (const outbox of open) outbox.addForwarded(place);
+      if (location.forwarded === 'large') {
+        for (const outbox of open) outbox.addForwarded(location);
         return [];
       }
-      const [write] = this.#currentWrites([place]);
+      const [write] = this.#currentWrites([location]);
       if (write === undefined) return [];
       for (const { member } of open)
         if (this.#links.isUsable(member)) this.outboxes.send(member, write, 'keep');
@@ -448,9 +448,9 @@ export class Router {
   }
 
   #currentWrites(kept: readonly (KeptWrite | Write)[]): readonly Write[] {
-    return kept.flatMap((place) => {
-      const write = currentWrite(this.#state, place, this.#state.clock.now());
-      return write === null ? [] : writeOf(place, write.message, write.at, place.number);
+    return kept.flatMap((location) => {
+      const write = currentWrite(this.#state, location, this.#state.clock.now());
+      return write === null ? [] : writeOf(location, write.message, write.at, location.number);
     });
   }
 
@@ -476,8 +476,8 @@ export class Router {
     return (write) => void this.#alongCircle(write, circle);
   }
 
-  #packetsUnanswered(member: string, places: readonly EntryPlace[]): void {
-    this.#resend(places, (write, circle) => {
+  #packetsUnanswered(member: string, locations: readonly EntryLocation[]): void {
+    this.#resend(locations, (write, circle) => {
       if (this.gossip.isCutOff(circle) && !this.#links.isOverloaded) this.#byLinks(write, circle);
       else this.#toMember(member, write, circle);
     });
@@ -487,14 +487,14 @@ export class Router {
    * Finds another way for the writes that a silent link may not have delivered. Those with the errand `keep` also
    * stay on that link, in case the member answers again.
    */
-  #linkSilent(member: string, errand: Errand, places: readonly EntryPlace[]): void {
+  #linkSilent(member: string, errand: Errand, locations: readonly EntryLocation[]): void {
     let detourBytes = 0;
-    this.#resend(places, (write, circle) => {
+    this.#resend(locations, (write, circle) => {
       const hasThird = this.#thirdFor(member, circle) !== undefined;
       const mayGossip =
         !this.#savesCopies(write, circle) &&
         this.#isSmall(write) &&
-        places.length <= MAX_GOSSIPED_INSTEAD;
+        locations.length <= MAX_GOSSIPED_INSTEAD;
       if (mayGossip && !hasThird) return this.#byPackets(write, circle);
       if (mayGossip && this.#isOccasional(write)) {
         // The write may have used the link only because of a flush. Send it in packets too, which may arrive where TCP
@@ -514,8 +514,8 @@ export class Router {
    * Handles a silent link whose new connection has failed too. Its unanswered writes go by way of a third member. If
    * there is none, the small ones are gossiped.
    */
-  #linkLost(member: string, places: readonly EntryPlace[]): void {
-    this.#resend(places, (write, circle) => {
+  #linkLost(member: string, locations: readonly EntryLocation[]): void {
+    this.#resend(locations, (write, circle) => {
       if (this.#thirdFor(member, circle) !== undefined) this.#detour(member, write, circle);
       else if (this.#isSmall(write)) this.gossip.retry('own', write);
     });
@@ -553,12 +553,12 @@ export class Router {
   }
 
   /** Calls `send` with what is stored for each key now, in slices: there may be many. */
-  #resend(places: readonly EntryPlace[], send: (write: Write, circle: Circle) => void): void {
+  #resend(locations: readonly EntryLocation[], send: (write: Write, circle: Circle) => void): void {
     const [state, circles] = [this.#state, this.#circles];
     function* steps(): Generator<number, void> {
-      for (const place of places) {
-        const write = currentWrite(state, place, state.clock.now());
-        if (write !== null) send(write, circles.of(place.keyspace));
+      for (const location of locations) {
+        const write = currentWrite(state, location, state.clock.now());
+        if (write !== null) send(write, circles.of(location.keyspace));
         yield write?.message.length ?? 1;
       }
     }

@@ -1,8 +1,8 @@
 import type { ComparedKeyspace, Keyspace, KeyspaceMemory } from '../../../codec/index.ts';
 import { remembersSerials, keyspacesWith } from '../../older/index.ts';
 import type { Uses } from '../../replica/context.ts';
-import type { Place } from '../../store/entry-pages.ts';
-import { comparePlaces, countLeading } from '../../store/entry-pages.ts';
+import type { Position } from '../../store/entry-pages.ts';
+import { comparePositions, countLeading } from '../../store/entry-pages.ts';
 import type { StoredEntry } from '../../store/entry.ts';
 import { isLasting, keyspacesFor } from '../../store/spaces.ts';
 import {
@@ -115,7 +115,7 @@ function differingRanges(
   own: readonly StoredEntry[],
   { name, ranges }: ComparedKeyspace,
 ): StoredEntry[][] {
-  const countUpTo = (end: Place): number => countLeading(own, (it) => comparePlaces(it, end) <= 0);
+  const countUpTo = (end: Position): number => countLeading(own, (it) => comparePositions(it, end) <= 0);
   return [...boundsOf(ranges)]
     .filter(({ within }) => within.after.owner === localName && within.upTo.owner === localName)
     .filter(({ range, within }) => !hasChecksum(range, measure(store, name, within).checksum))

@@ -1,5 +1,5 @@
 import type { StoredEntry } from '../../store/entry.ts';
-import { placeKey } from '../../store/map-keys.ts';
+import { locationKey } from '../../store/map-keys.ts';
 
 /** One map of a million keys would block the event loop whenever it grows or shrinks. */
 const MAP_SIZE = 16_384;
@@ -23,7 +23,7 @@ export class Changes {
     let map = this.#maps.at(-1);
     if (map === undefined || map.size >= MAP_SIZE)
       this.#maps.push((map = new Map<string, StoredEntry>()));
-    map.set(placeKey(entry), entry);
+    map.set(locationKey(entry), entry);
   }
 
   /** The changes noted until now, in their latest version. */
@@ -38,10 +38,10 @@ function* changesIn(
 ): Generator<Change, void> {
   for (const [map, count] of maps) {
     let left = count;
-    for (const [place, entry] of map) {
+    for (const [location, entry] of map) {
       if ((left -= 1) < 0) break;
       const settle = (): void => {
-        if (map.get(place) === entry) map.delete(place);
+        if (map.get(location) === entry) map.delete(location);
       };
       yield { entry, settle };
     }

@@ -1,6 +1,6 @@
 import type { Uses } from '../../replica/context.ts';
 import type { SavedEntry, StoredEntry } from '../../store/entry.ts';
-import { placeKey } from '../../store/map-keys.ts';
+import { locationKey } from '../../store/map-keys.ts';
 import { endOf, isRemnant } from '../../store/expired-stubs.ts';
 import { isExpiring } from '../../store/spaces.ts';
 import { compareText } from '../../store/text-order.ts';
@@ -55,7 +55,7 @@ export class LineSorter {
   /** Whether the newest line of an entry's key is that version. */
   has(entry: StoredEntry): boolean {
     const { keyspace, time, owner, isDeleted, value } = entry;
-    const newest = this.#entries.get(placeKey(entry));
+    const newest = this.#entries.get(locationKey(entry));
     const deadline = isExpiring(keyspace) && !isDeleted ? endOf(value) : 0;
     return newest?.time === time && newest.owner === owner && newest.deadline === deadline;
   }
@@ -95,10 +95,10 @@ export class LineSorter {
   #addEntry(line: Line, { address, version }: SavedEntry): void {
     const { keyspace, table, key } = address;
     const { time, owner, isDeleted, value } = version;
-    const place = placeKey(address);
+    const location = locationKey(address);
     const isTimed = isExpiring(keyspace) && !isDeleted;
     const found = { line, time, owner, deadline: isTimed ? endOf(value) : 0 };
-    const earlier = this.#entries.get(place);
+    const earlier = this.#entries.get(location);
     if (earlier !== undefined) {
       const order =
         time - earlier.time ||
@@ -108,14 +108,14 @@ export class LineSorter {
       (order < 0 ? line : earlier.line).fate = 'struck';
       if (order < 0) return;
     }
-    this.#entries.set(place, found);
-    this.#smaller.delete(place);
+    this.#entries.set(location, found);
+    this.#smaller.delete(location);
     const held = this.#state.store.get(keyspace, table, key);
     const hasValue = !isDeleted && !(isTimed && isRemnant(value));
     if (held === undefined || this.#givenUp.has(held)) line.fate = 'dropped';
     else if (hasValue && !held.isLive) {
       line.fate = 'dropped';
       this.endings.push(held);
-    } else if (hasValue && held.valueBytes < value.length) this.#smaller.set(place, held);
+    } else if (hasValue && held.valueBytes < value.length) this.#smaller.set(location, held);
   }
 }

@@ -1,5 +1,5 @@
 import type { SavedEntry, StoredEntry } from '../../store/entry.ts';
-import type { TablePlace } from '../../store/map-keys.ts';
+import type { TableLocation } from '../../store/map-keys.ts';
 import { TableMap } from '../../store/map-keys.ts';
 
 /*
@@ -52,8 +52,8 @@ export class NeededSize {
     return weight;
   }
 
-  #learn(place: TablePlace, isDeleted: boolean, weight: number, lineBytes: number): void {
-    const tally = (isDeleted ? this.#deletes : this.#values).get(place);
+  #learn(location: TableLocation, isDeleted: boolean, weight: number, lineBytes: number): void {
+    const tally = (isDeleted ? this.#deletes : this.#values).get(location);
     if (tally === undefined) return;
     this.bytes -= bytesOf(tally);
     tally.lineWeight += weight;

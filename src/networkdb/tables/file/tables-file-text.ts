@@ -13,7 +13,7 @@ import {
 import { excerpt, isWellFormed, printable, utf8 } from '../../../runtime/index.ts';
 import { MAX_ACCEPTED_TIME } from '../../store/clocks.ts';
 import { deadlineOf, keptPayloadOf, MAX_DEADLINE, withDeadline } from '../../store/deadlines.ts';
-import type { EntryPlace, EntryVersion, SavedEntry } from '../../store/entry.ts';
+import type { EntryLocation, EntryVersion, SavedEntry } from '../../store/entry.ts';
 import { ALL_TABLES, ForgottenDeletes } from '../../store/version-vectors.ts';
 import { isValidName } from '../../store/names.ts';
 import { isExpiring, networkOf, keyspaceOf } from '../../store/spaces.ts';
@@ -65,17 +65,17 @@ export function logHead(label: string, version: number = 1): string {
 }
 
 /** Formats an entry, without a newline. */
-export function entryLine(entry: EntryPlace & EntryVersion): string {
+export function entryLine(entry: EntryLocation & EntryVersion): string {
   return lineOf(itemsOf(entry));
 }
 
-function itemsOf(entry: EntryPlace & EntryVersion): readonly unknown[] {
+function itemsOf(entry: EntryLocation & EntryVersion): readonly unknown[] {
   const { keyspace, table, key, owner, time, isDeleted } = entry;
   const shown = isDeleted ? null : keptValueText(keptPayloadOf(entry));
   return [networkOf(keyspace), table, key, shown, owner, time, ...lastItemsOf(entry)];
 }
 
-function lastItemsOf(entry: EntryPlace & EntryVersion): readonly unknown[] {
+function lastItemsOf(entry: EntryLocation & EntryVersion): readonly unknown[] {
   const { seenBefore = 0, blindSince = 0, outlasts = 0, serial = 0 } = entry;
   if (!isExpiring(entry.keyspace)) {
     if (serial > 0) return [[seenBefore, blindSince, serial]];
@@ -116,7 +116,7 @@ export class LogWriter {
   }
 
   /** @returns the size of its line */
-  addEntry(entry: EntryPlace & EntryVersion): number {
+  addEntry(entry: EntryLocation & EntryVersion): number {
     const before = this.bytes;
     const list = encoded(JSON.stringify(itemsOf(entry)));
     this.#out.put(checksumOfBytes(list)).byte(KEYSPACE).put(list);
@@ -335,12 +335,12 @@ export class LogReader {
     this.#unreadable = null;
   }
 
-  #checkLabel(label: string, place: string): void {
+  #checkLabel(label: string, location: string): void {
     if (label === this.#label) return;
     const [theirs, ours] = [label, this.#label].map((text) =>
       text === '' ? 'no label' : `the label ${JSON.stringify(excerpt(text))}`,
     );
-    throw new SyntaxError(`${place} is from a cluster with ${theirs}, but this one has ${ours}`);
+    throw new SyntaxError(`${location} is from a cluster with ${theirs}, but this one has ${ours}`);
   }
 }
 

@@ -114,12 +114,12 @@ export class Presence<T> {
       const state = decodeKept(this.#codec, stateOf(entry));
       decoded = Object.freeze({ id, state, status, member: entry.owner, time: entry.time });
     } catch (error) {
-      const place = {
+      const resource = {
         kind: 'topic',
         network: networkOf(entry.keyspace),
         name: entry.table.slice(TABLE_PREFIX.length),
       } as const;
-      this.#state.failures.unreadable(place, entry.owner, error as GossipError);
+      this.#state.failures.unreadable(resource, entry.owner, error as GossipError);
     }
     slot.decodedBy = this.#codec;
     return (slot.decoded = decoded);

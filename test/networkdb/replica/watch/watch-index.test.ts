@@ -25,14 +25,14 @@ test('the index finds exactly the watches that a scan finds, as they come and go
       open.set(watch, interest);
       index.add(watch, interest);
     }
-    const place = { keyspace: pick(keyspaces), table: pick(['s', 't']), key: pick(texts) };
+    const location = { keyspace: pick(keyspaces), table: pick(['s', 't']), key: pick(texts) };
     const wanting = [...open].filter(
       ([, each]) =>
-        (each.keyspaces?.includes(place.keyspace) ?? true) &&
-        (each.table ?? place.table) === place.table &&
-        place.key.startsWith(each.prefix),
+        (each.keyspaces?.includes(location.keyspace) ?? true) &&
+        (each.table ?? location.table) === location.table &&
+        location.key.startsWith(each.prefix),
     );
-    assert.deepEqual(index.find(place).toSorted(), wanting.map(([each]) => each).sort());
+    assert.deepEqual(index.find(location).toSorted(), wanting.map(([each]) => each).sort());
   }
   for (const watch of open.keys()) index.delete(watch);
   assert.deepEqual([index.size, keyspaces.filter((keyspace) => index.follows(keyspace))], [0, []]);

@@ -5,11 +5,11 @@ import {
   GOSSIP_TYPE,
   wrapGossip,
 } from '../../../../src/codec/index.ts';
-import type { EntryPlace } from '../../../../src/networkdb/index.ts';
+import type { EntryLocation } from '../../../../src/networkdb/index.ts';
 import type { FakeClusterOptions, FakeNode } from '../../../../testkit/peers/fake-membership.ts';
 import { encode, FakeCluster } from '../../../../testkit/peers/fake-membership.ts';
 
-export const at = (key: string): EntryPlace => ({ keyspace: asKeyspace('prod'), table: 't', key });
+export const at = (key: string): EntryLocation => ({ keyspace: asKeyspace('prod'), table: 't', key });
 
 export const count = (node: FakeNode, name: string): number =>
   node.engine.stats().counters[name] ?? 0;
@@ -27,8 +27,8 @@ export function twoMembers(options: FakeClusterOptions = {}): {
 
 /** Gives a node a packet with a write. By default, that is one of its own name to the key `k`. */
 export function receiveWrite(node: FakeNode, event: Partial<TableEvent>): void {
-  const place = { network: 'prod', table: 't', key: 'k' };
+  const location = { network: 'prod', table: 't', key: 'k' };
   const version = { time: 50, owner: node.localName, value: encode('v'), residualReapSeconds: 0 };
-  const bytes = encodeTableEvent({ kind: 'create', ...place, ...version, ...event });
+  const bytes = encodeTableEvent({ kind: 'create', ...location, ...version, ...event });
   node.engine.events.onUserMessage(wrapGossip(GOSSIP_TYPE.tableEvent, bytes));
 }

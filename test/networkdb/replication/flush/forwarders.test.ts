@@ -56,16 +56,16 @@ test('among 34 members, a flush needs no audit, and a write reaches each member 
 
 test('forwarded writes are offered until the member has confirmed them, and their list is bounded', () => {
   const writes = new ForwardedWrites();
-  const place = { keyspace: asKeyspace('prod'), table: 't', key: 'k' };
-  for (let at = 0; at < MAX_KEPT_WRITES; at += 1) assert.ok(writes.add(place));
-  assert.equal(writes.add(place), false);
+  const location = { keyspace: asKeyspace('prod'), table: 't', key: 'k' };
+  for (let at = 0; at < MAX_KEPT_WRITES; at += 1) assert.ok(writes.add(location));
+  assert.equal(writes.add(location), false);
   const results: boolean[] = [];
   for (const answer of [false, false, true, false])
     writes.confirm(
       undefined,
-      (_table, _places, done) => done(answer),
+      (_table, _locations, done) => done(answer),
       (isHeld) => results.push(isHeld),
     );
   assert.deepEqual(results, [false, false, true, true]);
-  assert.ok(writes.add(place));
+  assert.ok(writes.add(location));
 });

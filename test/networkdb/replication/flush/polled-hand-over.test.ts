@@ -5,14 +5,14 @@ import { isLasting, keyspacesOf } from '../../../../src/networkdb/store/spaces.t
 import type { FakeNode } from '../../../../testkit/peers/fake-membership.ts';
 import { FakeCluster } from '../../../../testkit/peers/fake-membership.ts';
 
-const PLACE = { keyspace: keyspacesOf('prod').find(isLasting)!, table: 't', key: 'key' };
+const LOCATION = { keyspace: keyspacesOf('prod').find(isLasting)!, table: 't', key: 'key' };
 
 /** Hands over an entry that has just come from a writer that is gone. @returns the stayer's verdict after half a second */
 function handOver(cluster: FakeCluster, { engine }: FakeNode): string | undefined {
   const time = engine.state.tableClock.increment() + 1_000;
   engine.state.tableClock.witness(time);
   const version = { owner: 'gone', time, isDeleted: false, value: 'value' };
-  engine.state.replica.write(PLACE, version, 0, 'remote');
+  engine.state.replica.write(LOCATION, version, 0, 'remote');
   const confirmation = engine.confirmations.create({
     network: 'prod',
     scope: 'lasting',
@@ -30,7 +30,7 @@ test('in a hand-over, a member without a link fetches the entries of a writer th
   const [leaver, stayer] = cluster.startOn('prod', ['leaver', 'stayer']);
   assert.ok(leaver && stayer);
   assert.equal(handOver(cluster, leaver), 'holds');
-  assert.equal(stayer.get(PLACE)?.owner, 'gone');
+  assert.equal(stayer.get(LOCATION)?.owner, 'gone');
 });
 
 test('a member without a link takes a hand-over although its earlier repairs with the leaver found nothing', () => {
@@ -43,5 +43,5 @@ test('a member without a link takes a hand-over although its earlier repairs wit
     cluster.clock.runFor(1_000);
   }
   assert.equal(handOver(cluster, leaver), 'holds');
-  assert.equal(stayer.get(PLACE)?.owner, 'gone');
+  assert.equal(stayer.get(LOCATION)?.owner, 'gone');
 });

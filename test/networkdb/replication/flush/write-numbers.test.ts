@@ -10,9 +10,9 @@ import {
 
 test('a node that never flushes keeps a bounded number of writes, and nothing of a closed network', () => {
   const numbers = new WriteNumbers();
-  const place = { keyspace: asKeyspace('prod'), table: 't', key: 'k' };
+  const location = { keyspace: asKeyspace('prod'), table: 't', key: 'k' };
   for (let at = 0; at < MAX_KEPT_WRITES + 3; at += 1)
-    numbers.keep(writeOf(place, NO_BYTES, 0, numbers.next('prod')));
+    numbers.keep(writeOf(location, NO_BYTES, 0, numbers.next('prod')));
   const kept = numbers.takeKept('prod').map(({ number }) => number);
   assert.deepEqual(kept, [MAX_KEPT_WRITES + 2, MAX_KEPT_WRITES + 3]);
   numbers.closeNetwork('prod');

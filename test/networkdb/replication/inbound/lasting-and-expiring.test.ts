@@ -167,9 +167,9 @@ test('a peer whose repair brings a replaced value is sent the remnant that has l
 
 test("an owner accepts and relays a peer's touch of its entry", () => {
   const { self } = start();
-  const place = { keyspace: OWNED_EXPIRING, table: 't', key: 'k' };
-  self.engine.writer.set(place, endingIn(10_000));
-  const time = self.get(place)?.time ?? 0;
+  const location = { keyspace: OWNED_EXPIRING, table: 't', key: 'k' };
+  self.engine.writer.set(location, endingIn(10_000));
+  const time = self.get(location)?.time ?? 0;
   receive(
     self,
     tableEvent({ network: OWNED_EXPIRING, owner: 'self', time, value: endingIn(60_000) }),

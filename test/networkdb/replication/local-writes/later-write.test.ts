@@ -125,8 +125,8 @@ test('a write from before the member met its cluster raises a warning if it repl
   ];
   for (const write of writes) {
     const [warning] = await warningsAfter(write);
-    const place = { network: 'prod', table: 'flags', key: 'checkout' };
-    assert.deepEqual(warning?.fields, { ...place, writer: 'lone', replacedWriter: 'n1' });
+    const location = { network: 'prod', table: 'flags', key: 'checkout' };
+    assert.deepEqual(warning?.fields, { ...location, writer: 'lone', replacedWriter: 'n1' });
   }
 });
 
@@ -167,8 +167,8 @@ test('a blind write that replaces its own forerunner raises no warning', () => {
   const report = (loserTime: number): void => {
     const write = { owner: 'lone', isDeleted: false, seenBefore: 1 };
     const winner = { ...write, value: 'on', time: 30, blindSince: 20 };
-    const place = { keyspace: asKeyspace('prod'), table: 'flags', key: 'checkout' };
-    reportIfBlind(state as never, place, winner, { ...write, value: 'off', time: loserTime });
+    const location = { keyspace: asKeyspace('prod'), table: 'flags', key: 'checkout' };
+    reportIfBlind(state as never, location, winner, { ...write, value: 'off', time: loserTime });
   };
   report(20);
   report(25);

@@ -4,18 +4,18 @@ import { test } from 'node:test';
 
 import { DEFAULT_TABLES_OPTIONS } from '../../../../src/networkdb/index.ts';
 import { withDeadline } from '../../../../src/networkdb/store/deadlines.ts';
-import type { EntryPlace, StoredEntry } from '../../../../src/networkdb/store/entry.ts';
+import type { EntryLocation, StoredEntry } from '../../../../src/networkdb/store/entry.ts';
 import { keyspaceOf } from '../../../../src/networkdb/store/spaces.ts';
-import { BareRouter, LARGE, placeOf } from '../spread/bare-router.ts';
+import { BareRouter, LARGE, locationOf } from '../spread/bare-router.ts';
 
-const OWNED = placeOf('k');
+const OWNED = locationOf('k');
 const LASTING = { ...OWNED, keyspace: keyspaceOf('prod', 'network') };
 const EXPIRING = { ...OWNED, keyspace: keyspaceOf('prod', 'network', true) };
 const VALUE = Uint8Array.of(1);
 
 const heldAt = (
   { state }: BareRouter,
-  { keyspace, table, key }: EntryPlace,
+  { keyspace, table, key }: EntryLocation,
 ): StoredEntry | undefined => state.store.get(keyspace, table, key);
 
 test('a node that has left its cluster or is not on the network refuses writes', () => {
@@ -54,9 +54,9 @@ test('the check before an import refuses the same sizes as a write does', () => 
 test('only lasting writes carry a serial number, and only those that do not expire can be blind', () => {
   const node = new BareRouter();
   Object.assign(node.state.attachments.requireJoined('prod'), { hasMetPeers: false });
-  const marks = [OWNED, LASTING, EXPIRING].map((place) => {
-    node.writer.set(place, withDeadline(VALUE, node.state.expiry.now() + 1_000));
-    const { serial = 0, seenBefore = 0 } = heldAt(node, place) ?? {};
+  const marks = [OWNED, LASTING, EXPIRING].map((location) => {
+    node.writer.set(location, withDeadline(VALUE, node.state.expiry.now() + 1_000));
+    const { serial = 0, seenBefore = 0 } = heldAt(node, location) ?? {};
     return { hasSerial: serial > 0, isBlind: seenBefore > 0 };
   });
   assert.deepEqual(marks, [

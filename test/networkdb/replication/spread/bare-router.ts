@@ -8,7 +8,7 @@ import { FEATURE, LOCAL_FEATURES } from '../../../../src/networkdb/older/capabil
 import { LateJoiners } from '../../../../src/networkdb/older/index.ts';
 import { Writer } from '../../../../src/networkdb/replication/local-writes/writer.ts';
 import { Router } from '../../../../src/networkdb/replication/spread/router.ts';
-import type { EntryPlace } from '../../../../src/networkdb/store/entry.ts';
+import type { EntryLocation } from '../../../../src/networkdb/store/entry.ts';
 import { keyspaceOf } from '../../../../src/networkdb/store/spaces.ts';
 import { BareNode } from '../bare-node.ts';
 import { writesIn } from './gossip/bare-road.ts';
@@ -22,7 +22,7 @@ export const GO = { features: 'go' } as const;
 /** The size of a value that does not fit in a packet. */
 export const LARGE = 2_000;
 
-export const placeOf = (key: string): EntryPlace => ({
+export const locationOf = (key: string): EntryLocation => ({
   keyspace: keyspaceOf('prod', 'owner'),
   table: 't',
   key,
@@ -58,14 +58,14 @@ export class BareRouter extends BareNode {
   }
 
   set(key: string, valueBytes = 1): void {
-    this.writer.set(placeOf(key), new Uint8Array(valueBytes));
+    this.writer.set(locationOf(key), new Uint8Array(valueBytes));
   }
 
   /** Stores a write of the member `a`. @returns its event, for the router to pass on */
   received(key: string, valueBytes = 1): TableEventReader {
     const version = { time: 1, owner: 'a', isDeleted: false, value: 'v'.repeat(valueBytes) };
-    this.state.replica.write(placeOf(key), version, 0, 'remote');
-    const event = { ...placeOf(key), ...version, kind: 'create', residualReapSeconds: 0 } as const;
+    this.state.replica.write(locationOf(key), version, 0, 'remote');
+    const event = { ...locationOf(key), ...version, kind: 'create', residualReapSeconds: 0 } as const;
     const { data } = decodeGossip(encodeTableEventMessage(event).slice());
     return new TableEventReader().read(data, 0, data.length);
   }

@@ -8,7 +8,7 @@ import {
   BareRouter,
   GO,
   LARGE,
-  placeOf,
+  locationOf,
   WITHOUT_FORWARDING,
   WITHOUT_LINKS,
 } from './bare-router.ts';
@@ -268,7 +268,7 @@ test('the queued writes for a link that cannot be opened go by stream, also afte
   const node = new BareRouter({}, ['a']);
   node.links.clogged.add('a');
   node.set('k', LARGE);
-  node.state.store.remove(node.state.store.get(placeOf('k').keyspace, 't', 'k')!);
+  node.state.store.remove(node.state.store.get(locationOf('k').keyspace, 't', 'k')!);
   node.links.unreachable.add('a');
   node.router.outboxes.dialFailed('a', 'prod');
   assert.deepEqual(node.waysOf('k'), ['stream a']);

@@ -40,9 +40,9 @@ test('a sync sends exactly the entries that its receiver lacks', () => {
     const [owners, rarity] = [1 + below(2) * below(300), 3 + below(2) * below(500)];
     const lacked: string[] = [];
     for (let at = 0; at < 3_000; at += 1) {
-      const place =
+      const location =
         at % 4 === 0 ? { keyspace: OWNED } : { keyspace: LASTING, owner: `o${below(owners)}` };
-      const version = { ...place, time: 1 + below(2_000), isDeleted: at % 10 === 1 };
+      const version = { ...location, time: 1 + below(2_000), isDeleted: at % 10 === 1 };
       const fate = below(rarity);
       if (fate !== 0) sender.put(`k${at}`, version);
       if (fate !== 1) receiver.put(`k${at}`, version);

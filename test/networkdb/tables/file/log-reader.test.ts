@@ -55,9 +55,9 @@ test('the cutoff of an earlier release proves deletes only in a file without dam
 
 test('an entry keeps its serial number in the file, with or without expiry', () => {
   for (const expires of [false, true]) {
-    const place = { keyspace: keyspaceOf('n', 'network', expires), table: 't', key: 'k' };
+    const location = { keyspace: keyspaceOf('n', 'network', expires), table: 't', key: 'k' };
     const line = entryLine({
-      ...place,
+      ...location,
       time: 1,
       owner: 'a',
       isDeleted: false,

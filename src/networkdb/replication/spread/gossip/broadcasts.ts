@@ -3,7 +3,7 @@ import { retransmitLimit } from '../../../../memberlist/index.ts';
 import type { Address } from '../../../../runtime/index.ts';
 import { sameAddress } from '../../../../runtime/index.ts';
 import type { Uses } from '../../../replica/context.ts';
-import type { EntryPlace } from '../../../store/entry.ts';
+import type { EntryLocation } from '../../../store/entry.ts';
 import { networkOf } from '../../../store/spaces.ts';
 import type { Circle, Circles, Side } from '../gossip-ring.ts';
 import { SIDES } from '../gossip-ring.ts';
@@ -60,10 +60,10 @@ export type FreshList = 'direct' | 'own' | 'relay' | 'streamed';
 /** Lists of events to retransmit. */
 export type RepeatList = 'own' | Side;
 
-type Place = Pick<EntryPlace, 'table' | 'key'>;
+type TableKey = Pick<EntryLocation, 'table' | 'key'>;
 
 /** A queued event. */
-export interface WaitingEvent extends Place {
+export interface WaitingEvent extends TableKey {
   /** The encoded event, including its envelope. */
   readonly message: Uint8Array;
   readonly sends: number;
@@ -118,7 +118,7 @@ export class Broadcasts {
   }
 
   /** Queues an event, replacing older ones for its key. @param from - the source of its packet */
-  add(list: FreshList, { table, key }: Place, message: Uint8Array, from?: Address): void {
+  add(list: FreshList, { table, key }: TableKey, message: Uint8Array, from?: Address): void {
     const ackedBy = from === undefined ? null : this.#sideOf(from);
     const event = { table, key, message, sends: 0, sentAt: 0, ackedBy };
     const target = this.lists[list];
@@ -130,17 +130,17 @@ export class Broadcasts {
    * Drops the events for a key whose newer write travels another way. If an older event were handed back later, it
    * would replace the newer write in a link's queue, which holds one write per key.
    */
-  forget(place: Place): void {
-    for (const each of this.#all) each.delete(place);
+  forget(location: TableKey): void {
+    for (const each of this.#all) each.delete(location);
   }
 
   /** Stops retransmitting an event to a neighbour that has sent us a copy. */
-  acknowledge(place: Place, from: Address): void {
+  acknowledge(location: TableKey, from: Address): void {
     const side = this.#sideOf(from);
     if (side === null) return;
-    const unsent = this.lists.relay.get(place);
+    const unsent = this.lists.relay.get(location);
     if (unsent !== undefined) unsent.ackedBy = (unsent.ackedBy ?? side) === side ? side : 'both';
-    else if (this.lists[side].delete(place)) this.#state.counters.add('tables.relay.confirmed');
+    else if (this.lists[side].delete(location)) this.#state.counters.add('tables.relay.confirmed');
   }
 
   /** Merges `previous` into `next` when only one neighbour remains. */
@@ -194,7 +194,7 @@ export class Broadcasts {
   /** Queues an event that no connection could deliver for packets, unless a newer one is queued. */
   requeue(
     list: 'own' | 'relay',
-    { table, key, message }: Place & Pick<WaitingEvent, 'message'>,
+    { table, key, message }: TableKey & Pick<WaitingEvent, 'message'>,
   ): void {
     const event = { table, key, message, sends: 0, sentAt: 0, ackedBy: null };
     if (this.#all.some((each) => each.get(event) !== undefined)) return;
@@ -294,7 +294,7 @@ export class EventList {
     this.#onFull = onFull;
   }
 
-  get({ table, key }: Place): WaitingEvent | undefined {
+  get({ table, key }: TableKey): WaitingEvent | undefined {
     return this.#cells.get(table)?.get(key)?.event ?? undefined;
   }
 
@@ -317,7 +317,7 @@ export class EventList {
   }
 
   /** @returns whether the key had an event */
-  delete({ table, key }: Place): boolean {
+  delete({ table, key }: TableKey): boolean {
     const cells = this.length === 0 ? undefined : this.#cells.get(table);
     const cell = cells?.get(key);
     if (cells === undefined || cell === undefined) return false;

@@ -4,7 +4,7 @@ import type { Timer } from '../../../../runtime/index.ts';
 import { sample, utf8Length } from '../../../../runtime/index.ts';
 import type { Uses } from '../../../replica/context.ts';
 import { messageOf } from '../../../replica/write.ts';
-import type { EntryPlace } from '../../../store/entry.ts';
+import type { EntryLocation } from '../../../store/entry.ts';
 import { networkOf } from '../../../store/spaces.ts';
 import type { Circle, Circles } from '../gossip-ring.ts';
 import type { WaitingEvent } from './broadcasts.ts';
@@ -39,7 +39,7 @@ type Context = Uses<
 >;
 
 /** Takes back writes that a member has not acknowledged. */
-export type OnUnanswered = (member: string, places: readonly EntryPlace[]) => void;
+export type OnUnanswered = (member: string, locations: readonly EntryLocation[]) => void;
 
 interface Sent {
   readonly keyspace: Keyspace;

@@ -6,7 +6,7 @@ import type { Uses } from '../../../replica/context.ts';
 import { PACKET_WINDOW_MS } from '../../../replica/peers/pacing.ts';
 import type { Write } from '../../../replica/write.ts';
 import { messageOf } from '../../../replica/write.ts';
-import type { EntryPlace } from '../../../store/entry.ts';
+import type { EntryLocation } from '../../../store/entry.ts';
 import { keyspacesOf } from '../../../store/spaces.ts';
 import type { Circle, Circles } from '../gossip-ring.ts';
 import { SIDES } from '../gossip-ring.ts';
@@ -217,13 +217,13 @@ export class GossipRoad {
   }
 
   /** Drops the events for a key whose newer write takes another road. */
-  forget(place: EntryPlace): void {
-    this.#queues.get(place.keyspace)?.forget(place);
+  forget(location: EntryLocation): void {
+    this.#queues.get(location.keyspace)?.forget(location);
   }
 
   /** Notes that a packet has brought a write that we hold. Its sender needs no retransmission. */
-  echoed(place: EntryPlace, from: Address): void {
-    this.#queues.get(place.keyspace)?.acknowledge(place, from);
+  echoed(location: EntryLocation, from: Address): void {
+    this.#queues.get(location.keyspace)?.acknowledge(location, from);
   }
 
   /** Schedules a send, unless one is scheduled or nothing is queued. */

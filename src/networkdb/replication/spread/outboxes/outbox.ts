@@ -5,7 +5,7 @@ import type { Links } from '../../../links/links.ts';
 import type { Uses } from '../../../replica/context.ts';
 import type { OwnAttachment } from '../../../replica/peers/attachments.ts';
 import type { Write } from '../../../replica/write.ts';
-import type { EntryPlace } from '../../../store/entry.ts';
+import type { EntryLocation } from '../../../store/entry.ts';
 import { Evidence } from '../../flush/ack-progress.ts';
 import type { LaneKeys } from './unanswered-writes.ts';
 import {
@@ -51,12 +51,12 @@ type Context = Uses<
 /** Takes back what a link cannot deliver. */
 export interface LinkHandBack {
   /** The member does not answer. Writes with the errand `keep` also stay queued, in case it answers again. */
-  silent(member: string, errand: Errand, places: readonly EntryPlace[]): void;
+  silent(member: string, errand: Errand, locations: readonly EntryLocation[]): void;
   /**
    * The member is silent, and a new connection to it has failed too. `places` are the writes with the errand `keep`
    * that the member has not acknowledged.
    */
-  lost(member: string, places: readonly EntryPlace[]): void;
+  lost(member: string, locations: readonly EntryLocation[]): void;
   /** The link cannot be opened, or the member is gone. */
   refused(member: string, errand: Errand, writes: readonly Write[]): void;
 }
@@ -205,14 +205,14 @@ export class Outbox implements LaneOwner {
 
   /** Hands back what the link has taken since the member was last heard. Call this when a dial has failed. */
   handBackLost(): void {
-    const places = this.#silence
+    const locations = this.#silence
       .takeUnanswered()
       .flatMap((byLane) => [...byLane])
       .filter(([{ kind }]) => kind.errand === 'keep')
       .flatMap(([{ kind }, keys]) =>
         keys.map((key) => ({ keyspace: kind.keyspace, table: kind.table, key })),
       );
-    if (places.length > 0) this.#owner.handBack.lost(this.member, places);
+    if (locations.length > 0) this.#owner.handBack.lost(this.member, locations);
   }
 
   /** Drops all writes, because the member is gone. Those that it should have passed on are handed back. */
@@ -340,8 +340,8 @@ export class Outbox implements LaneOwner {
       const { keyspace, table, errand } = lane.kind;
       const keys = new Set(unanswered.flatMap((each) => each.get(lane) ?? []));
       if (errand !== 'keep') for (const { key } of lane.queue.clear()) keys.add(key);
-      const places = [...keys].map((key) => ({ keyspace, table, key }));
-      this.#owner.handBack.silent(this.member, errand, places);
+      const locations = [...keys].map((key) => ({ keyspace, table, key }));
+      this.#owner.handBack.silent(this.member, errand, locations);
     }
   }
 }

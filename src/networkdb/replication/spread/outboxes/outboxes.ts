@@ -231,7 +231,7 @@ export class Outboxes implements OutboxOwner {
 
 /** Returns the name of the lane for some writes. It never starts with `?`, as the lanes of `Outbox.ask` do. */
 function laneName(keyspace: Keyspace, table: string, errand: Errand): string {
-  const place = `${keyspacesOf(networkOf(keyspace)).indexOf(keyspace)}:${table}`;
-  if (typeof errand === 'string') return `${errand === 'relay' ? 'r' : 'd'}${place}`;
-  return `${JSON.stringify(errand)}${place}`;
+  const location = `${keyspacesOf(networkOf(keyspace)).indexOf(keyspace)}:${table}`;
+  if (typeof errand === 'string') return `${errand === 'relay' ? 'r' : 'd'}${location}`;
+  return `${JSON.stringify(errand)}${location}`;
 }

@@ -147,7 +147,7 @@ export class TableLane implements LaneSource {
     const due = this.#marks.splice(0, count < 0 ? this.#marks.length : count);
     const number = this.#owner.expect((receipt) => {
       this.settled = Math.max(this.settled, taken);
-      for (const [key, place] of this.#wanted) if (place <= taken) this.#wanted.delete(key);
+      for (const [key, location] of this.#wanted) if (location <= taken) this.#wanted.delete(key);
       for (const { onReceipt } of due) onReceipt(receipt);
     });
     return encodeWritesItem({ kind: WRITES_KIND.direct, number, body: NO_BYTES });

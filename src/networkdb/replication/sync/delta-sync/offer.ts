@@ -1,10 +1,10 @@
 import type { ComparedRange, ComparedKeyspace, Keyspace } from '../../../../codec/index.ts';
 import { MAX_COMPARED_IDS, OFFERED_CHECKSUM } from '../../../../codec/index.ts';
-import { LAST_PLACE } from '../../../store/entry-pages.ts';
+import { LAST_POSITION } from '../../../store/entry-pages.ts';
 import type { StoredEntry } from '../../../store/entry.ts';
 import { addChecksum, emptyChecksum } from '../../../store/sums.ts';
-import type { KeyspacePlace } from '../../repair/ranges.ts';
-import { compareKeyspacePlaces, PARTS, RANGE_BYTES, rangeTo } from '../../repair/ranges.ts';
+import type { KeyspacePosition } from '../../repair/ranges.ts';
+import { compareKeyspacePositions, PARTS, RANGE_BYTES, rangeTo } from '../../repair/ranges.ts';
 import type { Selection } from '../sync-selection.ts';
 
 /*
@@ -87,7 +87,7 @@ export class Offer {
       byKeyspace.get(keyspace)?.push(list);
     }
     for (const [keyspace, parts] of byKeyspace) {
-      parts.sort((a, b) => compareKeyspacePlaces(entryAt(a, 0), entryAt(b, 0)));
+      parts.sort((a, b) => compareKeyspacePositions(entryAt(a, 0), entryAt(b, 0)));
       const entries = joined(parts);
       const of = { keyspace, entries, held: new Uint8Array(entries.length) };
       this.#keyspaces.push(of);
@@ -108,7 +108,7 @@ export class Offer {
       const { of, start, end, kind } = piece;
       if (previous?.of !== of) keyspaces.push({ name: of.keyspace, ranges: (ranges = []) });
       if (previous?.of !== of || previous.end < start)
-        ranges.push(rangeTo(placeBefore(entryAt(of.entries, start)), 'same'));
+        ranges.push(rangeTo(positionBefore(entryAt(of.entries, start)), 'same'));
       const hashes = kind === 'checksum' ? yield* checksumOf(piece) : hashesOf(piece);
       ranges.push({ ...rangeTo(entryAt(of.entries, end - 1), kind), hashes });
       previous = piece;
@@ -203,7 +203,7 @@ function divide({ of, start, end }: Piece, maxListed: number = MAX_LISTED): Piec
   const kind = end - start <= maxListed ? 'ids' : 'checksum';
   const size = Math.max(MAX_COMPARED_IDS, kind === 'ids' ? 0 : Math.ceil((end - start) / PARTS));
   const isTied = (at: number): boolean =>
-    compareKeyspacePlaces(entryAt(of.entries, at - 1), entryAt(of.entries, at)) === 0;
+    compareKeyspacePositions(entryAt(of.entries, at - 1), entryAt(of.entries, at)) === 0;
   const pieces: Piece[] = [];
   for (let from = start; from < end;) {
     let to = Math.min(from + size, end);
@@ -231,10 +231,10 @@ function hashesOf({ of, start, end }: Piece): number[] {
   return hashes;
 }
 
-/** The last place that sorts before an entry. */
-function placeBefore({ owner, time, hash }: KeyspacePlace): KeyspacePlace {
+/** The last position that sorts before an entry. */
+function positionBefore({ owner, time, hash }: KeyspacePosition): KeyspacePosition {
   if (hash > 0 || time === 0) return { owner, time, hash: Math.max(0, hash - 1) };
-  return { owner, time: time - 1, hash: LAST_PLACE.hash };
+  return { owner, time: time - 1, hash: LAST_POSITION.hash };
 }
 
 /** `flat()` would block the event loop many times longer, and one `concat()` could exceed the limit on arguments. */

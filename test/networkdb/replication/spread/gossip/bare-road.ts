@@ -39,8 +39,8 @@ export class BareRoad extends BareNode {
       this.circles,
       {
         backlog: () => this.onBacklog,
-        unanswered: (member, places) => {
-          for (const { key } of places) this.unanswered.push(`${member} ${key}`);
+        unanswered: (member, locations) => {
+          for (const { key } of locations) this.unanswered.push(`${member} ${key}`);
         },
       },
       () => false,
@@ -49,9 +49,9 @@ export class BareRoad extends BareNode {
   }
 
   write(key: string, { bytes = 200, time = 1, network = 'prod' }: WriteOptions = {}): Write {
-    const place = { keyspace: asKeyspace(network), table: 't', key };
+    const location = { keyspace: asKeyspace(network), table: 't', key };
     const event = {
-      ...place,
+      ...location,
       kind: 'create',
       time,
       owner: 'self',
@@ -60,7 +60,7 @@ export class BareRoad extends BareNode {
     const withValue = (length: number): Uint8Array =>
       encodeTableEventMessage({ ...event, value: new Uint8Array(length) }).slice();
     const overheadBytes = withValue(bytes).length - bytes;
-    return { ...place, message: withValue(bytes - overheadBytes), at: this.clock.now() };
+    return { ...location, message: withValue(bytes - overheadBytes), at: this.clock.now() };
   }
 
   /** Queues writes of which each needs its own packet. */

@@ -31,8 +31,8 @@ export class BareOutboxes extends BareNode {
     super(options);
     this.add(['a', 'b']);
     this.outboxes = new Outboxes(this.state, this.links.asLinks, {
-      silent: (_member, _errand, places) => this.silent.push(...places.map(({ key }) => key)),
-      lost: (_member, places) => this.lost.push(...places.map(({ key }) => key)),
+      silent: (_member, _errand, locations) => this.silent.push(...locations.map(({ key }) => key)),
+      lost: (_member, locations) => this.lost.push(...locations.map(({ key }) => key)),
       refused: (_member, _errand, writes) => this.refused.push(...writes.map(({ key }) => key)),
     });
   }
@@ -50,14 +50,14 @@ export class BareOutboxes extends BareNode {
   /** Queues a write, by default a small one for `a` to keep. */
   send(key: string, sending: Sending = {}): void {
     const { to = 'a', errand = 'keep', network = 'prod', valueBytes = 1, ...fields } = sending;
-    const place = { keyspace: asKeyspace(network), table: fields.table ?? 't', key };
+    const location = { keyspace: asKeyspace(network), table: fields.table ?? 't', key };
     const event = { kind: 'create', time: 1, owner: 'self', residualReapSeconds: 0 } as const;
     const message = encodeTableEventMessage({
-      ...place,
+      ...location,
       ...event,
       value: new Uint8Array(valueBytes),
     }).slice();
-    this.outboxes.send(to, { ...place, ...fields, message, at: this.clock.now() }, errand);
+    this.outboxes.send(to, { ...location, ...fields, message, at: this.clock.now() }, errand);
   }
 
   /** Sends a mark behind the writes in the first lane. @returns a list that gets `receipt` or `none` */
