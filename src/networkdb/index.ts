@@ -118,7 +118,7 @@ export type { FailedMember } from './node/queries/failed-members.ts';
 export type { FileTrouble } from './node/queries/file-health.ts';
 export type { Inspector } from './node/inspector.ts';
 export { inspect } from './node/inspector.ts';
-export { endOf, hashIn, isRemnant } from './store/expired-stubs.ts';
+export { endOf, hashIn, isExpiredStub } from './store/expired-stubs.ts';
 export type * from './node/queries/lines.ts';
 export { entryLimit } from './store/headroom.ts';
 export { flushForReaders } from './node/flush-for-readers.ts';

@@ -11,7 +11,7 @@ import type { NodeServices } from './node-services.ts';
 import type { Attachments } from './peers/attachments.ts';
 
 /*
- * Keeps tombstones and remnants within `limits.maxTombstones`, and within a budget of `limits.maxBytes` that is apart
+ * Keeps tombstones and expired stubs within `limits.maxTombstones`, and within a budget of `limits.maxBytes` that is apart
  * from that of the live entries.
  *
  * A small budget can be used up faster than a delete spreads. A member that had evicted the tombstone would then take
@@ -66,7 +66,7 @@ export class Evictions {
     const { clock, limits, store } = this.#state;
     const next = store.tombstones.budget?.surplus;
     if (next === undefined) return false;
-    // Once all values of a key have expired, none can return, so its remnant is no loss.
+    // Once all values of a key have expired, none can return, so its expired stub is no loss.
     if (next.isDeleted || next.outlasts > (clock.wallTime?.() ?? clock.now()))
       limits.tombstoneBytesReached();
     this.#evict(next);
@@ -76,7 +76,7 @@ export class Evictions {
   #evict(tombstone: StoredEntry): void {
     const { forgotten, store } = this.#state;
     store.remove(tombstone);
-    // A remnant with `outlasts` has ended an older write before that one's deadline, as a delete does.
+    // An expired stub with `outlasts` has ended an older write before that one's deadline, as a delete does.
     const hasEndedOthers = tombstone.isDeleted || tombstone.outlasts > 0;
     if (!hasEndedOthers) return;
     if (isLasting(tombstone.keyspace)) forgotten.forget(tombstone, tombstone.time);

@@ -5,7 +5,7 @@ import type { LamportClock, ReaperClock } from '../store/clocks.ts';
 import { MAX_DEADLINE } from '../store/deadlines.ts';
 import type { EntryVersion, StoredEntry, TimedEntry } from '../store/entry.ts';
 import { compareVersions, isLapsed, isSameWrite, isTimed } from '../store/entry.ts';
-import { endOf, isRemnant } from '../store/expired-stubs.ts';
+import { endOf, isExpiredStub } from '../store/expired-stubs.ts';
 import { isExpiring } from '../store/spaces.ts';
 import type { EntryStore } from '../store/store.ts';
 import { REMOVAL_BYTES } from '../store/store.ts';
@@ -13,17 +13,17 @@ import { REMOVAL_BYTES } from '../store/store.ts';
 /*
  * Ends the entries of expiring tables. Each member does so by its own date, and sends nothing:
  *
- *   live ── deadline ──> lapsed: a remnant, which still beats older writes ── `reapEntryMs` ──> freed
+ *   live ── deadline ──> lapsed: an expired stub, which still beats older writes ── `reapEntryMs` ──> freed
  *
  * A sweep would have to write deletes, and could delete a value that another member has just renewed.
- * A remnant stays in the checksums almost until it is freed, as a tombstone does, so members whose clocks
+ * An expired stub stays in the checksums almost until it is freed, as a tombstone does, so members whose clocks
  * differ by a few minutes find nothing to repair. It never takes a value from a member whose own date is
  * before the deadline.
  *
  * A touch is the same write with a later deadline. It keeps the writer and the Lamport time, so whatever
  * beats the write beats its touches. It carries the value, so it needs nothing to have arrived before it.
  *
- * A write or delete that replaces a later deadline names it as `outlasts`. Its remnant is kept until then,
+ * A write or delete that replaces a later deadline names it as `outlasts`. Its expired stub is kept until then,
  * because a member or file that missed it may return with the older write.
  */
 
@@ -100,23 +100,23 @@ export class Expiry {
     });
   }
 
-  /** Like `compareVersions`, and orders the touches and the remnant of one write too. */
+  /** Like `compareVersions`, and orders the touches and the expired stub of one write too. */
   compare(version: EntryVersion, held: StoredEntry): number {
     if (!isSameWrite(held.keyspace, version, held)) return compareVersions(version, held);
     const { value } = version;
-    const [end, isWhole] = [endOf(value), !isRemnant(value)];
+    const [end, isWhole] = [endOf(value), !isExpiredStub(value)];
     const later = end - endOf(held.value);
     if (!isLapsed(held)) return isWhole ? compareVersions(version, held) : -Math.abs(later) || 0;
-    // It wins if it brings a value that is still due, or confirms a remnant that came early.
+    // It wins if it brings a value that is still due, or confirms an expired stub that came early.
     return later || Number(end > this.now() ? isWhole : held.isEarly);
   }
 
   /** Whether a write is to be stored without its value. */
   hasEnded({ isDeleted, value }: Ending): boolean {
-    return !isDeleted && (isRemnant(value) || endOf(value) <= this.now());
+    return !isDeleted && (isExpiredStub(value) || endOf(value) <= this.now());
   }
 
-  /** The reaper time at which the remnant of a write is freed. Call this for each new remnant. */
+  /** The reaper time at which the expired stub of a write is freed. Call this for each new expired stub. */
   reapTimeOf(version: Ending): number {
     const { countdown, options } = this.#state;
     this.#latestDate = Math.max(this.#latestDate, this.now());

@@ -3,7 +3,7 @@ import { compareKept } from '../../codec/index.ts';
 import { deadlineOf } from './deadlines.ts';
 import type { Page, Paged } from './entry-pages.ts';
 import { EntryPages } from './entry-pages.ts';
-import { endOf, hashIn, isRemnant, remnantOf } from './expired-stubs.ts';
+import { endOf, hashIn, isExpiredStub, expiredStubOf } from './expired-stubs.ts';
 import { isExpiring } from './spaces.ts';
 import type { Checksum } from './sums.ts';
 import { hashOf, hashStartOf } from './sums.ts';
@@ -355,10 +355,10 @@ export function newEntry(
 }
 
 /**
- * Makes an entry whose value has given way to a remnant (`expired-stubs.ts`). Readers and the reaper treat it as a
+ * Makes an entry whose value has given way to an expired stub (`expired-stubs.ts`). Readers and the reaper treat it as a
  * tombstone. Between members it remains the write that it was.
  *
- * @param version - whole, or a remnant; `now` is this node's date
+ * @param version - whole, or an expired stub; `now` is this node's date
  */
 export function lapsedEntry(
   group: OwnerGroup,
@@ -370,10 +370,10 @@ export function lapsedEntry(
   const { keyspace, owner } = group;
   const { table, key } = address;
   const end = endOf(value);
-  const checksum = isRemnant(value)
+  const checksum = isExpiredStub(value)
     ? hashIn(value)
     : (version.checksum ?? hashOf({ keyspace, owner, table, key, time, isDeleted: false }, value));
-  const lapsed = { time, isDeleted: false, value: remnantOf(end, checksum), outlasts };
+  const lapsed = { time, isDeleted: false, value: expiredStubOf(end, checksum), outlasts };
   if (end > now) return new Tombstone(expiresAt, group, address, lapsed, 'lapsed early');
   return new Tombstone(expiresAt, group, address, { ...lapsed, checksum }, 'lapsed');
 }

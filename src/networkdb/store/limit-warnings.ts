@@ -23,7 +23,7 @@ export class LimitWarnings {
     this.#warn.tableLimit(name, this.#limits[name], fields);
   }
 
-  /** Warns that tombstones and remnants have used up their budget of `maxBytes`. */
+  /** Warns that tombstones and expired stubs have used up their budget of `maxBytes`. */
   tombstoneBytesReached(): void {
     this.#warn.tombstoneBytes(this.#limits.maxBytes ?? Infinity);
   }

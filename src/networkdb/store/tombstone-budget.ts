@@ -4,7 +4,7 @@ import { TableMap } from './map-keys.ts';
 import { entryBytes } from './table-bytes.ts';
 
 /*
- * Decides which tombstone or remnant gives way when they take too many bytes: the earliest write of the table in which
+ * Decides which tombstone or expired stub gives way when they take too many bytes: the earliest write of the table in which
  * they take the most.
  *
  * That order is the same on every member. An order by expiry is not, because each member counts down by its own clock.

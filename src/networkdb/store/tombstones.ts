@@ -57,7 +57,7 @@ class Shares<Kind extends Queue> {
   }
 }
 
-/** A store's tombstones, including the remnants of expired entries. */
+/** A store's tombstones, including the expired stubs of expired entries. */
 export class Tombstones {
   /** Whether the oldest tombstone of all tables is evicted instead, as a member of an earlier release does. */
   ignoresTables = false;

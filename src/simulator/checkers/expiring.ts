@@ -51,7 +51,7 @@ export class ExpiringChecker implements Checker {
         const rest = joined.includes(fact.network) ? fact.held() : 'nothing';
         if (rest === 'nothing') return [];
         // A write that has expired still ends older ones, as a delete does.
-        const isExpired = rest === 'remnant' || fact.deadline <= dateOf(fact.life);
+        const isExpired = rest === 'stub' || fact.deadline <= dateOf(fact.life);
         return [[id, isExpired ? { ...fact, isDeleted: true } : fact]];
       }),
     );

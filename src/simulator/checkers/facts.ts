@@ -98,7 +98,7 @@ export interface ExpiringFact extends At, EntryRef, Version {
   /** Whether it has the process's name as its owner. */
   readonly isOwn: boolean;
   /** What the process still holds of this version, and does not hide. No fact reports the end of such an entry. */
-  readonly held: () => 'all' | 'remnant' | 'nothing';
+  readonly held: () => 'all' | 'stub' | 'nothing';
 }
 
 /** A process showed, hid or dropped all of an owner's entries in a network. */

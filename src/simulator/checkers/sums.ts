@@ -2,7 +2,7 @@ import type { Keyspace } from '../../codec/index.ts';
 import { bytesOf } from '../../codec/index.ts';
 import type { MemberRecord } from '../../memberlist/index.ts';
 import type { EntryStore, NetworkDB, StoredEntry, Checksum } from '../../networkdb/index.ts';
-import { endOf, hashIn, inspect, isExpiring, isRemnant } from '../../networkdb/index.ts';
+import { endOf, hashIn, inspect, isExpiring, isExpiredStub } from '../../networkdb/index.ts';
 import { digestOf } from '../trace.ts';
 import type { Checker } from './checker.ts';
 import { CheckError } from './checker.ts';
@@ -140,10 +140,10 @@ function totalOf(checksums: readonly Readonly<Checksum>[]): string {
 /** Entries are immutable, so each is hashed once. */
 const digests = new WeakMap<StoredEntry, string>();
 
-/** A remnant equals the entry that it stands for, unless it has come early and has a hash of its own. */
+/** An expired stub equals the entry that it stands for, unless it has come early and has a hash of its own. */
 function contentOf({ keyspace, value, hashA }: StoredEntry): Uint8Array | string {
   if (!isExpiring(keyspace)) return bytesOf(value);
-  return isRemnant(value) && hashIn(value).hashA !== hashA ? value : String(endOf(value));
+  return isExpiredStub(value) && hashIn(value).hashA !== hashA ? value : String(endOf(value));
 }
 
 function entryDigest(entry: StoredEntry): string {

@@ -71,7 +71,7 @@ export function watchNode(
         const stored = checksums.store?.get(entry.keyspace, entry.table, entry.key);
         if (stored?.group.state !== 'present') return 'nothing';
         // Any other replacement is reported as a newer fact.
-        return stored === entry ? 'all' : 'remnant';
+        return stored === entry ? 'all' : 'stub';
       },
     };
   };

@@ -33,7 +33,7 @@ import {
 } from '../../../src/codec/index.ts';
 import { parseJoinTarget } from '../../../src/memberlist/join/join-targets.ts';
 import { decodeCapabilities, encodeCapabilities } from '../../../src/networkdb/index.ts';
-import { remnantOf } from '../../../src/networkdb/store/expired-stubs.ts';
+import { expiredStubOf } from '../../../src/networkdb/store/expired-stubs.ts';
 import { withDeadline } from '../../../src/networkdb/store/deadlines.ts';
 import { NETWORK_PUSH_PULL, TABLE_EVENTS, utf8 } from '../samples.ts';
 import type { FuzzTarget } from '../target.ts';
@@ -66,7 +66,7 @@ const tableEvents = [
   {
     ...lasting,
     network: 'prod\0\0',
-    value: bytesOf(remnantOf(2 ** 41, { hashA: 1, hashB: -1 })),
+    value: bytesOf(expiredStubOf(2 ** 41, { hashA: 1, hashB: -1 })),
     residualReapSeconds: 0,
     outlasts: 2 ** 42,
   },

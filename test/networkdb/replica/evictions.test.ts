@@ -1,4 +1,4 @@
-// The budget of `limits.maxBytes` for tombstones and remnants.
+// The budget of `limits.maxBytes` for tombstones and expired stubs.
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 

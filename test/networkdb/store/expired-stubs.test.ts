@@ -4,15 +4,15 @@ import { test } from 'node:test';
 
 import { bytesOf, toHex } from '../../../src/codec/index.ts';
 import { deadlineOf } from '../../../src/networkdb/store/deadlines.ts';
-import { endOf, hashIn, isRemnant, remnantOf } from '../../../src/networkdb/store/expired-stubs.ts';
+import { endOf, hashIn, isExpiredStub, expiredStubOf } from '../../../src/networkdb/store/expired-stubs.ts';
 
-test('a remnant has fixed bytes, gives back its deadline and hash, and has expired for earlier releases', () => {
+test('an expired stub has fixed bytes, gives back its deadline and hash, and has expired for earlier releases', () => {
   const hash = { hashA: 0x11223344, hashB: -2 };
-  const remnant = remnantOf(0x010203040506, hash);
-  assert.equal(toHex(bytesOf(remnant)), '000000000000ff0101020304050611223344fffffffe');
-  assert.ok(isRemnant(remnant));
+  const stub = expiredStubOf(0x010203040506, hash);
+  assert.equal(toHex(bytesOf(stub)), '000000000000ff0101020304050611223344fffffffe');
+  assert.ok(isExpiredStub(stub));
   assert.deepEqual(
-    [endOf(remnant), hashIn(remnant), deadlineOf(remnant)],
+    [endOf(stub), hashIn(stub), deadlineOf(stub)],
     [0x010203040506, hash, 0],
   );
 });

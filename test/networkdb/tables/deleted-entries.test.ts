@@ -24,7 +24,7 @@ interface Limits {
   readonly maxTombstones?: number;
 }
 
-/** Starts a replica that keeps 10 tombstones, and remnants for 4 s. */
+/** Starts a replica that keeps 10 tombstones, and expired stubs for 4 s. */
 async function start(
   world: World,
   { maxEntries = 1_000, maxTombstones = 10, ...options }: SpawnOptions & Limits = {},

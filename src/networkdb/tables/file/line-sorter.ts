@@ -1,7 +1,7 @@
 import type { Uses } from '../../replica/context.ts';
 import type { SavedEntry, StoredEntry } from '../../store/entry.ts';
 import { locationKey } from '../../store/map-keys.ts';
-import { endOf, isRemnant } from '../../store/expired-stubs.ts';
+import { endOf, isExpiredStub } from '../../store/expired-stubs.ts';
 import { isExpiring } from '../../store/spaces.ts';
 import { compareText } from '../../store/text-order.ts';
 import type { Sorting, Span } from './shrink.ts';
@@ -29,7 +29,7 @@ interface Newest {
 
 /** Sorts the lines of a file whose entries have been merged into the store. */
 export class LineSorter {
-  /** Tombstones and remnants that the file needs in place of the entries that it loses. */
+  /** Tombstones and expired stubs that the file needs in place of the entries that it loses. */
   readonly endings: StoredEntry[] = [];
   readonly #state: Context;
   readonly #givenUp: WeakSet<StoredEntry>;
@@ -111,7 +111,7 @@ export class LineSorter {
     this.#entries.set(location, found);
     this.#smaller.delete(location);
     const held = this.#state.store.get(keyspace, table, key);
-    const hasValue = !isDeleted && !(isTimed && isRemnant(value));
+    const hasValue = !isDeleted && !(isTimed && isExpiredStub(value));
     if (held === undefined || this.#givenUp.has(held)) line.fate = 'dropped';
     else if (hasValue && !held.isLive) {
       line.fate = 'dropped';

@@ -46,7 +46,7 @@ import { isExpiring, networkOf, keyspaceOf } from '../../store/spaces.ts';
  *
  * Version 2 adds one item to the lines of expiring tables: the entry's deadline in milliseconds since 1970,
  * or 0 for a delete or a record, or the date in a `#seen` line. Only text with such lines is marked as version 2,
- * so a service that uses no expiry can return to 0.2. An expired entry has its remnant for a value (`expired-stubs.ts`),
+ * so a service that uses no expiry can return to 0.2. An expired entry has its expired stub for a value (`expired-stubs.ts`),
  * and so the deadline 0. Two further items are the entry's `outlasts`, which 0.3 ignores, and its serial number,
  * which 0.4 ignores too.
  */

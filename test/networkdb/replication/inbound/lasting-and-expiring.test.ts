@@ -140,12 +140,12 @@ test('a write that expired longer ago than the retention is neither stored nor r
     receive(self, tableEvent({ network, value: endingIn(-RETENTION_MS) }));
     assert.deepEqual(held(), [0, 0]);
     receive(self, tableEvent({ network, value: endingIn(-1_000) }));
-    assert.deepEqual(held(), [1, 1], 'one that has just expired leaves a remnant');
+    assert.deepEqual(held(), [1, 1], 'one that has just expired leaves an expired stub');
     self.kill();
   }
 });
 
-test('a peer whose repair brings a replaced value is sent the remnant that has left the checksums', () => {
+test('a peer whose repair brings a replaced value is sent the expired stub that has left the checksums', () => {
   const node = start();
   const { cluster, self } = node;
   const network = LASTING_EXPIRING;
