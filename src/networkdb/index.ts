@@ -67,7 +67,7 @@ export { DEFAULT_TABLES_OPTIONS } from './config.ts';
 export type { TableStats } from './node/engine/stats.ts';
 export type { OperationStats } from './replica/operations.ts';
 export type { TraceEvents } from './tracing/events.ts';
-export type { Checksum } from './store/sums.ts';
+export type { Checksum } from './store/checksums.ts';
 export type { EntryStore } from './store/store.ts';
 export type { KeyRange, TableEntry } from './tables/table-snapshot.ts';
 export { TableSnapshot } from './tables/table-snapshot.ts';
@@ -92,8 +92,8 @@ export type {
 export type { Subscription } from './replica/watch/subscription.ts';
 export { Watch } from './replica/watch/watch.ts';
 export type { WritersPolicy } from './replication/local-writes/writer.ts';
-export type { TableLifetime } from './store/spaces.ts';
-export { isExpiring, isLasting, networkOf } from './store/spaces.ts';
+export type { TableLifetime } from './store/keyspaces.ts';
+export { isExpiring, isLasting, networkOf } from './store/keyspaces.ts';
 export type {
   NetworkDBConfig,
   NetworkDBOptions,

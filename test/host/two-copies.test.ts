@@ -134,11 +134,11 @@ const PRIVATE_STATE = {
     'networkdb/replica/values/codecs.ts',
     'networkdb/replication/spread/groups.ts',
     'networkdb/replication/repair/ranges.ts',
-    'networkdb/store/sums.ts',
+    'networkdb/store/checksums.ts',
     'networkdb/store/value-pages.ts',
     'networkdb/tables/table-cache.ts',
     'runtime/node/transport/spare-buffer.ts',
-    'simulator/checkers/sums.ts',
+    'simulator/checkers/checksums.ts',
   ],
   'a warning may be printed once per copy': [
     'runtime/node/files.ts',

@@ -10,7 +10,7 @@ import {
   MAX_COMPARED_IDS,
 } from '../../src/codec/index.ts';
 import { CHECKSUM_BUCKETS } from '../../src/networkdb/replica/peers/attachments.ts';
-import { keyspacesOf } from '../../src/networkdb/store/spaces.ts';
+import { keyspacesOf } from '../../src/networkdb/store/keyspaces.ts';
 import { comparisonBytes } from '../../src/networkdb/replication/repair/client.ts';
 import { sample, SeededRandom } from '../../src/runtime/index.ts';
 import type { FakeNode } from '../../testkit/peers/fake-membership.ts';

@@ -15,7 +15,7 @@ import {
   TableEngine,
 } from '../../src/networkdb/index.ts';
 import { FEATURE, LOCAL_FEATURES } from '../../src/networkdb/older/capabilities.ts';
-import { keyspacesOf } from '../../src/networkdb/store/spaces.ts';
+import { keyspacesOf } from '../../src/networkdb/store/keyspaces.ts';
 import { readEntry, TableSnapshot } from '../../src/networkdb/tables/table-snapshot.ts';
 import { readBytes } from '../../src/networkdb/replica/watch/change.ts';
 import type { Watch } from '../../src/networkdb/replica/watch/watch.ts';

@@ -1,5 +1,5 @@
-import { asKeyspace } from './space.ts';
-import type { Keyspace } from './space.ts';
+import { asKeyspace } from './keyspace.ts';
+import type { Keyspace } from './keyspace.ts';
 import { decodeBody, encodeBody } from '../bytes/protobuf.ts';
 import type { WireTime } from '../bytes/wire-time.ts';
 import { fromWireTime, toWireTime } from '../bytes/wire-time.ts';

@@ -2,8 +2,8 @@ import { malformedError, requireWithin } from '../errors.ts';
 import { requireName } from '../field-checks.ts';
 import type { networkdb as schema } from '../generated/networkdb.js';
 import { MAX_SERIAL_RANGES } from '../limits.ts';
-import type { Keyspace } from './space.ts';
-import { asKeyspace } from './space.ts';
+import type { Keyspace } from './keyspace.ts';
+import { asKeyspace } from './keyspace.ts';
 
 /* What a member remembers of the writes to lasting tables. It travels inside a comparison message. */
 

@@ -1,5 +1,5 @@
-import { asKeyspace } from './space.ts';
-import type { Keyspace } from './space.ts';
+import { asKeyspace } from './keyspace.ts';
+import type { Keyspace } from './keyspace.ts';
 import { ByteWriter } from '../bytes/byte-writer.ts';
 import type { ByteRange } from '../bytes/bytes.ts';
 import { copyRange, NO_BYTES, plainBytes, startsAt } from '../bytes/bytes.ts';

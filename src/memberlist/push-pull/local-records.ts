@@ -3,7 +3,7 @@ import { MAX_RECORD_BUCKETS, RECORD_SUM_BYTES } from '../../codec/index.ts';
 import type { VersionedNode } from '../config/compatibility.ts';
 import { isMember, toNode } from '../members/member.ts';
 import type { MemberTable } from '../members/member-table.ts';
-import { bucketOf, differingBuckets, RecordChecksums } from './record-sums.ts';
+import { bucketOf, differingBuckets, RecordChecksums } from './record-checksums.ts';
 
 /** Larger tables take too long to scan in one turn of the event loop. */
 export const MAX_SCANNED_RECORDS = 4_096;

@@ -24,7 +24,7 @@ import type { MemberFacts, MemberRecord } from '../members/member.ts';
 import { isLivePeer, toMember } from '../members/member.ts';
 import { LocalRecords } from './local-records.ts';
 import type { NameConflictResolver } from './name-conflict.ts';
-import { bucketCountFor } from './record-sums.ts';
+import { bucketCountFor } from './record-checksums.ts';
 import type { PathOf } from '../claims/broadcast-claim.ts';
 import { asExchange } from '../claims/broadcast-claim.ts';
 import { InitialExchanges } from './initial-exchanges.ts';
@@ -53,7 +53,7 @@ type Context = Uses<'config' | 'counters' | 'delegates' | 'local' | 'ports' | 't
  * updates that gossip missed.
  *
  * A join sends everything both ways, as does any exchange with a Go node or a node without checksums. Other
- * exchanges compare first (`record-sums.ts`):
+ * exchanges compare first (`record-checksums.ts`):
  *
  * ```
  *   request  ─▶  our checksums

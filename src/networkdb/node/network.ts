@@ -14,7 +14,7 @@ import { Presence } from '../tables/presence/presence.ts';
 import { Topics } from '../tables/presence/topics.ts';
 import type { ServiceCodec, ServiceOptions } from '../messages/services/service.ts';
 import { Service } from '../messages/services/service.ts';
-import { keyspaceOf, keyspacesOf } from '../store/spaces.ts';
+import { keyspaceOf, keyspacesOf } from '../store/keyspaces.ts';
 import type { FlushOptions, FlushResult } from '../replication/flush/flush.ts';
 import { flush } from '../replication/flush/flush.ts';
 import type { NameIfInputDiffers, SchemaTable } from '../tables/schema-table.ts';

@@ -4,7 +4,7 @@ import type { Write } from '../replica/write.ts';
 import { messageOf } from '../replica/write.ts';
 import { WriteQueue } from '../replica/write-queue.ts';
 import { tupleKey } from '../store/map-keys.ts';
-import { networkOf } from '../store/spaces.ts';
+import { networkOf } from '../store/keyspaces.ts';
 
 /*
  * Carries writes where there is no link: to Go members, to releases 0.1 and 0.2, and to members to which no link can be

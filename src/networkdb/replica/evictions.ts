@@ -2,7 +2,7 @@ import type { ReaperClock } from '../store/clocks.ts';
 import { startOfClocks } from '../store/clocks.ts';
 import type { StoredEntry } from '../store/entry.ts';
 import type { ForgottenDeletes } from '../store/version-vectors.ts';
-import { isLasting, networkOf } from '../store/spaces.ts';
+import { isLasting, networkOf } from '../store/keyspaces.ts';
 import type { EntryStore } from '../store/store.ts';
 import { REMOVAL_BYTES } from '../store/store.ts';
 import type { IsNeeded } from '../store/tombstone-budget.ts';

@@ -6,7 +6,7 @@ import { MAX_DEADLINE } from '../store/deadlines.ts';
 import type { EntryVersion, StoredEntry, TimedEntry } from '../store/entry.ts';
 import { compareVersions, isLapsed, isSameWrite, isTimed } from '../store/entry.ts';
 import { endOf, isExpiredStub } from '../store/expired-stubs.ts';
-import { isExpiring } from '../store/spaces.ts';
+import { isExpiring } from '../store/keyspaces.ts';
 import type { EntryStore } from '../store/store.ts';
 import { REMOVAL_BYTES } from '../store/store.ts';
 

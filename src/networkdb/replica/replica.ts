@@ -25,7 +25,7 @@ import type {
 import { isRepeatOf, isVisible } from '../store/entry.ts';
 import { ForgottenDeletes } from '../store/version-vectors.ts';
 import { tally } from '../store/map-keys.ts';
-import type { TableLifetime } from '../store/spaces.ts';
+import type { TableLifetime } from '../store/keyspaces.ts';
 import {
   isExpiring,
   isLasting,
@@ -33,7 +33,7 @@ import {
   NEVER,
   keyspacesFor,
   keyspacesOf,
-} from '../store/spaces.ts';
+} from '../store/keyspaces.ts';
 import type { FrozenTable } from '../store/store.ts';
 import { EntryStore } from '../store/store.ts';
 import type { Origin } from './watch/watch.ts';

@@ -1,7 +1,7 @@
 import type { KeptBytes, Keyspace } from '../../codec/index.ts';
 import { MAX_TEXT_BYTES } from '../../codec/index.ts';
 import type { TablesOptions } from '../config.ts';
-import { isExpiring } from '../store/spaces.ts';
+import { isExpiring } from '../store/keyspaces.ts';
 
 /**
  * A tombstone of an expiring table is stored without a value, so it must be sent and compared without one. Otherwise it

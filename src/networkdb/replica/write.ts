@@ -1,6 +1,6 @@
 import { encodeCompoundMessage, encodeTableEventMessage } from '../../codec/index.ts';
 import type { KeptTableEvent } from '../../codec/index.ts';
-import { isLasting } from '../store/spaces.ts';
+import { isLasting } from '../store/keyspaces.ts';
 import type { Uses } from './context.ts';
 import type { EntryLocation, StoredEntry } from '../store/entry.ts';
 

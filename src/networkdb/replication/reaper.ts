@@ -4,7 +4,7 @@ import { NODE_RETENTION_MS } from '../config.ts';
 import type { Uses } from '../replica/context.ts';
 import type { NodeRecord } from '../replica/peers/nodes.ts';
 import type { StoredEntry } from '../store/entry.ts';
-import { keyspacesFor } from '../store/spaces.ts';
+import { keyspacesFor } from '../store/keyspaces.ts';
 import { REMOVAL_BYTES } from '../store/store.ts';
 import type { Router } from './spread/router.ts';
 

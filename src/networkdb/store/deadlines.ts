@@ -1,6 +1,6 @@
 import type { KeptBytes, Keyspace } from '../../codec/index.ts';
 import { bytesOf, slabAlloc } from '../../codec/index.ts';
-import { isExpiring } from './spaces.ts';
+import { isExpiring } from './keyspaces.ts';
 
 /*
  * A value in an expiring keyspace starts with its deadline: six bytes, big-endian, in milliseconds since 1970.

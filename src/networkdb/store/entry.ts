@@ -4,9 +4,9 @@ import { deadlineOf } from './deadlines.ts';
 import type { Page, Paged } from './entry-pages.ts';
 import { EntryPages } from './entry-pages.ts';
 import { endOf, hashIn, isExpiredStub, expiredStubOf } from './expired-stubs.ts';
-import { isExpiring } from './spaces.ts';
-import type { Checksum } from './sums.ts';
-import { hashOf, hashStartOf } from './sums.ts';
+import { isExpiring } from './keyspaces.ts';
+import type { Checksum } from './checksums.ts';
+import { hashOf, hashStartOf } from './checksums.ts';
 import { compareText } from './text-order.ts';
 import { fitsPage, lastPage, lengthAt, pageText, putInPage } from './value-pages.ts';
 

@@ -1,8 +1,8 @@
 import type { KeptBytes } from '../../codec/index.ts';
 import { bytesOf, keepBytes } from '../../codec/index.ts';
 import { DEADLINE_BYTES, deadlineOf, withDeadline } from './deadlines.ts';
-import type { Checksum } from './sums.ts';
-import { encodeChecksum } from './sums.ts';
+import type { Checksum } from './checksums.ts';
+import { encodeChecksum } from './checksums.ts';
 
 /*
  * An expired stub takes the place of a value whose deadline has passed: in memory, in events and in the file.

@@ -1,6 +1,6 @@
 import type { Keyspace } from '../../codec/index.ts';
 import { DEADLINE_BYTES } from './deadlines.ts';
-import { isExpiring, isLasting } from './spaces.ts';
+import { isExpiring, isLasting } from './keyspaces.ts';
 
 /*
  * A full store must still take the writes that lead back out of it. Deletes and writes that do not grow an entry

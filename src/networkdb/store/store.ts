@@ -7,9 +7,9 @@ import { isTimed, isVisible, lapsedEntry, newEntry, OwnerGroup, Tombstone } from
 import { tally } from './map-keys.ts';
 import type { RadixSnapshot } from './radix.ts';
 import { RadixTree } from './radix.ts';
-import { isLasting, keyspacesOf } from './spaces.ts';
-import type { Checksum } from './sums.ts';
-import { addChecksum, emptyChecksum } from './sums.ts';
+import { isLasting, keyspacesOf } from './keyspaces.ts';
+import type { Checksum } from './checksums.ts';
+import { addChecksum, emptyChecksum } from './checksums.ts';
 import { TableBytes } from './table-bytes.ts';
 import { compareText, sortedTexts } from './text-order.ts';
 import { Tombstones } from './tombstones.ts';

@@ -2,7 +2,7 @@ import type { Keyspace } from '../../codec/index.ts';
 import { utf8Length } from '../../runtime/index.ts';
 import type { StoredEntry } from './entry.ts';
 import { tally } from './map-keys.ts';
-import { keyspacesOf } from './spaces.ts';
+import { keyspacesOf } from './keyspaces.ts';
 
 /** The size of an entry, as `limits.maxBytes` and the statistics count it. */
 export function entryBytes(key: string, valueBytes: number): number {

@@ -3,7 +3,7 @@ import type { Tombstone } from './entry.ts';
 import { ExpiringTombstones } from './expiring-tombstones.ts';
 import { Heap } from './heap.ts';
 import { TableMap } from './map-keys.ts';
-import { isLasting, NEVER } from './spaces.ts';
+import { isLasting, NEVER } from './keyspaces.ts';
 import type { Ranked, TombstoneBudget } from './tombstone-budget.ts';
 import { isEarlier } from './tombstone-budget.ts';
 

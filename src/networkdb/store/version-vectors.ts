@@ -6,9 +6,9 @@ import type { EntryLocation, EntryVersion } from './entry.ts';
 import type { TableLocation } from './map-keys.ts';
 import { TableMap } from './map-keys.ts';
 import { SerialRanges } from './serial-ranges.ts';
-import { isExpiring } from './spaces.ts';
-import type { Checksum } from './sums.ts';
-import { hashOf } from './sums.ts';
+import { isExpiring } from './keyspaces.ts';
+import type { Checksum } from './checksums.ts';
+import { hashOf } from './checksums.ts';
 
 /*
  * Keeps lasting entries deleted after their tombstones have been evicted. A member or file that was away for

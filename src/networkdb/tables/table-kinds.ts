@@ -1,7 +1,7 @@
 import type { Keyspace } from '../../codec/index.ts';
 import { StateError } from '../../runtime/index.ts';
 import type { Uses } from '../replica/context.ts';
-import { isExpiring, isLasting, networkOf, keyspacesOf } from '../store/spaces.ts';
+import { isExpiring, isLasting, networkOf, keyspacesOf } from '../store/keyspaces.ts';
 
 /*
  * A table has one kind: a lifetime, and whether its entries expire. Each kind is stored in a keyspace of its own, so a

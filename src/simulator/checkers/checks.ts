@@ -11,7 +11,7 @@ import { LastingChecker } from './lasting.ts';
 import { LeaksChecker } from './leaks.ts';
 import { MembershipChecker } from './membership.ts';
 import { SizesChecker } from './sizes.ts';
-import { ChecksumSampler, ChecksumsChecker } from './sums.ts';
+import { ChecksumSampler, ChecksumsChecker } from './checksums.ts';
 import { TablesChecker } from './tables.ts';
 import { configOf, endpointText, sizesOf, watchNode } from './watch-node.ts';
 

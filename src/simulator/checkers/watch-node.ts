@@ -16,7 +16,7 @@ import {
 } from '../../networkdb/index.ts';
 import type { AttachmentFact, ExpiringFact, Fact, LastingFact, SizeFact } from './facts.ts';
 import { Growth } from './growth.ts';
-import type { ChecksumSampler } from './sums.ts';
+import type { ChecksumSampler } from './checksums.ts';
 
 /*
  * The only source of facts about running nodes: every change to a record or entry as it happens, and

@@ -13,7 +13,7 @@ import {
   wrapGossip,
 } from '../../../src/codec/index.ts';
 import { utf8 } from '../../../src/index.ts';
-import { keyspaceOf } from '../../../src/networkdb/store/spaces.ts';
+import { keyspaceOf } from '../../../src/networkdb/store/keyspaces.ts';
 import type { Scene, Walks } from '../scene.ts';
 import { keys } from '../scene.ts';
 import { sendToTables, strangerIn } from '../stranger.ts';

@@ -6,7 +6,7 @@ import { FEATURE } from '../../../src/networkdb/older/capabilities.ts';
 import { Reaper } from '../../../src/networkdb/replication/reaper.ts';
 import { withDeadline } from '../../../src/networkdb/store/deadlines.ts';
 import type { Tombstone } from '../../../src/networkdb/store/entry.ts';
-import { keyspaceOf } from '../../../src/networkdb/store/spaces.ts';
+import { keyspaceOf } from '../../../src/networkdb/store/keyspaces.ts';
 import { BareRouter, locationOf } from './spread/bare-router.ts';
 
 const PERIOD_MS = 2_000;

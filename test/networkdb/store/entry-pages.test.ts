@@ -10,7 +10,7 @@ import {
   LAST_POSITION,
 } from '../../../src/networkdb/store/entry-pages.ts';
 import { StoredEntry, OwnerGroup, Tombstone } from '../../../src/networkdb/store/entry.ts';
-import { addChecksum, hashOf, emptyChecksum } from '../../../src/networkdb/store/sums.ts';
+import { addChecksum, hashOf, emptyChecksum } from '../../../src/networkdb/store/checksums.ts';
 import { randomBelow, SeededRandom } from '../../../src/runtime/index.ts';
 
 const group = new OwnerGroup(asKeyspace('n'), 'a', 'present');

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
 import { isSameWrite } from '../../../src/networkdb/store/entry.ts';
-import { keyspaceOf } from '../../../src/networkdb/store/spaces.ts';
+import { keyspaceOf } from '../../../src/networkdb/store/keyspaces.ts';
 
 test('a touch belongs to the write that it extends, and a later write or that of another member does not', () => {
   const write = { time: 1, owner: 'a', isDeleted: false, value: '\0\0\0\0\0\x01v' };

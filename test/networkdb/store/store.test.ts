@@ -4,7 +4,7 @@ import { test } from 'node:test';
 import type { Keyspace } from '../../../src/codec/index.ts';
 import { asKeyspace, keepBytes } from '../../../src/codec/index.ts';
 import type { EntryVersion, OwnerGroup, StoredEntry } from '../../../src/networkdb/store/entry.ts';
-import { keyspaceOf } from '../../../src/networkdb/store/spaces.ts';
+import { keyspaceOf } from '../../../src/networkdb/store/keyspaces.ts';
 import { EntryStore } from '../../../src/networkdb/store/store.ts';
 import { readBytes } from '../../../src/networkdb/replica/watch/change.ts';
 import { TableSnapshot } from '../../../src/networkdb/tables/table-snapshot.ts';

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
 import { OwnerGroup, Tombstone } from '../../../src/networkdb/store/entry.ts';
-import { NEVER, keyspaceOf } from '../../../src/networkdb/store/spaces.ts';
+import { NEVER, keyspaceOf } from '../../../src/networkdb/store/keyspaces.ts';
 import { Tombstones } from '../../../src/networkdb/store/tombstones.ts';
 import { randomBelow, SeededRandom, shuffle } from '../../../src/runtime/index.ts';
 

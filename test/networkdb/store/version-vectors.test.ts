@@ -4,8 +4,8 @@ import { test } from 'node:test';
 import { MAX_SERIAL_RANGES } from '../../../src/codec/index.ts';
 import { ForgottenDeletes } from '../../../src/networkdb/store/version-vectors.ts';
 import { SerialRanges } from '../../../src/networkdb/store/serial-ranges.ts';
-import { keyspaceOf } from '../../../src/networkdb/store/spaces.ts';
-import { hashOf } from '../../../src/networkdb/store/sums.ts';
+import { keyspaceOf } from '../../../src/networkdb/store/keyspaces.ts';
+import { hashOf } from '../../../src/networkdb/store/checksums.ts';
 import { randomBelow, SeededRandom } from '../../../src/runtime/index.ts';
 
 const keyspace = keyspaceOf('n', 'network');

@@ -1,6 +1,6 @@
 import type { LoggingOptions } from '../../config.ts';
 import type { Uses } from '../../replica/context.ts';
-import { keyspacesOf } from '../../store/spaces.ts';
+import { keyspacesOf } from '../../store/keyspaces.ts';
 import type { TableStats } from './stats.ts';
 
 type Context = Uses<'life' | 'localName' | 'logger' | 'replica'>;

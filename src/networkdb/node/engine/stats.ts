@@ -4,7 +4,7 @@ import type { TableLimits } from '../../config.ts';
 import type { LinkStats } from '../../links/link-stats.ts';
 import type { MemoryWatch } from '../../replica/memory-watch.ts';
 import type { OperationStats } from '../../replica/operations.ts';
-import { keyspaceOf, keyspacesOf } from '../../store/spaces.ts';
+import { keyspaceOf, keyspacesOf } from '../../store/keyspaces.ts';
 import type { MemberLag } from '../../replication/repair/lag.ts';
 import type { PeerSyncStats } from '../../replication/sync/sync-stats.ts';
 import type { Standing } from '../readiness/network-standing.ts';

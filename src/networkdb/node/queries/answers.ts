@@ -3,7 +3,7 @@ import type { TableEngine } from '../engine/engine.ts';
 import type { TableStats } from '../engine/stats.ts';
 import { valueText } from '../../tables/file/tables-file-text.ts';
 import type { Network } from '../network.ts';
-import { isExpiring, keyspacesFor, keyspacesOf } from '../../store/spaces.ts';
+import { isExpiring, keyspacesFor, keyspacesOf } from '../../store/keyspaces.ts';
 import { TableSnapshot } from '../../tables/table-snapshot.ts';
 import { readBytes } from '../../replica/watch/change.ts';
 import { flushLines, writeLines } from './changes.ts';

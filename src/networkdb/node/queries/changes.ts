@@ -7,7 +7,7 @@ import { MAX_DEADLINE, withDeadline } from '../../store/deadlines.ts';
 import type { EntryLocation, StoredEntry } from '../../store/entry.ts';
 import { isVisible } from '../../store/entry.ts';
 import { checkName } from '../../store/names.ts';
-import { isExpiring, isLasting, networkOf, keyspaceOf } from '../../store/spaces.ts';
+import { isExpiring, isLasting, networkOf, keyspaceOf } from '../../store/keyspaces.ts';
 import type { Writer } from '../../replication/local-writes/writer.ts';
 import type { TableKinds } from '../../tables/table-kinds.ts';
 import type { FlushLine, WriteLine } from './lines.ts';

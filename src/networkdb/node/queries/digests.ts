@@ -4,8 +4,8 @@ import { textHash } from '../../../runtime/index.ts';
 import type { Uses } from '../../replica/context.ts';
 import type { StoredEntry } from '../../store/entry.ts';
 import { isVisible } from '../../store/entry.ts';
-import { isLasting, keyspacesOf } from '../../store/spaces.ts';
-import { addChecksum, hashOf, emptyChecksum } from '../../store/sums.ts';
+import { isLasting, keyspacesOf } from '../../store/keyspaces.ts';
+import { addChecksum, hashOf, emptyChecksum } from '../../store/checksums.ts';
 import type { DigestLine, VersionLine } from './lines.ts';
 import { walk } from './walk.ts';
 

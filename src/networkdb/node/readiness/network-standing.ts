@@ -8,7 +8,7 @@ import type { BulkSync } from '../../replication/sync/bulk-sync.ts';
 import type { JoinResult } from '../../replication/sync/join-sync.ts';
 import { isPortClosed, MAX_OTHERS } from '../../replication/sync/join-sync.ts';
 import { othersOn } from '../../replication/sync/peers.ts';
-import { keyspacesFor } from '../../store/spaces.ts';
+import { keyspacesFor } from '../../store/keyspaces.ts';
 import type { Silence } from './bootstrap-timeout.ts';
 import { longestSilence, outnumberingSilence } from './bootstrap-timeout.ts';
 

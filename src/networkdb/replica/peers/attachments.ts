@@ -3,8 +3,8 @@ import { asKeyspace } from '../../../codec/index.ts';
 import { StateError } from '../../../runtime/index.ts';
 import { ChangeLog } from '../../store/change-log.ts';
 import { tally } from '../../store/map-keys.ts';
-import type { Checksum } from '../../store/sums.ts';
-import { addChecksum, hashOf, emptyChecksum } from '../../store/sums.ts';
+import type { Checksum } from '../../store/checksums.ts';
+import { addChecksum, hashOf, emptyChecksum } from '../../store/checksums.ts';
 import { sortedTexts } from '../../store/text-order.ts';
 import type { AttachmentObserver } from './nodes.ts';
 

@@ -2,7 +2,7 @@ import type { Address, GossipError } from '../../../runtime/index.ts';
 import { utf8 } from '../../../runtime/index.ts';
 import { keptPayloadOf, payloadOf } from '../../store/deadlines.ts';
 import type { StoredEntry } from '../../store/entry.ts';
-import { networkOf } from '../../store/spaces.ts';
+import { networkOf } from '../../store/keyspaces.ts';
 import type { TableCodec } from '../values/codecs.ts';
 import { decodeKept } from '../values/codecs.ts';
 

@@ -3,7 +3,7 @@ import type { Address, Clock, SliceScheduler } from '../../../runtime/index.ts';
 import { Feed, FeedIterator, Fifo, SKIPPED, StateError } from '../../../runtime/index.ts';
 import type { NodeRecord, NodeTable } from '../peers/nodes.ts';
 import type { OwnerGroup, StoredEntry } from '../../store/entry.ts';
-import { isLasting, networkOf, keyspacesOf } from '../../store/spaces.ts';
+import { isLasting, networkOf, keyspacesOf } from '../../store/keyspaces.ts';
 import type { EntryStore, FrozenTable } from '../../store/store.ts';
 import type { Change, NodeChange, Notice, ValueReader } from './change.ts';
 import { NODE_TABLE, toChange } from './change.ts';

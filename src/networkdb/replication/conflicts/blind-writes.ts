@@ -1,7 +1,7 @@
 import { compareKept } from '../../../codec/index.ts';
 import type { Uses } from '../../replica/context.ts';
 import type { EntryLocation, EntryVersion } from '../../store/entry.ts';
-import { networkOf } from '../../store/spaces.ts';
+import { networkOf } from '../../store/keyspaces.ts';
 
 /*
  * A member that starts alone sees empty or outdated tables. A default that it writes then is later than the

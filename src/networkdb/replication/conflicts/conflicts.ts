@@ -1,7 +1,7 @@
 import type { EntryAddress } from '../../replica/watch/change.ts';
 import type { EntryLocation, EntryVersion } from '../../store/entry.ts';
 import { locationKey, tupleKey } from '../../store/map-keys.ts';
-import { networkOf } from '../../store/spaces.ts';
+import { networkOf } from '../../store/keyspaces.ts';
 
 /*
  * Two nodes can write the same key at the same Lamport time. All nodes pick the same winner. The other

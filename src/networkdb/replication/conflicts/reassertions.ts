@@ -2,7 +2,7 @@ import type { Timer } from '../../../runtime/index.ts';
 import type { Uses } from '../../replica/context.ts';
 import type { EntryLocation, EntryVersion, StoredEntry } from '../../store/entry.ts';
 import { locationKey } from '../../store/map-keys.ts';
-import { networkOf } from '../../store/spaces.ts';
+import { networkOf } from '../../store/keyspaces.ts';
 import type { Writer } from '../local-writes/writer.ts';
 import { Cooldown, MAX_RECENT } from './cooldown.ts';
 

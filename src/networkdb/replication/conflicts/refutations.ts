@@ -5,7 +5,7 @@ import type { Uses } from '../../replica/context.ts';
 import type { ClusterGossip } from '../spread/gossip/cluster-gossip.ts';
 import type { EntryVersion } from '../../store/entry.ts';
 import { compareVersions } from '../../store/entry.ts';
-import { networkOf } from '../../store/spaces.ts';
+import { networkOf } from '../../store/keyspaces.ts';
 import type { Writer } from '../local-writes/writer.ts';
 
 /*

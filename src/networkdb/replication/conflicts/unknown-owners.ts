@@ -4,7 +4,7 @@ import { MAX_RESIDUAL_MS } from '../../config.ts';
 import type { Uses } from '../../replica/context.ts';
 import type { EntryLocation, EntryVersion, StoredEntry } from '../../store/entry.ts';
 import { compareVersions } from '../../store/entry.ts';
-import { networkOf } from '../../store/spaces.ts';
+import { networkOf } from '../../store/keyspaces.ts';
 import type { Reassertions } from './reassertions.ts';
 
 /*

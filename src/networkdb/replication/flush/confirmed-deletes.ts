@@ -2,7 +2,7 @@ import type { Timer } from '../../../runtime/index.ts';
 import type { Uses } from '../../replica/context.ts';
 import type { NodeRecord } from '../../replica/peers/nodes.ts';
 import type { StoredEntry } from '../../store/entry.ts';
-import { isLasting, networkOf, keyspacesOf } from '../../store/spaces.ts';
+import { isLasting, networkOf, keyspacesOf } from '../../store/keyspaces.ts';
 import { othersOn } from '../sync/peers.ts';
 import type { EvictedDeletes } from './evicted-deletes.ts';
 import { FIRST_ASKED, inTurn } from './hand-over-order.ts';

@@ -2,7 +2,7 @@ import type { ComparedRange, Keyspace } from '../../../codec/index.ts';
 import type { Position } from '../../store/entry-pages.ts';
 import { comparePositions, LAST_POSITION } from '../../store/entry-pages.ts';
 import type { OwnerGroup, StoredEntry } from '../../store/entry.ts';
-import { addChecksum, emptyChecksum } from '../../store/sums.ts';
+import { addChecksum, emptyChecksum } from '../../store/checksums.ts';
 import type { ComparisonClient, Request } from '../repair/client.ts';
 import { rangeTo } from '../repair/ranges.ts';
 

@@ -1,6 +1,6 @@
 import type { Uses } from '../../replica/context.ts';
 import type { StoredEntry } from '../../store/entry.ts';
-import { networkOf } from '../../store/spaces.ts';
+import { networkOf } from '../../store/keyspaces.ts';
 import type { Verdict } from './ack-progress.ts';
 import type { TableComparison } from '../repair/scheduler.ts';
 import type { Stay } from './member-epochs.ts';

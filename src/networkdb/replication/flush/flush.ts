@@ -8,7 +8,7 @@ import { ANY, checkOptions, integer } from '../../arguments.ts';
 import type { Uses } from '../../replica/context.ts';
 import { interruptionOf } from '../../replica/operations.ts';
 import { isSuspectedHere } from '../../replica/peers/membership.ts';
-import { isExpiring, keyspacesOf } from '../../store/spaces.ts';
+import { isExpiring, keyspacesOf } from '../../store/keyspaces.ts';
 import type { UnknownMembers } from '../inbound/unknown-members.ts';
 import type { Writer } from '../local-writes/writer.ts';
 import type { OutgrownMajorities } from '../../replica/outgrown-majorities.ts';

@@ -4,7 +4,7 @@ import type { Polled, Queries } from '../../older/index.ts';
 import { hasLinks, Poll } from '../../older/index.ts';
 import type { Uses } from '../../replica/context.ts';
 import type { EntryLocation, StoredEntry } from '../../store/entry.ts';
-import { isLasting, keyspacesOf } from '../../store/spaces.ts';
+import { isLasting, keyspacesOf } from '../../store/keyspaces.ts';
 import type { ComparisonClient } from '../repair/client.ts';
 import { summarizeOwners } from '../repair/ranges.ts';
 import { EntryChecks } from './entry-checks.ts';

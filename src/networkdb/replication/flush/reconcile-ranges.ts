@@ -3,9 +3,9 @@ import { decodeComparison, encodeComparison } from '../../../codec/index.ts';
 import type { Uses } from '../../replica/context.ts';
 import type { FrozenPage, Position } from '../../store/entry-pages.ts';
 import type { OwnerGroup, StoredEntry } from '../../store/entry.ts';
-import { networkOf } from '../../store/spaces.ts';
-import type { Checksum } from '../../store/sums.ts';
-import { addChecksum, emptyChecksum } from '../../store/sums.ts';
+import { networkOf } from '../../store/keyspaces.ts';
+import type { Checksum } from '../../store/checksums.ts';
+import { addChecksum, emptyChecksum } from '../../store/checksums.ts';
 import { boundsOf, hasChecksum, rangeTo } from '../repair/ranges.ts';
 
 /*

@@ -1,6 +1,6 @@
 import type { Write } from '../../replica/write.ts';
 import type { EntryLocation } from '../../store/entry.ts';
-import { networkOf } from '../../store/spaces.ts';
+import { networkOf } from '../../store/keyspaces.ts';
 
 /*
  * Numbers the local writes of each network: 1, 2, 3 and so on. The numbers never leave this node. A flush uses them to

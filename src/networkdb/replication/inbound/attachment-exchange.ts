@@ -14,7 +14,7 @@ import {
 import type { Uses } from '../../replica/context.ts';
 import type { Attachment } from '../../replica/peers/attachments.ts';
 import { asSent, bucketOf, CHECKSUM_BUCKETS } from '../../replica/peers/attachments.ts';
-import { addChecksum, encodeChecksum, emptyChecksum } from '../../store/sums.ts';
+import { addChecksum, encodeChecksum, emptyChecksum } from '../../store/checksums.ts';
 import type { HandlerParts } from './handlers.ts';
 import { handleNetworkEvent, handleNodeEvent } from './handlers.ts';
 

@@ -28,7 +28,7 @@ import { compareVersions, isSameWrite } from '../../store/entry.ts';
 import { entryLimit } from '../../store/headroom.ts';
 import { tally } from '../../store/map-keys.ts';
 import { isValidName } from '../../store/names.ts';
-import { isExpiring, isLasting, networkOf, NEVER } from '../../store/spaces.ts';
+import { isExpiring, isLasting, networkOf, NEVER } from '../../store/keyspaces.ts';
 import type { BulkSync } from '../sync/bulk-sync.ts';
 import type { TableComparison } from '../repair/scheduler.ts';
 import type { MemoryExchange, SyncedChunk } from '../repair/version-vector-exchange.ts';

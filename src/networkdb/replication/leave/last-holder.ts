@@ -2,7 +2,7 @@ import { profileOf } from '../../../codec/index.ts';
 import { knowsKeyspace } from '../../older/index.ts';
 import type { Uses } from '../../replica/context.ts';
 import type { OwnerGroup } from '../../store/entry.ts';
-import { keyspacesFor } from '../../store/spaces.ts';
+import { keyspacesFor } from '../../store/keyspaces.ts';
 import type { Scope } from '../flush/link-checks.ts';
 import { othersOn } from '../sync/peers.ts';
 

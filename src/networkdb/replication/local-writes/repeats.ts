@@ -3,7 +3,7 @@ import { reportsRepeats } from '../../older/index.ts';
 import type { Uses } from '../../replica/context.ts';
 import type { StoredEntry } from '../../store/entry.ts';
 import { isVisible } from '../../store/entry.ts';
-import { networkOf } from '../../store/spaces.ts';
+import { networkOf } from '../../store/keyspaces.ts';
 
 /*
  * A repeat is a `set()` of the value and deadline that this node's own entry already has. By itself it sends nothing:

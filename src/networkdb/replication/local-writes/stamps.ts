@@ -3,8 +3,8 @@ import type { Uses } from '../../replica/context.ts';
 import { startOfClocks } from '../../store/clocks.ts';
 import type { StoredEntry } from '../../store/entry.ts';
 import type { TableLocation } from '../../store/map-keys.ts';
-import { hashOf } from '../../store/sums.ts';
-import { isExpiring, isLasting, networkOf } from '../../store/spaces.ts';
+import { hashOf } from '../../store/checksums.ts';
+import { isExpiring, isLasting, networkOf } from '../../store/keyspaces.ts';
 
 /*
  * The Lamport time of a local write. An owner's entries take the next time of the table clock. That clock

@@ -15,7 +15,7 @@ import { isVisible } from '../../store/entry.ts';
 import { checkName } from '../../store/names.ts';
 import { isMarker, isSchedule } from '../../store/headroom.ts';
 import { entryBytes } from '../../store/table-bytes.ts';
-import { isExpiring, isLasting, networkOf, NEVER } from '../../store/spaces.ts';
+import { isExpiring, isLasting, networkOf, NEVER } from '../../store/keyspaces.ts';
 
 /*
  * Local writes. Validating, advancing the clock and storing are one step, then the event is queued.

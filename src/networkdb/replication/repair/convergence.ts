@@ -1,9 +1,9 @@
 import type { Timer } from '../../../runtime/index.ts';
 import { compares, knowsKeyspace } from '../../older/index.ts';
 import type { Uses } from '../../replica/context.ts';
-import { keyspacesOf } from '../../store/spaces.ts';
-import type { Checksum } from '../../store/sums.ts';
-import { isSameChecksum } from '../../store/sums.ts';
+import { keyspacesOf } from '../../store/keyspaces.ts';
+import type { Checksum } from '../../store/checksums.ts';
+import { isSameChecksum } from '../../store/checksums.ts';
 import { comparingOn, othersOn } from '../sync/peers.ts';
 import type { ComparisonClient, Request } from './client.ts';
 import { summarizeKeyspace, checksumOfKeyspaces } from './ranges.ts';

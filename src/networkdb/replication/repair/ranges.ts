@@ -4,8 +4,8 @@ import type { Position, Span } from '../../store/entry-pages.ts';
 import { comparePositions, countLeading, FIRST_POSITION, LAST_POSITION } from '../../store/entry-pages.ts';
 import type { OwnerGroup, StoredEntry } from '../../store/entry.ts';
 import type { EntryStore } from '../../store/store.ts';
-import type { Checksum } from '../../store/sums.ts';
-import { addChecksum, emptyChecksum } from '../../store/sums.ts';
+import type { Checksum } from '../../store/checksums.ts';
+import { addChecksum, emptyChecksum } from '../../store/checksums.ts';
 import { compareText } from '../../store/text-order.ts';
 
 /*

@@ -5,7 +5,7 @@ import type { Uses } from '../../replica/context.ts';
 import { currentWrite } from '../../replica/write.ts';
 import type { StoredEntry } from '../../store/entry.ts';
 import { isLapsed } from '../../store/entry.ts';
-import { isLasting, networkOf } from '../../store/spaces.ts';
+import { isLasting, networkOf } from '../../store/keyspaces.ts';
 import type { BulkSync } from '../sync/bulk-sync.ts';
 import { isShared } from '../sync/peers.ts';
 import type { Route } from './client.ts';

@@ -5,7 +5,7 @@ import type { Uses } from '../../replica/context.ts';
 import { ALL_TABLES } from '../../store/version-vectors.ts';
 import { tally } from '../../store/map-keys.ts';
 import { isValidName } from '../../store/names.ts';
-import { isLasting, networkOf } from '../../store/spaces.ts';
+import { isLasting, networkOf } from '../../store/keyspaces.ts';
 import type { ComparisonClient, Request } from './client.ts';
 import { summarizeKeyspace } from './ranges.ts';
 import { othersOn } from '../sync/peers.ts';

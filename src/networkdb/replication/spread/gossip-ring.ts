@@ -2,7 +2,7 @@ import type { Keyspace } from '../../../codec/index.ts';
 import { profileOf } from '../../../codec/index.ts';
 import { compares, forwards, hasLinks, knowsKeyspace } from '../../older/index.ts';
 import type { Uses } from '../../replica/context.ts';
-import { networkOf } from '../../store/spaces.ts';
+import { networkOf } from '../../store/keyspaces.ts';
 
 /*
  * The members that hold a keyspace form a circle, so nodes with the same member list see the same circle. Gossip goes

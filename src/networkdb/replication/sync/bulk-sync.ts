@@ -12,7 +12,7 @@ import {
   takesOffers,
 } from '../../older/index.ts';
 import type { Uses } from '../../replica/context.ts';
-import { KEYSPACES_PER_NETWORK, keyspacesOf } from '../../store/spaces.ts';
+import { KEYSPACES_PER_NETWORK, keyspacesOf } from '../../store/keyspaces.ts';
 import { AnswerQueue } from './answer-queue.ts';
 import { ChunkPace, FIRST_CHUNK_BYTES } from './chunk-pace.ts';
 import type { Route } from '../repair/client.ts';

@@ -3,7 +3,7 @@ import type { GossipError, Timer } from '../../../runtime/index.ts';
 import { shuffle } from '../../../runtime/index.ts';
 import { compares, isGo, keyspacesWith, takesOffers } from '../../older/index.ts';
 import type { Uses } from '../../replica/context.ts';
-import { isLasting } from '../../store/spaces.ts';
+import { isLasting } from '../../store/keyspaces.ts';
 import type { BulkSync } from './bulk-sync.ts';
 import type { TableComparison } from '../repair/scheduler.ts';
 import { summarizeOwners, summarizeKeyspace } from '../repair/ranges.ts';

@@ -6,7 +6,7 @@ import { eventOf } from '../../replica/write.ts';
 import type { Uses } from '../../replica/context.ts';
 import { asSent } from '../../replica/peers/attachments.ts';
 import type { OwnerGroup, StoredEntry } from '../../store/entry.ts';
-import { isLasting, networkOf, keyspaceOf } from '../../store/spaces.ts';
+import { isLasting, networkOf, keyspaceOf } from '../../store/keyspaces.ts';
 
 /*
  * Writes the entries of a bulk sync (`sync-selection.ts`) into chunks. Each chunk starts with our own attachments,

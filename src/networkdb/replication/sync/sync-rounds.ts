@@ -3,7 +3,7 @@ import { randomFraction, sample, shuffle, StateError, Ticker } from '../../../ru
 import { compares, GoPeers, isGo } from '../../older/index.ts';
 import type { Uses } from '../../replica/context.ts';
 import { isNameHeld } from '../../replica/peers/membership.ts';
-import { keyspacesOf } from '../../store/spaces.ts';
+import { keyspacesOf } from '../../store/keyspaces.ts';
 import type { JoinKind, JoinResult, SyncParts } from './join-sync.ts';
 import { JoinSync } from './join-sync.ts';
 import { othersOn, sharedNetworks } from './peers.ts';

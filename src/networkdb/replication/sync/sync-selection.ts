@@ -4,7 +4,7 @@ import type { Uses } from '../../replica/context.ts';
 import type { Position } from '../../store/entry-pages.ts';
 import { comparePositions, countLeading } from '../../store/entry-pages.ts';
 import type { StoredEntry } from '../../store/entry.ts';
-import { isLasting, keyspacesFor } from '../../store/spaces.ts';
+import { isLasting, keyspacesFor } from '../../store/keyspaces.ts';
 import {
   boundsOf,
   hasChecksum,

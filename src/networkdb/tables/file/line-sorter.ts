@@ -2,7 +2,7 @@ import type { Uses } from '../../replica/context.ts';
 import type { SavedEntry, StoredEntry } from '../../store/entry.ts';
 import { locationKey } from '../../store/map-keys.ts';
 import { endOf, isExpiredStub } from '../../store/expired-stubs.ts';
-import { isExpiring } from '../../store/spaces.ts';
+import { isExpiring } from '../../store/keyspaces.ts';
 import { compareText } from '../../store/text-order.ts';
 import type { Sorting, Span } from './shrink.ts';
 import { roleOf } from './tables-file-text.ts';

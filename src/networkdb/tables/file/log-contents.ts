@@ -4,7 +4,7 @@ import { SliceScheduler, TransportError } from '../../../runtime/index.ts';
 import type { Uses } from '../../replica/context.ts';
 import { startOfClocks } from '../../store/clocks.ts';
 import type { StoredEntry } from '../../store/entry.ts';
-import { networkOf } from '../../store/spaces.ts';
+import { networkOf } from '../../store/keyspaces.ts';
 import type { Backlog } from './backlog.ts';
 import type { Change } from './changes.ts';
 import { Changes } from './changes.ts';

@@ -1,5 +1,5 @@
 import type { Uses } from '../../replica/context.ts';
-import { keyspacesFor } from '../../store/spaces.ts';
+import { keyspacesFor } from '../../store/keyspaces.ts';
 
 /*
  * Replicas may share one file, as workers on a host or pods on a volume do. The one with the lock saves it. That

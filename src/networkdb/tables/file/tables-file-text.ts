@@ -16,7 +16,7 @@ import { deadlineOf, keptPayloadOf, MAX_DEADLINE, withDeadline } from '../../sto
 import type { EntryLocation, EntryVersion, SavedEntry } from '../../store/entry.ts';
 import { ALL_TABLES, ForgottenDeletes } from '../../store/version-vectors.ts';
 import { isValidName } from '../../store/names.ts';
-import { isExpiring, networkOf, keyspaceOf } from '../../store/spaces.ts';
+import { isExpiring, networkOf, keyspaceOf } from '../../store/keyspaces.ts';
 
 /*
  * The format of the tables file:

@@ -3,7 +3,7 @@ import type { FileStore, Timer, Waiters, WaitOptions } from '../../../runtime/in
 import { isOutOfSpace, sleep, TimeoutError } from '../../../runtime/index.ts';
 import type { Uses } from '../../replica/context.ts';
 import type { StoredEntry } from '../../store/entry.ts';
-import { isLasting, networkOf } from '../../store/spaces.ts';
+import { isLasting, networkOf } from '../../store/keyspaces.ts';
 import type { TableWarnings } from '../../warnings.ts';
 import { Backlog } from './backlog.ts';
 import { Compaction } from './compaction.ts';

@@ -5,7 +5,7 @@ import type { Uses } from '../../replica/context.ts';
 import type { TableCodec } from '../../replica/values/codecs.ts';
 import { decodeKept, encodeMessage } from '../../replica/values/codecs.ts';
 import { Watch } from '../../replica/watch/watch.ts';
-import { networkOf } from '../../store/spaces.ts';
+import { networkOf } from '../../store/keyspaces.ts';
 import type { PresenceEntry, Slot } from './roster.ts';
 import type { Topic, Tracked } from './topic.ts';
 import { stateOf } from './topic.ts';

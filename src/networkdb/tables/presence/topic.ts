@@ -3,7 +3,7 @@ import { NO_BYTES } from '../../../codec/index.ts';
 import { ExpiringSet, StateError } from '../../../runtime/index.ts';
 import type { Uses } from '../../replica/context.ts';
 import type { StoredEntry } from '../../store/entry.ts';
-import { keyspaceOf } from '../../store/spaces.ts';
+import { keyspaceOf } from '../../store/keyspaces.ts';
 import type { Writer } from '../../replication/local-writes/writer.ts';
 import { Roster } from './roster.ts';
 

@@ -1,7 +1,7 @@
 import { StateError } from '../../../runtime/index.ts';
 import { isCurrent } from '../../store/entry.ts';
 import { checkName } from '../../store/names.ts';
-import { keyspaceOf } from '../../store/spaces.ts';
+import { keyspaceOf } from '../../store/keyspaces.ts';
 import type { Notice } from '../../replica/watch/change.ts';
 import type { ChangeSink } from '../../replica/watch/watch.ts';
 import type { TopicParts } from './topic.ts';

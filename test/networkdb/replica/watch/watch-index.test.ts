@@ -3,7 +3,7 @@ import { test } from 'node:test';
 
 import type { Interest } from '../../../../src/networkdb/replica/watch/watch-index.ts';
 import { WatchIndex } from '../../../../src/networkdb/replica/watch/watch-index.ts';
-import { keyspacesOf } from '../../../../src/networkdb/store/spaces.ts';
+import { keyspacesOf } from '../../../../src/networkdb/store/keyspaces.ts';
 import { randomBelow, SeededRandom } from '../../../../src/runtime/index.ts';
 
 test('the index finds exactly the watches that a scan finds, as they come and go', () => {

@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
 import { utf8 } from '../../../../src/networkdb/index.ts';
-import { keyspaceOf } from '../../../../src/networkdb/store/spaces.ts';
+import { keyspaceOf } from '../../../../src/networkdb/store/keyspaces.ts';
 import { view } from '../../../../testkit/peers/fake-membership.ts';
 import { counted, memberOf, withMembers } from '../spread/outboxes/members.ts';
 import { at, count, receiveWrite, twoMembers } from './two-members.ts';

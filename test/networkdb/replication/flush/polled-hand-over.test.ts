@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
-import { isLasting, keyspacesOf } from '../../../../src/networkdb/store/spaces.ts';
+import { isLasting, keyspacesOf } from '../../../../src/networkdb/store/keyspaces.ts';
 import type { FakeNode } from '../../../../testkit/peers/fake-membership.ts';
 import { FakeCluster } from '../../../../testkit/peers/fake-membership.ts';
 

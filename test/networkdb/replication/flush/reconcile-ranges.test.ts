@@ -6,7 +6,7 @@ import { WRITES_KIND } from '../../../../src/codec/index.ts';
 import { checkRanges } from '../../../../src/networkdb/replication/flush/reconcile-ranges.ts';
 import { Audit } from '../../../../src/networkdb/replication/flush/reconcile.ts';
 import type { StoredEntry } from '../../../../src/networkdb/store/entry.ts';
-import { NEVER, keyspaceOf } from '../../../../src/networkdb/store/spaces.ts';
+import { NEVER, keyspaceOf } from '../../../../src/networkdb/store/keyspaces.ts';
 import { randomBelow, SeededRandom } from '../../../../src/runtime/index.ts';
 import { seedsUpTo } from '../../../support/slow.ts';
 import { BareNode } from '../bare-node.ts';

@@ -6,7 +6,7 @@ import { WRITES_KIND } from '../../../../src/codec/index.ts';
 import { FEATURE, LOCAL_FEATURES } from '../../../../src/networkdb/older/capabilities.ts';
 import type { Audited } from '../../../../src/networkdb/replication/flush/reconcile.ts';
 import { Audit } from '../../../../src/networkdb/replication/flush/reconcile.ts';
-import { keyspaceOf } from '../../../../src/networkdb/store/spaces.ts';
+import { keyspaceOf } from '../../../../src/networkdb/store/keyspaces.ts';
 import { BareOutboxes } from '../spread/outboxes/bare-outboxes.ts';
 import type { Carried } from '../spread/outboxes/scripted-links.ts';
 

@@ -16,7 +16,7 @@ import {
 } from '../../../../src/codec/index.ts';
 import { FEATURE } from '../../../../src/networkdb/older/capabilities.ts';
 import { withDeadline } from '../../../../src/networkdb/store/deadlines.ts';
-import { keyspaceOf } from '../../../../src/networkdb/store/spaces.ts';
+import { keyspaceOf } from '../../../../src/networkdb/store/keyspaces.ts';
 import { encode, view } from '../../../../testkit/peers/fake-membership.ts';
 import type { Bench } from './bench.ts';
 import { bench, networkEvent, receive, tableEvent, warningCodes, withLimits } from './bench.ts';

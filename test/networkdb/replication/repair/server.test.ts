@@ -10,7 +10,7 @@ import {
   WHOLE_KEYSPACE,
 } from '../../../../src/networkdb/replication/repair/ranges.ts';
 import { withDeadline } from '../../../../src/networkdb/store/deadlines.ts';
-import { keyspaceOf } from '../../../../src/networkdb/store/spaces.ts';
+import { keyspaceOf } from '../../../../src/networkdb/store/keyspaces.ts';
 import { FEATURE, LOCAL_FEATURES } from '../../../../src/networkdb/older/capabilities.ts';
 import type { ScriptedNode } from '../sync/scripted-node.ts';
 import {

@@ -5,7 +5,7 @@ import { queryObjects } from 'node:v8';
 
 import type { Keyspace, KeyspaceMemory } from '../../../../src/codec/index.ts';
 import { MemoryExchange } from '../../../../src/networkdb/replication/repair/version-vector-exchange.ts';
-import { keyspaceOf } from '../../../../src/networkdb/store/spaces.ts';
+import { keyspaceOf } from '../../../../src/networkdb/store/keyspaces.ts';
 import { slow } from '../../../support/slow.ts';
 import type { SentComparison } from '../sync/scripted-node.ts';
 import { LASTING, names, nodeWith, only } from '../sync/scripted-node.ts';

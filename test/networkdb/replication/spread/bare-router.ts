@@ -9,7 +9,7 @@ import { LateJoiners } from '../../../../src/networkdb/older/index.ts';
 import { Writer } from '../../../../src/networkdb/replication/local-writes/writer.ts';
 import { Router } from '../../../../src/networkdb/replication/spread/router.ts';
 import type { EntryLocation } from '../../../../src/networkdb/store/entry.ts';
-import { keyspaceOf } from '../../../../src/networkdb/store/spaces.ts';
+import { keyspaceOf } from '../../../../src/networkdb/store/keyspaces.ts';
 import { BareNode } from '../bare-node.ts';
 import { writesIn } from './gossip/bare-road.ts';
 import { ScriptedLinks } from './outboxes/scripted-links.ts';

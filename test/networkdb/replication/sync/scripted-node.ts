@@ -23,7 +23,7 @@ import { BulkSync } from '../../../../src/networkdb/replication/sync/bulk-sync.t
 import { TableComparison } from '../../../../src/networkdb/replication/repair/scheduler.ts';
 import { SyncRounds } from '../../../../src/networkdb/replication/sync/sync-rounds.ts';
 import type { EntryVersion, StoredEntry } from '../../../../src/networkdb/store/entry.ts';
-import { keyspaceOf } from '../../../../src/networkdb/store/spaces.ts';
+import { keyspaceOf } from '../../../../src/networkdb/store/keyspaces.ts';
 import type { Address } from '../../../../src/runtime/index.ts';
 import { StateError } from '../../../../src/runtime/index.ts';
 import { FIRST_FEATURES } from '../../../../testkit/peers/fake-membership.ts';

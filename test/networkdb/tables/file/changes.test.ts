@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
 import { OwnerGroup, StoredEntry } from '../../../../src/networkdb/store/entry.ts';
-import { keyspaceOf } from '../../../../src/networkdb/store/spaces.ts';
+import { keyspaceOf } from '../../../../src/networkdb/store/keyspaces.ts';
 import { Changes } from '../../../../src/networkdb/tables/file/changes.ts';
 
 test('a save ends although writes keep coming, and leaves those for the next', () => {

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
-import { keyspaceOf } from '../../../../src/networkdb/store/spaces.ts';
+import { keyspaceOf } from '../../../../src/networkdb/store/keyspaces.ts';
 import { EntryStore } from '../../../../src/networkdb/store/store.ts';
 import { LineSorter } from '../../../../src/networkdb/tables/file/line-sorter.ts';
 import { shrink, spansOf } from '../../../../src/networkdb/tables/file/shrink.ts';

@@ -11,7 +11,7 @@ import {
   logHead,
   LogReader,
 } from '../../../../src/networkdb/tables/file/tables-file-text.ts';
-import { keyspaceOf } from '../../../../src/networkdb/store/spaces.ts';
+import { keyspaceOf } from '../../../../src/networkdb/store/keyspaces.ts';
 import type { Clock, FileStore, FileStreams } from '../../../../src/runtime/index.ts';
 import { FILE_STREAMS } from '../../../../src/runtime/index.ts';
 import { randomBelow, SeededRandom } from '../../../../src/runtime/index.ts';

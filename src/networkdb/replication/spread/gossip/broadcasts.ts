@@ -4,7 +4,7 @@ import type { Address } from '../../../../runtime/index.ts';
 import { sameAddress } from '../../../../runtime/index.ts';
 import type { Uses } from '../../../replica/context.ts';
 import type { EntryLocation } from '../../../store/entry.ts';
-import { networkOf } from '../../../store/spaces.ts';
+import { networkOf } from '../../../store/keyspaces.ts';
 import type { Circle, Circles, Side } from '../gossip-ring.ts';
 import { SIDES } from '../gossip-ring.ts';
 

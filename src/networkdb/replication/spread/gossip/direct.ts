@@ -5,7 +5,7 @@ import { sample, utf8Length } from '../../../../runtime/index.ts';
 import type { Uses } from '../../../replica/context.ts';
 import { messageOf } from '../../../replica/write.ts';
 import type { EntryLocation } from '../../../store/entry.ts';
-import { networkOf } from '../../../store/spaces.ts';
+import { networkOf } from '../../../store/keyspaces.ts';
 import type { Circle, Circles } from '../gossip-ring.ts';
 import type { WaitingEvent } from './broadcasts.ts';
 import { Detours } from './detours.ts';

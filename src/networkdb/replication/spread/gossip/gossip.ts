@@ -7,7 +7,7 @@ import { PACKET_WINDOW_MS } from '../../../replica/peers/pacing.ts';
 import type { Write } from '../../../replica/write.ts';
 import { messageOf } from '../../../replica/write.ts';
 import type { EntryLocation } from '../../../store/entry.ts';
-import { keyspacesOf } from '../../../store/spaces.ts';
+import { keyspacesOf } from '../../../store/keyspaces.ts';
 import type { Circle, Circles } from '../gossip-ring.ts';
 import { SIDES } from '../gossip-ring.ts';
 import type { FreshList, RepeatList, WaitingEvent } from './broadcasts.ts';

@@ -4,7 +4,7 @@ import type { Timer } from '../../../../runtime/index.ts';
 import type { Links } from '../../../links/links.ts';
 import type { Uses } from '../../../replica/context.ts';
 import type { Write } from '../../../replica/write.ts';
-import { networkOf, keyspacesOf } from '../../../store/spaces.ts';
+import { networkOf, keyspacesOf } from '../../../store/keyspaces.ts';
 import type { LinkHandBack, OutboxOwner } from './outbox.ts';
 import { Outbox } from './outbox.ts';
 import { SAME_MOMENT_MS, SendRate } from './send-rate.ts';

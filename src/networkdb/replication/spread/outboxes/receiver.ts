@@ -20,7 +20,7 @@ import type { OwnAttachment } from '../../../replica/peers/attachments.ts';
 import type { Links } from '../../../links/links.ts';
 import type { EntryVersion } from '../../../store/entry.ts';
 import { tupleKey } from '../../../store/map-keys.ts';
-import { isExpiring, isLasting, networkOf, NEVER } from '../../../store/spaces.ts';
+import { isExpiring, isLasting, networkOf, NEVER } from '../../../store/keyspaces.ts';
 import { compareText } from '../../../store/text-order.ts';
 import type { Arrivals } from './link-watermarks.ts';
 import { checkRanges } from '../../flush/reconcile-ranges.ts';

@@ -2,7 +2,7 @@ import type { ComparedRange, ComparedKeyspace, Keyspace } from '../../../../code
 import { MAX_COMPARED_IDS, OFFERED_CHECKSUM } from '../../../../codec/index.ts';
 import { LAST_POSITION } from '../../../store/entry-pages.ts';
 import type { StoredEntry } from '../../../store/entry.ts';
-import { addChecksum, emptyChecksum } from '../../../store/sums.ts';
+import { addChecksum, emptyChecksum } from '../../../store/checksums.ts';
 import type { KeyspacePosition } from '../../repair/ranges.ts';
 import { compareKeyspacePositions, PARTS, RANGE_BYTES, rangeTo } from '../../repair/ranges.ts';
 import type { Selection } from '../sync-selection.ts';

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
 import { DEFAULT_TABLES_OPTIONS } from '../../../../../src/networkdb/index.ts';
-import { keyspaceOf } from '../../../../../src/networkdb/store/spaces.ts';
+import { keyspaceOf } from '../../../../../src/networkdb/store/keyspaces.ts';
 import { BareRoad } from './bare-road.ts';
 
 for (const [list, pauseMs] of [

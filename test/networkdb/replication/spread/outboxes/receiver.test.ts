@@ -23,7 +23,7 @@ import { digestOf } from '../../../../../src/networkdb/replication/flush/have-wa
 import { WriteReceiver } from '../../../../../src/networkdb/replication/spread/outboxes/receiver.ts';
 import { withDeadline } from '../../../../../src/networkdb/store/deadlines.ts';
 import type { StoredEntry } from '../../../../../src/networkdb/store/entry.ts';
-import { NEVER, keyspaceOf } from '../../../../../src/networkdb/store/spaces.ts';
+import { NEVER, keyspaceOf } from '../../../../../src/networkdb/store/keyspaces.ts';
 import { BareOutboxes } from './bare-outboxes.ts';
 
 type Fields = Partial<KeptTableEvent>;

@@ -5,9 +5,9 @@ import {
   comparedNetworks,
   comparedKeyspaces,
 } from '../../../../src/networkdb/replication/sync/peers.ts';
-import { keyspacesOf } from '../../../../src/networkdb/store/spaces.ts';
-import type { Checksum } from '../../../../src/networkdb/store/sums.ts';
-import { addChecksum, emptyChecksum } from '../../../../src/networkdb/store/sums.ts';
+import { keyspacesOf } from '../../../../src/networkdb/store/keyspaces.ts';
+import type { Checksum } from '../../../../src/networkdb/store/checksums.ts';
+import { addChecksum, emptyChecksum } from '../../../../src/networkdb/store/checksums.ts';
 import { randomBelow, SeededRandom } from '../../../../src/runtime/index.ts';
 import { names, OLD, ScriptedNode } from '../sync/scripted-node.ts';
 

@@ -12,7 +12,7 @@ import {
   LocalRecords,
   MAX_SCANNED_RECORDS,
 } from '../../../src/memberlist/push-pull/local-records.ts';
-import { RecordChecksums } from '../../../src/memberlist/push-pull/record-sums.ts';
+import { RecordChecksums } from '../../../src/memberlist/push-pull/record-checksums.ts';
 import { hostToBytes } from '../../../src/runtime/index.ts';
 import { createMemoryRuntime } from '../../../src/simulator/index.ts';
 import type { MemberNode } from '../../../testkit/memberlists.ts';

@@ -1,9 +1,9 @@
 import type { Keyspace } from '../../../codec/index.ts';
 import { knowsKeyspace } from '../../older/index.ts';
 import type { Uses } from '../../replica/context.ts';
-import { networkOf, keyspacesOf } from '../../store/spaces.ts';
-import type { Checksum } from '../../store/sums.ts';
-import { addChecksum, emptyChecksum } from '../../store/sums.ts';
+import { networkOf, keyspacesOf } from '../../store/keyspaces.ts';
+import type { Checksum } from '../../store/checksums.ts';
+import { addChecksum, emptyChecksum } from '../../store/checksums.ts';
 
 /*
  * Every probe carries the checksum of all networks that are compared with its peer (`comparedNetworks`). This keeps a

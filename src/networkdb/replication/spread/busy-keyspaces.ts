@@ -1,7 +1,7 @@
 import type { Keyspace } from '../../../codec/index.ts';
 import { TokenBucket } from '../../../runtime/index.ts';
 import type { Uses } from '../../replica/context.ts';
-import { keyspacesOf } from '../../store/spaces.ts';
+import { keyspacesOf } from '../../store/keyspaces.ts';
 
 /** More writes than this, by all members together, make a keyspace busy. */
 const OCCASIONAL = { perSecond: 20, burst: 8 };

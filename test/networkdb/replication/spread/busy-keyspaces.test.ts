@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
 import { asKeyspace } from '../../../../src/codec/index.ts';
-import { BusyKeyspaces } from '../../../../src/networkdb/replication/spread/busy-spaces.ts';
+import { BusyKeyspaces } from '../../../../src/networkdb/replication/spread/busy-keyspaces.ts';
 import { VirtualClock } from '../../../../src/simulator/index.ts';
 
 test('a burst makes only its own keyspace busy, and is forgotten when the network is closed', () => {
