@@ -80,7 +80,12 @@ export interface EventFields {
     ttlMs?: number;
   };
   /** `before` and `after` are what `get()` returned, and `isTouched` is the answer of `touch()`. */
-  touched: EntryRef & { before: Entry | null; after: Entry | null; isTouched: boolean; ttlMs: number };
+  touched: EntryRef & {
+    before: Entry | null;
+    after: Entry | null;
+    isTouched: boolean;
+    ttlMs: number;
+  };
   /** A write that the table must refuse; `isUnchanged` says whether the key read the same afterwards. */
   misused: EntryRef & Ended & { isUnchanged: boolean };
   conflict: EntryRef & { time: number; winner: string; loser: string };

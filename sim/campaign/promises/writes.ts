@@ -151,7 +151,12 @@ export const WRITE_RULES: readonly Rule[] = [
   },
 ];
 
-function* invented(history: History, life: string, place: EntryRef, entry: Entry): Generator<string> {
+function* invented(
+  history: History,
+  life: string,
+  place: EntryRef,
+  entry: Entry,
+): Generator<string> {
   const isWritten = history
     .writesTo(place)
     .some((write) => write.value === entry.value && history.lifeOf(write).name === entry.owner);

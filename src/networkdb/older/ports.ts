@@ -20,7 +20,11 @@ export interface Syncs {
 
 /** A request to compare checksums. An answer that lists no keyspaces means that they match. */
 export interface Query {
-  sendBehind(peer: string, events: readonly Uint8Array[], checksums: readonly ComparedKeyspace[]): void;
+  sendBehind(
+    peer: string,
+    events: readonly Uint8Array[],
+    checksums: readonly ComparedKeyspace[],
+  ): void;
   cancel(): void;
 }
 

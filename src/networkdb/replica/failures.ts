@@ -49,7 +49,9 @@ export class Failures {
   /** A service's handler threw or rejected, or its reply could not be encoded. */
   handlerThrew(resource: Resource, from: string, error: unknown): void {
     const text = `the handler of the service ${resource.name} failed`;
-    logInPresentContext(() => this.#serviceLog.error({ ...resourceFields(resource), from, error }, text));
+    logInPresentContext(() =>
+      this.#serviceLog.error({ ...resourceFields(resource), from, error }, text),
+    );
   }
 
   /** Counts and reports a value, message or request that a codec could not read. @param from - its writer */
@@ -58,7 +60,8 @@ export class Failures {
     if (resource.kind === 'service') {
       const text = `the service ${resource.name} could not read a request`;
       this.#serviceLog.error(unreadableFields(resource, from, error), text);
-    } else if (resource.kind === 'channel') this.#parts.warn.unreadableMessage(resource, from, error);
+    } else if (resource.kind === 'channel')
+      this.#parts.warn.unreadableMessage(resource, from, error);
     else this.#parts.warn.unreadableValue(resource, from, error, key);
   }
 

@@ -159,13 +159,20 @@ class Rows<Figures extends object> {
   retain(networks: ReadonlySet<string>): (Resource & Figures)[] {
     for (const rows of [this.#rows, this.#displaced])
       for (const [key, { resource }] of rows) if (!networks.has(resource.network)) rows.delete(key);
-    return Array.from(this.#rows.values(), ({ resource, figures }) => ({ ...resource, ...figures }));
+    return Array.from(this.#rows.values(), ({ resource, figures }) => ({
+      ...resource,
+      ...figures,
+    }));
   }
 
   #admit({ key, kind, network, name }: KeyedResource, now: number): Row<Figures> | undefined {
     const former = this.#displaced.get(key);
     if (this.#rows.size >= MAX_ROWS && !this.#displaceIdlest(now)) return former;
-    const row = former ?? { resource: { kind, network, name }, figures: this.#create(), usedAt: now };
+    const row = former ?? {
+      resource: { kind, network, name },
+      figures: this.#create(),
+      usedAt: now,
+    };
     this.#displaced.delete(key);
     this.#rows.set(key, row);
     return row;

@@ -35,7 +35,11 @@ export function messageOf(events: readonly { readonly message: Uint8Array }[]): 
 }
 
 /** Encodes what is stored for a key now, which is the write to it or one that beats it. Null if nothing is. */
-export function currentWrite(state: StoreContext, address: EntryLocation, at: number): Write | null {
+export function currentWrite(
+  state: StoreContext,
+  address: EntryLocation,
+  at: number,
+): Write | null {
   const { keyspace, table, key } = address;
   const entry = state.store.get(keyspace, table, key);
   if (entry === undefined) return null;

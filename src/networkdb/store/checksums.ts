@@ -15,7 +15,11 @@ export interface Checksum {
 }
 
 /** Adds one checksum to another, or subtracts it. */
-export function addChecksum(to: Checksum, { hashA, hashB }: Readonly<Checksum>, sign: 1 | -1 = 1): void {
+export function addChecksum(
+  to: Checksum,
+  { hashA, hashB }: Readonly<Checksum>,
+  sign: 1 | -1 = 1,
+): void {
   to.hashA = (to.hashA + sign * hashA) | 0;
   to.hashB = (to.hashB + sign * hashB) | 0;
 }

@@ -147,7 +147,9 @@ export class StoredEntry implements EntryVersion, EntryLocation, Paged {
   /** A paged value is copied on every access. */
   get value(): KeptBytes {
     const bytes = this.#bytes;
-    return this.#pageLocation === NO_PAGE ? bytes : pageText(bytes as Uint8Array, this.#pageLocation);
+    return this.#pageLocation === NO_PAGE
+      ? bytes
+      : pageText(bytes as Uint8Array, this.#pageLocation);
   }
 
   /** The length of the value, without copying it. */

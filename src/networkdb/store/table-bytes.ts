@@ -36,7 +36,8 @@ export class TableBytes {
   byTable(network: string): ReadonlyMap<string, number> {
     const checksums = new Map<string, number>();
     for (const keyspace of keyspacesOf(network)) {
-      for (const [table, bytes] of this.#byKeyspace.get(keyspace) ?? []) tally(checksums, table, bytes);
+      for (const [table, bytes] of this.#byKeyspace.get(keyspace) ?? [])
+        tally(checksums, table, bytes);
     }
     return checksums;
   }

@@ -73,7 +73,8 @@ export class Tombstones {
   }
 
   add(tombstone: Tombstone): void {
-    if (tombstone.expiresAt <= this.#lateUntil && !isPermanent(tombstone)) tombstone.leaveChecksums();
+    if (tombstone.expiresAt <= this.#lateUntil && !isPermanent(tombstone))
+      tombstone.leaveChecksums();
     (isPermanent(tombstone) ? this.#lasting : this.#expiring).add(tombstone);
     this.budget?.add(tombstone);
   }

@@ -109,7 +109,10 @@ const comparisons = [
     ...{ minRate: 500_000, unfinished: [1, 0xffff_ffff], slowRate: 9, replyByPacket: true },
     lasting: 'all',
     keyspaces: [
-      { name: asKeyspace('prod'), ranges: [{ ...end, kind: 'checksum', hashes: [1, -1], late: [] }] },
+      {
+        name: asKeyspace('prod'),
+        ranges: [{ ...end, kind: 'checksum', hashes: [1, -1], late: [] }],
+      },
       {
         name: asKeyspace('prod\0'),
         ranges: [

@@ -50,7 +50,8 @@ test("a failed owner's entries are freed and counted after the retention", () =>
 
 test('a tombstone leaves the checksums shortly before it is freed', () => {
   const { node, state, tick } = withEntries(0);
-  const checksumNow = (): string => JSON.stringify(state.store.checksumOf(locationOf('k').keyspace));
+  const checksumNow = (): string =>
+    JSON.stringify(state.store.checksumOf(locationOf('k').keyspace));
   const empty = checksumNow();
   node.set('k');
   node.writer.delete(locationOf('k'));

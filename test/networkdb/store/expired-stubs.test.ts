@@ -4,17 +4,19 @@ import { test } from 'node:test';
 
 import { bytesOf, toHex } from '../../../src/codec/index.ts';
 import { deadlineOf } from '../../../src/networkdb/store/deadlines.ts';
-import { endOf, hashIn, isExpiredStub, expiredStubOf } from '../../../src/networkdb/store/expired-stubs.ts';
+import {
+  endOf,
+  hashIn,
+  isExpiredStub,
+  expiredStubOf,
+} from '../../../src/networkdb/store/expired-stubs.ts';
 
 test('an expired stub has fixed bytes, gives back its deadline and hash, and has expired for earlier releases', () => {
   const hash = { hashA: 0x11223344, hashB: -2 };
   const stub = expiredStubOf(0x010203040506, hash);
   assert.equal(toHex(bytesOf(stub)), '000000000000ff0101020304050611223344fffffffe');
   assert.ok(isExpiredStub(stub));
-  assert.deepEqual(
-    [endOf(stub), hashIn(stub), deadlineOf(stub)],
-    [0x010203040506, hash, 0],
-  );
+  assert.deepEqual([endOf(stub), hashIn(stub), deadlineOf(stub)], [0x010203040506, hash, 0]);
 });
 
 test('a value that is too short to hold a deadline has expired', () => {

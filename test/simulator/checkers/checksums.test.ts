@@ -28,7 +28,8 @@ test('two nodes with equal checksums and different entries fail the simulation',
   const run = simulate({ nodes: 1, checks: true }, async (world) => {
     const { hashA, hashB } = await write(world.node('n1'), 'prod', 'up');
     const entry = await write(await world.spawn({ join: false }), 'prod', 'down');
-    for (const checksum of [entry, entry.group.entries.checksum]) Object.assign(checksum, { hashA, hashB });
+    for (const checksum of [entry, entry.group.entries.checksum])
+      Object.assign(checksum, { hashA, hashB });
     await world.sleep(3_000);
   });
   await assert.rejects(run, { checker: 'sums', expected: /equal sums mean equal states/ });
@@ -47,7 +48,10 @@ for (const field of ['records', 'state'] as const) {
       const run = simulate({ nodes: 2, checks: true }, async (world) => {
         for (const { db, name } of world.nodes) {
           const real = inspect(db).pushPullSums;
-          inspect(db).pushPullSums = () => ({ ...real(), [field]: Uint8Array.of(checksumOf(name)) });
+          inspect(db).pushPullSums = () => ({
+            ...real(),
+            [field]: Uint8Array.of(checksumOf(name)),
+          });
           await db.joinNetwork('prod');
         }
         await world.sleep(3_000);

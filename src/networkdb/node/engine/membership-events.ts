@@ -11,7 +11,10 @@ import { sameAddress, sharedAddress } from '../../../runtime/index.ts';
 import { followsKeyRotation, hearsOfFailure } from '../../older/index.ts';
 import type { Channels } from '../../messages/channels/channels.ts';
 import type { TableContext } from '../../replica/context.ts';
-import { attachmentChecksum, localPushPull } from '../../replication/inbound/attachment-exchange.ts';
+import {
+  attachmentChecksum,
+  localPushPull,
+} from '../../replication/inbound/attachment-exchange.ts';
 import type { HandlerParts } from '../../replication/inbound/handlers.ts';
 import { replay } from '../../replication/inbound/handlers.ts';
 import type { Inbound } from '../../replication/inbound/inbound.ts';

@@ -110,7 +110,9 @@ export class FailedMembers {
     if (this.list().some(({ isReplaced }) => !isReplaced)) return false;
     const isElder = (name: string): boolean =>
       mayBeLater(departure, { startedAt: startOf(nodes.get(name)?.metadata ?? NO_BYTES) });
-    return this.#newcomers.dropSpare(departure.name, departure.at) && nodes.names('active').some(isElder);
+    return (
+      this.#newcomers.dropSpare(departure.name, departure.at) && nodes.names('active').some(isElder)
+    );
   }
 
   /** The open place that a newcomer fills, if there is any. */

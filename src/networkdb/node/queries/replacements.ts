@@ -83,9 +83,13 @@ export class Newcomers {
   fill(departure: Departure): void {
     this.#dropOlder(departure.at);
     for (const one of this.#recent) one.isGone ||= one.name === departure.name;
-    departure.isOfDeploy = this.#recent.some((one) => one.departure && mayBeLater(departure, one.departure));
+    departure.isOfDeploy = this.#recent.some(
+      (one) => one.departure && mayBeLater(departure, one.departure),
+    );
     // A leave takes its successor back from a failure. A deploy that starts new processes first would otherwise hide that.
-    const successor = this.#recent.find((one) => isNearer(one, departure) && canReplace(one, departure));
+    const successor = this.#recent.find(
+      (one) => isNearer(one, departure) && canReplace(one, departure),
+    );
     const open = successor?.departure ?? departure;
     if (successor !== undefined) take(successor, departure);
     open.isReplaced = false;
@@ -113,11 +117,15 @@ export class Newcomers {
    */
   #fill(departure: Departure, tried: Set<Newcomer>): boolean {
     const fitting = this.#recent.filter((one) => !tried.has(one) && canReplace(one, departure));
-    const spare = fitting.filter((one) => one.departure === null || isAfterScaleDown(one, departure));
+    const spare = fitting.filter(
+      (one) => one.departure === null || isAfterScaleDown(one, departure),
+    );
     const canMove = (one: Newcomer): boolean =>
       one.departure !== null && !tried.has(one) && this.#fill(one.departure, tried.add(one));
     const successor =
-      spare.find(({ address }) => address === departure.address) ?? spare[0] ?? fitting.find(canMove);
+      spare.find(({ address }) => address === departure.address) ??
+      spare[0] ??
+      fitting.find(canMove);
     if (successor !== undefined) take(successor, departure);
     return successor !== undefined;
   }
@@ -153,14 +161,16 @@ function canReplace(newcomer: Newcomer, departure: Departure): boolean {
 
 /** Whether a newcomer that has replaced a failed member elsewhere arrived nearer to this leave than to that failure. */
 function isNearer({ address, arrivedAt, departure }: Newcomer, leave: Departure): boolean {
-  if (leave.hasFailed || departure?.hasFailed !== true || departure.address === address) return false;
+  if (leave.hasFailed || departure?.hasFailed !== true || departure.address === address)
+    return false;
   return leave.at - arrivedAt < arrivedAt - departure.at;
 }
 
 /** Whether a newcomer has only taken the place of a scale-down, and arrived nearer to this departure than to that one. */
 function isAfterScaleDown({ arrivedAt, departure }: Newcomer, { at }: Departure): boolean {
   return (
-    departure?.hasFailed === false && arrivedAt - departure.at > Math.max(SCALE_DOWN_MS, at - arrivedAt)
+    departure?.hasFailed === false &&
+    arrivedAt - departure.at > Math.max(SCALE_DOWN_MS, at - arrivedAt)
   );
 }
 

@@ -129,7 +129,10 @@ function rangesOf(series: Series): RunRanges {
   for (const entry of series) addChecksum(checksum, entry);
   return {
     gap: rangeTo({ owner, ...positionBefore(first) }, 'same'),
-    range: { ...rangeTo({ owner, time, hash }, 'checksum'), hashes: [checksum.hashA, checksum.hashB] },
+    range: {
+      ...rangeTo({ owner, time, hash }, 'checksum'),
+      hashes: [checksum.hashA, checksum.hashB],
+    },
   };
 }
 

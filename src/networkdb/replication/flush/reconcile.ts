@@ -48,10 +48,15 @@ const FEW_ENTRIES = 64;
 const BATCH_RANGES = 1_024;
 
 /** The checksum that an item of this kind carries. */
-export function checksumFor({ store }: Uses<'store'>, network: string, kind: ChecksumKind): Uint8Array {
+export function checksumFor(
+  { store }: Uses<'store'>,
+  network: string,
+  kind: ChecksumKind,
+): Uint8Array {
   const checksum = emptyChecksum();
   for (const keyspace of keyspacesOf(network)) {
-    if (kind === WRITES_KIND.checksumOfAll || isLasting(keyspace)) addChecksum(checksum, store.checksumOf(keyspace));
+    if (kind === WRITES_KIND.checksumOfAll || isLasting(keyspace))
+      addChecksum(checksum, store.checksumOf(keyspace));
   }
   return encodeChecksum(checksum);
 }

@@ -52,7 +52,9 @@ const BUCKET_BYTES = 4;
 export function attachmentChecksum({ attachments, localName }: Context): Uint8Array {
   const { count, buckets } = attachments.checksums(localName);
   if (count > MAX_IN_ONE_CHECKSUM)
-    return Uint8Array.from(buckets.flatMap((checksum) => [...encodeChecksum(checksum).subarray(0, BUCKET_BYTES)]));
+    return Uint8Array.from(
+      buckets.flatMap((checksum) => [...encodeChecksum(checksum).subarray(0, BUCKET_BYTES)]),
+    );
   const total = emptyChecksum();
   for (const checksum of buckets) addChecksum(total, checksum);
   return encodeChecksum(total);

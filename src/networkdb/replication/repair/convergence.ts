@@ -101,7 +101,12 @@ export class ConvergenceMonitor {
       if (keyspaces.length === 0) waiting.delete(node);
     });
     const checksum = checksumOfKeyspaces(store, keyspacesOf(network));
-    this.#polls.set(network, { checksum, members: attachments.participants(network), request, waiting });
+    this.#polls.set(network, {
+      checksum,
+      members: attachments.participants(network),
+      request,
+      waiting,
+    });
   }
 
   /** @returns the number of requests sent, at most `budget` */

@@ -53,7 +53,8 @@ export class PeerChecksums {
     if (total === undefined) return null;
     const checksum = emptyChecksum();
     for (const [at, kind] of KINDS.entries())
-      if (knowsKeyspace(this.#state, peer, kind)) addChecksum(checksum, total.checksums[at] as Checksum);
+      if (knowsKeyspace(this.#state, peer, kind))
+        addChecksum(checksum, total.checksums[at] as Checksum);
     return checksum;
   }
 

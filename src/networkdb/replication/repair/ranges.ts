@@ -1,7 +1,12 @@
 import type { ComparedRange, ComparedKeyspace, Keyspace } from '../../../codec/index.ts';
 import { MAX_COMPARED_IDS } from '../../../codec/index.ts';
 import type { Position, Span } from '../../store/entry-pages.ts';
-import { comparePositions, countLeading, FIRST_POSITION, LAST_POSITION } from '../../store/entry-pages.ts';
+import {
+  comparePositions,
+  countLeading,
+  FIRST_POSITION,
+  LAST_POSITION,
+} from '../../store/entry-pages.ts';
 import type { OwnerGroup, StoredEntry } from '../../store/entry.ts';
 import type { EntryStore } from '../../store/store.ts';
 import type { Checksum } from '../../store/checksums.ts';
@@ -98,7 +103,10 @@ export function summarizeOwners(
 ): ComparedKeyspace {
   const ranges = [...owners].sort(compareOwners).flatMap((owner) => {
     const range = rangeOfOwner(owner, time);
-    return [rangeTo(range.after, 'same'), checksumRange(range.upTo, measure(store, name, range).checksum)];
+    return [
+      rangeTo(range.after, 'same'),
+      checksumRange(range.upTo, measure(store, name, range).checksum),
+    ];
   });
   return { name, ranges };
 }

@@ -156,7 +156,9 @@ export class TableComparison {
   #encoded(checksum: Checksum | null, peer: string): Uint8Array {
     if (!compares(this.#state, peer)) return NO_BYTES;
     this.#sampleClock();
-    return checksum === null || (checksum.hashA === 0 && checksum.hashB === 0) ? EMPTY_CHECKSUM : encodeChecksum(checksum);
+    return checksum === null || (checksum.hashA === 0 && checksum.hashB === 0)
+      ? EMPTY_CHECKSUM
+      : encodeChecksum(checksum);
   }
 
   /** Handles the checksum in a peer's ack. */

@@ -115,7 +115,8 @@ function differingRanges(
   own: readonly StoredEntry[],
   { name, ranges }: ComparedKeyspace,
 ): StoredEntry[][] {
-  const countUpTo = (end: Position): number => countLeading(own, (it) => comparePositions(it, end) <= 0);
+  const countUpTo = (end: Position): number =>
+    countLeading(own, (it) => comparePositions(it, end) <= 0);
   return [...boundsOf(ranges)]
     .filter(({ within }) => within.after.owner === localName && within.upTo.owner === localName)
     .filter(({ range, within }) => !hasChecksum(range, measure(store, name, within).checksum))

@@ -9,7 +9,11 @@ import type { EntryLocation } from '../../../../src/networkdb/index.ts';
 import type { FakeClusterOptions, FakeNode } from '../../../../testkit/peers/fake-membership.ts';
 import { encode, FakeCluster } from '../../../../testkit/peers/fake-membership.ts';
 
-export const at = (key: string): EntryLocation => ({ keyspace: asKeyspace('prod'), table: 't', key });
+export const at = (key: string): EntryLocation => ({
+  keyspace: asKeyspace('prod'),
+  table: 't',
+  key,
+});
 
 export const count = (node: FakeNode, name: string): number =>
   node.engine.stats().counters[name] ?? 0;

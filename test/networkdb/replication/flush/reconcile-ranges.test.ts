@@ -41,7 +41,8 @@ class Pair {
     for (const side of [this.node, this.member])
       for (let key = 1; key <= count; key += 1) put(side, key, key, { owner: ownerOf(key) });
     this.node.links.receiptFor = ({ kind, body }) => {
-      if (kind !== WRITES_KIND.ranges) return kind === WRITES_KIND.checksumOfAll ? { lacking: [0] } : {};
+      if (kind !== WRITES_KIND.ranges)
+        return kind === WRITES_KIND.checksumOfAll ? { lacking: [0] } : {};
       const lacking: number[] = [];
       Array.from(checkRanges(this.member.state, body, lacking));
       this.onRanges?.();

@@ -73,7 +73,8 @@ test('a member with the same checksum is offered nothing', () => {
 test('a member that lacks none of the offered entries is sent nothing', () => {
   const node = new BareOutboxes();
   store(node, 'k');
-  node.links.receiptFor = ({ kind }) => (kind === WRITES_KIND.checksumOfAll ? { lacking: [0] } : {});
+  node.links.receiptFor = ({ kind }) =>
+    kind === WRITES_KIND.checksumOfAll ? { lacking: [0] } : {};
   const verdicts = audit(node);
   node.run(100);
   assert.deepEqual([verdicts, node.links.carried.length], [['holds'], 2]);

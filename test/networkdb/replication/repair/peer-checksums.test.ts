@@ -15,7 +15,8 @@ import { names, OLD, ScriptedNode } from '../sync/scripted-node.ts';
 function recounted({ state }: ScriptedNode, peer: string): Checksum | null {
   if (comparedNetworks(state, peer).length === 0) return null;
   const checksum = emptyChecksum();
-  for (const keyspace of comparedKeyspaces(state, peer)) addChecksum(checksum, state.store.checksumOf(keyspace));
+  for (const keyspace of comparedKeyspaces(state, peer))
+    addChecksum(checksum, state.store.checksumOf(keyspace));
   return checksum;
 }
 
@@ -74,7 +75,11 @@ test('the running checksum for each peer equals a recount, whatever has changed'
     if (randomBelow(random, 2) === 0) continue;
     for (const peer of peers) {
       const checksum = recounted(node, peer);
-      assert.deepEqual(node.comparison.checksums.checksumFor(peer), checksum, `step ${step}, ${peer}`);
+      assert.deepEqual(
+        node.comparison.checksums.checksumFor(peer),
+        checksum,
+        `step ${step}, ${peer}`,
+      );
       seen.add(checksum?.hashA);
     }
   }

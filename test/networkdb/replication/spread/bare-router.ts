@@ -65,7 +65,12 @@ export class BareRouter extends BareNode {
   received(key: string, valueBytes = 1): TableEventReader {
     const version = { time: 1, owner: 'a', isDeleted: false, value: 'v'.repeat(valueBytes) };
     this.state.replica.write(locationOf(key), version, 0, 'remote');
-    const event = { ...locationOf(key), ...version, kind: 'create', residualReapSeconds: 0 } as const;
+    const event = {
+      ...locationOf(key),
+      ...version,
+      kind: 'create',
+      residualReapSeconds: 0,
+    } as const;
     const { data } = decodeGossip(encodeTableEventMessage(event).slice());
     return new TableEventReader().read(data, 0, data.length);
   }

@@ -13,7 +13,11 @@ import { hasLinks } from '../../../../../src/networkdb/older/index.ts';
 import type { TableContext } from '../../../../../src/networkdb/replica/context.ts';
 import { writesIn } from '../gossip/bare-road.ts';
 
-const CHECKSUM_KINDS: number[] = [WRITES_KIND.checksumOfAll, WRITES_KIND.checksumOfLasting, WRITES_KIND.ranges];
+const CHECKSUM_KINDS: number[] = [
+  WRITES_KIND.checksumOfAll,
+  WRITES_KIND.checksumOfLasting,
+  WRITES_KIND.ranges,
+];
 
 /** An item of writes that a link has taken. */
 export interface Carried extends WritesItem {
