@@ -23,7 +23,7 @@ export class MemberInternals {
   readonly sender: MemberSender;
   /** Asks members about themselves. */
   readonly queries: MemberQueries;
-  /** The evidence of this node's place in the cluster. */
+  /** The evidence from which the layer above decides whether this node is ready. */
   readonly readinessEvidence: ReadinessEvidence;
   readonly #parts: MemberComponents;
   readonly #openState: OpenState;

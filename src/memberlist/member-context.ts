@@ -136,7 +136,7 @@ export class MemberContext {
   }
 }
 
-/** The shared state that a part uses. */
+/** The fields of the shared state that a component uses. */
 export type Uses<Name extends keyof MemberContext> = Pick<MemberContext, Name>;
 
 function localRecord(config: MemberlistConfig, ports: Ports): MemberRecord {

@@ -513,7 +513,7 @@ export class Memberlist implements AsyncDisposable {
 }
 
 function ignore(): void {
-  // `create` rejects with the same error.
+  // A failed start needs no handling here, because `create` rejects with the same error.
 }
 
 const LEAVE_TIMEOUT_MS = 5000;

@@ -30,7 +30,7 @@ interface Context extends Uses<'config' | 'keyring' | 'local' | 'ports' | 'warn'
 export class OwnAddress {
   readonly #context: Context;
   #warning: Timer | null = null;
-  /** Runs while the advertised address may only stand in for a better one. */
+  /** Looks for a better address periodically, after a move to an address without a default route. */
   #recheck: Timer | null = null;
   #bound: Address | null = null;
   /** The interface that has the advertised address, or null if none does. */
@@ -62,7 +62,10 @@ export class OwnAddress {
     this.#recheck?.cancel();
   }
 
-  /** Checks that the machine still has the address, or after a move to a stand-in, that it has no better one. */
+  /**
+   * Checks that the machine still has the address, and after a move to an address without a default route, that it has
+   * no better one.
+   */
   review(): void {
     const { local, ports } = this.#context;
     if (this.#bound === null || this.#found === null || !isMember(local)) return;

@@ -44,7 +44,12 @@ export class QueryClient {
     this.#here = here;
   }
 
-  /** Asks with the sockets and keys of a running member. That member answers without a connection. @internal */
+  /**
+   * Returns a client that uses the sockets and keys of a running member. Queries to that member itself need no
+   * connection.
+   *
+   * @internal
+   */
   static of(parts: MemberComponents): MemberQueries {
     return new QueryClient(parts, () => parts.local.address);
   }
@@ -126,7 +131,11 @@ export class QueryClient {
     return sleep(this.#parts.ports.clock, ms, this.#parts.queries.stopped);
   }
 
-  /** Goes on with other keys. Answers that are under way break off. @throws CryptoError for a key of the wrong size */
+  /**
+   * Replaces the client's keys, which ends the answers that are under way.
+   *
+   * @throws CryptoError for a key of the wrong size
+   */
   useKeys(keys: readonly Uint8Array[]): void {
     this.#parts.keyManager.store.apply({ type: 'startOver', keys: keys.map(ringKeyOf) });
   }

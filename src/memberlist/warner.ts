@@ -54,7 +54,7 @@ export type WarningCode =
   | 'WARN_JOINING'
   | 'WARN_READY_ALONE';
 
-/** What a callback or codec belongs to. A `topic` is one of presence. */
+/** What a callback or codec belongs to. The kind `topic` is for presence. */
 export interface Resource {
   readonly kind: 'table' | 'channel' | 'service' | 'topic';
   readonly network: string;
@@ -67,7 +67,7 @@ export function resourceFields({ kind, network, name }: Resource): LogFields {
 
 /** How a warning differs from an ordinary one. */
 export interface WarningTraits {
-  /** The command `status` shows it as a note, which leaves the verdict as it is. */
+  /** The command `status` shows it as a note, which does not count as a problem. */
   readonly isNote?: boolean;
   /** It reports a distinct failure of the application's code, so it is printed even if another had a similar text. */
   readonly isFailure?: boolean;
@@ -76,11 +76,13 @@ export interface WarningTraits {
 /** How a failure of the application's code is reported. */
 interface FailureKind {
   readonly code: WarningCode;
-  /** A constant. Each group has limits of its own, so that none can hide another. */
+  /** The group for rate limiting, from a fixed set. Each group has limits of its own, so that none can hide another. */
   readonly group: string;
   /** The callback or codec. */
   readonly what: string;
-  /** A note's `warning` event also gets its error without values. */
+  /**
+   * Whether the failure is only a note (see `WarningTraits`). Its error is then stripped of values, even for listeners.
+   */
   readonly isNote?: boolean;
 }
 
@@ -92,7 +94,8 @@ export type Raise = (
 ) => void;
 
 /**
- * Raises and paces warnings. Each layer words its own in a subclass: what is wrong, and how to fix it.
+ * Raises and rate-limits warnings. Each layer has a subclass with its own messages, which say what is wrong and how to
+ * fix it.
  *
  * A warning that peers can trigger is raised once a minute per subject, unless its caller sets the pace.
  * `docs/reference/warnings.md` lists the codes.
@@ -153,7 +156,7 @@ export class Warner {
     this.raise(code, text, { ...fields, error, ...unreported }, traits);
   }
 
-  /** @param text - a function if it is dear to make, because a limit may be reached for each entry */
+  /** @param text - a function if the text is expensive to build, because a limit may be reached for each entry */
   protected limit(
     name: string,
     text: string | (() => string),

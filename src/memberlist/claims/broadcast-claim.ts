@@ -17,8 +17,8 @@ export interface GossipContext extends Uses<
 type Claim = PacketMessage & { readonly node: string };
 
 /**
- * The origin of a claim received by push/pull, which decides how a newcomer is announced:
- * - `exchange`: a peer that may be the only one to know the newcomer
+ * The origin of a claim received by push/pull, which decides how a new member (a newcomer) is announced:
+ * - `exchange`: a peer that may be the only one to know the newcomer, so we gossip the claim
  * - `newcomer`: the newcomer itself
  * - `known`: a peer whose neighbours already have the claim, so we do not relay it
  */
@@ -98,7 +98,10 @@ export class ClaimBroadcaster {
     gossip.nudgeNewcomers();
   }
 
-  /** Returns null if the claim does not fit in a packet. It would stay queued forever, so it is left to push/pull. */
+  /**
+   * Returns null if the claim does not fit in a packet. Such a claim would stay queued forever, so only push/pull
+   * carries it.
+   */
   #encode(claim: Claim): Uint8Array | null {
     const context = this.#context;
     const message = context.wire.encodePacketMessage(claim);

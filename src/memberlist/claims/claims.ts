@@ -67,7 +67,7 @@ interface Context
 }
 
 /**
- * Applies claims about nodes to the table.
+ * Applies claims to the member table. A claim is a gossiped message which says that a node is alive, suspect or dead.
  *
  * Every rule runs to its end without interleaving: state first, then broadcast, then events. Rules
  * never trust a claim about the local node: they refute it.
@@ -226,7 +226,10 @@ export class ClaimHandler {
     return suspicion;
   }
 
-  /** Members have gone or are missing, so no suspicion waits for them to confirm it. */
+  /**
+   * Lowers the number of confirmations that running suspicions wait for. Call it when members have gone or stopped
+   * answering.
+   */
   reviewSuspicions(): void {
     const possible = this.#possibleConfirmations();
     if (possible === expectedConfirmations(this.#context.config.suspicion.mult, Infinity)) return;
@@ -241,7 +244,7 @@ export class ClaimHandler {
     return Math.min(expectedConfirmations(config.suspicion.mult, count), peers);
   }
 
-  /** Whether a member may be a process of a crash loop. */
+  /** Whether a member may be in a crash loop, and so will probably die soon. */
   isShortLived(record: MemberRecord): boolean {
     return this.#crashLoops.isShortLived(record);
   }
@@ -264,9 +267,9 @@ export class ClaimHandler {
   }
 
   /**
-   * Handles a death or a leave that a peer reports. A death waits until the member has had time to refute,
-   * because its accuser may have been cut off, and we may be hearing the accusation for the first time. It need not
-   * wait if another member answers at the same address.
+   * Handles a death or a leave that a peer reports. A death is applied only after the member has had time to refute,
+   * because its accuser may have been cut off, and we may be hearing the accusation for the first time. It is applied
+   * at once if another member answers at the same address.
    */
   verdict(claim: DeadMessage, sender: Address): void {
     const { config, addressReuse, local, ports, table } = this.#context;

@@ -6,16 +6,17 @@ type Context = Uses<'config' | 'local' | 'ports'>;
 
 /** A process is young for this many probe intervals. In a small cluster it needs that long to probe each member. */
 const YOUNG_INTERVALS = 5;
-/** For this many probe intervals after a young process has died, others are expected to. */
+/** After a young process has died, we expect other young ones to die for this many probe intervals. */
 const LOOP_INTERVALS = 30;
 
 /**
- * Knows the processes that will probably die before they can confirm a suspicion. While young processes are dying, those
- * are the recent arrivals that have not been seen to outlive their youth. So a deploy or a first start changes no timeout.
+ * Detects crash loops, so that no suspicion waits for a confirmation from a process that is about to die. After a young
+ * process has died, every recent arrival counts as short-lived until it answers a probe at a greater age. In a deploy
+ * or a first start no young process dies, so no timeout changes.
  */
 export class CrashLoops {
   readonly #context: Context;
-  /** When each of those arrived. */
+  /** The arrival time of each process that has not yet answered a probe after its youth. */
   readonly #arrivals = new Map<MemberRecord, number>();
   #loopsUntil = -Infinity;
 
@@ -23,14 +24,17 @@ export class CrashLoops {
     this.#context = context;
   }
 
-  /** A new process has announced itself. To a node that is young itself, every process is new. */
+  /**
+   * Records that a new process has announced itself. A node that has just started skips this, because all its peers
+   * look new to it.
+   */
   arrived(record: MemberRecord): void {
     const { local, ports } = this.#context;
     const now = ports.clock.now();
     if (now - local.stateChangedAt >= this.#ms(YOUNG_INTERVALS)) this.#arrivals.set(record, now);
   }
 
-  /** A member has answered a probe. */
+  /** Records that a member has answered a probe. If it is no longer young, that shows that it is in no crash loop. */
   answered(record: MemberRecord): void {
     if (!this.#isYoung(record)) this.#arrivals.delete(record);
   }
@@ -57,7 +61,7 @@ export class CrashLoops {
     return this.#arrivals.size;
   }
 
-  /** A suspect has probably died, so it gets no older. */
+  /** A suspect has probably died, so its age is counted only up to the start of the suspicion. */
   #isYoung(record: MemberRecord): boolean {
     const livedUntil =
       record.state === 'suspect' ? record.stateChangedAt : this.#context.ports.clock.now();

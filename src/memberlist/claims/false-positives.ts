@@ -18,9 +18,9 @@ type Context = Uses<'config' | 'ports'>;
  *   large cluster with many suspicions some nodes miss a refutation. A suspect that already refuted
  *   replies with its refutation. An ack restarts the minimum timeout, at most twice.
  * - A confirmation that arrives after the minimum timeout leaves time for such a ping.
- * - A peer's verdict on a member that we have not suspected for half a probe timeout waits that long, while
- *   we ping the member. A node that was cut off suspects everybody, and those suspicions can expire
- *   just after its return, before the refutations reach it. Go believes a verdict at once.
+ * - If a peer declares a member dead, we believe it only once we have suspected that member for half a probe timeout,
+ *   and we ping the member meanwhile. A node that was cut off suspects everybody, and those suspicions can expire just
+ *   after its return, before the refutations reach it. Go believes the peer at once.
  * - A member that refuted its own death gets three times the suspicion timeout, then six and nine times,
  *   for {@link FORGET_MS}. This applies only to the same process, identified by its start id. The
  *   memberlist wire cannot tell a refutation from a restart, so it always uses the normal timeout.

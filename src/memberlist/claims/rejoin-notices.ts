@@ -7,30 +7,30 @@ import type { MemberRecord } from '../members/member.ts';
 import type { PingContext } from '../packets/pinger.ts';
 
 /*
- * Lets a member know that it counted as failed. The claim that it is dead (the verdict) cannot reach it while it is cut
- * off, so each member that sees it return sends it that claim directly. The member then raises its incarnation above
- * the claim's, so it reports each absence only once.
+ * Lets a member know that it counted as failed. The claim that it is dead cannot reach it while it is cut off, so each
+ * member that sees it return sends it that claim directly. The member then raises its incarnation above the claim's, so
+ * it reports each failure only once.
  *
- * A member that receives nothing declares all others dead. So its verdicts count only if it repeats them once it can
- * receive again.
+ * A member that receives nothing wrongly declares all others dead. So we believe such a claim only if we list its
+ * accuser as alive, or if a ping shows that its sender can be reached again.
  */
 
 type Context = Uses<'config' | 'delegates' | 'local' | 'ports' | 'table'> & PingContext;
 
 /** All members together send at least this many packets, since some may be lost. */
 const MIN_NOTICES = 4;
-/** Senders of verdicts that are pinged at a time. */
+/** The most senders of dead claims that are pinged at a time. */
 const MAX_SENDER_PINGS = 8;
 
-/** The absences of other members, and of this one. */
+/** Tells returning members that they counted as failed, and tells the layer above when this node did. */
 export class RejoinNotices {
   readonly #context: Context;
-  /** Oldest first. It outlasts the member table's records of the dead. */
+  /** The members that have failed, oldest first. The member table forgets them too soon for this purpose. */
   readonly #failed = new Map<string, Pick<MemberRecord, 'incarnation' | 'startId'>>();
-  /** Verdicts below this incarnation have been reported, or were about a previous process. */
+  /** Dead claims about this node below this incarnation have been reported, or were about a previous process. */
   #knownBelow = 0;
   #hasMetMember = false;
-  /** The pings to senders of verdicts, by address. */
+  /** The pings to senders of dead claims, by address. */
   readonly #senderPings = new Map<
     string,
     { readonly since: number; readonly cancel: () => void }
@@ -67,7 +67,10 @@ export class RejoinNotices {
     }
   }
 
-  /** Returns the step that reads a peer's record of this node. Take it before a merge, and call it after. */
+  /**
+   * Returns a function that checks whether a peer's record lists this node as dead. Get it before a merge, which
+   * changes whether we have met a member, and call it once that record is merged.
+   */
   beforeMerge(nodes: readonly PushPullNode[]): (record: PushPullNode) => void {
     const isFirstContact = !this.#hasMetMember;
     return ({ incarnation, startId, state }) => {
@@ -81,7 +84,7 @@ export class RejoinNotices {
     };
   }
 
-  /** A verdict about this node has arrived in a packet, and has been refuted. */
+  /** Handles a packet's claim that this node is dead. The caller has already refuted it. */
   heardVerdict({ from, incarnation }: DeadMessage, sender: Address): void {
     const { delegates, local, table } = this.#context;
     if (delegates.readiness === undefined || from === local.name) return;
@@ -92,7 +95,10 @@ export class RejoinNotices {
       this.#ifHears(sender, () => this.#declaredDead(incarnation, [from]));
   }
 
-  /** Calls back unless an address is silent. A dial from before a path healed may hang, so a new one replaces it. */
+  /**
+   * Pings an address over a stream, and calls back if it answers or refuses the connection. A dial that began during a
+   * partition may hang, so a new one replaces it.
+   */
   #ifHears(sender: Address, run: () => void): void {
     const { config, pinger, ports } = this.#context;
     const since = ports.clock.now();

@@ -10,7 +10,7 @@ export interface SuspicionInit {
   readonly maxMs: number;
   /** Called on timeout to declare the member dead. */
   readonly onExpire: (confirmations: number) => void;
-  /** Milliseconds since the suspect's last record on a stream that is still open. Infinity without one. */
+  /** Milliseconds since the suspect last sent data on a stream that is still open. Infinity if it has sent none. */
   readonly silentMs: () => number;
   /** Runs every `minMs` until the suspicion is confirmed. */
   readonly reminder?: (() => void) | undefined;
@@ -38,12 +38,12 @@ export interface SuspicionInit {
  *   min ┤        ┗━━━━━━━ expected confirmations
  * ```
  *
- * @remarks Lifeguard section IV-B. Each accuser counts once; confirmations beyond the expected number
- * are not relayed. Expiry waits for pending input, so that a refutation that arrived while the loop
- * was blocked is read first. All times are on the listening clock, so stalls lengthen them. A suspect that
- * answers a final probe gets another minimum timeout to repeat its refutation. There are at most two
- * final probes: one before the minimum timeout and, if confirmations are missing, one before the actual expiry.
- * And no suspicion ends within the minimum timeout of a record from the suspect on an open stream.
+ * @remarks Lifeguard section IV-B. Each accuser counts once; confirmations beyond the expected number are not relayed.
+ * Expiry waits for pending input, so that a refutation that arrived while the loop was blocked is read first. All times
+ * are on a clock that leaves out this node's stalls (`ListeningClock`). A suspect that answers a final probe gets
+ * another minimum timeout to repeat its refutation. There are at most two final probes: one before the minimum timeout
+ * and, if confirmations are missing, one before the actual expiry. Data from the suspect on an open stream also gives
+ * it another minimum timeout.
  */
 export class Suspicion {
   /** The first accuser, followed by those whose confirmations were counted. */
@@ -63,7 +63,7 @@ export class Suspicion {
   #refusalEndsAt = Infinity;
   /** When the suspicion times out, given its confirmations so far. */
   #timeoutAt: number;
-  /** Applies a peer's verdict that came before the suspect had time to refute. */
+  /** Applies a peer's claim that the suspect is dead, if that came before the suspect had time to refute. */
   #verdict: (() => void) | null = null;
 
   constructor(clock: Clock, init: SuspicionInit) {
@@ -128,8 +128,8 @@ export class Suspicion {
   }
 
   /**
-   * Takes a peer's verdict that the suspect is dead. It holds once the suspicion is `refusal.leftMs` old.
-   * Until then the suspect is pinged, and an answer voids the verdict.
+   * Handles a peer's claim that the suspect is dead. The claim is applied once the suspicion is `refusal.leftMs` old.
+   * Until then the suspect is pinged, and an answer voids the claim.
    *
    * @param apply - declares the suspect dead; may be called at once
    */
@@ -142,7 +142,10 @@ export class Suspicion {
     this.#schedule();
   }
 
-  /** Records that the suspect answered a probe, which cancels the effect of a refused connection or a verdict. */
+  /**
+   * Records that the suspect answered a probe, which cancels the effect of a refused connection or of a peer's dead
+   * claim.
+   */
   answered(): void {
     this.#verdict = null;
     this.#isRefused = false;
@@ -209,7 +212,10 @@ export class Suspicion {
     });
   }
 
-  /** Extends the suspicion if the suspect's bytes keep arriving. Its refutation may wait behind them. */
+  /**
+   * Extends the suspicion if the suspect's bytes keep arriving. Its refutation may be queued behind them on the same
+   * path.
+   */
   #sparesSender(): boolean {
     const leftMs = this.#init.minMs - this.#init.silentMs();
     if (leftMs < 1) return false;

@@ -19,8 +19,8 @@ export function chooseBindHost(explicitHost: string | null, interfaces: Interfac
  *
  * A specific bind address is used as is. For a wildcard, private addresses come first, then public ones, then the
  * bridges of containers and virtual machines, then loopback. Ties prefer an interface with a default route, then IPv4
- * (IPv6 when bound to `::`), then an address that does not end in `.1`, as a host's does on a network of its own making,
- * then the larger network. String order decides the rest, so that every start makes the same choice.
+ * (IPv6 when bound to `::`), then an address that does not end in `.1`, which is typical of a virtual network that the
+ * host has created, then the larger network. String order decides the rest, so that every start makes the same choice.
  *
  * @remarks memberlist finalAdvertiseAddr, with a fallback instead of a failure on hosts that have no
  * private address
@@ -46,7 +46,10 @@ export function chooseAdvertiseHost(bound: Address, interfaces: Interfaces): str
   return best?.host ?? (prefersV6 ? '::1' : '127.0.0.1');
 }
 
-/** The other addresses that may be the real network. There are none if the system names its default route. */
+/**
+ * Returns the other addresses at which peers might reach this machine. There are none if the system names its default
+ * route, because the choice is then no guess.
+ */
 export function rivalsOf(chosen: string, interfaces: Interfaces): string[] {
   if (interfaces.some(({ hasDefaultRoute }) => hasDefaultRoute === true)) return [];
   return interfaces
@@ -78,8 +81,8 @@ export function isV6(host: string): boolean {
 const SCOPE = { private: 0, public: 1, bridge: 2, local: 3 };
 
 /**
- * The address at which a node looks for the other workers on its host. Loopback is the surest way: an advertised address
- * may not lead back here, and Windows takes 2 s to refuse a connection on any other.
+ * The address at which a node looks for the other workers on its host. Loopback is the most reliable: an advertised
+ * address may not lead back to this host, and Windows takes 2 s to refuse a connection on any other address.
  */
 export function workersHost({ bindAddress }: { readonly bindAddress: string | null }): string {
   return bindAddress === null || isWildcard(bindAddress) ? '127.0.0.1' : bindAddress;

@@ -65,7 +65,7 @@ export function findIncompatible(
   theirs: readonly VersionedNode[],
   ours: readonly VersionedNode[],
 ): VersionedNode | null {
-  // Most nodes share one interned vector, so one node stands for each run of them.
+  // Most nodes share one interned vector, so of consecutive nodes with the same vector only the first is checked.
   const nodes: VersionedNode[] = [];
   const add = (node: VersionedNode): void => {
     if (node.versions !== nodes.at(-1)?.versions) nodes.push(node);

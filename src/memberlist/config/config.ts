@@ -419,7 +419,7 @@ function encryptionRule(wire: WireName): Rule<Required<EncryptionOptions>> {
   });
 }
 
-/** Copies the keys. A problem never shows the value. */
+/** Copies the keys. An error about an invalid key never shows its value. */
 function keysRule(wire: WireName): Rule<readonly Uint8Array[]> {
   return (given, path, validator) => {
     const list = typeof given === 'string' ? splitKeys(given) : given;
@@ -479,7 +479,7 @@ function checkRuntime(given: unknown, path: string, validator: Validator): void 
   rule.group(rules)(given, path, validator);
 }
 
-/** The config keeps no logger either. */
+/** Checks the logger and returns null, because the logger is kept with the ports and not in the config. */
 function checkLogger(given: unknown, path: string, validator: Validator): null {
   rule.where(null, 'an object with debug, info, warn, error', isLogger)(given, path, validator);
   return null;

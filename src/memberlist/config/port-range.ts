@@ -25,7 +25,7 @@ export const portRangeRule: Rule<PortRange | null> = (given, path, validator) =>
   })(given, path, validator);
 };
 
-/** Refuses the options that fix a port, since each worker gets another. */
+/** Rejects `bindPort` and `advertisePort` beside `bindPorts`, because each worker binds a different port. */
 export function checkNoFixedPort(
   options: { readonly bindPort?: unknown; readonly advertisePort?: unknown },
   validator: Validator,

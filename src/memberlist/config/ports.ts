@@ -13,16 +13,19 @@ import {
 import type { MemberlistOptions, RuntimeOptions } from './config.ts';
 import type { DnsConfig } from './tuning.ts';
 
-/** The runtime ports of one instance, with defaults filled in. */
+/**
+ * The system services of one instance, such as its clock and transport, with defaults filled in. They are ports in the
+ * sense of "ports and adapters".
+ */
 export type Ports = RuntimeOptions &
   Required<Omit<RuntimeOptions, 'onListenerThrow'>> & {
     /** Whether the user gave a logger. */
     readonly hasLogger: boolean;
-    /** Prints a warning that nobody else would see. */
+    /** Prints a warning if neither a logger nor a listener would get it. */
     readonly printWarning: (code: string, message: string, detail?: string) => void;
   };
 
-/** The ports that options name, including the shorthand `logger`. */
+/** Returns the system services that the options replace, including the shorthand `logger`. */
 export function runtimeOf({
   logger,
   runtime,

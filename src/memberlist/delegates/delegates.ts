@@ -101,7 +101,12 @@ export interface PingDelegate {
 
 /** All hooks available to a higher layer. */
 export interface MemberlistDelegates {
-  /** Hears why the key file lacks what a restart needs, or null if it lacks nothing. @internal */
+  /**
+   * Called after each attempt to write the key file. `error` is null unless a restart would now lack the keys that it
+   * needs.
+   *
+   * @internal
+   */
   readonly onKeyFileWritten?: (path: string, error: string | null) => void;
   /** Whether the user accepts a volume that cannot keep the key file and the peers file private. @internal */
   readonly isVolumeTrusted?: boolean;
@@ -109,11 +114,15 @@ export interface MemberlistDelegates {
   readonly observer?: MemberObserver;
   readonly admission?: AdmissionDelegate;
   readonly ping?: PingDelegate;
-  /** Whether a higher layer's user hears warnings. By default the member's own listeners decide. @internal */
+  /**
+   * Whether the application listens to warnings at a higher layer. By default the member's own listeners decide.
+   *
+   * @internal
+   */
   readonly hearsWarnings?: () => boolean;
   /** Accepts long-lived streams. @internal */
   readonly longLived?: LongLivedAcceptor;
-  /** Hears the evidence of this node's place in the cluster. @internal */
+  /** Tells the layer above of changes that may affect whether this node is ready. @internal */
   readonly readiness?: ReadinessDelegate;
   /** Given if `joinCluster()` starts the node. @internal */
   readonly service?: LocalService | undefined;

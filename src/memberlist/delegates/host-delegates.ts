@@ -17,8 +17,8 @@ const NOTICES = [
 const GROUPS = ['user', 'observer', 'admission', 'ping'] as const;
 
 /**
- * Wraps the application's delegates, so that their hooks run in the present async context and no promise of theirs
- * goes unhandled. What a hook throws still reaches its caller, which knows how to go on without it.
+ * Wraps the application's delegates, so that their hooks run in the async context of this call, and no promise that
+ * they return goes unhandled. An error that a hook throws still reaches the component that called it, which handles it.
  */
 export function hostDelegates(
   given: MemberlistDelegates,

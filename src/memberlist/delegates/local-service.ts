@@ -2,6 +2,9 @@
 export interface LocalService {
   readonly name: string;
   readonly hasSeeds: boolean;
-  /** Whether it also waits for processes that do not say whose they are, because one may be a replica of an earlier release. */
+  /**
+   * Whether the start also waits for local processes that do not show their service, because one may be a replica that
+   * runs an earlier release.
+   */
   readonly awaitsAnonymous: boolean;
 }

@@ -4,7 +4,7 @@ import type { GossipError } from '../../runtime/index.ts';
  * The interface of long-lived streams. `streams/long-lived-streams.ts` implements it.
  */
 
-/** Event handlers for a long-lived stream. */
+/** Event handlers for a long-lived stream. A record is one encrypted write on it. */
 export interface LongLivedHandlers {
   /** Receives each record in order, and may keep the bytes. Throwing closes the stream. */
   onRecord(record: Uint8Array): void;
@@ -24,9 +24,9 @@ export interface LongLivedStream {
   close(): void;
 }
 
-/** The reply to a greeting, and the handlers for the rest of the stream. */
+/** The reply to a greeting (the dialler's first message), and the handlers for the rest of the stream. */
 export interface AcceptedStream {
-  /** The member at the other end, if the greeting names one. Its records then prove that it lives. */
+  /** The member at the other end, if the greeting names one. Its records then prove that it is alive. */
   readonly node?: string;
   readonly answer: Uint8Array;
   readonly handlers: LongLivedHandlers;

@@ -41,7 +41,8 @@ export type Answer = Iterable<AnswerLine> | AsyncIterable<AnswerLine>;
 /**
  * Answers a query, or returns null if it is unknown. The signal aborts when the client disconnects.
  *
- * A greeting could be a recording, so an answer changes nothing until `body` resolves, or it is iterated.
+ * An attacker could replay a recorded query, so an answerer must change nothing until `body` resolves or its answer is
+ * iterated. Both happen only after the client has shown that it has the stream's key.
  */
 export type Answerer = (
   query: Query,

@@ -1,11 +1,14 @@
 import type { Address } from '../../runtime/index.ts';
 
 /*
- * The evidence that the membership has of this node's place in its cluster. The layer above decides from it
- * whether the node may act for the cluster. None of it is gathered without the delegate.
+ * What the membership layer knows about this node's seeds, its name and its silent peers. The layer above decides from
+ * it whether the node is ready to act for the cluster. None of it is gathered without a `ReadinessDelegate`.
  */
 
-/** A reason why a cluster may already exist, although this node has not found it through its seeds. */
+/**
+ * A reason why this node must not start a cluster of its own: one may already exist, although this node has not found
+ * it through its seeds.
+ */
 export interface BootstrapBlocker {
   /**
    * - `refused`: a seed has refused this node, so there is a cluster, and waiting does not help.
@@ -32,7 +35,7 @@ export interface BootstrapBlocker {
     | 'recheck'
     | 'otherFamily';
   readonly text: string;
-  /** The host that has not answered, if the blocker is about one. */
+  /** The host that has not answered, if the blocker concerns one. */
   readonly silentHost?: string;
 }
 
@@ -43,28 +46,41 @@ export interface Joining {
   readonly isAlone: boolean;
   /** Whether another member is ready on another network. That one has found the cluster, so a silent seed hides no other cluster. */
   readonly knowsReadyMember: boolean;
-  /** Where members of this network have failed. Silence there counts whoever else is ready, because it may hide their tables. */
+  /**
+   * The addresses at which members of this network have failed. Silence there is a blocker even if another member is
+   * ready, because the silent process may still have the network's tables.
+   */
   readonly failedAt?: readonly Address[];
 }
 
 /**
- * A suspect has missed a probe, with or without a sign of its host. Or its link broke, and a dial was then refused, or
- * accepted and closed.
+ * Why a member is suspected. `silent`: it missed a probe, although its host accepted the connection. `unreachable`: it
+ * missed a probe, with no such sign of its host. `refused` and `closed`: its link broke, and a new connection was then
+ * refused, or accepted and closed.
  */
 export type SuspicionReason = 'silent' | 'unreachable' | 'refused' | 'closed';
 
 /** What the layer above can ask. */
 export interface ReadinessEvidence {
-  /** Empty if the seeds are current and all have replied. Failures come before their consequences. */
+  /**
+   * The reasons why a cluster may exist although this node has not found it, with causes before their consequences.
+   * Empty if the seeds are current and all have replied.
+   */
   bootstrapBlockers(joining?: Joining): readonly BootstrapBlocker[];
   /** Shows the other processes on this host that this one has called `joinCluster()` with a name. */
   addServiceName(name: string): void;
-  /** Shows them that it is on a network, until it leaves that. */
+  /** Shows the other processes on this host that this one is on a network, until `leaveNetwork`. */
   enterNetwork(network: string): void;
   leaveNetwork(network: string): void;
-  /** If `bootstrapBlockers` is finding out which networks a silent process on this host is on, returns true and calls back then. */
+  /**
+   * If `bootstrapBlockers` is still reading which networks a silent process on this host is on, returns true and calls
+   * back once that is known. Otherwise returns false.
+   */
   afterMarkerReads(done: () => void): boolean;
-  /** Without seeds: which process on this host a network waits for, and the cures. Null if there is none. */
+  /**
+   * For a node without seeds, says which process on this host a network waits for, and what the operator can do about
+   * it. Null if there is none.
+   */
   awaitedLocalProcess(network: string): string | null;
   /** Whether the seeds are DNS names that list this node's address and no other. */
   isOnlySeed(): boolean;
@@ -82,20 +98,20 @@ export interface ReadinessEvidence {
   roundTrip(member: string, timeoutMs: number, done: (isAnswered: boolean) => void): void;
   /** The estimated round trip to a member. It is at most `probe.timeoutMs`, which bounds the waits that grow with it. */
   roundTripMsTo(member: string): number;
-  /** Runs a push/pull with a member now. `done` is told whether the member's state has been handed over. */
+  /** Runs a push/pull with a member now. `done` is told whether the member's state has been merged. */
   pushPull(member: string, done: (hasSucceeded: boolean) => void): void;
   /**
-   * The members that missed the latest quorum probe (`quorum-probe.ts`). Once this has been called, every suspicion starts
-   * one.
+   * The members that missed the latest quorum probe (`quorum-probe.ts`). Once this has been called, every suspicion
+   * starts a quorum probe.
    */
   silentMembers(): ReadonlySet<string>;
-  /** Probes a member out of turn, because its confirmation is overdue. */
+  /** Probes a member out of turn, because it is late in acknowledging writes. */
   overdue(member: string): void;
   /** Why this node suspects a member, even if it has not gossiped that. Null if it does not. */
   suspicionOf(member: string): SuspicionReason | null;
   /** Since when a member has been gossiped as suspect, or Infinity. */
   accusedSince(member: string): number;
-  /** Whether a member, or else any member, has not answered since its link broke. */
+  /** Whether the given member, or any member if none is given, has not answered since its link broke. */
   hasBrokenLink(member?: string): boolean;
   /** When this node last learnt that another may have suspected it. */
   suspectedAt(): number;
@@ -115,7 +131,12 @@ export interface ReadinessDelegate {
   onSilence(heard?: string): void;
   /** This node has begun to suspect a member, even if it has not gossiped that. */
   onSuspect(): void;
-  /** Others had counted this node as failed. @param witnesses - the member that says so, or all that it lists as alive */
+  /**
+   * Others had counted this node as failed.
+   *
+   * @param witnesses - the member that declared this node dead or, after a push/pull, all members that the peer lists
+   * as alive
+   */
   onRejoin(witnesses: readonly string[]): void;
   /** Whether a member with this metadata wants to be told that it counted as failed. */
   hearsOfFailure(metadata: Uint8Array): boolean;

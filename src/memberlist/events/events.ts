@@ -45,7 +45,7 @@ type AnyListener = (...args: unknown[]) => void;
  * reject with is reported.
  */
 export class Listeners<Events extends { [Name in keyof Events]: unknown[] }> {
-  /** Each listener with its guarded form. */
+  /** For each event, maps each listener to a wrapper that catches its errors. */
   readonly #byName = new Map<keyof Events, Map<object, AnyListener>>();
   /** The library's own listeners, and whether each passes the event on to a user. */
   readonly #observers = new WeakMap<object, () => boolean>();
@@ -84,12 +84,12 @@ export class Listeners<Events extends { [Name in keyof Events]: unknown[] }> {
     for (const tap of this.#taps) tap.push(name, args[0]);
   }
 
-  /** Whether an event has a listener. Taps do not count. */
+  /** Whether an event has a listener. Event streams (taps) do not count. */
   has(name: keyof Events): boolean {
     return (this.#byName.get(name)?.size ?? 0) > 0;
   }
 
-  /** Whether a user's listener or a tap would get an event. */
+  /** Whether a user's listener or an event stream would get an event. */
   isHeard(name: keyof Events): boolean {
     return (
       this.#taps.size > 0 ||
@@ -99,7 +99,7 @@ export class Listeners<Events extends { [Name in keyof Events]: unknown[] }> {
     );
   }
 
-  /** The number of listeners and taps. */
+  /** The number of listeners and event streams. */
   get size(): number {
     let size = this.#taps.size;
     for (const listeners of this.#byName.values()) size += listeners.size;

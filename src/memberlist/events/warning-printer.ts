@@ -13,7 +13,10 @@ interface Context {
 export class WarningPrinter {
   readonly #context: Context;
   readonly #isHeard: () => boolean;
-  /** The latest warnings that were left to listeners. An async listener fails only after later ones were raised. */
+  /**
+   * The latest warnings that were not printed, because listeners got them. They are printed if a listener then fails,
+   * which an async one may do much later.
+   */
   readonly #held: (Warning & WarningTraits & { readonly at: number })[] = [];
   #hasListenerFailed = false;
 

@@ -48,7 +48,7 @@ export class Gossip {
         this.#round();
         this.#repeatNewcomers(intervalMs);
       },
-      // On a clock that does not report stalls, this ticker's lateness shows them.
+      // If the clock does not report stalls, the ticker keeps running, because its lateness is what reveals them.
       isIdle: () => !loopHealth.needsTimers && !this.#hasWork(),
     });
     this.#ticker.start();
@@ -178,8 +178,9 @@ export class Gossip {
   }
 
   /**
-   * Picks random recipients. Failed and unreachable members get gossip too, so that they can refute. But all except one
-   * give their place to a member that answers, or after a mass failure they would use up every retransmission.
+   * Picks random recipients. Failed and unreachable members get gossip too, so that they can refute. But at most one of
+   * them is picked while enough members answer, because after a mass failure they would otherwise use up every
+   * retransmission.
    */
   #targets(): MemberRecord[] {
     const { table, config, ports, quorumProbe } = this.#context;

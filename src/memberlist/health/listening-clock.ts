@@ -1,7 +1,8 @@
 import type { Clock, Timer } from '../../runtime/index.ts';
 
 /**
- * Counts the time in which this node could hear its peers. Every wait that ends by blaming a peer runs on this clock.
+ * Counts listening time: the time in which this node could hear its peers. Every wait that ends by blaming a peer runs
+ * on this clock.
  *
  * A blocked event loop looks like a silent network, so the clock stands still during a stall. But the loop reads its
  * input after each stall, so each one counts for up to a tenth of a probe interval. Stalls therefore lengthen a wait,
@@ -18,7 +19,7 @@ export class ListeningClock implements Clock {
     this.#countedMs = Math.min(probeIntervalMs / TURNS_PER_INTERVAL, MAX_COUNTED_MS);
   }
 
-  /** Takes a stall that has just ended off the clock. */
+  /** Subtracts a stall that has just ended from the time that this clock shows. */
   stalled(stallMs: number): void {
     this.#behindMs += Math.max(0, stallMs - this.#countedMs);
   }
@@ -44,6 +45,9 @@ export class ListeningClock implements Clock {
 }
 
 const TURNS_PER_INTERVAL = 10;
-/** Streams time out on this clock too, and their timeouts do not grow with the probe interval. */
+/**
+ * The most that one stall counts for. It is fixed, because streams time out on this clock too, and their timeouts do
+ * not grow with the probe interval.
+ */
 const MAX_COUNTED_MS = 500;
 const ROUNDING_MS = 0.001;

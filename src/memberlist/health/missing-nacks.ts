@@ -8,8 +8,9 @@ interface Charge {
 }
 
 /**
- * Counts a failed probe against this node's health: one point for each helper that sent no nack, or one point if no
- * helper was asked for one. A helper that is gone costs nothing, even if the node learns that only afterwards.
+ * Counts a failed probe against this node's health: one point for each helper (a member asked to probe indirectly) that
+ * sent no nack, or one point if no helper was asked for one. A helper that is gone costs nothing, even if the node
+ * learns that only afterwards.
  */
 export class MissingNacks {
   readonly #awareness: Awareness;

@@ -9,8 +9,8 @@ export interface SeedRefusal {
 }
 
 /**
- * The seeds that refuse a node which has never met a member. Such a node is not the first of a new
- * cluster, as one is whose seeds are down: the cluster exists, and the node lacks its tables.
+ * Records the seeds that refuse a node which has never met a member. If its seeds are down, a node may be the first of
+ * a new cluster. If they refuse it, the cluster exists, and the node lacks its tables.
  */
 export class Refusals {
   #latest: readonly SeedRefusal[] = [];
@@ -28,7 +28,7 @@ export class Refusals {
   /**
    * Replaces the refusals with those among the failures of one round.
    *
-   * @param isPartial - whether the round left some addresses to another. It then cannot show that nobody refuses
+   * @param isPartial - whether the round skipped some addresses. If it then finds no refusal, the earlier ones are kept
    */
   roundEnded(
     failures: readonly { readonly target: string; readonly error: GossipError }[],

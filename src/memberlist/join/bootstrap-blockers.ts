@@ -9,8 +9,9 @@ import type { Rejoin } from './rejoin.ts';
 import type { SeedSurvey } from './seed-survey.ts';
 
 /*
- * Decides which silent or refusing processes keep this node from becoming ready alone on a network. With seeds, all do.
- * Without seeds, processes of other services on this host (strangers) do not, unless one is silent and on this network.
+ * Decides which silent or refusing processes keep this node from becoming ready alone on a network. If the node has
+ * seeds, every such process does. If it has none, a process of another service on this host (a stranger) does so only
+ * if it is silent and on this network.
  *
  * A member that is ready on another network shows that this node has found the cluster. It does not show that this network's
  * tables are gone, so the silence of the network's own failed members still counts.
@@ -30,7 +31,7 @@ export function bootstrapBlockers(context: Context, joining?: Joining): Bootstra
   const blockers = clusterBlockers(context, joining);
   const failedAt = joining?.failedAt ?? [];
   if (failedAt.length === 0) return blockers;
-  // A member at a failed one's address shows that the failed process has ended or returned.
+  // Skip an address that a member uses now, because the failed process has then ended or returned.
   return [
     ...blockers,
     ...context.seeds.failedMemberBlockers(withoutMembers(context.table, failedAt)),
@@ -52,7 +53,8 @@ function clusterBlockers(context: Context, joining?: Joining): BootstrapBlocker[
   const guesses = rejoin.guesses();
   if (!skipsStrangers) return seeds.blockers(guesses);
   const savedPeers = guesses.savedPeers.filter((it) => localProcesses.kindOf(it) !== 'stranger');
-  // Gossip from a third service can make a replica a member without saying which networks it is on. Its own answer does.
+  // Gossip from a third service can make a replica a member without saying which networks it is on. So we wait for the
+  // replica's own answer.
   const addresses = [...guesses.localPorts, ...(isOwnService ? localProcesses.awaited : [])];
   return [
     ...seeds.blockers({ savedPeers, localPorts: [] }),

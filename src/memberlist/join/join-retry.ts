@@ -24,7 +24,7 @@ export class JoinRetry {
   readonly #exchange: Exchange;
   /** The running retries. They may overlap, so that a silent seed does not delay the retries of the others. */
   readonly #rounds = new Set<Joiner>();
-  /** The only join whose failure starts retries. */
+  /** The latest join. Only its failure starts retries. */
   #latest: Joiner | null = null;
   /** The seeds that the backoff is for. */
   #seeds = '';

@@ -95,7 +95,10 @@ interface Search {
 export class Joiner {
   readonly #context: JoinContext;
   readonly #hooks: JoinerHooks;
-  /** Lookups and named ports come first. Of a range the low ports are the likely ones, so all hosts' go before any high one. */
+  /**
+   * The steps that wait for a slot. Lookups and named ports come first. Workers take the low ports of a range first, so
+   * each port is tried on all hosts before the next higher one.
+   */
   readonly #waiting = new RankedQueue<Step>();
   readonly #running = new Set<Step>();
   readonly #slots = new Map<Step, Timer>();
@@ -106,7 +109,7 @@ export class Joiner {
   #isStarting = false;
   #isOver = false;
   #listsUs = false;
-  /** Whether it leaves out a seed, or has skipped an address because another round is contacting it. */
+  /** Whether this round leaves out a seed, or has skipped an address because another round is contacting it. */
   #isPartial: boolean;
 
   /** @param targets - must already be validated */
@@ -124,7 +127,8 @@ export class Joiner {
 
   /** Starts as many steps as there are free slots. */
   run(): void {
-    // A lookup may end, and add steps, before it returns.
+    // A lookup may complete synchronously and call this method again. The running loop then starts the steps that it
+    // added.
     if (this.#isStarting || this.#isOver) return;
     this.#isStarting = true;
     while (this.#slots.size < SLOT_COUNT) {

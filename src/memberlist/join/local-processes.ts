@@ -6,12 +6,14 @@ import type { NetworkMarkerSockets } from './network-marker-sockets.ts';
 import { placeOf, placesAt } from './network-marker-sockets.ts';
 
 /*
- * Tells whose the other processes on this host's range of ports are, even if they are paused or have another key.
+ * Finds out which service each other process on this host's range of ports belongs to, even if that process is paused
+ * or has another key.
  *
- * Each caller of `joinCluster()` holds a marker socket for its port and each of its names, and one for the port alone. The second
- * tells another service from a process that does not say whose it is: an earlier release, a node from `create()`, or an
- * unrelated program. MarkerSockets decide only whom a start waits for. Every local process is still contacted, and keys and labels
- * decide who is a member.
+ * A marker socket is a local socket whose existence shows a fact about the process at a port. Each caller of
+ * `joinCluster()` holds one for its port and each of its names, and one for the port alone. The latter distinguishes
+ * another service from an unidentified process: an earlier release, a node from `create()`, or an unrelated program.
+ * Marker sockets decide only which processes a start waits for. Every local process is still contacted, and keys and
+ * labels decide which ones are members.
  */
 
 type Context = Uses<'config' | 'delegates' | 'endpoints' | 'ports'> & {
@@ -19,7 +21,10 @@ type Context = Uses<'config' | 'delegates' | 'endpoints' | 'ports'> & {
   readonly seeds: { readonly hasAny: boolean };
 };
 
-/** A `replica` and an `unknown` process are waited for. A `stranger` is not. */
+/**
+ * A `replica` belongs to our service, and a `stranger` to another one. A start waits for a `replica` and for an
+ * `unknown` process, but not for a `stranger`.
+ */
 export type ProcessKind = 'replica' | 'unknown' | 'stranger';
 
 /** What the marker sockets of a port show. */
@@ -44,13 +49,18 @@ export class LocalProcesses {
     this.#context = context;
   }
 
-  /** Whether strangers are told from replicas. Otherwise every process in the range counts like a seed. */
+  /**
+   * Whether a start may skip the processes of other services. Otherwise every process in the range counts like a seed.
+   */
   get skipsStrangers(): boolean {
     const { delegates, seeds } = this.#context;
     return this.#markerSockets !== null && delegates.service?.hasSeeds === false && !seeds.hasAny;
   }
 
-  /** The local processes whose own answer a start without seeds needs, even if they are members. */
+  /**
+   * The local processes that must answer a start without seeds themselves, even if gossip has already made them
+   * members.
+   */
   get awaited(): Address[] {
     const { networkMarkers } = this.#context;
     const isAwaited = (it: Address): boolean =>
@@ -74,17 +84,20 @@ export class LocalProcesses {
     // The name comes first, so that a replica never looks like another service.
     this.addName(delegates.service.name);
     this.#releasePort = markerSockets.hold(this.#place, () => this.#doWithoutMarkers());
-    // A sandbox may accept a marker socket and still hide it.
+    // A sandbox may let us create a marker socket and still hide it, so check that it is visible.
     markerSockets.isHeld(this.#place, (isHeld) => isHeld === true || this.#doWithoutMarkers());
   }
 
-  /** For the command line, which tries the ports of all services on this host, and is a replica of none. */
+  /**
+   * Starts in the mode of the command line, which reads the marker sockets of all services on this host, and holds
+   * none.
+   */
   startAsCommand(): void {
     this.#isCommand = true;
     this.#markerSockets = this.#context.ports.transport.markerSockets ?? null;
   }
 
-  /** Several calls of `joinCluster()` share one node. */
+  /** Adds a service name. A node can have several, because the calls of `joinCluster()` in a process share one node. */
   addName(name: string): void {
     if (this.#markerSockets === null || this.#names.has(name)) return;
     this.#names.add(name);
@@ -127,7 +140,8 @@ export class LocalProcesses {
   identify({ host, port }: Address, done: (isOtherService: boolean) => void): void {
     const places = placesAt({ host, port });
     const names = [...this.#names];
-    // Read the marker sockets in the reverse of the order in which they are taken.
+    // Read the marker sockets in the reverse of the order in which they are taken, so that a replica that is just
+    // starting never looks like another service.
     this.#whichAreHeld([places], (ofPort) => {
       const markerSockets = names.map((name) => places.map((place) => `${place} ${name}`));
       this.#whichAreHeld(markerSockets, (ofNames) => {
@@ -143,7 +157,10 @@ export class LocalProcesses {
     });
   }
 
-  /** @param name - counts only the replicas of this one of the process's names. For any other text, all its names count */
+  /**
+   * @param name - if this is one of our service names, only a process with that name is a replica. Otherwise a process
+   * with any of our names is
+   */
   kindOf({ host, port }: Address, name = ''): ProcessKind {
     const { config, delegates } = this.#context;
     const isKnown = this.skipsStrangers && host === workersHost(config);
@@ -154,7 +171,7 @@ export class LocalProcesses {
     return hasPortMarker || delegates.service?.awaitsAnonymous !== true ? 'stranger' : 'unknown';
   }
 
-  /** Whether an address, as a join's failure names it, is a stranger's. */
+  /** Whether the target of a failed join is the address of another service's process. */
   isStranger(target: string): boolean {
     const address = this.addresses.find((it) => formatAddress(it) === target);
     return address !== undefined && this.kindOf(address) === 'stranger';
@@ -180,7 +197,10 @@ export class LocalProcesses {
     }
   }
 
-  /** Without the marker socket of one of its names, this process would look like another service to its own replicas. */
+  /**
+   * Gives up the marker socket of the port, and stops reading those of others. Without the marker socket of one of its
+   * names, this process would look like another service to its own replicas.
+   */
   #doWithoutMarkers(): void {
     if (this.#markerSockets === null) return;
     this.#markerSockets = null;

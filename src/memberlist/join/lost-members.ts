@@ -6,7 +6,7 @@ interface Entry extends Peer {
   /** Clock time of its failure. */
   readonly since: number;
   pingedAt: number;
-  /** Clock time at which it last skipped the backoff. */
+  /** Clock time at which a packet from it last caused an attempt ahead of the backoff. */
   skippedAt: number;
 }
 

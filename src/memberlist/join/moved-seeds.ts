@@ -7,7 +7,7 @@ import { isOwnHost } from './seed-survey.ts';
 
 type Context = Uses<'config' | 'local' | 'ports' | 'table' | 'warn'>;
 
-/** A node looks at no more hosts than this in its life. */
+/** A process searches at most this many hosts in total. */
 const MAX_HOSTS = 8;
 
 /**

@@ -7,26 +7,27 @@ const ANY_HOST = '*';
 /** Each marker socket takes a file descriptor. */
 const MAX_MARKERS = 64;
 
-/** The text that stands for a bound address in its marker sockets. */
+/** Returns a bound address as it appears in the names of marker sockets. */
 export function placeOf({ host, port }: Address): string {
   return `${isWildcard(host) ? ANY_HOST : host} ${port}`;
 }
 
-/** The places of the processes that could accept a connection to an address. */
+/** Returns the bound addresses that could accept a connection to an address: that address, and the wildcard. */
 export function placesAt(address: Address): string[] {
   return [placeOf(address), placeOf({ ...address, host: ANY_HOST })];
 }
 
 /**
- * Shows the processes on this host which networks a node is on, even while it is paused.
+ * Holds a marker socket (`local-processes.ts`) for each network that this node is on. The other processes on this host
+ * can read them even while this one is paused.
  *
- * These marker sockets differ from those of a service's names (`local-processes.ts`). Two projects with different keys may each have a
- * network of one name, so such a local process is waited for only until it answers or refuses.
+ * These marker sockets differ from those of a service's names (`local-processes.ts`). Two projects with different keys
+ * may each have a network of one name, so such a local process is waited for only until it answers or refuses.
  */
 export class NetworkMarkerSockets {
   readonly #context: Uses<'config' | 'delegates' | 'ports'>;
   #place: string | null = null;
-  /** By network, the function that gives its marker socket up. */
+  /** By network, the function that closes its marker socket. */
   readonly #held = new Map<string, () => void>();
   /** By port and network, whether the local process has the marker socket. Null while it is being read. */
   readonly #found = new Map<number, Map<string, boolean | null>>();
@@ -55,7 +56,9 @@ export class NetworkMarkerSockets {
     for (const found of this.#found.values()) found.delete(network);
   }
 
-  /** Whether a local process is on a network. The first call begins to find out, and the result is null until `onSeeds`. */
+  /**
+   * Whether a local process is on a network. The first call begins to find out, and the result is null until `onSeeds`.
+   */
   isOn(address: Address, network: string): boolean | null {
     const found = this.#found.get(address.port) ?? new Map<string, boolean | null>();
     const known = found.get(network);
@@ -79,7 +82,10 @@ export class NetworkMarkerSockets {
     return [...(this.#found.get(port)?.values() ?? [])].includes(true);
   }
 
-  /** A port has accepted a new connection, so another process may have it. */
+  /**
+   * Forgets what is known of a port. Call it when the port accepts a new connection, because another process may own it
+   * now.
+   */
   forget({ port }: Address): void {
     this.#found.delete(port);
   }

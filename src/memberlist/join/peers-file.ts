@@ -34,7 +34,7 @@ export function keepPeersFile(
   let saved = '';
   /** The last list that had a peer. */
   let latest: string | null = null;
-  /** The first is being written. Two writes at once would share a temporary file. */
+  /** The queued texts, of which the first is being written. Two writes at once would share a temporary file. */
   const writes: string[] = [];
   let written = Promise.resolve();
   const write = (text: string, done: () => void): void => {
@@ -86,7 +86,7 @@ export function keepPeersFile(
     if (warning !== undefined) warn.peersFileExposed(path, warning);
     if (error !== null) warn.peersFile(path, 'read', error);
     for (const name of ['join', 'fail', 'leave'] as const) events.listeners.on(name, saveSoon);
-    // A join may have been faster than the disk.
+    // The node may have joined before the file was read, and so before these listeners were added.
     if (table.memberCount() > 1) saveSoon();
     onRead(text === null ? [] : parsePeers(context, path, text));
   };

@@ -53,7 +53,10 @@ export class Rejoin {
   #firstSearch: { readonly timer: Timer; readonly waiting: (() => void)[] } | null = null;
   #saved: readonly Address[] = [];
   #search: Joiner | null = null;
-  /** The running rounds of `askAgain()`. They overlap, because a silent address outlasts the pause between two. */
+  /**
+   * The running rounds of `askAgain()`. They overlap, because the contact with a silent address takes longer than the
+   * pause between two rounds.
+   */
   readonly #retries = new Set<Joiner>();
   /** The pending ping to a lost member. */
   #ping: { readonly startedAt: number; readonly cancel: () => void } | null = null;
@@ -90,7 +93,8 @@ export class Rejoin {
       isIdle: () => this.lost.size === 0,
     });
     this.#startTicker(bootstrapIntervalMs, { onTick: () => this.#findMissing() });
-    // The layer above may decide at once whether it is ready, and must not trust the failed member's answer then.
+    // When a member fails, the layer above may decide at once whether it is ready. So the seeds' earlier answers are
+    // marked as outdated before it hears of the failure.
     this.#context.events.beforeFail = () => this.#context.seeds.memberFailed();
     listeners.on('fail', ({ name, host, port }) => {
       this.lost.add({ name, address: { host, port } }, this.#context.ports.clock.now());
@@ -139,7 +143,7 @@ export class Rejoin {
     for (const done of search?.waiting ?? []) done();
   }
 
-  /** Where this node looks beside its seeds. */
+  /** Returns the addresses that this node searches in addition to its seeds. */
   guesses(): Guesses {
     const isAlone = this.#context.table.memberCount() <= 1;
     return { savedPeers: isAlone ? this.#saved : [], localPorts: emptyLocalPorts(this.#context) };

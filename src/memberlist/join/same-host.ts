@@ -11,8 +11,8 @@ import { Joiner } from './join.ts';
 import type { LocalProcesses } from './local-processes.ts';
 
 /*
- * Workers on one host, with the option `bindPorts`. Each binds its port before it looks at the others, so of
- * any two that start together, at least one finds the other.
+ * Finds the other workers on this host, if the option `bindPorts` is set. Each worker binds its port before it looks at
+ * the others, so of any two that start together, at least one finds the other.
  */
 
 type Context = JoinContext &
@@ -33,7 +33,7 @@ export function emptyLocalPorts({
   return free.map(({ port }) => ({ host: workersHost(config), port }));
 }
 
-/** The first search of this host. */
+/** Searches this host's range of ports once, when the node starts. */
 export class SameHost {
   readonly #context: Context;
   #joiner: Joiner | null = null;
@@ -44,7 +44,7 @@ export class SameHost {
   }
 
   /**
-   * Joins the other workers on this host. Empty ports are no failure.
+   * Joins the other workers on this host. It is no error if nothing listens at a port.
    *
    * @param done - gets an error if a worker has this node's name; nothing is joined then
    */
@@ -94,7 +94,10 @@ export class SameHost {
     }
   }
 
-  /** A contact with a stranger goes on after `done`, because it may still turn out to be a member. */
+  /**
+   * Joins the processes at the taken ports. The contact with a process of another service (a stranger) goes on after
+   * `done`, because it may still turn out to be a member.
+   */
   #contact(taken: readonly Address[], done: () => void): void {
     const open = new Set(taken.map(formatAddress));
     const end = this.#endsWithoutStrangers(
@@ -115,7 +118,7 @@ export class SameHost {
   }
 
   /**
-   * Ends a step early if, after its time, only strangers have yet to answer.
+   * Ends the scan or the contact early if a second has passed, and only processes of other services have yet to answer.
    *
    * @returns the function that ends the step in the ordinary way. `done` is called only once
    */
@@ -138,6 +141,9 @@ export class SameHost {
   }
 }
 
-/** A stranger gets a second for each of the two steps. It is counted in looks, so that a stall of this process does not use it up. */
+/**
+ * A process of another service gets a second to answer the scan, and another for the contact. The time is counted in
+ * short timers, so that a stall of this process does not use it up.
+ */
 const LOOKS_PER_STEP = 10;
 const LOOK_MS = 100;

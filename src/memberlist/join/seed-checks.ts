@@ -8,12 +8,15 @@ type Context = Uses<'config' | 'local' | 'ports' | 'table' | 'warn'> & {
   readonly seeds: { hosts(): SeedHost[] };
 };
 
-/** A member is probed about once a second, so by then a node that others reach has almost surely noticed. */
+/**
+ * A member is probed about once a second, so a node that others can reach has almost surely been probed after this
+ * time.
+ */
 const CHECK_AFTER_MS = 3_000;
 
 /**
- * Says why a node that has seeds stays alone, where nothing else would: it advertises an address on another network than
- * theirs, or a seed names a port that its member has left.
+ * Warns of two mistakes that keep a node with seeds alone and cause no other error: the node advertises an address on
+ * another network than its seeds, or a seed names a port at which its member no longer listens.
  *
  * The checks run a moment after the seeds have changed. They end for good once another machine has probed this node,
  * because that shows that it is found and reached. They only warn, and each cause once.
@@ -45,7 +48,10 @@ export class SeedChecks {
     });
   }
 
-  /** A probe has arrived. One from a worker on this machine shows nothing. */
+  /**
+   * Ends the checks when a probe arrives from another machine. A probe from this machine does not show that others can
+   * reach it.
+   */
   probedBy({ host }: Address): void {
     if (!this.#isOver && host !== this.#context.local.address.host) this.stop();
   }

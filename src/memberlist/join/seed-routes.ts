@@ -9,7 +9,7 @@ export interface SeedRoute {
   readonly source: string;
 }
 
-/** The seeds of one cluster share their way, so a few stand for all. */
+/** The seeds of one cluster usually share a route, so it is enough to check this many. */
 const MAX_SEEDS = 16;
 
 /**

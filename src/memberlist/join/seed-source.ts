@@ -29,7 +29,7 @@ export interface Seeker {
  */
 export type Seeds = (node: Seeker, signal: AbortSignal) => AsyncIterable<readonly JoinTarget[]>;
 
-/** What a source knows about one of its lists. A list without it is current. */
+/** What a source knows about one of its lists. A list without an origin counts as complete and current. */
 export interface ListOrigin {
   /** Why the list may lack seeds, such as a source that has not answered. */
   readonly missing?: string | undefined;
@@ -41,7 +41,7 @@ export interface ListOrigin {
   readonly services?: readonly { readonly name: string; readonly targets: readonly JoinTarget[] }[];
 }
 
-/** Kept beside the lists, so that it passes through a user's generator. */
+/** The origins are keyed by the list object, so that they survive when a user's generator passes a list on. */
 const origins = sharedState(
   'seed origins 1',
   () => new WeakMap<readonly JoinTarget[], ListOrigin>(),

@@ -46,10 +46,10 @@ export interface Guesses {
 }
 
 /**
- * How the latest contact with an address ended. `frozen` accepted the connection and then said nothing, as the system does
- * for a frozen process. `unclear` is anything else that listens but gave no member list. `outdated` is an answer from before
- * a member failed, or from a worker that counts as failed. `astray` is an answer that lists members, of which this node can
- * reach none.
+ * How the latest contact with an address ended. `frozen`: the connection was accepted and then stayed silent, as
+ * happens with a paused process. `unclear`: something else listens, but gave no member list. `outdated`: the answer
+ * came before a member failed, or from a worker that counts as failed. `astray`: the answer lists members, but this
+ * node can reach none of them.
  */
 type Outcome =
   | 'answered'
@@ -63,7 +63,7 @@ type Outcome =
 
 const FAILED_THERE = ', and a member of this network has failed there';
 
-/** The oldest outcomes are forgotten beyond this. They would be asked again. */
+/** The most outcomes that are kept. The oldest is forgotten first, and its address is then contacted again. */
 const MAX_OUTCOMES = 8_192;
 
 /** The results of all lookups and contacts of seeds. */
@@ -77,7 +77,7 @@ export class SeedSurvey {
   /** Why the latest lookup of a name got no answer. A name that does not exist is not listed. */
   readonly #failures = new Map<string, string>();
   readonly #outcomes = new Map<string, Outcome>();
-  /** The contacts that are under way, and whether the answer to each was astray. */
+  /** The contacts that are under way, and for each whether its answer listed only unreachable members. */
   readonly #contacting = new Map<string, boolean>();
 
   constructor(context: Context) {
@@ -161,8 +161,8 @@ export class SeedSurvey {
   }
 
   /**
-   * An answer has been merged. Its sender runs, so if all that it lists count as failed here or have this node's own address,
-   * it advertises an address at which this node cannot reach it.
+   * Checks a seed's answer after it has been merged. The seed is running, so if every member that it lists counts as
+   * failed here or has this node's own address, the seed advertises an address at which this node cannot reach it.
    */
   merged(address: Address, nodes: readonly PushPullNode[]): void {
     const { local, table, warn } = this.#context;
@@ -184,7 +184,10 @@ export class SeedSurvey {
     if (this.isContacting(address)) this.#record(address, error);
   }
 
-  /** The failed member may be any seed that has answered, because a seed need not advertise the address that we dial. */
+  /**
+   * Marks all answers as outdated. The failed member may be any seed that has answered, because a seed need not
+   * advertise the address that we dial.
+   */
   memberFailed(): void {
     for (const [address, outcome] of this.#outcomes)
       if (outcome === 'answered') this.#outcomes.set(address, 'outdated');
@@ -294,7 +297,10 @@ export class SeedSurvey {
     });
   }
 
-  /** Such a name is still looked up, because a resolver of the application may know it. */
+  /**
+   * Warns of seeds that look like mistakes. Such a name is still looked up, because a resolver of the application may
+   * know it.
+   */
   #warnOfMistakes(names: readonly string[]): void {
     for (const name of names) {
       const mistake = seedMistake(name);
@@ -312,7 +318,10 @@ export class SeedSurvey {
     this.#changed();
   }
 
-  /** A worker that wakes from a pause answers before it has refuted its failure. Until then, its networks do not count. */
+  /**
+   * A worker that wakes from a pause answers before it has refuted its failure. Until then we do not know which
+   * networks it is on, so its answer counts as outdated.
+   */
   #isFailedWorker({ host, port }: Address): boolean {
     const { config, local, table } = this.#context;
     if (config.bindPorts === null || host !== workersHost(config)) return false;
@@ -321,7 +330,7 @@ export class SeedSurvey {
     return records.some(({ state }) => state === 'dead') && !records.some(isMember);
   }
 
-  /** The seed source and the names that have given no answer. */
+  /** Returns a blocker for the seed source and for each DNS name that has given no answer. */
   #failedLookups(): BootstrapBlocker[] {
     const { missing, isOutage: isSourceDown = false } = this.#origin;
     const failures = new Map<string, string>();
@@ -336,7 +345,10 @@ export class SeedSurvey {
     return texts.map((text) => ({ kind: hasNobody ? 'outage' : 'silent', text }));
   }
 
-  /** The host names of an SRV answer count as one name. */
+  /**
+   * Returns a blocker for each DNS name whose answer does not list this node. The host names of an SRV answer count as
+   * one name.
+   */
   #staleNames(): BootstrapBlocker[] {
     const services = this.#origin.services ?? [];
     const hostOf = (target: JoinTarget): string => this.#endpointOf(target).host;
@@ -446,7 +458,8 @@ export function isOwnAddress(context: Uses<'local' | 'ports'>, { host, port }: A
 /** Includes loopback, to which `/etc/hosts` often maps the host name. */
 export function isOwnHost({ local, ports }: Uses<'local' | 'ports'>, host: string): boolean {
   if (host === local.address.host) return true;
-  // On loopback each member has an address of its own.
+  // If this node advertises a loopback address, such as 127.0.0.2, any other loopback address belongs to another
+  // member.
   if (isLocalScope(local.address.host)) return false;
   return isLocalScope(host) || ports.transport.interfaceAddresses().some((it) => it.host === host);
 }

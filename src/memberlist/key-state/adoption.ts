@@ -33,8 +33,10 @@ import {
 import { extendLineage } from './on-rotation.ts';
 
 /*
- * What a member takes from a peer whose message it heeds (`on-message.ts`). `merge()` takes what the peer knows about
- * keys. `adopt()` also takes its step of the rotation, and the keyring that belongs to that step.
+ * Applies the contents of a peer's key message, once `on-message.ts` has decided that the message may change our keys.
+ * `merge()` takes what the peer knows about keys. `adopt()` also takes the peer's step of the rotation, and the keyring
+ * that belongs to that step. `key-table.ts` defines the terms: secret, sendable, exposed and narrow keys, the
+ * operator's keys, and what it means that a key admits.
  */
 
 /** A peer's keys, as one of its messages shows them. */
@@ -52,7 +54,10 @@ interface NextRing {
   readonly sent: readonly RingKey[];
 }
 
-/** Takes a peer's revocations, learnt keys and exposure, and the age of the key if the peer has known it for longer. */
+/**
+ * Takes what a peer knows about keys (see `learn()`). If the peer is at our step of the rotation, it also takes the
+ * peer's member count and key age where those are higher.
+ */
 export function merge(before: KeyState, peer: PeerView, moment: Moment): KeyState {
   const keys = learn(before, peer);
   if (compareRotations(peer.message.state, keys.state) !== 0) return settle(before, keys);
@@ -60,11 +65,14 @@ export function merge(before: KeyState, peer: PeerView, moment: Moment): KeyStat
   return settle(before, takeAge({ ...keys, members }, peer.message, moment));
 }
 
-/** Enters a peer's step of the rotation. Returns null if we cannot or must not. */
+/**
+ * Moves to a peer's step of the rotation. Returns null if we lack its key, if that key is revoked, or if the step would
+ * undo the operator's choice.
+ */
 export function adopt(before: KeyState, peer: PeerView, moment: Moment): KeyState | null {
   const { message, seal } = peer;
   const { lineage, members, state } = message;
-  // A rotation with `isGiven` lifts a revocation of its new key.
+  // A rotation to a key with which new members may join (`isGiven`) lifts a revocation of that key.
   const isInstalling = isUnderWay(state) && state.isGiven;
   const usesInstalledKey = isInstalling && message.primary.fingerprint === state.newKey;
   if (!usesInstalledKey && isRevoked(before, message.primary.fingerprint, message.revocations))
@@ -117,14 +125,16 @@ function finishOurRotation(
     const revoked = all.filter(({ fingerprint }) => !inUse.includes(fingerprint));
     keys = move(keys, 'revoke', revoked);
   }
-  // The key from our file must go on admitting, although we never got to encrypt with it.
+  // New members must still be able to join with the key from our file, although the cluster rotated past it before we
+  // could encrypt with it.
   const isSkipped = ours.isByFile && hasRotatedAgain && isSameKey(seal, targetKey(keys));
   return isSkipped ? move(keys, 'configure', [seal]) : keys;
 }
 
 /**
- * Our keyring in a peer's rotation by file. Its new key is never sent, so we follow only if that key sealed the message.
- * It is enough that we decrypt with that key, as after the operator's step 1: our own key file need not put it first.
+ * Returns our keyring for a peer's rotation by file, which an edit of a key file or a retirement has begun. Its new key
+ * is never sent, so we follow only if that key sealed the message. It is enough that we decrypt with that key, as after
+ * the operator's step 1: our own key file need not put it first.
  */
 function ringInRotationByFile(keys: KeyState, { message, seal }: PeerView): NextRing | null {
   const { other, primary, state } = message;
@@ -174,7 +184,10 @@ function ringAround(
   return [primary, ...(second.length > 0 ? second : namedOld), ...secret];
 }
 
-/** Two members may encrypt with different keys of their operator, as long as each can read the other. */
+/**
+ * Whether we keep our primary key although the peer has another. Two members may encrypt with different keys of their
+ * operator, as long as each can read the other.
+ */
 function keepsPrimary(
   keys: KeyState,
   { inventory, primary, revocations, state }: KeyView,
@@ -215,7 +228,10 @@ function goesAgainstOperator(
   return includesKey(operatorKeys(keys).slice(1), next) && memberCount > 1;
 }
 
-/** Takes what a peer knows: which keys are revoked, which admit, which were added, and which could fetch rotated ones. */
+/**
+ * Takes what a peer knows: which keys are revoked, which let a process join, which were added at run time, and which
+ * could have fetched the rotated ones.
+ */
 function learn(before: KeyState, { hasOnlyRotatedKeys, message }: PeerView): KeyState {
   const { admitting, inventory, other, primary, revocations } = message;
   let keys = takeRevocations(before, revocations);
@@ -234,7 +250,10 @@ function learn(before: KeyState, { hasOnlyRotatedKeys, message }: PeerView): Key
   return inMessage.length > 0 ? takeExposure(keys, inventory) : keys;
 }
 
-/** Takes what a peer knows about the sendable keys that its message holds. */
+/**
+ * Takes two facts about the keys in a peer's message: which secret keys could have fetched them, and which of them were
+ * made outside a change of key (narrow).
+ */
 export function takeExposure(keys: KeyState, inventory: Inventory | undefined): KeyState {
   return markNarrow(expose(keys, inventory?.exposedTo ?? []), inventory?.narrow);
 }
@@ -247,7 +266,7 @@ function takeAge(keys: KeyState, { ageMs, primary }: KeyView, { now }: Moment): 
 
 /**
  * The key that a message holds, as a list of one. It is empty if we have another key with the same fingerprint. A peer
- * that withholds a narrow key still names it, which is enough if we have that key.
+ * may withhold a narrow key (`key-table.ts`) and send only its fingerprint, which is enough if we have that key.
  */
 export function sentKey(keys: KeyState, named: NamedKey | null): readonly RingKey[] {
   if (named === null) return [];

@@ -10,7 +10,8 @@ import {
 } from './key-message.ts';
 
 /*
- * The body of a key datagram, version 2. Every field has a fixed place, and what is unused is zero:
+ * The body of a key datagram, version 2. Every field has a fixed offset, and unused bytes are zero. `key-message.ts`
+ * describes the fields:
  *
  *     0  82              members of 0.2 drop a body that starts like this
  *     1  kind, step, flags
@@ -186,5 +187,8 @@ const INVENTORY_AT = REVOKED_AT - KEY_BYTES;
 const NARROW_AT = REVOKED_AT - 1;
 const INVENTORY_SHAPE_AT = LINEAGE_AT + MAX_LINEAGE * 2;
 const INVENTORY_NAMES = 8;
-/** Leaves room for two keys that the member lacks. One is enough to retire the sendable keys. */
+/**
+ * The most operator's keys in an inventory. That leaves two of its eight slots for keys that the operator has removed.
+ * A peer must hear of only one of those to see that a retirement (`key-table.ts`) is due.
+ */
 const MAX_SENT_OWN = 6;

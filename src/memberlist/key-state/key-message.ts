@@ -27,13 +27,13 @@ export interface RotationState {
    */
   readonly isByFile: boolean;
   /**
-   * Whether all other keys are revoked when this rotation ends. It is false for a retirement, which revokes only the
-   * sendable keys that admit.
+   * Whether all other keys are revoked when this rotation ends. It is false for a retirement (`key-table.ts`), which
+   * revokes only the sendable keys with which a process can join.
    */
   readonly isRevoking: boolean;
   /**
-   * Whether the new key gets a role that admits, so that processes can still join with it after later rotations. That is
-   * so for every key but a random one, and for a random one if the rotation revokes all others.
+   * Whether processes can still join with the new key after later rotations. That is so for every key but a random one,
+   * and for a random one if the rotation revokes all others.
    */
   readonly isGiven: boolean;
 }
@@ -57,10 +57,13 @@ export interface NamedKey {
 /** How often each key, by fingerprint, was revoked or installed again. An odd count means revoked. */
 export type Revocations = ReadonlyMap<string, number>;
 
-/** What decides whose keys prevail when two sides meet. */
+/** The facts that decide whose keys prevail when the two sides of a partition meet again. */
 export interface Side {
   readonly state: RotationState;
-  /** The keys that rotations put into use, oldest first, by {@link lineageName}. Null from a member of 0.2. */
+  /**
+   * The history of the keys that rotations put into use, oldest first, by {@link lineageName}. It shows which side has
+   * missed rotations. Null from a member of 0.2.
+   */
   readonly lineage: readonly string[] | null;
   /** The most members that this side has had since its last step. */
   readonly members: number;
@@ -71,13 +74,16 @@ export interface Inventory {
   /** The keys with the role own or added, in the operator's order. */
   readonly operatorKeys: readonly string[];
   /**
-   * The operator's keys that have the role added, followed by the relisted keys (`key-table.ts`). A relisted key is
-   * still revoked, so it is not in `operatorKeys`.
+   * The operator's keys that have the role added, followed by the revoked keys that the key file lists again. Those are
+   * not in `operatorKeys`.
    */
   readonly added: readonly string[];
   /** The keys that could have fetched the member's sendable keys. */
   readonly exposedTo: readonly string[];
-  /** The narrow keys (`key-table.ts`) among those that the message holds. Members of 0.4 name none. */
+  /**
+   * The keys in the message that were made outside a change of key (`key-table.ts` calls them narrow). Members of 0.4
+   * name none.
+   */
   readonly narrow: readonly string[];
 }
 
@@ -86,12 +92,12 @@ export interface KeyView extends Side {
   readonly primary: NamedKey;
   /** During a rotation, the new key before it is used and the old key afterwards. */
   readonly other: NamedKey | null;
-  /** The sendable keys that admit. The receiver gives them the role learnt. */
+  /** The sendable keys with which a process can join. The receiver lets processes join with them too. */
   readonly admitting: readonly RingKey[];
   readonly revocations: Revocations;
   /** How long the primary key has been in use. */
   readonly ageMs: number;
-  /** Earlier releases send none. */
+  /** Members of 0.2 and 0.3 send no inventory. */
   readonly inventory?: Inventory;
 }
 
@@ -141,8 +147,9 @@ export function compareRotations(a: RotationState, b: RotationState): number {
 }
 
 /**
- * Orders two sides that share no current key. A side that only missed rotations is behind, whatever its size: a
- * member that was paused still counts everybody. If both have rotated since they parted, the larger one prevails.
+ * Orders two sides that share no current key. A side that only missed rotations is behind, whatever its size, because a
+ * single member that was paused still counts all the others as its side. If both have rotated since they parted, the
+ * larger one prevails.
  *
  * @returns a positive number if the keys of `a` prevail
  */
@@ -157,7 +164,7 @@ export function compareSides(a: Side, b: Side): number {
   return a.members - b.members || compareText(a.lineage.at(-1) ?? '', b.lineage.at(-1) ?? '');
 }
 
-/** A key's name in a lineage: half of its fingerprint. */
+/** A key's name in the history of keys (`Side.lineage`): half of its fingerprint. */
 export function lineageName(fingerprint: string): string {
   return fingerprint.slice(0, 4);
 }

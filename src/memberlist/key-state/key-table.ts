@@ -31,8 +31,8 @@
  *             key is *secret*.
  *   exposed   A sendable key is exposed to each secret key that could have fetched it.
  *   narrow    A sendable key is narrow if the member that made it knew of no change of key: that member had one operator's
- *             key, and was exposed to no other. The mark travels with the key. Any other sendable key is exposed to the
- *             old and the new key from its start, so all of its holders know that step 3 ends it.
+ *             key, and was exposed to no other. Messages say which keys are narrow. Any other sendable key is
+ *             exposed to the old and the new key from its start, so all of its holders know that step 3 ends it.
  *
  * Four rules reach beyond the one member or the one key that a row changes:
  *
@@ -67,7 +67,7 @@
 /** The columns of the table. */
 export const KEY_ROLES = ['absent', 'spare', 'learnt', 'own', 'added', 'revoked'] as const;
 
-/** What a key is to one member. */
+/** The status of a key at one member. The comment at the top of this file explains each role. */
 export type KeyRole = (typeof KEY_ROLES)[number];
 
 /** The rows of the table: what can happen to one key. */

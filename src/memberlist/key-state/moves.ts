@@ -23,7 +23,8 @@ import {
 } from './state.ts';
 
 /*
- * The small changes of which every event is made. Only this file writes `held`, `revocations` and `ring`.
+ * The elementary changes of a member's keys, from which the event handlers are built. `key-table.ts` defines the terms.
+ * Only this file writes `held`, `revocations` and `ring`.
  */
 
 /** Applies one row of `key-table.ts` to each of some keys. */
@@ -54,8 +55,9 @@ function moveEach(keys: KeyState, cause: KeyCause, moved: readonly RingKey[]): K
 }
 
 /**
- * Takes the higher counts of a peer or a key file. These name keys only by fingerprint, so `move()` cannot serve. An odd
- * count has the effect of the row `revoke`, and an even one that of `unrevoke`.
+ * Merges the revocation counts of a peer or a key file, keeping the higher count of each key. They name keys only by
+ * fingerprint, so `move()` cannot be used. An odd count has the effect of the row `revoke`, and an even one that of
+ * `unrevoke`.
  */
 export function takeRevocations(keys: KeyState, theirs: Revocations): KeyState {
   return [...theirs].reduce((before, [fingerprint, count]) => {
@@ -117,7 +119,10 @@ export function expose(keys: KeyState, fingerprints: readonly string[]): KeyStat
   return { ...keys, exposedTo };
 }
 
-/** Notes that the sendable keys with these fingerprints are narrow. A key stays so for as long as we have it. */
+/**
+ * Notes that the sendable keys with these fingerprints were made outside a change of key (narrow). A key stays narrow
+ * for as long as we have it.
+ */
 export function markNarrow(keys: KeyState, fingerprints: readonly string[] = []): KeyState {
   const marked = [...keys.narrow, ...fingerprints];
   return { ...keys, narrow: namesOf(keys.sendable).filter((name) => marked.includes(name)) };
@@ -129,7 +134,9 @@ export function leaveFile(keys: KeyState): KeyState {
   return { ...move(keys, 'dropSpare', keysWith(keys, 'spare')), fallbackFile: null };
 }
 
-/** Ends every change of a running member: draws the consequences that do not depend on the kind of change. */
+/**
+ * Restores the invariants that hold after any change. Every change to the keys of a running member ends with this call.
+ */
 export function settle(before: KeyState, changed: KeyState): KeyState {
   const tidied = tidy(before, takeBackRelisted(changed));
   const keys = {
@@ -141,7 +148,7 @@ export function settle(before: KeyState, changed: KeyState): KeyState {
   return hasMovedOn ? leaveFile(keys) : keys;
 }
 
-/** A relisted key that is no longer revoked becomes the operator's, as the key file has asked. */
+/** Makes a key one of the operator's again if the key file lists it anew and its revocation has been lifted. */
 function takeBackRelisted(keys: KeyState): KeyState {
   const lifted = keys.relisted.filter(({ fingerprint }) => !isRevoked(keys, fingerprint));
   if (lifted.length === 0) return keys;

@@ -40,13 +40,16 @@ export type KeyEvent =
   | ({ readonly type: 'begin' } & NewRotation)
   /** The rotation that this member coordinates takes its next step, or is aborted. */
   | { readonly type: 'advance' | 'stop' }
-  /** A retirement is due, and no member holds it up. */
+  /**
+   * The members must give up the rotated keys that a removed key could have fetched (a retirement), and none still has
+   * that key.
+   */
   | { readonly type: 'retire' }
   /** A peer's request, step or news arrives. */
   | ({ readonly type: 'message' } & Heard)
   /** The answer to one of our open requests for the current key arrives. */
   | ({ readonly type: 'answer' } & Heard)
-  /** We are about to send a message under `seal`. */
+  /** We are about to send a message that is encrypted with the key `seal`. */
   | { readonly type: 'send'; readonly kind: KeyMessage['kind']; readonly seal: RingKey }
   /** A peer has refused us, because it encrypts with one of the operator's keys that we no longer decrypt with. */
   | { readonly type: 'refused'; readonly lacking: RingKey };
@@ -102,7 +105,8 @@ export function nextKeys(keys: KeyState, event: KeyEvent, moment: Moment): Outco
     }
     case 'send': {
       const counted = { ...keys, members: Math.max(keys.members, moment.memberCount) };
-      // Every message but a request holds our sendable keys, so whoever has the seal can read them.
+      // Every message but a request holds our sendable keys, so whoever has the key that encrypts it (the seal) can
+      // read them.
       if (event.kind === 'ask' || isSendable(keys, event.seal)) return { keys: counted };
       return { keys: settle(keys, expose(counted, [event.seal.fingerprint])) };
     }

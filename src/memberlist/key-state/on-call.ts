@@ -5,6 +5,10 @@ import { includesKey, isSameKey, isSendable, primaryKey, usableKeys, without } f
 import { leaveFile, move, putFirst, setRing, settle } from './moves.ts';
 import { abandon, enter, revokeOutsideRing } from './on-rotation.ts';
 
+/*
+ * Applies the application's calls of `keyring` to a member's keys. `key-table.ts` defines the terms.
+ */
+
 /** A call of `keyring`. `replace` lists the whole keyring, with the primary key first. */
 export type KeyringCall =
   | { readonly type: 'add' | 'use' | 'remove'; readonly key: RingKey }
@@ -59,7 +63,10 @@ function remove(before: KeyState, key: RingKey, moment: Moment): KeyState {
   return move(keys, 'revoke', rotated);
 }
 
-/** Revokes the keys that leave the keyring. If the new primary key is secret, it revokes all unlisted keys. */
+/**
+ * Revokes the keys that leave the keyring. If the new primary key is one that is never sent (a secret key), it revokes
+ * all unlisted keys.
+ */
 function replace(before: KeyState, ring: readonly RingKey[], moment: Moment): KeyState {
   const known = isSendable(before, ring[0] as RingKey)
     ? before.ring

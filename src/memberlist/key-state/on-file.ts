@@ -49,13 +49,19 @@ interface Edit {
   readonly isPlain: boolean;
   /** The keyring that the file held before. */
   readonly before: readonly RingKey[];
-  /** Fingerprints of the keys that the operator had in mind when making the edit. */
+  /**
+   * Fingerprints of the keys in the version that the operator edited: the operator's own last list, or else the text
+   * that a member wrote.
+   */
   readonly earlier: readonly string[];
   /** The operator's keys that this edit takes away as step 3: they are gone, and the first key was there already. */
   readonly dropped: readonly RingKey[];
 }
 
-/** Whether a member that shares the file has written an earlier rotated key into it. That is no operator's edit. */
+/**
+ * Whether a member that shares the file has written an earlier rotated key into it. Such a change must not be taken for
+ * an operator's edit.
+ */
 export function isOutdatedFile(keys: KeyState, { known, read }: FileChange): boolean {
   const first = read.ring[0] as RingKey;
   const isRotated = read.sendable.includes(first.fingerprint) && !isSameKey(first, known?.ring[0]);
@@ -109,15 +115,18 @@ export function onFile(before: KeyState, change: FileChange, moment: Moment): Ke
   return keys;
 }
 
-/** Lifts the revocation of the keys that all live members have relisted, unless our own file has lost them meanwhile. */
+/**
+ * Lifts the revocation of the keys that the key files of all live members list again, unless our own file has lost them
+ * meanwhile.
+ */
 export function reinstate(keys: KeyState, agreed: readonly RingKey[]): KeyState {
   const lifted = agreed.filter((key) => includesKey(keys.relisted, key));
   return settle(keys, move(keys, 'unrevoke', lifted));
 }
 
 /**
- * Comes after every message. A member that starts with a hand-written `new,old` cannot tell step 2 from step 1. When a
- * peer tells it that its first key is the added one, it begins the rotation that the edit begins on a running member.
+ * Runs after every key message. A member that starts with a hand-written `new,old` cannot tell step 2 from step 1. When
+ * a peer tells it that its first key is the added one, it begins the rotation that the edit begins on a running member.
  */
 export function takeMissedStep(before: KeyState, keys: KeyState): KeyState {
   const [key] = operatorKeys(keys);
@@ -139,9 +148,9 @@ function editOf(keys: KeyState, { known, read }: FileChange): Edit {
 }
 
 /**
- * Recognises step 1 (`old,new`) if the old key is a learnt one from `rotateKey({ key })`, and makes that key the
- * operator's first. Otherwise the edit would look like step 2, and would begin a rotation to the old key, which revokes
- * the new one.
+ * Recognises step 1 (`old,new`) if the old key came from `rotateKey({ key })` (it has the role learnt), and makes that
+ * key the operator's first. Otherwise the edit would look like step 2, and would begin a rotation to the old key, which
+ * revokes the new one.
  */
 function takeLearntAsOld(keys: KeyState, { first, isPlain, ring }: Edit): KeyState {
   const bringsKey = isPlain && ring.some((key) => roleOf(keys, key) === 'absent');
@@ -149,7 +158,7 @@ function takeLearntAsOld(keys: KeyState, { first, isPlain, ring }: Edit): KeySta
   return putFirst(move(keys, 'configure', [first]), first);
 }
 
-/** The key to which a rotation by file is going. */
+/** The new key of a rotation that an edit or a retirement has begun, while that rotation is under way. */
 function rotationTarget(keys: KeyState): RingKey | undefined {
   return isUnderWay(keys.state) && keys.state.isByFile ? targetKey(keys) : undefined;
 }
@@ -188,7 +197,10 @@ function addedBy(keys: KeyState, { before, earlier, ring }: Edit): readonly Ring
     .filter((key) => (isDropped(key) || !includesKey(before, key)) && !isLeftOver(key));
 }
 
-/** A rotation needs its keyring until it ends. A rotation by file then revokes all old keys by itself. */
+/**
+ * Returns the keys that the edit removes. A rotation needs its keyring until it ends. A rotation by file then revokes
+ * all old keys by itself.
+ */
 function removedBy(keys: KeyState, { before, dropped, ring }: Edit): readonly RingKey[] {
   if (rotationTarget(keys) !== undefined) return [];
   if (isUnderWay(keys.state)) return dropped;

@@ -28,7 +28,8 @@ import { hurry, outbid } from './on-rotation.ts';
 import { returnToFile } from './on-start.ts';
 
 /*
- * What a key message may do depends on the key that sealed it:
+ * What a key message may do depends on the key that encrypted it, which is called its seal. `key-table.ts` defines
+ * the other terms.
  *
  *   the seal        a request or step gets an answer   the message changes our keys
  *   decrypts        yes                                yes: a newer rotation, revocations and learnt keys
@@ -36,7 +37,8 @@ import { returnToFile } from './on-start.ts';
  *   is spare        no                                 only as the answer to our own request
  *   is anything else: the message cannot be opened
  *
- * While we have a target key, only the keys in the keyring get an answer, and only the target key changes our keys.
+ * While an operator is moving this member to a new key (the target key), only the keys in the keyring get an answer,
+ * and only the target key changes our keys.
  */
 
 /** A message that has been opened. */
@@ -46,11 +48,14 @@ export interface Heard extends PeerView {
 
 /** What the member must do about a message, apart from changing its keys. */
 export interface Reaction {
-  /** Send an answer under the same seal. */
+  /** Send an answer, encrypted with the same key as the message. */
   readonly answers?: boolean;
   /** Ask the sender for its key, because its side prevails over ours. */
   readonly asks?: boolean;
-  /** The sender lacks our primary key, and our answer withholds it. Rotate, unless it gets the key under another seal. */
+  /**
+   * The sender lacks our primary key, and we may not send it under the key that the sender used. Rotate to a key that
+   * we may send, unless the sender asks under another key too.
+   */
   readonly withholds?: boolean;
   /** We have taken the sender's state, so we stop coordinating a rotation that we had taken over. */
   readonly hasAdopted?: boolean;
@@ -65,8 +70,9 @@ export interface Reaction {
 type Result = Reaction & { readonly keys: KeyState };
 
 /**
- * Comes before every message. A member that joins during a retirement can end up encrypting with the operator's second
- * key. It goes to the first as soon as a peer encrypts with that one, because the peer may no longer read the second.
+ * Runs before every key message. A member that joins during a retirement can end up encrypting with the operator's
+ * second key. It goes to the first as soon as a peer encrypts with that one, because the peer may no longer read the
+ * second.
  */
 export function returnToFirstKey(
   keys: KeyState,
@@ -138,8 +144,9 @@ function decryptForPeer(before: KeyState, { message, seal }: Heard): Result {
 }
 
 /**
- * A request holds no key, so it teaches us none. It can show that we are the side that must ask: we lack the sender's
- * key, or the sender will never take ours. A process that is joining has no other way to tell us that.
+ * Handles a request for the current key. A request holds no key, so we learn none from it. It can show that we are the
+ * side that must ask: we lack the sender's key, or the sender will never take ours. A process that is joining has no
+ * other way to tell us that.
  */
 function onRequest(keys: KeyState, heard: Heard, moment: Moment): Result {
   const { message } = heard;
@@ -167,7 +174,7 @@ function follow(keys: KeyState, heard: Heard, moment: Moment): Result {
   const { inventory, kind, primary, state } = heard.message;
   const ours = primaryKey(keys).fingerprint;
   const readsUs = primary.fingerprint === ours || inventory?.operatorKeys.includes(ours) === true;
-  // Unasked news must not undo the operator's choice among the configured keys.
+  // An unsolicited `tell` must not undo the operator's choice among the configured keys.
   const mayAdopt = compareRotations(state, keys.state) > 0 && (kind !== 'tell' || readsUs);
   const adopted = mayAdopt ? adopt(keys, heard, moment) : null;
   return { keys: adopted ?? merge(keys, heard, moment), hasAdopted: adopted !== null };
@@ -180,7 +187,10 @@ function isCurrentSeal(keys: KeyState, { message: { state }, seal }: Heard): boo
   return isReturn || includesKey(decryptingKeys(keys), seal);
 }
 
-/** Whether a message may change our keys. That is in doubt only while we have a target key. */
+/**
+ * Whether a message may change our keys. Any message may, unless an operator is moving this member to a new key (the
+ * target key).
+ */
 function heeds(keys: KeyState, { message, seal }: Heard): boolean {
   const target = targetKey(keys);
   if (target === undefined) return true;

@@ -27,6 +27,7 @@ import { addToRing, allowSending, markNarrow, move, setRing, settle } from './mo
 
 /*
  * The steps of a rotation at the member that coordinates it. The other members copy each step in `adoption.ts`.
+ * `key-table.ts` defines the terms.
  */
 
 /** The parameters of a new rotation. */
@@ -77,7 +78,8 @@ function removeOldKeys(before: KeyState, next: RingKey, moment: Moment): KeyStat
   if (keys.state.isRevoking)
     return revokeOutsideRing(move(keys, 'revoke', without(before.ring, [next])));
   if (!keys.state.isByFile) return keys;
-  // A retirement also ends the learnt keys, because a removed key could have fetched them.
+  // A retirement also revokes the sendable keys with which a process can join, because a removed key could have fetched
+  // them.
   const fetched = admittingKeys(keys).filter((key) => isSendable(keys, key));
   return move(keys, 'revoke', fetched);
 }
@@ -99,7 +101,10 @@ export function hurry(before: KeyState, moment: Moment): KeyState {
   return isEverywhere && state.step === 'added' ? advance(keys, moment) : keys;
 }
 
-/** Numbers our rotation by file above a `rotateKey()` that began beside it. Otherwise each would wait for the other. */
+/**
+ * Gives our rotation by file a higher number than a concurrent `rotateKey()`, so that ours wins. Otherwise each would
+ * wait for the other.
+ */
 export function outbid(keys: KeyState, theirs: RotationState): KeyState {
   const isWaiting = keys.state.isByFile && keys.state.step === 'added';
   if (!isWaiting || theirs.isByFile || theirs.rotation >= MAX_ROTATION) return keys;
@@ -153,12 +158,12 @@ export function abandon(keys: KeyState): KeyState {
   return enter(keys, { step, isRevoking: false });
 }
 
-/** Changes the state of the rotation. The count of members starts again with each step. */
+/** Changes the state of the rotation. It resets `members`, which is the most members seen since the last step. */
 export function enter(keys: KeyState, change: Partial<RotationState>): KeyState {
   return { ...keys, state: { ...keys.state, ...change }, members: 0 };
 }
 
-/** Records in the lineage that a rotation has put the primary key into use. */
+/** Records in the history of keys (the lineage) that a rotation has put the primary key into use. */
 export function extendLineage(keys: KeyState): KeyState {
   const name = lineageName(primaryKey(keys).fingerprint);
   if (keys.lineage.at(-1) === name) return keys;

@@ -28,7 +28,9 @@ import { enter } from './on-rotation.ts';
 import type { StoredKeys } from './stored-keys.ts';
 
 /*
- * Which keys a process starts with. Without a key file, it remembers nothing, not even revocations.
+ * Which keys a process starts with. Without a key file, it remembers nothing, not even revocations. Where the file and
+ * the configuration disagree, the keys that lose are kept as spare keys: the member may still ask a peer for the
+ * current key under them.
  *
  *   key file                      the member starts with                     spare keys
  *   none                          the configured keys                        none
@@ -122,7 +124,7 @@ function admitRing(before: KeyState, ring: readonly RingKey[] = before.ring): Ke
   return primary === undefined || isSendable(keys, primary) ? keys : putFirst(keys, primary);
 }
 
-/** Makes these the only spare keys. One that is in the keyring or has another role stays as it is. */
+/** Makes these the only spare keys. A key that is in the keyring or has another role stays as it is. */
 function replaceSpareKeys(keys: KeyState, spare: readonly RingKey[]): KeyState {
   const cleared = move(keys, 'dropSpare', keysWith(keys, 'spare'));
   return move(cleared, 'makeSpare', without(spare, keys.ring));

@@ -28,7 +28,8 @@ import { retirementKey } from './on-rotation.ts';
 import type { StoredKeys } from './stored-keys.ts';
 
 /*
- * What leaves a member: its messages, the keys that seal them, its report and its key file. Nothing here changes a key.
+ * Derives from a member's keys what it sends or stores: its messages, the keys that encrypt them (their seals), its
+ * status report and its key file. Nothing here changes a key. `key-table.ts` defines the terms.
  */
 
 /** Returns a message. It names secret and withheld keys by fingerprint only. Call it only for a member that has a key. */
@@ -47,7 +48,8 @@ export function messageOf(
   const named = (key: RingKey): NamedKey =>
     isShown(key) ? key : { fingerprint: key.fingerprint, bytes: null };
   const other = state.step === 'added' ? findKey(keys, state.newKey) : ring[1];
-  // While we have a target key, a thief of the old key may have put its own key among the learnt ones.
+  // While an operator moves us to a new key, we pass on no keys to join with, because a thief of the old key may have
+  // planted one among them.
   const admitting = targetKey(keys) === undefined ? admittingKeys(keys).filter(isShown) : [];
   const added = namesOf([...keysWith(keys, 'added'), ...keys.relisted]);
   const narrow = namesOf(keys.sendable.filter((key) => isNarrow(keys, key) && isShown(key)));
@@ -106,13 +108,19 @@ export function stepSeal(keys: KeyState, triesNewKey: boolean): RingKey {
   return targetKey(keys) ?? (triesNewKey ? next : old) ?? primaryKey(keys);
 }
 
-/** Further seals for a step: the keys to which the operator may have moved other members with `keyring.use()`. */
+/**
+ * Further keys under which to send a step: the keys to which the operator may have moved other members with
+ * `keyring.use()`.
+ */
 export function otherStepSeals(keys: KeyState, used: RingKey): readonly RingKey[] {
   const fromOperator = operatorKeys(keys);
   return keys.state.isByFile || fromOperator.length < 2 ? [] : without(fromOperator, [used]);
 }
 
-/** The keys under which we send news: the primary one, and the operator's first if that withholds a key which admits. */
+/**
+ * The keys under which we send a `tell`: the primary key, and also the operator's first key if some key to join with
+ * may not be sent under the primary one.
+ */
 export function newsSeals(keys: KeyState): readonly RingKey[] {
   const primary = primaryKey(keys);
   const isPartial = admittingKeys(keys).some((key) => isWithheld(keys, key, primary));

@@ -6,6 +6,10 @@ import { isUnderWay, NO_ROTATION } from './key-message.ts';
 import type { KeyRole } from './key-table.ts';
 import type { StoredKeys } from './stored-keys.ts';
 
+/*
+ * The state that a member keeps about keys, and the functions that read it. `key-table.ts` defines the terms.
+ */
+
 /** A key that a member has, with its role in `key-table.ts`. */
 export interface HeldKey {
   readonly key: RingKey;
@@ -33,12 +37,15 @@ export interface KeyState {
 
   /** The latest rotation. */
   readonly state: RotationState;
-  /** With `members`, this decides whose keys prevail after a partition. See `Side`. */
+  /**
+   * The history of the keys that rotations put into use. With `members`, it decides whose keys prevail after a
+   * partition. See `Side`.
+   */
   readonly lineage: readonly string[];
   readonly members: number;
   /** The clock time at which the first member that we know of began to encrypt with our primary key. */
   readonly usedSince: number;
-  /** Whether the rotation by file goes on without the members that lack its key. */
+  /** Whether a rotation to a key that is never sent (`isByFile`) goes on without the members that lack its key. */
   readonly isUrgent: boolean;
 
   /** Whether a call has made a secret key the primary one, and the operator has yet to remove the other keys. */
@@ -109,7 +116,7 @@ export function operatorKeys(keys: KeyState): RingKey[] {
   return keysWith(keys, 'own', 'added');
 }
 
-/** The keys whose role lets a process fetch the current key. */
+/** The keys that admit: a process that has one of them can fetch the current key, and so join. */
 export function admittingKeys(keys: KeyState): RingKey[] {
   return keysWith(keys, 'learnt', 'own', 'added');
 }
@@ -170,9 +177,9 @@ export function knowsOfChange(keys: KeyState): boolean {
 }
 
 /**
- * Whether a message under `seal` must leave out a key. During a change, a narrow key goes only under a key that step 3
- * does not remove, or under another narrow key of the keyring. Any other rotated key may reach a thief later, who could
- * then read the recorded message.
+ * Whether a message that is encrypted with `seal` must leave out a key. During a change of key, a key from before the
+ * change (a narrow key) is sent only under a key that the operator's last step does not remove, or under another narrow
+ * key of the keyring. Any other rotated key may reach a thief later, who could then read the recorded message.
  */
 export function isWithheld(keys: KeyState, key: RingKey, seal: RingKey): boolean {
   if (!isNarrow(keys, key) || !knowsOfChange(keys)) return false;

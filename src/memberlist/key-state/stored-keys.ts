@@ -13,6 +13,7 @@ export interface StoredKeys {
   /** Fingerprints of the keys that may be sent. */
   readonly sendable: readonly string[];
   readonly revocations: Revocations;
+  /** The history of the keys that rotations put into use, oldest first. */
   readonly lineage: readonly string[];
   /** When the cluster began to encrypt with the first key, in milliseconds since 1970; null if unknown. */
   readonly usedAt: number | null;
@@ -20,11 +21,11 @@ export interface StoredKeys {
   readonly isUrgent: boolean;
   /** Fingerprints of the operator's keys, in the operator's order. */
   readonly own: readonly string[];
-  /** Those of them that have the role added. */
+  /** Those of the operator's keys that were added at run time, in a change of key that is not final yet. */
   readonly added: readonly string[];
   /** Fingerprints of the keys that could have fetched the sendable ones. */
   readonly exposedTo: readonly string[];
-  /** Fingerprints of the sendable keys that are narrow (`key-table.ts`). */
+  /** Fingerprints of the sendable keys that were made outside a change of key. `key-table.ts` calls them narrow. */
   readonly narrow: readonly string[];
   /** Fingerprints of `encryption.keys` of the member that wrote the file. */
   readonly configured: readonly string[];

@@ -82,7 +82,10 @@ export class ForeignTraffic {
     this.exchanged(this.#pending.has(host) ? host : (streams.at(-1)?.[0] ?? host));
   }
 
-  /** The cluster turns out to have rotated. So the senders that we refused before we joined were its members. */
+  /**
+   * Withdraws the warnings about senders that we refused before we joined. The cluster has rotated its key, so they
+   * were probably its members.
+   */
   rotated(): void {
     for (const host of this.#refusedAlone) {
       this.exchanged(host);

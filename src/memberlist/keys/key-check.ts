@@ -33,7 +33,7 @@ export class KeyCheck {
     return names.length === 0 ? request : { ...request, keys: Uint8Array.from(bytes) };
   }
 
-  /** Notes the key of an acknowledgement. */
+  /** Notes which key a member used to answer our ping, if it is not our primary key. */
   acknowledged(from: Address, key: string): void {
     const { endpoints, keyring } = this.#context;
     const { fingerprint: primary } = keyring.primary;
@@ -63,7 +63,10 @@ export class KeyCheck {
     return lacking === undefined ? null : refusal(lacking);
   }
 
-  /** The operator's keys with which other live members encrypt. They differ from ours in the middle of step 2. */
+  /**
+   * The operator's keys with which other live members encrypt. They differ from ours while the operator makes a new key
+   * primary on one member after another.
+   */
   #usedByOthers(): readonly string[] {
     const { endpoints, keyring } = this.#context;
     const { keys } = this.#store;

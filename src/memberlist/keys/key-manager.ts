@@ -58,11 +58,11 @@ export interface KeysContext {
  * `key-table.ts`. This folder adds the timers, the sockets and the file:
  *
  * ```
- *   datagram ─▶ post ─▶ listener ─▶ shared-keys ─▶ nextKeys()
- *                ▲                    ▲    ▲
- *                ├──── coordinator ────────┤    ├── key-file
- *                ├──── retirement ────┤    └── ring-keys
- *                ├──── reinstatement ─┘
+ *   datagram ─▶ transport ─▶ listener ─▶ key-store ─▶ nextKeys()
+ *                ▲                        ▲    ▲
+ *                ├──── coordinator ───────┤    ├── key-file
+ *                ├──── retirement ────────┤    └── keyring-api
+ *                ├──── reinstatement ─────┘
  *                └──── requests
  * ```
  */
@@ -159,7 +159,7 @@ export class KeyManager {
     else this.#file.stop(done);
   }
 
-  /** Fingerprints of the keys in the key file, parted by whether the members have revoked them since. */
+  /** Fingerprints of the keys in the key file, split by whether the members have revoked them since. */
   fileReport(): Record<'revokedInFile' | 'validInFile', readonly string[]> {
     const listed = this.#file?.listed ?? [];
     return {
@@ -282,7 +282,7 @@ export class KeyManager {
 
 /** Interval at which a member tells another about its keys. */
 const TELL_MS = 30_000;
-/** About this many members tell a new one. */
+/** About this many members send a `tell` to a new process. It is also the number of members that get urgent news. */
 const TELLERS = 4;
 /** Maximum interval between checks of the key's age. */
 const MAX_CHECK_MS = 60_000;

@@ -6,10 +6,12 @@ import type { KeyStore } from './key-store.ts';
 type Context = Uses<'ports' | 'warn'>;
 
 /**
- * Rotates for a process from which we withhold the current key (`key-table.ts`), so that it can join with the next one.
+ * Rotates the key for a joining process to which we may not send the current one (see "withholding" in `key-table.ts`).
+ * The process can then join with the next key.
  *
- * A process asks under all of its keys, and most get the key under another of them. So we rotate only when a request
- * is repeated. The next key is not narrow, so one rotation serves all requests until the change of key is over.
+ * A process asks under all of its keys, and most get the key under another of them. So we rotate only when a request is
+ * repeated. The next key may be sent under the old key too, so one rotation serves all requests until the change of key
+ * is over.
  */
 export class KeyRenewal {
   readonly #context: Context;

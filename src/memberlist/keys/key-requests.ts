@@ -155,7 +155,10 @@ export function newToken(entropy: Entropy, taken: ReadonlyMap<number, unknown>):
 /** Maximum concurrent requests. */
 const MAX_OPEN = 64;
 const MAX_ATTEMPTS = 8;
-/** The attempts that also use a stream. One would do, but the peer may be between two keys at that moment. */
+/**
+ * The attempts that also use a stream. One stream would usually be enough, but the peer may be between two keys at that
+ * moment.
+ */
 const COMMAND_STREAM_ATTEMPTS = [1, 4];
 /** Members use one stream, because they repeat the request later. It comes late, because peers before 0.4 warn of it. */
 const MEMBER_STREAM_ATTEMPTS = [4];

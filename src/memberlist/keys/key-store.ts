@@ -22,7 +22,7 @@ import type { Uses } from '../member-context.ts';
 
 type Context = Uses<'keyring' | 'ports' | 'table'>;
 
-/** Is told what an event has changed. */
+/** Callbacks that report what an event has changed about the keys. */
 export interface KeysObserver {
   /** A key, a role or the rotation has changed, so the key file is out of date. */
   readonly onChange: () => void;
@@ -129,7 +129,7 @@ export class KeyStore {
   }
 }
 
-/** Whether a key has stopped admitting, has been revoked, or can no longer have fetched one of our keys. */
+/** Whether a key has stopped admitting, has been revoked, or no longer gives access to any of our rotated keys. */
 function withdrawsAccess(before: KeyState, keys: KeyState): boolean {
   return (
     without(admittingKeys(before), admittingKeys(keys)).length > 0 ||

@@ -17,7 +17,7 @@ type Context = Uses<'config' | 'datedNonces' | 'ports' | 'replays'>;
 export interface Envelope {
   readonly key: RingKey;
   readonly version: 1 | 2;
-  /** Carries the datagram in place of a packet. */
+  /** If set, this function sends the datagram over a stream, and no packet is sent. */
   readonly carry?: ((datagram: Uint8Array) => void) | undefined;
 }
 
@@ -66,7 +66,8 @@ export class KeyTransport {
    */
   isReplay(datagram: Uint8Array, message: KeyMessage, key: RingKey, from: Address): boolean {
     if (message.kind === 'ask' || answersRequest(message)) return false;
-    // Under a key that is out of use, such a message changes no key. It must not advance the cluster's time either.
+    // A message under a key that is out of use cannot change our keys. Skip the check for it, because the check would
+    // let it advance the cluster's time.
     if (!includesKey(usableKeys(this.#store.keys), key)) return false;
     return !this.#context.replays.admits(keyMessageNonce(datagram), from);
   }

@@ -34,7 +34,7 @@ export class Reinstatement {
   readonly #context: Context;
   readonly #store: KeyStore;
   readonly #transport: KeyTransport;
-  /** The relisted keys at the last review. */
+  /** The revoked keys that our key file listed at the last call of `review()`. */
   #relisted: readonly RingKey[] = [];
   #poll: Poll | null = null;
   #timer: Timer | null = null;

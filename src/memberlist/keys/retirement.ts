@@ -20,7 +20,7 @@ interface Parts {
   readonly transport: KeyTransport;
 }
 
-/** One search for a member that has yet to take the operator's step. */
+/** One poll of the members, to find any on which the operator has not yet removed the old key. */
 interface Search {
   readonly key: RingKey;
   readonly asked: Map<number, MemberRecord>;
@@ -32,9 +32,9 @@ interface Search {
 /**
  * Gives up the rotated keys that a removed key could have fetched.
  *
- * A member sees that this is due when its rotated keys are exposed to a key that it lacks. It waits while another
- * member still has that key, because that one would hand out the next rotated key as well. Then it takes the cluster
- * back to the operator's first key, which is never sent.
+ * A member sees that this is due when a key that it no longer has could have fetched its rotated keys. It waits while
+ * another member still has that key, because that one would hand out the next rotated key as well. Then it takes the
+ * cluster back to the operator's first key, which is never sent.
  *
  * It asks the members under that key. So a process with only the old key can neither answer nor hold it up.
  */

@@ -37,11 +37,12 @@ interface Order extends NewRotation {
 }
 
 /**
- * Takes the cluster through the steps of a rotation (`key-message.ts`).
+ * Takes the cluster through the steps of a rotation (`key-state/key-message.ts` lists them).
  *
- * Invariant: no member takes a step until all have taken the previous one, so members can always
- * decrypt each other's traffic. Only the rotations that `#patienceMs()` names go on without a silent member.
- * A process that joins or restarts in the middle of a long step is told of it, but not waited for, or a crash loop would hold the step for ever.
+ * Invariant: no member takes a step until all have taken the previous one, so members can always decrypt each other's
+ * traffic. Only the rotations that `#patienceMs()` names go on without a silent member. A process that joins or
+ * restarts in the middle of a long step is told of it, but not waited for, or a crash loop would hold the step for
+ * ever.
  *
  * One member coordinates. It sends its state to each member until that member echoes it, then takes the next step.
  * There is no election: any member takes over if the coordinator is silent for a few seconds. Two coordinators are
@@ -57,11 +58,14 @@ export class RotationCoordinator {
   readonly #tokens = new Map<MemberRecord, number>();
   /** Tokens of the members that have reached our state. */
   readonly #followed = new Set<number>();
-  /** The processes for which the step waits: the start id of each member. */
+  /** The members for which the step waits, each with its start id, so that a restarted process is not waited for. */
   #awaited: ReadonlyMap<MemberRecord, Uint8Array> | null = null;
   /** Members still to contact in this round. */
   #round: MemberRecord[] = [];
-  /** The streams of this step to members that did not answer packets, each with its start and its end. */
+  /**
+   * The streams of this step to members that did not answer packets, each with its start time and a function that ends
+   * it.
+   */
   readonly #streams = new Map<MemberRecord, { readonly at: number; readonly end: () => void }>();
   #rounds = 0;
   #hasTakenOver = false;
@@ -209,7 +213,8 @@ export class RotationCoordinator {
     const able = members.filter((record) => !unable.includes(record));
     const late = able.filter((record) => this.#isLate(record));
     const isOverdue = this.#stepAgeMs() >= this.#patienceMs();
-    // In a rotation by file, a new process may lack the key, and nobody may send it.
+    // A rotation by file waits for new processes too, because they may lack the new key, and nobody may send it to
+    // them.
     const isOpen = isByFile || this.#stepAgeMs() < LATECOMER_MS;
     if (isOpen || this.#awaited === null)
       this.#awaited = new Map([...this.#tokens.keys()].map((record) => [record, record.startId]));
@@ -260,11 +265,12 @@ export class RotationCoordinator {
       const token = this.#tokens.get(record) ?? 0;
       this.#transport.send(record.address, { key, version: 2 }, 'step', token);
       if (this.#rounds === 1 || !this.#isLate(record)) continue;
-      // A member that stays silent may read only version 1, or heed only the key that it was told to use.
+      // A member that stays silent may read only version 1, or accept steps only under the key that `keyring.use()`
+      // chose there.
       this.#transport.send(record.address, { key: keyFor1, version: 1 }, 'step', token);
       for (const own of otherKeys)
         this.#transport.send(record.address, { key: own, version: 2 }, 'step', token);
-      // Or its UDP may be blocked.
+      // The member may also be silent because its UDP is blocked.
       if (this.#stepAgeMs() >= STREAM_AFTER_MS) this.#stream(record, token);
     }
   }
@@ -279,7 +285,7 @@ export class RotationCoordinator {
 
   /**
    * Sends our state over streams, unless the last ones to that member may still bring an answer. A stream carries one
-   * datagram, so each key that the member may heed takes its own.
+   * datagram, so we open one for each key under which the member may accept the step.
    */
   #stream(record: MemberRecord, token: number): void {
     const at = this.#context.ports.clock.now();
@@ -372,14 +378,19 @@ const ROUND_MS = [50, 5000] as const;
 const FULL_ROUND_MS = [1000, 30_000] as const;
 /** A step does not wait for a member that joins this long after its start. That one asks for the key if it misses it. */
 const LATECOMER_MS = 500;
-/** When a step first tries a stream to a silent member, and the minimum and maximum milliseconds between such streams. */
+/**
+ * When a step first tries a stream to a silent member, and the minimum and maximum milliseconds between such streams.
+ */
 const STREAM_AFTER_MS = 1000;
 const STREAM_MS = [2000, 30_000] as const;
 /** A step that takes this long raises a warning. A dead member is detected sooner. */
 const LATE_MS = 30_000;
 /** How long an urgent rotation waits for the members at each step. */
 const URGENT_MS = 10_000;
-/** A retirement waits less, because it has just asked all members. */
+/**
+ * How long a retirement (`retirement.ts`) waits at each step. It is short, because the retirement has just polled all
+ * members.
+ */
 const RETIRING_MS = 1500;
 /**
  * How long the first step waits for a member if a joining process needs the new key (`key-renewal.ts`). That process

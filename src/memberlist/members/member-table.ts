@@ -31,7 +31,7 @@ export class MemberTable {
   #order: MemberRecord[] = [];
   #nextProbe = 0;
   #local: MemberRecord | null = null;
-  /** The last result of {@link neighbours}, for as long as it holds. */
+  /** The cached result of {@link neighbours}. Null once a change of members may have outdated it. */
   #neighbours: readonly MemberRecord[] | null = null;
 
   constructor(random: Random) {

@@ -24,12 +24,18 @@ function isGoWire({ wire }: Config): boolean {
   return wire === 'memberlist';
 }
 
-/** Whether records tell one process of a name from the next. The memberlist wire has no field for that. */
+/**
+ * Whether records carry a start id, which distinguishes a restarted process from its predecessor. The memberlist wire
+ * has no field for that.
+ */
 export function hasStartIds(config: Config): boolean {
   return !isGoWire(config);
 }
 
-/** Whether a port in a message stands for the cluster's common port: 0 does, and any before protocol version 2. */
+/**
+ * Whether a port in a message stands for the cluster's common port: port 0 does, and so does every port before protocol
+ * version 2.
+ */
 export function meansCommonPort(config: MemberlistConfig, port: number): boolean {
   return isGoWire(config) && (config.protocolVersion <= 1 || port === 0);
 }
@@ -49,7 +55,7 @@ export function sharesTime(config: Config): boolean {
   return !isGoWire(config);
 }
 
-/** Whether a stranger may be asked for its key over a stream. A Go node would log that stream as unencrypted. */
+/** Whether an unknown peer may be asked for its key over a stream. A Go node would log that stream as unencrypted. */
 export function asksKeysByStream(config: Config): boolean {
   return !isGoWire(config);
 }

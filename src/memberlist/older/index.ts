@@ -1,6 +1,6 @@
 /*
- * The one door to all that only Go nodes and earlier releases need. The rest of the membership layer does not ask
- * which wire is in use, or which version a peer speaks.
+ * The entry point to everything that only Go nodes and earlier releases need. The rest of the membership layer does not
+ * ask which wire is in use, or which version a peer speaks.
  */
 
 export * from './go-wire.ts';

@@ -29,7 +29,7 @@ export interface Body1 {
   readonly ageMs: number;
   readonly token: number;
   readonly wantsAnswer: boolean;
-  /** Set on requests that were also sent in today's format, so that today's members skip them. */
+  /** Set on requests that were also sent in version 2, so that members which read both skip this copy. */
   readonly isCopy?: boolean;
 }
 

@@ -5,10 +5,13 @@ import { admittingKeys, includesKey, isSendable } from '../key-state/state.ts';
 import { decodeKeys, encodeKeys, fromBody1, toBody1 } from './key-body-1.ts';
 
 /*
- * What only members of 0.2 need: version 1 of the key datagram. Members of 0.3 read today's, and skip its inventory.
+ * What only members of 0.2 need: version 1 of the key datagram. Members of 0.3 read version 2, and skip its inventory.
  */
 
-/** Reads a body. Returns null if it is malformed; the copy of a request in today's format has no message. */
+/**
+ * Reads a body. Returns null if it is malformed; the message is null if the body only repeats one that was also sent in
+ * version 2.
+ */
 export function readVersion1(
   body: Uint8Array,
   lengths: readonly number[],
@@ -27,7 +30,10 @@ export function writeVersion1(
   return fields && encodeKeys(fields);
 }
 
-/** Whether every key in a message came from a rotation. Version 1 also holds the keys of operators. */
+/**
+ * Whether every key in a message came from a rotation. Version 1, which has no history of keys (`lineage`), also holds
+ * the keys of operators.
+ */
 export function sendsOnlyRotatedKeys({ lineage }: KeyView): boolean {
   return lineage !== null;
 }

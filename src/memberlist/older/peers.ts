@@ -12,12 +12,12 @@ export function maxVersionOf({ versions }: Peer): number | undefined {
   return versions[1];
 }
 
-/** Whether it answers a ping over a stream. Since protocol version 3. */
+/** Whether a peer answers a ping over a stream, as it does from protocol version 3 on. */
 export function answersStreamPings(peer: Peer): boolean {
   return (maxVersionOf(peer) ?? 0) >= 3;
 }
 
-/** Whether it says so when an indirect ping gets no answer. Since protocol version 4. */
+/** Whether a peer sends a nack when an indirect ping gets no answer, as it does from protocol version 4 on. */
 export function sendsNacks(peer: Peer): boolean {
   return (maxVersionOf(peer) ?? 0) >= 4;
 }

@@ -20,8 +20,9 @@ export const PADDING_SEQ = 0;
 /**
  * Pings that are waiting for an ack, by sequence number.
  *
- * Every entry has a deadline, so none can leak. Sequence numbers start at a random value, to make blind
- * forgery harder. An ack names no member, so with fewer than 32 bits, replayed acks would often suit another one.
+ * Every entry has a deadline, so none can leak. Sequence numbers start at a random value, to make blind forgery harder.
+ * An ack names no member, so the numbers use all 32 bits. With fewer, a replayed ack would often match a ping to
+ * another member.
  */
 export class AckTable {
   readonly #clock: Clock;

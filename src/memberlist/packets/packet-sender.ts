@@ -47,7 +47,9 @@ export type MemberSender = Readonly<Pick<PacketSender, 'packetRoomBytes' | 'send
  * @remarks SWIM section 4.1, infection-style dissemination; memberlist sendMsg
  */
 export class PacketSender {
-  /** The packet size limit: `maxPacketBytes`, or less on a narrow path. Only {@link resize} sets the sizes. */
+  /**
+   * The packet size limit: `maxPacketBytes`, or less if a path has a smaller MTU. Only {@link resize} sets the sizes.
+   */
   packetBytes = 0;
   /** Size of the largest user message that fits in a packet of its own. */
   packetRoomBytes = 0;

@@ -81,8 +81,8 @@ export class Pinger {
   }
 
   /**
-   * Finds out whether a peer answers. Unlike `ping`, it waits in listening time, so a stall of this node is not taken
-   * for the peer's silence.
+   * Finds out whether a peer answers. Unlike `ping`, it leaves this node's stalls out of the timeout, so that a stall
+   * is not taken for the peer's silence.
    *
    * @returns a function that cancels the check without calling `done`
    */

@@ -19,10 +19,11 @@ type Context = Uses<'config' | 'counters' | 'delegates' | 'local' | 'ports' | 't
 /**
  * Declares a member dead when another process answers at the address where it used to answer.
  *
- * After a restart under a new name, the port no longer refuses connections, so probes alone would give the former
- * process a whole suspicion. The evidence here is two acks: a ping names its target, and only that node answers it, in
- * every release and in Go. An announcement is no evidence, because a live member may advertise an address that is not
- * its own. Such a member has never answered there, so it neither replaces another nor is replaced.
+ * After a restart under a new name, the port no longer refuses connections, so with probes alone the former process
+ * would stay a member for a whole suspicion timeout. The evidence here is two acks: a ping names its target, and only
+ * that node answers it, in every release and in Go. An announcement is no evidence, because a live member may advertise
+ * an address that is not its own. Such a member has never answered there, so it neither replaces another nor is
+ * replaced.
  *
  * A load balancer can put two live members behind one address, so the former one is pinged once more.
  */
@@ -32,7 +33,10 @@ export class AddressReuse {
   readonly #lastResponders = new Map<string, MemberRecord>();
   /** Members that still answered after another process had answered at their address. */
   readonly #sharing = new WeakSet<MemberRecord>();
-  /** The processes whose successor has been looked for. Gossip repeats a verdict, and the search reads the whole table. */
+  /**
+   * The processes for which we have already searched for a successor at the same address. Gossip repeats a dead claim,
+   * and each search reads the whole table.
+   */
   readonly #searched = new WeakSet<MemberFacts>();
   readonly #underCheck = new Set<MemberRecord>();
   #verifyingCount = 0;
@@ -59,8 +63,9 @@ export class AddressReuse {
   }
 
   /**
-   * A process has announced itself. It is pinged if another has answered at its address. The seed of a `NetworkDB` pings
-   * it in any case, so that one member knows of its answer even if it crashes before its first probe.
+   * A process has announced itself. It is pinged if another has answered at its address. A `NetworkDB` also pings every
+   * process that joins through it, so that one member has seen the process answer even if it crashes before its first
+   * probe.
    */
   announced(record: MemberRecord, isOwnJoiner: boolean): void {
     const former = this.#lastResponderAt(record.address);
@@ -104,8 +109,8 @@ export class AddressReuse {
   }
 
   /**
-   * Go and releases up to 1.1 do not say who they are, so the answer may be the member's own. Its name must be declined
-   * again, and then it gets as long to answer as in a probe.
+   * Handles an ack that names no node, as Go and releases up to 1.1 send it. The ack may be the member's own. So we
+   * ping the member by name again, and if that stream is closed too, give it a whole probe interval to answer.
    */
   #answeredNamelessly(record: MemberRecord): void {
     const { config, pinger } = this.#context;
@@ -162,7 +167,10 @@ export class AddressReuse {
 
 /** A process that has just started may be too busy to answer at once. */
 const NEW_PROCESS_CHECK = { timeoutMs: 5_000, tries: 6, retryMs: 150 };
-/** Short with every profile, because the verdict rests on the successor's answer and not on this silence. */
+/**
+ * The pings to the former process. The timeout is short with every profile, because the evidence of its death is the
+ * successor's answer, and not this silence.
+ */
 const FORMER_PROCESS_CHECK = { timeoutMs: 300, tries: 6, retryMs: 30 };
 /** Maximum concurrent checks of each kind. Further members are left to the probes. */
 const MAX_CHECKS = 64;

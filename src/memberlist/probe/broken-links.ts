@@ -6,8 +6,8 @@ import type { PingContext } from '../packets/pinger.ts';
 import type { EarlySuspicions } from './early-suspicions.ts';
 
 /*
- * Finds out why the other side has closed a link. The host of a killed process does that, but so do a proxy, a change
- * of keys and an idle link.
+ * Finds out why the other side has closed a link (a long-lived TCP stream to a member). The process may have been
+ * killed, but a proxy, a change of keys or an idle timeout also closes links.
  *
  *   ping ──▶ an ack ends the check
  *   dial ──▶ at once, because a container's address goes soon after its process
@@ -27,11 +27,14 @@ type Context = Uses<'config' | 'listening' | 'table'> &
 
 /** The share of the probe timeout in which an ack prevents the suspicion. */
 const ACK_SHARE = 0.05;
-/** In a larger cluster the ack gets a head start, or all would dial a member that closes its links for a new key. */
+/**
+ * In a cluster larger than this, the dial waits briefly for the ack. Otherwise all members would dial one that only
+ * closes its links for a new key.
+ */
 const MAX_MEMBERS_AT_ONCE = 16;
 const HEAD_START_MS = 5;
 
-/** The checks of one node. */
+/** Checks each member whose link has broken. */
 export class BrokenLinks {
   readonly #context: Context;
   /** The running checks, each with what its dial has found so far. */
@@ -44,7 +47,10 @@ export class BrokenLinks {
     });
   }
 
-  /** Whether a member, or else any member, has not answered since its link broke. It lasts a probe interval at most. */
+  /**
+   * Whether the given member, or any member if none is given, has not answered since its link broke. That lasts a probe
+   * interval at most.
+   */
   isUnanswered(name?: string): boolean {
     if (name === undefined) return this.#checks.size > 0;
     const record = this.#context.table.get(name);
@@ -59,8 +65,8 @@ export class BrokenLinks {
   /**
    * A link has closed, and this node did not close it.
    *
-   * @param wasDialled - only the end that had dialled accuses a silent member, as in all releases. More accusers would
-   * bring the verdict forward
+   * @param wasDialled - whether this node had opened the link. Only that end accuses a silent member, as in all
+   * releases, because a second accuser would shorten the suspicion timeout
    */
   broke(name: string, wasDialled: boolean): void {
     const { config, prober, table } = this.#context;

@@ -6,12 +6,13 @@ import { isMember, suspectClaim } from '../members/member.ts';
 import type { PingContext } from '../packets/pinger.ts';
 
 /*
- * Suspicions that begin out of turn, after a broken link or an overdue confirmation. They let callers stop waiting for
- * a member that has probably crashed.
+ * An early suspicion is one that this node keeps to itself. It begins outside the periodic probes, after a link has
+ * broken or an acknowledgement of writes is overdue. It lets callers stop waiting for a member that has probably
+ * crashed.
  *
- * Invariant: an early suspicion brings no verdict nearer. It has no timeout, leaves the member's record as it is, and is
- * not gossiped, because every member that heard it would start a timeout. Only the suspect is told, so that it knows
- * that writers may have gone on without it. Any sign of life ends the suspicion.
+ * Invariant: an early suspicion never makes a member be declared dead sooner. It has no timeout, leaves the member's
+ * record as it is, and is not gossiped, because every member that heard it would start a timeout. Only the suspect is
+ * told, so that it knows that writers may have gone on without it. Any sign of life ends the suspicion.
  */
 
 type Context = Uses<'counters' | 'delegates' | 'events' | 'local' | 'ports' | 'table'> &
@@ -24,7 +25,7 @@ interface Entry extends Pick<MemberRecord, 'incarnation' | 'startId'> {
 
 /** The early suspicions of one node. */
 export class EarlySuspicions {
-  /** When this node last learnt that another may have suspected it, early or not. */
+  /** When this node last learnt that another may have suspected it, with or without gossiping that. */
   suspectedAt: number = -Infinity;
   readonly #context: Context;
   readonly #entries = new Map<MemberRecord, Entry>();
@@ -42,7 +43,7 @@ export class EarlySuspicions {
     });
   }
 
-  /** Why a member is a suspect, early or not. Null if it is none. */
+  /** Why a member is suspected, whether or not that has been gossiped. Null if it is not suspected. */
   reasonFor(name: string): SuspicionReason | null {
     const { longLived, table } = this.#context;
     const record = table.get(name);
@@ -77,7 +78,7 @@ export class EarlySuspicions {
     if (!this.#entries.has(record)) this.#enter(record, reason);
   }
 
-  /** A member has missed a whole probe out of turn. */
+  /** Suspects a member that has not answered a probe outside the periodic ones. */
   missedProbe(record: MemberRecord): void {
     if (this.wasReported(record)) return;
     this.#enter(record, 'silent');
@@ -90,6 +91,7 @@ export class EarlySuspicions {
     if (this.#entries.delete(record)) this.#tell(record);
   }
 
+  /** Notes that another member may suspect this node. */
   heardOfOwn(): void {
     this.suspectedAt = this.#context.ports.clock.now();
   }

@@ -43,7 +43,7 @@ export class PathSize {
   readonly #due = new WeakSet<Address>();
   /** Members that we have notified of a narrow path. */
   readonly #notified = new WeakSet<Address>();
-  /** Members on a narrow path, each with the largest size that reaches it. */
+  /** Members on a narrow path (one with a small MTU), each with the largest size that reaches it. */
   readonly #narrow = new Map<MemberRecord, number>();
   readonly #afterMissBudget: TokenBucket;
   readonly #startedAt: number;
@@ -115,7 +115,8 @@ export class PathSize {
         else this.#measure(record, first, lost + 1, done);
       });
     };
-    // On a congested path the answer is only late. It counts until the small ping, which queues behind it, has ended.
+    // On a congested path the answer is only late. So we accept it until the small ping, which queues behind the padded
+    // one, has ended.
     const seq = pinger.acks.register(2 * timeoutMs, {
       onAck: () => {
         cancelSmall?.();
@@ -156,8 +157,8 @@ const IDLE_MEASURE_EVERY_MS = 600_000;
 /** The first measurement waits up to this long for join gossip to end, so as not to add to that peak. */
 const MAX_START_MS = 5_000;
 /**
- * Measurements after missed probes, while no narrow path is known. Most misses are random loss, and measuring
- * after each one triples a member's background traffic at 10% loss.
+ * The rate limit for measurements after missed probes, while no narrow path is known. Most misses are random loss, and
+ * measuring after each one triples a member's background traffic at 10% loss.
  */
 const AFTER_MISS_RATE = { perSecond: 1 / 60, burst: 3 };
 /** Upper bound on the size of a ping and its envelope without padding, unless names are long. */

@@ -51,7 +51,7 @@ interface Probe {
   readonly record: MemberRecord;
   /** The target's incarnation at the start, used in the accusation if the probe fails. */
   readonly incarnation: number;
-  /** The probe is void if the start id or the address among these changes. */
+  /** The target's facts at the start. The probe is void if its start id or its address changes. */
   readonly facts: MemberFacts;
   readonly seq: number;
   readonly startedAt: number;
@@ -59,7 +59,7 @@ interface Probe {
   readonly endsAt: number;
   /** The change to the health score on success. */
   successDelta: number;
-  /** The helpers that were asked for a nack. */
+  /** The helpers (members that probe on our behalf) that were asked for a nack. */
   readonly nackers: MemberRecord[];
   nacks: number;
   helperCount: number;
@@ -86,17 +86,16 @@ interface Probe {
  *   suspect X                           at the end of the stretched interval
  * ```
  *
- * A host refuses connections to a dead process's port, but not to a slow, paused or unreachable member.
- * A helper that is also refused accuses X at once, and two such accusers leave X little time to refute
- * (`suspicion.ts`). A container's address goes before a helper can dial, so a node that was refused right after
- * its link broke (`broken-links.ts`) accuses X by itself.
+ * A host refuses connections to a dead process's port, but not to a slow, paused or unreachable member. A helper that
+ * is also refused accuses X at once, and two such accusers leave X little time to refute (`suspicion.ts`). A dead
+ * container's address disappears before a helper can dial, so a node that was refused right after its link broke
+ * (`broken-links.ts`) accuses X by itself.
  *
- * @remarks SWIM section 4.1 and 4.3; Lifeguard section IV-A: the interval is stretched by local health,
- * and missing nacks count against this node. A ping to a suspect includes the suspicion, so that it
- * refutes at once (the Buddy System, Lifeguard section IV-C). Each of these can be turned off:
- * `awareness.maxMult`, `probe.nacks`, `suspicion.buddySystem`. A probe runs in listening time. It is
- * void if another process took over the name, and accuses nobody whose records have arrived on an open
- * stream meanwhile.
+ * @remarks SWIM section 4.1 and 4.3; Lifeguard section IV-A: the interval is stretched by local health, and missing
+ * nacks count against this node. A ping to a suspect includes the suspicion, so that it refutes at once (the Buddy
+ * System, Lifeguard section IV-C). Each of these can be turned off: `awareness.maxMult`, `probe.nacks`,
+ * `suspicion.buddySystem`. A probe's deadline leaves out this node's stalls. The probe is void if another process took
+ * over the name, and accuses no member whose data has arrived on an open stream meanwhile.
  */
 export class Prober {
   /** A moving average of the direct answers' round trips, in which the latest one counts half. */
@@ -160,7 +159,8 @@ export class Prober {
   }
 
   /**
-   * Probes a member out of turn, but accuses it only if its port refuses. Silence makes it an early suspect.
+   * Probes a member out of turn, but accuses it only if its port refuses. If it is only silent, this node suspects it
+   * without gossiping that.
    *
    * @returns whether such a probe is running
    */
@@ -176,7 +176,10 @@ export class Prober {
     return true;
   }
 
-  /** A quorum probe has ended, which may explain why helpers sent no nack. */
+  /**
+   * Call it when a quorum probe has ended. Helpers that have proved unreachable no longer count against this node's
+   * health for their missing nacks.
+   */
   excuseHelpers(): void {
     this.#missingNacks.review();
   }
@@ -265,8 +268,8 @@ export class Prober {
   }
 
   /**
-   * Ends a stretched probe that has lasted as long as the health score now asks for. That is real time: stalls raise
-   * the score, and would otherwise lengthen the probe twice over.
+   * Ends a probe that a poor health score has lengthened, once it has lasted as long as the present score asks for.
+   * This uses real time, because stalls raise the score, and leaving them out too would lengthen the probe twice over.
    */
   #reviewStretch(probe: Probe, intervalMs: number): void {
     const { awareness, pinger, ports } = this.#context;
@@ -318,7 +321,10 @@ export class Prober {
     if (this.#running.has(probe) && probe.helperCount === 0) this.#accuse(probe);
   }
 
-  /** No helper has reached the target, and its host has accepted no dial since it refused one. */
+  /**
+   * Accuses the target without a helper's confirmation, if its host refused a connection when its link broke, and has
+   * accepted none since.
+   */
   #upholdRefusal(probe: Probe): void {
     if (!probe.wasRefused || !isSameProcess(probe) || this.#isHeard(probe)) return;
     probe.stream = 'refused';
@@ -451,7 +457,9 @@ function isSameProcess({ record, facts }: Probe): boolean {
 
 /** No probe begins out of turn while this many are running. */
 const MAX_RUNNING = 32;
-/** Quiet probes leave room for those that can accuse. */
+/**
+ * The most probes from `probeQuietly()` at once. It is below `MAX_RUNNING`, to leave room for probes that can accuse.
+ */
 const MAX_QUIET = 16;
 /** After this share of the probe timeout, a helper would have reported an answer or a refusal. */
 const REFUSAL_SHARE = 0.75;

@@ -6,12 +6,12 @@ import { isLivePeer, isMember } from '../members/member.ts';
 import type { PingContext } from '../packets/pinger.ts';
 
 /*
- * Finds out quickly how many members this node can reach. Probes cannot: a node that is cut off declares the others
- * failed one by one, ever more slowly.
+ * Finds out quickly how many members this node can reach. Ordinary probes are too slow for that: a node that is cut off
+ * declares the others failed one by one, ever more slowly.
  *
- * At the first sign of trouble, the node pings all members for one and a half probe intervals. Those that never
- * answer, and send nothing on an open stream, are silent until they answer or are declared failed.
- * Without trouble, nothing is sent.
+ * When a probe is overdue, the node pings all members for one and a half probe intervals. That is a quorum probe, and
+ * the counter `rollCalls` counts them. Those that never answer, and send nothing on an open stream, are silent until
+ * they answer or are declared failed. A healthy cluster sends nothing for this.
  *
  * While some member answers, the silence of the others is not this node's fault. They then do not count against its
  * health. Those that stay silent for the shortest suspicion timeout are missing: each is probed out of turn, and no
@@ -39,17 +39,17 @@ interface Round {
   readonly unanswered: Set<MemberRecord>;
   readonly cancels: (() => void)[];
   readonly startedAt: number;
-  /** Whether there is doubt about a member that has answered already. */
+  /** Whether another round must follow, because a member that had answered in this one may have gone silent since. */
   mustRepeat: boolean;
 }
 
 /** The quorum probes of one node. */
 export class QuorumProbe {
-  /** The silent members that have been probed out of turn. */
+  /** The members that have stayed silent for the shortest suspicion timeout, and have been probed out of turn. */
   readonly missing: Set<string> = new Set();
   readonly #context: Context;
   readonly #silent = new Set<string>();
-  /** For the silent members that are not missing yet, the listening time at which they became silent. */
+  /** For the silent members that are not missing yet, the time on the `ListeningClock` at which they became silent. */
   readonly #silentSince = new Map<string, number>();
   #round: Round | null = null;
   #timer: Timer | null = null;
@@ -75,7 +75,10 @@ export class QuorumProbe {
     return this.#silent.has(name) && this.#hearsSomebody();
   }
 
-  /** A probe of this node has had no answer, by any way, for most of an interval. Repeated while it lasts. */
+  /**
+   * Called when one of this node's probes has had no answer, by packet or stream, for most of an interval. It is called
+   * again in each interval that the probe lasts.
+   */
   overdue(record: MemberRecord): void {
     const { config, delegates, pinger, table } = this.#context;
     const isWanted = this.#isAskedFor || table.memberCount() <= MAX_MEMBERS_UNASKED;
@@ -89,7 +92,10 @@ export class QuorumProbe {
     });
   }
 
-  /** Any member suspects another. Our own probes may take long to reach the other side of a partition. */
+  /**
+   * Called when any member suspects another. That starts a quorum probe too, because our own probes may take long to
+   * reach the other side of a partition.
+   */
   suspected(record: MemberRecord): void {
     if (this.#isAskedFor) this.#recountFor(record);
   }
@@ -189,7 +195,9 @@ export class QuorumProbe {
     claims.reviewSuspicions();
   }
 
-  /** Pings a few silent members again. An answer may mean that a partition has healed, so it starts a new quorum probe. */
+  /**
+   * Pings a few silent members again. An answer may mean that a partition has healed, so it starts a new quorum probe.
+   */
   #recheck(): void {
     const { config, delegates, ports, table } = this.#context;
     if (this.#silent.size === 0) return;

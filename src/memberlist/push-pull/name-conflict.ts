@@ -7,12 +7,13 @@ import { aliveClaim, endpointOf, isLivePeer, isMember } from '../members/member.
 import type { PingContext } from '../packets/pinger.ts';
 
 /*
- * A name belongs to the process that the cluster lists. A node learns at its first contact whether that is another
- * one. It then watches that process, and asks the cluster again when it stops answering. Usually it is the node's
- * own previous run, and all is settled within a probe timeout.
+ * Resolves conflicts over a node name. A name belongs to the process that the cluster lists (its holder). A node learns
+ * at its first contact whether that is another one. It then watches that process, and asks the cluster again when it
+ * stops answering. Usually it is the node's own previous run, and all is settled within a probe timeout.
  *
- * Not every list that names this node frees the name: the node may be among its own seeds, and so may other newcomers
- * that have heard only of it. Only the answer to such a check does, or the news that the holder has gone.
+ * A member list that shows this node under the name does not always free it: the node may be among its own seeds, and
+ * so may other newcomers that have heard only of it. The name is free only if a member that we asked for that purpose
+ * lists us, or if the holder has gone.
  *
  * A node that waits for its name answers no ping, so a peer that has met it first moves the name to the holder.
  *
@@ -28,23 +29,30 @@ type Context = Uses<'config' | 'delegates' | 'local' | 'ports' | 'table' | 'thro
 
 /** The holder is asked for its records at every so many checks, because a process that has left still answers. */
 const ASK_EVERY = 20;
-/** The first time, it is soon: its records correct those of other processes that wait for a name. */
+/**
+ * The check at which the holder is first asked for its records. It comes early, because those records correct the lists
+ * of other processes that wait for a name.
+ */
 const FIRST_ASK = 2;
 /** After this many checks, the name counts as taken even if its holder is silent. */
 const SETTLING_CHECKS = 3;
 
-/** The other process that holds this node's name. */
+/** Tracks whether another process holds this node's name, and waits until the name is free. */
 export class NameConflictResolver {
+  /** The other process that holds this node's name, or null. */
   holder: Address | null = null;
   readonly #context: Context;
-  /** A process with our name that came to us while both were alone. It gives way. */
+  /** A process with our name that dialled us while both were alone. It must yield the name to us. */
   #junior: Address | null = null;
   /** Whom the latest check asked for its records. */
   #asked: Address | null = null;
-  /** Those who wait for the first result; null once it is known. */
+  /** The callbacks that wait for the first result; null once it is known. */
   #waiting: (() => void)[] | null = null;
   #cancel: (() => void) | null = null;
-  /** Whether the holder has answered, so that members may know this start as one that it replaced. */
+  /**
+   * Whether the holder has answered. Members may then ignore our start id as a replaced one, so we need a new id when
+   * the name is free.
+   */
   #hasHolderAnswered = false;
   #isStopped = false;
 
@@ -76,7 +84,10 @@ export class NameConflictResolver {
     if (!isAlone || this.#givesWay(listed, address, dialled !== null)) this.#hold(address);
   }
 
-  /** Whether a newcomer has the name of a member elsewhere. What it says of itself would be taken for that member's. */
+  /**
+   * Whether a newcomer has the name of a member elsewhere. Its application state must then be ignored, or it would be
+   * taken for that member's.
+   */
   isTaken([newcomer]: readonly PushPullNode[]): boolean {
     const { delegates, table } = this.#context;
     if (delegates.readiness === undefined || newcomer === undefined) return false;
@@ -86,7 +97,10 @@ export class NameConflictResolver {
     return isMember(listed) && !sameAddress(listed.address, address);
   }
 
-  /** Whether to answer a ping. A packet from the holder is answered, so that it can report the conflict. */
+  /**
+   * Whether to answer a ping. While another process holds our name, we answer no ping for that name except the holder's
+   * own packets, so that the holder can report the conflict.
+   */
   answers({ node, sourceNode }: PingMessage, way: 'packets' | 'streams'): boolean {
     const { name } = this.#context.local;
     return this.holder === null || node !== name || (way === 'packets' && sourceNode === name);
@@ -103,7 +117,10 @@ export class NameConflictResolver {
       sender.sendTogether(address, [aliveClaim(listed)]);
   }
 
-  /** Another running process claims this node's name. Unless that one waits for it, a member decides. */
+  /**
+   * Handles another running process that claims this node's name. If that one does not answer to the name, it is
+   * waiting for it. Otherwise we ask a member which of the two it lists.
+   */
   claimedBy(address: Address): void {
     const { config, delegates, local, pinger, pushPull, table } = this.#context;
     if (delegates.readiness === undefined || this.#isStopped || this.#cancel !== null) return;
@@ -125,7 +142,7 @@ export class NameConflictResolver {
     else this.#waiting.push(done);
   }
 
-  /** A name that is held stays so. */
+  /** Stops checking. If another process holds the name, it goes on counting as the holder. */
   stop(): void {
     this.#isStopped = true;
     this.#cancel?.();
@@ -136,7 +153,10 @@ export class NameConflictResolver {
     return peer !== null && this.#asked !== null && sameAddress(peer, this.#asked);
   }
 
-  /** Of two that are alone, the one that started later gives way, or else the one that dialled first. */
+  /**
+   * Whether this node yields the name to another process when both are alone. The one that started later yields. If
+   * that is unknown, the one that dialled first does.
+   */
   #givesWay({ metadata }: PushPullNode, address: Address, isReply: boolean): boolean {
     const [ours, theirs] = [startOf(this.#context.local.metadata), startOf(metadata)];
     if (ours !== null && theirs !== null && ours !== theirs) return ours > theirs;
@@ -186,7 +206,7 @@ export class NameConflictResolver {
       this.#asked = peer;
       this.#cancel = pushPull.exchange(peer, true, again);
     };
-    // A stream survives a lost packet.
+    // Ping over a stream, so that one lost packet does not make the holder look dead.
     this.#cancel = pinger.streamPing({ name: local.name, address }, timeoutMs, (outcome) => {
       if (outcome === 'answered') {
         this.#hasHolderAnswered = true;

@@ -215,7 +215,8 @@ export class PushPull {
     const member = this.#context.table.get(name);
     if (member === undefined || !isLivePeer(member)) return done(false);
     this.#runWith(member, (error) => {
-      // A crash loop can leave dead processes behind faster than the probes take their turns.
+      // Probe the member at once, because a crash loop can leave dead processes behind faster than the periodic probes
+      // find them.
       if (error !== null && isClosedPort(error)) this.#context.prober.probeNow(name);
       done(error === null);
     });
@@ -385,7 +386,7 @@ export class PushPull {
   }
 }
 
-/** Builds a message of a comparison. */
+/** Builds a push/pull message that holds checksums and only the records that differ. */
 function partial(
   sums: PushPullSums,
   nodes: readonly PushPullNode[],

@@ -5,18 +5,18 @@ import { isLivePeer } from '../members/member.ts';
 import type { PushPull } from './push-pull.ts';
 
 /*
- * Spreads news where UDP is blocked. A probe that only a stream got through has carried no gossip, so a push/pull with
- * that member follows it. News then moves in both directions once per probe interval, and costs nothing while packets
- * arrive. A node that leaves cannot wait for its next probe, and tells a few members at once.
+ * Spreads news where UDP is blocked. A probe that succeeded only over a stream has carried no gossip, so a push/pull
+ * with that member follows it. News then moves in both directions once per probe interval, and costs nothing while
+ * packets arrive. A node that leaves cannot wait for its next probe, and tells a few members at once.
  *
- * Only a node whose members act on the list pays for this: see `readiness-evidence.ts`.
+ * This runs only under a layer that has a `ReadinessDelegate`. A plain `Memberlist` does not make these exchanges.
  */
 
 type Context = Uses<'config' | 'delegates' | 'ports' | 'table'> & {
   readonly pushPull: Pick<PushPull, 'compareWith' | 'exchange'>;
 };
 
-/** For this many probe intervals after such a probe, a leave does not rely on packets. */
+/** For this many probe intervals after a probe that only a stream answered, a leave is also announced over streams. */
 const UDP_BLOCKED_INTERVALS = 10;
 
 /** The push/pulls that stand in for gossip. */

@@ -37,7 +37,10 @@ export function createAnswerer(
   };
 }
 
-/** Fetches the status of another member, for a client that cannot reach it. It calls nobody but members. */
+/**
+ * Fetches the status of another member, for a client that cannot reach it. It contacts only nodes in the member table,
+ * so a client cannot make it dial other addresses.
+ */
 async function* relay(
   context: PathContext & AskContext,
   name: string,
@@ -48,7 +51,7 @@ async function* relay(
   yield* askMember(context, record.address, { ask: 'status' }, RELAY_MS, { signal });
 }
 
-/** Stops calling a failed member, after the layer above has forgotten it. */
+/** Stops trying to reconnect to a failed member, after the layer above has forgotten it. */
 async function* forget(
   { rejoin }: PathContext,
   name: string,

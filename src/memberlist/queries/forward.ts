@@ -18,8 +18,8 @@ export type ForwardContext = Uses<'table'> &
   };
 
 /**
- * Makes one call for a client that reaches only this member, as through a port forward. It calls nobody but the
- * nodes that this member lists or has lost.
+ * Makes one call for a client that reaches only this member, as through a port forward. It contacts only nodes that
+ * this member lists or remembers as failed, so a client cannot make it dial other addresses.
  */
 export async function* forward(
   context: ForwardContext,
@@ -52,7 +52,7 @@ export async function* forward(
   } else throw new Error('this call cannot be forwarded');
 }
 
-/** A query makes one hop, so that it cannot circle. */
+/** A query is forwarded at most once, so that it cannot loop. */
 function isForwardable(query: unknown): query is Query {
   const { ask } = (query ?? {}) as { ask?: unknown };
   return typeof ask === 'string' && ask !== 'forward';

@@ -15,7 +15,10 @@ interface Entry {
   readonly about?: Pick<WarningLine, 'host' | 'path'>;
 }
 
-/** A member's latest events, warnings and notes. They are kept apart, so that neither a deploy nor notes can push a warning out. */
+/**
+ * A member's latest events, warnings and notes. A note is a warning that does not make the command `status` report a
+ * problem. The three have separate lists, so that neither the events of a deploy nor notes can push a warning out.
+ */
 export class Journal {
   readonly #clock: Clock;
   readonly #events: Entry[] = [];
@@ -57,7 +60,7 @@ export class Journal {
     });
   }
 
-  /** The warnings that leave the verdict as it is, oldest first. */
+  /** The notes, oldest first. */
   notes(): NoteLine[] {
     const now = this.#clock.now();
     return this.#notes.map(({ at, kind, text }) => ({
@@ -90,7 +93,7 @@ export class Journal {
   }
 }
 
-/** A command tries one seed for no longer than this. */
+/** How far back `excuse()` reaches. A command tries one seed for no longer than this. */
 const EXCUSED_MS = 10_000;
 const textOf = (field: unknown): string | undefined =>
   typeof field === 'string' ? field : undefined;

@@ -31,9 +31,9 @@ export type StatusHead = Readonly<{
   admits: readonly string[];
   /** The keys that the operator gave this member, in the operator's order. */
   given: readonly string[];
-  /** Those of them that the member knows to be new in a change of key. */
+  /** Those of `given` that the member knows to be new in a change of key. */
   added: readonly string[];
-  /** Those of them that were revoked once, and have been added again. */
+  /** Those of `given` that were revoked once, and have been added again. */
   returned: readonly string[];
   /** The keys that could have fetched the member's rotated keys. */
   exposedTo: readonly string[];
@@ -59,7 +59,7 @@ export type WarningLine = Readonly<{
   isOver?: boolean | undefined;
 }>;
 
-/** In `status`: a warning that leaves the verdict as it is. Commands before 1.1 skip the line. */
+/** In `status`: a warning that does not count as a problem. Commands before 1.1 skip the line. */
 export type NoteLine = Readonly<{ note: string; message: string; agoMs: number }>;
 
 /** In `status`: a suspect and its accusers. */

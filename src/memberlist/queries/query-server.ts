@@ -73,7 +73,7 @@ export class QueryServer {
     return answered.length < MAX_OPEN_QUESTIONS ? null : 'too many queries are in progress';
   }
 
-  /** After the body, each record from the client is a keepalive. The first one starts the answer. */
+  /** After the body, each record from the client is a keepalive. The first keepalive starts the answer. */
   #serve(stream: LongLivedStream, answer: ReturnType<Answerer>, over: AbortController, body: Body) {
     const { clock } = this.#context.ports;
     let drained: (() => void) | undefined;

@@ -4,8 +4,9 @@ import type { Uses } from '../member-context.ts';
 
 /*
  * A member cannot tell a node with the wrong key, which is a fault of the cluster, from an operator who forgot the key,
- * which is none. So a command that was refused says so, in a stream of fixed bytes that needs no key or label. Anybody
- * can send it, but it only takes the sender's own refusals out of the verdict. They stay in the log and the counters.
+ * which is no fault. So the command line tells a member that the refused requests were its own, in a stream of fixed
+ * bytes that needs no key or label. Anybody can send it, but it only hides the warnings about the sender's own host
+ * from the command `status`. The refusals stay in the log and the counters.
  */
 
 const REFUSAL_NOTICE = utf8('networkdb: the refused requests came from the command line\n');
@@ -47,14 +48,19 @@ export class RefusalNotices {
     this.#owed.set(formatAddress(by), by);
   }
 
-  /** Call it when the request for the member's key has ended. @param isRoutine - it fetched a rotated key, so nobody warned */
+  /**
+   * Call it when the request for the member's key has ended.
+   *
+   * @param isRoutine - whether the command only had to fetch a rotated key. The member then raised no warning, and
+   * needs no notice
+   */
   settle(at: Address, isRoutine: boolean): void {
     if (!this.#owed.delete(formatAddress(at)) || isRoutine) return;
     const sent = sendRefusalNotice(this.#context, at).then(() => void this.#sending.delete(sent));
     this.#sending.add(sent);
   }
 
-  /** Sends what is owed, and waits until all is sent. */
+  /** Sends the remaining notices, and waits until all are sent. */
   async finish(): Promise<void> {
     for (const at of this.#owed.values()) this.settle(at, false);
     await Promise.all(this.#sending);

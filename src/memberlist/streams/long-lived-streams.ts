@@ -32,15 +32,17 @@ import type { StreamClient } from './stream-client.ts';
  *     <----------------------------- standing: secret, answer
  *     records <---------------------------------------> records
  *
- * After a keyring change, or when its own key is spent, a stream closes instead of carrying its next record.
- * The layer above then reopens it under the current key. So no stream outlives the key that opened it. A query cannot
- * be reopened, so it outlives a rotation, which shuts nobody out, and closes when any key stops admitting.
+ * After a keyring change, or when its session key has encrypted too many records, a stream closes instead of carrying
+ * its next record. The layer above then reopens it under the current key. So no stream outlives the key that opened it.
+ * A query cannot be reopened, so it outlives a rotation, which shuts nobody out, and closes when any key stops
+ * admitting.
  *
- * A record on an open stream proves that its member lives, even if probes wait behind its data. A packet does not,
- * because a member that hears nothing sends packets too, whereas TCP sends only while it is answered.
+ * A record on an open stream proves that its member is alive, even if probes are queued behind its data. A packet is
+ * weaker evidence: a member that receives nothing still sends packets, whereas TCP sends only while it gets
+ * acknowledgements.
  *
- * An accepted stream gives up its place among the inbound streams, which joins and syncs need. Queries and the
- * streams of the layer above each have a limit of their own, so that neither can shut out the other.
+ * An accepted stream no longer counts against `maxInboundStreams`, because joins and syncs need those slots. Queries
+ * and the streams of the layer above each have a limit of their own, so that neither can shut out the other.
  */
 
 interface Context extends Uses<'config' | 'counters' | 'delegates' | 'keyring' | 'ports' | 'warn'> {
@@ -61,11 +63,11 @@ interface Origin {
 
 /** Manages a member's long-lived streams. */
 export class LongLivedStreams {
-  /** Whether nothing waits on their stream behind the records that are being delivered. */
+  /** While records are being delivered: whether their stream has no further bytes waiting behind them. */
   hasReadAll = false;
   readonly #context: Context;
   readonly #open = new Map<LongLivedStream, Origin>();
-  /** By member: the wait for a stream in place of an outdated one that it has closed. */
+  /** For each member that has closed an outdated stream, the timer that checks whether it opens a new one. */
   readonly #reopenings = new Map<string, Timer>();
   readonly #inboundCounts = { links: 0, queries: 0 };
 
@@ -83,7 +85,10 @@ export class LongLivedStreams {
     return this.#context.config.probe.timeoutMs;
   }
 
-  /** The silence that the options tolerate: two probe intervals to notice it, and a suspicion among 100 members. */
+  /**
+   * How long the options allow a member to be silent: two probe intervals to notice it, plus the shortest suspicion
+   * timeout of a cluster of 100.
+   */
   get toleratedSilenceMs(): number {
     const { config } = this.#context;
     return (2 + 2 * config.suspicion.mult) * probeIntervalMs(config);
@@ -223,7 +228,7 @@ export class LongLivedStreams {
     const origin: Origin = { node, heardAt: -Infinity };
     const sealer = new RecordSealer(sealKey);
     const opener = new RecordOpener(openKey);
-    // Each change to the keyring makes a new list.
+    // Each change to the keyring makes a new list, so comparing references detects a change.
     const keysNow = (): unknown => (isForQuery ? keyManager.store.withdrawals : keyring.openers());
     const keysAtStart = keysNow();
     const isOutdated = (): boolean => keysNow() !== keysAtStart || sealer.isSpent;
@@ -294,7 +299,10 @@ export class LongLivedStreams {
     return { end, attach, origin };
   }
 
-  /** A peer can drag a handshake out until the key that it began with has been removed. */
+  /**
+   * Whether a key is still in the keyring. A peer can drag a handshake out until the key that it began with has been
+   * removed.
+   */
   #stillHas(key: string | null): boolean {
     return key === null || this.#context.keyring.openers().some((each) => each.fingerprint === key);
   }
@@ -308,7 +316,10 @@ export class LongLivedStreams {
 const REOPEN_MS = 50;
 /** Covers connecting and the handshake: two small round trips. */
 const DIAL_TIMEOUT_MS = 5_000;
-/** Far more than are answered at once, because a refused query stays open for its client to read why. */
+/**
+ * The limit on streams of queries. It is far above the number that are answered at once, because a refused query stays
+ * open for its client to read why.
+ */
 const MAX_QUERY_STREAMS = 512;
 
 function splitSecret(payload: Uint8Array): [secret: Uint8Array, rest: Uint8Array] {

@@ -26,11 +26,11 @@ export interface MessageStreamEvents {
 /**
  * One end of a stream that carries one message each way. The client and the server both use it.
  *
- * It reads and writes one chunk per turn of the event loop and respects backpressure, so a large message neither
- * blocks the loop nor piles up in memory. The transport drops idle streams. The deadline here drops slow ones:
- * it allows a base time plus one second per MiB transferred. A user message carries tables, which may have to share a
- * slow uplink, so it gets another minute per MiB, up to five. Stalls of this process are not the peer's fault, so the
- * deadline is in listening time.
+ * It reads and writes one chunk per turn of the event loop and respects backpressure, so a large message neither blocks
+ * the loop nor piles up in memory. The transport drops idle streams. The deadline here drops slow ones: it allows a
+ * base time plus one second per MiB transferred. A user message carries tables, which may have to share a slow uplink,
+ * so it gets another minute per MiB, up to five. Stalls of this process are not the peer's fault, so the deadline
+ * leaves them out.
  */
 export class MessageStream {
   readonly reader: StreamReader;

@@ -1,6 +1,9 @@
 import type { Clock, GossipError, Timer } from '../../runtime/index.ts';
 
-/** Work that yields what it waits for: the next turn of the event loop, unless this one has spare time, or a call of `resume`. */
+/**
+ * A generator that yields what it waits for. `nextTurn` waits for the next turn of the event loop, unless the present
+ * turn has spare time. `resume` waits for a call of `Task.resume()`.
+ */
 export type Steps = Generator<'nextTurn' | 'resume', void>;
 
 /** Runs steps without promises, so that the clock alone decides their order. */

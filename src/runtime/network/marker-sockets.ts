@@ -1,7 +1,7 @@
 /**
- * Names that the processes of one machine can hold. A marker socket shows while its process is paused, and ends with the process or
- * its transport. It carries no data, and nothing proves who holds it. Callbacks never run synchronously, or after the
- * transport has closed.
+ * Named local sockets, whose existence shows other processes on the machine who runs at a port. A marker socket stays
+ * visible while its process is paused, and ends with the process or its transport. It carries no data, and nothing
+ * proves who holds it. Callbacks never run synchronously, or after the transport has closed.
  *
  * @internal
  */

@@ -1,6 +1,11 @@
 import type { MarkerSockets } from '../../runtime/index.ts';
 
-/** The marker sockets of one simulated process. They are shared by the processes of a host, and a pause does not hide them. @internal */
+/**
+ * The marker sockets of one simulated process. They are shared by the processes of a host, and a pause does not hide
+ * them.
+ *
+ * @internal
+ */
 export class MemoryMarkerSockets implements MarkerSockets {
   readonly #ofHost: Set<string>;
   readonly #soon: (run: () => void) => void;

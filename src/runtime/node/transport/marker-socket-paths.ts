@@ -36,8 +36,9 @@ export function socketFiles(folder: string): MarkerSocketPaths {
 }
 
 /**
- * Like a port, an abstract socket belongs to a network namespace. The name fills the whole address, because some versions
- * of Node pad a shorter one with zeros and others do not. Bun refuses the last byte, so only Bun sees the marker sockets of Bun.
+ * Like a port, an abstract socket belongs to a network namespace. The name fills the whole address, because some
+ * versions of Node pad a shorter one with zeros and others do not. Bun refuses the last byte, so only Bun sees the
+ * marker sockets of Bun.
  */
 function abstractSocket(name: string): string {
   return `\0networkdb-${digestOf(name)}`.padEnd('bun' in process.versions ? 107 : 108, '-');

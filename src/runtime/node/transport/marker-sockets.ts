@@ -6,7 +6,10 @@ import { untraced } from '../untraced.ts';
 import type { MarkerSocketPaths } from './marker-socket-paths.ts';
 import { systemCode } from './sockets.ts';
 
-/** What a failed connection says of a marker socket. `EAGAIN` is the full backlog of a process that has long been paused. */
+/**
+ * What a failed connection says of a marker socket. `EAGAIN` is the full backlog of a process that has long been
+ * paused.
+ */
 const IS_HELD: ReadonlyMap<string | null, boolean> = new Map([
   ['ECONNREFUSED', false],
   ['ENOENT', false],
@@ -17,7 +20,7 @@ const IS_HELD: ReadonlyMap<string | null, boolean> = new Map([
 /** Windows lets a connection wait while a pipe's owner is paused. A pipe that does not exist fails at once. */
 const BUSY_MS = 250;
 
-/** MarkerSockets as local sockets. The system accepts connections for a paused process, and no byte is read or written. */
+/** Marker sockets on Node. The system accepts connections for a paused process, and no byte is read or written. */
 export class NodeMarkerSockets implements MarkerSockets {
   readonly #paths: MarkerSocketPaths;
   readonly #guard: (run: () => void) => unknown;
