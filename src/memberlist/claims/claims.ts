@@ -271,13 +271,13 @@ export class ClaimHandler {
    * because its accuser may have been cut off, and we may be hearing the accusation for the first time. It is applied
    * at once if another member answers at the same address.
    */
-  verdict(claim: DeadMessage, sender: Address): void {
+  deadFromPeer(claim: DeadMessage, sender: Address): void {
     const { config, addressReuse, local, ports, table } = this.#context;
     const { from, incarnation, node } = claim;
     const record = table.get(node);
     if (record === local && !this.#isLeaving) {
       this.dead(claim);
-      return this.#rejoinNotices.heardVerdict(claim, sender);
+      return this.#rejoinNotices.heardDeadClaim(claim, sender);
     }
     const mayRefute = config.suspicion.secondChance && from !== node && record?.isLocal === false;
     if (!mayRefute || incarnation < record.incarnation) return this.dead(claim);

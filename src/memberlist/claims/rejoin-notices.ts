@@ -61,9 +61,9 @@ export class RejoinNotices {
     const isSame =
       startId.length > 0 ? equalBytes(startId, record.startId) : record.incarnation > incarnation;
     if (!isSame) return;
-    const verdict = { type: 'dead', incarnation, node: record.name, from: local.name } as const;
+    const notice = { type: 'dead', incarnation, node: record.name, from: local.name } as const;
     for (let sent = 0; sent < MIN_NOTICES; sent += Math.max(1, table.memberCount() - 1)) {
-      sender.sendTogether(record.address, [verdict]);
+      sender.sendTogether(record.address, [notice]);
     }
   }
 
@@ -85,7 +85,7 @@ export class RejoinNotices {
   }
 
   /** Handles a packet's claim that this node is dead. The caller has already refuted it. */
-  heardVerdict({ from, incarnation }: DeadMessage, sender: Address): void {
+  heardDeadClaim({ from, incarnation }: DeadMessage, sender: Address): void {
     const { delegates, local, table } = this.#context;
     if (delegates.readiness === undefined || from === local.name) return;
     const accuser = table.get(from);

@@ -64,7 +64,7 @@ export class Suspicion {
   /** When the suspicion times out, given its confirmations so far. */
   #timeoutAt: number;
   /** Applies a peer's claim that the suspect is dead, if that came before the suspect had time to refute. */
-  #verdict: (() => void) | null = null;
+  #applyDeadClaim: (() => void) | null = null;
 
   constructor(clock: Clock, init: SuspicionInit) {
     this.accusers = [init.from];
@@ -135,9 +135,9 @@ export class Suspicion {
    */
   condemn(apply: () => void): void {
     const now = this.#clock.now();
-    if (now < this.#notBefore || this.#verdict !== null || this.#sparesSender()) return;
+    if (now < this.#notBefore || this.#applyDeadClaim !== null || this.#sparesSender()) return;
     if (now >= this.#startedAt + this.#init.refusal.leftMs) return apply();
-    this.#verdict = apply;
+    this.#applyDeadClaim = apply;
     this.#ask();
     this.#schedule();
   }
@@ -147,7 +147,7 @@ export class Suspicion {
    * claim.
    */
   answered(): void {
-    this.#verdict = null;
+    this.#applyDeadClaim = null;
     this.#isRefused = false;
     this.#refusalEndsAt = Infinity;
     this.#schedule();
@@ -174,8 +174,8 @@ export class Suspicion {
     const { minMs, refusal, reminder } = this.#init;
     if (this.#isRefused && (this.accusers.length > 1 || !refusal.needsWitness))
       this.#refusalEndsAt = Math.min(this.#refusalEndsAt, this.#clock.now() + refusal.leftMs);
-    const verdictAt = this.#verdict === null ? Infinity : this.#startedAt + refusal.leftMs;
-    const timeoutAt = Math.min(this.#timeoutAt, this.#refusalEndsAt, verdictAt);
+    const deadClaimAt = this.#applyDeadClaim === null ? Infinity : this.#startedAt + refusal.leftMs;
+    const timeoutAt = Math.min(this.#timeoutAt, this.#refusalEndsAt, deadClaimAt);
     const endsAt = Math.max(timeoutAt, this.#notBefore);
     const dueAt = Math.min(endsAt, this.#remindAt, this.#nextProbeAt(endsAt));
     this.#timer?.cancel();
@@ -228,8 +228,8 @@ export class Suspicion {
     this.#timer = this.#clock.afterPendingInput(() => {
       if (this.#sparesSender()) return;
       this.cancel();
-      if (this.#verdict === null) this.#init.onExpire(this.confirmations);
-      else this.#verdict();
+      if (this.#applyDeadClaim === null) this.#init.onExpire(this.confirmations);
+      else this.#applyDeadClaim();
     });
   }
 }

@@ -143,7 +143,7 @@ export class Inbound {
       case 'suspect':
         return claims.suspect(message);
       case 'dead':
-        return claims.verdict(message, from);
+        return claims.deadFromPeer(message, from);
     }
   }
 

@@ -17,7 +17,7 @@ import type { MemberRecord } from './member.ts';
  */
 
 /** What to do with an alive claim about a node that is already known. */
-export type AliveVerdict =
+export type AliveDecision =
   /** Not newer than our record. */
   | 'stale'
   /** It is newer, or the name has moved to a new process. */
@@ -41,7 +41,7 @@ export function judgeAlive(
   claim: AliveMessage,
   endpoint: Address,
   isReclaimable = false,
-): AliveVerdict {
+): AliveDecision {
   const isNewer = claim.incarnation > record.incarnation;
   if (sameAddress(record.address, endpoint)) return isNewer ? 'accept' : 'stale';
   const hasStartId = claim.startId.length > 0;

@@ -28,11 +28,11 @@ function startSuspicion(o: Partial<Omit<SuspicionInit, 'from' | 'onExpire' | 're
   return { clock, listening, suspicion, expiries };
 }
 
-test('neither a timeout nor a verdict ends a suspicion while the suspect is heard on a stream', () => {
+test('neither a timeout nor a dead claim ends a suspicion while the suspect is heard on a stream', () => {
   const silentMs = (): number => Math.max(0, clock.now() - 6_000);
   const { clock, suspicion, expiries } = startSuspicion({ silentMs });
   clock.runFor(300);
-  suspicion.condemn(() => assert.fail('the verdict was applied'));
+  suspicion.condemn(() => assert.fail('the dead claim was applied'));
   clock.runFor(10_000);
   assert.deepEqual(
     expiries.map(({ at }) => at),

@@ -1,4 +1,4 @@
-// A broken link or an overdue confirmation ends the wait for a member early, and brings no verdict on one that lives.
+// A broken link or an overdue confirmation ends the wait for a member early, and brings no dead claim about one that lives.
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
@@ -79,7 +79,7 @@ test('a suspicion after a broken link is not gossiped, and ends when the member 
   });
 });
 
-test('a port that refuses only for a moment brings no verdict on a stalled member', async () => {
+test('a port that refuses only for a moment does not get a stalled member declared dead', async () => {
   await simulate({ nodes: 3 }, async (world) => {
     const busy = world.nodes[2]!;
     const events = await link(world);
@@ -192,7 +192,7 @@ for (const [keeps, start] of [
   ['its address', { host: '10.0.2.2' }],
   ['its name', { host: '10.0.2.2', name: 'looping' }],
 ] as const) {
-  slow(`no verdict waits for a crash loop that keeps ${keeps}`, async () => {
+  slow(`no suspicion waits for a crash loop that keeps ${keeps}`, async () => {
     await simulate({ nodes: 3 }, async (world) => {
       const [first, second, frozen] = world.nodes as [SimNode, SimNode, SimNode];
       const events = await link(world);

@@ -15,11 +15,11 @@ function benchOfFive(options: MemberlistOptions = {}): ClaimsBench {
   return bench;
 }
 
-test('a verdict on a live member waits half a probe timeout, however often it arrives', () => {
+test('a dead claim about a live member waits half a probe timeout, however often it arrives', () => {
   const bench = benchOfFive();
-  bench.claims.verdict(dead('a', 1, 'b'), SENDER);
+  bench.claims.deadFromPeer(dead('a', 1, 'b'), SENDER);
   bench.clock.runFor(249);
-  bench.claims.verdict(dead('a', 1, 'c'), SENDER);
+  bench.claims.deadFromPeer(dead('a', 1, 'c'), SENDER);
   assert.deepEqual(bench.queued(), ['suspect a 1']);
   assert.equal(bench.finalProbes.length, 1);
   bench.clock.runFor(2);
@@ -27,10 +27,10 @@ test('a verdict on a live member waits half a probe timeout, however often it ar
   assert.deepEqual(bench.queued(), ['dead a 1']);
 });
 
-test('a refutation or an answer voids a verdict and its later copies', () => {
+test('a refutation or an answer voids a dead claim and its later copies', () => {
   const bench = benchOfFive();
   const hearVerdicts = (): void => {
-    for (const name of ['a', 'b']) bench.claims.verdict(dead(name, 1, 'c'), SENDER);
+    for (const name of ['a', 'b']) bench.claims.deadFromPeer(dead(name, 1, 'c'), SENDER);
   };
   hearVerdicts();
   bench.claims.alive(alive('a', 2));
@@ -41,17 +41,17 @@ test('a refutation or an answer voids a verdict and its later copies', () => {
   assert.deepEqual([bench.stateOf('a'), bench.stateOf('b')], ['alive 2', 'suspect 1']);
 });
 
-test('a leave, a verdict on a silent suspect, and any verdict without secondChance hold at once', () => {
+test('a leave, a dead claim about a silent suspect, and any dead claim without secondChance hold at once', () => {
   const bench = benchOfFive();
-  bench.claims.verdict(dead('a', 1, 'a'), SENDER);
+  bench.claims.deadFromPeer(dead('a', 1, 'a'), SENDER);
   assert.equal(bench.stateOf('a'), 'left 1');
   bench.claims.suspect(suspect('b', 1, 'c'));
   bench.clock.runFor(250);
-  bench.claims.verdict(dead('b', 1, 'c'), SENDER);
+  bench.claims.deadFromPeer(dead('b', 1, 'c'), SENDER);
   assert.equal(bench.stateOf('b'), 'dead 1');
 
   const off = benchOfFive({ suspicion: { secondChance: false } });
-  off.claims.verdict(dead('a', 1, 'b'), SENDER);
+  off.claims.deadFromPeer(dead('a', 1, 'b'), SENDER);
   assert.equal(off.stateOf('a'), 'dead 1');
 });
 
