@@ -3,7 +3,7 @@ import { formatAddress, isLocalScope } from '../../runtime/index.ts';
 import { workersHost } from '../config/choose-address.ts';
 import type { Uses } from '../member-context.ts';
 import type { NetworkMarkerSockets } from './network-marker-sockets.ts';
-import { placeOf, placesAt } from './network-marker-sockets.ts';
+import { bindingOf, bindingsAt } from './network-marker-sockets.ts';
 
 /*
  * Finds out which service each other process on this host's range of ports belongs to, even if that process is paused
@@ -42,7 +42,7 @@ export class LocalProcesses {
   /** Null for a node from `create()`, and where the system has no marker sockets. */
   #markerSockets: MarkerSockets | null = null;
   #isCommand = false;
-  #place = '';
+  #binding = '';
   #releasePort: (() => void) | null = null;
 
   constructor(context: Context) {
@@ -80,12 +80,12 @@ export class LocalProcesses {
     const { markerSockets } = ports.transport;
     if (delegates.service === undefined || markerSockets === undefined) return;
     this.#markerSockets = markerSockets;
-    this.#place = placeOf(bound);
+    this.#binding = bindingOf(bound);
     // The name comes first, so that a replica never looks like another service.
     this.addName(delegates.service.name);
-    this.#releasePort = markerSockets.hold(this.#place, () => this.#doWithoutMarkers());
+    this.#releasePort = markerSockets.hold(this.#binding, () => this.#doWithoutMarkers());
     // A sandbox may let us create a marker socket and still hide it, so check that it is visible.
-    markerSockets.isHeld(this.#place, (isHeld) => isHeld === true || this.#doWithoutMarkers());
+    markerSockets.isHeld(this.#binding, (isHeld) => isHeld === true || this.#doWithoutMarkers());
   }
 
   /**
@@ -101,7 +101,7 @@ export class LocalProcesses {
   addName(name: string): void {
     if (this.#markerSockets === null || this.#names.has(name)) return;
     this.#names.add(name);
-    this.#markerSockets.hold(`${this.#place} ${name}`, () => this.#doWithoutMarkers());
+    this.#markerSockets.hold(`${this.#binding} ${name}`, () => this.#doWithoutMarkers());
     for (const address of this.addresses) {
       this.#identities.set(address.port, null);
       this.identify(address, () => undefined);
@@ -138,13 +138,13 @@ export class LocalProcesses {
 
   /** Reads the marker sockets of a port that has just accepted a connection. */
   identify({ host, port }: Address, done: (isOtherService: boolean) => void): void {
-    const places = placesAt({ host, port });
+    const bindings = bindingsAt({ host, port });
     const names = [...this.#names];
     // Read the marker sockets in the reverse of the order in which they are taken, so that a replica that is just
     // starting never looks like another service.
-    this.#whichAreHeld([places], (ofPort) => {
-      const markerSockets = names.map((name) => places.map((place) => `${place} ${name}`));
-      this.#whichAreHeld(markerSockets, (ofNames) => {
+    this.#whichAreHeld([bindings], (ofPort) => {
+      const ofEachName = names.map((name) => bindings.map((binding) => `${binding} ${name}`));
+      this.#whichAreHeld(ofEachName, (ofNames) => {
         if (names.length < this.#names.size) return this.identify({ host, port }, done);
         const isKnown = ![...ofPort, ...ofNames].includes(null);
         const shared = names.filter((_, at) => ofNames[at] === true);

@@ -8,13 +8,13 @@ const ANY_HOST = '*';
 const MAX_MARKERS = 64;
 
 /** Returns a bound address as it appears in the names of marker sockets. */
-export function placeOf({ host, port }: Address): string {
+export function bindingOf({ host, port }: Address): string {
   return `${isWildcard(host) ? ANY_HOST : host} ${port}`;
 }
 
 /** Returns the bound addresses that could accept a connection to an address: that address, and the wildcard. */
-export function placesAt(address: Address): string[] {
-  return [placeOf(address), placeOf({ ...address, host: ANY_HOST })];
+export function bindingsAt(address: Address): string[] {
+  return [bindingOf(address), bindingOf({ ...address, host: ANY_HOST })];
 }
 
 /**
@@ -26,7 +26,7 @@ export function placesAt(address: Address): string[] {
  */
 export class NetworkMarkerSockets {
   readonly #context: Uses<'config' | 'delegates' | 'ports'>;
-  #place: string | null = null;
+  #binding: string | null = null;
   /** By network, the function that closes its marker socket. */
   readonly #held = new Map<string, () => void>();
   /** By port and network, whether the local process has the marker socket. Null while it is being read. */
@@ -41,12 +41,12 @@ export class NetworkMarkerSockets {
   /** Nobody looks for a node at a port that the system has chosen, so that node takes no marker sockets. */
   start(bound: Address): void {
     const { bindPort, bindPorts } = this.#context.config;
-    if (bindPorts !== null || bindPort !== 0) this.#place = placeOf(bound);
+    if (bindPorts !== null || bindPort !== 0) this.#binding = bindingOf(bound);
   }
 
   enter(network: string): void {
-    if (this.#place === null || this.#held.size >= MAX_MARKERS) return;
-    const release = this.#markerSockets?.hold(markerOf(this.#place, network), () => undefined);
+    if (this.#binding === null || this.#held.size >= MAX_MARKERS) return;
+    const release = this.#markerSockets?.hold(markerOf(this.#binding, network), () => undefined);
     if (release !== undefined) this.#held.set(network, release);
   }
 
@@ -66,7 +66,7 @@ export class NetworkMarkerSockets {
     this.#found.set(address.port, found.set(network, null));
     this.#openReads += 1;
     this.#isAnyHeld(
-      placesAt(address).map((place) => markerOf(place, network)),
+      bindingsAt(address).map((binding) => markerOf(binding, network)),
       (isHeld) => {
         if (found.has(network)) found.set(network, isHeld);
         this.#openReads -= 1;
@@ -108,6 +108,6 @@ export class NetworkMarkerSockets {
   }
 }
 
-function markerOf(place: string, network: string): string {
-  return `network ${place} ${network}`;
+function markerOf(binding: string, network: string): string {
+  return `network ${binding} ${network}`;
 }

@@ -37,7 +37,7 @@ export function emptyLocalPorts({
 export class SameHost {
   readonly #context: Context;
   #joiner: Joiner | null = null;
-  #patience: Timer | null = null;
+  #strangerTimeout: Timer | null = null;
 
   constructor(context: Context) {
     this.#context = context;
@@ -59,7 +59,7 @@ export class SameHost {
 
   stop(): void {
     this.#joiner?.abandon();
-    this.#patience?.cancel();
+    this.#strangerTimeout?.cancel();
   }
 
   /** Finds the ports that are taken, and the worker with this node's name if there is one. */
@@ -128,13 +128,13 @@ export class SameHost {
     const end = (): void => {
       if (isOver) return;
       isOver = true;
-      this.#patience?.cancel();
+      this.#strangerTimeout?.cancel();
       done();
     };
     const look = (looks: number): void => {
       const isStranger = (it: Address): boolean => localProcesses.kindOf(it) === 'stranger';
       if (looks >= LOOKS_PER_STEP && unanswered().every(isStranger)) return end();
-      this.#patience = ports.clock.schedule(LOOK_MS, () => look(looks + 1));
+      this.#strangerTimeout = ports.clock.schedule(LOOK_MS, () => look(looks + 1));
     };
     if (localProcesses.skipsStrangers) look(0);
     return end;

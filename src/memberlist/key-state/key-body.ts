@@ -111,14 +111,14 @@ export function decodeKeyBody(body: Uint8Array, lengths: readonly number[]): Key
     body[at + 4] === 0 ? { fingerprint: nameAt(at), bytes: null } : keyAt(at + 4);
   const primary = namedAt(PAIR_AT);
   const other = has(FLAG.hasOther) ? namedAt(PAIR_AT + NAMED_BYTES) : null;
-  const admitting = places(FORMER_AT, KEY_BYTES, former).flatMap((at) => keyAt(at) ?? []);
+  const admitting = offsets(FORMER_AT, KEY_BYTES, former).flatMap((at) => keyAt(at) ?? []);
   if (primary === undefined || other === undefined || admitting.length < former) return null;
   const rotation = uint48(view, 4);
-  const revocations = places(REVOKED_AT, 5, revoked).map((at): [string, number] => {
+  const revocations = offsets(REVOKED_AT, 5, revoked).map((at): [string, number] => {
     return [nameAt(at), view.getUint8(at + 4)];
   });
   const [ownCount = 0, exposedBits = 0, addedBits = 0] = body.subarray(INVENTORY_SHAPE_AT);
-  const names = places(INVENTORY_AT, 4, INVENTORY_NAMES).map((at) => nameAt(at));
+  const names = offsets(INVENTORY_AT, 4, INVENTORY_NAMES).map((at) => nameAt(at));
   const inventory: Inventory = {
     operatorKeys: names.slice(0, Math.min(ownCount, MAX_SENT_OWN)),
     added: withBits(names, addedBits),
@@ -143,7 +143,7 @@ export function decodeKeyBody(body: Uint8Array, lengths: readonly number[]): Key
     other,
     admitting,
     revocations: new Map(revocations),
-    lineage: places(LINEAGE_AT, 2, lineage).map((at) => nameAt(at, 2)),
+    lineage: offsets(LINEAGE_AT, 2, lineage).map((at) => nameAt(at, 2)),
     members: view.getUint16(24),
     ageMs: uint48(view, 10),
   };
@@ -170,7 +170,7 @@ function withBits<Item>(items: readonly Item[], bits: number): Item[] {
   return items.filter((_, i) => (bits & (1 << i)) !== 0);
 }
 
-function places(first: number, bytes: number, count: number): number[] {
+function offsets(first: number, bytes: number, count: number): number[] {
   return Array.from({ length: count }, (_, i) => first + i * bytes);
 }
 

@@ -40,7 +40,7 @@ interface Order extends NewRotation {
  * Takes the cluster through the steps of a rotation (`key-state/key-message.ts` lists them).
  *
  * Invariant: no member takes a step until all have taken the previous one, so members can always decrypt each other's
- * traffic. Only the rotations that `#patienceMs()` names go on without a silent member. A process that joins or
+ * traffic. Only the rotations that `#stepTimeoutMs()` names go on without a silent member. A process that joins or
  * restarts in the middle of a long step is told of it, but not waited for, or a crash loop would hold the step for
  * ever.
  *
@@ -212,7 +212,7 @@ export class RotationCoordinator {
     if (isBlocked && !isByFile) return this.#refuse(unable);
     const able = members.filter((record) => !unable.includes(record));
     const late = able.filter((record) => this.#isLate(record));
-    const isOverdue = this.#stepAgeMs() >= this.#patienceMs();
+    const isOverdue = this.#stepAgeMs() >= this.#stepTimeoutMs();
     // A rotation by file waits for new processes too, because they may lack the new key, and nobody may send it to
     // them.
     const isOpen = isByFile || this.#stepAgeMs() < LATECOMER_MS;
@@ -230,7 +230,7 @@ export class RotationCoordinator {
   }
 
   /** How long a step waits for a member that is alive. */
-  #patienceMs(): number {
+  #stepTimeoutMs(): number {
     const { isUrgent, state } = this.#store.keys;
     if (isRetiring(state)) return RETIRING_MS;
     if (isUrgent) return URGENT_MS;

@@ -45,7 +45,7 @@ export class MemberTable {
 
   /** Must be called after modifying a record. */
   changed(record: MemberRecord, what: 'changed' | 'reencoded' = 'changed'): void {
-    this.#place(record);
+    this.#updateSorted(record);
     for (const watcher of this.#watchers) watcher(record, what);
   }
 
@@ -90,18 +90,18 @@ export class MemberTable {
     this.#order.push(this.#order[at] ?? record);
     this.#order[at] = record;
     if (record.isLocal) this.#local = record;
-    if (isMember(record)) this.#place(record);
+    if (isMember(record)) this.#updateSorted(record);
   }
 
   /** Adds a record to the sorted member list or removes it, depending on its state. */
-  #place(record: MemberRecord): void {
-    const place = this.#members.lowerBound(record);
-    const isListed = this.#members.itemAt(place) === record;
+  #updateSorted(record: MemberRecord): void {
+    const cursor = this.#members.lowerBound(record);
+    const isListed = this.#members.itemAt(cursor) === record;
     if (isMember(record) === isListed) return;
     if (this.#neighbours !== null && affects(record.name, this.#neighbours))
       this.#neighbours = null;
-    if (isListed) this.#members.removeAt(place);
-    else this.#members.insert(record, place);
+    if (isListed) this.#members.removeAt(cursor);
+    else this.#members.insert(record, cursor);
   }
 
   /**
