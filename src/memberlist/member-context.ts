@@ -11,7 +11,7 @@ import { Refusals } from './health/refusals.ts';
 import { RoundTrips } from './health/round-trips.ts';
 import { Reachability } from './health/reachability.ts';
 import { Warnings } from './warnings.ts';
-import { hasStartIds, nonceBudgetWatcher, knowsCircle, meansCommonPort } from './older/index.ts';
+import { hasStartIds, nonceBudgetWatcher, knowsGossipRing, meansCommonPort } from './older/index.ts';
 import { ReplayGuard, ClusterTime } from './replay-guard.ts';
 import { ListeningClock } from './health/listening-clock.ts';
 import { LoopHealth, observedClock } from './health/loop-health.ts';
@@ -39,7 +39,7 @@ export class MemberContext {
   readonly endpoints: EndpointIndex;
   /** Membership claims queued for gossip. */
   readonly queue: BroadcastQueue;
-  /** Announcements of new members, queued to be passed around the ring of members (the circle). */
+  /** Announcements of new members, queued to be passed around the gossip ring. */
   readonly newcomers: JoinAnnouncements;
   /** User broadcasts queued for gossip. */
   readonly userQueue: BroadcastQueue;
@@ -166,9 +166,9 @@ export function commonPort({ config, local }: Uses<'config' | 'local'>): number 
   return config.bindPort === 0 ? local.address.port : config.bindPort;
 }
 
-/** Whether newcomer announcements go around the circle, and not by random gossip. */
-export function usesCircleRelay(config: MemberlistConfig): boolean {
-  return knowsCircle(config) && config.gossip.intervalMs !== false && config.gossip.prompt;
+/** Whether newcomer announcements go around the gossip ring, and not by random gossip. */
+export function usesRingRelay(config: MemberlistConfig): boolean {
+  return knowsGossipRing(config) && config.gossip.intervalMs !== false && config.gossip.prompt;
 }
 
 /** Calls a hook. If it throws, reports the error and returns `fallback`. */

@@ -130,7 +130,7 @@ function copiesOf(gossip: NetworkDBConfig['memberlist']['gossip'], nodes: number
 /**
  * Nodes that no copy reaches, on average. Whoever hears a claim passes it on, so those that miss it send none: a fixed point.
  *
- * @remarks Held against the simulator by a test. Word of newcomers goes round the circle of names on our own wire, and
+ * @remarks Held against the simulator by a test. Word of newcomers goes round the gossip ring on our own wire, and
  * suspicions and deaths are told by several: they miss fewer.
  */
 function missingOf(rounds: readonly number[], nodes: number, loss: number): number {

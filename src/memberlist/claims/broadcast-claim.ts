@@ -1,7 +1,7 @@
 import type { AliveMessage, PacketMessage } from '../../codec/index.ts';
 import type { Address } from '../../runtime/index.ts';
 import type { Uses } from '../member-context.ts';
-import { usesCircleRelay } from '../member-context.ts';
+import { usesRingRelay } from '../member-context.ts';
 import type { MemberRecord } from '../members/member.ts';
 import { aliveClaim } from '../members/member.ts';
 import type { Gossip } from '../gossip/gossip.ts';
@@ -33,7 +33,7 @@ export const asExchange: PathOf = () => 'exchange';
 /** The origin of any claim. For a packet, this is the sender's address. */
 export type ClaimPath = Address | ExchangePath;
 
-/** Queues claims for random gossip or for the circle of names. A claim replaces any older one about the same node. */
+/** Queues claims for random gossip or for the gossip ring. A claim replaces any older one about the same node. */
 export class ClaimBroadcaster {
   /** Clock time at which the last claim about the local node was queued. */
   announcedAt: number = -Infinity;
@@ -60,11 +60,11 @@ export class ClaimBroadcaster {
     gossip.nudge();
   }
 
-  /** Announces a newcomer. Only a claim from gossip or from the newcomer itself goes around the circle. */
+  /** Announces a newcomer. Only a claim from gossip or from the newcomer itself goes around the gossip ring. */
   spreadNewcomer(claim: AliveMessage, path: ClaimPath): void {
     const { config, gossip, local, newcomers, ports, queue } = this.#context;
     const { node } = claim;
-    if (!usesCircleRelay(config)) {
+    if (!usesRingRelay(config)) {
       return path === 'known' ? gossip.nudgeNewcomers() : this.spread(claim);
     }
     if (path === 'known' || path === 'exchange') {
@@ -90,7 +90,7 @@ export class ClaimBroadcaster {
     if (typeof from === 'string' || claim.incarnation !== record.incarnation) return;
     const { name, state } = record;
     if (state === 'alive' && newcomers.isUnrelayed(name)) return this.spreadNewcomer(claim, from);
-    if (newcomers.received(name, from) || state !== 'alive' || !usesCircleRelay(config)) return;
+    if (newcomers.received(name, from) || state !== 'alive' || !usesRingRelay(config)) return;
     const now = ports.clock.now();
     if (now - record.stateChangedAt > ANSWERED_INTERVALS * (config.gossip.intervalMs || 0)) return;
     if (!newcomers.echo(name, from, now, () => this.#encode(aliveClaim(record)))) return;

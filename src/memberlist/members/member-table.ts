@@ -69,8 +69,8 @@ export class MemberTable {
   }
 
   /**
-   * Returns our successor and predecessor in the circle of members sorted by name, or fewer if there are fewer
-   * than two peers. Nodes with the same member list see the same circle. Only `join-announcements.ts` needs it.
+   * Returns our successor and predecessor in the ring of members sorted by name, or fewer if there are fewer
+   * than two peers. Nodes with the same member list see the same gossip ring. Only `join-announcements.ts` needs it.
    */
   neighbours(): readonly MemberRecord[] {
     if (this.#local === null) return [];

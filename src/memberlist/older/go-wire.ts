@@ -41,7 +41,7 @@ export function meansCommonPort(config: MemberlistConfig, port: number): boolean
 }
 
 /** Whether members pass a newcomer's announcement around the ring of members. Go nodes only gossip at random. */
-export function knowsCircle(config: Config): boolean {
+export function knowsGossipRing(config: Config): boolean {
   return !isGoWire(config);
 }
 

@@ -17,7 +17,7 @@ import {
 import { findIncompatible } from '../config/compatibility.ts';
 import type { KeyCheck } from '../keys/key-check.ts';
 import type { Uses } from '../member-context.ts';
-import { callHook, requireBytes, usesCircleRelay } from '../member-context.ts';
+import { callHook, requireBytes, usesRingRelay } from '../member-context.ts';
 import { isClosedPort } from '../health/refusals.ts';
 import { pushPullScaleMs } from '../members/formulas.ts';
 import type { MemberFacts, MemberRecord } from '../members/member.ts';
@@ -116,7 +116,7 @@ export class PushPull {
     let isWanted = true;
     const { claims, config, nameConflicts, table } = this.#context;
     const decidesName = nameConflicts.isDecidedBy(to);
-    const isFirstContact = isJoin && usesCircleRelay(config) && table.size <= 1;
+    const isFirstContact = isJoin && usesRingRelay(config) && table.size <= 1;
     const first = isFirstContact ? (this.#firstContacts ??= new InitialExchanges()) : null;
     const finish: PushPullCallback = (error) => {
       if (table.size > 1) this.#firstContacts = null;
@@ -189,14 +189,14 @@ export class PushPull {
    * Schedules one more exchange soon after a join. Nodes that join at the same moment can miss each
    * other, and the next regular round may be half a minute away.
    *
-   * Large clusters that pass announcements around the circle (`join-announcements.ts`) skip this. There the joiner's
+   * Large clusters that pass announcements around the gossip ring (`join-announcements.ts`) skip this. There the joiner's
    * neighbours fill the gaps, and a mass start would cause one redundant exchange per node. The first regular
    * round still comes within half a minute, because it was scheduled while this node was alone.
    */
   followUp(): void {
     if (this.#ticker === null || this.#followUp !== null) return;
     const { config, ports, table } = this.#context;
-    if (usesCircleRelay(config) && table.size > MAX_FOLLOW_UP_MEMBERS) return;
+    if (usesRingRelay(config) && table.size > MAX_FOLLOW_UP_MEMBERS) return;
     const { clock, random } = ports;
     const delayMs = FOLLOW_UP_MS * (1 + randomFraction(random));
     this.#followUp = clock.schedule(delayMs, () => {

@@ -4,10 +4,10 @@ import type { MemberRecord } from '../members/member.ts';
 import { COMPOUND_PART_BYTES } from '../../codec/index.ts';
 
 /*
- * Newcomer announcements travel around the circle of names (`MemberTable.neighbours`) instead of by random gossip.
+ * Newcomer announcements travel around the gossip ring (`MemberTable.neighbours`) instead of by random gossip.
  *
  * Random gossip needs about 16 copies per member to miss only one member in a million. This needs three:
- * one to each neighbour, and one to a random member so that the announcement also jumps across the circle.
+ * one to each neighbour, and one to a random member so that the announcement also jumps across the gossip ring.
  * A member misses it only if both neighbours fail to reach it. A neighbour's own copy serves as its ack.
  * If that echo does not arrive, because of loss or a dead neighbour, the announcement is resent up to
  * the usual retransmit limit.
@@ -16,14 +16,14 @@ import { COMPOUND_PART_BYTES } from '../../codec/index.ts';
  *   repeats  on each gossip tick, to current neighbours that have not echoed, and to a random member
  *   echoes   to a neighbour that sends an announcement we already discarded, since it repeats until we echo
  *
- * The circle works only if every member relays every announcement. A member that learned of a newcomer
+ * The gossip ring works only if every member relays every announcement. A member that learned of a newcomer
  * by push/pull has not relayed it yet, so it treats the announcement as new when it arrives.
  *
  * Invariants: at most one claim per name is queued, here or in the broadcast queue, and it matches our
  * record. It is kept for a while after sending, to reach a new neighbour or answer a repeat. It is sent
  * no more often than a claim in the broadcast queue. Claims dropped at the queue cap are left to push/pull.
  *
- * Correctness does not need the circle. It saves most of the traffic when many nodes start together.
+ * Correctness does not need the gossip ring. It saves most of the traffic when many nodes start together.
  *
  * Only newcomers are announced this way. Accusations and refutations race a timer, so they use random gossip.
  *
@@ -62,7 +62,7 @@ export class JoinAnnouncements {
   readonly #sent = new Map<string, Announcement>();
   /** Needing no repeat but kept for a while, ordered by last send. */
   readonly #settled = new Map<string, Announcement>();
-  /** Names learned by push/pull that we have not relayed around the circle. */
+  /** Names learned by push/pull that we have not relayed around the gossip ring. */
   readonly #unrelayed = new Set<string>();
   #unrelayedSince = 0;
 

@@ -7,7 +7,7 @@
 export * from './abilities.ts';
 export { decodeCapabilities, LOCAL_FEATURES, LOCAL_GO_LEVEL } from './capabilities.ts';
 export { OlderMembers } from './channels/older-members.ts';
-export { CircleRelay } from './ring-relay.ts';
+export { RingRelay } from './ring-relay.ts';
 export { resolveCollision } from './equal-times.ts';
 export { GoPacing } from './go-pacing.ts';
 export { GoPeers } from './go-peers.ts';

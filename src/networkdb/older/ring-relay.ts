@@ -11,7 +11,7 @@ import type { Uses } from '../replica/context.ts';
 const MAX_PASSED_OVER = 3;
 
 /** Chooses the next members of the chain. */
-export class CircleRelay {
+export class RingRelay {
   readonly #state: Uses<'random'>;
   /** The distant member is drawn once for each state of the ring, so that relaying needs only two links. */
   readonly #distant = new WeakMap<readonly string[], string>();
@@ -20,7 +20,7 @@ export class CircleRelay {
     this.#state = state;
   }
 
-  /** @param peers - in circle order @returns nobody, if no successor can be reached */
+  /** @param peers - in gossip ring order @returns nobody, if no successor can be reached */
   choose(peers: readonly string[], isAvoided: (member: string) => boolean): readonly string[] {
     const successor = peers.slice(0, 1 + MAX_PASSED_OVER).find((name) => !isAvoided(name));
     if (successor === undefined) return [];

@@ -163,7 +163,7 @@ export function sizesOf(
     size(spreads, 'user broadcasts', membership.queuedUserBroadcasts, maxQueuedBroadcasts),
     size('held', 'member records', membership.knownNodes, maxMembers),
     size('kept', 'events in one queue', longestQueue, limits.maxQueuedEvents),
-    // Local events use three queues: for the circle, for direct packets, and for their acknowledgements.
+    // Local events use three queues: for the gossip ring, for direct packets, and for their acknowledgements.
     // Relayed events use two, plus one for each of two neighbours.
     size(
       publishes,

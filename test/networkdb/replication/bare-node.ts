@@ -6,7 +6,7 @@ import type { TableContext } from '../../../src/networkdb/replica/context.ts';
 import { tableContext } from '../../../src/networkdb/replica/context.ts';
 import { nodeServices } from '../../../src/networkdb/replica/node-services.ts';
 import type { NodeRecord } from '../../../src/networkdb/replica/peers/nodes.ts';
-import { Circles } from '../../../src/networkdb/replication/spread/gossip-ring.ts';
+import { GossipRings } from '../../../src/networkdb/replication/spread/gossip-ring.ts';
 import { SeededRandom } from '../../../src/runtime/index.ts';
 import { VirtualClock } from '../../../src/simulator/index.ts';
 
@@ -33,7 +33,7 @@ export interface Announced {
 export class BareNode {
   readonly clock: VirtualClock = new VirtualClock();
   readonly state: TableContext;
-  readonly circles: Circles;
+  readonly rings: GossipRings;
   readonly packets: Sent[] = [];
   readonly streams: Sent[] = [];
   readonly warnings: string[] = [];
@@ -68,8 +68,8 @@ export class BareNode {
     this.state = tableContext(
       nodeServices(ports, membership, { ...DEFAULT_TABLES_OPTIONS, ...options }),
     );
-    this.circles = new Circles(this.state);
-    this.state.replica.onParticipant = (network) => this.circles.participantAdded(network);
+    this.rings = new GossipRings(this.state);
+    this.state.replica.onParticipant = (network) => this.rings.participantAdded(network);
     this.list('self');
     this.join('prod');
   }

@@ -5,13 +5,13 @@ import type { Uses } from '../../replica/context.ts';
 import { networkOf } from '../../store/keyspaces.ts';
 
 /*
- * The members that hold a keyspace form a circle, so nodes with the same member list see the same circle. Gossip goes
+ * The members that hold a keyspace form a gossip ring, so nodes with the same member list see the same gossip ring. Gossip goes
  * to both neighbours and to random members. A node may stop sending an event once both neighbours have sent it.
- * Random gossip alone needs about 14 copies per member to miss only one in a million. With the circle, a member is
+ * Random gossip alone needs about 14 copies per member to miss only one in a million. With the gossip ring, a member is
  * missed only if both neighbours fail to reach it.
  *
  * The order is by zone and then by name, so that few neighbours are in different zones. Earlier releases order by
- * name alone. While one of them is in the circle, this node does the same, so that all agree on their neighbours.
+ * name alone. While one of them is in the gossip ring, this node does the same, so that all agree on their neighbours.
  */
 
 type Context = Uses<'attachments' | 'clock' | 'localName' | 'nodes'>;
@@ -23,19 +23,19 @@ export type Side = 'next' | 'previous';
 export const SIDES: readonly Side[] = ['next', 'previous'];
 
 /** The members of one keyspace, as this node sees them. */
-export interface Circle {
+export interface GossipRing {
   readonly keyspace: Keyspace;
   readonly network: string;
-  /** The network's member list that the circle was built from. */
+  /** The network's member list that the gossip ring was built from. */
   readonly participants: readonly string[];
-  /** The other members in circle order, from `next` to `previous`. */
+  /** The other members in gossip ring order, from `next` to `previous`. */
   readonly peers: readonly string[];
   /** The other members by their tag `zone`, which is empty if they have none. */
   readonly zones: ReadonlyMap<string, readonly string[]>;
   readonly ownZone: string;
   /** Undefined if we are alone or have left the network. */
   readonly next: string | undefined;
-  /** Also undefined in a circle of two, where it would equal `next`. */
+  /** Also undefined in a gossip ring of two, where it would equal `next`. */
   readonly previous: string | undefined;
   /** Whether all members compare tables, and so fetch missing entries themselves. */
   readonly allCompare: boolean;
@@ -46,30 +46,30 @@ export interface Circle {
   readonly grewAt: number;
 }
 
-/** The circles of a node. Each is rebuilt only when its members change. */
-export class Circles {
+/** The gossip rings of a node. Each is rebuilt only when its members change. */
+export class GossipRings {
   readonly #state: Context;
-  readonly #networks = new Map<string, { grewAt: number; circles: Map<Keyspace, Circle> }>();
+  readonly #networks = new Map<string, { grewAt: number; rings: Map<Keyspace, GossipRing> }>();
 
   constructor(state: Context) {
     this.#state = state;
   }
 
-  of(keyspace: Keyspace): Circle {
+  of(keyspace: Keyspace): GossipRing {
     const network = networkOf(keyspace);
     const participants = this.#state.attachments.participants(network);
     const known = this.#networks.get(network);
-    const last = known?.circles.get(keyspace);
+    const last = known?.rings.get(keyspace);
     if (last?.participants === participants) return last;
-    const circle = build(this.#state, keyspace, participants, known?.grewAt ?? -Infinity);
-    known?.circles.set(keyspace, circle);
-    return circle;
+    const ring = build(this.#state, keyspace, participants, known?.grewAt ?? -Infinity);
+    known?.rings.set(keyspace, ring);
+    return ring;
   }
 
   participantAdded(network: string): void {
     const { attachments, clock } = this.#state;
     if (attachments.own(network) === undefined) return;
-    this.#networks.set(network, { grewAt: clock.now(), circles: new Map() });
+    this.#networks.set(network, { grewAt: clock.now(), rings: new Map() });
   }
 
   closeNetwork(network: string): void {
@@ -82,7 +82,7 @@ function build(
   keyspace: Keyspace,
   participants: readonly string[],
   grewAt: number,
-): Circle {
+): GossipRing {
   const { localName, nodes } = state;
   const zoneOf = (name: string): string => {
     const record = nodes.get(name);

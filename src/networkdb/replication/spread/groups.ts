@@ -1,5 +1,5 @@
 import type { Recipients } from '../../../codec/index.ts';
-import type { Circle } from './gossip-ring.ts';
+import type { GossipRing } from './gossip-ring.ts';
 
 /*
  * Cuts a large network into groups, so that a writer needs few links and a write enters each zone only a few times.
@@ -30,18 +30,18 @@ export interface Groups {
   readonly others: readonly Group[];
 }
 
-const known = new WeakMap<Circle, Groups>();
+const known = new WeakMap<GossipRing, Groups>();
 
-export function groupsOf(circle: Circle, localName: string): Groups {
-  const groups = known.get(circle) ?? cut(circle, localName);
-  known.set(circle, groups);
+export function groupsOf(ring: GossipRing, localName: string): Groups {
+  const groups = known.get(ring) ?? cut(ring, localName);
+  known.set(ring, groups);
   return groups;
 }
 
-/** Returns the members of the circle that the recipients include, apart from this node. */
-export function membersAmong(circle: Circle, { zone, from, to }: Recipients): readonly string[] {
-  if (isOneMember({ zone, from, to })) return circle.peers.includes(from) ? [from] : [];
-  return circle.zones.get(zone)?.filter((name) => name >= from && (to === '' || name < to)) ?? [];
+/** Returns the members of the gossip ring that the recipients include, apart from this node. */
+export function membersAmong(ring: GossipRing, { zone, from, to }: Recipients): readonly string[] {
+  if (isOneMember({ zone, from, to })) return ring.peers.includes(from) ? [from] : [];
+  return ring.zones.get(zone)?.filter((name) => name >= from && (to === '' || name < to)) ?? [];
 }
 
 /** Returns the recipients that consist of just this member, whatever its zone. */
@@ -53,7 +53,7 @@ export function isOneMember({ from, to }: Recipients): boolean {
   return from === to && from !== '';
 }
 
-function cut({ ownZone, peers, zones }: Circle, localName: string): Groups {
+function cut({ ownZone, peers, zones }: GossipRing, localName: string): Groups {
   if (peers.length <= MAX_ONE_GROUP) return { mates: peers, others: [] };
   const groups = [...zones].flatMap(([zone, others]): Group[] => {
     const names = (zone === ownZone ? [...others, localName] : [...others]).sort();

@@ -3,15 +3,15 @@ import { GOSSIP_TYPE, wrapGossip } from '../../../codec/index.ts';
 import type { Address } from '../../../runtime/index.ts';
 import type { Links } from '../../links/links.ts';
 import type { LateJoiners } from '../../older/index.ts';
-import { CircleRelay, forwards, isGo, OneWayStreams } from '../../older/index.ts';
+import { RingRelay, forwards, isGo, OneWayStreams } from '../../older/index.ts';
 import type { Uses } from '../../replica/context.ts';
 import type { Write } from '../../replica/write.ts';
 import { currentWrite, writeOf } from '../../replica/write.ts';
 import type { EntryLocation } from '../../store/entry.ts';
 import { keyspaceOf } from '../../store/keyspaces.ts';
 import { BusyKeyspaces } from './busy-keyspaces.ts';
-import type { Circle } from './gossip-ring.ts';
-import { Circles } from './gossip-ring.ts';
+import type { GossipRing } from './gossip-ring.ts';
+import { GossipRings } from './gossip-ring.ts';
 import { FlushHabits } from './flush-predictor.ts';
 import type { FreshList } from './gossip/broadcasts.ts';
 import { GossipRoad } from './gossip/gossip.ts';
@@ -26,19 +26,19 @@ import { WriteNumbers } from '../flush/write-numbers.ts';
 /*
  * Chooses the road and the recipients of every write. There are two roads: gossip in packets (`gossip/`) and links
  * (`outboxes/`). Neither road knows the other. Each hands back to the router the writes that it cannot deliver, and
- * the router chooses another way for them. The circle is the ring of members, in which each gossips to its two
+ * the router chooses another way for them. The gossip ring is the ring of members, in which each gossips to its two
  * neighbours and to random others. A keyspace is a set of a network's entries (`keyspaces.ts`).
  *
  *   the write                               road     to
  *   ours
- *     small and occasional                  gossip   each member of a small network, or else along the circle
+ *     small and occasional                  gossip   each member of a small network, or else along the gossip ring
  *     small, and its keyspace is busy          links    our group, and one member of each other group (`spread/groups.ts`)
  *     large, or part of a backlog           links    the same
  *     asked for by a flush                  links    each member, in place of unsent packets and copies for forwarders
  *     occasional, and a flush will follow   links    each member (`spread/flush-predictor.ts`)
  *   received
- *     by gossip along the circle, or in a
- *     bulk sync                             gossip   along the circle
+ *     by gossip along the gossip ring, or in a
+ *     bulk sync                             gossip   along the gossip ring
  *     by link, with recipients named        links    those recipients
  *     large, from Go in a bulk sync         links    as if it were ours
  *     in any other way                      -        nobody: its sender serves everybody
@@ -59,8 +59,8 @@ import { WriteNumbers } from '../flush/write-numbers.ts';
  * accounted for (`flush/ack-progress.ts`). To spare it that audit, the router keeps the keys of writes that went another way.
  *
  * Go and earlier releases change three things, all served by `older/`. A member without a usable link gets one-way
- * streams in its place, and small writes stay in packets along the circle for its sake. A backlog is relayed along the
- * circle if some member has no links, as is whatever their members ask us to relay. And every received write is
+ * streams in its place, and small writes stay in packets along the gossip ring for its sake. A backlog is relayed along the
+ * gossip ring if some member has no links, as is whatever their members ask us to relay. And every received write is
  * gossiped on if some member cannot compare tables.
  *
  * A write that takes only links, for the sake of a flush, is late where a packet would not be. A lost segment costs a
@@ -87,8 +87,8 @@ type Context = Uses<
 >;
 
 /**
- * How a write arrived: by gossip along the circle, in a direct packet, by one-way stream, over a link, over a link
- * from a member that has it relayed along the circle, in a bulk sync, in a repair, or in a push/pull.
+ * How a write arrived: by gossip along the gossip ring, in a direct packet, by one-way stream, over a link, over a link
+ * from a member that has it relayed along the gossip ring, in a bulk sync, in a repair, or in a push/pull.
  */
 export type EventPath =
   'gossip' | 'direct' | 'stream' | 'link' | 'relay-link' | 'bulk-sync' | 'repair' | 'push-pull';
@@ -96,7 +96,7 @@ export type EventPath =
 /** Up to this many other members get direct packets. */
 const MAX_DIRECT = 15;
 
-/** After a member has arrived, writes go along the circle for this long: it also reaches those that we do not know. */
+/** After a member has arrived, writes go along the gossip ring for this long: it also reaches those that we do not know. */
 const SETTLING_MS = 2_000;
 
 /** Above this relay queue length, bulk-synced events are not relayed. Later syncs spread them. */
@@ -128,22 +128,22 @@ export class Router {
   readonly #state: Context;
   readonly #links: Links;
   readonly #lateJoiners: LateJoiners;
-  readonly #circles: Circles;
+  readonly #rings: GossipRings;
   readonly #busy: BusyKeyspaces;
   readonly #habits = new FlushHabits();
-  readonly #circleRelay: CircleRelay;
+  readonly #ringRelay: RingRelay;
 
   constructor(state: Context, links: Links, lateJoiners: LateJoiners) {
     this.#state = state;
     this.#links = links;
     this.#lateJoiners = lateJoiners;
-    this.#circles = new Circles(state);
+    this.#rings = new GossipRings(state);
     this.#busy = new BusyKeyspaces(state);
     this.gossip = new GossipRoad(
       state,
-      this.#circles,
+      this.#rings,
       {
-        backlog: (circle, list) => this.#wayForBacklog(circle, list),
+        backlog: (ring, list) => this.#wayForBacklog(ring, list),
         unanswered: (member, locations) => this.#packetsUnanswered(member, locations),
       },
       () => links.isOverloaded,
@@ -156,24 +156,24 @@ export class Router {
     this.streams = new OneWayStreams(state, (writes, isRelayed) =>
       this.#streamFailed(writes, isRelayed),
     );
-    this.#circleRelay = new CircleRelay(state);
+    this.#ringRelay = new RingRelay(state);
     this.touches = new HeldTouches(state, (touches) => {
       for (const write of this.#currentWrites(touches))
-        this.#route(write, this.#circles.of(write.keyspace));
+        this.#route(write, this.#rings.of(write.keyspace));
     });
   }
 
   /** Sends a local write. */
   publish(location: EntryLocation, message: Uint8Array): void {
     this.touches.release();
-    const circle = this.#circles.of(location.keyspace);
-    const number = this.numbers.next(circle.network);
-    this.#route(writeOf(location, message, this.#state.clock.now(), number), circle);
+    const ring = this.#rings.of(location.keyspace);
+    const number = this.numbers.next(ring.network);
+    this.#route(writeOf(location, message, this.#state.clock.now(), number), ring);
   }
 
   /** Sends a local touch later (`spread/held-touches.ts`). It gets its number now, so that a flush covers it. */
   hold({ keyspace, table, key }: EntryLocation, valueBytes: number): void {
-    const number = this.numbers.next(this.#circles.of(keyspace).network);
+    const number = this.numbers.next(this.#rings.of(keyspace).network);
     this.touches.add({ keyspace, table, key, number }, valueBytes);
   }
 
@@ -187,22 +187,22 @@ export class Router {
     const isSynced = path === 'bulk-sync';
     if (!isSynced && path !== 'repair') this.#busy.count(event.keyspace);
     if (path === 'direct') return;
-    const circle = this.#circles.of(event.keyspace);
-    if (path === 'stream' && circle.allForward) return;
-    if ((path === 'repair' || path === 'link') && circle.allCompare) return;
+    const ring = this.#rings.of(event.keyspace);
+    if (path === 'stream' && ring.allForward) return;
+    if ((path === 'repair' || path === 'link') && ring.allCompare) return;
     if (isSynced && this.gossip.relayLength(event.keyspace) > MAX_RELAYED_ON_SYNC) {
       return counters.add('tables.relay.skipped');
     }
     const write = this.#writeOf(event);
-    if (path === 'relay-link' && this.#alongCircle(write, circle)) counters.add('tables.relayed');
+    if (path === 'relay-link' && this.#alongRing(write, ring)) counters.add('tables.relayed');
     else if (this.#isSmall(write)) {
       counters.add('tables.relayed');
       this.gossip.add(path === 'gossip' ? 'relay' : 'streamed', write, from);
-      for (const member of this.gossip.unanswering(circle)) this.#toMember(member, write, circle);
+      for (const member of this.gossip.unanswering(ring)) this.#toMember(member, write, ring);
     } else if (isSynced && isGo(this.#state, event.owner) && options.oversize === 'reliable') {
       // Go sends large values only in bulk syncs, so the first member that gets one passes it on.
       counters.add('tables.oversize.events');
-      this.#byLinks(write, circle, event.owner);
+      this.#byLinks(write, ring, event.owner);
     }
   }
 
@@ -211,11 +211,11 @@ export class Router {
    * write that this node had already.
    */
   forward(event: TableEventReader, recipients: Recipients, sender: string): void {
-    const circle = this.#circles.of(event.keyspace);
+    const ring = this.#rings.of(event.keyspace);
     const write = { ...this.#writeOf(event), isLastLeg: isOneMember(recipients) };
     this.#state.counters.add('tables.relayed');
-    for (const member of membersAmong(circle, recipients)) {
-      if (member !== sender) this.#toMember(member, write, circle);
+    for (const member of membersAmong(ring, recipients)) {
+      if (member !== sender) this.#toMember(member, write, ring);
     }
   }
 
@@ -242,16 +242,16 @@ export class Router {
     const kept = this.numbers.takeKept(network);
     const writes = this.#currentWrites(kept.filter((write) => write.forwarded === undefined));
     for (const write of writes) {
-      const circle = this.#circles.of(write.keyspace);
-      if (linked.length === circle.peers.length && this.#linksReplacePackets(circle)) {
-        this.#inPlaceOfPackets(write, circle);
+      const ring = this.#rings.of(write.keyspace);
+      if (linked.length === ring.peers.length && this.#linksReplacePackets(ring)) {
+        this.#inPlaceOfPackets(write, ring);
         continue;
       }
       for (const member of linked) this.outboxes.send(member, write, 'keep');
       // A member that gets the write over its link drops the later gossip packet as a duplicate, and does not relay
       // it. The members without a working link may then miss the write, so send it to them through a third member.
       for (const member of members) {
-        if (!this.#linkWorks(member, circle)) this.#detour(member, write, circle);
+        if (!this.#linkWorks(member, ring)) this.#detour(member, write, ring);
       }
     }
     const forwarded = kept.filter((write) => write.forwarded !== undefined);
@@ -269,7 +269,7 @@ export class Router {
   }
 
   participantAdded(network: string, member: string): void {
-    this.#circles.participantAdded(network);
+    this.#rings.participantAdded(network);
     this.outboxes.participantAdded(network, member);
     this.#lateJoiners.participantAdded(network, member);
   }
@@ -283,7 +283,7 @@ export class Router {
       this.gossip,
       this.outboxes,
       this.numbers,
-      this.#circles,
+      this.#rings,
       this.#busy,
       this.#habits,
     ];
@@ -293,36 +293,36 @@ export class Router {
   // The two roads
 
   /** Chooses the road of a local write. */
-  #route(write: Write, circle: Circle): void {
+  #route(write: Write, ring: GossipRing): void {
     const { counters, options } = this.#state;
-    const expectsFlush = this.#habits.wrote(circle.network, write.at) && options.route === 'auto';
+    const expectsFlush = this.#habits.wrote(ring.network, write.at) && options.route === 'auto';
     if (this.#isSmall(write)) {
       const isBusy = this.#busy.count(write.keyspace);
       const wantsLinks = options.route === 'auto' ? isBusy : options.route === 'links';
-      if ((wantsLinks && this.#linksReachAll(circle)) || this.#savesCopies(write, circle))
-        this.#byLinks(write, circle);
-      else if (expectsFlush && this.#linksReplacePackets(circle))
-        this.#inPlaceOfPackets(write, circle);
-      else this.#byPackets(write, circle);
+      if ((wantsLinks && this.#linksReachAll(ring)) || this.#savesCopies(write, ring))
+        this.#byLinks(write, ring);
+      else if (expectsFlush && this.#linksReplacePackets(ring))
+        this.#inPlaceOfPackets(write, ring);
+      else this.#byPackets(write, ring);
     } else if (options.oversize !== 'bulk-only') {
-      if (circle.peers.length > 0) counters.add('tables.oversize.events');
+      if (ring.peers.length > 0) counters.add('tables.oversize.events');
       this.#lateJoiners.noteLargeWrite();
-      this.#byLinks(write, circle);
+      this.#byLinks(write, ring);
     } else counters.add('tables.oversize.bulkOnly');
   }
 
-  #byPackets(write: Write, circle: Circle): void {
-    if (circle.peers.length === 0) return;
+  #byPackets(write: Write, ring: GossipRing): void {
+    if (ring.peers.length === 0) return;
     const isDirect =
-      circle.allForward &&
-      circle.peers.length <= MAX_DIRECT &&
-      write.at - circle.grewAt >= SETTLING_MS &&
-      this.gossip.fitsDirect(write, circle);
-    if (this.gossip.isCutOff(circle)) this.#byLinks(write, circle);
+      ring.allForward &&
+      ring.peers.length <= MAX_DIRECT &&
+      write.at - ring.grewAt >= SETTLING_MS &&
+      this.gossip.fitsDirect(write, ring);
+    if (this.gossip.isCutOff(ring)) this.#byLinks(write, ring);
     else
-      for (const member of this.gossip.unanswering(circle)) this.#toMember(member, write, circle);
+      for (const member of this.gossip.unanswering(ring)) this.#toMember(member, write, ring);
     this.gossip.add(isDirect ? 'direct' : 'own', write);
-    this.#keep(write, circle);
+    this.#keep(write, ring);
   }
 
   /**
@@ -330,33 +330,33 @@ export class Router {
    *
    * @param except - a member of our group that has the write
    */
-  #byLinks(write: Write, circle: Circle, except?: string): void {
-    const { mates, others } = groupsOf(circle, this.#state.localName);
+  #byLinks(write: Write, ring: GossipRing, except?: string): void {
+    const { mates, others } = groupsOf(ring, this.#state.localName);
     this.gossip.forget(write);
-    for (const member of mates) if (member !== except) this.#toMember(member, write, circle);
-    for (const group of others) this.#toGroup(group, write, circle);
-    if (others.length > 0) this.#keep(write, circle, this.#isSmall(write) ? 'small' : 'large');
+    for (const member of mates) if (member !== except) this.#toMember(member, write, ring);
+    for (const group of others) this.#toGroup(group, write, ring);
+    if (others.length > 0) this.#keep(write, ring, this.#isSmall(write) ? 'small' : 'large');
   }
 
   /** Sends an occasional write over each member's own link, where a flush needs it. */
-  #inPlaceOfPackets(write: Write, circle: Circle): void {
+  #inPlaceOfPackets(write: Write, ring: GossipRing): void {
     this.gossip.forget(write);
-    for (const member of circle.peers) {
+    for (const member of ring.peers) {
       this.gossip.direct.spared(member);
       this.outboxes.send(member, write, 'keep', true);
     }
   }
 
   /** Asks one member to serve a group. If none can, serves each of them. */
-  #toGroup({ recipients, members }: Group, write: Write, circle: Circle): void {
-    const head = members.find((name) => this.#canForward(name, circle));
+  #toGroup({ recipients, members }: Group, write: Write, ring: GossipRing): void {
+    const head = members.find((name) => this.#canForward(name, ring));
     if (head !== undefined) this.outboxes.send(head, write, recipients);
-    else for (const member of members) this.#toMember(member, write, circle);
+    else for (const member of members) this.#toMember(member, write, ring);
   }
 
-  #toMember(member: string, write: Write, circle: Circle): void {
+  #toMember(member: string, write: Write, ring: GossipRing): void {
     this.#byLinkOrStream(member, write, 'keep');
-    if (!this.#linkWorks(member, circle)) this.#detour(member, write, circle);
+    if (!this.#linkWorks(member, ring)) this.#detour(member, write, ring);
   }
 
   #byLinkOrStream(member: string, write: Write, errand: 'keep' | 'relay'): void {
@@ -365,10 +365,10 @@ export class Router {
   }
 
   /** Asks a third member to pass a write on. It does not ask a fourth. */
-  #detour(member: string, write: Write, circle: Circle): void {
+  #detour(member: string, write: Write, ring: GossipRing): void {
     if (write.isLastLeg === true || !this.#links.supports(member)) return;
-    if (this.#savesCopies(write, circle)) return this.gossip.direct.sendOnce(member, write.message);
-    const third = this.#thirdFor(member, circle);
+    if (this.#savesCopies(write, ring)) return this.gossip.direct.sendOnce(member, write.message);
+    const third = this.#thirdFor(member, ring);
     // Skip the detour for a suspect: a third member probably cannot reach it either.
     if (third === undefined || this.#state.membership.isSuspect(member)) return;
     this.#state.counters.add('tables.sent.detours');
@@ -376,8 +376,8 @@ export class Router {
   }
 
   /** @returns false if no member can be asked to relay */
-  #alongCircle(write: Write, circle: Circle): boolean {
-    const relays = this.#relaysOf(circle);
+  #alongRing(write: Write, ring: GossipRing): boolean {
+    const relays = this.#relaysOf(ring);
     if (relays.length > 0) this.gossip.forget(write);
     for (const member of relays) this.#byLinkOrStream(member, write, 'relay');
     return relays.length > 0;
@@ -385,7 +385,7 @@ export class Router {
 
   // The writes that are kept for a flush
 
-  #keep(write: Write, { network, peers }: Circle, forwarded?: KeptWrite['forwarded']): void {
+  #keep(write: Write, { network, peers }: GossipRing, forwarded?: KeptWrite['forwarded']): void {
     const forgotten = this.numbers.keep(write, forwarded);
     if (forgotten === null) return;
     const wantsAll = (member: string): boolean =>
@@ -405,12 +405,12 @@ export class Router {
     tables: readonly string[] | undefined,
   ): void {
     const { clock, localName } = this.#state;
-    // Every release knows this keyspace, so its circle leaves nobody out.
-    const circle = this.#circles.of(keyspaceOf(network, 'owner'));
-    if (clock.now() - circle.grewAt < SETTLING_MS) return;
+    // Every release knows this keyspace, so its gossip ring leaves nobody out.
+    const ring = this.#rings.of(keyspaceOf(network, 'owner'));
+    if (clock.now() - ring.grewAt < SETTLING_MS) return;
     const isReached = (member: string): boolean =>
-      asked.has(member) && this.#links.isOpen(member) && this.#linkWorks(member, circle);
-    for (const { members, recipients } of groupsOf(circle, localName).others) {
+      asked.has(member) && this.#links.isOpen(member) && this.#linkWorks(member, ring);
+    for (const { members, recipients } of groupsOf(ring, localName).others) {
       if (!members.every(isReached)) continue;
       const unsent = members.flatMap(
         (member) => this.outboxes.find(network, member)?.takeBack(recipients, tables) ?? [],
@@ -458,7 +458,7 @@ export class Router {
 
   /**
    * Chooses another way for a gossip list that has grown too long for packets. The first two rules serve members of
-   * this release, and only the relay along the circle is for earlier ones:
+   * this release, and only the relay along the gossip ring is for earlier ones:
    *
    * - A burst of our own writes is in packets when some member's link does not work. It takes the links that do, and
    *   streams or detours to that member.
@@ -467,19 +467,19 @@ export class Router {
    *
    * @returns the function to call with each write that is taken off the list, or null if the writes stay in packets
    */
-  #wayForBacklog(circle: Circle, list: FreshList): ((write: Write) => void) | null {
+  #wayForBacklog(ring: GossipRing, list: FreshList): ((write: Write) => void) | null {
     const isOwn = list === 'own' || list === 'direct';
     if (this.#state.options.route === 'gossip') return null;
-    if (isOwn && circle.allHaveLinks) return (write) => this.#byLinks(write, circle);
-    if (circle.allForward) return list === 'streamed' ? () => undefined : null;
-    if (this.#relaysOf(circle).length === 0) return null;
-    return (write) => void this.#alongCircle(write, circle);
+    if (isOwn && ring.allHaveLinks) return (write) => this.#byLinks(write, ring);
+    if (ring.allForward) return list === 'streamed' ? () => undefined : null;
+    if (this.#relaysOf(ring).length === 0) return null;
+    return (write) => void this.#alongRing(write, ring);
   }
 
   #packetsUnanswered(member: string, locations: readonly EntryLocation[]): void {
-    this.#resend(locations, (write, circle) => {
-      if (this.gossip.isCutOff(circle) && !this.#links.isOverloaded) this.#byLinks(write, circle);
-      else this.#toMember(member, write, circle);
+    this.#resend(locations, (write, ring) => {
+      if (this.gossip.isCutOff(ring) && !this.#links.isOverloaded) this.#byLinks(write, ring);
+      else this.#toMember(member, write, ring);
     });
   }
 
@@ -489,23 +489,23 @@ export class Router {
    */
   #linkSilent(member: string, errand: Errand, locations: readonly EntryLocation[]): void {
     let detourBytes = 0;
-    this.#resend(locations, (write, circle) => {
-      const hasThird = this.#thirdFor(member, circle) !== undefined;
+    this.#resend(locations, (write, ring) => {
+      const hasThird = this.#thirdFor(member, ring) !== undefined;
       const mayGossip =
-        !this.#savesCopies(write, circle) &&
+        !this.#savesCopies(write, ring) &&
         this.#isSmall(write) &&
         locations.length <= MAX_GOSSIPED_INSTEAD;
-      if (mayGossip && !hasThird) return this.#byPackets(write, circle);
+      if (mayGossip && !hasThird) return this.#byPackets(write, ring);
       if (mayGossip && this.#isOccasional(write)) {
         // The write may have used the link only because of a flush. Send it in packets too, which may arrive where TCP
         // fails.
         this.gossip.direct.doubt(member);
-        this.#byPackets(write, circle);
+        this.#byPackets(write, ring);
       }
-      if (errand !== 'keep') this.#reassign(errand, write, circle);
+      if (errand !== 'keep') this.#reassign(errand, write, ring);
       else if (detourBytes < MAX_DETOUR_BYTES) {
         detourBytes += write.message.length;
-        this.#detour(member, write, circle);
+        this.#detour(member, write, ring);
       }
     });
   }
@@ -515,8 +515,8 @@ export class Router {
    * there is none, the small ones are gossiped.
    */
   #linkLost(member: string, locations: readonly EntryLocation[]): void {
-    this.#resend(locations, (write, circle) => {
-      if (this.#thirdFor(member, circle) !== undefined) this.#detour(member, write, circle);
+    this.#resend(locations, (write, ring) => {
+      if (this.#thirdFor(member, ring) !== undefined) this.#detour(member, write, ring);
       else if (this.#isSmall(write)) this.gossip.retry('own', write);
     });
   }
@@ -524,27 +524,27 @@ export class Router {
   /** A link cannot be opened, or its member is gone. */
   #linkRefused(member: string, errand: Errand, writes: readonly Write[]): void {
     if (errand !== 'keep') {
-      return this.#resend(writes, (write, circle) => this.#reassign(errand, write, circle));
+      return this.#resend(writes, (write, ring) => this.#reassign(errand, write, ring));
     }
     // Send the queued writes instead of reading the store again: after this node has left a network, they are the
     // only copies of its last lasting writes.
-    for (const write of writes) this.#toMember(member, write, this.#circles.of(write.keyspace));
+    for (const write of writes) this.#toMember(member, write, this.#rings.of(write.keyspace));
   }
 
   #streamFailed(writes: readonly Write[], isRelayed: boolean): void {
-    this.#resend(writes, (write, circle) => {
-      if (isRelayed) this.#reassign('relay', write, circle);
+    this.#resend(writes, (write, ring) => {
+      if (isRelayed) this.#reassign('relay', write, ring);
       else this.#lastResort('own', write);
     });
   }
 
   /** Finds another member for what one member should have passed on. */
-  #reassign(errand: Exclude<Errand, 'keep'>, write: Write, circle: Circle): void {
+  #reassign(errand: Exclude<Errand, 'keep'>, write: Write, ring: GossipRing): void {
     if (errand === 'relay') {
-      if (!this.#alongCircle(write, circle)) this.#lastResort('relay', write);
-    } else if (isOneMember(errand)) this.#detour(errand.from, write, circle);
+      if (!this.#alongRing(write, ring)) this.#lastResort('relay', write);
+    } else if (isOneMember(errand)) this.#detour(errand.from, write, ring);
     else
-      this.#toGroup({ recipients: errand, members: membersAmong(circle, errand) }, write, circle);
+      this.#toGroup({ recipients: errand, members: membersAmong(ring, errand) }, write, ring);
   }
 
   #lastResort(list: 'own' | 'relay', write: Write): void {
@@ -553,12 +553,12 @@ export class Router {
   }
 
   /** Calls `send` with what is stored for each key now, in slices: there may be many. */
-  #resend(locations: readonly EntryLocation[], send: (write: Write, circle: Circle) => void): void {
-    const [state, circles] = [this.#state, this.#circles];
+  #resend(locations: readonly EntryLocation[], send: (write: Write, ring: GossipRing) => void): void {
+    const [state, rings] = [this.#state, this.#rings];
     function* steps(): Generator<number, void> {
       for (const location of locations) {
         const write = currentWrite(state, location, state.clock.now());
-        if (write !== null) send(write, circles.of(location.keyspace));
+        if (write !== null) send(write, rings.of(location.keyspace));
         yield write?.message.length ?? 1;
       }
     }
@@ -571,35 +571,35 @@ export class Router {
    * Whether links would get a write to every member. A suspect counts as reached: it has probably failed, and should
    * not force all writes into packets.
    */
-  #linksReachAll(circle: Circle): boolean {
+  #linksReachAll(ring: GossipRing): boolean {
     const { localName, membership } = this.#state;
-    const { mates, others } = groupsOf(circle, localName);
+    const { mates, others } = groupsOf(ring, localName);
     const isReached = (member: string): boolean =>
-      this.#linkWorks(member, circle) ||
+      this.#linkWorks(member, ring) ||
       membership.isSuspect(member) ||
-      (this.#links.isUsable(member) && this.#thirdFor(member, circle) !== undefined);
+      (this.#links.isUsable(member) && this.#thirdFor(member, ring) !== undefined);
     const isServed = ({ members }: Group): boolean =>
-      members.some((name) => this.#canForward(name, circle)) || members.every(isReached);
-    return circle.allHaveLinks && mates.every(isReached) && others.every(isServed);
+      members.some((name) => this.#canForward(name, ring)) || members.every(isReached);
+    return ring.allHaveLinks && mates.every(isReached) && others.every(isServed);
   }
 
   /**
-   * Whether packets would add nothing to links. Just after a member has arrived they do: the circle also reaches members
+   * Whether packets would add nothing to links. Just after a member has arrived they do: the gossip ring also reaches members
    * that we do not know yet.
    */
-  #linksReplacePackets(circle: Circle): boolean {
+  #linksReplacePackets(ring: GossipRing): boolean {
     return (
-      circle.allForward &&
-      this.#state.clock.now() - circle.grewAt >= SETTLING_MS &&
-      circle.peers.every((name) => this.#linkIsPrompt(name, circle))
+      ring.allForward &&
+      this.#state.clock.now() - ring.grewAt >= SETTLING_MS &&
+      ring.peers.every((name) => this.#linkIsPrompt(name, ring))
     );
   }
 
   /** Whether a member's link would deliver a write as soon as a packet. */
-  #linkIsPrompt(member: string, circle: Circle): boolean {
+  #linkIsPrompt(member: string, ring: GossipRing): boolean {
     return (
       this.#links.isOpen(member) &&
-      this.#linkWorks(member, circle) &&
+      this.#linkWorks(member, ring) &&
       this.#links.queuedBytes(member) <= MAX_BYTES_AHEAD &&
       !this.gossip.direct.isLossy(member)
     );
@@ -609,36 +609,36 @@ export class Router {
    * Whether the member supports links, no dial has failed lately, and it is not silent. The link need not be open
    * yet.
    */
-  #linkWorks(member: string, { network }: Circle): boolean {
+  #linkWorks(member: string, { network }: GossipRing): boolean {
     return this.#links.isUsable(member) && !this.outboxes.isSilent(network, member);
   }
 
-  #canForward(member: string, circle: Circle): boolean {
-    return forwards(this.#state, member) && this.#linkWorks(member, circle);
+  #canForward(member: string, ring: GossipRing): boolean {
+    return forwards(this.#state, member) && this.#linkWorks(member, ring);
   }
 
-  #thirdFor(member: string, circle: Circle): string | undefined {
-    return circle.peers.find(
-      (name) => name !== member && this.#links.isOpen(name) && this.#canForward(name, circle),
+  #thirdFor(member: string, ring: GossipRing): string | undefined {
+    return ring.peers.find(
+      (name) => name !== member && this.#links.isOpen(name) && this.#canForward(name, ring),
     );
   }
 
-  #relaysOf({ network, peers }: Circle): readonly string[] {
+  #relaysOf({ network, peers }: GossipRing): readonly string[] {
     const isAvoided = (member: string): boolean =>
       this.#links.isUsable(member)
         ? this.outboxes.isSilent(network, member)
         : this.streams.hasFailed(member);
-    return this.#circleRelay.choose(peers, isAvoided);
+    return this.#ringRelay.choose(peers, isAvoided);
   }
 
   /** Whether this node is overloaded, and the write is one that would otherwise be sent again and again in packets. */
-  #savesCopies(write: Write, circle: Circle): boolean {
+  #savesCopies(write: Write, ring: GossipRing): boolean {
     return (
       this.#links.isOverloaded &&
       this.#state.options.route === 'auto' &&
       this.#isOccasional(write) &&
-      circle.allForward &&
-      this.gossip.fitsDirect(write, circle)
+      ring.allForward &&
+      this.gossip.fitsDirect(write, ring)
     );
   }
 

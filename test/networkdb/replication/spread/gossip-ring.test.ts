@@ -7,31 +7,31 @@ import { BareNode } from '../bare-node.ts';
 
 const PROD = asKeyspace('prod');
 
-test('a circle and its groups are built again only when the members change', () => {
+test('a gossip ring and its groups are built again only when the members change', () => {
   const node = new BareNode();
   node.add(['a', 'b']);
-  const circle = node.circles.of(PROD);
-  assert.equal(node.circles.of(PROD), circle);
-  assert.equal(groupsOf(circle, 'self'), groupsOf(circle, 'self'));
+  const ring = node.rings.of(PROD);
+  assert.equal(node.rings.of(PROD), ring);
+  assert.equal(groupsOf(ring, 'self'), groupsOf(ring, 'self'));
   node.state.replica.depart(node.record('a'));
-  assert.deepEqual(node.circles.of(PROD).peers, ['b']);
+  assert.deepEqual(node.rings.of(PROD).peers, ['b']);
 });
 
 test('a small network is one group whatever its zones, and no zone lists this node', () => {
   const node = new BareNode();
   node.add(['a']);
   node.add(['b'], { zone: 'far' });
-  const circle = node.circles.of(PROD);
-  assert.deepEqual(Object.fromEntries(circle.zones), { '': ['a'], far: ['b'] });
-  assert.deepEqual(groupsOf(circle, 'self'), { mates: circle.peers, others: [] });
+  const ring = node.rings.of(PROD);
+  assert.deepEqual(Object.fromEntries(ring.zones), { '': ['a'], far: ['b'] });
+  assert.deepEqual(groupsOf(ring, 'self'), { mates: ring.peers, others: [] });
 });
 
 test('nothing is kept of a network that this node has closed or never joined', () => {
   const node = new BareNode();
   node.add(['a']);
   node.attach('a', 'foreign');
-  assert.equal(node.circles.of(PROD).grewAt, 0);
-  node.circles.closeNetwork('prod');
+  assert.equal(node.rings.of(PROD).grewAt, 0);
+  node.rings.closeNetwork('prod');
   for (const keyspace of [PROD, asKeyspace('foreign')])
-    assert.equal(node.circles.of(keyspace).grewAt, -Infinity);
+    assert.equal(node.rings.of(keyspace).grewAt, -Infinity);
 });

@@ -5,7 +5,7 @@ import { test } from 'node:test';
 import { asKeyspace, encodeCapabilities, encodeProfile } from '../../../../src/codec/index.ts';
 import { FEATURE, LOCAL_FEATURES } from '../../../../src/networkdb/older/capabilities.ts';
 import { groupsOf, membersAmong } from '../../../../src/networkdb/replication/spread/groups.ts';
-import type { Circle } from '../../../../src/networkdb/replication/spread/gossip-ring.ts';
+import type { GossipRing } from '../../../../src/networkdb/replication/spread/gossip-ring.ts';
 import type { FakeNode } from '../../../../testkit/peers/fake-membership.ts';
 import { FakeCluster } from '../../../../testkit/peers/fake-membership.ts';
 import { slow } from '../../../support/slow.ts';
@@ -45,12 +45,12 @@ const counted = (nodes: readonly FakeNode[], name: string): number =>
   nodes.reduce((sum, { engine }) => sum + (engine.stats().counters[name] ?? 0), 0);
 
 test('the ranges of the groups name each member once, whatever list a member has', () => {
-  const circleOf = (names: string[]) =>
-    ({ ownZone: '', peers: names, zones: new Map([['', names]]) }) as unknown as Circle;
+  const ringOf = (names: string[]) =>
+    ({ ownZone: '', peers: names, zones: new Map([['', names]]) }) as unknown as GossipRing;
   const all = Array.from({ length: 200 }, (_, n) => `m${100 + n}`);
-  const { mates, others } = groupsOf(circleOf(all.filter((_, n) => n % 7 !== 0)), 'writer');
+  const { mates, others } = groupsOf(ringOf(all.filter((_, n) => n % 7 !== 0)), 'writer');
   assert.ok(others.every(({ members }) => members.length >= 12 && members.length <= 24));
-  const served = others.flatMap(({ recipients }) => membersAmong(circleOf(all), recipients));
+  const served = others.flatMap(({ recipients }) => membersAmong(ringOf(all), recipients));
   const belowOwnGroup = all.filter((name) => name < (mates[0] as string));
   assert.deepEqual(served, belowOwnGroup);
 });

@@ -246,7 +246,7 @@ test('writes take links to and from a member whose packets are blocked', async (
   await withMembers(3, blockPackets);
 });
 
-slow('they do so too in a network that gossips along the circle', async () => {
+slow('they do so too in a network that gossips along the gossip ring', async () => {
   await withMembers(18, blockPackets);
 });
 

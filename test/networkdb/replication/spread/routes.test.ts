@@ -27,7 +27,7 @@ function inGroups(): BareRouter {
   return node;
 }
 
-/** A node that knows `a` and `b`, of a release that relays a backlog along the circle. */
+/** A node that knows `a` and `b`, of a release that relays a backlog along the gossip ring. */
 function amongRelays(): BareRouter {
   const node = new BareRouter();
   node.add(['a', 'b'], WITHOUT_FORWARDING);
@@ -72,7 +72,7 @@ test('a node that is alone queues no write, and keeps none for a flush', () => {
   assert.deepEqual([node.router.gossip.size.own, node.router.beforeFlush('prod', [])], [0, []]);
 });
 
-test('for 2 s after a member has arrived, writes go along the circle, which also reaches unknown members', () => {
+test('for 2 s after a member has arrived, writes go along the gossip ring, which also reaches unknown members', () => {
   const node = new BareRouter({}, ['a']);
   node.set('early');
   assert.deepEqual(node.run(1).map(isDirect), [false]);

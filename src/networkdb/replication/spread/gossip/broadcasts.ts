@@ -5,7 +5,7 @@ import { sameAddress } from '../../../../runtime/index.ts';
 import type { Uses } from '../../../replica/context.ts';
 import type { EntryLocation } from '../../../store/entry.ts';
 import { networkOf } from '../../../store/keyspaces.ts';
-import type { Circle, Circles, Side } from '../gossip-ring.ts';
+import type { GossipRing, GossipRings, Side } from '../gossip-ring.ts';
 import { SIDES } from '../gossip-ring.ts';
 
 /*
@@ -40,15 +40,15 @@ const COMPOUND_OVERHEAD_BYTES = 5;
 export const EVENT_OVERHEAD_BYTES: number = PART_OVERHEAD_BYTES + COMPOUND_OVERHEAD_BYTES;
 
 /**
- * Until the circle is stable, an event is sent at least this many times to a neighbour that does not send it back. At
+ * Until the gossip ring is stable, an event is sent at least this many times to a neighbour that does not send it back. At
  * 25% loss, all these sends fail for 1 event in 65,000.
  */
 const NEIGHBOUR_SENDS = 8;
 
-/** After this long without a new member, all members are assumed to see the same circle. */
+/** After this long without a new member, all members are assumed to see the same gossip ring. */
 const STABLE_AFTER_MS = 5_000;
 
-/** Share of the sends that a stable circle needs: 5 instead of 8 to a neighbour. */
+/** Share of the sends that a stable gossip ring needs: 5 instead of 8 to a neighbour. */
 const STABLE_SHARE = 0.6;
 
 /** How many events may be skipped because they do not fit in the rest of a packet. */
@@ -79,13 +79,13 @@ export class Broadcasts {
   readonly lists: Readonly<Record<FreshList | Side, EventList>>;
   readonly #all: readonly EventList[];
   readonly #state: Context;
-  readonly #circles: Circles;
+  readonly #rings: GossipRings;
   /** When a neighbour last needed a retransmission. */
   #lossSeenAt = -Infinity;
 
-  constructor(state: Context, keyspace: Keyspace, circles: Circles) {
+  constructor(state: Context, keyspace: Keyspace, rings: GossipRings) {
     this.#state = state;
-    this.#circles = circles;
+    this.#rings = rings;
     this.keyspace = keyspace;
     const onFull = (): void =>
       state.limits.reached('maxQueuedEvents', { network: networkOf(keyspace) });
@@ -96,8 +96,8 @@ export class Broadcasts {
   }
 
   /** The recipients. */
-  get circle(): Circle {
-    return this.#circles.of(this.keyspace);
+  get ring(): GossipRing {
+    return this.#rings.of(this.keyspace);
   }
 
   /** Length of the longest list. */
@@ -159,7 +159,7 @@ export class Broadcasts {
     const events = own.concat(this.lists.relay.take(budget));
     this.#retransmit('own', own);
     for (const side of SIDES) {
-      if (this.circle[side] === undefined) continue;
+      if (this.ring[side] === undefined) continue;
       const unacked = events.filter(({ ackedBy }) => ackedBy !== side && ackedBy !== 'both');
       this.#retransmit(side, unacked);
     }
@@ -213,14 +213,14 @@ export class Broadcasts {
   }
 
   /**
-   * Returns how many times an event of this list is sent in all. A stable circle reaches every member whatever its
-   * size, and comparison repairs the rare miss. So its limit is lower, and does not grow with the circle. Local
+   * Returns how many times an event of this list is sent in all. A stable gossip ring reaches every member whatever its
+   * size, and comparison repairs the rare miss. So its limit is lower, and does not grow with the gossip ring. Local
    * writes keep the full limit while packets are being lost, because their extra sends shorten the slowest
    * deliveries.
    */
   #sendLimit(list: RepeatList): number {
     const { clock, options } = this.#state;
-    const { allCompare, grewAt, participants } = this.circle;
+    const { allCompare, grewAt, participants } = this.ring;
     const minSends = list === 'own' ? 0 : NEIGHBOUR_SENDS;
     const stableSince = list === 'own' ? Math.max(grewAt, this.#lossSeenAt) : grewAt;
     return allCompare && clock.now() - stableSince >= STABLE_AFTER_MS
@@ -235,9 +235,9 @@ export class Broadcasts {
   }
 
   #sideOf(from: Address): Side | null {
-    const { circle } = this;
+    const { ring } = this;
     for (const side of SIDES) {
-      const name = circle[side];
+      const name = ring[side];
       const record = name === undefined ? undefined : this.#state.nodes.get(name);
       if (record !== undefined && sameAddress(record.address, from)) return side;
     }

@@ -6,7 +6,7 @@ import type { Uses } from '../../../replica/context.ts';
 import { messageOf } from '../../../replica/write.ts';
 import type { EntryLocation } from '../../../store/entry.ts';
 import { networkOf } from '../../../store/keyspaces.ts';
-import type { Circle, Circles } from '../gossip-ring.ts';
+import type { GossipRing, GossipRings } from '../gossip-ring.ts';
 import type { WaitingEvent } from './broadcasts.ts';
 import { Detours } from './detours.ts';
 
@@ -72,7 +72,7 @@ export class DirectPackets {
   readonly #unanswering = new Map<string, number>();
   readonly #detours: Detours;
   readonly #state: Context;
-  readonly #circles: Circles;
+  readonly #rings: GossipRings;
   readonly #onUnanswered: OnUnanswered;
   readonly #isOverloaded: () => boolean;
   /** By number, in the order of their last sends. */
@@ -82,7 +82,7 @@ export class DirectPackets {
    * packets on. It has the empty name if a packet came straight from the sender.
    */
   readonly #owed = new Map<string, { numbers: Set<number>; ways: Set<string> }>();
-  readonly #namesBytes = new WeakMap<Circle, number>();
+  readonly #namesBytes = new WeakMap<GossipRing, number>();
   #resendTimer: Timer | null = null;
   #ackTimer: Timer | null = null;
   /** When the latest packet with writes arrived, and when the collected acknowledgements are due. */
@@ -96,23 +96,23 @@ export class DirectPackets {
 
   constructor(
     state: Context,
-    circles: Circles,
+    rings: GossipRings,
     onUnanswered: OnUnanswered,
     isOverloaded: () => boolean,
   ) {
     this.#isOverloaded = isOverloaded;
     this.#state = state;
-    this.#circles = circles;
+    this.#rings = rings;
     this.#detours = new Detours(state.clock);
     this.#onUnanswered = onUnanswered;
   }
 
-  /** The most bytes that a direct packet needs besides its writes, whichever members of the circle it names. */
-  overheadBytes(circle: Circle): number {
+  /** The most bytes that a direct packet needs besides its writes, whichever members of the gossip ring it names. */
+  overheadBytes(ring: GossipRing): number {
     const namesBytes =
-      this.#namesBytes.get(circle) ??
-      2 * circle.participants.reduce((most, name) => Math.max(most, utf8Length(name)), 0);
-    this.#namesBytes.set(circle, namesBytes);
+      this.#namesBytes.get(ring) ??
+      2 * ring.participants.reduce((most, name) => Math.max(most, utf8Length(name)), 0);
+    this.#namesBytes.set(ring, namesBytes);
     return DIRECT_OVERHEAD_BYTES + namesBytes;
   }
 
@@ -129,21 +129,21 @@ export class DirectPackets {
     return length;
   }
 
-  /** The members of a circle that have lately acknowledged nothing, by any way. */
-  unanswering(circle: Circle): readonly string[] {
+  /** The members of a gossip ring that have lately acknowledged nothing, by any way. */
+  unanswering(ring: GossipRing): readonly string[] {
     if (this.#unanswering.size === 0) return [];
     const since = this.#state.clock.now() - UNANSWERING_MS;
     for (const [member, at] of this.#unanswering) if (at < since) this.#unanswering.delete(member);
-    return [...this.#unanswering.keys()].filter((member) => circle.peers.includes(member));
+    return [...this.#unanswering.keys()].filter((member) => ring.peers.includes(member));
   }
 
   /**
    * Sends one packet of events to some members. If more than `maxQueuedEvents` events are then unacknowledged, the
    * oldest packets are no longer retransmitted.
    */
-  send(circle: Circle, members: readonly string[], events: readonly WaitingEvent[]): void {
+  send(ring: GossipRing, members: readonly string[], events: readonly WaitingEvent[]): void {
     const number = (this.#number = (this.#number % 0xffff_fffe) + 2);
-    const { keyspace } = circle;
+    const { keyspace } = ring;
     const missing = new Set(members);
     this.#transmit({ keyspace, number, events, missing, doubted: [], sends: 0, sentAt: 0 });
     const { limits, options } = this.#state;
@@ -227,7 +227,7 @@ export class DirectPackets {
     for (const member of missing) {
       if (!this.#detours.areNeeded(member)) continue;
       if (sent.sends === 1) sent.doubted.push(member);
-      const others = this.#circles.of(keyspace).peers.filter((name) => name !== member);
+      const others = this.#rings.of(keyspace).peers.filter((name) => name !== member);
       const sound = others.filter((name) => !this.#detours.areNeeded(name));
       send(sample(random, sound.length >= THIRD_MEMBERS ? sound : others, THIRD_MEMBERS), member);
     }
@@ -252,7 +252,7 @@ export class DirectPackets {
       if (waitMs >= 1) break;
       this.#forget(sent);
       const { events, missing, keyspace } = sent;
-      const { peers } = this.#circles.of(keyspace);
+      const { peers } = this.#rings.of(keyspace);
       for (const member of missing) {
         if (!peers.includes(member)) missing.delete(member);
         else {

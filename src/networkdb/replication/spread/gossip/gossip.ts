@@ -8,7 +8,7 @@ import type { Write } from '../../../replica/write.ts';
 import { messageOf } from '../../../replica/write.ts';
 import type { EntryLocation } from '../../../store/entry.ts';
 import { keyspacesOf } from '../../../store/keyspaces.ts';
-import type { Circle, Circles } from '../gossip-ring.ts';
+import type { GossipRing, GossipRings } from '../gossip-ring.ts';
 import { SIDES } from '../gossip-ring.ts';
 import type { FreshList, RepeatList, WaitingEvent } from './broadcasts.ts';
 import { Broadcasts, EVENT_OVERHEAD_BYTES } from './broadcasts.ts';
@@ -17,7 +17,7 @@ import { DirectPackets } from './direct.ts';
 
 /*
  * The gossip road: small writes in packets, from queues that limit retransmissions. Direct packets are in `gossip/direct.ts`.
- * The others travel along the circle:
+ * The others travel along the gossip ring:
  *
  *   fresh      batched and sent within 4 ms to both neighbours and to random members, so that a few short hops
  *              reach every member
@@ -53,7 +53,7 @@ export interface GossipHandBack {
   /**
    * @returns the function to call with each write of a list that has grown too long, or null if they stay in packets
    */
-  backlog(circle: Circle, list: FreshList): ((write: Write) => void) | null;
+  backlog(ring: GossipRing, list: FreshList): ((write: Write) => void) | null;
   readonly unanswered: OnUnanswered;
 }
 
@@ -74,7 +74,7 @@ const SHED_BYTES = 524_288;
 /** Yield to the event loop after this many packets, since there may be thousands of networks. */
 const TRIES_PER_TURN = 128;
 
-/** A local write is sent into at most this many other zones at once. The circle leads into the others. */
+/** A local write is sent into at most this many other zones at once. The gossip ring leads into the others. */
 const MAX_ZONES = 8;
 
 /** Sends writes in packets. */
@@ -85,7 +85,7 @@ export class GossipRoad {
   /** The queue of each keyspace, from its first event on. */
   readonly #queues = new Map<Keyspace, Broadcasts>();
   readonly #state: Context;
-  readonly #circles: Circles;
+  readonly #rings: GossipRings;
   readonly #handBack: GossipHandBack;
   /** The queues with events, so that idle ones are never scanned. Emptied ones are removed lazily. */
   readonly #busy = new Set<Broadcasts>();
@@ -106,14 +106,14 @@ export class GossipRoad {
 
   constructor(
     state: Context,
-    circles: Circles,
+    rings: GossipRings,
     handBack: GossipHandBack,
     isOverloaded: () => boolean,
   ) {
     this.#state = state;
-    this.#circles = circles;
+    this.#rings = rings;
     this.#handBack = handBack;
-    this.direct = new DirectPackets(state, circles, handBack.unanswered, isOverloaded);
+    this.direct = new DirectPackets(state, rings, handBack.unanswered, isOverloaded);
     this.#goPacing = new GoPacing(state);
     this.#ticker = new Ticker(state, {
       intervalMs: () => state.options.gossipIntervalMs,
@@ -181,19 +181,19 @@ export class GossipRoad {
       .reduce((a, b) => ({ own: a.own + b.own, relay: a.relay + b.relay }), { own: 0, relay: 0 });
   }
 
-  fitsDirect({ message }: Pick<Write, 'message'>, circle: Circle): boolean {
-    return message.length + this.direct.overheadBytes(circle) <= this.eventRoomBytes;
+  fitsDirect({ message }: Pick<Write, 'message'>, ring: GossipRing): boolean {
+    return message.length + this.direct.overheadBytes(ring) <= this.eventRoomBytes;
   }
 
   /** The members that have lately acknowledged no packet, by any way. */
-  unanswering(circle: Circle): readonly string[] {
-    return this.direct.unanswering(circle);
+  unanswering(ring: GossipRing): readonly string[] {
+    return this.direct.unanswering(ring);
   }
 
   /** Whether that holds for both neighbours, so that our packets probably get nowhere. */
-  isCutOff(circle: Circle): boolean {
-    const { next = '', previous = next } = circle;
-    const unanswering = this.unanswering(circle);
+  isCutOff(ring: GossipRing): boolean {
+    const { next = '', previous = next } = ring;
+    const unanswering = this.unanswering(ring);
     return unanswering.includes(next) && unanswering.includes(previous);
   }
 
@@ -238,7 +238,7 @@ export class GossipRoad {
   #queueOf(keyspace: Keyspace): Broadcasts {
     let queue = this.#queues.get(keyspace);
     if (queue === undefined) {
-      queue = new Broadcasts(this.#state, keyspace, this.#circles);
+      queue = new Broadcasts(this.#state, keyspace, this.#rings);
       this.#queues.set(keyspace, queue);
     }
     return queue;
@@ -247,7 +247,7 @@ export class GossipRoad {
   #busyQueues(): readonly Broadcasts[] {
     for (const queue of this.#busy) {
       // With nobody to send to, the events would wait for ever. A later member fetches them.
-      if (queue.circle.peers.length === 0) this.#queues.delete(queue.keyspace);
+      if (queue.ring.peers.length === 0) this.#queues.delete(queue.keyspace);
       const isClosed = this.#queues.get(queue.keyspace) !== queue;
       if (isClosed || queue.longest === 0) this.#busy.delete(queue);
     }
@@ -309,7 +309,7 @@ export class GossipRoad {
    */
   #shed(queue: Broadcasts, list: FreshList, aboveBytes: number): boolean {
     if (queue.lists[list].freshBytes <= aboveBytes) return false;
-    const send = this.#handBack.backlog(queue.circle, list);
+    const send = this.#handBack.backlog(queue.ring, list);
     if (send === null) return false;
     const [{ keyspace }, at] = [queue, this.#state.clock.now()];
     for (const { table, key, message } of queue.takeBatch(list, SHED_BYTES)) {
@@ -320,26 +320,26 @@ export class GossipRoad {
 
   /** @returns false if the pace allows no packet */
   #sendDirectPacket(queue: Broadcasts): boolean {
-    const { circle, lists } = queue;
-    if (!this.#state.pacer.hasCredit() || !this.#hasRoomFor(circle.peers)) return false;
+    const { ring, lists } = queue;
+    if (!this.#state.pacer.hasCredit() || !this.#hasRoomFor(ring.peers)) return false;
     this.#tries += 1;
-    const events = circle.allForward ? queue.takeDirect(this.direct.overheadBytes(circle)) : [];
+    const events = ring.allForward ? queue.takeDirect(this.direct.overheadBytes(ring)) : [];
     // The members, or the room in a packet, have changed since these were queued.
     if (events.length === 0) for (const event of lists.direct.take()) lists.own.put(event);
-    else this.direct.send(circle, circle.peers, events);
+    else this.direct.send(ring, ring.peers, events);
     this.#sentPackets += 1;
     return true;
   }
 
   /** Has a neighbour acknowledge events that it has not sent back. */
-  #ask(circle: Circle, neighbour: string, events: readonly WaitingEvent[]): void {
+  #ask(ring: GossipRing, neighbour: string, events: readonly WaitingEvent[]): void {
     if (events.length === 0) return;
-    if (this.fitsDirect({ message: messageOf(events) }, circle)) {
-      this.direct.send(circle, [neighbour], events);
-    } else if (events.length === 1) this.direct.giveUp(neighbour, circle.keyspace, events);
+    if (this.fitsDirect({ message: messageOf(events) }, ring)) {
+      this.direct.send(ring, [neighbour], events);
+    } else if (events.length === 1) this.direct.giveUp(neighbour, ring.keyspace, events);
     else {
-      this.#ask(circle, neighbour, events.slice(0, events.length / 2));
-      this.#ask(circle, neighbour, events.slice(events.length / 2));
+      this.#ask(ring, neighbour, events.slice(0, events.length / 2));
+      this.#ask(ring, neighbour, events.slice(events.length / 2));
     }
   }
 
@@ -348,11 +348,11 @@ export class GossipRoad {
     const { pacer } = this.#state;
     if (!pacer.hasCredit()) return false;
     this.#tries += 1;
-    const { circle } = queue;
+    const { ring } = queue;
     // A neighbour that has the event gets it too. That acts as our acknowledgement.
-    const neighbours = [circle.next, circle.previous].filter((name) => name !== undefined);
-    const recipients = this.#choose(circle, neighbours);
-    if (queue.lists.own.freshBytes > 0) recipients.push(...this.#oneInEachZone(circle, recipients));
+    const neighbours = [ring.next, ring.previous].filter((name) => name !== undefined);
+    const recipients = this.#choose(ring, neighbours);
+    if (queue.lists.own.freshBytes > 0) recipients.push(...this.#oneInEachZone(ring, recipients));
     if (!this.#hasRoomFor(recipients) || !this.#send(recipients, queue.takeFresh())) return false;
     if (queue.hasRepeats) this.#ticker.wake();
     return true;
@@ -361,10 +361,10 @@ export class GossipRoad {
   /** Retransmits queued events, least often sent first, over several event loop turns if needed. */
   #repeat(): void {
     const isDone = this.#takeTurns(this.#due.repeats, (queue) => {
-      const { circle } = queue;
-      if (circle.next !== undefined && circle.previous === undefined) queue.joinSides();
-      // Neighbours go first, because the circle guarantees that every member is reached.
-      const lists = [...SIDES.filter((side) => circle[side] !== undefined), 'own' as const];
+      const { ring } = queue;
+      if (ring.next !== undefined && ring.previous === undefined) queue.joinSides();
+      // Neighbours go first, because the gossip ring guarantees that every member is reached.
+      const lists = [...SIDES.filter((side) => ring[side] !== undefined), 'own' as const];
       return lists.map((list) => this.#repeatList(queue, list)).includes(true);
     });
     this.#restOfRound = isDone
@@ -374,30 +374,30 @@ export class GossipRoad {
 
   /** Retransmits to a neighbour, or else to random members. @returns whether any events were deferred */
   #repeatList(queue: Broadcasts, list: RepeatList): boolean {
-    const neighbour = list === 'own' ? undefined : queue.circle[list];
+    const neighbour = list === 'own' ? undefined : queue.ring[list];
     const { pacer } = this.#state;
     while (queue.lists[list].repeatBytes > 0) {
       this.#tries += 1;
-      const recipients = neighbour === undefined ? this.#choose(queue.circle, []) : [neighbour];
+      const recipients = neighbour === undefined ? this.#choose(queue.ring, []) : [neighbour];
       if (recipients.length === 0) return false;
       if (!pacer.hasSpareCredit() || !this.#hasRoomFor(recipients)) return true;
       const events = queue.takeRepeats(list, this.#sentUntil);
       if (!this.#send(recipients, events)) return false;
-      if (neighbour !== undefined && queue.circle.allForward) {
-        this.#ask(queue.circle, neighbour, queue.lastSends(list, events));
+      if (neighbour !== undefined && queue.ring.allForward) {
+        this.#ask(queue.ring, neighbour, queue.lastSends(list, events));
       }
     }
     return false;
   }
 
   /** Returns the neighbours and random others up to `gossipNodes`. A relay's others are in our zone. */
-  #choose(circle: Circle, neighbours: readonly string[]): string[] {
+  #choose(ring: GossipRing, neighbours: readonly string[]): string[] {
     const { options, random } = this.#state;
-    const { peers } = circle;
+    const { peers } = ring;
     const chosen = [...neighbours];
     const wanted = options.gossipNodes - neighbours.length;
-    const near = circle.zones.get(circle.ownZone) ?? [];
-    if (neighbours.length > 0 && circle.allForward && near.length < peers.length) {
+    const near = ring.zones.get(ring.ownZone) ?? [];
+    if (neighbours.length > 0 && ring.allForward && near.length < peers.length) {
       const others = near.filter((name) => !neighbours.includes(name));
       if (others.length >= wanted)
         return chosen.concat(sample(random, others, Math.max(0, wanted)));
@@ -406,7 +406,7 @@ export class GossipRoad {
     const skipped = neighbours.length === 2 && peers.length - 4 > wanted ? 4 : neighbours.length;
     const first = Math.ceil(skipped / 2);
     const others = peers.length - skipped;
-    // Floyd's sampling algorithm: one draw per result, whatever the size of the circle.
+    // Floyd's sampling algorithm: one draw per result, whatever the size of the gossip ring.
     for (let last = Math.max(0, others - wanted); last < others; last += 1) {
       const drawn = peers[first + randomBelow(random, last + 1)] as string;
       chosen.push(chosen.includes(drawn) ? (peers[first + last] as string) : drawn);
@@ -415,7 +415,7 @@ export class GossipRoad {
   }
 
   /** A random member of each other zone that has no recipient yet, so that all zones start at once. */
-  #oneInEachZone({ allForward, ownZone, zones }: Circle, recipients: readonly string[]): string[] {
+  #oneInEachZone({ allForward, ownZone, zones }: GossipRing, recipients: readonly string[]): string[] {
     if (!allForward || zones.size === 1) return [];
     const { random } = this.#state;
     const unserved = [...zones].filter(

@@ -18,7 +18,7 @@ type Context = Uses<
 /** Called with a receipt, or with null if none will come. */
 export type OnReceipt = (receipt: Receipt | null) => void;
 
-/** What the member does beyond storing the writes: nothing (`keep`), relay them along the circle, or forward them. */
+/** What the member does beyond storing the writes: nothing (`keep`), relay them along the gossip ring, or forward them. */
 export type Errand = 'keep' | 'relay' | Recipients;
 
 /** Which writes a lane carries. */

@@ -36,7 +36,7 @@ export class BareRoad extends BareNode {
     super(options);
     this.road = new GossipRoad(
       this.state,
-      this.circles,
+      this.rings,
       {
         backlog: () => this.onBacklog,
         unanswered: (member, locations) => {

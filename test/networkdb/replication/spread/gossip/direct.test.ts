@@ -9,8 +9,8 @@ import { PACKET_ROOM_BYTES, recipientsOf } from '../../bare-node.ts';
 import type { BareRoad } from './bare-road.ts';
 import { among, directOf, writesIn } from './bare-road.ts';
 
-const unanswering = ({ circles, road }: BareRoad): readonly string[] =>
-  road.unanswering(circles.of(asKeyspace('prod')));
+const unanswering = ({ rings, road }: BareRoad): readonly string[] =>
+  road.unanswering(rings.of(asKeyspace('prod')));
 
 test('each unacknowledged packet is sent again one gossip interval after its own last send', () => {
   const node = among('a');

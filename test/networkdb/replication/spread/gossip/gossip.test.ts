@@ -21,7 +21,7 @@ import { slow } from '../../../../support/slow.ts';
 /* Table gossip: neighbours, retransmits, relaying by stream, and failures. */
 
 const NAMES = ['a', 'b', 'c', 'd', 'e', 'f', 'g', 'h', 'i'];
-/** As in 0.3. Today's members use the circle only in a larger network. */
+/** As in 0.3. Today's members use the gossip ring only in a larger network. */
 const NO_DIRECT = LOCAL_FEATURES & ~FEATURE.forwarding;
 const NO_LINKS = NO_DIRECT & ~FEATURE.links;
 const OFF = { bulkSyncIntervalMs: false } as const;
@@ -59,7 +59,7 @@ test('without loss each member sends a write to three peers, and only its owner 
 });
 
 slow(
-  'an owner retransmits less in a stable circle without loss, if all members compare tables',
+  'an owner retransmits less in a stable gossip ring without loss, if all members compare tables',
   () => {
     const copiesOfLaterWrite = (options: { features?: number }, isLost = false): number => {
       const cluster = new FakeCluster({ features: NO_DIRECT, ...options, tables: OFF });
@@ -95,7 +95,7 @@ test('the first write after a pause is sent within 1 ms, and the next ones are b
 });
 
 test('at 25 % packet loss every member gets every write, at under ten copies each', () => {
-  // Without links, so that packets alone must do it: in direct packets, and along the circle.
+  // Without links, so that packets alone must do it: in direct packets, and along the gossip ring.
   for (const [seed, features] of [LOCAL_FEATURES, LOCAL_FEATURES, NO_DIRECT].entries()) {
     const cluster = new FakeCluster({ seed, features, links: false, loss: 0.25, tables: OFF });
     const nodes = cluster.startOn('prod', NAMES);

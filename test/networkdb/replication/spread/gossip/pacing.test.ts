@@ -11,7 +11,7 @@ import { atMost } from '../../../../support/costs.ts';
 import { BareRoad, distinctWrites } from './bare-road.ts';
 
 for (const list of ['direct', 'own'] as const) {
-  const how = list === 'direct' ? 'in direct packets' : 'along the circle';
+  const how = list === 'direct' ? 'in direct packets' : 'along the gossip ring';
 
   test(`writes ${how} and their retransmissions keep to maxBytesPerSecond, and are counted`, () => {
     const node = new BareRoad({ maxBytesPerSecond: 50_000 });

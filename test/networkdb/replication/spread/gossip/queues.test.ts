@@ -33,7 +33,7 @@ test('a write that a connection failed to deliver does not displace a newer one'
   assert.deepEqual(distinctWrites(node.run(3_000)), ['k@2']);
 });
 
-test('writes queued for direct packets take the circle if a member of an earlier release arrives', () => {
+test('writes queued for direct packets take the gossip ring if a member of an earlier release arrives', () => {
   const node = among('a');
   node.road.add('direct', node.write('k'));
   node.add(['b'], EARLIER);
@@ -75,7 +75,7 @@ test('a write that a neighbour has not sent back is handed back if it fits no di
   assert.deepEqual(node.unanswered.sort(), ['a k', 'b k']);
 });
 
-test('in a circle of two, a write is sent back once and never retransmitted', () => {
+test('in a gossip ring of two, a write is sent back once and never retransmitted', () => {
   const node = among('a');
   node.road.add('relay', node.write('k'), node.record('a').address);
   assert.deepEqual(recipientsOf(node.run(3_000)), ['a']);
