@@ -29,7 +29,7 @@ export interface Polled {
   /** Keys that the checksums do not cover. A member holds the writes only once queries have carried their values to it. */
   readonly required: readonly EntryLocation[];
   /** Whether a member is known to have the value at an index of `required` already. Queries then do not carry it. */
-  readonly isHeld?: (stay: object, index: number) => boolean;
+  readonly isHeld?: (epoch: object, index: number) => boolean;
   /** Writes that the checksums cover, but that may still be on their way. They travel with the first queries. */
   readonly latest: readonly EntryLocation[];
 }
@@ -97,10 +97,10 @@ export class Poll {
    * @param stay - a new object if the member may have lost what earlier queries have carried
    * @param onAnswer - told whether the answer shows that the member holds the writes
    */
-  ask(member: string, stay: object, onAnswer: (isHeld: boolean) => void): void {
+  ask(member: string, epoch: object, onAnswer: (isHeld: boolean) => void): void {
     const state = this.#state;
-    const progress = this.#progress.get(stay) ?? { hasAnswered: false, delivered: 0, requests: [] };
-    this.#progress.set(stay, progress);
+    const progress = this.#progress.get(epoch) ?? { hasAnswered: false, delivered: 0, requests: [] };
+    this.#progress.set(epoch, progress);
     const writes: Write[] = [];
     let [upTo, bytes] = [progress.delivered, 0];
     const carry = (address: EntryLocation): void => {
@@ -114,7 +114,7 @@ export class Poll {
       for (const address of this.#latest) carry(address);
     }
     for (; upTo < this.#carried.length && bytes < CARRIED_BYTES; upTo += 1) {
-      if (this.#polled.isHeld?.(stay, upTo) !== true) carry(this.#carried[upTo] as EntryLocation);
+      if (this.#polled.isHeld?.(epoch, upTo) !== true) carry(this.#carried[upTo] as EntryLocation);
       if (isBusy && bytes > LIGHT_BYTES) return;
     }
     const isComplete = upTo === this.#carried.length;

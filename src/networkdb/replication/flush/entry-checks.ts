@@ -66,16 +66,16 @@ export class EntryChecks {
     }
   }
 
-  /** Whether the member has shown, during this stay, that it has the entry at an index of `chosen`. */
-  isHeld(stay: object, index: number): boolean {
+  /** Whether the member has shown, during this epoch, that it has the entry at an index of `chosen`. */
+  isHeld(epoch: object, index: number): boolean {
     const run = this.#runs[index];
-    return run !== undefined && this.#progress.get(stay)?.held.has(run) === true;
+    return run !== undefined && this.#progress.get(epoch)?.held.has(run) === true;
   }
 
   /** Repeats an unanswered query, or else starts to ask for all runs that the member has not matched yet. */
-  ask(member: string, stay: object): void {
-    const progress = this.#progress.get(stay) ?? { held: new Set<Run>(), next: 0, request: null };
-    this.#progress.set(stay, progress);
+  ask(member: string, epoch: object): void {
+    const progress = this.#progress.get(epoch) ?? { held: new Set<Run>(), next: 0, request: null };
+    this.#progress.set(epoch, progress);
     progress.request?.cancel();
     const isOpen = (run: Run): boolean => !progress.held.has(run);
     while (this.#queries[progress.next]?.runs.some(isOpen) === false) progress.next += 1;
@@ -93,7 +93,7 @@ export class EntryChecks {
       for (const { run, range } of asked)
         if (matches(range, differing?.ranges)) progress.held.add(run);
       progress.next += 1;
-      this.ask(member, stay);
+      this.ask(member, epoch);
     });
     const ranges = asked.flatMap(({ gap, range }) => [gap, range]);
     progress.request.send(member, [{ name: query.keyspace, ranges }]);

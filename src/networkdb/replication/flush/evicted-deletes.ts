@@ -3,7 +3,7 @@ import type { StoredEntry } from '../../store/entry.ts';
 import { networkOf } from '../../store/keyspaces.ts';
 import type { Verdict } from './ack-progress.ts';
 import type { TableComparison } from '../repair/scheduler.ts';
-import type { Stay } from './member-epochs.ts';
+import type { MemberEpoch } from './member-epochs.ts';
 
 /*
  * Audits and polls check the entries that this node stores. So they miss a delete whose tombstone has been evicted, and
@@ -12,7 +12,7 @@ import type { Stay } from './member-epochs.ts';
  * and the confirmation starts over.
  *
  * Only the tombstones of deletes that the member had not confirmed yet matter. A full store evicts old tombstones all
- * the time, and those cost one comparison for each stay of a member.
+ * the time, and those cost one comparison for each epoch of a member.
  *
  * An audit has the same gap when a member overwrites our write and then leaves, because its entry leaves with it. Another
  * member may still serve our earlier value of the key. A poll notices that, since the value is in the checksum of our entries.
@@ -28,7 +28,7 @@ type Context = Uses<'localName' | 'tableClock'>;
 export interface Asked {
   readonly network: string;
   readonly member: string;
-  readonly stay: Stay;
+  readonly epoch: MemberEpoch;
 }
 
 /** The deletes of this node that it no longer has a tombstone for. */
@@ -87,19 +87,19 @@ export class EvictedDeletes {
    */
   checkAfter(
     kind: 'audit' | 'poll',
-    { network, member, stay }: Asked,
+    { network, member, epoch }: Asked,
     time: number,
     done: (verdict: Verdict) => void,
   ): (verdict: Verdict) => void {
     const finish = (isDeleted: boolean): void => {
-      if (isDeleted) stay.deletedUpTo = Math.max(stay.deletedUpTo, time);
+      if (isDeleted) epoch.deletedUpTo = Math.max(epoch.deletedUpTo, time);
       done(isDeleted ? 'holds' : 'unknown');
     };
     return (verdict) => {
       const departed = kind === 'audit' ? (this.#newestDeparted.get(network) ?? 0) : 0;
       const newest = Math.max(departed, this.#newest.get(network) ?? 0);
       if (verdict !== 'holds') done(verdict);
-      else if (newest <= stay.deletedUpTo) finish(true);
+      else if (newest <= epoch.deletedUpTo) finish(true);
       else this.#comparison.searchForDeleted(member, finish);
     };
   }

@@ -3,10 +3,10 @@ import type { Attachment } from '../../replica/peers/attachments.ts';
 
 /*
  * What a member has confirmed is true only while that process stays on the network: it drops the tables when it leaves
- * the network or restarts. So a confirmation notes the member's stay when it asks, and counts the answer only while
- * the member still has that stay.
+ * the network or restarts. So a confirmation notes the member's epoch when it asks, and counts the answer only while
+ * the member still has that epoch.
  *
- * A new stay begins whenever the member becomes a participant again, and with every new attachment that does not show
+ * A new epoch begins whenever the member becomes a participant again, and with every new attachment that does not show
  * it to have been ready throughout. That is more often than it loses its tables. The member is then merely asked again.
  */
 
@@ -16,51 +16,51 @@ type Context = Uses<'attachments' | 'clock'>;
 const TRUSTED_SHARE = 0.5;
 
 /** A time during which a member has not dropped the tables of a network, as far as this node has heard. */
-export interface Stay {
+export interface MemberEpoch {
   readonly beganAt: number;
   /** The member has applied our deletes up to this Lamport time. See `evicted-deletes.ts`. */
   deletedUpTo: number;
 }
 
-/** The current stays of the members. */
-export class Stays {
+/** The current epochs of the members. */
+export class MemberEpochs {
   readonly #state: Context;
-  readonly #stays = new WeakMap<Attachment, Stay>();
+  readonly #epochs = new WeakMap<Attachment, MemberEpoch>();
 
   constructor(state: Context) {
     this.#state = state;
   }
 
-  /** Returns the same object for as long as the stay lasts. */
-  of(network: string, member: string): Stay {
+  /** Returns the same object for as long as the epoch lasts. */
+  of(network: string, member: string): MemberEpoch {
     const attachment = this.#state.attachments.peer(member, network);
     if (attachment === undefined) return this.#begin();
-    let stay = this.#stays.get(attachment);
-    if (stay === undefined) this.#stays.set(attachment, (stay = this.#begin()));
-    return stay;
+    let epoch = this.#epochs.get(attachment);
+    if (epoch === undefined) this.#epochs.set(attachment, (epoch = this.#begin()));
+    return epoch;
   }
 
   /**
-   * A member renews its attachment for each process that joins through it. If that ended its stay, a flush beside a
+   * A member renews its attachment for each process that joins through it. If that ended its epoch, a flush beside a
    * crash loop might never have the answers of all members at once.
    */
   renewed(former: Attachment, attachment: Attachment): void {
-    const stay = this.#stays.get(former);
-    if (stay === undefined || former.isLeaving) return;
+    const epoch = this.#epochs.get(former);
+    if (epoch === undefined || former.isLeaving) return;
     const readySince = this.#state.clock.now() - TRUSTED_SHARE * (attachment.readyMs ?? 0);
-    if (readySince < stay.beganAt) this.#stays.set(attachment, stay);
+    if (readySince < epoch.beganAt) this.#epochs.set(attachment, epoch);
   }
 
   /**
-   * Begins a new stay. The attachment alone would not show that one is needed: a member that had failed keeps its
+   * Begins a new epoch. The attachment alone would not show that one is needed: a member that had failed keeps its
    * attachment, although it may return as a new process without the tables.
    */
   participantAdded(network: string, member: string): void {
     const attachment = this.#state.attachments.peer(member, network);
-    if (attachment !== undefined) this.#stays.delete(attachment);
+    if (attachment !== undefined) this.#epochs.delete(attachment);
   }
 
-  #begin(): Stay {
+  #begin(): MemberEpoch {
     return { beganAt: this.#state.clock.now(), deletedUpTo: 0 };
   }
 }

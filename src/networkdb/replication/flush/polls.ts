@@ -112,16 +112,16 @@ export class Polls {
   }
 
   /** Sends one query of each poll. See {@link Poll.ask}. */
-  ask(member: string, stay: object, { hasAnswered, onAnswer, onHeld }: PollListener): void {
+  ask(member: string, epoch: object, { hasAnswered, onAnswer, onHeld }: PollListener): void {
     const listenFor = (covers: number) => (isHeld: boolean) => {
       onAnswer();
       if (isHeld) onHeld(covers);
     };
-    this.#first?.ask(member, stay, listenFor(this.covers));
+    this.#first?.ask(member, epoch, listenFor(this.covers));
     if (!hasAnswered || this.#state.clock.now() < this.#secondAt) return;
     const { checks, covers, poll } = (this.#second ??= this.#startSecond());
-    checks.ask(member, stay);
-    poll.ask(member, stay, listenFor(covers));
+    checks.ask(member, epoch);
+    poll.ask(member, epoch, listenFor(covers));
   }
 
   /** Must be called for every entry that is overwritten while the polls run. */
@@ -138,7 +138,7 @@ export class Polls {
   #startSecond(): Second {
     const groups = this.#keyspaces.flatMap((keyspace) => this.#ownWrites.foreignGroups(keyspace));
     const checks = new EntryChecks(this.#client, groups, (it) => this.#ownWrites.includes(it));
-    const isHeld = (stay: object, index: number): boolean => checks.isHeld(stay, index);
+    const isHeld = (epoch: object, index: number): boolean => checks.isHeld(epoch, index);
     const poll = this.#start(() => [this.#state.localName], {
       latest: [],
       required: checks.chosen,
