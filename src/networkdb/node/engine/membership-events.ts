@@ -28,7 +28,7 @@ import type { Standings } from '../readiness/standings.ts';
 import type { NodeRecord } from '../../replica/peers/nodes.ts';
 import type { Services } from '../../messages/services/services.ts';
 import type { SyncRounds } from '../../replication/sync/sync-rounds.ts';
-import type { Vacancies } from '../../replication/flush/quorum-size.ts';
+import type { QuorumSize } from '../../replication/flush/quorum-size.ts';
 
 /*
  * Handles calls from the membership layer: node changes, incoming messages and piggybacked data.
@@ -45,7 +45,7 @@ export interface EngineParts extends HandlerParts {
   readonly channels: Channels;
   readonly services: Services;
   readonly rounds: SyncRounds;
-  readonly vacancies: Vacancies;
+  readonly quorumSize: QuorumSize;
   readonly ownership: Ownership;
   readonly standings: Standings;
   /** The living members for which `maxNodes` has left no room, oldest first. The membership layer bounds them. */
@@ -239,7 +239,7 @@ function nodeGone(parts: EngineParts, node: ClusterNode): void {
     .some((other) => other !== record && other.state === 'active');
   if ((node.hasLeft || isReplaced) && record.state !== 'left') state.replica.depart(record);
   else if (record.state === 'active') {
-    parts.vacancies.memberFailed(node.name);
+    parts.quorumSize.memberFailed(node.name);
     state.replica.fail(record);
   }
   state.logger.info({ ...described(node), state: record.state }, 'tables: node is gone');

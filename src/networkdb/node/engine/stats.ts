@@ -110,7 +110,7 @@ export function collectStats(parts: EngineParts & { readonly memory: MemoryWatch
     joiningReason: parts.standings.of(network)?.reason ?? null,
     joiningCause: parts.standings.of(network)?.cause ?? null,
     joiningMs: parts.standings.of(network)?.joiningMs ?? 0,
-    lacksMajority: parts.vacancies.blocksFlushes(network),
+    lacksMajority: parts.quorumSize.blocksFlushes(network),
   });
   const used: Readonly<Record<CountedLimit, number>> = {
     maxEntries: store.occupied,

@@ -91,7 +91,7 @@ function* statusLines(engine: TableEngine, node: Node): Generator<TableStatusLin
       secretTables,
       plainTables: engine.state.warn.plainTablesOf(network),
     };
-    const { size, blockers, isUsed } = engine.vacancies.count(network);
+    const { size, blockers, isUsed } = engine.quorumSize.count(network);
     if (isUsed || blockers.length > 0)
       yield { majority: { network, members, size, blockers: blockers.slice(0, MAX_ROWS), isUsed } };
   }

@@ -12,7 +12,7 @@ import { isExpiring, keyspacesOf } from '../../store/keyspaces.ts';
 import type { UnknownMembers } from '../inbound/unknown-members.ts';
 import type { Writer } from '../local-writes/writer.ts';
 import type { OutgrownMajorities } from '../../replica/outgrown-majorities.ts';
-import type { Vacancies } from './quorum-size.ts';
+import type { QuorumSize } from './quorum-size.ts';
 import { othersOn } from '../sync/peers.ts';
 import type { Confirmations } from './confirmations.ts';
 import type { Joiners } from './join-barrier/flusher.ts';
@@ -32,7 +32,7 @@ export interface FlushParts {
   readonly confirmations: Confirmations;
   readonly joiners: Joiners;
   readonly unknown: UnknownMembers;
-  readonly vacancies: Vacancies;
+  readonly quorumSize: QuorumSize;
   readonly outgrown: OutgrownMajorities;
   readonly writer: Writer;
 }
@@ -112,7 +112,7 @@ const RULES = {
  * `fields.missing`; the signal's reason
  */
 export async function flush(
-  { state, confirmations, joiners, unknown, vacancies, outgrown, writer }: FlushParts,
+  { state, confirmations, joiners, unknown, quorumSize, outgrown, writer }: FlushParts,
   network: string,
   options: FlushOptions = {},
 ): Promise<FlushResult> {
@@ -139,14 +139,14 @@ export async function flush(
     return Object.freeze({ holders, missing, tookMs: clock.now() - startedAt });
   };
   const isEstimated = members === 'majority' && majorityOf === undefined;
-  if (isEstimated) vacancies.noteUse(network);
+  if (isEstimated) quorumSize.noteUse(network);
   if (majorityOf !== undefined) outgrown.noteCall(network, majorityOf);
   // This also counts leavers, and the members that are listed, but have not yet said whether they are on the network.
   const listedSize = ({ holders, missing }: FlushResult): number =>
     1 + holders.length + missing.length + othersOn(state, network).filter(isServedLeaver).length;
   const fullSize = (now: FlushResult): number =>
     majorityOf ??
-    Math.max(listedSize(now), vacancies.fullSize(network), confirmation.reportedSize());
+    Math.max(listedSize(now), quorumSize.fullSize(network), confirmation.reportedSize());
   const isLatecomer = (name: string): boolean =>
     attachments.isParticipant(network, name)
       ? joiners.hasAnnounced(network, name, startedAt + LATECOMER_MS)
@@ -177,7 +177,7 @@ export async function flush(
       `only ${holders.length + 1} of ${size} members have them, which is no majority`,
     );
     if (isEstimated && 2 * listedSize(now) <= size)
-      reasons.push(failedStillCount(vacancies.count(network).blockers));
+      reasons.push(failedStillCount(quorumSize.count(network).blockers));
     return reasons.join('; ');
   };
   const confirmation = confirmations.create({

@@ -20,29 +20,29 @@ type Context = Uses<'attachments' | 'clock' | 'nodes' | 'options'>;
 /** An arrival and a leave that are at most this far apart count as one restart. */
 const RESTART_MS = 300_000;
 
-interface Vacancy {
+interface Failure {
   readonly endsAt: number;
   /** A filled vacancy is remembered, so that its member does not fill another one by returning. */
-  filledAt: number | null;
+  replacedAt: number | null;
 }
 
 interface Leave {
   readonly at: number;
   /** Whether a successor has arrived. */
-  isFilled: boolean;
+  isReplaced: boolean;
 }
 
 /** Leaves and arrivals that are remembered per network, the latest. */
 const MAX_REMEMBERED = 256;
 
 /** The recent changes to the members of a network. */
-interface Seats {
+interface MemberChanges {
   /** By member, oldest first. */
-  readonly vacancies: Map<string, Vacancy>;
+  readonly failures: Map<string, Failure>;
   /** By member, oldest first. */
   readonly leaves: Map<string, Leave>;
   /** When members arrived that have filled no place, oldest first. */
-  readonly arrivals: number[];
+  readonly joinTimes: number[];
   /** Whether a flush on this node has relied on the count. */
   isUsed: boolean;
 }
@@ -58,9 +58,9 @@ export type MajorityCount = Readonly<{
 }>;
 
 /** The failed members of the networks that this node is on. */
-export class Vacancies {
+export class QuorumSize {
   readonly #state: Context;
-  readonly #networks = new Map<string, Seats>();
+  readonly #networks = new Map<string, MemberChanges>();
 
   constructor(state: Context) {
     this.#state = state;
@@ -72,46 +72,46 @@ export class Vacancies {
     const endsAt = clock.now() + options.reapEntryMs;
     for (const network of attachments.networksOf(name)) {
       if (!attachments.isParticipant(network, name)) continue;
-      this.#current(network)?.vacancies.set(name, { endsAt, filledAt: null });
+      this.#current(network)?.failures.set(name, { endsAt, replacedAt: null });
     }
   }
 
   participantAdded(network: string, name: string): void {
-    const seats = this.#current(network);
-    if (seats === undefined || seats.vacancies.delete(name) || seats.leaves.delete(name)) return;
+    const changes = this.#current(network);
+    if (changes === undefined || changes.failures.delete(name) || changes.leaves.delete(name)) return;
     const now = this.#state.clock.now();
-    const leave = [...seats.leaves.values()].find(
-      (it) => !it.isFilled && now - it.at <= RESTART_MS,
+    const leave = [...changes.leaves.values()].find(
+      (it) => !it.isReplaced && now - it.at <= RESTART_MS,
     );
     if (leave !== undefined) {
-      leave.isFilled = true;
+      leave.isReplaced = true;
       return;
     }
-    const open = [...seats.vacancies].filter(([, { filledAt }]) => filledAt === null);
+    const open = [...changes.failures].filter(([, { replacedAt }]) => replacedAt === null);
     // A member counts as left once a new process has taken its address. That is probably this one.
-    const [, vacancy] = open.find(([failed]) => this.#hasLeft(failed)) ?? open[0] ?? [];
-    if (vacancy !== undefined) vacancy.filledAt = now;
-    else if (seats.arrivals.push(now) > MAX_REMEMBERED) seats.arrivals.shift();
+    const [, failure] = open.find(([failed]) => this.#hasLeft(failed)) ?? open[0] ?? [];
+    if (failure !== undefined) failure.replacedAt = now;
+    else if (changes.joinTimes.push(now) > MAX_REMEMBERED) changes.joinTimes.shift();
   }
 
   /** A live member has left the network or the cluster. */
   participantLeft(network: string, member: string): void {
-    const seats = this.#current(network);
-    if (seats === undefined) return;
+    const changes = this.#current(network);
+    if (changes === undefined) return;
     const now = this.#state.clock.now();
-    const [, justFilled] =
-      [...seats.vacancies].findLast(
-        ([name, { filledAt }]) =>
-          filledAt !== null && now - filledAt <= RESTART_MS && !this.#hasLeft(name),
+    const [, justReplaced] =
+      [...changes.failures].findLast(
+        ([name, { replacedAt }]) =>
+          replacedAt !== null && now - replacedAt <= RESTART_MS && !this.#hasLeft(name),
       ) ?? [];
     // Beside an open vacancy, an earlier arrival is no successor: in a young cluster, every member has just arrived.
-    const isFilled =
-      justFilled !== undefined ||
-      (this.#open(seats).length === 0 && seats.arrivals.pop() !== undefined);
-    if (justFilled !== undefined) justFilled.filledAt = null;
-    seats.leaves.set(member, { at: now, isFilled });
-    const [oldest = member] = seats.leaves.keys();
-    if (seats.leaves.size > MAX_REMEMBERED) seats.leaves.delete(oldest);
+    const isReplaced =
+      justReplaced !== undefined ||
+      (this.#open(changes).length === 0 && changes.joinTimes.pop() !== undefined);
+    if (justReplaced !== undefined) justReplaced.replacedAt = null;
+    changes.leaves.set(member, { at: now, isReplaced });
+    const [oldest = member] = changes.leaves.keys();
+    if (changes.leaves.size > MAX_REMEMBERED) changes.leaves.delete(oldest);
   }
 
   leaveNetwork(network: string): void {
@@ -120,8 +120,8 @@ export class Vacancies {
 
   /** The number of participants and open vacancies, this node included. */
   fullSize(network: string): number {
-    const seats = this.#current(network);
-    const open = seats === undefined ? 0 : this.#open(seats).length;
+    const changes = this.#current(network);
+    const open = changes === undefined ? 0 : this.#open(changes).length;
     return this.#state.attachments.participantCount(network) + open;
   }
 
@@ -136,18 +136,18 @@ export class Vacancies {
    * it when failed members leave the network without a majority.
    */
   noteUse(network: string): void {
-    const seats = this.#current(network);
-    if (seats !== undefined) seats.isUsed = true;
+    const changes = this.#current(network);
+    if (changes !== undefined) changes.isUsed = true;
   }
 
   count(network: string): MajorityCount {
-    const seats = this.#current(network);
-    const open = seats === undefined ? [] : this.#open(seats);
+    const changes = this.#current(network);
+    const open = changes === undefined ? [] : this.#open(changes);
     const present = this.#state.attachments.participantCount(network);
     return {
       size: present + open.length,
       blockers: open.length >= present ? open : [],
-      isUsed: seats?.isUsed ?? false,
+      isUsed: changes?.isUsed ?? false,
     };
   }
 
@@ -158,10 +158,10 @@ export class Vacancies {
   }
 
   /** The failed members that still count. */
-  #open({ vacancies }: Seats): string[] {
+  #open({ failures }: MemberChanges): string[] {
     const open: string[] = [];
-    for (const [name, { filledAt }] of vacancies) {
-      if (filledAt === null && !this.#hasLeft(name)) open.push(name);
+    for (const [name, { replacedAt }] of failures) {
+      if (replacedAt === null && !this.#hasLeft(name)) open.push(name);
     }
     return open;
   }
@@ -171,24 +171,24 @@ export class Vacancies {
   }
 
   /** Drops what has expired, and returns the rest if this node is on the network. */
-  #current(network: string): Seats | undefined {
+  #current(network: string): MemberChanges | undefined {
     const { attachments, clock, options } = this.#state;
     if (attachments.joined(network) === undefined) return undefined;
-    let seats = this.#networks.get(network);
-    if (seats === undefined) {
-      seats = { vacancies: new Map(), leaves: new Map(), arrivals: [], isUsed: false };
-      this.#networks.set(network, seats);
+    let changes = this.#networks.get(network);
+    if (changes === undefined) {
+      changes = { failures: new Map(), leaves: new Map(), joinTimes: [], isUsed: false };
+      this.#networks.set(network, changes);
     }
     const now = clock.now();
-    for (const [name, { endsAt }] of seats.vacancies) {
+    for (const [name, { endsAt }] of changes.failures) {
       if (endsAt > now) break;
-      seats.vacancies.delete(name);
+      changes.failures.delete(name);
     }
-    for (const [name, { at }] of seats.leaves) {
+    for (const [name, { at }] of changes.leaves) {
       if (now - at <= Math.max(RESTART_MS, options.reapEntryMs)) break;
-      seats.leaves.delete(name);
+      changes.leaves.delete(name);
     }
-    while (now - (seats.arrivals[0] ?? now) > RESTART_MS) seats.arrivals.shift();
-    return seats;
+    while (now - (changes.joinTimes[0] ?? now) > RESTART_MS) changes.joinTimes.shift();
+    return changes;
   }
 }

@@ -7,79 +7,79 @@ import { IdleMember } from './idle-member.ts';
 /** A member that has been on the network with `peers` for so long that none of them counts as a new arrival. */
 function memberWith(...peers: string[]) {
   const member = new IdleMember();
-  const { state, vacancies } = member.engine;
+  const { state, quorumSize } = member.engine;
   for (const name of peers) member.add(name);
-  state.replica.onParticipant = (network, name) => vacancies.participantAdded(network, name);
+  state.replica.onParticipant = (network, name) => quorumSize.participantAdded(network, name);
   const fail = (name: string): void => {
-    vacancies.memberFailed(name);
+    quorumSize.memberFailed(name);
     member.remove(name, 'fail');
   };
-  const vacant = (network = 'prod'): number =>
-    vacancies.fullSize(network) - state.attachments.participantCount(network);
-  return { member, state, vacancies, fail, vacant };
+  const failedCount = (network = 'prod'): number =>
+    quorumSize.fullSize(network) - state.attachments.participantCount(network);
+  return { member, state, quorumSize, fail, failedCount };
 }
 
 const namesOf = (count: number): string[] => Array.from({ length: count }, (_, at) => `n${at}`);
 
-test('a member that fails after it has left the network leaves no vacancy', () => {
-  const { state, fail, vacant } = memberWith('a');
+test('a member that fails after it has left the network does not count as failed', () => {
+  const { state, fail, failedCount } = memberWith('a');
   state.replica.detach('a', 'prod', 2);
   fail('a');
-  assert.equal(vacant(), 0);
+  assert.equal(failedCount(), 0);
 });
 
-test('a member that left has one successor, and the next new member fills a vacancy', () => {
-  const { member, fail, vacant } = memberWith('failed', 'left');
+test('a member that left has one successor, and the next new member replaces a failed one', () => {
+  const { member, fail, failedCount } = memberWith('failed', 'left');
   fail('failed');
   member.remove('left', 'depart');
   member.add('successor');
-  assert.equal(vacant(), 1);
+  assert.equal(failedCount(), 1);
   member.add('next');
-  assert.equal(vacant(), 0);
+  assert.equal(failedCount(), 0);
 });
 
 test('failures count only if they happened since this node last joined the network', () => {
-  const { member, vacancies, fail, vacant } = memberWith('a');
+  const { member, quorumSize, fail, failedCount } = memberWith('a');
   member.add('a', { network: 'other' });
   fail('a');
   member.engine.state.replica.onParticipant = null;
   member.join('other');
-  assert.deepEqual([vacant('prod'), vacant('other')], [1, 0]);
-  vacancies.leaveNetwork('prod');
-  assert.equal(vacant('prod'), 0);
+  assert.deepEqual([failedCount('prod'), failedCount('other')], [1, 0]);
+  quorumSize.leaveNetwork('prod');
+  assert.equal(failedCount('prod'), 0);
 });
 
 test('a member that left takes its own place again, until it has been away for reapEntryMs', () => {
   for (const extraMs of [0, 1]) {
-    const { member, state, fail, vacant } = memberWith('failed', 'left');
+    const { member, state, fail, failedCount } = memberWith('failed', 'left');
     member.remove('left', 'depart');
     member.clock.runFor(state.options.reapEntryMs + extraMs);
     fail('failed');
     member.add('left');
-    assert.equal(vacant(), extraMs === 0 ? 1 : 0);
+    assert.equal(failedCount(), extraMs === 0 ? 1 : 0);
   }
 });
 
 test('only the latest 256 leaves are remembered', () => {
   const names = namesOf(257);
-  const { member, fail, vacant } = memberWith('failed', ...names);
+  const { member, fail, failedCount } = memberWith('failed', ...names);
   for (const name of names) member.remove(name, 'depart');
   // From now on a new member is nobody's successor.
   member.clock.runFor(300_001);
   fail('failed');
   member.add('n1');
-  assert.equal(vacant(), 1);
+  assert.equal(failedCount(), 1);
   member.add('n0');
-  assert.equal(vacant(), 0);
+  assert.equal(failedCount(), 0);
 });
 
 test('only the latest 256 arrivals are remembered as successors of members that leave later', () => {
   for (const count of [256, 257]) {
-    const { member, fail, vacant } = memberWith('failed');
+    const { member, fail, failedCount } = memberWith('failed');
     for (const name of namesOf(count)) member.add(name);
     for (const name of namesOf(count)) member.remove(name, 'depart');
     fail('failed');
     member.add('new');
-    assert.equal(vacant(), count === 256 ? 0 : 1);
+    assert.equal(failedCount(), count === 256 ? 0 : 1);
   }
 });
