@@ -63,7 +63,7 @@ const MIN_PAUSE_MS = 10;
 const MAX_PAUSE_MS = 500;
 
 /** The open questions to one member. A member that may have dropped its tables gets a new instance (`member-epochs.ts`). */
-export class Inquiry<Q extends Question> {
+export class SharedRetries<Q extends Question> {
   readonly #state: Uses<'clock'>;
   readonly #member: string;
   readonly #ways: Ways<Q>;
