@@ -55,7 +55,7 @@ export async function handOver(
   const { clock, localName, options, store, warn } = state;
   const startedAt = clock.now();
   const keyspaces = lastingKeyspaces(network).filter((keyspace) => store.sizeOf([keyspace]) > 0);
-  const takers = (keyspace: Keyspace, names: readonly string[]): string[] =>
+  const eligible = (keyspace: Keyspace, names: readonly string[]): string[] =>
     names.filter((name) => knowsKeyspace(state, name, keyspace));
   // Members whose release knows all these keyspaces come first.
   const candidates = (): string[] => {
@@ -69,7 +69,7 @@ export async function handOver(
   };
   const unheld = (staying: readonly string[]): Keyspace[] => {
     const holders = staying.filter((name) => confirmation.verdicts.has(name));
-    return keyspaces.filter((keyspace) => takers(keyspace, holders).length === 0);
+    return keyspaces.filter((keyspace) => eligible(keyspace, holders).length === 0);
   };
   const finish = (): void => {
     const entries = unheld(candidates())
@@ -88,7 +88,7 @@ export async function handOver(
         .slice(0, FIRST_ASKED + (clock.now() - startedAt) / WIDEN_MS),
     onProgress: () => {
       const staying = candidates();
-      if (unheld(staying).every((keyspace) => takers(keyspace, staying).length === 0)) finish();
+      if (unheld(staying).every((keyspace) => eligible(keyspace, staying).length === 0)) finish();
     },
     onLeft: finish,
   });

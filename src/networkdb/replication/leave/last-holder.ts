@@ -11,7 +11,7 @@ import { othersOn } from '../sync/peers.ts';
  * member does. One that is still joining holds only what this node has sent to it, or what it has confirmed in a flush.
  *
  * A draining member may be stopping, and may have handed its entries over to this very node. It may also stay, or find
- * another taker. So a node that forgets a network beside draining members warns only if they then leave nobody behind.
+ * another member to hand them to. So a node that forgets a network beside draining members warns only if they then leave nobody behind.
  */
 
 type Context = Uses<'attachments' | 'clock' | 'localName' | 'nodes' | 'options' | 'store' | 'warn'>;
@@ -68,15 +68,15 @@ export class LastHolder {
     let entries = 0;
     let atRisk = 0;
     for (const keyspace of keyspacesFor(network, 'network')) {
-      const takers = others.filter((name) => knowsKeyspace(this.#state, name, keyspace));
-      if (takers.some((name) => this.#stays(network, name))) continue;
-      if (takers.some((name) => attachments.isReady(network, name))) {
+      const eligible = others.filter((name) => knowsKeyspace(this.#state, name, keyspace));
+      if (eligible.some((name) => this.#stays(network, name))) continue;
+      if (eligible.some((name) => attachments.isReady(network, name))) {
         for (const group of store.groupsOf(keyspace)) atRisk += this.#countUnheld(group, []);
         continue;
       }
-      const held = takers.flatMap((name) => this.#joiners.get(network)?.get(name) ?? []);
+      const held = eligible.flatMap((name) => this.#joiners.get(network)?.get(name) ?? []);
       for (const group of store.groupsOf(keyspace)) entries += this.#countUnheld(group, held);
-      for (const name of takers) joiners.add(name);
+      for (const name of eligible) joiners.add(name);
     }
     if (atRisk > 0 && options.file !== null)
       this.#atRisk.set(network, { entries: atRisk, since: clock.now() });
