@@ -19,7 +19,7 @@ import type { Group } from './groups.ts';
 import { groupsOf, isOneMember, membersAmong, oneMember } from './groups.ts';
 import { HeldTouches } from './held-touches.ts';
 import { Outboxes } from './outboxes/outboxes.ts';
-import type { Errand } from './outboxes/table-lane.ts';
+import type { DeliveryMode } from './outboxes/table-lane.ts';
 import type { KeptWrite } from '../flush/write-numbers.ts';
 import { WriteNumbers } from '../flush/write-numbers.ts';
 
@@ -110,7 +110,7 @@ const MAX_RELAYED_ON_SYNC = 16_384;
 const MAX_GOSSIPED_INSTEAD = 250;
 
 /**
- * When a link falls silent, about this many bytes of each `keep` lane are sent again by way of a third member. The rest
+ * When a link falls silent, about this many bytes of each `store` lane are sent again by way of a third member. The rest
  * waits for the link, because the cause may be that our own uplink is slow.
  */
 const MAX_DETOUR_BYTES = 1_048_576;
@@ -149,9 +149,9 @@ export class Router {
       () => links.isOverloaded,
     );
     this.outboxes = new Outboxes(state, links, {
-      silent: (member, errand, locations) => this.#linkSilent(member, errand, locations),
+      silent: (member, mode, locations) => this.#linkSilent(member, mode, locations),
       lost: (member, locations) => this.#linkLost(member, locations),
-      refused: (member, errand, writes) => this.#linkRefused(member, errand, writes),
+      refused: (member, mode, writes) => this.#linkRefused(member, mode, writes),
     });
     this.streams = new OneWayStreams(state, (writes, isRelayed) =>
       this.#streamFailed(writes, isRelayed),
@@ -247,7 +247,7 @@ export class Router {
         this.#inPlaceOfPackets(write, ring);
         continue;
       }
-      for (const member of linked) this.outboxes.send(member, write, 'keep');
+      for (const member of linked) this.outboxes.send(member, write, 'store');
       // A member that gets the write over its link drops the later gossip packet as a duplicate, and does not relay
       // it. The members without a working link may then miss the write, so send it to them through a third member.
       for (const member of members) {
@@ -343,7 +343,7 @@ export class Router {
     this.gossip.forget(write);
     for (const member of ring.peers) {
       this.gossip.direct.spared(member);
-      this.outboxes.send(member, write, 'keep', true);
+      this.outboxes.send(member, write, 'store', true);
     }
   }
 
@@ -355,13 +355,13 @@ export class Router {
   }
 
   #toMember(member: string, write: Write, ring: GossipRing): void {
-    this.#byLinkOrStream(member, write, 'keep');
+    this.#byLinkOrStream(member, write, 'store');
     if (!this.#linkWorks(member, ring)) this.#detour(member, write, ring);
   }
 
-  #byLinkOrStream(member: string, write: Write, errand: 'keep' | 'relay'): void {
-    if (this.#links.isUsable(member)) return this.outboxes.send(member, write, errand);
-    this.streams.send(member, write, errand === 'relay');
+  #byLinkOrStream(member: string, write: Write, mode: 'store' | 'relay'): void {
+    if (this.#links.isUsable(member)) return this.outboxes.send(member, write, mode);
+    this.streams.send(member, write, mode === 'relay');
   }
 
   /** Asks a third member to pass a write on. It does not ask a fourth. */
@@ -416,7 +416,7 @@ export class Router {
         (member) => this.outboxes.find(network, member)?.takeBack(recipients, tables) ?? [],
       );
       for (const write of this.#currentWrites(unsent))
-        for (const member of members) this.outboxes.send(member, write, 'keep');
+        for (const member of members) this.outboxes.send(member, write, 'store');
     }
   }
 
@@ -442,7 +442,7 @@ export class Router {
       const [write] = this.#currentWrites([location]);
       if (write === undefined) return [];
       for (const { member } of open)
-        if (this.#links.isUsable(member)) this.outboxes.send(member, write, 'keep');
+        if (this.#links.isUsable(member)) this.outboxes.send(member, write, 'store');
       return write;
     });
   }
@@ -484,10 +484,10 @@ export class Router {
   }
 
   /**
-   * Finds another way for the writes that a silent link may not have delivered. Those with the errand `keep` also
+   * Finds another way for the writes that a silent link may not have delivered. Those with the delivery mode `store` also
    * stay on that link, in case the member answers again.
    */
-  #linkSilent(member: string, errand: Errand, locations: readonly EntryLocation[]): void {
+  #linkSilent(member: string, mode: DeliveryMode, locations: readonly EntryLocation[]): void {
     let detourBytes = 0;
     this.#resend(locations, (write, ring) => {
       const hasThird = this.#thirdFor(member, ring) !== undefined;
@@ -502,7 +502,7 @@ export class Router {
         this.gossip.direct.doubt(member);
         this.#byPackets(write, ring);
       }
-      if (errand !== 'keep') this.#reassign(errand, write, ring);
+      if (mode !== 'store') this.#reassign(mode, write, ring);
       else if (detourBytes < MAX_DETOUR_BYTES) {
         detourBytes += write.message.length;
         this.#detour(member, write, ring);
@@ -522,9 +522,9 @@ export class Router {
   }
 
   /** A link cannot be opened, or its member is gone. */
-  #linkRefused(member: string, errand: Errand, writes: readonly Write[]): void {
-    if (errand !== 'keep') {
-      return this.#resend(writes, (write, ring) => this.#reassign(errand, write, ring));
+  #linkRefused(member: string, mode: DeliveryMode, writes: readonly Write[]): void {
+    if (mode !== 'store') {
+      return this.#resend(writes, (write, ring) => this.#reassign(mode, write, ring));
     }
     // Send the queued writes instead of reading the store again: after this node has left a network, they are the
     // only copies of its last lasting writes.
@@ -539,12 +539,12 @@ export class Router {
   }
 
   /** Finds another member for what one member should have passed on. */
-  #reassign(errand: Exclude<Errand, 'keep'>, write: Write, ring: GossipRing): void {
-    if (errand === 'relay') {
+  #reassign(mode: Exclude<DeliveryMode, 'store'>, write: Write, ring: GossipRing): void {
+    if (mode === 'relay') {
       if (!this.#alongRing(write, ring)) this.#lastResort('relay', write);
-    } else if (isOneMember(errand)) this.#detour(errand.from, write, ring);
+    } else if (isOneMember(mode)) this.#detour(mode.from, write, ring);
     else
-      this.#toGroup({ recipients: errand, members: membersAmong(ring, errand) }, write, ring);
+      this.#toGroup({ recipients: mode, members: membersAmong(ring, mode) }, write, ring);
   }
 
   #lastResort(list: 'own' | 'relay', write: Write): void {

@@ -15,14 +15,14 @@ import {
   RECEIPT_MS,
   SilenceWatch,
 } from './unanswered-writes.ts';
-import type { Errand, LaneKind, LaneOwner, OnReceipt } from './table-lane.ts';
+import type { DeliveryMode, LaneKind, LaneOwner, OnReceipt } from './table-lane.ts';
 import { ITEM_BYTES, TableLane } from './table-lane.ts';
 import type { KeptWrite } from '../../flush/write-numbers.ts';
 import { MAX_KEPT_WRITES } from '../../flush/write-numbers.ts';
 
 /*
  * What this node sends to one member on one network. There is one lane (an ordered queue on the link) for each table
- * and errand, so that no table waits for another. The errand says whether the member only stores the writes, or also
+ * and delivery mode, so that no table waits for another. The delivery mode says whether the member only stores the writes, or also
  * passes them on (`outboxes/table-lane.ts`).
  *
  * An item that a link has begun to send holds up its lane to the end. So large writes get a second lane, and the
@@ -50,15 +50,15 @@ type Context = Uses<
 
 /** Takes back what a link cannot deliver. */
 export interface LinkHandBack {
-  /** The member does not answer. Writes with the errand `keep` also stay queued, in case it answers again. */
-  silent(member: string, errand: Errand, locations: readonly EntryLocation[]): void;
+  /** The member does not answer. Writes with the delivery mode `store` also stay queued, in case it answers again. */
+  silent(member: string, mode: DeliveryMode, locations: readonly EntryLocation[]): void;
   /**
-   * The member is silent, and a new connection to it has failed too. `places` are the writes with the errand `keep`
+   * The member is silent, and a new connection to it has failed too. `places` are the writes with the delivery mode `store`
    * that the member has not acknowledged.
    */
   lost(member: string, locations: readonly EntryLocation[]): void;
   /** The link cannot be opened, or the member is gone. */
-  refused(member: string, errand: Errand, writes: readonly Write[]): void;
+  refused(member: string, mode: DeliveryMode, writes: readonly Write[]): void;
 }
 
 /** What an outbox needs from the node. */
@@ -82,7 +82,7 @@ const BEHIND_MS = 5_000;
  */
 const PROMPT_BYTES = 32_768;
 
-/** Put before the name of a lane, it names the lane for the large writes with the same table and errand. */
+/** Put before the name of a lane, it names the lane for the large writes with the same table and delivery mode. */
 const LARGE = 'L';
 
 /** The lanes to one member on one network. */
@@ -138,20 +138,20 @@ export class Outbox implements LaneOwner {
   /**
    * Queues a write.
    *
-   * @param name - the same for all writes with this keyspace, table and errand
+   * @param name - the same for all writes with this keyspace, table and delivery mode
    * @param isPrompt - whether to send it at once with a mark, so that a broken path shows as soon as a lost packet would
    */
-  add(name: string, write: Write, errand: Errand, isPrompt: boolean): void {
+  add(name: string, write: Write, mode: DeliveryMode, isPrompt: boolean): void {
     const usual = this.lanes.get(name);
     // If the key is queued in the usual lane, the write must take its place there: no queue may keep an outdated write.
     const isForLarge = write.message.length > ITEM_BYTES && usual?.queue.has(write.key) !== true;
     const known = isForLarge ? this.lanes.get(LARGE + name) : usual;
     const lane =
       known ??
-      this.#openLane(name, { keyspace: write.keyspace, table: write.table, errand, isForLarge });
+      this.#openLane(name, { keyspace: write.keyspace, table: write.table, mode, isForLarge });
     if (lane.add(write)) {
       if (this.#hadLargeLane && !isForLarge) this.lanes.get(LARGE + name)?.overtakenBy(write);
-      if (errand === 'keep' && write.number !== undefined) this.#evidence.queued(write.number);
+      if (mode === 'store' && write.number !== undefined) this.#evidence.queued(write.number);
       if (write.isLastLeg !== true) this.#silence.note(lane, write.key);
       if (!isPrompt) return this.#owner.schedule(this, lane);
       this.#owner.watch(this);
@@ -178,7 +178,7 @@ export class Outbox implements LaneOwner {
   takeBack(recipients: Recipients, tables: readonly string[] | undefined): Write[] {
     return [...this.lanes.values()]
       .filter(
-        ({ kind }) => isFor(kind.errand, recipients) && (tables?.includes(kind.table) ?? true),
+        ({ kind }) => isFor(kind.mode, recipients) && (tables?.includes(kind.table) ?? true),
       )
       .flatMap(({ queue }) => (queue.length > MAX_KEPT_WRITES ? [] : queue.clear()));
   }
@@ -192,7 +192,7 @@ export class Outbox implements LaneOwner {
       return links.wake(this.member, lane.id, lane);
     }
     this.breakOff();
-    handBack.refused(this.member, lane.kind.errand, lane.queue.clear());
+    handBack.refused(this.member, lane.kind.mode, lane.queue.clear());
   }
 
   /**
@@ -208,7 +208,7 @@ export class Outbox implements LaneOwner {
     const locations = this.#silence
       .takeUnanswered()
       .flatMap((byLane) => [...byLane])
-      .filter(([{ kind }]) => kind.errand === 'keep')
+      .filter(([{ kind }]) => kind.mode === 'store')
       .flatMap(([{ kind }, keys]) =>
         keys.map((key) => ({ keyspace: kind.keyspace, table: kind.table, key })),
       );
@@ -221,11 +221,11 @@ export class Outbox implements LaneOwner {
     const unanswered = this.#silence.stop();
     const lanes = [...this.lanes.values()];
     this.lanes.clear();
-    const isErrand = (lane: TableLane): boolean => lane.kind.errand !== 'keep';
-    this.#handBack(unanswered.map((keys) => new Map([...keys].filter(([lane]) => isErrand(lane)))));
+    const isPassedOn = (lane: TableLane): boolean => lane.kind.mode !== 'store';
+    this.#handBack(unanswered.map((keys) => new Map([...keys].filter(([lane]) => isPassedOn(lane)))));
     for (const lane of lanes) {
       const writes = lane.queue.clear();
-      if (isErrand(lane)) this.#owner.handBack.refused(this.member, lane.kind.errand, writes);
+      if (isPassedOn(lane)) this.#owner.handBack.refused(this.member, lane.kind.mode, writes);
     }
   }
 
@@ -314,7 +314,7 @@ export class Outbox implements LaneOwner {
     const name = kind.isForLarge ? LARGE + usualName : usualName;
     // Recipients can have long names, and the member needs only to tell the lanes apart.
     const shortName =
-      typeof kind.errand === 'string' ? name : `f${this.#owner.nextNumber()}:${kind.table}`;
+      typeof kind.mode === 'string' ? name : `f${this.#owner.nextNumber()}:${kind.table}`;
     const lane = new TableLane(
       this.#state,
       this,
@@ -337,17 +337,17 @@ export class Outbox implements LaneOwner {
    */
   #handBack(unanswered: readonly LaneKeys[]): void {
     for (const lane of new Set(unanswered.flatMap((keys) => [...keys.keys()]))) {
-      const { keyspace, table, errand } = lane.kind;
+      const { keyspace, table, mode } = lane.kind;
       const keys = new Set(unanswered.flatMap((each) => each.get(lane) ?? []));
-      if (errand !== 'keep') for (const { key } of lane.queue.clear()) keys.add(key);
+      if (mode !== 'store') for (const { key } of lane.queue.clear()) keys.add(key);
       const locations = [...keys].map((key) => ({ keyspace, table, key }));
-      this.#owner.handBack.silent(this.member, errand, locations);
+      this.#owner.handBack.silent(this.member, mode, locations);
     }
   }
 }
 
-function isFor(errand: Errand, { zone, from, to }: Recipients): boolean {
+function isFor(mode: DeliveryMode, { zone, from, to }: Recipients): boolean {
   return (
-    typeof errand === 'object' && errand.zone === zone && errand.from === from && errand.to === to
+    typeof mode === 'object' && mode.zone === zone && mode.from === from && mode.to === to
   );
 }

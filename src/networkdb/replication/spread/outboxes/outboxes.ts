@@ -8,7 +8,7 @@ import { networkOf, keyspacesOf } from '../../../store/keyspaces.ts';
 import type { LinkHandBack, OutboxOwner } from './outbox.ts';
 import { Outbox } from './outbox.ts';
 import { SAME_MOMENT_MS, SendRate } from './send-rate.ts';
-import type { Errand, TableLane } from './table-lane.ts';
+import type { DeliveryMode, TableLane } from './table-lane.ts';
 
 /* The link road: one copy of a write for each member that it is sent to, at that member's pace. */
 
@@ -67,7 +67,7 @@ export class Outboxes implements OutboxOwner {
   #sentAt = -Infinity;
   #number = 0;
   /** Most writes go to the same lane as the one before. */
-  #lastLane = { keyspace: '', table: '', errand: 'keep' as Errand, network: '', name: '' };
+  #lastLane = { keyspace: '', table: '', mode: 'store' as DeliveryMode, network: '', name: '' };
 
   constructor(state: Context, links: Links, handBack: LinkHandBack) {
     this.#state = state;
@@ -86,14 +86,14 @@ export class Outboxes implements OutboxOwner {
   }
 
   /** @param isPrompt - whether the write is not collected with others, and the member must answer it at once */
-  send(member: string, write: Write, errand: Errand, isPrompt = false): void {
+  send(member: string, write: Write, mode: DeliveryMode, isPrompt = false): void {
     const { keyspace, table } = write;
     let lane = this.#lastLane;
-    if (lane.keyspace !== keyspace || lane.table !== table || lane.errand !== errand) {
-      const name = laneName(keyspace, table, errand);
-      this.#lastLane = lane = { keyspace, table, errand, network: networkOf(keyspace), name };
+    if (lane.keyspace !== keyspace || lane.table !== table || lane.mode !== mode) {
+      const name = laneName(keyspace, table, mode);
+      this.#lastLane = lane = { keyspace, table, mode, network: networkOf(keyspace), name };
     }
-    this.of(lane.network, member).add(lane.name, write, errand, isPrompt);
+    this.of(lane.network, member).add(lane.name, write, mode, isPrompt);
   }
 
   /** Whether a member has stopped answering the writes on a network. */
@@ -230,8 +230,8 @@ export class Outboxes implements OutboxOwner {
 }
 
 /** Returns the name of the lane for some writes. It never starts with `?`, as the lanes of `Outbox.ask` do. */
-function laneName(keyspace: Keyspace, table: string, errand: Errand): string {
+function laneName(keyspace: Keyspace, table: string, mode: DeliveryMode): string {
   const location = `${keyspacesOf(networkOf(keyspace)).indexOf(keyspace)}:${table}`;
-  if (typeof errand === 'string') return `${errand === 'relay' ? 'r' : 'd'}${location}`;
-  return `${JSON.stringify(errand)}${location}`;
+  if (typeof mode === 'string') return `${mode === 'relay' ? 'r' : 'd'}${location}`;
+  return `${JSON.stringify(mode)}${location}`;
 }

@@ -18,14 +18,14 @@ type Context = Uses<
 /** Called with a receipt, or with null if none will come. */
 export type OnReceipt = (receipt: Receipt | null) => void;
 
-/** What the member does beyond storing the writes: nothing (`keep`), relay them along the gossip ring, or forward them. */
-export type Errand = 'keep' | 'relay' | Recipients;
+/** What the member does beyond storing the writes: nothing (`store`), relay them along the gossip ring, or forward them. */
+export type DeliveryMode = 'store' | 'relay' | Recipients;
 
 /** Which writes a lane carries. */
 export interface LaneKind {
   readonly keyspace: Keyspace;
   readonly table: string;
-  readonly errand: Errand;
+  readonly mode: DeliveryMode;
   /** Whether it is the lane for writes above `ITEM_BYTES`. */
   readonly isForLarge: boolean;
 }
@@ -156,11 +156,11 @@ export class TableLane implements LaneSource {
   #itemOf(writes: readonly Write[]): Item {
     const body = messageOf(writes);
     countSent(this.#state, writes.length, body.length);
-    const { errand } = this.kind;
-    if (typeof errand === 'object') {
-      return encodeWritesItem({ kind: WRITES_KIND.forwarded, number: 0, recipients: errand, body });
+    const { mode } = this.kind;
+    if (typeof mode === 'object') {
+      return encodeWritesItem({ kind: WRITES_KIND.forwarded, number: 0, recipients: mode, body });
     }
-    const kind = errand === 'relay' ? WRITES_KIND.relayed : WRITES_KIND.direct;
+    const kind = mode === 'relay' ? WRITES_KIND.relayed : WRITES_KIND.direct;
     return encodeWritesItem({ kind, number: 0, body });
   }
 }

@@ -4,7 +4,7 @@ import type { Write } from '../../../../../src/networkdb/replica/write.ts';
 import type { Outbox } from '../../../../../src/networkdb/replication/spread/outboxes/outbox.ts';
 import { Outboxes } from '../../../../../src/networkdb/replication/spread/outboxes/outboxes.ts';
 import type {
-  Errand,
+  DeliveryMode,
   TableLane,
 } from '../../../../../src/networkdb/replication/spread/outboxes/table-lane.ts';
 import { BareNode } from '../../bare-node.ts';
@@ -13,7 +13,7 @@ import { ScriptedLinks } from './scripted-links.ts';
 /** How a test's write differs from the usual one. */
 interface Sending extends Partial<Pick<Write, 'table' | 'number' | 'isLastLeg'>> {
   readonly to?: string;
-  readonly errand?: Errand;
+  readonly mode?: DeliveryMode;
   readonly network?: string;
   readonly valueBytes?: number;
 }
@@ -31,9 +31,9 @@ export class BareOutboxes extends BareNode {
     super(options);
     this.add(['a', 'b']);
     this.outboxes = new Outboxes(this.state, this.links.asLinks, {
-      silent: (_member, _errand, locations) => this.silent.push(...locations.map(({ key }) => key)),
+      silent: (_member, _mode, locations) => this.silent.push(...locations.map(({ key }) => key)),
       lost: (_member, locations) => this.lost.push(...locations.map(({ key }) => key)),
-      refused: (_member, _errand, writes) => this.refused.push(...writes.map(({ key }) => key)),
+      refused: (_member, _mode, writes) => this.refused.push(...writes.map(({ key }) => key)),
     });
   }
 
@@ -49,7 +49,7 @@ export class BareOutboxes extends BareNode {
 
   /** Queues a write, by default a small one for `a` to keep. */
   send(key: string, sending: Sending = {}): void {
-    const { to = 'a', errand = 'keep', network = 'prod', valueBytes = 1, ...fields } = sending;
+    const { to = 'a', mode = 'store', network = 'prod', valueBytes = 1, ...fields } = sending;
     const location = { keyspace: asKeyspace(network), table: fields.table ?? 't', key };
     const event = { kind: 'create', time: 1, owner: 'self', residualReapSeconds: 0 } as const;
     const message = encodeTableEventMessage({
@@ -57,7 +57,7 @@ export class BareOutboxes extends BareNode {
       ...event,
       value: new Uint8Array(valueBytes),
     }).slice();
-    this.outboxes.send(to, { ...location, ...fields, message, at: this.clock.now() }, errand);
+    this.outboxes.send(to, { ...location, ...fields, message, at: this.clock.now() }, mode);
   }
 
   /** Sends a mark behind the writes in the first lane. @returns a list that gets `receipt` or `none` */

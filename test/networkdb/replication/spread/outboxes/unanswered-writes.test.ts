@@ -133,7 +133,7 @@ test('a silent member keeps its own writes, but loses those that it should pass 
   const node = withMuteMember();
   node.links.clogged.add('a');
   node.send('kept');
-  node.send('relayed', { errand: 'relay' });
+  node.send('relayed', { mode: 'relay' });
   node.send('detour', { isLastLeg: true });
   node.run(1_300);
   assert.deepEqual(
@@ -148,13 +148,13 @@ test('a silent member keeps its own writes, but loses those that it should pass 
 slow(
   'of a long burst to a silent member, only the first keys are remembered, unless it should pass them on',
   () => {
-    for (const [errand, count] of [
-      ['keep', 32_768],
+    for (const [mode, count] of [
+      ['store', 32_768],
       ['relay', 32_800],
     ] as const) {
       const node = withMuteMember();
       node.links.clogged.add('a');
-      for (let at = 0; at < 32_800; at += 1) node.send(`${at}`, { errand });
+      for (let at = 0; at < 32_800; at += 1) node.send(`${at}`, { mode });
       node.run(1_300);
       assert.equal(node.silent.length, count);
     }
@@ -170,7 +170,7 @@ test('a failed dial hands back, once, what was sent since a silent member was la
   node.send('before');
   node.run(1_300);
   node.send('during');
-  node.send('relayed', { errand: 'relay' });
+  node.send('relayed', { mode: 'relay' });
   for (let dial = 0; dial < 2; dial += 1) node.outboxes.dialFailed('a', 'prod');
   assert.deepEqual(node.lost.sort(), ['before', 'during']);
 });
