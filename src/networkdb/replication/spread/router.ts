@@ -14,7 +14,7 @@ import type { GossipRing } from './gossip-ring.ts';
 import { GossipRings } from './gossip-ring.ts';
 import { FlushHabits } from './flush-predictor.ts';
 import type { FreshList } from './gossip/broadcasts.ts';
-import { GossipRoad } from './gossip/gossip.ts';
+import { GossipSender } from './gossip/gossip.ts';
 import type { Group } from './groups.ts';
 import { groupsOf, isOneMember, membersAmong, oneMember } from './groups.ts';
 import { HeldTouches } from './held-touches.ts';
@@ -24,12 +24,12 @@ import type { KeptWrite } from '../flush/write-numbers.ts';
 import { WriteNumbers } from '../flush/write-numbers.ts';
 
 /*
- * Chooses the road and the recipients of every write. There are two roads: gossip in packets (`gossip/`) and links
- * (`outboxes/`). Neither road knows the other. Each hands back to the router the writes that it cannot deliver, and
+ * Chooses the transport and the recipients of every write. There are two transports: gossip in packets (`gossip/`) and links
+ * (`outboxes/`). Neither transport knows the other. Each hands back to the router the writes that it cannot deliver, and
  * the router chooses another way for them. The gossip ring is the ring of members, in which each gossips to its two
  * neighbours and to random others. A keyspace is a set of a network's entries (`keyspaces.ts`).
  *
- *   the write                               road     to
+ *   the write                               transport     to
  *   ours
  *     small and occasional                  gossip   each member of a small network, or else along the gossip ring
  *     small, and its keyspace is busy          links    our group, and one member of each other group (`spread/groups.ts`)
@@ -52,7 +52,7 @@ import { WriteNumbers } from '../flush/write-numbers.ts';
  * occasional writes take links, and a member whose link does not work gets one packet besides, which is not repeated.
  *
  * `tables.route` makes every small write count as occasional, or as busy. With `tables.oversize: 'bulk-only'`, a large
- * write takes no road. Whatever is still missed, such as the writes that a member should have passed on when it
+ * write takes no transport. Whatever is still missed, such as the writes that a member should have passed on when it
  * crashed, is left to comparison (`repair/`).
  *
  * A flush (`flush/`) counts only what a member confirms over its own link, and audits the member if a write is not
@@ -120,7 +120,7 @@ const MAX_BYTES_AHEAD = 32_768;
 
 /** Decides how writes travel. */
 export class Router {
-  readonly gossip: GossipRoad;
+  readonly gossip: GossipSender;
   readonly outboxes: Outboxes;
   readonly streams: OneWayStreams;
   readonly touches: HeldTouches;
@@ -139,7 +139,7 @@ export class Router {
     this.#lateJoiners = lateJoiners;
     this.#rings = new GossipRings(state);
     this.#busy = new BusyKeyspaces(state);
-    this.gossip = new GossipRoad(
+    this.gossip = new GossipSender(
       state,
       this.#rings,
       {
@@ -290,9 +290,9 @@ export class Router {
     for (const part of parts) part.closeNetwork(network);
   }
 
-  // The two roads
+  // The two transports
 
-  /** Chooses the road of a local write. */
+  /** Chooses the transport of a local write. */
   #route(write: Write, ring: GossipRing): void {
     const { counters, options } = this.#state;
     const expectsFlush = this.#habits.wrote(ring.network, write.at) && options.route === 'auto';
@@ -454,7 +454,7 @@ export class Router {
     });
   }
 
-  // What the roads hand back
+  // What the transports hand back
 
   /**
    * Chooses another way for a gossip list that has grown too long for packets. The first two rules serve members of

@@ -70,7 +70,7 @@ test('more lost packets than a node remembers are found by an audit', async () =
   await withMembers(3, run, { tables: { ...NO_REPAIR, route: 'gossip' } });
 });
 
-test('a large write that takes no road is found by an audit', async () => {
+test('a large write that takes no transport is found by an audit', async () => {
   const run: Parameters<typeof withMembers>[1] = async (_world, [a, b, c]) => {
     await a.network.flush();
     a.lasting.set('key', LARGE);

@@ -11,7 +11,7 @@ import { Router } from '../../../../src/networkdb/replication/spread/router.ts';
 import type { EntryLocation } from '../../../../src/networkdb/store/entry.ts';
 import { keyspaceOf } from '../../../../src/networkdb/store/keyspaces.ts';
 import { BareNode } from '../bare-node.ts';
-import { writesIn } from './gossip/bare-road.ts';
+import { writesIn } from './gossip/bare-gossip.ts';
 import { ScriptedLinks } from './outboxes/scripted-links.ts';
 
 /** What members of earlier releases announce, as far as it matters for routing. */

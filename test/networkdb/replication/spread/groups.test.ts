@@ -1,4 +1,4 @@
-// Large networks: groups and zones. No member compares tables here, so every write must arrive by its road.
+// Large networks: groups and zones. No member compares tables here, so every write must arrive by its transport.
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 

@@ -265,7 +265,7 @@ test('a link that does not open to a live member is reported, and one to a crash
 });
 
 for (const route of ['gossip', 'links'] as const) {
-  test(`with route '${route}', occasional, sustained and bursty writes all take that road`, async () => {
+  test(`with route '${route}', occasional, sustained and bursty writes all take that transport`, async () => {
     const run: Parameters<typeof withMembers>[1] = async (world, members) => {
       const [a, b] = members;
       await delays(world, a, b, { count: 3, everyMs: 500 });
@@ -278,7 +278,7 @@ for (const route of ['gossip', 'links'] as const) {
     await withMembers(3, run, { tables: { route } });
   });
 
-  test(`batchMs collects writes on the road '${route}', and a flush does not wait for it`, async () => {
+  test(`batchMs collects writes on the transport '${route}', and a flush does not wait for it`, async () => {
     const run: Parameters<typeof withMembers>[1] = async (world, [a, b]) => {
       const took = await delays(world, a, b, { count: 4, everyMs: 100 });
       assert.deepEqual(

@@ -12,7 +12,7 @@ import {
   WITHOUT_FORWARDING,
   WITHOUT_LINKS,
 } from './bare-router.ts';
-import { isDirect } from './gossip/bare-road.ts';
+import { isDirect } from './gossip/bare-gossip.ts';
 
 const ON_LINKS = { route: 'links' } as const;
 
@@ -37,7 +37,7 @@ function amongRelays(): BareRouter {
 const stopAnswering = (node: BareRouter, ...members: string[]): unknown =>
   Object.assign(node.router.gossip, { unanswering: () => members });
 
-test('a large write is counted if it has recipients, and takes no road with bulk-only', () => {
+test('a large write is counted if it has recipients, and takes no transport with bulk-only', () => {
   const nodes = [
     new BareRouter({}, ['a']),
     new BareRouter(),

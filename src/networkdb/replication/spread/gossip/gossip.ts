@@ -16,7 +16,7 @@ import type { OnUnanswered } from './direct.ts';
 import { DirectPackets } from './direct.ts';
 
 /*
- * The gossip road: small writes in packets, from queues that limit retransmissions. Direct packets are in `gossip/direct.ts`.
+ * The gossip transport: small writes in packets, from queues that limit retransmissions. Direct packets are in `gossip/direct.ts`.
  * The others travel along the gossip ring:
  *
  *   fresh      batched and sent within 4 ms to both neighbours and to random members, so that a few short hops
@@ -78,7 +78,7 @@ const TRIES_PER_TURN = 128;
 const MAX_ZONES = 8;
 
 /** Sends writes in packets. */
-export class GossipRoad {
+export class GossipSender {
   readonly direct: DirectPackets;
   /** Received stream messages that are still being applied. */
   incomingStreams = 0;
@@ -216,7 +216,7 @@ export class GossipRoad {
     this.#ticker.wake();
   }
 
-  /** Drops the events for a key whose newer write takes another road. */
+  /** Drops the events for a key whose newer write takes another transport. */
   forget(location: EntryLocation): void {
     this.#queues.get(location.keyspace)?.forget(location);
   }

@@ -10,7 +10,7 @@ import { Outbox } from './outbox.ts';
 import { SAME_MOMENT_MS, SendRate } from './send-rate.ts';
 import type { DeliveryMode, TableLane } from './table-lane.ts';
 
-/* The link road: one copy of a write for each member that it is sent to, at that member's pace. */
+/* The link transport: one copy of a write for each member that it is sent to, at that member's pace. */
 
 type Context = Uses<
   | 'attachments'

@@ -6,17 +6,17 @@ import { asKeyspace } from '../../../../../src/codec/index.ts';
 import { Detours } from '../../../../../src/networkdb/replication/spread/gossip/detours.ts';
 import { VirtualClock } from '../../../../../src/simulator/index.ts';
 import { PACKET_ROOM_BYTES, recipientsOf } from '../../bare-node.ts';
-import type { BareRoad } from './bare-road.ts';
-import { among, directOf, writesIn } from './bare-road.ts';
+import type { BareGossip } from './bare-gossip.ts';
+import { among, directOf, writesIn } from './bare-gossip.ts';
 
-const unanswering = ({ rings, road }: BareRoad): readonly string[] =>
-  road.unanswering(rings.of(asKeyspace('prod')));
+const unanswering = ({ rings, gossip }: BareGossip): readonly string[] =>
+  gossip.unanswering(rings.of(asKeyspace('prod')));
 
 test('each unacknowledged packet is sent again one gossip interval after its own last send', () => {
   const node = among('a');
-  node.road.add('direct', node.write('x'));
+  node.gossip.add('direct', node.write('x'));
   node.clock.runFor(100);
-  node.road.add('direct', node.write('y'));
+  node.gossip.add('direct', node.write('y'));
   assert.deepEqual(
     node.run(250).map((packet) => `${packet.at} ${writesIn(packet).join()}`),
     ['0 x@1', '100 y@1', '200 x@1', '300 y@1'],
@@ -25,7 +25,7 @@ test('each unacknowledged packet is sent again one gossip interval after its own
 
 test('a member that has left gets no retransmission, and nothing is handed back for it', () => {
   const node = among('a', 'b');
-  node.road.add('direct', node.write('k'));
+  node.gossip.add('direct', node.write('k'));
   node.run(10);
   node.state.replica.depart(node.record('a'));
   assert.ok(!recipientsOf(node.run(1_000)).includes('a'));
@@ -34,13 +34,13 @@ test('a member that has left gets no retransmission, and nothing is handed back 
 
 test('a member counts as unanswering until it acknowledges something, is gone, or ten seconds pass', () => {
   const ends = [
-    (node: BareRoad): unknown => node.receive({ acknowledged: [2] }),
-    (node: BareRoad): unknown => node.road.memberGone('a'),
-    (node: BareRoad): unknown => node.run(10_000),
+    (node: BareGossip): unknown => node.receive({ acknowledged: [2] }),
+    (node: BareGossip): unknown => node.gossip.memberGone('a'),
+    (node: BareGossip): unknown => node.run(10_000),
   ];
   for (const end of ends) {
     const node = among('a');
-    node.road.add('direct', node.write('k'));
+    node.gossip.add('direct', node.write('k'));
     node.run(1_000);
     assert.deepEqual(unanswering(node), ['a']);
     end(node);
@@ -50,10 +50,10 @@ test('a member counts as unanswering until it acknowledges something, is gone, o
 
 test('a member that comes back gets no detours for what it missed before it was gone', () => {
   const node = among('a', 'b');
-  node.road.add('direct', node.write('missed'));
+  node.gossip.add('direct', node.write('missed'));
   node.run(1_000);
-  node.road.memberGone('a');
-  node.road.add('direct', node.write('k'));
+  node.gossip.memberGone('a');
+  node.gossip.add('direct', node.write('k'));
   const detoured = node
     .run(10)
     .map((packet) => directOf(packet).to)

@@ -1,4 +1,4 @@
-// The bounds on what the gossip road sends: per second, per member, and per turn of the event loop.
+// The bounds on what the gossip transport sends: per second, per member, and per turn of the event loop.
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
@@ -8,13 +8,13 @@ import {
   PACKETS_PER_WINDOW,
 } from '../../../../../src/networkdb/replica/peers/pacing.ts';
 import { atMost } from '../../../../support/costs.ts';
-import { BareRoad, distinctWrites } from './bare-road.ts';
+import { BareGossip, distinctWrites } from './bare-gossip.ts';
 
 for (const list of ['direct', 'own'] as const) {
   const how = list === 'direct' ? 'in direct packets' : 'along the gossip ring';
 
   test(`writes ${how} and their retransmissions keep to maxBytesPerSecond, and are counted`, () => {
-    const node = new BareRoad({ maxBytesPerSecond: 50_000 });
+    const node = new BareGossip({ maxBytesPerSecond: 50_000 });
     node.add(['a', 'b']);
     node.fill(list, 60);
     const sent = node.run(1_000);
@@ -26,24 +26,24 @@ for (const list of ['direct', 'own'] as const) {
   });
 
   test(`a burst ${how} fills one window of a member, and then gives way to another network`, () => {
-    const node = new BareRoad();
+    const node = new BareGossip();
     node.add(['a']);
     node.join('quiet');
     node.attach('a', 'quiet');
     node.fill(list, 100);
-    node.road.add(list, node.write('other', { network: 'quiet' }));
+    node.gossip.add(list, node.write('other', { network: 'quiet' }));
     assert.equal(node.run(PACKET_WINDOW_MS - 1).length, PACKETS_PER_WINDOW);
     assert.ok(distinctWrites(node.run(PACKET_WINDOW_MS)).includes('other@1'));
   });
 
   test(`writes ${how} to many networks are spread over turns of the event loop`, () => {
-    const node = new BareRoad();
+    const node = new BareGossip();
     for (let at = 0; at < 160; at += 1) {
       const name = `n${at}`;
       node.list(name);
       node.join(name);
       node.attach(name, name);
-      node.road.add(list, node.write(name, { network: name }));
+      node.gossip.add(list, node.write(name, { network: name }));
     }
     const sent = node.run(500);
     assert.equal(distinctWrites(sent).length, 160);
@@ -54,7 +54,7 @@ for (const list of ['direct', 'own'] as const) {
 }
 
 test('a Go node gets no more packets than its queue takes', () => {
-  const node = new BareRoad();
+  const node = new BareGossip();
   node.add(['a'], { features: 'go' });
   node.fill('own', 200);
   const { length } = node.run(250);

@@ -3,18 +3,18 @@ import { test } from 'node:test';
 
 import { DEFAULT_TABLES_OPTIONS } from '../../../../../src/networkdb/index.ts';
 import { keyspaceOf } from '../../../../../src/networkdb/store/keyspaces.ts';
-import { BareRoad } from './bare-road.ts';
+import { BareGossip } from './bare-gossip.ts';
 
 for (const [list, pauseMs] of [
   ['own', 0],
   ['direct', 20],
 ] as const) {
   test(`the warning about a full queue of ${list} writes names the network, also for a lasting table`, (t) => {
-    const node = new BareRoad({ limits: { ...DEFAULT_TABLES_OPTIONS.limits, maxQueuedEvents: 2 } });
+    const node = new BareGossip({ limits: { ...DEFAULT_TABLES_OPTIONS.limits, maxQueuedEvents: 2 } });
     node.add(['a']);
     const reached = t.mock.method(node.state.limits, 'reached');
     for (const key of ['x', 'y', 'z']) {
-      node.road.add(list, node.write(key, { network: keyspaceOf('prod', 'network') }));
+      node.gossip.add(list, node.write(key, { network: keyspaceOf('prod', 'network') }));
       if (pauseMs > 0) node.run(pauseMs);
     }
     assert.deepEqual(reached.mock.calls[0]?.arguments, ['maxQueuedEvents', { network: 'prod' }]);

@@ -18,7 +18,7 @@ interface Sending extends Partial<Pick<Write, 'table' | 'number' | 'isLastLeg'>>
   readonly valueBytes?: number;
 }
 
-/** A node with only the link road, and the members `a` and `b`. */
+/** A node with only the link transport, and the members `a` and `b`. */
 export class BareOutboxes extends BareNode {
   readonly links: ScriptedLinks = new ScriptedLinks(this.state);
   readonly outboxes: Outboxes;

@@ -11,7 +11,7 @@ import type { Item, LaneHandler, LaneSource } from '../../../../../src/networkdb
 import type { Links } from '../../../../../src/networkdb/links/links.ts';
 import { hasLinks } from '../../../../../src/networkdb/older/index.ts';
 import type { TableContext } from '../../../../../src/networkdb/replica/context.ts';
-import { writesIn } from '../gossip/bare-road.ts';
+import { writesIn } from '../gossip/bare-gossip.ts';
 
 const CHECKSUM_KINDS: number[] = [
   WRITES_KIND.checksumOfAll,

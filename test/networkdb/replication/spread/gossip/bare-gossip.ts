@@ -12,7 +12,7 @@ import {
 import type { TablesOptions } from '../../../../../src/networkdb/index.ts';
 import type { Write } from '../../../../../src/networkdb/replica/write.ts';
 import type { FreshList } from '../../../../../src/networkdb/replication/spread/gossip/broadcasts.ts';
-import { GossipRoad } from '../../../../../src/networkdb/replication/spread/gossip/gossip.ts';
+import { GossipSender } from '../../../../../src/networkdb/replication/spread/gossip/gossip.ts';
 import type { Sent } from '../../bare-node.ts';
 import { BareNode } from '../../bare-node.ts';
 
@@ -24,9 +24,9 @@ export interface WriteOptions {
   readonly network?: string;
 }
 
-/** A node with only the gossip road. Its peers answer nothing unless the test does so for them. */
-export class BareRoad extends BareNode {
-  readonly road: GossipRoad;
+/** A node with only the gossip transport. Its peers answer nothing unless the test does so for them. */
+export class BareGossip extends BareNode {
+  readonly gossip: GossipSender;
   /** What was handed back as unanswered, each as `member key`. */
   readonly unanswered: string[] = [];
   /** Takes the writes of a backlog. While it is null, they stay in packets. */
@@ -34,7 +34,7 @@ export class BareRoad extends BareNode {
 
   constructor(options: Partial<TablesOptions> = {}, isStarted = true) {
     super(options);
-    this.road = new GossipRoad(
+    this.gossip = new GossipSender(
       this.state,
       this.rings,
       {
@@ -45,7 +45,7 @@ export class BareRoad extends BareNode {
       },
       () => false,
     );
-    if (isStarted) this.road.start();
+    if (isStarted) this.gossip.start();
   }
 
   write(key: string, { bytes = 200, time = 1, network = 'prod' }: WriteOptions = {}): Write {
@@ -66,19 +66,19 @@ export class BareRoad extends BareNode {
   /** Queues writes of which each needs its own packet. */
   fill(list: FreshList, count: number): void {
     for (let at = 0; at < count; at += 1)
-      this.road.add(list, this.write(`k${at}`, { bytes: 1_000 }));
+      this.gossip.add(list, this.write(`k${at}`, { bytes: 1_000 }));
   }
 
-  /** Gives the road a direct packet, by default an empty one from `a`. @returns the writes for this node */
+  /** Gives the gossip sender a direct packet, by default an empty one from `a`. @returns the writes for this node */
   receive(fields: Partial<DirectPacket>): Uint8Array {
     const empty = { from: 'a', to: '', via: '', number: 0, acknowledged: [], writes: NO_BYTES };
-    return this.road.direct.receive({ ...empty, ...fields });
+    return this.gossip.direct.receive({ ...empty, ...fields });
   }
 }
 
-/** A started road with default options, whose peers are of this release. */
-export function among(...peers: string[]): BareRoad {
-  const node = new BareRoad();
+/** A started gossip sender with default options, whose peers are of this release. */
+export function among(...peers: string[]): BareGossip {
+  const node = new BareGossip();
   node.add(peers);
   return node;
 }
