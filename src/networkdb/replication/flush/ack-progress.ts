@@ -6,7 +6,7 @@ import { MAX_KEPT_WRITES } from './write-numbers.ts';
  * (`write-numbers.ts`), and only three things count as evidence:
  *
  *   - An audit (`reconcile.ts`) covers all writes up to the number that was the latest when it began.
- *   - A write that was queued on the member's own link is covered once the member answers a mark behind it, or
+ *   - A write that was queued on the member's own link is covered once the member answers a barrier behind it, or
  *     behind a later write to its key.
  *   - A large write that went through a forwarder is covered once the member confirms its key and version
  *     (`forwarded-writes.ts`).

@@ -77,8 +77,8 @@ export interface OutboxOwner {
 const BEHIND_MS = 5_000;
 
 /**
- * If a lane has more bytes than this queued, its mark (a request for a receipt) does not start the `RECEIPT_MS`
- * deadline: a healthy member may need longer to apply the writes ahead of the mark.
+ * If a lane has more bytes than this queued, its barrier (a request for a receipt) does not start the `RECEIPT_MS`
+ * deadline: a healthy member may need longer to apply the writes ahead of the barrier.
  */
 const PROMPT_BYTES = 32_768;
 
@@ -139,7 +139,7 @@ export class Outbox implements LaneOwner {
    * Queues a write.
    *
    * @param name - the same for all writes with this keyspace, table and delivery mode
-   * @param isPrompt - whether to send it at once with a mark, so that a broken path shows as soon as a lost packet would
+   * @param isPrompt - whether to send it at once with a barrier, so that a broken path shows as soon as a lost packet would
    */
   add(name: string, write: Write, mode: DeliveryMode, isPrompt: boolean): void {
     const usual = this.lanes.get(name);
@@ -156,7 +156,7 @@ export class Outbox implements LaneOwner {
       if (!isPrompt) return this.#owner.schedule(this, lane);
       this.#owner.watch(this);
       this.#promptCount += 1;
-      return this.mark(lane, () => (this.#promptCount -= 1), PROMPT_MS);
+      return this.sendBarrier(lane, () => (this.#promptCount -= 1), PROMPT_MS);
     }
     this.#state.counters.add('tables.oversize.dropped');
     this.#state.limits.reached('maxQueuedEvents', { network: this.network });
@@ -243,13 +243,13 @@ export class Outbox implements LaneOwner {
     const awaited = [...this.#awaited.values()];
     this.#awaited.clear();
     for (const onReceipt of awaited) onReceipt(null);
-    for (const lane of this.lanes.values()) lane.dropMarks();
+    for (const lane of this.lanes.values()) lane.dropBarriers();
   }
 
-  /** Sends a mark behind the writes in a lane, at once. */
-  mark(lane: TableLane, onReceipt: OnReceipt, withinMs: number = RECEIPT_MS): void {
+  /** Sends a barrier behind the writes in a lane, at once. */
+  sendBarrier(lane: TableLane, onReceipt: OnReceipt, withinMs: number = RECEIPT_MS): void {
     if (lane.queue.bytes <= PROMPT_BYTES) this.#silence.expect(withinMs);
-    this.#mark(lane, onReceipt);
+    this.#queueBarrier(lane, onReceipt);
   }
 
   /** Sends an empty item that the member must answer with a receipt, which shows that it is still there. */
@@ -284,9 +284,9 @@ export class Outbox implements LaneOwner {
   }
 
   /**
-   * Runs periodically: frees idle lanes, marks others, and reports a member that falls behind.
+   * Runs periodically: frees idle lanes, sends barriers in others, and reports a member that falls behind.
    *
-   * @param isDue - whether a lane is to be marked now
+   * @param isDue - whether a lane gets a barrier now
    */
   watch(isDue: (lane: TableLane) => boolean): void {
     const { clock, warn } = this.#state;
@@ -301,9 +301,9 @@ export class Outbox implements LaneOwner {
       else if (this.#owner.links.isUsable(this.member)) {
         if (!isDue(lane)) continue;
         lane.watchedSince = now;
-        this.#mark(lane, () => (lane.watchedSince = null));
+        this.#queueBarrier(lane, () => (lane.watchedSince = null));
       } else if (lane.queue.length === 0) {
-        // No mark can be sent, so the writes that this lane has carried stay unconfirmed.
+        // No barrier can be sent, so the writes that this lane has carried stay unconfirmed.
         this.lanes.delete(name);
         this.discardEvidence();
       }
@@ -326,8 +326,8 @@ export class Outbox implements LaneOwner {
     return lane;
   }
 
-  #mark(lane: TableLane, onReceipt: OnReceipt): void {
-    lane.mark(onReceipt);
+  #queueBarrier(lane: TableLane, onReceipt: OnReceipt): void {
+    lane.sendBarrier(onReceipt);
     this.#owner.links.wake(this.member, lane.id, lane);
   }
 

@@ -41,8 +41,8 @@ const FULL_BYTES = 16_384;
 
 const WATCH_MS = 1_000;
 
-/** A lane without a backlog is marked in only one of so many rounds, because each mark costs a receipt. */
-const ROUNDS_PER_MARK = 5;
+/** A lane without a backlog gets a barrier in only one of so many rounds, because each barrier costs a receipt. */
+const ROUNDS_PER_BARRIER = 5;
 
 /** Dials that keep failing for this long are reported. By then a member that has crashed counts as failed. */
 const NO_LINK_MS = 15_000;
@@ -206,8 +206,8 @@ export class Outboxes implements OutboxOwner {
 
   #watchAll(): void {
     const { attachments, life } = this.#state;
-    const isRoundForAll = (this.#watchRounds += 1) % ROUNDS_PER_MARK === 0;
-    // A mark would send the writes that are still being collected.
+    const isRoundForAll = (this.#watchRounds += 1) % ROUNDS_PER_BARRIER === 0;
+    // A barrier would send the writes that are still being collected.
     const isCollecting = (lane: TableLane): boolean =>
       this.#due.has(lane) && (lane.queue.since ?? 0) >= this.#sentAt;
     const isDue = (lane: TableLane): boolean =>

@@ -7,7 +7,7 @@ import { messageOf } from '../../../replica/write.ts';
 import { WriteQueue } from '../../../replica/write-queue.ts';
 
 /*
- * Feeds one table's writes into a lane of a link. To learn that they have been applied, it puts a mark
+ * Feeds one table's writes into a lane of a link. To learn that they have been applied, it puts a barrier
  * behind them: an empty item with a number, which the member answers with a receipt.
  */
 
@@ -40,8 +40,8 @@ export interface LaneOwner {
   discardEvidence(): void;
 }
 
-interface Mark {
-  /** The value of `queue.added` when the mark was placed. The mark is sent once that many writes have been taken. */
+interface Barrier {
+  /** The value of `queue.added` when the barrier was placed. The barrier is sent once that many writes have been taken. */
   readonly after: number;
   readonly onReceipt: OnReceipt;
 }
@@ -49,21 +49,21 @@ interface Mark {
 /** Writes are sent together up to this size. A larger write is an item by itself. */
 export const ITEM_BYTES = 32_768;
 
-/** The queue of one table for one member, and the marks in it. */
+/** The queue of one table for one member, and the barriers in it. */
 export class TableLane implements LaneSource {
   readonly id: LaneId;
   readonly kind: LaneKind;
   readonly queue: WriteQueue;
   /**
-   * How many of the queue's writes (counted as in `queue.added`) are ahead of a mark that was answered, or given up
+   * How many of the queue's writes (counted as in `queue.added`) are ahead of a barrier that was answered, or given up
    * after it was sent.
    */
   settled = 0;
-  /** When the outbox placed the mark with which it watches the lane, or null if that has been answered. */
+  /** When the outbox placed the barrier with which it watches the lane, or null if that has been answered. */
   watchedSince: number | null = null;
   readonly #state: Context;
   readonly #owner: LaneOwner;
-  readonly #marks: Mark[] = [];
+  readonly #barriers: Barrier[] = [];
   /**
    * In a lane for large writes: the keys whose writes are neither settled nor overtaken, each with the value of
    * `queue.added` after its latest write.
@@ -80,14 +80,14 @@ export class TableLane implements LaneSource {
 
   /** Whether nothing is queued, and no receipt is due. */
   get isIdle(): boolean {
-    return this.settled === this.queue.added && this.#marks.length === 0;
+    return this.settled === this.queue.added && this.#barriers.length === 0;
   }
 
   /**
-   * Whether a flush must wait for a mark in this lane. It need not if the lane's writes have all been overtaken: a
+   * Whether a flush must wait for a barrier in this lane. It need not if the lane's writes have all been overtaken: a
    * member that holds a later write to a key counts as holding the earlier one.
    */
-  get needsMark(): boolean {
+  get needsBarrier(): boolean {
     return this.kind.isForLarge ? this.#wanted.size > 0 : !this.isIdle;
   }
 
@@ -100,7 +100,7 @@ export class TableLane implements LaneSource {
 
   /**
    * Notes that the table's other lane has queued a later write to a key. If the earlier write is still queued here, the
-   * later one takes its place too, because a mark that is already behind that place must still vouch for the key.
+   * later one takes its place too, because a barrier that is already behind that place must still vouch for the key.
    */
   overtakenBy(write: Write): void {
     this.#wanted.delete(write.key);
@@ -108,20 +108,20 @@ export class TableLane implements LaneSource {
   }
 
   /** Asks for a receipt behind all writes that are queued now. The lane must be woken. */
-  mark(onReceipt: OnReceipt): void {
-    this.#marks.push({ after: this.queue.added, onReceipt });
+  sendBarrier(onReceipt: OnReceipt): void {
+    this.#barriers.push({ after: this.queue.added, onReceipt });
   }
 
-  /** Gives up the marks that have not been sent. */
-  dropMarks(): void {
-    for (const { onReceipt } of this.#marks.splice(0)) onReceipt(null);
+  /** Gives up the barriers that have not been sent. */
+  dropBarriers(): void {
+    for (const { onReceipt } of this.#barriers.splice(0)) onReceipt(null);
   }
 
   take(): Item | null {
     const { options, pacer } = this.#state;
     for (;;) {
-      const mark = this.#takeMark();
-      if (mark !== null || this.queue.length === 0) return mark;
+      const barrier = this.#takeBarrier();
+      if (barrier !== null || this.queue.length === 0) return barrier;
       if (options.pacesLinks && !pacer.hasCredit()) {
         this.#owner.pause(this);
         return null;
@@ -139,12 +139,12 @@ export class TableLane implements LaneSource {
     return { items, bytes, since };
   }
 
-  /** Turns all marks whose writes have been taken into one item. */
-  #takeMark(): Item | null {
+  /** Turns all barriers whose writes have been taken into one item. */
+  #takeBarrier(): Item | null {
     const { taken } = this.queue;
-    if ((this.#marks[0]?.after ?? Infinity) > taken) return null;
-    const count = this.#marks.findIndex(({ after }) => after > taken);
-    const due = this.#marks.splice(0, count < 0 ? this.#marks.length : count);
+    if ((this.#barriers[0]?.after ?? Infinity) > taken) return null;
+    const count = this.#barriers.findIndex(({ after }) => after > taken);
+    const due = this.#barriers.splice(0, count < 0 ? this.#barriers.length : count);
     const number = this.#owner.expect((receipt) => {
       this.settled = Math.max(this.settled, taken);
       for (const [key, location] of this.#wanted) if (location <= taken) this.#wanted.delete(key);

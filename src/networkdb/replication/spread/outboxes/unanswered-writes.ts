@@ -21,7 +21,7 @@ export type LaneKeys = Map<TableLane, string[]>;
 
 /**
  * A member counts as silent if it is not heard within these times: after a dial, after a write that would otherwise
- * have gone in a packet, after the mark of a flush, and after other writes on an open link. The stall that a member
+ * have gone in a packet, after the barrier of a flush, and after other writes on an open link. The stall that a member
  * reports is added, up to the longest of these times. Or its distance is added, if that gives it longer.
  */
 export const OPENING_MS = 500;

@@ -125,10 +125,10 @@ test('when a link is lost in any way, each waiting flush hears once that no rece
     const node = new BareOutboxes();
     node.links.mute.add('a');
     node.send('k', { number: 1 });
-    const [{ outbox }, sent] = [node, node.mark()];
+    const [{ outbox }, sent] = [node, node.sendBarrier()];
     node.run(1);
     node.links.clogged.add('a');
-    const unsent = node.mark();
+    const unsent = node.sendBarrier();
     lose(node);
     assert.deepEqual([sent, unsent, outbox.evidence.lastHole(1)], [['none'], ['none'], 1], what);
     for (const { number } of node.links.carried) node.links.answer('a', { number });
@@ -140,7 +140,7 @@ test('a receipt is delivered once, and reports the size that the member counts f
   const node = new BareOutboxes();
   node.links.receiptFor = () => ({ fullSize: 7 });
   node.send('k');
-  const outcomes = node.mark();
+  const outcomes = node.sendBarrier();
   node.run(5);
   node.outboxes.linkFailed('a');
   assert.deepEqual([outcomes, node.outbox.fullSize], [['receipt'], 7]);
@@ -151,7 +151,7 @@ test('evidence is void once the member or this node may have dropped the writes'
     'an unrequested receipt': ({ links }) => links.answer('a', { lacking: [0] }),
     'the member joins again': ({ outboxes }) => outboxes.participantAdded('prod', 'a'),
     'this node joins again': (node) => node.join('prod'),
-    'no mark can follow the writes': (node) => {
+    'no barrier can follow the writes': (node) => {
       node.links.unreachable.add('a');
       node.run(1_000);
       assert.equal(node.outbox.lanes.size, 0);
@@ -190,7 +190,7 @@ test('queued writes leave after a link has failed, or are handed back if no new 
 test('a lane that a flush has emptied starts no wait for another answer', () => {
   const node = new BareOutboxes({ batchMs: 100 });
   node.send('k');
-  node.mark();
+  node.sendBarrier();
   node.run(2_000);
   assert.ok(!node.outboxes.isSilent('prod', 'a'));
 });

@@ -237,7 +237,7 @@ test('the sender hears of a refused write or item without asking, and of nothing
   );
 });
 
-test('a node confirms no mark on a network that it is not on, and answers nothing once it is closed', () => {
+test('a node confirms no barrier on a network that it is not on, and answers nothing once it is closed', () => {
   const node = new Receiving();
   node.receive({}, 'a', laneId(LANE.writes, 'other'));
   node.state.life.close();
@@ -285,7 +285,7 @@ test('a lost lane or a failed dial ends the wait for receipts', () => {
   for (const report of ['lost', 'unreachable'] as const) {
     const node = new Receiving();
     node.send('k');
-    const outcomes = node.mark();
+    const outcomes = node.sendBarrier();
     node.links.handlerOf(LANE.writes)[report]?.('a', LANE_ID, 'gone', true);
     assert.deepEqual(outcomes, ['none']);
   }

@@ -22,14 +22,14 @@ test('a member counts as silent sooner after a dial or a flush than after a writ
   const [open, dialled, flushed] = [withMuteMember(), withMuteMember(), withMuteMember()];
   dialled.links.unopened.add('a');
   for (const node of [open, dialled, flushed]) node.send('k');
-  flushed.mark();
+  flushed.sendBarrier();
   assert.deepEqual([open, dialled, flushed].map(msUntilSilent), [1_250, 500, 250]);
 });
 
 test('a flush behind a backlog does not shorten the time that a member has to answer', () => {
   const node = withMuteMember();
   node.send('k', { valueBytes: 40_000 });
-  node.mark();
+  node.sendBarrier();
   assert.equal(msUntilSilent(node), 1_250);
 });
 
@@ -94,7 +94,7 @@ test('the last write before a pause gets the full time for its answer, and no mo
 test('a flush that has been answered leaves no earlier deadline behind that a later write could miss', () => {
   const node = new BareOutboxes();
   node.send('answered');
-  node.mark();
+  node.sendBarrier();
   node.run(1_000);
   node.links.mute.add('a');
   node.send('lost');
