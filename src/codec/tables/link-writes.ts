@@ -5,12 +5,12 @@ import { encodeText } from '../bytes/text.ts';
 import { asCodecError, malformedError, truncatedError } from '../errors.ts';
 
 /*
- * The items in which table writes and their receipts travel over links. Numbers are big-endian.
+ * The items in which table writes and their acknowledgements travel over links. Numbers are big-endian.
  *
  *   writes    kind (1) | number (4) | for the kind `forwarded`: zone, from and to, each with a varint length | body
- *   receipt   number (4) | flags (1) | full size (2) | one bit per event of the item, lowest bit first: 1 if not held
+ *   ack       number (4) | flags (1) | full size (2) | one bit per event of the item, lowest bit first: 1 if not held
  *
- * An item with a number gets a receipt with that number, once it and the items before it in its lane have
+ * An item with a number gets an acknowledgement with that number, once it and the items before it in its lane have
  * been applied. An item with the number 0 gets one only if one of its writes is not held.
  */
 
@@ -48,7 +48,7 @@ export interface Recipients {
 /** A decoded item of writes. */
 export interface WritesItem {
   readonly kind: WritesKind;
-  /** A uint32 that the receipt repeats, or 0. */
+  /** A uint32 that the acknowledgement repeats, or 0. */
   readonly number: number;
   /** Only for the kind `forwarded`. */
   readonly recipients?: Recipients;
@@ -57,7 +57,7 @@ export interface WritesItem {
 }
 
 /** The answer to an item of writes. */
-export interface Receipt {
+export interface WriteAck {
   readonly number: number;
   /** Whether the member has begun to leave the cluster, so that it will not keep anything. */
   readonly isLeaving: boolean;
@@ -71,7 +71,7 @@ export interface Receipt {
 export const MAX_ITEM_EVENTS = 4_096;
 
 const HEADER_BYTES = 5;
-const RECEIPT_HEADER_BYTES = 7;
+const ACK_HEADER_BYTES = 7;
 const IS_LEAVING = 1;
 
 /** Encodes an item of writes as its parts. The body is not copied. */
@@ -113,28 +113,28 @@ function decodeForwarded(item: Uint8Array): WritesItem {
   }
 }
 
-/** Encodes a receipt. Its positions must be below {@link MAX_ITEM_EVENTS}. */
-export function encodeReceipt({ number, isLeaving, fullSize, lacking }: Receipt): Uint8Array {
-  const bytes = new Uint8Array(RECEIPT_HEADER_BYTES + Math.ceil(((lacking.at(-1) ?? -1) + 1) / 8));
+/** Encodes an acknowledgement. Its positions must be below {@link MAX_ITEM_EVENTS}. */
+export function encodeWriteAck({ number, isLeaving, fullSize, lacking }: WriteAck): Uint8Array {
+  const bytes = new Uint8Array(ACK_HEADER_BYTES + Math.ceil(((lacking.at(-1) ?? -1) + 1) / 8));
   bytes.set([number >>> 24, number >>> 16, number >>> 8, number, isLeaving ? IS_LEAVING : 0]);
   const size = Math.min(fullSize, 0xffff);
   bytes.set([size >>> 8, size], 5);
   for (const position of lacking) {
-    const at = RECEIPT_HEADER_BYTES + (position >>> 3);
+    const at = ACK_HEADER_BYTES + (position >>> 3);
     bytes[at] = (bytes[at] as number) | (1 << (position & 7));
   }
   return bytes;
 }
 
 /** @throws CodecError for invalid input */
-export function decodeReceipt(item: Uint8Array): Receipt {
-  if (item.length < RECEIPT_HEADER_BYTES) throw truncatedError('a receipt');
-  const bits = 8 * (item.length - RECEIPT_HEADER_BYTES);
+export function decodeWriteAck(item: Uint8Array): WriteAck {
+  if (item.length < ACK_HEADER_BYTES) throw truncatedError('a receipt');
+  const bits = 8 * (item.length - ACK_HEADER_BYTES);
   if (bits > MAX_ITEM_EVENTS)
     throw malformedError('a receipt names more events than an item holds');
   const lacking: number[] = [];
   for (let position = 0; position < bits; position += 1) {
-    const byte = item[RECEIPT_HEADER_BYTES + (position >>> 3)] as number;
+    const byte = item[ACK_HEADER_BYTES + (position >>> 3)] as number;
     if ((byte & (1 << (position & 7))) !== 0) lacking.push(position);
   }
   const isLeaving = ((item[4] as number) & IS_LEAVING) !== 0;

@@ -2,9 +2,9 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
 import {
-  decodeReceipt,
+  decodeWriteAck,
   decodeWritesItem,
-  encodeReceipt,
+  encodeWriteAck,
   encodeWritesItem,
   MAX_ITEM_EVENTS,
   WRITES_KIND,
@@ -18,11 +18,11 @@ test('an item of writes has the bytes that 0.3 sends', () => {
   assert.deepEqual(decodeWritesItem(bytes), item);
 });
 
-test('a receipt has the bytes that 0.3 sends', () => {
-  const receipt = { number: 0xfe01_0203, isLeaving: true, fullSize: 258, lacking: [0, 2, 15] };
+test('an acknowledgement has the bytes that 0.3 sends', () => {
+  const ack = { number: 0xfe01_0203, isLeaving: true, fullSize: 258, lacking: [0, 2, 15] };
   const bytes = Uint8Array.of(0xfe, 1, 2, 3, 1, 1, 2, 0x05, 0x80);
-  assert.deepEqual(encodeReceipt(receipt), bytes);
-  assert.deepEqual(decodeReceipt(bytes), receipt);
+  assert.deepEqual(encodeWriteAck(ack), bytes);
+  assert.deepEqual(decodeWriteAck(bytes), ack);
 });
 
 test('a forwarded item names its recipients, and is refused if they are cut off', () => {
@@ -33,8 +33,8 @@ test('a forwarded item names its recipients, and is refused if they are cut off'
   assert.throws(() => decodeWritesItem(bytes.subarray(0, 12)), { code: 'ERR_CODEC_TRUNCATED' });
 });
 
-test('short items, unknown kinds and receipts for too many events are refused', () => {
-  for (const decode of [decodeWritesItem, decodeReceipt]) {
+test('short items, unknown kinds and acknowledgements for too many events are refused', () => {
+  for (const decode of [decodeWritesItem, decodeWriteAck]) {
     assert.throws(() => decode(Uint8Array.of(1, 0, 0, 0)), { code: 'ERR_CODEC_TRUNCATED' });
   }
   const malformed = { code: 'ERR_CODEC_MALFORMED' };
@@ -42,8 +42,8 @@ test('short items, unknown kinds and receipts for too many events are refused', 
     assert.throws(() => decodeWritesItem(Uint8Array.of(kind, 0, 0, 0, 0)), malformed);
   }
   const upTo = (last: number): Uint8Array => {
-    return encodeReceipt({ number: 1, isLeaving: false, fullSize: 0, lacking: [last] });
+    return encodeWriteAck({ number: 1, isLeaving: false, fullSize: 0, lacking: [last] });
   };
-  assert.deepEqual(decodeReceipt(upTo(MAX_ITEM_EVENTS - 1)).lacking, [MAX_ITEM_EVENTS - 1]);
-  assert.throws(() => decodeReceipt(upTo(MAX_ITEM_EVENTS)), malformed);
+  assert.deepEqual(decodeWriteAck(upTo(MAX_ITEM_EVENTS - 1)).lacking, [MAX_ITEM_EVENTS - 1]);
+  assert.throws(() => decodeWriteAck(upTo(MAX_ITEM_EVENTS)), malformed);
 });

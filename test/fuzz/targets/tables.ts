@@ -11,7 +11,7 @@ import {
   decodeNetworkEvent,
   decodeNetworkPushPull,
   decodeNodeEvent,
-  decodeReceipt,
+  decodeWriteAck,
   decodeTableEvent,
   decodeWritesItem,
   encodeBulkSync,
@@ -24,7 +24,7 @@ import {
   joinNetworkPushPull,
   readPushPull,
   encodeNodeEvent,
-  encodeReceipt,
+  encodeWriteAck,
   encodeTableEvent,
   encodeWritesItem,
   GOSSIP_TYPE,
@@ -209,11 +209,11 @@ export function tableTargets(): FuzzTarget[] {
     },
     // A byte names up to eight positions.
     {
-      name: 'receipt for writes',
+      name: 'acknowledgement for writes',
       seeds: [[], [0], [3, 900]].map((lacking) =>
-        encodeReceipt({ number: 7, isLeaving: true, fullSize: 5, lacking }),
+        encodeWriteAck({ number: 7, isLeaving: true, fullSize: 5, lacking }),
       ),
-      run: decodeReceipt,
+      run: decodeWriteAck,
       bound: { perByte: 200, base: 2048 },
     },
     {

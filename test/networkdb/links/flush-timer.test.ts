@@ -1,4 +1,4 @@
-// How often links write for the table writes and receipts of one turn.
+// How often links write for the table writes and acknowledgements of one turn.
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 

@@ -51,8 +51,8 @@ test('after a false alarm one check shows the entries, and leaves no timer or re
   const { node, owners, steps, checks, answer, isShown } = afterReturn();
   assert.deepEqual([isShown(), steps], [false, ['check']]);
   answer(true);
-  owners.whenShown('a', () => steps.push('later receipt'));
-  assert.deepEqual([isShown(), steps], [true, ['check', 'receipt', 'later receipt']]);
+  owners.whenShown('a', () => steps.push('later acknowledgement'));
+  assert.deepEqual([isShown(), steps], [true, ['check', 'receipt', 'later acknowledgement']]);
   assert.deepEqual([checks.size, node.clock.pendingCount], [0, 0]);
 });
 

@@ -32,15 +32,15 @@ const carriesMessages: LaneFilter = ({ id }) =>
 const carriesLastWords: LaneFilter = ({ id, unfinished }) =>
   id.kind === LANE.notices || (id.kind === LANE.channel && unfinished === null);
 
-/** Until the leave is announced, the flushes of other members wait for this node's receipts. */
-function orReceipts(isPreferred: LaneFilter): LaneFilter {
+/** Until the leave is announced, the flushes of other members wait for this node's acknowledgements. */
+function orWriteAcks(isPreferred: LaneFilter): LaneFilter {
   return (lane) => lane.id.kind === LANE.confirmations || isPreferred(lane);
 }
 
 /** On each network with lasting entries, starts to wait until a member that stays holds them all (a hand-over). */
 export function handOverLasting(parts: Parts, time: LeaveTime): Promise<void>[] {
   const { confirmations, links, state } = parts;
-  links.prefer(orReceipts(carriesWrites));
+  links.prefer(orWriteAcks(carriesWrites));
   const usualMs = time.within(HAND_OVER_SHARE).timeoutMs;
   const endsAt = Math.max(state.clock.now() + usualMs, time.sendingEndsAt(HAND_OVER_SHARE));
   return lastingNetworks(state).map((network) => {
@@ -62,7 +62,7 @@ export function handOverLasting(parts: Parts, time: LeaveTime): Promise<void>[] 
 export function deliverBacklog(parts: Parts, time: LeaveTime): Promise<void> | null {
   const { channels, gates, links } = parts;
   channels.senders.closeAll();
-  links.prefer(orReceipts(carriesMessages));
+  links.prefer(orWriteAcks(carriesMessages));
   if (links.backlogBytes <= SMALL_BACKLOG_BYTES && !gates.isWaiting) return null;
   const limit = { usualMs: BACKLOG_MS, endsAt: time.sendingEndsAt(BACKLOG_SHARE) };
   return untilAcknowledged(parts, carriesMessages, time, limit);

@@ -20,7 +20,7 @@ export interface StepLimit {
 }
 
 const TIMEOUT_MS = 5_000;
-/** Progress means that members have acknowledged this much more. Less could be mere receipts and pings. */
+/** Progress means that members have acknowledged this much more. Less could be mere acknowledgements and pings. */
 const PROGRESS_BYTES = 16_384;
 /** Without progress for this long, the links count as stuck. */
 const STUCK_MS = 4_000;

@@ -1,4 +1,4 @@
-import type { Receipt, WritesKind } from '../../../codec/index.ts';
+import type { WriteAck, WritesKind } from '../../../codec/index.ts';
 import { encodeTableEventMessage, MAX_ITEM_EVENTS, WRITES_KIND } from '../../../codec/index.ts';
 import type { Uses } from '../../replica/context.ts';
 import type { StoreContext, Write } from '../../replica/write.ts';
@@ -69,13 +69,13 @@ export class Offers {
     });
   }
 
-  /** Sends one item, and waits for its receipt. */
-  ask(kind: WritesKind, body: Uint8Array, next: (receipt: Receipt) => void): void {
+  /** Sends one item, and waits for its acknowledgement. */
+  ask(kind: WritesKind, body: Uint8Array, next: (ack: WriteAck) => void): void {
     const { table = '', skipsLeaver, onFailed } = this.#terms;
-    this.#outbox.ask(table, kind, body, (receipt) => {
-      if (receipt === null) onFailed('unknown');
-      else if (receipt.isLeaving && skipsLeaver) onFailed('leaving');
-      else next(receipt);
+    this.#outbox.ask(table, kind, body, (ack) => {
+      if (ack === null) onFailed('unknown');
+      else if (ack.isLeaving && skipsLeaver) onFailed('leaving');
+      else next(ack);
     });
   }
 

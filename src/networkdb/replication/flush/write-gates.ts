@@ -155,10 +155,10 @@ export class WriteGates {
     return () => {
       if (isAsking || !isListed()) return;
       isAsking = true;
-      this.#router.outboxes.of(network, member).ping((receipt) => {
+      this.#router.outboxes.of(network, member).ping((ack) => {
         isAsking = false;
-        // A ping carries no writes, so its receipt lists something as lacking only if the member is not on the network.
-        if (receipt !== null && receipt.lacking.length > 0 && isListed()) onLeft();
+        // A ping carries no writes, so its acknowledgement lists something as lacking only if the member is not on the network.
+        if (ack !== null && ack.lacking.length > 0 && isListed()) onLeft();
       });
     };
   }

@@ -106,7 +106,7 @@ slow(
 );
 
 for (const how of ['restarts', 'fails and restarts', 'leaves and joins again'] as const) {
-  test(`the receipt of a member that then ${how} no longer counts`, async () => {
+  test(`the acknowledgement of a member that then ${how} no longer counts`, async () => {
     await withMembers(3, async (world, [a, b, c]) => {
       // The flush asks for more holders than there are, so it is still waiting when the member is back.
       await c.node.stop();

@@ -122,12 +122,12 @@ test('a member that returns after a failure may be a new process, so its verdict
   assert.equal(confirmation.verdicts.get('b'), 'holds');
 });
 
-test('a flush asks for one receipt, however many tables earlier flushes have confirmed', (t) => {
+test('a flush asks for one acknowledgement, however many tables earlier flushes have confirmed', (t) => {
   const { a, write, confirm } = pair();
   for (let at = 0; at < 10; at += 1) write(`table-${at}`, 'x'.repeat(3_000));
   confirm();
-  const receipts = t.mock.method(a.engine.router.outboxes.of('prod', 'b'), 'expect');
-  assert.deepEqual([confirm(), receipts.mock.callCount()], ['holds', 1]);
+  const acks = t.mock.method(a.engine.router.outboxes.of('prod', 'b'), 'expect');
+  assert.deepEqual([confirm(), acks.mock.callCount()], ['holds', 1]);
 });
 
 test('a flush without links leaves no query open, and adds no work to later writes', (t) => {

@@ -209,7 +209,7 @@ test('a writer that has left the network and joined again relies on no earlier f
 slow('among 40 members, a flush does not trust the member that serves another group', async () => {
   const run: Parameters<typeof withMembers>[1] = async (world, [a, ...others]) => {
     await a.network.flush();
-    // Receipts are quick, while writes that others pass on are slow.
+    // Acknowledgements are quick, while writes that others pass on are slow.
     world.setLinks({ latencyMs: 100 });
     for (const { node } of others) {
       world.network.setLink(a.node.host, node.host, { latencyMs: 1 });

@@ -40,7 +40,7 @@ class Pair {
   constructor(count: number, ownerOf: (key: number) => string = () => 'self') {
     for (const side of [this.node, this.member])
       for (let key = 1; key <= count; key += 1) put(side, key, key, { owner: ownerOf(key) });
-    this.node.links.receiptFor = ({ kind, body }) => {
+    this.node.links.ackFor = ({ kind, body }) => {
       if (kind !== WRITES_KIND.ranges)
         return kind === WRITES_KIND.checksumOfAll ? { lacking: [0] } : {};
       const lacking: number[] = [];

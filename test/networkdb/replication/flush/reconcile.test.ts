@@ -25,7 +25,7 @@ function store(
   );
 }
 
-/** The receipt of a member that lacks everything until it is sent. */
+/** The acknowledgement of a member that lacks everything until it is sent. */
 const lacksAll = ({ kind, writes }: Carried) =>
   kind === WRITES_KIND.direct
     ? {}
@@ -47,7 +47,7 @@ const itemsOf = ({ links }: BareOutboxes, kind: number): (readonly string[])[] =
 test('an audit sends only the entries that the member lacks, and counts them', () => {
   const node = new BareOutboxes();
   for (const key of ['x', 'y', 'z']) store(node, key);
-  node.links.receiptFor = ({ kind }) => (kind === WRITES_KIND.direct ? {} : { lacking: [1, 99] });
+  node.links.ackFor = ({ kind }) => (kind === WRITES_KIND.direct ? {} : { lacking: [1, 99] });
   const verdicts = audit(node);
   node.run(100);
   assert.deepEqual([verdicts, itemsOf(node, WRITES_KIND.direct)], [['holds'], [['y@1']]]);
@@ -73,7 +73,7 @@ test('a member with the same checksum is offered nothing', () => {
 test('a member that lacks none of the offered entries is sent nothing', () => {
   const node = new BareOutboxes();
   store(node, 'k');
-  node.links.receiptFor = ({ kind }) =>
+  node.links.ackFor = ({ kind }) =>
     kind === WRITES_KIND.checksumOfAll ? { lacking: [0] } : {};
   const verdicts = audit(node);
   node.run(100);
@@ -81,17 +81,17 @@ test('a member that lacks none of the offered entries is sent nothing', () => {
 });
 
 test('a member that refuses an entry, is leaving or loses its link takes no hand-over', () => {
-  for (const [receipt, verdict] of [
+  for (const [ack, verdict] of [
     [{ lacking: [0] }, 'unknown'],
     [{ isLeaving: true }, 'leaving'],
     [null, 'unknown'],
   ] as const) {
     const node = new BareOutboxes();
     store(node, 'k', { keyspace: keyspaceOf('prod', 'network') });
-    node.links.receiptFor = (item) => (item.kind === WRITES_KIND.direct ? receipt : lacksAll(item));
+    node.links.ackFor = (item) => (item.kind === WRITES_KIND.direct ? ack : lacksAll(item));
     const verdicts = audit(node, { isHandOver: true });
     node.run(100);
-    if (receipt === null) node.outboxes.linkFailed('a');
+    if (ack === null) node.outboxes.linkFailed('a');
     assert.deepEqual(verdicts, [verdict]);
   }
 });
@@ -99,7 +99,7 @@ test('a member that refuses an entry, is leaving or loses its link takes no hand
 test('large entries go in several items, at a pace that the user has set', () => {
   const node = new BareOutboxes({ pacesLinks: true, maxBytesPerSecond: 300_000 });
   for (const key of ['x', 'y']) store(node, key, { value: 'v'.repeat(300_000) });
-  node.links.receiptFor = lacksAll;
+  node.links.ackFor = lacksAll;
   const verdicts = audit(node);
   node.run(500);
   assert.deepEqual([verdicts, itemsOf(node, WRITES_KIND.direct).length], [[], 1]);
@@ -109,7 +109,7 @@ test('large entries go in several items, at a pace that the user has set', () =>
 
 test('an audit of the lasting entries neither checksums nor offers the owned ones', () => {
   const node = new BareOutboxes();
-  node.links.receiptFor = lacksAll;
+  node.links.ackFor = lacksAll;
   store(node, 'lasting', { keyspace: keyspaceOf('prod', 'network') });
   audit(node, { isHandOver: true });
   store(node, 'owned');
@@ -124,7 +124,7 @@ test('an audit of a member of 1.2 sends no ranges, and passes over many entries 
   const node = new BareOutboxes();
   node.add(['old'], { features: LOCAL_FEATURES & ~FEATURE.auditRanges });
   for (let at = 0; at < 5_000; at += 1) store(node, `${at}`);
-  node.links.receiptFor = lacksAll;
+  node.links.ackFor = lacksAll;
   const verdicts = audit(node, { includes: () => false }, 'old');
   node.run(100);
   assert.deepEqual(itemsOf(node, WRITES_KIND.ranges), []);

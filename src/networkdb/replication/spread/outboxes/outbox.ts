@@ -1,4 +1,4 @@
-import type { Receipt, Recipients, WritesKind } from '../../../../codec/index.ts';
+import type { WriteAck, Recipients, WritesKind } from '../../../../codec/index.ts';
 import { encodeWritesItem, LANE, laneId, NO_BYTES, WRITES_KIND } from '../../../../codec/index.ts';
 import { PendingMap } from '../../../../runtime/index.ts';
 import type { Links } from '../../../links/links.ts';
@@ -12,10 +12,10 @@ import {
   ACKNOWLEDGEMENT_MS,
   OPENING_MS,
   PROMPT_MS,
-  RECEIPT_MS,
+  BARRIER_ACK_MS,
   SilenceWatch,
 } from './unanswered-writes.ts';
-import type { DeliveryMode, LaneKind, LaneOwner, OnReceipt } from './table-lane.ts';
+import type { DeliveryMode, LaneKind, LaneOwner, OnAck } from './table-lane.ts';
 import { ITEM_BYTES, TableLane } from './table-lane.ts';
 import type { KeptWrite } from '../../flush/write-numbers.ts';
 import { MAX_KEPT_WRITES } from '../../flush/write-numbers.ts';
@@ -77,7 +77,7 @@ export interface OutboxOwner {
 const BEHIND_MS = 5_000;
 
 /**
- * If a lane has more bytes than this queued, its barrier (a request for a receipt) does not start the `RECEIPT_MS`
+ * If a lane has more bytes than this queued, its barrier (a request for an acknowledgement) does not start the `BARRIER_ACK_MS`
  * deadline: a healthy member may need longer to apply the writes ahead of the barrier.
  */
 const PROMPT_BYTES = 32_768;
@@ -91,20 +91,20 @@ export class Outbox implements LaneOwner {
   readonly network: string;
   readonly lanes: Map<string, TableLane> = new Map();
   /**
-   * The network's size for a majority, as the member's latest receipt gave it. It is 0 unless it includes failed
+   * The network's size for a majority, as the member's latest acknowledgement gave it. It is 0 unless it includes failed
    * members.
    */
   fullSize: number = 0;
-  /** Whether the member's latest receipt said that it is leaving the cluster. */
+  /** Whether the member's latest acknowledgement said that it is leaving the cluster. */
   isLeaving: boolean = false;
   readonly #state: Context;
   readonly #owner: OutboxOwner;
   readonly #silence: SilenceWatch;
-  readonly #awaited = new PendingMap<number, OnReceipt>();
+  readonly #awaited = new PendingMap<number, OnAck>();
   #evidence = new Evidence();
   /** Spares small writes the search for a lane of large ones, which most outboxes never have. */
   #hadLargeLane = false;
-  /** How many writes that were added with `isPrompt` have no receipt yet. */
+  /** How many writes that were added with `isPrompt` have no acknowledgement yet. */
   #promptCount = 0;
   /** The attachment of this node under which the evidence was collected. Each `joinNetwork()` makes a new one. */
   #joined: OwnAttachment | undefined;
@@ -235,37 +235,37 @@ export class Outbox implements LaneOwner {
   }
 
   /**
-   * Discards the evidence, and calls everything that waits for a receipt with null. Call this when the link has
+   * Discards the evidence, and calls everything that waits for an acknowledgement with null. Call this when the link has
    * failed or cannot be opened, or the member is gone.
    */
   breakOff(): void {
     this.discardEvidence();
     const awaited = [...this.#awaited.values()];
     this.#awaited.clear();
-    for (const onReceipt of awaited) onReceipt(null);
+    for (const onAck of awaited) onAck(null);
     for (const lane of this.lanes.values()) lane.dropBarriers();
   }
 
   /** Sends a barrier behind the writes in a lane, at once. */
-  sendBarrier(lane: TableLane, onReceipt: OnReceipt, withinMs: number = RECEIPT_MS): void {
+  sendBarrier(lane: TableLane, onAck: OnAck, withinMs: number = BARRIER_ACK_MS): void {
     if (lane.queue.bytes <= PROMPT_BYTES) this.#silence.expect(withinMs);
-    this.#queueBarrier(lane, onReceipt);
+    this.#queueBarrier(lane, onAck);
   }
 
-  /** Sends an empty item that the member must answer with a receipt, which shows that it is still there. */
-  ping(onReceipt: OnReceipt): void {
-    this.ask('\0', WRITES_KIND.direct, NO_BYTES, onReceipt);
+  /** Sends an empty item that the member must answer with an acknowledgement, which shows that it is still there. */
+  ping(onAck: OnAck): void {
+    this.ask('\0', WRITES_KIND.direct, NO_BYTES, onAck);
   }
 
-  /** Sends an item that wants a receipt. @param topic - items on one topic share a lane */
-  ask(topic: string, kind: WritesKind, body: Uint8Array, onReceipt: OnReceipt): void {
-    const item = encodeWritesItem({ kind, number: this.expect(onReceipt), body });
+  /** Sends an item that wants an acknowledgement. @param topic - items on one topic share a lane */
+  ask(topic: string, kind: WritesKind, body: Uint8Array, onAck: OnAck): void {
+    const item = encodeWritesItem({ kind, number: this.expect(onAck), body });
     this.#owner.links.send(this.member, laneId(LANE.writes, this.network, `?${topic}`), item);
   }
 
-  expect(onReceipt: OnReceipt): number {
+  expect(onAck: OnAck): number {
     const number = this.#owner.nextNumber();
-    this.#awaited.set(number, onReceipt);
+    this.#awaited.set(number, onAck);
     return number;
   }
 
@@ -273,14 +273,14 @@ export class Outbox implements LaneOwner {
     this.#owner.schedule(this, lane, this.#state.pacer.msUntilCredit());
   }
 
-  received(receipt: Receipt): void {
-    this.fullSize = receipt.fullSize;
-    this.isLeaving = receipt.isLeaving;
-    // Nobody asked for this receipt: the member has refused a write, or may have dropped earlier ones.
-    if (receipt.number === 0) return this.discardEvidence();
-    const onReceipt = this.#awaited.get(receipt.number);
-    this.#awaited.delete(receipt.number);
-    onReceipt?.(receipt);
+  received(ack: WriteAck): void {
+    this.fullSize = ack.fullSize;
+    this.isLeaving = ack.isLeaving;
+    // Nobody asked for this acknowledgement: the member has refused a write, or may have dropped earlier ones.
+    if (ack.number === 0) return this.discardEvidence();
+    const onAck = this.#awaited.get(ack.number);
+    this.#awaited.delete(ack.number);
+    onAck?.(ack);
   }
 
   /**
@@ -326,8 +326,8 @@ export class Outbox implements LaneOwner {
     return lane;
   }
 
-  #queueBarrier(lane: TableLane, onReceipt: OnReceipt): void {
-    lane.sendBarrier(onReceipt);
+  #queueBarrier(lane: TableLane, onAck: OnAck): void {
+    lane.sendBarrier(onAck);
     this.#owner.links.wake(this.member, lane.id, lane);
   }
 

@@ -1,5 +1,5 @@
 import type { Keyspace } from '../../../../codec/index.ts';
-import { decodeReceipt, LANE } from '../../../../codec/index.ts';
+import { decodeWriteAck, LANE } from '../../../../codec/index.ts';
 import type { Timer } from '../../../../runtime/index.ts';
 import type { Links } from '../../../links/links.ts';
 import type { Uses } from '../../../replica/context.ts';
@@ -41,7 +41,7 @@ const FULL_BYTES = 16_384;
 
 const WATCH_MS = 1_000;
 
-/** A lane without a backlog gets a barrier in only one of so many rounds, because each barrier costs a receipt. */
+/** A lane without a backlog gets a barrier in only one of so many rounds, because each barrier costs an acknowledgement. */
 const ROUNDS_PER_BARRIER = 5;
 
 /** Dials that keep failing for this long are reported. By then a member that has crashed counts as failed. */
@@ -75,7 +75,7 @@ export class Outboxes implements OutboxOwner {
     this.links = links;
     this.handBack = handBack;
     links.handle(LANE.confirmations, {
-      receive: (from, { network }, item) => this.find(network, from)?.received(decodeReceipt(item)),
+      receive: (from, { network }, item) => this.find(network, from)?.received(decodeWriteAck(item)),
       reset: (member) => this.linkFailed(member),
     });
   }
@@ -144,7 +144,7 @@ export class Outboxes implements OutboxOwner {
 
   /**
    * Discards the evidence about a member that has joined a network anew, because it may have dropped our writes. This
-   * is needed for earlier releases only: a current member reports it with an unrequested receipt (`receiver.ts`).
+   * is needed for earlier releases only: a current member reports it with an unrequested acknowledgement (`receiver.ts`).
    */
   participantAdded(network: string, member: string): void {
     this.find(network, member)?.discardEvidence();

@@ -4,7 +4,7 @@ import {
   CompoundReader,
   decodeGossip,
   decodeWritesItem,
-  encodeReceipt,
+  encodeWriteAck,
   equalBytes,
   GOSSIP_TYPE,
   keepBytes,
@@ -29,12 +29,12 @@ import { digestOf } from '../../flush/have-want.ts';
 import type { Outboxes } from './outboxes.ts';
 
 /*
- * Applies the writes that arrive over links, and answers with receipts. Items are applied at once, up to a
+ * Applies the writes that arrive over links, and answers with acknowledgements. Items are applied at once, up to a
  * budget per turn. The rest is applied in slices, in the order of its lane, and the sender gets no new credit
  * for that lane meanwhile.
  *
  * A writer remembers which of its writes we have confirmed. We drop them if we leave the network or restart, and the
- * writer may not have heard of that. So after each join, our first answer to a writer is an unrequested receipt, which
+ * writer may not have heard of that. So after each join, our first answer to a writer is an unrequested acknowledgement, which
  * makes it discard what it remembers.
  */
 
@@ -62,9 +62,9 @@ export interface ReceiverHooks {
   readonly arrivals: Pick<Arrivals, 'note'>;
   /** Passes a write on, as its sender has asked. */
   readonly forward: (event: TableEventReader, recipients: Recipients, sender: string) => void;
-  /** Calls back once a member's entries can be read here. A receipt must not be sent earlier. */
+  /** Calls back once a member's entries can be read here. An acknowledgement must not be sent earlier. */
   readonly whenShown: (member: string, run: () => void) => void;
-  /** The network's size for a majority if that includes failed members, or else 0. Every receipt carries it. */
+  /** The network's size for a majority if that includes failed members, or else 0. Every acknowledgement carries it. */
   readonly fullSize: (network: string) => number;
 }
 
@@ -155,7 +155,7 @@ export class WriteReceiver {
     this.#backlogs.delete(key);
   }
 
-  /** Handles one event per step, and then sends the receipt if one is due. */
+  /** Handles one event per step, and then sends the acknowledgement if one is due. */
   *#handle(from: string, network: string, item: WritesItem): Generator<number, void> {
     const state = this.#state;
     const { kind, number, body } = item;
@@ -203,9 +203,9 @@ export class WriteReceiver {
 
   #answer(from: string, network: string, number: number, lacking: readonly number[]): void {
     const [isLeaving, fullSize] = [this.#state.life.hasLeft, this.#hooks.fullSize(network)];
-    const receipt = encodeReceipt({ number, isLeaving, fullSize, lacking });
+    const ack = encodeWriteAck({ number, isLeaving, fullSize, lacking });
     this.#hooks.whenShown(from, () => {
-      this.#links.send(from, laneId(LANE.confirmations, network), [receipt]);
+      this.#links.send(from, laneId(LANE.confirmations, network), [ack]);
     });
   }
 

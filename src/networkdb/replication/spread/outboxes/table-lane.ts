@@ -1,4 +1,4 @@
-import type { LaneId, Receipt, Recipients, Keyspace } from '../../../../codec/index.ts';
+import type { LaneId, WriteAck, Recipients, Keyspace } from '../../../../codec/index.ts';
 import { encodeWritesItem, NO_BYTES, WRITES_KIND } from '../../../../codec/index.ts';
 import type { Uses } from '../../../replica/context.ts';
 import type { Item, LaneSource } from '../../../links/lane.ts';
@@ -8,15 +8,15 @@ import { WriteQueue } from '../../../replica/write-queue.ts';
 
 /*
  * Feeds one table's writes into a lane of a link. To learn that they have been applied, it puts a barrier
- * behind them: an empty item with a number, which the member answers with a receipt.
+ * behind them: an empty item with a number, which the member answers with an acknowledgement.
  */
 
 type Context = Uses<
   'attachments' | 'clock' | 'countdown' | 'counters' | 'options' | 'pacer' | 'store'
 >;
 
-/** Called with a receipt, or with null if none will come. */
-export type OnReceipt = (receipt: Receipt | null) => void;
+/** Called with an acknowledgement, or with null if none will come. */
+export type OnAck = (ack: WriteAck | null) => void;
 
 /** What the member does beyond storing the writes: nothing (`store`), relay them along the gossip ring, or forward them. */
 export type DeliveryMode = 'store' | 'relay' | Recipients;
@@ -32,8 +32,8 @@ export interface LaneKind {
 
 /** What a lane needs from its outbox. */
 export interface LaneOwner {
-  /** Registers a callback. @returns the number that the receipt will carry */
-  expect(onReceipt: OnReceipt): number;
+  /** Registers a callback. @returns the number that the acknowledgement will carry */
+  expect(onAck: OnAck): number;
   /** Wakes the lane again once the pace allows. */
   pause(lane: TableLane): void;
   /** Makes the next flush audit the member. */
@@ -43,7 +43,7 @@ export interface LaneOwner {
 interface Barrier {
   /** The value of `queue.added` when the barrier was placed. The barrier is sent once that many writes have been taken. */
   readonly after: number;
-  readonly onReceipt: OnReceipt;
+  readonly onAck: OnAck;
 }
 
 /** Writes are sent together up to this size. A larger write is an item by itself. */
@@ -78,7 +78,7 @@ export class TableLane implements LaneSource {
     this.queue = new WriteQueue(state);
   }
 
-  /** Whether nothing is queued, and no receipt is due. */
+  /** Whether nothing is queued, and no acknowledgement is due. */
   get isIdle(): boolean {
     return this.settled === this.queue.added && this.#barriers.length === 0;
   }
@@ -107,14 +107,14 @@ export class TableLane implements LaneSource {
     if (this.queue.has(write.key)) this.queue.add(write);
   }
 
-  /** Asks for a receipt behind all writes that are queued now. The lane must be woken. */
-  sendBarrier(onReceipt: OnReceipt): void {
-    this.#barriers.push({ after: this.queue.added, onReceipt });
+  /** Asks for an acknowledgement behind all writes that are queued now. The lane must be woken. */
+  sendBarrier(onAck: OnAck): void {
+    this.#barriers.push({ after: this.queue.added, onAck });
   }
 
   /** Gives up the barriers that have not been sent. */
   dropBarriers(): void {
-    for (const { onReceipt } of this.#barriers.splice(0)) onReceipt(null);
+    for (const { onAck } of this.#barriers.splice(0)) onAck(null);
   }
 
   take(): Item | null {
@@ -145,10 +145,10 @@ export class TableLane implements LaneSource {
     if ((this.#barriers[0]?.after ?? Infinity) > taken) return null;
     const count = this.#barriers.findIndex(({ after }) => after > taken);
     const due = this.#barriers.splice(0, count < 0 ? this.#barriers.length : count);
-    const number = this.#owner.expect((receipt) => {
+    const number = this.#owner.expect((ack) => {
       this.settled = Math.max(this.settled, taken);
       for (const [key, location] of this.#wanted) if (location <= taken) this.#wanted.delete(key);
-      for (const { onReceipt } of due) onReceipt(receipt);
+      for (const { onAck } of due) onAck(ack);
     });
     return encodeWritesItem({ kind: WRITES_KIND.direct, number, body: NO_BYTES });
   }

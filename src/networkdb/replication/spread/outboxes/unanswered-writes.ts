@@ -26,8 +26,8 @@ export type LaneKeys = Map<TableLane, string[]>;
  */
 export const OPENING_MS = 500;
 export const PROMPT_MS = 200;
-export const RECEIPT_MS = 250;
-export const ACKNOWLEDGEMENT_MS: number = LATE_STATUS_MS + RECEIPT_MS;
+export const BARRIER_ACK_MS = 250;
+export const ACKNOWLEDGEMENT_MS: number = LATE_STATUS_MS + BARRIER_ACK_MS;
 
 /**
  * The most keys that are remembered per lane. A lane sends no more writes than this without an answer, because its
@@ -112,7 +112,7 @@ export class SilenceWatch {
   interrupted(): void {
     if (this.#check === null) return;
     this.#fallSilent();
-    this.#state.life.after(RECEIPT_MS, () => {
+    this.#state.life.after(BARRIER_ACK_MS, () => {
       if (this.isSilent) this.#probe();
     });
   }

@@ -60,10 +60,10 @@ export class BareOutboxes extends BareNode {
     this.outboxes.send(to, { ...location, ...fields, message, at: this.clock.now() }, mode);
   }
 
-  /** Sends a barrier behind the writes in the first lane. @returns a list that gets `receipt` or `none` */
+  /** Sends a barrier behind the writes in the first lane. @returns a list that gets `ack` or `none` */
   sendBarrier(): string[] {
     const outcomes: string[] = [];
-    this.outbox.sendBarrier(this.lane, (receipt) => outcomes.push(receipt === null ? 'none' : 'receipt'));
+    this.outbox.sendBarrier(this.lane, (ack) => outcomes.push(ack === null ? 'none' : 'ack'));
     return outcomes;
   }
 }

@@ -120,7 +120,7 @@ const LOSSES: Readonly<Record<string, (node: BareOutboxes) => void>> = {
   },
 };
 
-test('when a link is lost in any way, each waiting flush hears once that no receipt will come', () => {
+test('when a link is lost in any way, each waiting flush hears once that no acknowledgement will come', () => {
   for (const [what, lose] of Object.entries(LOSSES)) {
     const node = new BareOutboxes();
     node.links.mute.add('a');
@@ -136,19 +136,19 @@ test('when a link is lost in any way, each waiting flush hears once that no rece
   }
 });
 
-test('a receipt is delivered once, and reports the size that the member counts for a majority', () => {
+test('an acknowledgement is delivered once, and reports the size that the member counts for a majority', () => {
   const node = new BareOutboxes();
-  node.links.receiptFor = () => ({ fullSize: 7 });
+  node.links.ackFor = () => ({ fullSize: 7 });
   node.send('k');
   const outcomes = node.sendBarrier();
   node.run(5);
   node.outboxes.linkFailed('a');
-  assert.deepEqual([outcomes, node.outbox.fullSize], [['receipt'], 7]);
+  assert.deepEqual([outcomes, node.outbox.fullSize], [['ack'], 7]);
 });
 
 test('evidence is void once the member or this node may have dropped the writes', () => {
   const causes: Record<string, (node: BareOutboxes) => void> = {
-    'an unrequested receipt': ({ links }) => links.answer('a', { lacking: [0] }),
+    'an unrequested acknowledgement': ({ links }) => links.answer('a', { lacking: [0] }),
     'the member joins again': ({ outboxes }) => outboxes.participantAdded('prod', 'a'),
     'this node joins again': (node) => node.join('prod'),
     'no barrier can follow the writes': (node) => {
@@ -231,7 +231,7 @@ test('once its writes are confirmed, a node frees the lanes and has no timer, ho
 
 test('a member that does not apply its writes is asked once, and reported 5 s later', () => {
   const node = new BareOutboxes();
-  node.links.receiptFor = () => null;
+  node.links.ackFor = () => null;
   node.send('k');
   node.run(9_500);
   assert.deepEqual(node.warnings, []);

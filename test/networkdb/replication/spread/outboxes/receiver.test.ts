@@ -1,4 +1,4 @@
-// What a node applies of the items on its links, and what its receipts say.
+// What a node applies of the items on its links, and what its acknowledgements say.
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
@@ -45,7 +45,7 @@ const bodyOf = (...events: Fields[]): Uint8Array =>
     events.map((fields) => ({ message: encodeTableEventMessage({ ...USUAL, ...fields }).slice() })),
   );
 
-/** A node whose tables refuse every write from a link, so that a receipt shows how it judges what it holds. */
+/** A node whose tables refuse every write from a link, so that an acknowledgement shows how it judges what it holds. */
 class Receiving extends BareOutboxes {
   /** The keys that were given to the tables, and those that were forwarded. */
   readonly applied: string[] = [];
@@ -88,12 +88,12 @@ class Receiving extends BareOutboxes {
     this.links.handlerOf(LANE.writes).receive(from, lane, Buffer.concat(item), null);
   }
 
-  /** Receives an item. @returns the positions that its receipt names as lacking */
+  /** Receives an item. @returns the positions that its acknowledgement names as lacking */
   lacking(fields: Partial<WritesItem>): readonly number[] | undefined {
-    this.links.receipts.length = 0;
+    this.links.acks.length = 0;
     this.receive(fields);
     this.run(1);
-    return this.links.receipts.find(({ number }) => number === 1)?.lacking;
+    return this.links.acks.find(({ number }) => number === 1)?.lacking;
   }
 }
 
@@ -137,7 +137,7 @@ const JUDGEMENTS: readonly (readonly [
   ['a delete whose tombstone has been reaped', null, { ...DELETE, residualReapSeconds: 1 }, true],
 ];
 
-test('a receipt confirms a write only if the node has it, has a winner, or would have freed it', () => {
+test('an acknowledgement confirms a write only if the node has it, has a winner, or would have freed it', () => {
   for (const [what, held, sent, holds] of JUDGEMENTS) {
     const node = new Receiving();
     if (held !== null) node.store(held);
@@ -228,11 +228,11 @@ test('the sender hears of a refused write or item without asking, and of nothing
   const node = new Receiving();
   node.store({});
   node.receive({ number: 0, body: bodyOf({}) });
-  assert.equal(node.links.receipts.length, 0);
+  assert.equal(node.links.acks.length, 0);
   node.receive({ number: 0, body: bodyOf({ key: 'refused' }) });
   node.links.handlerOf(LANE.writes).refused?.('a', LANE_ID);
   assert.deepEqual(
-    node.links.receipts.map(({ number }) => number),
+    node.links.acks.map(({ number }) => number),
     [0, 0],
   );
 });
@@ -242,14 +242,14 @@ test('a node confirms no barrier on a network that it is not on, and answers not
   node.receive({}, 'a', laneId(LANE.writes, 'other'));
   node.state.life.close();
   node.receive({ body: bodyOf({}) });
-  assert.deepEqual([node.links.receipts.map(({ lacking }) => lacking), node.applied], [[[0]], []]);
+  assert.deepEqual([node.links.acks.map(({ lacking }) => lacking), node.applied], [[[0]], []]);
 });
 
 test('a writer is told to discard its evidence once after each join, and again after it was away', () => {
   const node = new Receiving();
   const isTold = (writer: string): boolean => {
     node.receive({}, writer);
-    return node.links.receipts.splice(0).some(({ number }) => number === 0);
+    return node.links.acks.splice(0).some(({ number }) => number === 0);
   };
   assert.deepEqual(['a', 'b', 'a', 'b'].map(isTold), [true, true, false, false]);
   node.join('prod');
@@ -281,7 +281,7 @@ test('many small items are applied at once only up to a budget, which each turn 
   }
 });
 
-test('a lost lane or a failed dial ends the wait for receipts', () => {
+test('a lost lane or a failed dial ends the wait for acknowledgements', () => {
   for (const report of ['lost', 'unreachable'] as const) {
     const node = new Receiving();
     node.send('k');

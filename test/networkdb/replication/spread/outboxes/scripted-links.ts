@@ -1,8 +1,8 @@
-import type { LaneId, Receipt, WritesItem } from '../../../../../src/codec/index.ts';
+import type { LaneId, WriteAck, WritesItem } from '../../../../../src/codec/index.ts';
 import {
-  decodeReceipt,
+  decodeWriteAck,
   decodeWritesItem,
-  encodeReceipt,
+  encodeWriteAck,
   LANE,
   laneId,
   WRITES_KIND,
@@ -42,15 +42,15 @@ export class ScriptedLinks {
   /** Members that are never heard. */
   readonly mute: Set<string> = new Set();
   readonly carried: Carried[] = [];
-  /** The receipts that this node has sent. */
-  readonly receipts: Receipt[] = [];
+  /** The acknowledgements that this node has sent. */
+  readonly acks: WriteAck[] = [];
   /** The number of lanes that this node has paused. */
   heldCount = 0;
   answerMs = 1;
   /** The delay of this node's uplink. */
   uplinkMs = 0;
-  /** Returns how a member's receipt for an item differs from the usual one, or null if it sends none. */
-  receiptFor: (item: Carried) => Partial<Receipt> | null = () => ({});
+  /** Returns how a member's acknowledgement for an item differs from the usual one, or null if it sends none. */
+  ackFor: (item: Carried) => Partial<WriteAck> | null = () => ({});
   readonly #state: TableContext;
   readonly #handlers = new Map<number, LaneHandler>();
   readonly #heardAt = new Map<string, number>();
@@ -124,7 +124,7 @@ export class ScriptedLinks {
   send(to: string, lane: LaneId, parts: Item): void {
     const { clock } = this.#state;
     const bytes = Buffer.concat(parts);
-    if (lane.kind === LANE.confirmations) return void this.receipts.push(decodeReceipt(bytes));
+    if (lane.kind === LANE.confirmations) return void this.acks.push(decodeWriteAck(bytes));
     const item = decodeWritesItem(bytes);
     const isChecksum = CHECKSUM_KINDS.includes(item.kind);
     const writes = isChecksum || item.body.length === 0 ? [] : writesIn({ message: item.body });
@@ -133,14 +133,14 @@ export class ScriptedLinks {
     clock.schedule(this.answerMs, () => {
       if (this.mute.has(to)) return;
       this.hear(to);
-      const receipt = item.number === 0 ? null : this.receiptFor(carried);
-      if (receipt !== null) this.answer(to, { number: item.number, ...receipt }, lane.network);
+      const ack = item.number === 0 ? null : this.ackFor(carried);
+      if (ack !== null) this.answer(to, { number: item.number, ...ack }, lane.network);
     });
   }
 
-  /** Gives this node a member's receipt. */
-  answer(from: string, fields: Partial<Receipt>, network = 'prod'): void {
-    const receipt = encodeReceipt({
+  /** Gives this node a member's acknowledgement. */
+  answer(from: string, fields: Partial<WriteAck>, network = 'prod'): void {
+    const ack = encodeWriteAck({
       number: 0,
       isLeaving: false,
       fullSize: 0,
@@ -150,7 +150,7 @@ export class ScriptedLinks {
     this.handlerOf(LANE.confirmations).receive(
       from,
       laneId(LANE.confirmations, network),
-      receipt,
+      ack,
       null,
     );
   }
