@@ -23,7 +23,7 @@ export const THRESHOLDS: readonly Threshold[] = [
   ['peers', 64, 'MAX_IN_ONE_CHECKSUM', "a network's member list has several checksums"],
   ['peers', 128, 'MAX_NOTIFIED', 'some members hear of a join only by gossip'],
   ['peers', 128, 'MAX_PROMISES', 'a flush has to ask a joiner whether it is ready'],
-  ['entries', 64, 'FEW_ENTRIES', 'an audit compares ranges before it lists entries'],
+  ['entries', 64, 'FEW_ENTRIES', 'a reconciliation compares ranges before it lists entries'],
   [
     'entries',
     1_024,
@@ -38,7 +38,7 @@ export const THRESHOLDS: readonly Threshold[] = [
   ['tableBytes', 1_048_576, 'SMALL_BYTES', 'a start does not rewrite the tables file'],
   ['tableBytes', 4_194_304, 'MAX_CHUNK_BYTES', 'the table exceeds the largest chunk'],
   ['burst', 250, 'MAX_GOSSIPED_INSTEAD', "a silent link's writes are not gossiped at once"],
-  ['burst', 256, 'MAX_KEPT_WRITES', 'a flush audits instead of sending writes again'],
+  ['burst', 256, 'MAX_KEPT_WRITES', 'a flush reconciles instead of sending writes again'],
   ['burst', 16_384, 'KEPT_COMPLETE_WRITES', 'a link stops carrying a second copy of each write'],
   ['burst', 32_768, 'MAX_KEYS', 'a link does not remember all unanswered keys'],
 ];

@@ -77,7 +77,7 @@ export const FEATURE = {
    */
   suspicions: 1048576,
   /** Reconciles ranges by checksums over a link, for a flush: see `reconcile-ranges.ts`. */
-  auditRanges: 4194304,
+  snapshotRanges: 4194304,
   /**
    * Supports delta sync: it says which of a bulk sync's entries it lacks. It also lets a request choose the lasting
    * entries.

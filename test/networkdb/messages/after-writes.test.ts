@@ -207,12 +207,12 @@ slow(
 );
 
 slow(
-  'a call sends the writes by link only to its member, and only the first call needs an audit',
+  'a call sends the writes by link only to its member, and only the first call needs a reconciliation',
   async () => {
     await withMembers(async ([a], world) => {
       a.table.set('key', 0);
       for (const name of ['n2', 'n3']) await a.service.call(name, 'key');
-      const [audits, sent] = [a.count('tables.audits'), a.count('tables.sent.overLinks')];
+      const [reconciliations, sent] = [a.count('tables.audits'), a.count('tables.sent.overLinks')];
       for (let at = 1; at <= 5; at += 1) {
         await world.sleep(500);
         a.table.set('key', at);
@@ -224,7 +224,7 @@ slow(
         await world.sleep(300);
       }
       assert.equal(await a.service.call('n3', 'k299'), 'k299');
-      assert.equal(a.count('tables.audits'), audits);
+      assert.equal(a.count('tables.audits'), reconciliations);
     }, 4);
   },
 );

@@ -5,22 +5,22 @@ import { MAX_KEPT_WRITES } from './write-numbers.ts';
  * What this node can show about the local writes that one member holds. Each local write has a number
  * (`write-numbers.ts`), and only three things count as evidence:
  *
- *   - An audit (`reconcile.ts`) covers all writes up to the number that was the latest when it began.
+ *   - A reconciliation (`reconcile.ts`) covers all writes up to the number that was the latest when it began.
  *   - A write that was queued on the member's own link is covered once the member answers a barrier behind it, or
  *     behind a later write to its key.
  *   - A large write that went through a forwarder is covered once the member confirms its key and version
  *     (`forwarded-writes.ts`).
  *
- * A member holds the writes up to a number if an audit covers the older ones, and the other two rules all the rest.
- * A write that went any other way leaves a hole in the numbers, and a hole leads to an audit. So new ways to send a
+ * A member holds the writes up to a number if a reconciliation covers the older ones, and the other two rules all the rest.
+ * A write that went any other way leaves a hole in the numbers, and a hole leads to a reconciliation. So new ways to send a
  * write need not know about flushes: they can make one slower, but not wrong.
  */
 
 /** How a confirmation ended: the member holds the writes, is leaving, or may lack some and can be asked again. */
 export type Verdict = 'holds' | 'leaving' | 'unknown';
 
-/** An audit that is running, or has found that the member holds the writes. */
-export interface AuditRecord {
+/** A reconciliation that is running, or has found that the member holds the writes. */
+export interface ReconciliationRecord {
   /** The number of the latest local write when it began. */
   readonly upTo: number;
   /** The callbacks that wait for its verdict, or null once it has passed. */
@@ -35,14 +35,14 @@ interface Run {
 
 /**
  * The most runs that are remembered. A flush can fill at most `MAX_KEPT_WRITES` holes by sending those writes again.
- * With more holes it needs an audit anyway, so the oldest runs can be dropped.
+ * With more holes it needs a reconciliation anyway, so the oldest runs can be dropped.
  */
 const MAX_RUNS = MAX_KEPT_WRITES + 1;
 
 /** The evidence about one member on one network. Its outbox replaces it when the member may have lost writes. */
 export class Evidence {
-  /** The latest audit of each table. The empty name stands for all tables. */
-  readonly audits: Map<string, AuditRecord> = new Map();
+  /** The latest reconciliation of each table. The empty name stands for all tables. */
+  readonly reconciliations: Map<string, ReconciliationRecord> = new Map();
   /** Up to this number, writes that bypassed this link are resent while their keys are still known. For `afterWrites`. */
   keptCompleteUpTo = 0;
   readonly forwarded: ForwardedWrites = new ForwardedWrites();
@@ -65,9 +65,9 @@ export class Evidence {
     if (runs.length > MAX_RUNS) runs.shift();
   }
 
-  /** Whether a write was neither passed to `queued`, nor made before the latest audit of all tables. */
+  /** Whether a write was neither passed to `queued`, nor made before the latest reconciliation of all tables. */
   isHole(number: number): boolean {
-    return number > (this.audits.get('')?.upTo ?? 0) && this.lastHole(number) === number;
+    return number > (this.reconciliations.get('')?.upTo ?? 0) && this.lastHole(number) === number;
   }
 
   /** Returns the highest number up to `upTo` that was not passed to `queued`, or 0 if all were. */

@@ -6,7 +6,7 @@ import type { TableComparison } from '../repair/scheduler.ts';
 import type { MemberEpoch } from './member-epochs.ts';
 
 /*
- * Audits and polls check the entries that this node stores. So they miss a delete whose tombstone has been evicted, and
+ * Reconciliations and polls check the entries that this node stores. So they miss a delete whose tombstone has been evicted, and
  * the member may still serve the deleted entry. After such an eviction, a member must also pass a comparison in which
  * it turns out to hold no entry that we have deleted. If it holds one, we delete that again (`inbound/handlers.ts`),
  * and the confirmation starts over.
@@ -14,7 +14,7 @@ import type { MemberEpoch } from './member-epochs.ts';
  * Only the tombstones of deletes that the member had not confirmed yet matter. A full store evicts old tombstones all
  * the time, and those cost one comparison for each epoch of a member.
  *
- * An audit has the same gap when a member overwrites our write and then leaves, because its entry leaves with it. Another
+ * A reconciliation has the same gap when a member overwrites our write and then leaves, because its entry leaves with it. Another
  * member may still serve our earlier value of the key. A poll notices that, since the value is in the checksum of our entries.
  *
  * A check covers the deletes up to the time at which it began. A lasting delete takes the date for its time
@@ -24,7 +24,7 @@ import type { MemberEpoch } from './member-epochs.ts';
 
 type Context = Uses<'localName' | 'tableClock'>;
 
-/** The member that an audit or a poll asks. */
+/** The member that a reconciliation or a poll asks. */
 export interface Asked {
   readonly network: string;
   readonly member: string;
@@ -78,15 +78,15 @@ export class EvictedDeletes {
   }
 
   /**
-   * Adds the check of evicted deletes to an audit or a poll.
+   * Adds the check of evicted deletes to a reconciliation or a poll.
    *
-   * @param time - from `timeOfCheck()` at the start of the audit or poll. Pass 0 if that covers only some of our writes
+   * @param time - from `timeOfCheck()` at the start of the reconciliation or poll. Pass 0 if that covers only some of our writes
    * to the network
-   * @returns a function that takes the verdict of the audit or poll, and calls `done` once the evicted deletes are
+   * @returns a function that takes the verdict of the reconciliation or poll, and calls `done` once the evicted deletes are
    * checked too
    */
   checkAfter(
-    kind: 'audit' | 'poll',
+    kind: 'reconciliation' | 'poll',
     { network, member, epoch }: Asked,
     time: number,
     done: (verdict: Verdict) => void,
@@ -96,7 +96,7 @@ export class EvictedDeletes {
       done(isDeleted ? 'holds' : 'unknown');
     };
     return (verdict) => {
-      const departed = kind === 'audit' ? (this.#newestDeparted.get(network) ?? 0) : 0;
+      const departed = kind === 'reconciliation' ? (this.#newestDeparted.get(network) ?? 0) : 0;
       const newest = Math.max(departed, this.#newest.get(network) ?? 0);
       if (verdict !== 'holds') done(verdict);
       else if (newest <= epoch.deletedUpTo) finish(true);

@@ -9,7 +9,7 @@ import { addChecksum, emptyChecksum } from '../../store/checksums.ts';
 import { boundsOf, hasChecksum, rangeTo } from '../repair/ranges.ts';
 
 /*
- * Narrows an audit (`reconcile.ts`) down to the entries that a member may lack. A range is a run of one owner's entries in
+ * Narrows a reconciliation (`reconcile.ts`) down to the entries that a member may lack. A range is a run of one owner's entries in
  * the order of their times. If the member has the same checksum (checksum) for a range, it holds all those entries. A range
  * that differs is split, until it is small enough to list. The store keeps a checksum for each page, so only the pages that
  * differ are read.
@@ -23,7 +23,7 @@ import { boundsOf, hasChecksum, rangeTo } from '../repair/ranges.ts';
  */
 
 /** Consecutive entries of one owner, at least one. */
-export interface AuditRange {
+export interface SnapshotRange {
   readonly group: OwnerGroup;
   /** The range begins after this position, and ends with its last entry. */
   readonly after: Position;
@@ -43,19 +43,19 @@ const PAGE_BYTES = 512;
 const START: Position = { time: 0, hash: 0 };
 
 /** Takes a snapshot of an owner's entries, and returns the first ranges to ask about. */
-export function rangesOf(group: OwnerGroup): AuditRange[] {
+export function rangesOf(group: OwnerGroup): SnapshotRange[] {
   return split({ group, after: START, pages: group.entries.snapshot() });
 }
 
 /**
  * Sorts ranges that differ into smaller ranges to ask about, and entries to list.
  *
- * @param includes - whether the audit covers an entry
+ * @param includes - whether the reconciliation covers an entry
  */
 export function* narrow(
-  differing: readonly AuditRange[],
+  differing: readonly SnapshotRange[],
   includes: (entry: StoredEntry) => boolean,
-  into: { readonly ranges: AuditRange[]; readonly entries: StoredEntry[] },
+  into: { readonly ranges: SnapshotRange[]; readonly entries: StoredEntry[] },
 ): Generator<number, void> {
   for (const range of differing) {
     const [page] = range.pages;
@@ -70,7 +70,7 @@ export function* narrow(
 }
 
 /** Encodes ranges as a comparison. Each becomes a checksum, after a skipped range unless it follows the previous one. */
-export function encodeRanges(node: string, asked: readonly AuditRange[]): Uint8Array {
+export function encodeRanges(node: string, asked: readonly SnapshotRange[]): Uint8Array {
   const keyspaces: { name: Keyspace; ranges: ComparedRange[] }[] = [];
   let ranges: ComparedRange[] = [];
   let end: Position | null = null;
@@ -110,7 +110,7 @@ export function* checkRanges(
   }
 }
 
-function split({ group, after, pages }: AuditRange): AuditRange[] {
+function split({ group, after, pages }: SnapshotRange): SnapshotRange[] {
   return chunksOf(pages, Math.ceil(pages.length / PARTS)).map((part, at, parts) => {
     const previous = parts[at - 1];
     return { group, after: previous === undefined ? after : lastOf(previous), pages: part };
@@ -136,6 +136,6 @@ function totalOf(checksums: readonly Readonly<Checksum>[]): Checksum {
   return total;
 }
 
-function lastOf(pages: AuditRange['pages']): StoredEntry {
+function lastOf(pages: SnapshotRange['pages']): StoredEntry {
   return pages.at(-1)?.entries.at(-1) as StoredEntry;
 }

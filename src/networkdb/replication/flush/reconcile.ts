@@ -6,7 +6,7 @@ import type { OwnerGroup, StoredEntry } from '../../store/entry.ts';
 import { isLasting, keyspacesOf } from '../../store/keyspaces.ts';
 import type { FrozenTable } from '../../store/store.ts';
 import { addChecksum, encodeChecksum, emptyChecksum } from '../../store/checksums.ts';
-import type { AuditRange } from './reconcile-ranges.ts';
+import type { SnapshotRange } from './reconcile-ranges.ts';
 import { encodeRanges, narrow, rangesOf } from './reconcile-ranges.ts';
 import type { Verdict } from './ack-progress.ts';
 import type { OfferContext } from './have-want.ts';
@@ -14,21 +14,21 @@ import { Offers } from './have-want.ts';
 import type { Outbox } from '../spread/outboxes/outbox.ts';
 
 /*
- * An audit makes sure that a member holds some of our entries, however they were sent so far. Every step uses its link.
+ * A reconciliation makes sure that a member holds some of our entries, however they were sent so far. Every step uses its link.
  *
  *   1. If the member has the same checksum for the whole network, it holds everything. In a quiet network it has.
  *   2. Otherwise the checksums of ever smaller ranges show where the two differ (`reconcile-ranges.ts`).
  *   3. This node lists its entries in those ranges, and sends the ones that the member lacks (`have-want.ts`).
  *
- * Small tables skip step 2, and so does a member whose release lacks it. The entries come from a snapshot, so an audit
+ * Small tables skip step 2, and so does a member whose release lacks it. The entries come from a snapshot, so a reconciliation
  * ends however busy the tables are.
  */
 
 type Context = OfferContext & Uses<'localName' | 'nodes'>;
 
-/** The entries that an audit covers. */
-export interface Audited {
-  /** Whether this node is leaving. The audit then covers only lasting entries, and ends if the member is leaving too. */
+/** The entries that a reconciliation covers. */
+export interface ReconciliationScope {
+  /** Whether this node is leaving. The reconciliation then covers only lasting entries, and ends if the member is leaving too. */
   readonly isHandOver: boolean;
   /** Undefined for all tables. */
   readonly table?: string | undefined;
@@ -61,17 +61,17 @@ export function checksumFor(
   return encodeChecksum(checksum);
 }
 
-/** One audit of one member. */
-export class Audit {
+/** One reconciliation of one member. */
+export class Reconciliation {
   readonly #state: Context;
   readonly #offers: Offers;
   readonly #includes: (entry: StoredEntry) => boolean;
   readonly #pass: () => void;
   readonly #onNarrowed: (() => void) | undefined;
 
-  /** Starts the audit. @param done - called once, in a later turn */
-  constructor(state: Context, outbox: Outbox, audited: Audited, done: (verdict: Verdict) => void) {
-    const { isHandOver, table, includes } = audited;
+  /** Starts the reconciliation. @param done - called once, in a later turn */
+  constructor(state: Context, outbox: Outbox, covered: ReconciliationScope, done: (verdict: Verdict) => void) {
+    const { isHandOver, table, includes } = covered;
     this.#state = state;
     this.#offers = new Offers(state, outbox, {
       table,
@@ -81,16 +81,16 @@ export class Audit {
     });
     this.#includes = (entry) => (table === undefined || entry.table === table) && includes(entry);
     this.#pass = () => done('holds');
-    this.#onNarrowed = audited.onNarrowed;
+    this.#onNarrowed = covered.onNarrowed;
     state.counters.add('tables.audits');
     const kind = isHandOver ? WRITES_KIND.checksumOfLasting : WRITES_KIND.checksumOfAll;
     this.#offers.ask(kind, checksumFor(state, outbox.network, kind), ({ lacking }) => {
       if (lacking.length === 0) this.#pass();
-      else this.#search(outbox, audited);
+      else this.#search(outbox, covered);
     });
   }
 
-  #search({ member, network }: Outbox, { isHandOver, table, mayInclude }: Audited): void {
+  #search({ member, network }: Outbox, { isHandOver, table, mayInclude }: ReconciliationScope): void {
     const { store } = this.#state;
     const isCovered = (keyspace: Keyspace): boolean =>
       (!isHandOver || isLasting(keyspace)) &&
@@ -107,7 +107,7 @@ export class Audit {
    * Asks about ranges until none is left, and then offers the entries of those that differed. Offers come last, because
    * they can take long, and each write meanwhile makes the member differ more from the snapshot.
    */
-  #compare(ranges: AuditRange[], entries: StoredEntry[]): void {
+  #compare(ranges: SnapshotRange[], entries: StoredEntry[]): void {
     const { localName, slices } = this.#state;
     this.#onNarrowed?.();
     if (ranges.length === 0) return this.#offers.offer(entries.values(), this.#pass);

@@ -94,7 +94,7 @@ export class SharedRetries<Q extends Question> {
   ask(question: Q): void {
     if (!this.#open.has(question)) {
       this.#open.add(question);
-      // If an attempt for the same tables has just failed, a new one would too, perhaps after a whole audit.
+      // If an attempt for the same tables has just failed, a new one would too, perhaps after a whole reconciliation.
       if (this.#ways.links.isUsable(this.#member) && !this.#toRepeat.has(question.scopeKey))
         this.#attempt([question]);
       else this.#repeatLater(question);

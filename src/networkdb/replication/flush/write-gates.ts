@@ -176,5 +176,5 @@ const MAX_SINGLE_SHARE = 0.1;
 /** How much longer a gate waits while a backlog of writes is still being sent. */
 const BACKLOG_MS = 50_000;
 const STEP_MS = 1_000;
-/** For this many writes after a confirmation, a second copy of each is taken to cost less than another audit. */
+/** For this many writes after a confirmation, a second copy of each is taken to cost less than another reconciliation. */
 const KEPT_COMPLETE_WRITES = 16_384;

@@ -7,7 +7,7 @@ import { networkOf } from '../../store/keyspaces.ts';
  * tell which writes a member's link has carried (`ack-progress.ts`).
  *
  * The keys of the latest writes that did not go over every link are kept. A flush confirms just those writes over the
- * links, which is cheaper than an audit.
+ * links, which is cheaper than a reconciliation.
  */
 
 /** The key of a write that a flush can send again. */
@@ -17,7 +17,7 @@ export interface KeptWrite extends EntryLocation {
   readonly forwarded?: 'small' | 'large' | undefined;
 }
 
-/** At most this many writes are kept per network. Beyond that, a flush audits the members. */
+/** At most this many writes are kept per network. Beyond that, a flush reconciles with the members. */
 export const MAX_KEPT_WRITES = 256;
 
 /** The numbers of a node's writes. */
@@ -45,7 +45,7 @@ export class WriteNumbers {
   ): readonly KeptWrite[] | null {
     if (number === undefined) return null;
     const { kept } = this.#of(networkOf(keyspace));
-    // One write that is not kept forces an audit, which then covers the older ones too.
+    // One write that is not kept forces a reconciliation, which then covers the older ones too.
     return kept.push({ keyspace, table, key, number, forwarded }) > MAX_KEPT_WRITES
       ? kept.splice(0)
       : null;

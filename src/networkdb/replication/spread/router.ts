@@ -55,8 +55,8 @@ import { WriteNumbers } from '../flush/write-numbers.ts';
  * write takes no transport. Whatever is still missed, such as the writes that a member should have passed on when it
  * crashed, is left to comparison (`repair/`).
  *
- * A flush (`flush/`) counts only what a member confirms over its own link, and audits the member if a write is not
- * accounted for (`flush/ack-progress.ts`). To spare it that audit, the router keeps the keys of writes that went another way.
+ * A flush (`flush/`) counts only what a member confirms over its own link, and reconciles with the member if a write is not
+ * accounted for (`flush/ack-progress.ts`). To spare it that reconciliation, the router keeps the keys of writes that went another way.
  *
  * Go and earlier releases change three things, all served by `older/`. A member without a usable link gets one-way
  * streams in its place, and small writes stay in packets along the gossip ring for its sake. A backlog is relayed along the

@@ -166,7 +166,7 @@ test('members that keep different tombstones confirm, and evictions of confirmed
     assert.deepEqual((await a.network.flush()).holders, [b.node.name]);
     const before = counted([a], 'tables.comparisons.begun');
     a.lasting.delete('key-25');
-    a.lasting.set('needs an audit', LARGE);
+    a.lasting.set('needs a reconciliation', LARGE);
     await a.network.flush();
     assert.deepEqual([b.lasting.size, counted([a], 'tables.comparisons.begun')], [5, before]);
   };

@@ -34,8 +34,8 @@ function pair(options: FakeClusterOptions = {}) {
     confirmation.stop();
     return confirmation.verdicts.get('b');
   };
-  const audits = (): number => a.engine.stats().counters['tables.audits'] ?? 0;
-  return { cluster, a, b, write, confirm, audits };
+  const reconciliations = (): number => a.engine.stats().counters['tables.audits'] ?? 0;
+  return { cluster, a, b, write, confirm, reconciliations };
 }
 
 test('a flush that has resolved or was aborted leaves no timer', async () => {
@@ -82,26 +82,26 @@ test('a flush asks a new member for its networks at once', async () => {
   assert.ok((await flushed).tookMs < 50);
 });
 
-test('a flush goes on without a joiner that has sent no promise unasked, and does not audit it', async () => {
-  const { cluster, a, b, audits } = pair();
+test('a flush goes on without a joiner that has sent no promise unasked, and does not reconcile with it', async () => {
+  const { cluster, a, b, reconciliations } = pair();
   b.engine.joiners.own.begin('prod', (_, done) => done());
   const flushed = flush(a.engine, 'prod');
   cluster.clock.runFor(1_000);
-  assert.deepEqual([(await flushed).missing, audits()], [['b'], 0]);
+  assert.deepEqual([(await flushed).missing, reconciliations()], [['b'], 0]);
 });
 
-test('a member whose answers are slow is not audited again meanwhile', () => {
-  const { confirm, audits } = pair({ delayMs: 30 });
-  assert.deepEqual([confirm({ scope: 'lasting' }), audits()], ['holds', 1]);
+test('a member whose answers are slow gets no second reconciliation meanwhile', () => {
+  const { confirm, reconciliations } = pair({ delayMs: 30 });
+  assert.deepEqual([confirm({ scope: 'lasting' }), reconciliations()], ['holds', 1]);
 });
 
-test('an audit of all tables saves the audit of a single one', () => {
-  const { confirm, audits } = pair();
+test('a reconciliation of all tables saves the reconciliation of a single one', () => {
+  const { confirm, reconciliations } = pair();
   confirm();
-  assert.deepEqual([confirm({ scope: { tables: ['t'] } }), audits()], ['holds', 1]);
+  assert.deepEqual([confirm({ scope: { tables: ['t'] } }), reconciliations()], ['holds', 1]);
 });
 
-test('a member that is leaving is no holder, although it has passed an audit', () => {
+test('a member that is leaving is no holder, although it has passed a reconciliation', () => {
   const { b, confirm } = pair();
   assert.equal(confirm(), 'holds');
   b.engine.state.life.hasLeft = true;

@@ -10,7 +10,7 @@ import { counted, withMembers } from '../spread/outboxes/members.ts';
 const MEMBERS = 34;
 const LARGE = 'x'.repeat(2_000);
 
-test('among 34 members, a flush needs no audit, and a write reaches each member once', () =>
+test('among 34 members, a flush needs no reconciliation, and a write reaches each member once', () =>
   withMembers(MEMBERS, async (world, members) => {
     const [writer, ...others] = members;
     const { lasting, network, table } = writer;
@@ -20,7 +20,7 @@ test('among 34 members, a flush needs no audit, and a write reaches each member 
       counted([writer], 'tables.sent.overLinks'),
       counted(others, 'tables.sent.overLinks'),
     ];
-    /** @returns the audits, the writer's copies and the forwarders' copies */
+    /** @returns the reconciliations, the writer's copies and the forwarders' copies */
     const costOf = async (key: string, flush: () => Promise<unknown>): Promise<number[]> => {
       const before = totals();
       lasting.set(key, LARGE);

@@ -36,7 +36,7 @@ function cutPackets(world: World, { node }: Member): void {
   world.partition([[node]], 'packets');
 }
 
-test('a write whose packet was lost is sent again by the flush, without an audit', async () => {
+test('a write whose packet was lost is sent again by the flush, without a reconciliation', async () => {
   const run: Parameters<typeof withMembers>[1] = async (world, [a, b, c]) => {
     await a.network.flush();
     cutPackets(world, c);
@@ -47,7 +47,7 @@ test('a write whose packet was lost is sent again by the flush, without an audit
   await withMembers(3, run, { tables: NO_REPAIR });
 });
 
-test('writes in packets and on links, in any order, need no audit', async () => {
+test('writes in packets and on links, in any order, need no reconciliation', async () => {
   const run: Parameters<typeof withMembers>[1] = async (world, [a, b, c]) => {
     await a.network.flush();
     cutPackets(world, c);
@@ -59,7 +59,7 @@ test('writes in packets and on links, in any order, need no audit', async () => 
   await withMembers(3, run, { tables: NO_REPAIR });
 });
 
-test('more lost packets than a node remembers are found by an audit', async () => {
+test('more lost packets than a node remembers are found by a reconciliation', async () => {
   const run: Parameters<typeof withMembers>[1] = async (world, [a, b, c]) => {
     await a.network.flush();
     cutPackets(world, c);
@@ -70,7 +70,7 @@ test('more lost packets than a node remembers are found by an audit', async () =
   await withMembers(3, run, { tables: { ...NO_REPAIR, route: 'gossip' } });
 });
 
-test('a large write that takes no transport is found by an audit', async () => {
+test('a large write that takes no transport is found by a reconciliation', async () => {
   const run: Parameters<typeof withMembers>[1] = async (_world, [a, b, c]) => {
     await a.network.flush();
     a.lasting.set('key', LARGE);
@@ -79,7 +79,7 @@ test('a large write that takes no transport is found by an audit', async () => {
   await withMembers(3, run, { tables: { ...NO_REPAIR, oversize: 'bulk-only' } });
 });
 
-test('an audit sends the write of another member that has replaced ours', async () => {
+test('a reconciliation sends the write of another member that has replaced ours', async () => {
   const run: Parameters<typeof withMembers>[1] = async (world, [a, b, c]) => {
     await a.network.flush();
     world.cut(b.node, c.node);
@@ -93,7 +93,7 @@ test('an audit sends the write of another member that has replaced ours', async 
   await withMembers(3, run, { tables: { ...NO_REPAIR, oversize: 'bulk-only' } });
 });
 
-test('an audit of one table says nothing about another', async () => {
+test('a reconciliation of one table says nothing about another', async () => {
   const run: Parameters<typeof withMembers>[1] = async (_world, [a, b]) => {
     await a.network.flush();
     a.table.set('key', LARGE);
@@ -106,13 +106,13 @@ test('an audit of one table says nothing about another', async () => {
   await withMembers(2, run, { tables: { ...NO_REPAIR, oversize: 'bulk-only' } });
 });
 
-test('flushes share a running audit, but only if it covers their writes', async () => {
+test('flushes share a running reconciliation, but only if it covers their writes', async () => {
   const run: Parameters<typeof withMembers>[1] = async (world, [a, b]) => {
     await a.network.flush();
     world.setLinks({ latencyMs: 10 });
     a.lasting.set('first', LARGE);
     const early = [a.network.flush(), a.network.flush()];
-    // The audit has begun, and has taken its snapshot.
+    // The reconciliation has begun, and has taken its snapshot.
     await world.sleep(45);
     assert.equal(counted([a], 'tables.audits'), 2);
     a.lasting.set('second', LARGE);
@@ -140,7 +140,7 @@ test('a lost packet that was sent again to a joiner alone is still owed to the o
 });
 
 for (const when of ['before', 'after'] as const) {
-  test(`a write that was made just ${when} a link broke for good is found by an audit`, async () => {
+  test(`a write that was made just ${when} a link broke for good is found by a reconciliation`, async () => {
     const run: Parameters<typeof withMembers>[1] = async (world, [a, b]) => {
       await a.network.flush();
       world.partition([[b.node]], 'streams');

@@ -143,13 +143,13 @@ test('a late packet neither reopens a closed join nor closes a newer one', () =>
   assert.ok(goesOn(newer));
 });
 
-test('a member that has never flushed answers closing notes by link at once, and audits the joiner only once', () => {
+test('a member that has never flushed answers closing notes by link at once, and reconciles with the joiner only once', () => {
   const flusher = promised('packet');
-  for (const auditCount of [1, 0]) {
+  for (const reconciliationCount of [1, 0]) {
     flusher.byLink('j', 'closing');
     assert.deepEqual(
       [flusher.sent(), flusher.confirming.size],
-      [['caughtUp to j by link'], auditCount],
+      [['caughtUp to j by link'], reconciliationCount],
     );
     assert.ok(!goesOn(flusher));
     flusher.round('j');

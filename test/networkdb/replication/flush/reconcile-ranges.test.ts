@@ -1,10 +1,10 @@
-// An audit of a large table finds every difference, and costs only what differs.
+// A reconciliation of a large table finds every difference, and costs only what differs.
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
 import { WRITES_KIND } from '../../../../src/codec/index.ts';
 import { checkRanges } from '../../../../src/networkdb/replication/flush/reconcile-ranges.ts';
-import { Audit } from '../../../../src/networkdb/replication/flush/reconcile.ts';
+import { Reconciliation } from '../../../../src/networkdb/replication/flush/reconcile.ts';
 import type { StoredEntry } from '../../../../src/networkdb/store/entry.ts';
 import { NEVER, keyspaceOf } from '../../../../src/networkdb/store/keyspaces.ts';
 import { randomBelow, SeededRandom } from '../../../../src/runtime/index.ts';
@@ -33,7 +33,7 @@ function put(
 class Pair {
   readonly node = new BareOutboxes();
   readonly member = new BareNode();
-  /** How many entries the audit has read. */
+  /** How many entries the reconciliation has read. */
   readCount = 0;
   onRanges: (() => void) | null = null;
 
@@ -50,22 +50,22 @@ class Pair {
     };
   }
 
-  /** Runs an audit. @returns the offered entries, each as `key@time` */
-  audit(table?: string): string[] {
+  /** Runs a reconciliation. @returns the offered entries, each as `key@time` */
+  reconcile(table?: string): string[] {
     const { links, outbox, state } = this.node;
     const verdicts: string[] = [];
     const includes = (): boolean => (this.readCount += 1) > 0;
-    new Audit(state, outbox, { isHandOver: false, table, includes }, (it) => verdicts.push(it));
+    new Reconciliation(state, outbox, { isHandOver: false, table, includes }, (it) => verdicts.push(it));
     this.node.run(1_000);
     assert.deepEqual(verdicts, ['holds']);
     return links.carried.flatMap(({ writes }) => writes);
   }
 }
 
-test('an audit reads and lists only the neighbours of an entry that differs', () => {
+test('a reconciliation reads and lists only the neighbours of an entry that differs', () => {
   const pair = new Pair(20_000);
   put(pair.member, 12_345, 30_000);
-  const offered = pair.audit();
+  const offered = pair.reconcile();
   assert.ok(offered.includes('12345@12345'));
   assert.equal(offered.length, 8);
   assert.ok(pair.readCount < 200, `read ${pair.readCount} entries`);
@@ -73,28 +73,28 @@ test('an audit reads and lists only the neighbours of an entry that differs', ()
   assert.ok(bytes < 3_000, `sent ${bytes} bytes`);
 });
 
-test('an audit lists nothing to a member that only has further entries, however many owners there are', () => {
+test('a reconciliation lists nothing to a member that only has further entries, however many owners there are', () => {
   const pair = new Pair(3_000, (key) => `owner-${key % 1_500}`);
   put(pair.member, 4_000, 4_000, { owner: 'owner-7' });
-  assert.deepEqual(pair.audit(), []);
+  assert.deepEqual(pair.reconcile(), []);
 });
 
-test('an audit lists a delete that no longer counts for comparisons, unless the member has it', () => {
+test('a reconciliation lists a delete that no longer counts for comparisons, unless the member has it', () => {
   for (const hasIt of [false, true]) {
     const pair = new Pair(1_000);
     const tombstone = put(pair.node, 5, 2_000, { isDeleted: true });
     tombstone.group.entries.uncount(tombstone);
     if (hasIt) put(pair.member, 5, 2_000, { isDeleted: true });
-    assert.equal(pair.audit().includes('5@2000'), !hasIt);
+    assert.equal(pair.reconcile().includes('5@2000'), !hasIt);
   }
 });
 
-test('an audit of one table lists no entry of another, and compares no ranges for a small one', () => {
+test('a reconciliation of one table lists no entry of another, and compares no ranges for a small one', () => {
   for (const count of [3, 300]) {
     const pair = new Pair(0);
     for (let key = 1; key <= 1_000; key += 1) put(pair.node, key, 2 * key);
     for (let key = 1; key <= count; key += 1) put(pair.node, key, 2 * key + 1, { table: 'flags' });
-    assert.equal(pair.audit('flags').length, count);
+    assert.equal(pair.reconcile('flags').length, count);
     assert.equal(
       pair.node.links.carried.some(({ kind }) => kind === WRITES_KIND.ranges),
       count > 3,
@@ -102,7 +102,7 @@ test('an audit of one table lists no entry of another, and compares no ranges fo
   }
 });
 
-test('an audit lists every entry that the member lacked, also if it is overwritten meanwhile', () => {
+test('a reconciliation lists every entry that the member lacked, also if it is overwritten meanwhile', () => {
   for (const seed of seedsUpTo(20)) {
     const random = new SeededRandom(seed);
     const pair = new Pair(10_000, (key) => `owner-${key % 2}`);
@@ -113,7 +113,7 @@ test('an audit lists every entry that the member lacked, also if it is overwritt
     pair.onRanges = () => {
       for (const key of lacked) if (randomBelow(random, 3) === 0) put(pair.node, key, (time += 1));
     };
-    const offered = pair.audit();
+    const offered = pair.reconcile();
     assert.deepEqual(
       lacked.filter((key) => !offered.includes(`${key}@${key}`)),
       [],

@@ -1,11 +1,11 @@
-// What an audit asks and sends, and its verdict.
+// What a reconciliation asks and sends, and its verdict.
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
 import { WRITES_KIND } from '../../../../src/codec/index.ts';
 import { FEATURE, LOCAL_FEATURES } from '../../../../src/networkdb/older/capabilities.ts';
-import type { Audited } from '../../../../src/networkdb/replication/flush/reconcile.ts';
-import { Audit } from '../../../../src/networkdb/replication/flush/reconcile.ts';
+import type { ReconciliationScope } from '../../../../src/networkdb/replication/flush/reconcile.ts';
+import { Reconciliation } from '../../../../src/networkdb/replication/flush/reconcile.ts';
 import { keyspaceOf } from '../../../../src/networkdb/store/keyspaces.ts';
 import { BareOutboxes } from '../spread/outboxes/bare-outboxes.ts';
 import type { Carried } from '../spread/outboxes/scripted-links.ts';
@@ -31,11 +31,11 @@ const lacksAll = ({ kind, writes }: Carried) =>
     ? {}
     : { lacking: kind === WRITES_KIND.offer ? [...writes.keys()] : [0] };
 
-/** Audits a member. @returns a list that gets the verdict */
-function audit(node: BareOutboxes, audited: Partial<Audited> = {}, member = 'a'): string[] {
+/** Reconciles with a member. @returns a list that gets the verdict */
+function reconcile(node: BareOutboxes, covered: Partial<ReconciliationScope> = {}, member = 'a'): string[] {
   const verdicts: string[] = [];
   const all = { isHandOver: false, includes: () => true };
-  new Audit(node.state, node.outboxes.of('prod', member), { ...all, ...audited }, (verdict) =>
+  new Reconciliation(node.state, node.outboxes.of('prod', member), { ...all, ...covered }, (verdict) =>
     verdicts.push(verdict),
   );
   return verdicts;
@@ -44,11 +44,11 @@ function audit(node: BareOutboxes, audited: Partial<Audited> = {}, member = 'a')
 const itemsOf = ({ links }: BareOutboxes, kind: number): (readonly string[])[] =>
   links.carried.filter((item) => item.kind === kind).map(({ writes }) => writes);
 
-test('an audit sends only the entries that the member lacks, and counts them', () => {
+test('a reconciliation sends only the entries that the member lacks, and counts them', () => {
   const node = new BareOutboxes();
   for (const key of ['x', 'y', 'z']) store(node, key);
   node.links.ackFor = ({ kind }) => (kind === WRITES_KIND.direct ? {} : { lacking: [1, 99] });
-  const verdicts = audit(node);
+  const verdicts = reconcile(node);
   node.run(100);
   assert.deepEqual([verdicts, itemsOf(node, WRITES_KIND.direct)], [['holds'], [['y@1']]]);
   for (const name of ['tables.sent.overLinks', 'tables.sent.events'])
@@ -62,7 +62,7 @@ test('an audit sends only the entries that the member lacks, and counts them', (
 test('a member with the same checksum is offered nothing', () => {
   const node = new BareOutboxes();
   store(node, 'k');
-  const verdicts = audit(node);
+  const verdicts = reconcile(node);
   node.run(100);
   assert.deepEqual(
     [verdicts, node.links.carried.length, node.state.counters.get('tables.audits')],
@@ -75,7 +75,7 @@ test('a member that lacks none of the offered entries is sent nothing', () => {
   store(node, 'k');
   node.links.ackFor = ({ kind }) =>
     kind === WRITES_KIND.checksumOfAll ? { lacking: [0] } : {};
-  const verdicts = audit(node);
+  const verdicts = reconcile(node);
   node.run(100);
   assert.deepEqual([verdicts, node.links.carried.length], [['holds'], 2]);
 });
@@ -89,7 +89,7 @@ test('a member that refuses an entry, is leaving or loses its link takes no hand
     const node = new BareOutboxes();
     store(node, 'k', { keyspace: keyspaceOf('prod', 'network') });
     node.links.ackFor = (item) => (item.kind === WRITES_KIND.direct ? ack : lacksAll(item));
-    const verdicts = audit(node, { isHandOver: true });
+    const verdicts = reconcile(node, { isHandOver: true });
     node.run(100);
     if (ack === null) node.outboxes.linkFailed('a');
     assert.deepEqual(verdicts, [verdict]);
@@ -100,32 +100,32 @@ test('large entries go in several items, at a pace that the user has set', () =>
   const node = new BareOutboxes({ pacesLinks: true, maxBytesPerSecond: 300_000 });
   for (const key of ['x', 'y']) store(node, key, { value: 'v'.repeat(300_000) });
   node.links.ackFor = lacksAll;
-  const verdicts = audit(node);
+  const verdicts = reconcile(node);
   node.run(500);
   assert.deepEqual([verdicts, itemsOf(node, WRITES_KIND.direct).length], [[], 1]);
   node.run(1_000);
   assert.deepEqual([verdicts, itemsOf(node, WRITES_KIND.direct).length], [['holds'], 2]);
 });
 
-test('an audit of the lasting entries neither checksums nor offers the owned ones', () => {
+test('a reconciliation of the lasting entries neither checksums nor offers the owned ones', () => {
   const node = new BareOutboxes();
   node.links.ackFor = lacksAll;
   store(node, 'lasting', { keyspace: keyspaceOf('prod', 'network') });
-  audit(node, { isHandOver: true });
+  reconcile(node, { isHandOver: true });
   store(node, 'owned');
-  audit(node, { isHandOver: true });
+  reconcile(node, { isHandOver: true });
   node.run(100);
   const [before, after] = node.links.carried;
   assert.deepEqual(before?.body, after?.body);
   assert.deepEqual(itemsOf(node, WRITES_KIND.offer), [['lasting@1'], ['lasting@1']]);
 });
 
-test('an audit of a member of 1.2 sends no ranges, and passes over many entries in few slices, but not at once', () => {
+test('a reconciliation of a member of 1.2 sends no ranges, and passes over many entries in few slices, but not at once', () => {
   const node = new BareOutboxes();
-  node.add(['old'], { features: LOCAL_FEATURES & ~FEATURE.auditRanges });
+  node.add(['old'], { features: LOCAL_FEATURES & ~FEATURE.snapshotRanges });
   for (let at = 0; at < 5_000; at += 1) store(node, `${at}`);
   node.links.ackFor = lacksAll;
-  const verdicts = audit(node, { includes: () => false }, 'old');
+  const verdicts = reconcile(node, { includes: () => false }, 'old');
   node.run(100);
   assert.deepEqual(itemsOf(node, WRITES_KIND.ranges), []);
   assert.deepEqual([verdicts, node.state.slices.counts().slices], [['holds'], 1]);

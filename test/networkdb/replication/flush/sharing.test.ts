@@ -55,10 +55,10 @@ test('the queries to a frozen member grow neither with the waiting flushes nor w
   atMost(await bytesFor(50, 200), 2 * (await bytesFor(5, 20)), 'bytes');
 });
 
-slow('flushes share the audits of a member that refuses their writes', async () => {
+slow('flushes share the reconciliations of a member that refuses their writes', async () => {
   const overfill = (_: World, [a]: [Member, ...Member[]]): void => fill(a.table, 10);
-  const audits = await costOfWaiting(50, 'tables.audits', overfill, { limits: { maxEntries: 5 } });
-  atMost(audits, 30, 'audits of two members');
+  const reconciliations = await costOfWaiting(50, 'tables.audits', overfill, { limits: { maxEntries: 5 } });
+  atMost(reconciliations, 30, 'reconciliations of two members');
 });
 
 test('a shared poll confirms only the flushes from before its start', async () => {

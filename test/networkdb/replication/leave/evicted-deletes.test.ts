@@ -144,7 +144,7 @@ slow('a stop at the limit waits for no search, also if a new member takes over',
     const config = { limits: { maxTombstones: 150 } };
     await simulate({ seed: 1, nodes: 2, config, network: { latencyMs: 50 } }, async (world) => {
       const [leaver, other] = (await Promise.all(world.nodes.map(memberOf))) as [Member, Member];
-      const auditsIn = async (ms: number): Promise<number> => {
+      const reconciliationsIn = async (ms: number): Promise<number> => {
         const before = counted([leaver], 'tables.audits');
         await world.sleep(ms);
         return counted([leaver], 'tables.audits') - before;
@@ -152,8 +152,8 @@ slow('a stop at the limit waits for no search, also if a new member takes over',
       await world.sleep(1_000);
       const endChurn = churn(leaver);
       // The limit is reached after 6 s, which is then the life of a tombstone.
-      assert.equal(await auditsIn(5_000), 0);
-      assert.ok((await auditsIn(10_000)) <= 4);
+      assert.equal(await reconciliationsIn(5_000), 0);
+      assert.ok((await reconciliationsIn(10_000)) <= 4);
       if (isReplaced) {
         await memberOf(await world.spawn());
         void other.node.db.stop();

@@ -363,7 +363,7 @@ test('nothing queued is sent after a stop, after the network is closed, or to a 
   }
 });
 
-test('a member that joins again has to be audited', () => {
+test('a member that joins again needs a new reconciliation', () => {
   const node = new BareRouter(ON_LINKS, ['a']);
   node.set('k');
   const outbox = node.router.outboxes.of('prod', 'a');

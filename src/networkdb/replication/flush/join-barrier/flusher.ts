@@ -18,7 +18,7 @@ import { OwnJoins, sendNotePacket } from './joiner.ts';
  *   confirms its writes, waits for the joiner again, and confirms those made meanwhile
  *                          ── caught up ▶    `joinNetwork()` resolves
  *
- * The first confirmation may need a long audit, so flushes still go on without the joiner then. If no flush has gone
+ * The first confirmation may need a long reconciliation, so flushes still go on without the joiner then. If no flush has gone
  * on without the joiner, nothing needs confirming.
  *
  * The joiner sends `joining` in a packet along with its announcement, so it delays nobody if it starves or freezes
@@ -78,8 +78,8 @@ export class Joiners {
   readonly #announced = new Map<string, Map<string, AnnouncedJoin>>();
   /** By network: the members that a flush has not waited for, until they have caught up. */
   readonly #spared = new Map<string, Set<string>>();
-  /** The members for which `#auditAhead` has run. */
-  readonly #auditedAhead = new Set<string>();
+  /** The members for which `#reconcileAhead` has run. */
+  readonly #reconciledAhead = new Set<string>();
 
   constructor(state: Context, links: Links, confirmations: Confirmations) {
     this.#state = state;
@@ -141,7 +141,7 @@ export class Joiners {
   /** Call after a member has failed or left. If it returns, it may have ended its join without this node. */
   memberGone(member: string): void {
     const { attachments } = this.#state;
-    this.#auditedAhead.delete(member);
+    this.#reconciledAhead.delete(member);
     for (const joins of this.#announced.values()) joins.delete(member);
     for (const [network, members] of this.#spared) {
       for (const name of members) if (!attachments.peer(name, network)) members.delete(name);
@@ -240,7 +240,7 @@ export class Joiners {
     if (!this.#flushedAt.has(network) && !this.#spared.has(network)) {
       this.#endPromise(network, member);
       this.#send(member, network, JOIN_NOTE.caughtUp);
-      return this.#auditAhead(network, member);
+      return this.#reconcileAhead(network, member);
     }
     const members = this.#membersOf(network);
     const known = members.get(member) ?? unknown();
@@ -262,9 +262,9 @@ export class Joiners {
    * Saves the first flush a round trip to a joiner that is distant enough to have opened a link. Nothing waits for this.
    * It covers one network for each member, because that may be joining hundreds.
    */
-  #auditAhead(network: string, member: string): void {
-    if (this.#auditedAhead.has(member)) return;
-    this.#auditedAhead.add(member);
+  #reconcileAhead(network: string, member: string): void {
+    if (this.#reconciledAhead.has(member)) return;
+    this.#reconciledAhead.add(member);
     this.#confirm(network, member, () => undefined);
   }
 

@@ -229,7 +229,7 @@ export class Outbox implements LaneOwner {
     }
   }
 
-  /** Makes the next flush audit the member. */
+  /** Makes the next flush reconcile with the member. */
   discardEvidence(): void {
     this.#evidence = new Evidence();
   }

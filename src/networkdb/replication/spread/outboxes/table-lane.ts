@@ -36,7 +36,7 @@ export interface LaneOwner {
   expect(onAck: OnAck): number;
   /** Wakes the lane again once the pace allows. */
   pause(lane: TableLane): void;
-  /** Makes the next flush audit the member. */
+  /** Makes the next flush reconcile with the member. */
   discardEvidence(): void;
 }
 
