@@ -21,7 +21,7 @@ export const WRITES_KIND = {
   /** The same, but the receiver relays the events that are new to it to its neighbours in the ring of members. */
   relayed: 2,
   /** Table events whose values are replaced by 4 bytes of the entry's hash. Nothing is applied. */
-  offer: 3,
+  have: 3,
   /** The checksum of all entries of the network, in 8 bytes. It counts as one event, held if the checksums match. */
   checksumOfAll: 4,
   /** The same for the network's lasting entries. */

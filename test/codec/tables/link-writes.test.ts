@@ -12,7 +12,7 @@ import {
 import { joinBytes } from '../support.ts';
 
 test('an item of writes has the bytes that 0.3 sends', () => {
-  const item = { kind: WRITES_KIND.offer, number: 0xfe01_0203, body: Uint8Array.of(9, 8) };
+  const item = { kind: WRITES_KIND.have, number: 0xfe01_0203, body: Uint8Array.of(9, 8) };
   const bytes = Uint8Array.of(3, 0xfe, 1, 2, 3, 9, 8);
   assert.deepEqual(joinBytes(encodeWritesItem(item)), bytes);
   assert.deepEqual(decodeWritesItem(bytes), item);

@@ -40,7 +40,7 @@ export class ForwardedWrites {
    */
   confirm(
     tables: readonly string[] | undefined,
-    offer: (table: string, locations: readonly EntryLocation[], done: OnAnswer) => void,
+    list: (table: string, locations: readonly EntryLocation[], done: OnAnswer) => void,
     done: OnAnswer,
   ): void {
     const due = this.#batches.filter(({ table }) => tables?.includes(table) ?? true);
@@ -53,7 +53,7 @@ export class ForwardedWrites {
     };
     for (const batch of due) {
       if (batch.waiting.push(collect) === 1)
-        offer(batch.table, batch.locations, (isHeld) => this.#answered(batch, isHeld));
+        list(batch.table, batch.locations, (isHeld) => this.#answered(batch, isHeld));
     }
   }
 

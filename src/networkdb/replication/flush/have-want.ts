@@ -14,7 +14,7 @@ import { countSent } from '../spread/outboxes/table-lane.ts';
  */
 
 /** The shared state that offers use. */
-export type OfferContext = StoreContext & Uses<'clock' | 'counters' | 'life' | 'pacer' | 'slices'>;
+export type HaveWantContext = StoreContext & Uses<'clock' | 'counters' | 'life' | 'pacer' | 'slices'>;
 
 interface Terms {
   /** Offers about different tables do not wait for each other. Undefined for all tables. */
@@ -27,7 +27,7 @@ interface Terms {
   readonly onFailed: (verdict: Exclude<Verdict, 'holds'>) => void;
 }
 
-interface Offer {
+interface Have {
   readonly entry: StoredEntry;
   readonly message: Uint8Array;
 }
@@ -35,7 +35,7 @@ interface Offer {
 const BATCH_BYTES = 262_144;
 
 /** Slice budget charged per entry that is offered. */
-const OFFER_BYTES = 128;
+const HAVE_BYTES = 128;
 
 /** Looking at this many entries costs as much as one offer. */
 const LOOKED_AT_ONCE = 32;
@@ -46,25 +46,25 @@ export function digestOf({ hashA }: StoredEntry): Uint8Array {
 }
 
 /** A series of offers and other questions to one member, over its link. */
-export class Offers {
-  readonly #state: OfferContext;
+export class HaveWant {
+  readonly #state: HaveWantContext;
   readonly #outbox: Outbox;
   readonly #terms: Terms;
 
-  constructor(state: OfferContext, outbox: Outbox, terms: Terms) {
+  constructor(state: HaveWantContext, outbox: Outbox, terms: Terms) {
     this.#state = state;
     this.#outbox = outbox;
     this.#terms = terms;
   }
 
   /** Offers entries, a batch at a time. @param next - called once the member holds them all */
-  offer(rest: Iterator<StoredEntry, void>, next: () => void): void {
-    const offers: Offer[] = [];
-    this.#state.slices.start(this.#collect(rest, offers), () => {
-      if (offers.length === 0) return next();
-      this.ask(WRITES_KIND.offer, messageOf(offers), ({ lacking }) => {
-        const entries = lacking.flatMap((position) => offers[position]?.entry ?? []);
-        this.#send(entries, () => this.offer(rest, next));
+  list(rest: Iterator<StoredEntry, void>, next: () => void): void {
+    const haves: Have[] = [];
+    this.#state.slices.start(this.#collect(rest, haves), () => {
+      if (haves.length === 0) return next();
+      this.ask(WRITES_KIND.have, messageOf(haves), ({ lacking }) => {
+        const entries = lacking.flatMap((position) => haves[position]?.entry ?? []);
+        this.#send(entries, () => this.list(rest, next));
       });
     });
   }
@@ -79,19 +79,19 @@ export class Offers {
     });
   }
 
-  *#collect(rest: Iterator<StoredEntry, void>, offers: Offer[]): Generator<number, void> {
+  *#collect(rest: Iterator<StoredEntry, void>, haves: Have[]): Generator<number, void> {
     let [bytes, looked] = [0, 0];
-    while (bytes < BATCH_BYTES && offers.length < MAX_ITEM_EVENTS) {
+    while (bytes < BATCH_BYTES && haves.length < MAX_ITEM_EVENTS) {
       const { done, value: entry } = rest.next();
       if (done === true) return;
       looked += 1;
       if (entry.group.state !== 'gone' && this.#terms.includes(entry)) {
         const event = { ...eventOf(this.#state, entry), value: digestOf(entry) };
         const message = encodeTableEventMessage(event);
-        offers.push({ entry, message });
+        haves.push({ entry, message });
         bytes += message.length;
       } else if (looked % LOOKED_AT_ONCE !== 0) continue;
-      yield OFFER_BYTES;
+      yield HAVE_BYTES;
     }
   }
 

@@ -9,8 +9,8 @@ import { addChecksum, encodeChecksum, emptyChecksum } from '../../store/checksum
 import type { SnapshotRange } from './reconcile-ranges.ts';
 import { encodeRanges, narrow, rangesOf } from './reconcile-ranges.ts';
 import type { Verdict } from './ack-progress.ts';
-import type { OfferContext } from './have-want.ts';
-import { Offers } from './have-want.ts';
+import type { HaveWantContext } from './have-want.ts';
+import { HaveWant } from './have-want.ts';
 import type { Outbox } from '../spread/outboxes/outbox.ts';
 
 /*
@@ -24,7 +24,7 @@ import type { Outbox } from '../spread/outboxes/outbox.ts';
  * ends however busy the tables are.
  */
 
-type Context = OfferContext & Uses<'localName' | 'nodes'>;
+type Context = HaveWantContext & Uses<'localName' | 'nodes'>;
 
 /** The entries that a reconciliation covers. */
 export interface ReconciliationScope {
@@ -64,7 +64,7 @@ export function checksumFor(
 /** One reconciliation of one member. */
 export class Reconciliation {
   readonly #state: Context;
-  readonly #offers: Offers;
+  readonly #haveWant: HaveWant;
   readonly #includes: (entry: StoredEntry) => boolean;
   readonly #pass: () => void;
   readonly #onNarrowed: (() => void) | undefined;
@@ -73,7 +73,7 @@ export class Reconciliation {
   constructor(state: Context, outbox: Outbox, covered: ReconciliationScope, done: (verdict: Verdict) => void) {
     const { isHandOver, table, includes } = covered;
     this.#state = state;
-    this.#offers = new Offers(state, outbox, {
+    this.#haveWant = new HaveWant(state, outbox, {
       table,
       includes,
       skipsLeaver: isHandOver,
@@ -84,7 +84,7 @@ export class Reconciliation {
     this.#onNarrowed = covered.onNarrowed;
     state.counters.add('tables.audits');
     const kind = isHandOver ? WRITES_KIND.checksumOfLasting : WRITES_KIND.checksumOfAll;
-    this.#offers.ask(kind, checksumFor(state, outbox.network, kind), ({ lacking }) => {
+    this.#haveWant.ask(kind, checksumFor(state, outbox.network, kind), ({ lacking }) => {
       if (lacking.length === 0) this.#pass();
       else this.#search(outbox, covered);
     });
@@ -98,7 +98,7 @@ export class Reconciliation {
     const keyspaces = keyspacesOf(network).filter(isCovered);
     const tables = keyspaces.flatMap((keyspace) => store.snapshot({ keyspace, table }));
     if (!checksRanges(this.#state, member) || hasFewEntries(tables))
-      return this.#offers.offer(entriesOf(tables), this.#pass);
+      return this.#haveWant.list(entriesOf(tables), this.#pass);
     const groups = keyspaces.flatMap((keyspace) => store.groupsOf(keyspace));
     this.#compare(groups.filter((group) => mayInclude?.(group) ?? true).flatMap(rangesOf), []);
   }
@@ -110,9 +110,9 @@ export class Reconciliation {
   #compare(ranges: SnapshotRange[], entries: StoredEntry[]): void {
     const { localName, slices } = this.#state;
     this.#onNarrowed?.();
-    if (ranges.length === 0) return this.#offers.offer(entries.values(), this.#pass);
+    if (ranges.length === 0) return this.#haveWant.list(entries.values(), this.#pass);
     const asked = ranges.splice(-BATCH_RANGES);
-    this.#offers.ask(WRITES_KIND.ranges, encodeRanges(localName, asked), ({ lacking }) => {
+    this.#haveWant.ask(WRITES_KIND.ranges, encodeRanges(localName, asked), ({ lacking }) => {
       const differing = lacking.flatMap((position) => asked[position] ?? []);
       const steps = narrow(differing, this.#includes, { ranges, entries });
       slices.start(steps, () => this.#compare(ranges, entries));

@@ -54,7 +54,7 @@ test('among 34 members, a flush needs no reconciliation, and a write reaches eac
     assert.deepEqual((await costOf('delayed', flushTwice)).slice(0, 2), [0, 18]);
   }));
 
-test('forwarded writes are offered until the member has confirmed them, and their list is bounded', () => {
+test('forwarded writes stay in have lists until the member has confirmed them, and their list is bounded', () => {
   const writes = new ForwardedWrites();
   const location = { keyspace: asKeyspace('prod'), table: 't', key: 'k' };
   for (let at = 0; at < MAX_KEPT_WRITES; at += 1) assert.ok(writes.add(location));

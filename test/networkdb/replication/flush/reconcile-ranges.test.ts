@@ -50,7 +50,7 @@ class Pair {
     };
   }
 
-  /** Runs a reconciliation. @returns the offered entries, each as `key@time` */
+  /** Runs a reconciliation. @returns the listed entries, each as `key@time` */
   reconcile(table?: string): string[] {
     const { links, outbox, state } = this.node;
     const verdicts: string[] = [];
@@ -65,9 +65,9 @@ class Pair {
 test('a reconciliation reads and lists only the neighbours of an entry that differs', () => {
   const pair = new Pair(20_000);
   put(pair.member, 12_345, 30_000);
-  const offered = pair.reconcile();
-  assert.ok(offered.includes('12345@12345'));
-  assert.equal(offered.length, 8);
+  const listed = pair.reconcile();
+  assert.ok(listed.includes('12345@12345'));
+  assert.equal(listed.length, 8);
   assert.ok(pair.readCount < 200, `read ${pair.readCount} entries`);
   const bytes = pair.node.links.carried.reduce((sum, { body }) => sum + body.length, 0);
   assert.ok(bytes < 3_000, `sent ${bytes} bytes`);
@@ -113,11 +113,11 @@ test('a reconciliation lists every entry that the member lacked, also if it is o
     pair.onRanges = () => {
       for (const key of lacked) if (randomBelow(random, 3) === 0) put(pair.node, key, (time += 1));
     };
-    const offered = pair.reconcile();
+    const listed = pair.reconcile();
     assert.deepEqual(
-      lacked.filter((key) => !offered.includes(`${key}@${key}`)),
+      lacked.filter((key) => !listed.includes(`${key}@${key}`)),
       [],
     );
-    assert.ok(offered.length <= 8 * lacked.length);
+    assert.ok(listed.length <= 8 * lacked.length);
   }
 });

@@ -29,7 +29,7 @@ function store(
 const lacksAll = ({ kind, writes }: Carried) =>
   kind === WRITES_KIND.direct
     ? {}
-    : { lacking: kind === WRITES_KIND.offer ? [...writes.keys()] : [0] };
+    : { lacking: kind === WRITES_KIND.have ? [...writes.keys()] : [0] };
 
 /** Reconciles with a member. @returns a list that gets the verdict */
 function reconcile(node: BareOutboxes, covered: Partial<ReconciliationScope> = {}, member = 'a'): string[] {
@@ -59,7 +59,7 @@ test('a reconciliation sends only the entries that the member lacks, and counts 
   );
 });
 
-test('a member with the same checksum is offered nothing', () => {
+test('a member with the same checksum gets no have list', () => {
   const node = new BareOutboxes();
   store(node, 'k');
   const verdicts = reconcile(node);
@@ -70,7 +70,7 @@ test('a member with the same checksum is offered nothing', () => {
   );
 });
 
-test('a member that lacks none of the offered entries is sent nothing', () => {
+test('a member that lacks none of the listed entries is sent nothing', () => {
   const node = new BareOutboxes();
   store(node, 'k');
   node.links.ackFor = ({ kind }) =>
@@ -107,7 +107,7 @@ test('large entries go in several items, at a pace that the user has set', () =>
   assert.deepEqual([verdicts, itemsOf(node, WRITES_KIND.direct).length], [['holds'], 2]);
 });
 
-test('a reconciliation of the lasting entries neither checksums nor offers the owned ones', () => {
+test('a reconciliation of the lasting entries neither checksums nor lists the owned ones', () => {
   const node = new BareOutboxes();
   node.links.ackFor = lacksAll;
   store(node, 'lasting', { keyspace: keyspaceOf('prod', 'network') });
@@ -117,7 +117,7 @@ test('a reconciliation of the lasting entries neither checksums nor offers the o
   node.run(100);
   const [before, after] = node.links.carried;
   assert.deepEqual(before?.body, after?.body);
-  assert.deepEqual(itemsOf(node, WRITES_KIND.offer), [['lasting@1'], ['lasting@1']]);
+  assert.deepEqual(itemsOf(node, WRITES_KIND.have), [['lasting@1'], ['lasting@1']]);
 });
 
 test('a reconciliation of a member of 1.2 sends no ranges, and passes over many entries in few slices, but not at once', () => {

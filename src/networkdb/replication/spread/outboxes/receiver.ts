@@ -211,7 +211,7 @@ export class WriteReceiver {
 
   /** Handles one event of an item. @returns whether we now have it, or a write that beats it */
   #take(from: string, event: TableEventReader, { kind, recipients }: WritesItem): boolean {
-    const isInOrder = kind !== WRITES_KIND.offer && !this.#isTouch(event);
+    const isInOrder = kind !== WRITES_KIND.have && !this.#isTouch(event);
     const isHeld = this.#isHeld(from, event, kind);
     if (isHeld && isInOrder)
       this.#hooks.arrivals.note(event.keyspace, event.owner, Number(event.time));
@@ -232,9 +232,9 @@ export class WriteReceiver {
 
   /** Applies an event, unless it is only offered. @returns whether we now have it, or a write that beats it */
   #isHeld(from: string, event: TableEventReader, kind: WritesItem['kind']): boolean {
-    const isOffer = kind === WRITES_KIND.offer;
+    const isHave = kind === WRITES_KIND.have;
     const { attachments, countdown, expiry, options, store } = this.#state;
-    if (!isOffer) {
+    if (!isHave) {
       const { putCount } = store;
       this.#hooks.apply(
         event,
@@ -249,12 +249,12 @@ export class WriteReceiver {
     if (held !== undefined) {
       const order = held.time - time || compareText(held.owner, owner);
       if (order > 0 || (order === 0 && isDeleted && held.isDeleted)) return true;
-      if (order === 0 && isOffer) return compareKept(keepBytes(digestOf(held)), event.value) === 0;
+      if (order === 0 && isHave) return compareKept(keepBytes(digestOf(held)), event.value) === 0;
       if (order === 0) return expiry.compare(event as EntryVersion, held) <= 0;
     }
     // A write that expired long ago by our clock counts as held, unless we still have an older version of the key. An
     // offer cannot be judged in this way, because it does not carry the deadline.
-    if (held === undefined && !isOffer && expiry.isOver(keyspace, event)) return true;
+    if (held === undefined && !isHave && expiry.isOver(keyspace, event)) return true;
     const retentionMs = event.residualReapSeconds * 1_000;
     if (held === undefined && isDeleted) {
       // A delete of something that we lack counts as held if we would evict its tombstone at once.

@@ -156,16 +156,16 @@ test('a node without room for tombstones confirms a lasting delete, but not a wr
   assert.deepEqual(node.lacking({ body: bodyOf(...events) }), [1, 2]);
 });
 
-test('an offer is judged by its digest, and is never applied', () => {
+test('a have list is judged by its digest, and is never applied', () => {
   const node = new Receiving();
   const same = { value: keepBytes(digestOf(node.store({}))) };
-  const offers = [
+  const haves = [
     same,
     { value: '\0\0\0\0' },
     { ...same, key: 'unknown' },
     { ...same, keyspace: EXPIRED.keyspace },
   ];
-  assert.deepEqual(node.lacking({ kind: WRITES_KIND.offer, body: bodyOf(...offers) }), [1, 2, 3]);
+  assert.deepEqual(node.lacking({ kind: WRITES_KIND.have, body: bodyOf(...haves) }), [1, 2, 3]);
   assert.deepEqual(node.applied, []);
 });
 
