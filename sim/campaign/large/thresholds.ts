@@ -33,7 +33,7 @@ export const THRESHOLDS: readonly Threshold[] = [
   ['entries', 4_096, 'MAX_UNSHARDED', 'the hash index is sharded'],
   ['valueBytes', 2_048, 'MAX_INLINE_BYTES', 'a write fits no packet, and is decoded in slices'],
   ['valueBytes', 32_768, 'PIECE_BYTES', 'a link sends a write in pieces'],
-  ['tableBytes', 16_384, 'MIN_OFFER_BYTES', 'a sync compares ranges before it sends entries'],
+  ['tableBytes', 16_384, 'MIN_DELTA_SYNC_BYTES', 'a sync compares ranges before it sends entries'],
   ['tableBytes', 262_144, 'FIRST_CHUNK_BYTES', 'a sync has several chunks'],
   ['tableBytes', 1_048_576, 'SMALL_BYTES', 'a start does not rewrite the tables file'],
   ['tableBytes', 4_194_304, 'MAX_CHUNK_BYTES', 'the table exceeds the largest chunk'],

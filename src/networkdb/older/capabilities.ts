@@ -82,7 +82,7 @@ export const FEATURE = {
    * Supports delta sync: it says which of a bulk sync's entries it lacks. It also lets a request choose the lasting
    * entries.
    */
-  offers: 8388608,
+  deltaSync: 8388608,
 } as const;
 
 /** The bits that this version announces. */

@@ -247,7 +247,7 @@ export class TableComparison {
     }
     if (message.isOffer === true) return this.#bulkSync.offered(message, route);
     if (message.unfinished !== undefined) return this.#bulkSync.unfinished(message);
-    if (isAnswer && this.#bulkSync.offers.answered(message, route)) return;
+    if (isAnswer && this.#bulkSync.deltaSender.answered(message, route)) return;
     if (!this.#state.nodes.isActive(node) || !compares(this.#state, node)) return;
     this.#sendTouches();
     this.#sampleClock();

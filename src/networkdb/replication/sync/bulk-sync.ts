@@ -9,7 +9,7 @@ import {
   numbersAnswers,
   SECOND_ANSWER_MS,
   syncsOwnEntries,
-  takesOffers,
+  supportsDeltaSync,
 } from '../../older/index.ts';
 import type { Uses } from '../../replica/context.ts';
 import { KEYSPACES_PER_NETWORK, keyspacesOf } from '../../store/keyspaces.ts';
@@ -18,9 +18,9 @@ import { ChunkPace, FIRST_CHUNK_BYTES } from './chunk-pace.ts';
 import type { Route } from '../repair/client.ts';
 import { comparisonBytes } from '../repair/client.ts';
 import { isInOrder, PARTS } from '../repair/ranges.ts';
-import { isWorthOffering } from './delta-sync/offer.ts';
-import { OfferReceiver } from './delta-sync/receiver.ts';
-import { OfferSender } from './delta-sync/sender.ts';
+import { isWorthDeltaSync } from './delta-sync/delta-sync.ts';
+import { DeltaSyncReceiver } from './delta-sync/receiver.ts';
+import { DeltaSyncSender } from './delta-sync/sender.ts';
 import { OrderedCompletions } from './ordered-completions.ts';
 import { addressOf } from './peers.ts';
 import type { SyncContent, SyncScope, SyncWishes } from './sync-content.ts';
@@ -45,7 +45,7 @@ import { errorOfNotice, rateCheck, reportUnfinished, slowRateOf } from './unfini
  *
  * Each side sends all entries of the networks, or only its own if the request says so. That flag is our
  * extension, and is sent only to peers that announce support for it. If the entries are many, each side first
- * offers them, and leaves out those that the other holds (`sync/delta-sync/offer.ts`).
+ * offers them, and leaves out those that the other holds (`sync/delta-sync/delta-sync.ts`).
  */
 
 type Context = Uses<
@@ -96,8 +96,8 @@ export class BulkSync {
   readonly peerSyncs: PeerSyncs = new PeerSyncs();
   /** The messages that are being applied, by sender. */
   readonly incoming: OrderedCompletions = new OrderedCompletions();
-  readonly offers: OfferSender;
-  readonly #offerReceiver: OfferReceiver;
+  readonly deltaSender: DeltaSyncSender;
+  readonly #deltaReceiver: DeltaSyncReceiver;
   readonly #state: Context;
   readonly #pace: ChunkPace;
   readonly #streams: SyncStreams;
@@ -109,8 +109,8 @@ export class BulkSync {
   constructor(state: Context) {
     this.#state = state;
     this.#streams = new SyncStreams(state);
-    this.offers = new OfferSender(state, this.#streams);
-    this.#offerReceiver = new OfferReceiver(state, this.#streams);
+    this.deltaSender = new DeltaSyncSender(state, this.#streams);
+    this.#deltaReceiver = new DeltaSyncReceiver(state, this.#streams);
     this.#pace = new ChunkPace(state);
     this.#answers = new AnswerQueue(state, this.#pace, (answer, done) =>
       this.#answer(answer, done),
@@ -236,7 +236,7 @@ export class BulkSync {
   /** Answers a peer's offer. It may precede the answer to a request of ours, so it counts as progress. */
   offered(offer: Comparison, route: Route): void {
     for (const pending of this.#pendingAt(offer.node)) this.#noteProgress(pending);
-    this.#offerReceiver.answer(offer, route);
+    this.#deltaReceiver.answer(offer, route);
   }
 
   /** Fails the requests whose answer a peer has given up, once its earlier chunks are applied. */
@@ -258,7 +258,7 @@ export class BulkSync {
   peerGone(peer: string): void {
     const text = `${peer} left or failed during a bulk sync`;
     const error = new StateError('ERR_MEMBER_UNKNOWN', text, { peer });
-    this.offers.fail(error, peer);
+    this.deltaSender.fail(error, peer);
     this.#failAll(peer, error);
     this.#streams.fail(error, peer);
   }
@@ -266,14 +266,14 @@ export class BulkSync {
   /** Answers a request that arrived before the news of its sender. */
   nodeJoined(node: string): void {
     this.#answers.nodeJoined(node);
-    this.#offerReceiver.nodeJoined(node);
+    this.#deltaReceiver.nodeJoined(node);
   }
 
   /** Stops syncing and fails all pending requests. */
   stop(): void {
     this.#answers.stop();
     const closed = new StateError('ERR_CLOSED', 'the node was closed during a bulk sync');
-    this.offers.fail(closed);
+    this.deltaSender.fail(closed);
     for (const peer of [...this.#pending.keys()]) this.#failAll(peer, closed);
     this.#streams.fail(closed);
   }
@@ -371,10 +371,10 @@ export class BulkSync {
       return;
     }
     const selection = select(state, content);
-    const mayOffer = isRequest ? takesOffers(state, peer) : wantsOffer;
-    if (!mayOffer || !isWorthOffering(selection, state.membership.roundTripMs))
+    const mayUseDelta = isRequest ? supportsDeltaSync(state, peer) : wantsOffer;
+    if (!mayUseDelta || !isWorthDeltaSync(selection, state.membership.roundTripMs))
       return this.#sendChunks(content, selection, done);
-    this.offers.begin(peer, selection, (rest) => {
+    this.deltaSender.begin(peer, selection, (rest) => {
       if (rest instanceof Error) done(sendError(rest));
       else this.#sendChunks(content, rest, done);
     });
@@ -437,7 +437,7 @@ export class BulkSync {
     const hasSummary = scope === 'own' && networks.length === 1 && compares(state, peer);
     const keyspaces = hasSummary ? networks.flatMap((it) => summaryFor(state, peer, it)) : [];
     const wantsOffer =
-      takesOffers(state, peer) && state.store.sizeOf(networks.flatMap(keyspacesOf)) > 0;
+      supportsDeltaSync(state, peer) && state.store.sizeOf(networks.flatMap(keyspacesOf)) > 0;
     if (keyspaces.length > 0 || wantsOffer || lasting !== undefined || minRate !== undefined)
       chunk.add(comparisonBytes(state, { keyspaces, wantsOffer, lasting, minRate }));
   }

@@ -1,5 +1,5 @@
 import type { GossipError } from '../../../runtime/index.ts';
-import { takesOffers } from '../../older/index.ts';
+import { supportsDeltaSync } from '../../older/index.ts';
 import type { Uses } from '../../replica/context.ts';
 import type { BulkSync } from './bulk-sync.ts';
 import { isWorthPushing, requestAndPush } from './parallel-push.ts';
@@ -83,7 +83,7 @@ export class FullCopy {
 
   #minRateFor(peer: string, usable: readonly string[]): number | undefined {
     // The rate travels in a comparison, which Go logs as an unknown message.
-    if (!takesOffers(this.#state, peer)) return undefined;
+    if (!supportsDeltaSync(this.#state, peer)) return undefined;
     const rates = this.#slowRates;
     if (rates.has(peer) || rates.size >= MAX_SOURCES) return undefined;
     const hasNext = this.#untried(usable).some((other) => other !== peer);
@@ -97,6 +97,6 @@ export class FullCopy {
 
   /** A member that makes no offers would start from the beginning. */
   #untried(usable: readonly string[]): string[] {
-    return usable.filter((peer) => !this.#slowRates.has(peer) && takesOffers(this.#state, peer));
+    return usable.filter((peer) => !this.#slowRates.has(peer) && supportsDeltaSync(this.#state, peer));
   }
 }

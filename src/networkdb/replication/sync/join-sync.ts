@@ -1,7 +1,7 @@
 import type { Keyspace } from '../../../codec/index.ts';
 import type { GossipError, Timer } from '../../../runtime/index.ts';
 import { shuffle } from '../../../runtime/index.ts';
-import { compares, isGo, keyspacesWith, takesOffers } from '../../older/index.ts';
+import { compares, isGo, keyspacesWith, supportsDeltaSync } from '../../older/index.ts';
 import type { Uses } from '../../replica/context.ts';
 import { isLasting } from '../../store/keyspaces.ts';
 import type { BulkSync } from './bulk-sync.ts';
@@ -352,7 +352,7 @@ export class JoinSync {
       this.#run();
     };
     if (isCopy) return this.#copy.request(peer, this.#possibleSources(), done);
-    const onlyFetches = this.#onlyFetches && takesOffers(state, peer);
+    const onlyFetches = this.#onlyFetches && supportsDeltaSync(state, peer);
     const request = { peer, networks: [this.#network], scope, lasting };
     if (!onlyFetches && scope === 'own' && isWorthPushing(state, request))
       return requestAndPush(bulkSync, request, (error) => done(error));
@@ -387,7 +387,7 @@ export class JoinSync {
     const { state } = this.#parts;
     // A node at its limits would be sent the refused entries again by every member.
     const isFull = state.attachments.joined(this.#network)?.hasRefusedWrites === true;
-    if (isFull || !takesOffers(state, peer)) return undefined;
+    if (isFull || !supportsDeltaSync(state, peer)) return undefined;
     if (this.#kind === 'return') return peer === (this.#source ??= peer) ? 'all' : undefined;
     return this.#hasCopy ? 'all' : 'none';
   }

@@ -1,8 +1,8 @@
 import type { GossipError } from '../../../runtime/index.ts';
-import { takesOffers } from '../../older/index.ts';
+import { supportsDeltaSync } from '../../older/index.ts';
 import type { Uses } from '../../replica/context.ts';
 import type { BulkSync } from './bulk-sync.ts';
-import { isWorthOffering } from './delta-sync/offer.ts';
+import { isWorthDeltaSync } from './delta-sync/delta-sync.ts';
 import type { SyncContent } from './sync-content.ts';
 import { select } from './sync-selection.ts';
 
@@ -17,9 +17,9 @@ type Request = Pick<SyncContent, 'peer' | 'networks' | 'scope' | 'lasting' | 'mi
 
 /** Whether the entries of a request would need an offer. */
 export function isWorthPushing(state: Context, request: Request): boolean {
-  if (!takesOffers(state, request.peer)) return false;
+  if (!supportsDeltaSync(state, request.peer)) return false;
   const selection = select(state, { ...request, isRequest: true });
-  return isWorthOffering(selection, state.membership.roundTripMs);
+  return isWorthDeltaSync(selection, state.membership.roundTripMs);
 }
 
 /**

@@ -18,7 +18,7 @@ import type { SyncContent } from './sync-content.ts';
 
 /*
  * Chooses the entries that a bulk sync covers: all of its networks or only this node's, including tombstones and
- * hidden entries. The choice is a snapshot. An offer (`sync/delta-sync/offer.ts`) then removes those that the receiver holds.
+ * hidden entries. The choice is a snapshot. An offer (`sync/delta-sync/delta-sync.ts`) then removes those that the receiver holds.
  *
  * The writer of a network-owned entry (`keyspaces.ts`) may be gone, so "only this node's" does not suffice for a joiner.
  * Its request says whether the answer covers all of them or none. By default an answer covers all if they are few, and

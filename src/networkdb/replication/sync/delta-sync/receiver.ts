@@ -18,8 +18,8 @@ const MAX_RUNNING = 32;
 /** Entries that one step of a slice visits. */
 const STEP_ENTRIES = 64;
 
-/** Answers offers (`offer.ts`): says which of the described entries this node lacks. */
-export class OfferReceiver {
+/** Answers offers (`delta-sync.ts`): says which of the described entries this node lacks. */
+export class DeltaSyncReceiver {
   readonly #state: Context;
   /** The offers that are being examined, by number and sender. Their repeats are ignored. */
   readonly #running = new Set<string>();

@@ -7,10 +7,10 @@ import { sendComparison } from '../../repair/client.ts';
 import { recipientOf } from '../peers.ts';
 import type { Selection } from '../sync-selection.ts';
 import type { SyncStreams } from '../sync-streams.ts';
-import { Offer } from './offer.ts';
+import { DeltaSync } from './delta-sync.ts';
 
 /*
- * Carries the messages of offers (`offer.ts`). One goes in a packet if it fits. Without an answer it is repeated by
+ * Carries the messages of offers (`delta-sync.ts`). One goes in a packet if it fits. Without an answer it is repeated by
  * stream, because packets may be blocked, or the receiver may not list this node yet. An offer fails for the same
  * reasons as a chunk of its sync: a stream cannot be written, or the receiver is silent for `bulkSyncTimeoutMs`.
  */
@@ -39,7 +39,7 @@ type Done = (result: Selection | Error) => void;
 
 interface Running {
   readonly peer: string;
-  readonly offer: Offer;
+  readonly delta: DeltaSync;
   readonly done: Done;
   route: Route;
   roundTripMs: number;
@@ -53,7 +53,7 @@ interface Running {
 }
 
 /** This node's running offers. */
-export class OfferSender {
+export class DeltaSyncSender {
   readonly #state: Context;
   readonly #running = new Set<Running>();
   readonly #streams: SyncStreams;
@@ -67,7 +67,7 @@ export class OfferSender {
   begin(peer: string, selection: Selection, done: Done): void {
     const run: Running = {
       peer,
-      offer: new Offer(selection),
+      delta: new DeltaSync(selection),
       done,
       route: 'packets',
       roundTripMs: this.#state.membership.roundTripMs,
@@ -93,7 +93,7 @@ export class OfferSender {
     }
     // After a rollback, an earlier release may answer. It judges no range, so all entries are sent.
     run.storeId ??= storeId ?? 0;
-    run.offer.judge(lacks, run.roundTripMs);
+    run.delta.judge(lacks, run.roundTripMs);
     this.#proceed(run);
     return true;
   }
@@ -106,9 +106,9 @@ export class OfferSender {
 
   #proceed(run: Running): void {
     const { random, slices } = this.#state;
-    if (run.offer.askedCount === 0) return slices.run(this.#finish(run));
+    if (run.delta.askedCount === 0) return slices.run(this.#finish(run));
     const keyspaces: ComparedKeyspace[] = [];
-    slices.start(run.offer.describe(keyspaces), () => {
+    slices.start(run.delta.describe(keyspaces), () => {
       if (!this.#running.has(run)) return;
       // The number is random, so that neither another comparison nor our former process has it.
       run.number = random.uint32();
@@ -118,7 +118,7 @@ export class OfferSender {
   }
 
   *#finish(run: Running): Generator<number, void> {
-    this.#end(run, yield* run.offer.rest(run.storeId ?? 0));
+    this.#end(run, yield* run.delta.rest(run.storeId ?? 0));
   }
 
   /** @param waitedMs - the waits so far. A checksum, so that time in which this process was frozen does not count */

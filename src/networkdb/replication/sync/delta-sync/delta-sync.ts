@@ -24,7 +24,7 @@ import type { Selection } from '../sync-selection.ts';
  */
 
 /** A sync up to this size is sent as it is, because the round trips would cost more than they save. */
-const MIN_OFFER_BYTES = 16_384;
+const MIN_DELTA_SYNC_BYTES = 16_384;
 
 /**
  * An assumed bandwidth of 4 Mbit/s. If sending the entries takes less than a round trip at that rate, they are not
@@ -66,13 +66,13 @@ interface Piece {
 }
 
 /** Whether a sync is large enough for an offer. */
-export function isWorthOffering({ lists }: Selection, roundTripMs: number): boolean {
+export function isWorthDeltaSync({ lists }: Selection, roundTripMs: number): boolean {
   const pieces = lists.map((entries) => ({ of: { entries }, start: 0, end: entries.length }));
-  return exceeds(pieces, MIN_OFFER_BYTES + bytesPerRoundTrip(roundTripMs));
+  return exceeds(pieces, MIN_DELTA_SYNC_BYTES + bytesPerRoundTrip(roundTripMs));
 }
 
 /** Narrows down which entries of one sync its receiver lacks. The generators yield their cost for a slice. */
-export class Offer {
+export class DeltaSync {
   readonly #memories: Selection['memories'];
   readonly #keyspaces: Offered[] = [];
   /** The pieces that the receiver has not judged yet, in order. A message describes the first ones. */
