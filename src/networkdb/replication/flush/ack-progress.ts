@@ -3,7 +3,7 @@ import { MAX_KEPT_WRITES } from './write-numbers.ts';
 
 /*
  * What this node can show about the local writes that one member holds. Each local write has a number
- * (`write-numbers.ts`), and only three things count as evidence:
+ * (`write-numbers.ts`), and only three things count as acknowledgement progress:
  *
  *   - A reconciliation (`reconcile.ts`) covers all writes up to the number that was the latest when it began.
  *   - A write that was queued on the member's own link is covered once the member answers a barrier behind it, or
@@ -12,7 +12,7 @@ import { MAX_KEPT_WRITES } from './write-numbers.ts';
  *     (`forwarded-writes.ts`).
  *
  * A member holds the writes up to a number if a reconciliation covers the older ones, and the other two rules all the rest.
- * A write that went any other way leaves a hole in the numbers, and a hole leads to a reconciliation. So new ways to send a
+ * A write that went any other way leaves a gap in the numbers, and a gap leads to a reconciliation. So new ways to send a
  * write need not know about flushes: they can make one slower, but not wrong.
  */
 
@@ -34,13 +34,13 @@ interface Run {
 }
 
 /**
- * The most runs that are remembered. A flush can fill at most `MAX_KEPT_WRITES` holes by sending those writes again.
- * With more holes it needs a reconciliation anyway, so the oldest runs can be dropped.
+ * The most runs that are remembered. A flush can fill at most `MAX_KEPT_WRITES` gaps by sending those writes again.
+ * With more gaps it needs a reconciliation anyway, so the oldest runs can be dropped.
  */
 const MAX_RUNS = MAX_KEPT_WRITES + 1;
 
-/** The evidence about one member on one network. Its outbox replaces it when the member may have lost writes. */
-export class Evidence {
+/** The acknowledgement progress about one member on one network. Its outbox replaces it when the member may have lost writes. */
+export class AckProgress {
   /** The latest reconciliation of each table. The empty name stands for all tables. */
   readonly reconciliations: Map<string, ReconciliationRecord> = new Map();
   /** Up to this number, writes that bypassed this link are resent while their keys are still known. For `afterWrites`. */
@@ -66,12 +66,12 @@ export class Evidence {
   }
 
   /** Whether a write was neither passed to `queued`, nor made before the latest reconciliation of all tables. */
-  isHole(number: number): boolean {
-    return number > (this.reconciliations.get('')?.upTo ?? 0) && this.lastHole(number) === number;
+  isGap(number: number): boolean {
+    return number > (this.reconciliations.get('')?.upTo ?? 0) && this.lastGap(number) === number;
   }
 
   /** Returns the highest number up to `upTo` that was not passed to `queued`, or 0 if all were. */
-  lastHole(upTo: number): number {
+  lastGap(upTo: number): number {
     const run = this.#runs.findLast(({ first }) => first <= upTo);
     return run === undefined || run.last < upTo ? upTo : run.first - 1;
   }

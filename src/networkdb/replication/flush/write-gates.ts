@@ -5,7 +5,7 @@ import { patienceMs } from '../../replica/peers/stall-timeout.ts';
 import type { Uses } from '../../replica/context.ts';
 import type { Attachment } from '../../replica/peers/attachments.ts';
 import { tupleKey } from '../../store/map-keys.ts';
-import type { Evidence } from './ack-progress.ts';
+import type { AckProgress } from './ack-progress.ts';
 import { othersOn } from '../sync/peers.ts';
 import type { Router } from '../spread/router.ts';
 import type { Confirmations } from './confirmations.ts';
@@ -36,8 +36,8 @@ export class WriteGates {
   readonly #links: Links;
   readonly #router: Router;
   readonly #confirmations: Confirmations;
-  /** An outbox replaces its evidence whenever the member may have lost writes. */
-  readonly #confirmed = new WeakMap<Evidence, Confirmed>();
+  /** An outbox replaces its acknowledgement progress whenever the member may have lost writes. */
+  readonly #confirmed = new WeakMap<AckProgress, Confirmed>();
   /** By network: the members whose confirmations start before the links next write. */
   readonly #due = new Map<string, string[]>();
   /** The pairs of network and member with a confirmation that is due or running, and the process that its item was queued for. */
@@ -69,7 +69,7 @@ export class WriteGates {
 
   #confirmedUpTo(network: string, member: string): number {
     const outbox = this.#router.outboxes.find(network, member);
-    const confirmed = outbox && this.#confirmed.get(outbox.evidence);
+    const confirmed = outbox && this.#confirmed.get(outbox.progress);
     if (confirmed === undefined || confirmed.process !== this.#links.processOf(member)) return 0;
     const isSameJoin = confirmed.attachment === this.#state.attachments.peer(member, network);
     return isSameJoin ? confirmed.upTo : 0;
@@ -164,10 +164,10 @@ export class WriteGates {
   }
 
   #noteConfirmed(network: string, member: string, upTo: number): void {
-    const { evidence } = this.#router.outboxes.of(network, member);
+    const { progress } = this.#router.outboxes.of(network, member);
     const attachment = this.#state.attachments.peer(member, network);
-    this.#confirmed.set(evidence, { upTo, attachment, process: this.#links.processOf(member) });
-    evidence.keptCompleteUpTo = upTo + KEPT_COMPLETE_WRITES;
+    this.#confirmed.set(progress, { upTo, attachment, process: this.#links.processOf(member) });
+    progress.keptCompleteUpTo = upTo + KEPT_COMPLETE_WRITES;
   }
 }
 

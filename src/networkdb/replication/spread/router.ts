@@ -236,7 +236,7 @@ export class Router {
     const only =
       members.length === 1 && attachments.participantCount(network) > 2 ? members[0] : undefined;
     if (only !== undefined && this.#links.supports(only))
-      return this.#fillHoles(network, [only], this.numbers.kept(network));
+      return this.#fillGaps(network, [only], this.numbers.kept(network));
     this.#habits.flushed(network, clock.now());
     const linked = members.filter((name) => this.#links.isUsable(name));
     const kept = this.numbers.takeKept(network);
@@ -257,7 +257,7 @@ export class Router {
     const forwarded = kept.filter((write) => write.forwarded !== undefined);
     if (forwarded.length === 0) return writes;
     this.#bypassForwarders(network, new Set(linked), tables);
-    return [...writes, ...this.#fillHoles(network, members, forwarded)];
+    return [...writes, ...this.#fillGaps(network, members, forwarded)];
   }
 
   start(): void {
@@ -389,9 +389,9 @@ export class Router {
     const forgotten = this.numbers.keep(write, forwarded);
     if (forgotten === null) return;
     const wantsAll = (member: string): boolean =>
-      (this.outboxes.find(network, member)?.evidence.keptCompleteUpTo ?? 0) >=
+      (this.outboxes.find(network, member)?.progress.keptCompleteUpTo ?? 0) >=
       this.numbers.latest(network);
-    this.#fillHoles(network, peers.filter(wantsAll), forgotten);
+    this.#fillGaps(network, peers.filter(wantsAll), forgotten);
   }
 
   /**
@@ -426,14 +426,14 @@ export class Router {
    *
    * @returns the small ones
    */
-  #fillHoles(
+  #fillGaps(
     network: string,
     members: readonly string[],
     kept: readonly KeptWrite[],
   ): readonly Write[] {
     const outboxes = members.map((member) => this.outboxes.of(network, member));
     return kept.flatMap((location) => {
-      const open = outboxes.filter(({ evidence }) => evidence.isHole(location.number));
+      const open = outboxes.filter(({ progress }) => progress.isGap(location.number));
       if (open.length === 0) return [];
       if (location.forwarded === 'large') {
         for (const outbox of open) outbox.addForwarded(location);

@@ -153,9 +153,9 @@ test('a write that is no longer stored when its turn in a queue comes is not tak
   node.links.clogged.add('a');
   node.send('evicted', { number: 1 });
   node.run(6_000);
-  assert.equal(node.outbox.evidence.lastHole(1), 0);
+  assert.equal(node.outbox.progress.lastGap(1), 0);
   while (node.lane.take() !== null);
-  assert.equal(node.outbox.evidence.lastHole(1), 1);
+  assert.equal(node.outbox.progress.lastGap(1), 1);
 });
 
 test('members that keep different tombstones confirm, and evictions of confirmed deletes cost nothing', async () => {

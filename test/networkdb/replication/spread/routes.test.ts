@@ -367,8 +367,8 @@ test('a member that joins again needs a new reconciliation', () => {
   const node = new BareRouter(ON_LINKS, ['a']);
   node.set('k');
   const outbox = node.router.outboxes.of('prod', 'a');
-  assert.equal(outbox.evidence.lastHole(1), 0);
+  assert.equal(outbox.progress.lastGap(1), 0);
   node.state.replica.detach('a', 'prod', 2);
   node.attach('a');
-  assert.equal(outbox.evidence.lastHole(1), 1);
+  assert.equal(outbox.progress.lastGap(1), 1);
 });

@@ -6,7 +6,7 @@ import type { Uses } from '../../../replica/context.ts';
 import type { OwnAttachment } from '../../../replica/peers/attachments.ts';
 import type { Write } from '../../../replica/write.ts';
 import type { EntryLocation } from '../../../store/entry.ts';
-import { Evidence } from '../../flush/ack-progress.ts';
+import { AckProgress } from '../../flush/ack-progress.ts';
 import type { LaneKeys } from './unanswered-writes.ts';
 import {
   ACKNOWLEDGEMENT_MS,
@@ -29,7 +29,7 @@ import { MAX_KEPT_WRITES } from '../../flush/write-numbers.ts';
  * table's other writes pass them. That is safe for one key too, because the member keeps the later write in whatever
  * order the two arrive.
  *
- * The outbox also collects the evidence on which a flush names the member as a holder (`ack-progress.ts`). It starts
+ * The outbox also collects the acknowledgement progress on which a flush names the member as a holder (`ack-progress.ts`). It starts
  * again without any when the link reports a loss, when the member says that it lacks something, and when this node
  * joins the network anew.
  */
@@ -101,12 +101,12 @@ export class Outbox implements LaneOwner {
   readonly #owner: OutboxOwner;
   readonly #silence: SilenceWatch;
   readonly #awaited = new PendingMap<number, OnAck>();
-  #evidence = new Evidence();
+  #progress = new AckProgress();
   /** Spares small writes the search for a lane of large ones, which most outboxes never have. */
   #hadLargeLane = false;
   /** How many writes that were added with `isPrompt` have no acknowledgement yet. */
   #promptCount = 0;
-  /** The attachment of this node under which the evidence was collected. Each `joinNetwork()` makes a new one. */
+  /** The attachment of this node under which the acknowledgement progress was collected. Each `joinNetwork()` makes a new one. */
   #joined: OwnAttachment | undefined;
 
   constructor(state: Context, owner: OutboxOwner, member: string, network: string) {
@@ -127,12 +127,12 @@ export class Outbox implements LaneOwner {
     return true;
   }
 
-  /** What shows which of our writes the member holds. A new object means that the earlier evidence is void. */
-  get evidence(): Evidence {
+  /** What shows which of our writes the member holds. A new object means that the earlier acknowledgement progress is void. */
+  get progress(): AckProgress {
     const joined = this.#state.attachments.own(this.network);
-    if (joined !== this.#joined) this.discardEvidence();
+    if (joined !== this.#joined) this.resetProgress();
     this.#joined = joined;
-    return this.#evidence;
+    return this.#progress;
   }
 
   /**
@@ -151,7 +151,7 @@ export class Outbox implements LaneOwner {
       this.#openLane(name, { keyspace: write.keyspace, table: write.table, mode, isForLarge });
     if (lane.add(write)) {
       if (this.#hadLargeLane && !isForLarge) this.lanes.get(LARGE + name)?.overtakenBy(write);
-      if (mode === 'store' && write.number !== undefined) this.#evidence.queued(write.number);
+      if (mode === 'store' && write.number !== undefined) this.#progress.queued(write.number);
       if (write.isLastLeg !== true) this.#silence.note(lane, write.key);
       if (!isPrompt) return this.#owner.schedule(this, lane);
       this.#owner.watch(this);
@@ -164,9 +164,9 @@ export class Outbox implements LaneOwner {
 
   /** Records a write that went through a forwarder, so that the next flush of its table asks whether it has arrived. */
   addForwarded(write: KeptWrite): void {
-    const { evidence } = this;
-    if (evidence.forwarded.add(write)) evidence.queued(write.number);
-    else this.discardEvidence();
+    const { progress } = this;
+    if (progress.forwarded.add(write)) progress.queued(write.number);
+    else this.resetProgress();
   }
 
   /**
@@ -230,16 +230,16 @@ export class Outbox implements LaneOwner {
   }
 
   /** Makes the next flush reconcile with the member. */
-  discardEvidence(): void {
-    this.#evidence = new Evidence();
+  resetProgress(): void {
+    this.#progress = new AckProgress();
   }
 
   /**
-   * Discards the evidence, and calls everything that waits for an acknowledgement with null. Call this when the link has
+   * Resets the acknowledgement progress, and calls everything that waits for an acknowledgement with null. Call this when the link has
    * failed or cannot be opened, or the member is gone.
    */
   breakOff(): void {
-    this.discardEvidence();
+    this.resetProgress();
     const awaited = [...this.#awaited.values()];
     this.#awaited.clear();
     for (const onAck of awaited) onAck(null);
@@ -277,7 +277,7 @@ export class Outbox implements LaneOwner {
     this.fullSize = ack.fullSize;
     this.isLeaving = ack.isLeaving;
     // Nobody asked for this acknowledgement: the member has refused a write, or may have dropped earlier ones.
-    if (ack.number === 0) return this.discardEvidence();
+    if (ack.number === 0) return this.resetProgress();
     const onAck = this.#awaited.get(ack.number);
     this.#awaited.delete(ack.number);
     onAck?.(ack);
@@ -305,7 +305,7 @@ export class Outbox implements LaneOwner {
       } else if (lane.queue.length === 0) {
         // No barrier can be sent, so the writes that this lane has carried stay unconfirmed.
         this.lanes.delete(name);
-        this.discardEvidence();
+        this.resetProgress();
       }
     }
   }

@@ -143,11 +143,11 @@ export class Outboxes implements OutboxOwner {
   }
 
   /**
-   * Discards the evidence about a member that has joined a network anew, because it may have dropped our writes. This
+   * Resets the acknowledgement progress about a member that has joined a network anew, because it may have dropped our writes. This
    * is needed for earlier releases only: a current member reports it with an unrequested acknowledgement (`receiver.ts`).
    */
   participantAdded(network: string, member: string): void {
-    this.find(network, member)?.discardEvidence();
+    this.find(network, member)?.resetProgress();
   }
 
   /** Drops the outboxes for a member that has failed or left. */

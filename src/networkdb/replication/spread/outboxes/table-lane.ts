@@ -37,7 +37,7 @@ export interface LaneOwner {
   /** Wakes the lane again once the pace allows. */
   pause(lane: TableLane): void;
   /** Makes the next flush reconcile with the member. */
-  discardEvidence(): void;
+  resetProgress(): void;
 }
 
 interface Barrier {
@@ -129,7 +129,7 @@ export class TableLane implements LaneSource {
       const { taken } = this.queue;
       const writes = this.queue.take(ITEM_BYTES);
       // The queue skips a write that is no longer stored, such as a delete whose tombstone has been evicted.
-      if (writes.length < this.queue.taken - taken) this.#owner.discardEvidence();
+      if (writes.length < this.queue.taken - taken) this.#owner.resetProgress();
       if (writes.length > 0) return this.#itemOf(writes);
     }
   }

@@ -92,14 +92,14 @@ test('each table and delivery mode has a lane of its own, with a short name', ()
   assert.ok(names.every(({ length }) => length < 20));
 });
 
-test('a write that finds its queue full is counted and reported, and is no evidence for a flush', () => {
+test('a write that finds its queue full is counted and reported, and does not count for a flush', () => {
   const node = new BareOutboxes({
     limits: { ...DEFAULT_TABLES_OPTIONS.limits, maxQueuedEvents: 1 },
   });
   node.send('queued', { number: 1 });
   node.send('dropped', { number: 2 });
   assert.deepEqual(
-    [1, 2].map((upTo) => node.outbox.evidence.lastHole(upTo)),
+    [1, 2].map((upTo) => node.outbox.progress.lastGap(upTo)),
     [0, 2],
   );
   assert.deepEqual(
@@ -130,7 +130,7 @@ test('when a link is lost in any way, each waiting flush hears once that no ackn
     node.links.clogged.add('a');
     const unsent = node.sendBarrier();
     lose(node);
-    assert.deepEqual([sent, unsent, outbox.evidence.lastHole(1)], [['none'], ['none'], 1], what);
+    assert.deepEqual([sent, unsent, outbox.progress.lastGap(1)], [['none'], ['none'], 1], what);
     for (const { number } of node.links.carried) node.links.answer('a', { number });
     assert.deepEqual(sent, ['none'], what);
   }
@@ -146,7 +146,7 @@ test('an acknowledgement is delivered once, and reports the size that the member
   assert.deepEqual([outcomes, node.outbox.fullSize], [['ack'], 7]);
 });
 
-test('evidence is void once the member or this node may have dropped the writes', () => {
+test('acknowledgement progress is void once the member or this node may have dropped the writes', () => {
   const causes: Record<string, (node: BareOutboxes) => void> = {
     'an unrequested acknowledgement': ({ links }) => links.answer('a', { lacking: [0] }),
     'the member joins again': ({ outboxes }) => outboxes.participantAdded('prod', 'a'),
@@ -161,10 +161,10 @@ test('evidence is void once the member or this node may have dropped the writes'
     const node = new BareOutboxes();
     node.send('k', { number: 1 });
     node.run(5);
-    assert.equal(node.outbox.evidence.lastHole(1), 0, what);
+    assert.equal(node.outbox.progress.lastGap(1), 0, what);
     cause(node);
-    assert.equal(node.outbox.evidence.lastHole(1), 1, what);
-    assert.equal(node.outbox.evidence, node.outbox.evidence, `${what}: new evidence counts`);
+    assert.equal(node.outbox.progress.lastGap(1), 1, what);
+    assert.equal(node.outbox.progress, node.outbox.progress, `${what}: new acknowledgement progress counts`);
   }
 });
 

@@ -245,7 +245,7 @@ test('a node confirms no barrier on a network that it is not on, and answers not
   assert.deepEqual([node.links.acks.map(({ lacking }) => lacking), node.applied], [[[0]], []]);
 });
 
-test('a writer is told to discard its evidence once after each join, and again after it was away', () => {
+test('a writer is told to reset its acknowledgement progress once after each join, and again after it was away', () => {
   const node = new Receiving();
   const isTold = (writer: string): boolean => {
     node.receive({}, writer);
