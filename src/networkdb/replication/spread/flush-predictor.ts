@@ -1,10 +1,10 @@
 /** A flush that comes within this time of a write counts as following it. */
 const FOLLOWS_MS = 1_000;
 
-/** So many flushes in a row must have followed their writes. A single one, such as at startup, is no habit. */
-const HABIT_FLUSHES = 2;
+/** So many flushes in a row must have followed their writes. A single one, such as at startup, predicts nothing. */
+const MIN_FLUSHES = 2;
 
-interface Habit {
+interface History {
   /** When the oldest write since the latest flush was made. */
   unflushedSince: number | null;
   /** How many flushes in a row have followed their writes. */
@@ -15,24 +15,24 @@ interface Habit {
  * Tells on which networks this node confirms its writes. A flush needs them on the members' links, so packets would only
  * be a second copy.
  */
-export class FlushHabits {
-  readonly #networks = new Map<string, Habit>();
+export class FlushPredictor {
+  readonly #networks = new Map<string, History>();
 
   /** Notes a local write. @returns whether a flush will probably follow it */
   wrote(network: string, now: number): boolean {
-    let habit = this.#networks.get(network);
-    if (habit === undefined) {
-      this.#networks.set(network, (habit = { unflushedSince: now, flushCount: 0 }));
+    let history = this.#networks.get(network);
+    if (history === undefined) {
+      this.#networks.set(network, (history = { unflushedSince: now, flushCount: 0 }));
     }
-    habit.unflushedSince ??= now;
-    return habit.flushCount >= HABIT_FLUSHES && now - habit.unflushedSince < FOLLOWS_MS;
+    history.unflushedSince ??= now;
+    return history.flushCount >= MIN_FLUSHES && now - history.unflushedSince < FOLLOWS_MS;
   }
 
   flushed(network: string, now: number): void {
-    const habit = this.#networks.get(network);
-    if (habit === undefined || habit.unflushedSince === null) return;
-    habit.flushCount = now - habit.unflushedSince < FOLLOWS_MS ? habit.flushCount + 1 : 0;
-    habit.unflushedSince = null;
+    const history = this.#networks.get(network);
+    if (history === undefined || history.unflushedSince === null) return;
+    history.flushCount = now - history.unflushedSince < FOLLOWS_MS ? history.flushCount + 1 : 0;
+    history.unflushedSince = null;
   }
 
   closeNetwork(network: string): void {

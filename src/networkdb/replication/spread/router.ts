@@ -12,7 +12,7 @@ import { keyspaceOf } from '../../store/keyspaces.ts';
 import { BusyKeyspaces } from './busy-keyspaces.ts';
 import type { GossipRing } from './gossip-ring.ts';
 import { GossipRings } from './gossip-ring.ts';
-import { FlushHabits } from './flush-predictor.ts';
+import { FlushPredictor } from './flush-predictor.ts';
 import type { FreshList } from './gossip/broadcasts.ts';
 import { GossipSender } from './gossip/gossip.ts';
 import type { Group } from './groups.ts';
@@ -130,7 +130,7 @@ export class Router {
   readonly #lateJoiners: LateJoiners;
   readonly #rings: GossipRings;
   readonly #busy: BusyKeyspaces;
-  readonly #habits = new FlushHabits();
+  readonly #predictor = new FlushPredictor();
   readonly #ringRelay: RingRelay;
 
   constructor(state: Context, links: Links, lateJoiners: LateJoiners) {
@@ -237,7 +237,7 @@ export class Router {
       members.length === 1 && attachments.participantCount(network) > 2 ? members[0] : undefined;
     if (only !== undefined && this.#links.supports(only))
       return this.#fillGaps(network, [only], this.numbers.kept(network));
-    this.#habits.flushed(network, clock.now());
+    this.#predictor.flushed(network, clock.now());
     const linked = members.filter((name) => this.#links.isUsable(name));
     const kept = this.numbers.takeKept(network);
     const writes = this.#currentWrites(kept.filter((write) => write.forwarded === undefined));
@@ -285,7 +285,7 @@ export class Router {
       this.numbers,
       this.#rings,
       this.#busy,
-      this.#habits,
+      this.#predictor,
     ];
     for (const part of parts) part.closeNetwork(network);
   }
@@ -295,7 +295,7 @@ export class Router {
   /** Chooses the transport of a local write. */
   #route(write: Write, ring: GossipRing): void {
     const { counters, options } = this.#state;
-    const expectsFlush = this.#habits.wrote(ring.network, write.at) && options.route === 'auto';
+    const expectsFlush = this.#predictor.wrote(ring.network, write.at) && options.route === 'auto';
     if (this.#isSmall(write)) {
       const isBusy = this.#busy.count(write.keyspace);
       const wantsLinks = options.route === 'auto' ? isBusy : options.route === 'links';
