@@ -6,7 +6,7 @@ import type { Uses } from '../../replica/context.ts';
 import type { StoredEntry } from '../../store/entry.ts';
 import type { Checksum } from '../../store/checksums.ts';
 import { encodeChecksum } from '../../store/checksums.ts';
-import type { Arrivals } from '../spread/outboxes/link-watermarks.ts';
+import type { LinkWatermarks } from '../spread/outboxes/link-watermarks.ts';
 import type { BulkSync } from '../sync/bulk-sync.ts';
 import { comparedNetworks, comparingOn } from '../sync/peers.ts';
 import type { Route } from './client.ts';
@@ -101,7 +101,7 @@ export class TableComparison {
   readonly checksums: PeerChecksums;
   readonly #state: Context;
   readonly #bulkSync: BulkSync;
-  readonly #arrivals: Arrivals;
+  readonly #watermarks: LinkWatermarks;
   /**
    * Sends the touches that this node has collected. A touch has the time of an old write, so a repair would take it for
    * lost, fetch it, and invite further repairs.
@@ -136,13 +136,13 @@ export class TableComparison {
     state: Context,
     bulkSync: BulkSync,
     links: LinkBacklogs,
-    arrivals: Arrivals,
+    watermarks: LinkWatermarks,
     sendTouches: () => void,
   ) {
     this.#sendTouches = sendTouches;
     this.#state = state;
     this.#bulkSync = bulkSync;
-    this.#arrivals = arrivals;
+    this.#watermarks = watermarks;
     this.checksums = new PeerChecksums(state);
     this.client = new ComparisonClient(state);
     this.server = new ComparisonServer(state, bulkSync, links);
@@ -340,7 +340,7 @@ export class TableComparison {
     const repair = new Repair(this.#state, this.client, {
       peer,
       settled: awaitsGossip ? Math.max(1, this.#settled) : Number.MAX_SAFE_INTEGER,
-      arriving: (keyspace) => (searches.length === 0 ? this.#arrivals.in(keyspace) : []),
+      arriving: (keyspace) => (searches.length === 0 ? this.#watermarks.in(keyspace) : []),
       isThorough: cause === 'thorough' || searches.length > 0,
       isAwaited: searches.length > 0,
       done: () => {

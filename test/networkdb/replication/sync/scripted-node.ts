@@ -18,7 +18,7 @@ import {
   NO_BYTES,
 } from '../../../../src/codec/index.ts';
 import type { TablesOptions } from '../../../../src/networkdb/index.ts';
-import { Arrivals } from '../../../../src/networkdb/replication/spread/outboxes/link-watermarks.ts';
+import { LinkWatermarks } from '../../../../src/networkdb/replication/spread/outboxes/link-watermarks.ts';
 import { BulkSync } from '../../../../src/networkdb/replication/sync/bulk-sync.ts';
 import { TableComparison } from '../../../../src/networkdb/replication/repair/scheduler.ts';
 import { SyncRounds } from '../../../../src/networkdb/replication/sync/sync-rounds.ts';
@@ -55,14 +55,14 @@ export interface SentComparison extends Comparison {
 /** A node that syncs and compares. The test plays its peers, and decides when and how each write ends. */
 export class ScriptedNode extends BareNode {
   readonly bulkSync: BulkSync = new BulkSync(this.state);
-  readonly arrivals: Arrivals = new Arrivals(this.clock);
+  readonly watermarks: LinkWatermarks = new LinkWatermarks(this.clock);
   readonly comparison: TableComparison = new TableComparison(
     this.state,
     this.bulkSync,
     {
       isBehindWithWrites: () => false,
     },
-    this.arrivals,
+    this.watermarks,
     () => undefined,
   );
   readonly rounds: SyncRounds = new SyncRounds({

@@ -19,7 +19,7 @@ const PERIOD_MS = 1_000;
 /** Bounds the memory. The writes of further keyspaces are repaired as if no link brought them. */
 const MAX_KEYSPACES = 1_024;
 
-interface Position {
+interface Watermark {
   arrivedAt: number;
   periodBeganAt: number;
   /** The lowest Lamport times of the current and the previous period. */
@@ -28,10 +28,10 @@ interface Position {
 }
 
 /** The owners whose writes are arriving by link. */
-export class Arrivals {
+export class LinkWatermarks {
   readonly #clock: Clock;
   /** By keyspace, then by owner. */
-  readonly #keyspaces = new Map<Keyspace, Map<string, Position>>();
+  readonly #keyspaces = new Map<Keyspace, Map<string, Watermark>>();
   #sweptAt = -Infinity;
 
   constructor(clock: Clock) {
@@ -41,14 +41,14 @@ export class Arrivals {
   /** Notes that a link has brought a write. */
   note(keyspace: Keyspace, owner: string, time: number): void {
     const now = this.#clock.now();
-    const position = this.#keyspaces.get(keyspace)?.get(owner);
-    if (position === undefined) return this.#add(keyspace, owner, time, now);
-    if (now - position.periodBeganAt >= PERIOD_MS) {
-      position.lowestBefore = now - position.arrivedAt < PERIOD_MS ? position.lowest : Infinity;
-      position.lowest = time;
-      position.periodBeganAt = now;
-    } else if (time < position.lowest) position.lowest = time;
-    position.arrivedAt = now;
+    const watermark = this.#keyspaces.get(keyspace)?.get(owner);
+    if (watermark === undefined) return this.#add(keyspace, owner, time, now);
+    if (now - watermark.periodBeganAt >= PERIOD_MS) {
+      watermark.lowestBefore = now - watermark.arrivedAt < PERIOD_MS ? watermark.lowest : Infinity;
+      watermark.lowest = time;
+      watermark.periodBeganAt = now;
+    } else if (time < watermark.lowest) watermark.lowest = time;
+    watermark.arrivedAt = now;
   }
 
   /** Returns the owners whose writes to a keyspace are arriving, each with the time that its link has reached. */
@@ -64,7 +64,7 @@ export class Arrivals {
 
   #add(keyspace: Keyspace, owner: string, time: number, now: number): void {
     if (now - this.#sweptAt >= PERIOD_MS) this.#sweep(now);
-    const owners = this.#keyspaces.get(keyspace) ?? new Map<string, Position>();
+    const owners = this.#keyspaces.get(keyspace) ?? new Map<string, Watermark>();
     if (owners.size === 0 ? this.#keyspaces.size >= MAX_KEYSPACES : owners.size >= MAX_ARRIVING)
       return;
     owners.set(owner, { arrivedAt: now, periodBeganAt: now, lowest: time, lowestBefore: Infinity });

@@ -22,7 +22,7 @@ import type { EntryVersion } from '../../../store/entry.ts';
 import { tupleKey } from '../../../store/map-keys.ts';
 import { isExpiring, isLasting, networkOf, NEVER } from '../../../store/keyspaces.ts';
 import { compareText } from '../../../store/text-order.ts';
-import type { Arrivals } from './link-watermarks.ts';
+import type { LinkWatermarks } from './link-watermarks.ts';
 import { checkRanges } from '../../flush/reconcile-ranges.ts';
 import { checksumFor } from '../../flush/reconcile.ts';
 import { digestOf } from '../../flush/have-want.ts';
@@ -59,7 +59,7 @@ export type ApplyWrite = (
 /** What the receiver needs from the parts above it. */
 export interface ReceiverHooks {
   readonly apply: ApplyWrite;
-  readonly arrivals: Pick<Arrivals, 'note'>;
+  readonly watermarks: Pick<LinkWatermarks, 'note'>;
   /** Passes a write on, as its sender has asked. */
   readonly forward: (event: TableEventReader, recipients: Recipients, sender: string) => void;
   /** Calls back once a member's entries can be read here. An acknowledgement must not be sent earlier. */
@@ -214,7 +214,7 @@ export class WriteReceiver {
     const isInOrder = kind !== WRITES_KIND.have && !this.#isTouch(event);
     const isHeld = this.#isHeld(from, event, kind);
     if (isHeld && isInOrder)
-      this.#hooks.arrivals.note(event.keyspace, event.owner, Number(event.time));
+      this.#hooks.watermarks.note(event.keyspace, event.owner, Number(event.time));
     if (recipients === undefined || !isHeld) return isHeld;
     // Forward the write only if it is the stored version. A lane holds one write per key, so a write that has lost
     // could replace the winner there.

@@ -3,7 +3,7 @@ import { test } from 'node:test';
 
 import { asKeyspace, MAX_ARRIVING } from '../../../../../src/codec/index.ts';
 import { utf8 } from '../../../../../src/index.ts';
-import { Arrivals } from '../../../../../src/networkdb/replication/spread/outboxes/link-watermarks.ts';
+import { LinkWatermarks } from '../../../../../src/networkdb/replication/spread/outboxes/link-watermarks.ts';
 import { VirtualClock } from '../../../../../src/simulator/time/clock.ts';
 import { atMost, timeUntil } from '../../../../support/costs.ts';
 import { slow } from '../../../../support/slow.ts';
@@ -13,25 +13,25 @@ const KEYSPACE = asKeyspace('prod');
 
 test("a link's position is the lowest time that it has brought lately, until it falls quiet", () => {
   const clock = new VirtualClock();
-  const arrivals = new Arrivals(clock);
+  const watermarks = new LinkWatermarks(clock);
   const positions = [10, 50, 20, 60, 70].map((time) => {
-    arrivals.note(KEYSPACE, 'a', time);
+    watermarks.note(KEYSPACE, 'a', time);
     clock.runFor(600);
-    return arrivals.in(KEYSPACE)[0]?.from;
+    return watermarks.in(KEYSPACE)[0]?.from;
   });
   assert.deepEqual(positions, [10, 10, 10, 10, 20]);
   clock.runFor(400);
-  assert.deepEqual(arrivals.in(KEYSPACE), []);
+  assert.deepEqual(watermarks.in(KEYSPACE), []);
 });
 
 test('no more owners are arriving than a comparison can name, and quiet ones make room', () => {
   const clock = new VirtualClock();
-  const arrivals = new Arrivals(clock);
-  for (let at = 0; at <= MAX_ARRIVING; at += 1) arrivals.note(KEYSPACE, `m${at}`, 1);
-  assert.equal(arrivals.in(KEYSPACE).length, MAX_ARRIVING);
+  const watermarks = new LinkWatermarks(clock);
+  for (let at = 0; at <= MAX_ARRIVING; at += 1) watermarks.note(KEYSPACE, `m${at}`, 1);
+  assert.equal(watermarks.in(KEYSPACE).length, MAX_ARRIVING);
   clock.runFor(1_000);
-  arrivals.note(KEYSPACE, 'late', 2);
-  assert.deepEqual(arrivals.in(KEYSPACE), [{ owner: 'late', from: 2 }]);
+  watermarks.note(KEYSPACE, 'late', 2);
+  assert.deepEqual(watermarks.in(KEYSPACE), [{ owner: 'late', from: 2 }]);
 });
 
 slow('a lost write is repaired while links keep bringing touches of an older entry', async () => {

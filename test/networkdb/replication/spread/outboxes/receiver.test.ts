@@ -55,7 +55,7 @@ class Receiving extends BareOutboxes {
   constructor(options: Partial<TablesOptions> = {}) {
     super(options);
     new WriteReceiver(this.state, this.outboxes, {
-      arrivals: { note: () => undefined },
+      watermarks: { note: () => undefined },
       apply: ({ key }) => {
         this.applied.push(key);
         this.onApply?.();
