@@ -13,7 +13,7 @@ import {
   OPENING_MS,
   PROMPT_MS,
   BARRIER_ACK_MS,
-  SilenceWatch,
+  UnansweredWrites,
 } from './unanswered-writes.ts';
 import type { DeliveryMode, LaneKind, LaneOwner, OnAck } from './table-lane.ts';
 import { ITEM_BYTES, TableLane } from './table-lane.ts';
@@ -99,7 +99,7 @@ export class Outbox implements LaneOwner {
   isLeaving: boolean = false;
   readonly #state: Context;
   readonly #owner: OutboxOwner;
-  readonly #silence: SilenceWatch;
+  readonly #unanswered: UnansweredWrites;
   readonly #awaited = new PendingMap<number, OnAck>();
   #progress = new AckProgress();
   /** Spares small writes the search for a lane of large ones, which most outboxes never have. */
@@ -115,12 +115,12 @@ export class Outbox implements LaneOwner {
     this.member = member;
     this.network = network;
     this.#joined = state.attachments.own(network);
-    this.#silence = new SilenceWatch(state, owner.links, member, (keys) => this.#handBack(keys));
+    this.#unanswered = new UnansweredWrites(state, owner.links, member, (keys) => this.#handBack(keys));
   }
 
   /** Whether the member has stopped answering. If nothing is on its way to it, a ping finds out when that ends. */
   get isSilent(): boolean {
-    if (!this.#silence.isSilent) return false;
+    if (!this.#unanswered.isSilent) return false;
     if (this.#awaited.size === 0 && this.#owner.links.isUsable(this.member)) {
       this.ping(() => undefined);
     }
@@ -152,7 +152,7 @@ export class Outbox implements LaneOwner {
     if (lane.add(write)) {
       if (this.#hadLargeLane && !isForLarge) this.lanes.get(LARGE + name)?.overtakenBy(write);
       if (mode === 'store' && write.number !== undefined) this.#progress.queued(write.number);
-      if (write.isLastLeg !== true) this.#silence.note(lane, write.key);
+      if (write.isLastLeg !== true) this.#unanswered.note(lane, write.key);
       if (!isPrompt) return this.#owner.schedule(this, lane);
       this.#owner.watch(this);
       this.#promptCount += 1;
@@ -188,7 +188,7 @@ export class Outbox implements LaneOwner {
     const { handBack, links } = this.#owner;
     if (lane.queue.length === 0) return;
     if (links.isUsable(this.member)) {
-      this.#silence.expect(links.isOpen(this.member) ? ACKNOWLEDGEMENT_MS : OPENING_MS);
+      this.#unanswered.expect(links.isOpen(this.member) ? ACKNOWLEDGEMENT_MS : OPENING_MS);
       return links.wake(this.member, lane.id, lane);
     }
     this.breakOff();
@@ -200,12 +200,12 @@ export class Outbox implements LaneOwner {
    * the next connection.
    */
   interrupted(): void {
-    if (this.#promptCount > 0) this.#silence.interrupted();
+    if (this.#promptCount > 0) this.#unanswered.interrupted();
   }
 
   /** Hands back what the link has taken since the member was last heard. Call this when a dial has failed. */
   handBackLost(): void {
-    const locations = this.#silence
+    const locations = this.#unanswered
       .takeUnanswered()
       .flatMap((byLane) => [...byLane])
       .filter(([{ kind }]) => kind.mode === 'store')
@@ -218,7 +218,7 @@ export class Outbox implements LaneOwner {
   /** Drops all writes, because the member is gone. Those that it should have passed on are handed back. */
   close(): void {
     this.breakOff();
-    const unanswered = this.#silence.stop();
+    const unanswered = this.#unanswered.stop();
     const lanes = [...this.lanes.values()];
     this.lanes.clear();
     const isPassedOn = (lane: TableLane): boolean => lane.kind.mode !== 'store';
@@ -248,7 +248,7 @@ export class Outbox implements LaneOwner {
 
   /** Sends a barrier behind the writes in a lane, at once. */
   sendBarrier(lane: TableLane, onAck: OnAck, withinMs: number = BARRIER_ACK_MS): void {
-    if (lane.queue.bytes <= PROMPT_BYTES) this.#silence.expect(withinMs);
+    if (lane.queue.bytes <= PROMPT_BYTES) this.#unanswered.expect(withinMs);
     this.#queueBarrier(lane, onAck);
   }
 

@@ -45,7 +45,7 @@ const UPLINK_DELAYS = 3;
 const RECHECK_MS = 50;
 
 /** Watches the link to one member. */
-export class SilenceWatch {
+export class UnansweredWrites {
   readonly #state: Context;
   readonly #links: Links;
   readonly #member: string;
