@@ -26,7 +26,7 @@ export interface Group {
 /** A network's groups, as one member sees them. */
 export interface Groups {
   /** The other members of its own group. */
-  readonly mates: readonly string[];
+  readonly ownGroup: readonly string[];
   readonly others: readonly Group[];
 }
 
@@ -54,7 +54,7 @@ export function isOneMember({ from, to }: Recipients): boolean {
 }
 
 function cut({ ownZone, peers, zones }: GossipRing, localName: string): Groups {
-  if (peers.length <= MAX_ONE_GROUP) return { mates: peers, others: [] };
+  if (peers.length <= MAX_ONE_GROUP) return { ownGroup: peers, others: [] };
   const groups = [...zones].flatMap(([zone, others]): Group[] => {
     const names = (zone === ownZone ? [...others, localName] : [...others]).sort();
     const count = Math.ceil(names.length / GROUP_SIZE);
@@ -72,7 +72,7 @@ function cut({ ownZone, peers, zones }: GossipRing, localName: string): Groups {
     return { recipients, members: [...members.slice(first), ...members.slice(0, first)] };
   };
   return {
-    mates: own.members.filter((name) => name !== localName),
+    ownGroup: own.members.filter((name) => name !== localName),
     others: groups.filter((group) => group !== own).map(inTurn),
   };
 }

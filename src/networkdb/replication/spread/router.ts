@@ -331,9 +331,9 @@ export class Router {
    * @param except - a member of our group that has the write
    */
   #byLinks(write: Write, ring: GossipRing, except?: string): void {
-    const { mates, others } = groupsOf(ring, this.#state.localName);
+    const { ownGroup, others } = groupsOf(ring, this.#state.localName);
     this.gossip.forget(write);
-    for (const member of mates) if (member !== except) this.#toMember(member, write, ring);
+    for (const member of ownGroup) if (member !== except) this.#toMember(member, write, ring);
     for (const group of others) this.#toGroup(group, write, ring);
     if (others.length > 0) this.#keep(write, ring, this.#isSmall(write) ? 'small' : 'large');
   }
@@ -573,14 +573,14 @@ export class Router {
    */
   #linksReachAll(ring: GossipRing): boolean {
     const { localName, membership } = this.#state;
-    const { mates, others } = groupsOf(ring, localName);
+    const { ownGroup, others } = groupsOf(ring, localName);
     const isReached = (member: string): boolean =>
       this.#linkWorks(member, ring) ||
       membership.isSuspect(member) ||
       (this.#links.isUsable(member) && this.#thirdFor(member, ring) !== undefined);
     const isServed = ({ members }: Group): boolean =>
       members.some((name) => this.#canForward(name, ring)) || members.every(isReached);
-    return ring.allHaveLinks && mates.every(isReached) && others.every(isServed);
+    return ring.allHaveLinks && ownGroup.every(isReached) && others.every(isServed);
   }
 
   /**

@@ -23,7 +23,7 @@ test('a small network is one group whatever its zones, and no zone lists this no
   node.add(['b'], { zone: 'far' });
   const ring = node.rings.of(PROD);
   assert.deepEqual(Object.fromEntries(ring.zones), { '': ['a'], far: ['b'] });
-  assert.deepEqual(groupsOf(ring, 'self'), { mates: ring.peers, others: [] });
+  assert.deepEqual(groupsOf(ring, 'self'), { ownGroup: ring.peers, others: [] });
 });
 
 test('nothing is kept of a network that this node has closed or never joined', () => {

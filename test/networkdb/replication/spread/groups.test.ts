@@ -48,10 +48,10 @@ test('the ranges of the groups name each member once, whatever list a member has
   const ringOf = (names: string[]) =>
     ({ ownZone: '', peers: names, zones: new Map([['', names]]) }) as unknown as GossipRing;
   const all = Array.from({ length: 200 }, (_, n) => `m${100 + n}`);
-  const { mates, others } = groupsOf(ringOf(all.filter((_, n) => n % 7 !== 0)), 'writer');
+  const { ownGroup, others } = groupsOf(ringOf(all.filter((_, n) => n % 7 !== 0)), 'writer');
   assert.ok(others.every(({ members }) => members.length >= 12 && members.length <= 24));
   const served = others.flatMap(({ recipients }) => membersAmong(ringOf(all), recipients));
-  const belowOwnGroup = all.filter((name) => name < (mates[0] as string));
+  const belowOwnGroup = all.filter((name) => name < (ownGroup[0] as string));
   assert.deepEqual(served, belowOwnGroup);
 });
 
