@@ -51,7 +51,7 @@ const REMEMBERED_MS = 120_000;
 /** Sends writes over one-way streams. */
 export class OneWayStreams {
   readonly #state: Context;
-  readonly #handBack: HandBack;
+  readonly #fallback: HandBack;
   /** By member, and then by table. Both are in the order of their turns. */
   readonly #waiting = new Map<string, Map<string, Line>>();
   /** The members with a stream in progress, and its batch. */
@@ -60,9 +60,9 @@ export class OneWayStreams {
   readonly #failedAt = new Map<string, number>();
   #timer: Timer | null = null;
 
-  constructor(state: Context, handBack: HandBack) {
+  constructor(state: Context, fallback: HandBack) {
     this.#state = state;
-    this.#handBack = handBack;
+    this.#fallback = fallback;
   }
 
   /** The length of each queue. */
@@ -91,7 +91,7 @@ export class OneWayStreams {
     const batch = this.#running.get(member);
     this.#abandon(member, ({ isRelayed }) => isRelayed);
     for (const each of [this.#waiting, this.#running, this.#failedAt]) each.delete(member);
-    if (batch?.isRelayed === true) this.#handBack(batch.writes, true);
+    if (batch?.isRelayed === true) this.#fallback(batch.writes, true);
     if (batch !== undefined) this.#pump();
   }
 
@@ -136,7 +136,7 @@ export class OneWayStreams {
     const { network, queue, isRelayed } = line;
     lines.delete(name);
     if (!attachments.isParticipant(network, member)) {
-      if (isRelayed) this.#handBack(queue.clear(), true);
+      if (isRelayed) this.#fallback(queue.clear(), true);
       return;
     }
     const batch = { isRelayed, writes: queue.take(BATCH_BYTES) };
@@ -177,7 +177,7 @@ export class OneWayStreams {
     for (const [name, line] of lines) {
       if (!isChosen(line)) continue;
       lines.delete(name);
-      this.#handBack(line.queue.clear(), line.isRelayed);
+      this.#fallback(line.queue.clear(), line.isRelayed);
     }
   }
 }

@@ -25,7 +25,7 @@ import { WriteNumbers } from '../flush/write-numbers.ts';
 
 /*
  * Chooses the transport and the recipients of every write. There are two transports: gossip in packets (`gossip/`) and links
- * (`outboxes/`). Neither transport knows the other. Each hands back to the router the writes that it cannot deliver, and
+ * (`outboxes/`). Neither transport knows the other. Each returns to the router the writes that it cannot deliver, and
  * the router chooses another way for them. The gossip ring is the ring of members, in which each gossips to its two
  * neighbours and to random others. A keyspace is a set of a network's entries (`keyspaces.ts`).
  *
@@ -42,7 +42,7 @@ import { WriteNumbers } from '../flush/write-numbers.ts';
  *     by link, with recipients named        links    those recipients
  *     large, from Go in a bulk sync         links    as if it were ours
  *     in any other way                      -        nobody: its sender serves everybody
- *   handed back
+ *   rerouted
  *     by gossip: a member does not answer   links    that member; everybody, if neither neighbour answers
  *     by a link that is silent or refused   links    a third member, which passes it on
  *     the same, and it is occasional or

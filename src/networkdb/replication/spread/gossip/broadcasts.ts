@@ -127,7 +127,7 @@ export class Broadcasts {
   }
 
   /**
-   * Drops the events for a key whose newer write travels another way. If an older event were handed back later, it
+   * Drops the events for a key whose newer write travels another way. If an older event were rerouted later, it
    * would replace the newer write in a link's queue, which holds one write per key.
    */
   forget(location: TableKey): void {

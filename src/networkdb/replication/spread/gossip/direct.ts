@@ -21,7 +21,7 @@ import { Detours } from './detours.ts';
  *
  * While a path seems broken or loses much, first sends go by way of others too (`gossip/detours.ts`). A first send has an
  * even number and its retransmissions the next odd one, so the acknowledgement tells whether the member missed it or
- * was only slow. What it never acknowledges is handed back. An overloaded node makes only the first send, and
+ * was only slow. What it never acknowledges is rerouted. An overloaded node makes only the first send, and
  * only on the direct path.
  */
 
@@ -269,7 +269,7 @@ export class DirectPackets {
       first === undefined ? null : this.#resendIn(first.sentAt + options.gossipIntervalMs - now);
   }
 
-  /** Hands back events that a member has not acknowledged. */
+  /** Reroutes events that a member has not acknowledged. */
   giveUp(member: string, keyspace: Keyspace, events: readonly WaitingEvent[]): void {
     this.#unanswering.set(member, this.#state.clock.now());
     this.#onUnanswered(

@@ -31,7 +31,7 @@ import { DirectPackets } from './direct.ts';
  * missed it, or may have had it already. So the last retransmission also goes in a direct packet, which the neighbour
  * must acknowledge.
  *
- * Two things are handed back: a backlog, which as packets would be slow and overrun buffers, and what a member does not
+ * Two things are rerouted: a backlog, which as packets would be slow and overrun buffers, and what a member does not
  * acknowledge. Events that arrive by stream wait until the whole message is applied, to see whether they are a backlog.
  */
 
@@ -49,7 +49,7 @@ type Context = Uses<
 >;
 
 /** Takes back what packets cannot deliver. */
-export interface GossipHandBack {
+export interface GossipFallback {
   /**
    * @returns the function to call with each write of a list that has grown too long, or null if they stay in packets
    */
@@ -68,7 +68,7 @@ const BACKLOG_BYTES = 65_536;
 const MIN_STREAM_BYTES = 16_384;
 const BATCH_BYTES = 262_144;
 
-/** A backlog is handed back in steps of this size. */
+/** A backlog is rerouted in steps of this size. */
 const SHED_BYTES = 524_288;
 
 /** Yield to the event loop after this many packets, since there may be thousands of networks. */
@@ -86,7 +86,7 @@ export class GossipSender {
   readonly #queues = new Map<Keyspace, Broadcasts>();
   readonly #state: Context;
   readonly #rings: GossipRings;
-  readonly #handBack: GossipHandBack;
+  readonly #fallback: GossipFallback;
   /** The queues with events, so that idle ones are never scanned. Emptied ones are removed lazily. */
   readonly #busy = new Set<Broadcasts>();
   /** The queues that wait for their turn to send fresh events, and to retransmit. */
@@ -107,13 +107,13 @@ export class GossipSender {
   constructor(
     state: Context,
     rings: GossipRings,
-    handBack: GossipHandBack,
+    fallback: GossipFallback,
     isOverloaded: () => boolean,
   ) {
     this.#state = state;
     this.#rings = rings;
-    this.#handBack = handBack;
-    this.direct = new DirectPackets(state, rings, handBack.unanswered, isOverloaded);
+    this.#fallback = fallback;
+    this.direct = new DirectPackets(state, rings, fallback.unanswered, isOverloaded);
     this.#goPacing = new GoPacing(state);
     this.#ticker = new Ticker(state, {
       intervalMs: () => state.options.gossipIntervalMs,
@@ -208,7 +208,7 @@ export class GossipSender {
     this.sendSoon(this.#state.options.batchMs ?? (isFirst ? 0 : PROMPT_DELAY_MS));
   }
 
-  /** Queues a write for retransmission only, so that it is not handed back as part of a backlog. */
+  /** Queues a write for retransmission only, so that it is not rerouted as part of a backlog. */
   retry(list: 'own' | 'relay', write: Write): void {
     const queue = this.#queueOf(write.keyspace);
     queue.requeue(list, write);
@@ -303,13 +303,13 @@ export class GossipSender {
   }
 
   /**
-   * Hands back a batch of fresh events, if a list has more than `aboveBytes`.
+   * Reroutes a batch of fresh events, if a list has more than `aboveBytes`.
    *
    * @returns whether enough remains for another batch, which waits for the next turn
    */
   #shed(queue: Broadcasts, list: FreshList, aboveBytes: number): boolean {
     if (queue.lists[list].freshBytes <= aboveBytes) return false;
-    const send = this.#handBack.backlog(queue.ring, list);
+    const send = this.#fallback.backlog(queue.ring, list);
     if (send === null) return false;
     const [{ keyspace }, at] = [queue, this.#state.clock.now()];
     for (const { table, key, message } of queue.takeBatch(list, SHED_BYTES)) {

@@ -49,7 +49,7 @@ type Context = Uses<
 >;
 
 /** Takes back what a link cannot deliver. */
-export interface LinkHandBack {
+export interface LinkFallback {
   /** The member does not answer. Writes with the delivery mode `store` also stay queued, in case it answers again. */
   silent(member: string, mode: DeliveryMode, locations: readonly EntryLocation[]): void;
   /**
@@ -64,7 +64,7 @@ export interface LinkHandBack {
 /** What an outbox needs from the node. */
 export interface OutboxOwner {
   readonly links: Links;
-  readonly handBack: LinkHandBack;
+  readonly fallback: LinkFallback;
   /** A number that no recent item has had. */
   nextNumber(): number;
   /** Has `watch` called periodically, for as long as the outbox has lanes. */
@@ -115,7 +115,7 @@ export class Outbox implements LaneOwner {
     this.member = member;
     this.network = network;
     this.#joined = state.attachments.own(network);
-    this.#unanswered = new UnansweredWrites(state, owner.links, member, (keys) => this.#handBack(keys));
+    this.#unanswered = new UnansweredWrites(state, owner.links, member, (keys) => this.#reroute(keys));
   }
 
   /** Whether the member has stopped answering. If nothing is on its way to it, a ping finds out when that ends. */
@@ -183,16 +183,16 @@ export class Outbox implements LaneOwner {
       .flatMap(({ queue }) => (queue.length > MAX_KEPT_WRITES ? [] : queue.clear()));
   }
 
-  /** Has the link take a lane's writes, or hands them back if it cannot be opened. */
+  /** Has the link take a lane's writes, or returns them to the router if it cannot be opened. */
   wake(lane: TableLane): void {
-    const { handBack, links } = this.#owner;
+    const { fallback, links } = this.#owner;
     if (lane.queue.length === 0) return;
     if (links.isUsable(this.member)) {
       this.#unanswered.expect(links.isOpen(this.member) ? ACKNOWLEDGEMENT_MS : OPENING_MS);
       return links.wake(this.member, lane.id, lane);
     }
     this.breakOff();
-    handBack.refused(this.member, lane.kind.mode, lane.queue.clear());
+    fallback.refused(this.member, lane.kind.mode, lane.queue.clear());
   }
 
   /**
@@ -203,8 +203,8 @@ export class Outbox implements LaneOwner {
     if (this.#promptCount > 0) this.#unanswered.interrupted();
   }
 
-  /** Hands back what the link has taken since the member was last heard. Call this when a dial has failed. */
-  handBackLost(): void {
+  /** Reroutes what the link has taken since the member was last heard. Call this when a dial has failed. */
+  rerouteLost(): void {
     const locations = this.#unanswered
       .takeUnanswered()
       .flatMap((byLane) => [...byLane])
@@ -212,20 +212,20 @@ export class Outbox implements LaneOwner {
       .flatMap(([{ kind }, keys]) =>
         keys.map((key) => ({ keyspace: kind.keyspace, table: kind.table, key })),
       );
-    if (locations.length > 0) this.#owner.handBack.lost(this.member, locations);
+    if (locations.length > 0) this.#owner.fallback.lost(this.member, locations);
   }
 
-  /** Drops all writes, because the member is gone. Those that it should have passed on are handed back. */
+  /** Drops all writes, because the member is gone. Those that it should have passed on are rerouted. */
   close(): void {
     this.breakOff();
     const unanswered = this.#unanswered.stop();
     const lanes = [...this.lanes.values()];
     this.lanes.clear();
     const isPassedOn = (lane: TableLane): boolean => lane.kind.mode !== 'store';
-    this.#handBack(unanswered.map((keys) => new Map([...keys].filter(([lane]) => isPassedOn(lane)))));
+    this.#reroute(unanswered.map((keys) => new Map([...keys].filter(([lane]) => isPassedOn(lane)))));
     for (const lane of lanes) {
       const writes = lane.queue.clear();
-      if (isPassedOn(lane)) this.#owner.handBack.refused(this.member, lane.kind.mode, writes);
+      if (isPassedOn(lane)) this.#owner.fallback.refused(this.member, lane.kind.mode, writes);
     }
   }
 
@@ -335,13 +335,13 @@ export class Outbox implements LaneOwner {
    * Returns the writes that a silent member may lack to the router. Another member relays or forwards them in its
    * place.
    */
-  #handBack(unanswered: readonly LaneKeys[]): void {
+  #reroute(unanswered: readonly LaneKeys[]): void {
     for (const lane of new Set(unanswered.flatMap((keys) => [...keys.keys()]))) {
       const { keyspace, table, mode } = lane.kind;
       const keys = new Set(unanswered.flatMap((each) => each.get(lane) ?? []));
       if (mode !== 'store') for (const { key } of lane.queue.clear()) keys.add(key);
       const locations = [...keys].map((key) => ({ keyspace, table, key }));
-      this.#owner.handBack.silent(this.member, mode, locations);
+      this.#owner.fallback.silent(this.member, mode, locations);
     }
   }
 }

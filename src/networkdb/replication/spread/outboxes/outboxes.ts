@@ -5,7 +5,7 @@ import type { Links } from '../../../links/links.ts';
 import type { Uses } from '../../../replica/context.ts';
 import type { Write } from '../../../replica/write.ts';
 import { networkOf, keyspacesOf } from '../../../store/keyspaces.ts';
-import type { LinkHandBack, OutboxOwner } from './outbox.ts';
+import type { LinkFallback, OutboxOwner } from './outbox.ts';
 import { Outbox } from './outbox.ts';
 import { SAME_MOMENT_MS, SendRate } from './send-rate.ts';
 import type { DeliveryMode, TableLane } from './table-lane.ts';
@@ -50,7 +50,7 @@ const NO_LINK_MS = 15_000;
 /** The outboxes of a node. */
 export class Outboxes implements OutboxOwner {
   readonly links: Links;
-  readonly handBack: LinkHandBack;
+  readonly fallback: LinkFallback;
   readonly #state: Context;
   /** By network, then by member. */
   readonly #outboxes = new Map<string, Map<string, Outbox>>();
@@ -69,11 +69,11 @@ export class Outboxes implements OutboxOwner {
   /** Most writes go to the same lane as the one before. */
   #lastLane = { keyspace: '', table: '', mode: 'store' as DeliveryMode, network: '', name: '' };
 
-  constructor(state: Context, links: Links, handBack: LinkHandBack) {
+  constructor(state: Context, links: Links, fallback: LinkFallback) {
     this.#state = state;
     this.#rate = new SendRate(state.clock);
     this.links = links;
-    this.handBack = handBack;
+    this.fallback = fallback;
     links.handle(LANE.confirmations, {
       receive: (from, { network }, item) => this.find(network, from)?.received(decodeWriteAck(item)),
       reset: (member) => this.linkFailed(member),
@@ -125,7 +125,7 @@ export class Outboxes implements OutboxOwner {
     } else if (now - first >= NO_LINK_MS && !membership.isSuspect(member)) {
       warn.noLink(this.#state.localName, member);
     }
-    this.find(network, member)?.handBackLost();
+    this.find(network, member)?.rerouteLost();
     this.linkFailed(member, network);
   }
 

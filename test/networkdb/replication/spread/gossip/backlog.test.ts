@@ -1,4 +1,4 @@
-// What gossip hands back to the router when it has too much, among members of this release.
+// What gossip returns to the router when it has too much, among members of this release.
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 

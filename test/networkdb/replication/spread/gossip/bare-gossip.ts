@@ -27,7 +27,7 @@ export interface WriteOptions {
 /** A node with only the gossip transport. Its peers answer nothing unless the test does so for them. */
 export class BareGossip extends BareNode {
   readonly gossip: GossipSender;
-  /** What was handed back as unanswered, each as `member key`. */
+  /** What was rerouted as unanswered, each as `member key`. */
   readonly unanswered: string[] = [];
   /** Takes the writes of a backlog. While it is null, they stay in packets. */
   onBacklog: ((write: Write) => void) | null = null;

@@ -23,7 +23,7 @@ test('each unacknowledged packet is sent again one gossip interval after its own
   );
 });
 
-test('a member that has left gets no retransmission, and nothing is handed back for it', () => {
+test('a member that has left gets no retransmission, and nothing is rerouted for it', () => {
   const node = among('a', 'b');
   node.gossip.add('direct', node.write('k'));
   node.run(10);

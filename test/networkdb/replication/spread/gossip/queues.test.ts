@@ -68,7 +68,7 @@ test('a silent neighbour must acknowledge the last retransmission, in packets th
   assert.deepEqual(node.unanswered.sort(), ['a x', 'a y', 'b x', 'b y']);
 });
 
-test('a write that a neighbour has not sent back is handed back if it fits no direct packet', () => {
+test('a write that a neighbour has not sent back is rerouted if it fits no direct packet', () => {
   const node = among('a', 'b');
   node.gossip.add('relay', node.write('k', { bytes: node.gossip.eventRoomBytes }));
   assert.ok(!node.run(4_000).some(isDirect));
@@ -81,7 +81,7 @@ test('in a gossip ring of two, a write is sent back once and never retransmitted
   assert.deepEqual(recipientsOf(node.run(3_000)), ['a']);
 });
 
-test('a backlog of several batches is handed back, and none of it goes in packets', () => {
+test('a backlog of several batches is rerouted, and none of it goes in packets', () => {
   const write = among().write('k', { bytes: 1_300 });
   for (const list of ['direct', 'own', 'relay', 'streamed'] as const) {
     const node = among('a', 'b');

@@ -22,7 +22,7 @@ interface Sending extends Partial<Pick<Write, 'table' | 'number' | 'isLastLeg'>>
 export class BareOutboxes extends BareNode {
   readonly links: ScriptedLinks = new ScriptedLinks(this.state);
   readonly outboxes: Outboxes;
-  /** The keys that were handed back, by reason. */
+  /** The keys that were rerouted, by reason. */
   readonly silent: string[] = [];
   readonly lost: string[] = [];
   readonly refused: string[] = [];

@@ -168,7 +168,7 @@ test('acknowledgement progress is void once the member or this node may have dro
   }
 });
 
-test('queued writes leave after a link has failed, or are handed back if no new one can be opened', () => {
+test('queued writes leave after a link has failed, or are rerouted if no new one can be opened', () => {
   for (const isReachable of [true, false]) {
     const node = new BareOutboxes();
     node.links.clogged.add('a');
@@ -195,7 +195,7 @@ test('a lane that a flush has emptied starts no wait for another answer', () => 
   assert.ok(!node.outboxes.isSilent('prod', 'a'));
 });
 
-test('of the writes for a member that is gone, those that it should have passed on are handed back', () => {
+test('of the writes for a member that is gone, those that it should have passed on are rerouted', () => {
   const node = new BareOutboxes();
   node.links.mute.add('a');
   node.send('own, sent');

@@ -11,7 +11,7 @@ function withMuteMember(): BareOutboxes {
   return node;
 }
 
-/** The time until something is handed back as unanswered. */
+/** The time until something is rerouted as unanswered. */
 function msUntilSilent(node: BareOutboxes): number {
   const start = node.clock.now();
   node.clock.runUntil(() => node.silent.length > 0, 5_000);
@@ -53,7 +53,7 @@ test('further writes do not put off the time at which a member counts as silent'
   assert.deepEqual([msUntilSilent(node), node.silent], [250, ['first', 'second']]);
 });
 
-test('writes that were answered before a pause are not handed back with a later one', () => {
+test('writes that were answered before a pause are not rerouted with a later one', () => {
   const node = new BareOutboxes();
   node.links.answerMs = 100;
   node.send('answered');
@@ -65,7 +65,7 @@ test('writes that were answered before a pause are not handed back with a later 
   assert.deepEqual([msUntilSilent(node), node.silent], [1_250, ['lost']]);
 });
 
-test('when a steady flow of writes goes unanswered, all recent ones are handed back, and no old ones', () => {
+test('when a steady flow of writes goes unanswered, all recent ones are rerouted, and no old ones', () => {
   const node = new BareOutboxes();
   node.links.answerMs = 70;
   let count = 0;
@@ -101,7 +101,7 @@ test('a flush that has been answered leaves no earlier deadline behind that a la
   assert.deepEqual([msUntilSilent(node), node.silent], [1_250, ['lost']]);
 });
 
-test('a silent member is pinged once, and its writes are handed back once, until it is heard again', () => {
+test('a silent member is pinged once, and its writes are rerouted once, until it is heard again', () => {
   const node = withMuteMember();
   node.send('before');
   node.run(1_300);
@@ -161,7 +161,7 @@ slow(
   },
 );
 
-test('a failed dial hands back, once, what was sent since a silent member was last heard', () => {
+test('a failed dial reroutes, once, what was sent since a silent member was last heard', () => {
   const node = withMuteMember();
   node.send('answered late');
   node.run(1_300);
