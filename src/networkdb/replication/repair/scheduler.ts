@@ -78,7 +78,7 @@ const MAX_BACKOFF_MS = 30_000;
 const SILENT_BACKOFF_MS = 4_000;
 
 /** How often the table clock is sampled. */
-const SETTLING_MS = 1_000;
+const SAMPLE_MS = 1_000;
 
 /** Random members invited after a repair, besides its peer and the next member by name. */
 const RANDOM_INVITATIONS = 3;
@@ -128,7 +128,7 @@ export class TableComparison {
   /** Whether the latest checksum in an ack matched ours. Null if none has arrived in this round. */
   #hasMatched: boolean | null = null;
   /** Writes up to this Lamport time should have spread. */
-  #settled = 0;
+  #stableTime = 0;
   /** The latest sample of the table clock. It counts as settled at the next sample. */
   #sample = { time: 0, at: 0 };
 
@@ -195,8 +195,8 @@ export class TableComparison {
    * find out. So it counts all its entries as settled, and says so in the invitation.
    */
   handOverTo(peer: string): void {
-    this.#settleUpTo(this.#state.tableClock.time);
-    this.client.invite(peer, this.#settled);
+    this.#raiseStableTime(this.#state.tableClock.time);
+    this.client.invite(peer, this.#stableTime);
   }
 
   /**
@@ -255,10 +255,10 @@ export class TableComparison {
     // adopt that time if it is later than ours. Otherwise we would treat those entries as still in
     // flight, and might withhold them from the members that we invite next.
     if (message.hasEntries === true && this.#state.tableClock.judge(message.settled) === 'ok')
-      this.#settleUpTo(Number(message.settled));
+      this.#raiseStableTime(Number(message.settled));
     if (isAnswer) this.client.answered(message);
     else if (message.wantsMemory === true) this.server.shareMemory(message, route);
-    else if (keyspaces.length > 0) this.server.answer(message, route, this.#settled);
+    else if (keyspaces.length > 0) this.server.answer(message, route, this.#stableTime);
     else this.#invited(node, Number(message.settled) > 0);
   }
 
@@ -339,7 +339,7 @@ export class TableComparison {
     const awaitsGossip = this.client.route === 'packets' && searches.length === 0;
     const repair = new Repair(this.#state, this.client, {
       peer,
-      settled: awaitsGossip ? Math.max(1, this.#settled) : Number.MAX_SAFE_INTEGER,
+      settled: awaitsGossip ? Math.max(1, this.#stableTime) : Number.MAX_SAFE_INTEGER,
       arriving: (keyspace) => (searches.length === 0 ? this.#watermarks.in(keyspace) : []),
       isThorough: cause === 'thorough' || searches.length > 0,
       isAwaited: searches.length > 0,
@@ -407,15 +407,15 @@ export class TableComparison {
     if (this.#divergedFrom === peer) this.#divergedFrom = null;
   }
 
-  #settleUpTo(time: number): void {
-    this.#settled = Math.max(this.#settled, time);
-    this.#sample.time = Math.max(this.#sample.time, this.#settled);
+  #raiseStableTime(time: number): void {
+    this.#stableTime = Math.max(this.#stableTime, time);
+    this.#sample.time = Math.max(this.#sample.time, this.#stableTime);
   }
 
   #sampleClock(): void {
     const { clock, tableClock } = this.#state;
-    if (clock.now() - this.#sample.at < SETTLING_MS) return;
-    this.#settled = this.#sample.time;
+    if (clock.now() - this.#sample.at < SAMPLE_MS) return;
+    this.#stableTime = this.#sample.time;
     this.#sample = { time: tableClock.time, at: clock.now() };
   }
 }

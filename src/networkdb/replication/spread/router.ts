@@ -97,7 +97,7 @@ export type EventPath =
 const MAX_DIRECT = 15;
 
 /** After a member has arrived, writes go along the gossip ring for this long: it also reaches those that we do not know. */
-const SETTLING_MS = 2_000;
+const NEW_MEMBER_MS = 2_000;
 
 /** Above this relay queue length, bulk-synced events are not relayed. Later syncs spread them. */
 const MAX_RELAYED_ON_SYNC = 16_384;
@@ -316,7 +316,7 @@ export class Router {
     const isDirect =
       ring.allForward &&
       ring.peers.length <= MAX_DIRECT &&
-      write.at - ring.grewAt >= SETTLING_MS &&
+      write.at - ring.grewAt >= NEW_MEMBER_MS &&
       this.gossip.fitsDirect(write, ring);
     if (this.gossip.isCutOff(ring)) this.#byLinks(write, ring);
     else
@@ -407,7 +407,7 @@ export class Router {
     const { clock, localName } = this.#state;
     // Every release knows this keyspace, so its gossip ring leaves nobody out.
     const ring = this.#rings.of(keyspaceOf(network, 'owner'));
-    if (clock.now() - ring.grewAt < SETTLING_MS) return;
+    if (clock.now() - ring.grewAt < NEW_MEMBER_MS) return;
     const isReached = (member: string): boolean =>
       asked.has(member) && this.#links.isOpen(member) && this.#linkWorks(member, ring);
     for (const { members, recipients } of groupsOf(ring, localName).others) {
@@ -590,7 +590,7 @@ export class Router {
   #linksReplacePackets(ring: GossipRing): boolean {
     return (
       ring.allForward &&
-      this.#state.clock.now() - ring.grewAt >= SETTLING_MS &&
+      this.#state.clock.now() - ring.grewAt >= NEW_MEMBER_MS &&
       ring.peers.every((name) => this.#linkIsPrompt(name, ring))
     );
   }

@@ -32,7 +32,7 @@ function scene(count: number, options: FakeClusterOptions = {}) {
       (sum, { engine }) => sum + engine.state.counters.get(`tables.comparisons.${name}`),
       0,
     );
-  /** Lets the writes so far count as settled. */
+  /** Lets the writes so far count as stable. */
   const settle = (): void => {
     for (let i = 0; i < 2; i += 1) {
       cluster.clock.runFor(1_000);

@@ -195,7 +195,7 @@ test('a repair leaves out the writes of the last second or two', () => {
   assert.equal(only(invite(node)).settled, times[1]);
 });
 
-test('fetched entries count as settled from then on, so that they can be passed on', () => {
+test('fetched entries count as stable from then on, so that they can be passed on', () => {
   const node = nodeWith(['a']);
   node.receiveComparison('a', { isAnswer: true, hasEntries: true, settled: 500 });
   node.run(1_000);

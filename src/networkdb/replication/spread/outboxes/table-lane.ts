@@ -58,7 +58,7 @@ export class TableLane implements LaneSource {
    * How many of the queue's writes (counted as in `queue.added`) are ahead of a barrier that was answered, or given up
    * after it was sent.
    */
-  settled = 0;
+  answeredCount = 0;
   /** When the outbox placed the barrier with which it watches the lane, or null if that has been answered. */
   watchedSince: number | null = null;
   readonly #state: Context;
@@ -80,7 +80,7 @@ export class TableLane implements LaneSource {
 
   /** Whether nothing is queued, and no acknowledgement is due. */
   get isIdle(): boolean {
-    return this.settled === this.queue.added && this.#barriers.length === 0;
+    return this.answeredCount === this.queue.added && this.#barriers.length === 0;
   }
 
   /**
@@ -146,7 +146,7 @@ export class TableLane implements LaneSource {
     const count = this.#barriers.findIndex(({ after }) => after > taken);
     const due = this.#barriers.splice(0, count < 0 ? this.#barriers.length : count);
     const number = this.#owner.expect((ack) => {
-      this.settled = Math.max(this.settled, taken);
+      this.answeredCount = Math.max(this.answeredCount, taken);
       for (const [key, location] of this.#wanted) if (location <= taken) this.#wanted.delete(key);
       for (const { onAck } of due) onAck(ack);
     });
