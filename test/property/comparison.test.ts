@@ -116,9 +116,9 @@ for (let seed = 1; seed <= SEEDS; seed += 1) {
     if (seed % 3 === 1) for (let i = 0; i < 65; i += 1) b.engine.joinNetwork(`other${i}`);
     const before = view(a);
     const answers = answerWithLies(liar, lies);
-    const { comparison, events, state } = a.engine;
-    const send = comparison.server.send.bind(comparison.server);
-    comparison.server.send = (peer, entries, done) => {
+    const { repairs, events, state } = a.engine;
+    const send = repairs.server.send.bind(repairs.server);
+    repairs.server.send = (peer, entries, done) => {
       assert.equal(new Set(entries).size, entries.length, 'an answer repeats entries');
       send(peer, entries, done);
     };
@@ -131,7 +131,7 @@ for (let seed = 1; seed <= SEEDS; seed += 1) {
       () => tell(lies.comparison(false)),
       () => tell(lies.comparison(true)),
       () => tell({ ...lies.comparison(false), keyspaces: [] }),
-      () => comparison.hurry('liar'),
+      () => repairs.hurry('liar'),
       () => events.probeAnswered('liar', lies.checksum()),
       () => b.engine.events.mergeRemoteState(events.differingState(lies.checksum())),
     ];

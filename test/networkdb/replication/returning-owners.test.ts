@@ -24,8 +24,8 @@ function afterReturn(announced: Announced = {}, isDeleted = false) {
     checks.add(onAnswer);
     return { send: () => steps.push('check'), cancel: () => checks.delete(onAnswer) };
   };
-  const comparison = { client: { open }, hurry: () => steps.push('repair') };
-  const owners = new ReturningOwners(node.state, { request } as never, comparison as never);
+  const repairs = { client: { open }, hurry: () => steps.push('repair') };
+  const owners = new ReturningOwners(node.state, { request } as never, repairs as never);
   node.add(['a'], announced);
   replica.write(locationOf('k'), { time: 1, owner: 'a', isDeleted, value: 'v' }, 0, 'remote');
   const fail = (): void => {

@@ -77,7 +77,7 @@ export interface MembershipHandler extends Required<Omit<UserDelegate, 'localMet
 
 /** Routes each hook to its part. The membership layer may still call them after the engine has stopped. */
 export function membershipHandler(parts: EngineParts): MembershipHandler {
-  const { state, clusterGossip, comparison, inbound } = parts;
+  const { state, clusterGossip, repairs, inbound } = parts;
   const isMute = (): boolean => state.life.isClosed || isNameHeld(state.membership);
   return {
     nodeJoined: (node) => nodeJoined(parts, node),
@@ -90,11 +90,11 @@ export function membershipHandler(parts: EngineParts): MembershipHandler {
     },
     probedBy: (node) => {
       state.nodes.heardFrom(node, state.clock.now());
-      return state.life.isClosed ? NO_BYTES : comparison.checksumFor(node);
+      return state.life.isClosed ? NO_BYTES : repairs.checksumFor(node);
     },
     probeAnswered: (node, payload) => {
       state.nodes.heardFrom(node, state.clock.now());
-      if (!state.life.isClosed) comparison.heardChecksum(node, payload);
+      if (!state.life.isClosed) repairs.heardChecksum(node, payload);
     },
     followsKeyRotation,
     onUserMessage: inbound.message.bind(inbound),
@@ -246,7 +246,7 @@ function nodeGone(parts: EngineParts, node: ClusterNode): void {
   parts.returning.memberGone(node.name);
   parts.links.memberGone(node.name, record.state === 'left');
   bulkSync.peerGone(node.name);
-  parts.comparison.peerGone(node.name);
+  parts.repairs.peerGone(node.name);
   parts.router.memberGone(node.name);
   parts.channels.memberGone(node.name, record.state === 'left');
   parts.services.memberGone(node.name, record.state === 'left');

@@ -152,7 +152,7 @@ export function collectStats(parts: EngineParts & { readonly memory: MemoryWatch
     waitingBytes: inbound.waitingBytes,
     pendingSyncs: bulkSync.pendingCount,
     peerSyncs: bulkSync.peerSyncs.snapshot(),
-    lag: parts.comparison.server.lag.snapshot(),
+    lag: parts.repairs.server.lag.snapshot(),
     links: parts.links.stats(),
     operations: state.operations.snapshot(new Set(attachments.joinedNetworks())),
     slices: state.slices.counts(),

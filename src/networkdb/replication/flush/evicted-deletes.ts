@@ -2,7 +2,7 @@ import type { Uses } from '../../replica/context.ts';
 import type { StoredEntry } from '../../store/entry.ts';
 import { networkOf } from '../../store/keyspaces.ts';
 import type { Verdict } from './ack-progress.ts';
-import type { TableComparison } from '../repair/scheduler.ts';
+import type { RepairScheduler } from '../repair/scheduler.ts';
 import type { MemberEpoch } from './member-epochs.ts';
 
 /*
@@ -34,7 +34,7 @@ export interface Asked {
 /** The deletes of this node that it no longer has a tombstone for. */
 export class EvictedDeletes {
   readonly #state: Context;
-  readonly #comparison: TableComparison;
+  readonly #repairs: RepairScheduler;
   /** By network: the Lamport time of the newest one. */
   readonly #newest = new Map<string, number>();
   /** By network: the Lamport time of the newest entry that overwrote a write of ours, and has left with its owner. */
@@ -44,9 +44,9 @@ export class EvictedDeletes {
   #latestLateTime = 0;
   #checkedUpTo = 0;
 
-  constructor(state: Context, comparison: TableComparison) {
+  constructor(state: Context, repairs: RepairScheduler) {
     this.#state = state;
-    this.#comparison = comparison;
+    this.#repairs = repairs;
   }
 
   /** Returns the time for a check that begins now. It covers all our deletes so far, and no later one. */
@@ -100,7 +100,7 @@ export class EvictedDeletes {
       const newest = Math.max(departed, this.#newest.get(network) ?? 0);
       if (verdict !== 'holds') done(verdict);
       else if (newest <= epoch.deletedUpTo) finish(true);
-      else this.#comparison.searchForDeleted(member, finish);
+      else this.#repairs.searchForDeleted(member, finish);
     };
   }
 

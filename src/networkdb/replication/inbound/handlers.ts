@@ -30,7 +30,7 @@ import { tally } from '../../store/map-keys.ts';
 import { isValidName } from '../../store/names.ts';
 import { isExpiring, isLasting, networkOf, NEVER } from '../../store/keyspaces.ts';
 import type { BulkSync } from '../sync/bulk-sync.ts';
-import type { TableComparison } from '../repair/scheduler.ts';
+import type { RepairScheduler } from '../repair/scheduler.ts';
 import type { MemoryExchange, SyncedChunk } from '../repair/version-vector-exchange.ts';
 import type { Writer } from '../local-writes/writer.ts';
 import type { EarlyEvents } from './early-events.ts';
@@ -72,7 +72,7 @@ export interface HandlerParts {
   readonly rewrites: Reassertions;
   readonly notices: OwnerNotices;
   readonly bulkSync: BulkSync;
-  readonly comparison: TableComparison;
+  readonly repairs: RepairScheduler;
   readonly memoryExchange: MemoryExchange;
   readonly links: Links;
   /** Hears that a peer has been ready on a network for at least so long. `isNew` says that it was not known there. */
@@ -235,11 +235,11 @@ function mergeOwn(parts: HandlerParts, write: Write, source: Source): void {
   const held = store.get(keyspace, table, key);
   const order = held === undefined ? 1 : expiry.compare(write, held);
   if (held !== undefined && order < 0 && source.path === 'repair')
-    parts.comparison.standsAbove(held);
+    parts.repairs.standsAbove(held);
   if (order === 0 && source.from !== undefined) return acknowledge(parts, write, source);
   const isOurs =
     held === undefined ? expiry.mayHaveFreed(keyspace, write) : isSameWrite(keyspace, write, held);
-  if (held === undefined && !isOurs && !write.isDeleted) parts.comparison.receivedDeleted();
+  if (held === undefined && !isOurs && !write.isDeleted) parts.repairs.receivedDeleted();
   if (!isOurs) return parts.refuter.refuteWrite(write.toEvent(), write.time);
   if (order <= 0 || expiry.isOver(keyspace, write) || !attachments.joined(networkOf(keyspace)))
     return;
@@ -267,7 +267,7 @@ function mergeOwned(parts: HandlerParts, write: Write, source: Source, network: 
   if (held !== undefined && order <= 0) {
     if (order === 0) acknowledge(parts, write, source);
     else if (!isDeleted) parts.notices.writeLost(owner, held);
-    if (order < 0 && source.path === 'repair') parts.comparison.standsAbove(held);
+    if (order < 0 && source.path === 'repair') parts.repairs.standsAbove(held);
     return refuse(state, 'stale');
   }
   if (held === undefined && state.expiry.isOver(keyspace, write)) return refuse(state, 'stale');
@@ -312,7 +312,7 @@ function mergeLasting(parts: HandlerParts, write: Write, source: Source): boolea
   else if (held !== undefined && order > 0) reportIfBlind(state, write, version, held);
   else if (held !== undefined) reportIfBlind(state, write, held, version);
   if (held !== undefined && order < 0 && source.path === 'repair' && isExpiring(keyspace))
-    parts.comparison.standsAbove(held);
+    parts.repairs.standsAbove(held);
   if (order <= 0) {
     noteSeen(parts, write, source);
     return refuse(state, 'stale');
@@ -348,7 +348,7 @@ function isOutdated(parts: HandlerParts, write: Write, version: EntryVersion): b
   if (isExpiring(keyspace) && expiry.hasEnded(version)) return expiry.isOver(keyspace, version);
   const absence = forgotten.judge(write, version);
   if (absence === 'deleted') {
-    parts.comparison.receivedDeleted();
+    parts.repairs.receivedDeleted();
     parts.writer.supersede(write, version, { isDeleted: true, value: '' });
   } else if (absence === 'doubtful') {
     const network = networkOf(keyspace);
@@ -389,15 +389,15 @@ function refuseAtLimit(parts: HandlerParts, write: Write): false {
  * Records that a limit has refused a write. The comparison then reports that the tables differ, and
  * a join stops waiting for writes that this node cannot store (`join-barrier/joiner.ts`).
  */
-function noteRefusal({ comparison, state }: HandlerParts, { keyspace }: Write): void {
-  comparison.refused();
+function noteRefusal({ repairs, state }: HandlerParts, { keyspace }: Write): void {
+  repairs.refused();
   const own = state.attachments.joined(networkOf(keyspace));
   if (own !== undefined) own.hasRefusedWrites = true;
 }
 
-function countAccepted({ comparison, state }: HandlerParts, { path }: Source): void {
+function countAccepted({ repairs, state }: HandlerParts, { path }: Source): void {
   state.counters.add('tables.accepted');
-  if (path === 'repair') comparison.fetched();
+  if (path === 'repair') repairs.fetched();
 }
 
 /** A packet with a write that we hold shows that its sender needs no retransmission. */

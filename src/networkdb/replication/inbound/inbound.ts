@@ -247,13 +247,13 @@ export class Inbound {
           else source.wishes = { summary, lasting, minRate, wantsOffer };
           return;
         }
-        return parts.comparison.message(data, from === undefined ? 'stream' : 'packets');
+        return parts.repairs.message(data, from === undefined ? 'stream' : 'packets');
     }
     parts.state.drop('type');
   }
 
   #bulkSync(data: Uint8Array): void {
-    const { bulkSync, comparison, memoryExchange, state } = this.#parts;
+    const { bulkSync, repairs, memoryExchange, state } = this.#parts;
     const message = decodeBulkSync(data);
     const { node, time } = message;
     if (!isPlausible(state, state.tableClock, time, node)) return;
@@ -266,7 +266,7 @@ export class Inbound {
     const end = bulkSync.incoming.begin(node);
     this.#readStream(message.payload, source, (isHandled) => {
       end(() => {
-        if (isRepair) comparison.applied(node, time > 0);
+        if (isRepair) repairs.applied(node, time > 0);
         else memoryExchange.synced(node, chunk, time > 0);
         if (isHandled) bulkSync.applied(message, time, source.wishes);
         else bulkSync.dropped(node);

@@ -95,7 +95,7 @@ export interface RepairOptions {
 }
 
 /** Finds and fetches the entries that a peer holds and we lack. */
-export class Repair {
+export class RepairRun {
   readonly peer: string;
   /** Whether the peer has answered at all. */
   isAnswered = false;

@@ -13,12 +13,12 @@ import type { Route } from './client.ts';
 import { ComparisonClient } from './client.ts';
 import { PeerChecksums } from './peer-checksums.ts';
 import { isInOrder } from './ranges.ts';
-import { Repair } from './comparison.ts';
+import { RepairRun } from './comparison.ts';
 import type { LinkBacklogs } from './server.ts';
 import { ComparisonServer } from './server.ts';
 
 /*
- * Decides when to compare tables, and with which peer. A node runs one repair (`comparison.ts`) at a time,
+ * Decides when to compare tables, and with which peer. A node runs one repair (`repairs.ts`) at a time,
  * so it receives nothing twice.
  *
  *   the checksum in a peer's ack differs from ours    compare half a second later; during writes, only at the second mismatch
@@ -95,7 +95,7 @@ type Cause = 'mismatch' | 'urgent' | 'thorough';
 type OnSearched = (hasNone: boolean) => void;
 
 /** Compares table checksums with peers and fetches missing entries. */
-export class TableComparison {
+export class RepairScheduler {
   readonly client: ComparisonClient;
   readonly server: ComparisonServer;
   readonly checksums: PeerChecksums;
@@ -112,7 +112,7 @@ export class TableComparison {
   #urgent = new Set<string>();
   /** By peer: the callers of `searchForDeleted` whose repair has not begun. */
   readonly #searches = new Map<string, OnSearched[]>();
-  #repair: Repair | null = null;
+  #repair: RepairRun | null = null;
   /** Starts the next repair. */
   #timer: Timer | null = null;
   /** Local entries that beat the ones we received. */
@@ -337,7 +337,7 @@ export class TableComparison {
     // it serves `searchForDeleted`, which must miss nothing, or if packets do not get through, so that no gossip is in
     // flight. `settled` is at least 1, because 0 would ask the peer only to check the checksums.
     const awaitsGossip = this.client.route === 'packets' && searches.length === 0;
-    const repair = new Repair(this.#state, this.client, {
+    const repair = new RepairRun(this.#state, this.client, {
       peer,
       settled: awaitsGossip ? Math.max(1, this.#stableTime) : Number.MAX_SAFE_INTEGER,
       arriving: (keyspace) => (searches.length === 0 ? this.#watermarks.in(keyspace) : []),
@@ -358,7 +358,7 @@ export class TableComparison {
     return searches;
   }
 
-  #ended(repair: Repair, cause: Cause): void {
+  #ended(repair: RepairRun, cause: Cause): void {
     const { peer, isAnswered, hasDiffered, hasWithheld, isPartial, isPeerBehind } = repair;
     this.#repair = null;
     if (this.#hasFetched) {

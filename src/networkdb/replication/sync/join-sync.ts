@@ -5,7 +5,7 @@ import { compares, isGo, keyspacesWith, supportsDeltaSync } from '../../older/in
 import type { Uses } from '../../replica/context.ts';
 import { isLasting } from '../../store/keyspaces.ts';
 import type { BulkSync } from './bulk-sync.ts';
-import type { TableComparison } from '../repair/scheduler.ts';
+import type { RepairScheduler } from '../repair/scheduler.ts';
 import { summarizeOwners, summarizeKeyspace } from '../repair/ranges.ts';
 import { FullCopy } from './full-copy.ts';
 import { isWorthPushing, requestAndPush } from './parallel-push.ts';
@@ -71,7 +71,7 @@ const CONFIRM_MAX_MS = 250;
 export interface SyncParts {
   readonly state: Context;
   readonly bulkSync: BulkSync;
-  readonly comparison: TableComparison;
+  readonly repairs: RepairScheduler;
   readonly inbound: { whenMerged(run: () => void): void };
 }
 
@@ -283,7 +283,7 @@ export class JoinSync {
    * side. If the member reports a difference or does not answer in time, we run that sync.
    */
   #confirm(peer: string): void {
-    const { comparison, state } = this.#parts;
+    const { repairs, state } = this.#parts;
     this.#asked.add(peer);
     const question = { peer, isCopy: false };
     this.#running.add(question);
@@ -297,11 +297,11 @@ export class JoinSync {
       }
       this.#run();
     };
-    const timer = state.life.after(comparison.client.answerMs(peer, this.#confirmMs), () => {
+    const timer = state.life.after(repairs.client.answerMs(peer, this.#confirmMs), () => {
       this.#confirmMs = 0;
       end(false);
     });
-    const request = comparison.client.open(({ keyspaces }) => end(keyspaces.length === 0));
+    const request = repairs.client.open(({ keyspaces }) => end(keyspaces.length === 0));
     const checksumsOf = (keyspace: Keyspace) =>
       isLasting(keyspace)
         ? summarizeKeyspace(state.store, keyspace)

@@ -209,8 +209,8 @@ export class SyncRounds {
 
   /** Schedules a sync after a failed node returns. */
   nodeReturned(node: string): void {
-    const { comparison, state } = this.#parts;
-    comparison.hurry(node);
+    const { repairs, state } = this.#parts;
+    repairs.hurry(node);
     this.#returned.add(node);
     const spreadMs = randomFraction(state.random) * RETURN_DELAY_MAX_MS;
     const delayMs = Math.max(spreadMs, this.#restsUntil - state.clock.now());
@@ -226,8 +226,8 @@ export class SyncRounds {
   }
 
   #round(): void {
-    const { comparison, state } = this.#parts;
-    comparison.round();
+    const { repairs, state } = this.#parts;
+    repairs.round();
     if (this.#isRoundRunning || state.clock.now() < this.#restsUntil) return;
     // The rest of a round visits every network, and is only for members that cannot compare.
     if (state.nodes.names('active').every((name) => compares(state, name))) return;

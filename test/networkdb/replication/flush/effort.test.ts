@@ -132,7 +132,7 @@ test('a flush asks for one acknowledgement, however many tables earlier flushes 
 
 test('a flush without links leaves no query open, and adds no work to later writes', (t) => {
   const { a, b, write, confirm } = pair({ links: false });
-  const { client } = a.engine.comparison;
+  const { client } = a.engine.repairs;
   const open = client.open.bind(client);
   const cancels: { mock: { callCount(): number } }[] = [];
   client.open = (onAnswer) => {

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
-import { TableComparison } from '../../../../src/networkdb/replication/repair/scheduler.ts';
+import { RepairScheduler } from '../../../../src/networkdb/replication/repair/scheduler.ts';
 import { simulate } from '../../../../src/simulator/index.ts';
 import { slow } from '../../../support/slow.ts';
 import type { Member } from '../spread/outboxes/members.ts';
@@ -160,7 +160,7 @@ slow('a stop at the limit waits for no search, also if a new member takes over',
       }
       endChurn();
       // From now on no search ends, so a stop that needed one would time out.
-      const search = t.mock.method(TableComparison.prototype, 'searchForDeleted', () => undefined);
+      const search = t.mock.method(RepairScheduler.prototype, 'searchForDeleted', () => undefined);
       await assert.doesNotReject(leaver.node.db.stop());
       search.mock.restore();
     });

@@ -114,7 +114,7 @@ test('an entry is fetched even from a member that stays behind', () => {
   for (let i = 0; i < 600; i += 1) store([a], `k${i}`);
   store([b], 'rare');
   settle();
-  b.engine.comparison.hurry = () => undefined;
+  b.engine.repairs.hurry = () => undefined;
   probe(a, b);
   cluster.clock.runFor(4_000);
   assert.equal(view(a)['rare'], 'x');
@@ -234,7 +234,7 @@ test('the entries of a repair do not end the join of another network', () => {
   store([b], 'missed');
   const missed = b.engine.state.store.get(asKeyspace('prod'), 't', 'missed');
   assert.ok(missed !== undefined);
-  b.engine.comparison.server.send(a.localName, [missed]);
+  b.engine.repairs.server.send(a.localName, [missed]);
   const seen: unknown[] = [];
   a.engine.joinNetwork('second', { done: () => seen.push(view(a, 'second')) });
   cluster.clock.runFor(100);
@@ -244,7 +244,7 @@ test('the entries of a repair do not end the join of another network', () => {
 test('without packets, steady writes cause one comparison per member and round', () => {
   const { cluster, nodes, total } = scene(4);
   cluster.packet = () => undefined;
-  for (const { engine } of nodes) engine.comparison.round();
+  for (const { engine } of nodes) engine.repairs.round();
   for (let i = 0; i < 50; i += 1) {
     for (const node of nodes) store([node], node.localName, `${i}`);
     cluster.clock.runFor(20);
@@ -258,7 +258,7 @@ test('without packets, one round fetches an entry from a member that is behind',
   cluster.packet = () => undefined;
   for (let i = 0; i < 600; i += 1) store([a], `k${i}`);
   store([b], 'rare');
-  a.engine.comparison.round();
+  a.engine.repairs.round();
   cluster.clock.runFor(100);
   assert.equal(view(a)['rare'], 'x');
 });

@@ -7,7 +7,7 @@ import type { ScriptedNode } from '../sync/scripted-node.ts';
 import { names, nodeWith, only } from '../sync/scripted-node.ts';
 
 function listen(node: ScriptedNode) {
-  const monitor = new ConvergenceMonitor(node.state, node.comparison.client);
+  const monitor = new ConvergenceMonitor(node.state, node.repairs.client);
   const reported: string[] = [];
   const start = (): void => monitor.start(({ network }) => reported.push(network));
   start();
@@ -44,7 +44,7 @@ test('a monitor that was stopped keeps no timer, and tells its next listener of 
 test('a listener that stops the monitor hears of no further network', () => {
   const node = nodeWith([]);
   node.join('second');
-  const monitor = new ConvergenceMonitor(node.state, node.comparison.client);
+  const monitor = new ConvergenceMonitor(node.state, node.repairs.client);
   const reported: string[] = [];
   monitor.start(({ network }) => {
     reported.push(network);
@@ -56,7 +56,7 @@ test('a listener that stops the monitor hears of no further network', () => {
 
 test('a monitor closes its request for a state that has passed', (t) => {
   const node = nodeWith(['a']);
-  const { client } = node.comparison;
+  const { client } = node.repairs;
   const open = client.open.bind(client);
   let answerCount = 0;
   t.mock.method(client, 'open', () => open(() => (answerCount += 1)));

@@ -76,7 +76,7 @@ test('the running checksum for each peer equals a recount, whatever has changed'
     for (const peer of peers) {
       const checksum = recounted(node, peer);
       assert.deepEqual(
-        node.comparison.checksums.checksumFor(peer),
+        node.repairs.checksums.checksumFor(peer),
         checksum,
         `step ${step}, ${peer}`,
       );
@@ -94,11 +94,11 @@ test('a probe reads only the networks that have changed since the last one', (t)
     node.attach('a', network);
     node.put('key', { keyspace: keyspacesOf(network)[0] ?? assert.fail() });
   }
-  const before = node.comparison.checksumFor('a');
+  const before = node.repairs.checksumFor('a');
   const { mock } = t.mock.method(node.state.store, 'checksumOf');
-  node.comparison.heardChecksum('a', before);
+  node.repairs.heardChecksum('a', before);
   assert.equal(mock.callCount(), 0);
   node.put('other', { keyspace: keyspacesOf('m7')[0] ?? assert.fail() });
-  assert.notDeepEqual(node.comparison.checksumFor('a'), before);
+  assert.notDeepEqual(node.repairs.checksumFor('a'), before);
   assert.equal(mock.callCount(), 1);
 });

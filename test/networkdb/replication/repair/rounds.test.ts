@@ -4,7 +4,7 @@ import { test } from 'node:test';
 
 import type { ComparedRange } from '../../../../src/codec/index.ts';
 import { rangeTo, WHOLE_KEYSPACE } from '../../../../src/networkdb/replication/repair/ranges.ts';
-import { Repair } from '../../../../src/networkdb/replication/repair/comparison.ts';
+import { RepairRun } from '../../../../src/networkdb/replication/repair/comparison.ts';
 import type { SentComparison } from '../sync/scripted-node.ts';
 import { nodeWith, only, OWNED } from '../sync/scripted-node.ts';
 
@@ -27,7 +27,7 @@ function scene(entries = 0) {
     isAwaited: false,
     done,
   };
-  const repair = new Repair(node.state, node.comparison.client, options);
+  const repair = new RepairRun(node.state, node.repairs.client, options);
   repair.start();
   /** Answers a request. @returns the next requests */
   const answer = (request: SentComparison, ranges: readonly ComparedRange[]): SentComparison[] => {

@@ -36,7 +36,7 @@ function ask(node: ScriptedNode, number: number, keyspaces = whole(NOTHING), pee
 }
 
 const missingAt = (node: ScriptedNode): number | undefined =>
-  node.comparison.server.lag.snapshot()['a']?.missingEntries;
+  node.repairs.server.lag.snapshot()['a']?.missingEntries;
 
 test('a request gets its entries once, before its answer, and a restarted member may use its number again', () => {
   const node = nodeWith(['a']);
@@ -68,7 +68,7 @@ test('eight requests are compared at once, and none for a member that has failed
   node.remove('m0');
   assert.deepEqual(peersOf(node.syncs()).sort(), names(8).slice(1));
   assert.equal(node.count('comparisons.refused'), 1);
-  assert.equal(node.comparison.server.lag.snapshot()['m0'], undefined);
+  assert.equal(node.repairs.server.lag.snapshot()['m0'], undefined);
 });
 
 test('a check is told that a network differs if this node is not on it, and a repair is told nothing', () => {
@@ -177,7 +177,7 @@ test('a member with a matching checksum has no lag, and one that shares no netwo
   const node = nodeWith(['a']);
   const seen = [true, false].map((isMember) => {
     if (!isMember) node.state.replica.detach('a', 'prod', 2);
-    node.comparison.heardChecksum('a', node.comparison.checksumFor('a'));
+    node.repairs.heardChecksum('a', node.repairs.checksumFor('a'));
     return missingAt(node);
   });
   assert.deepEqual(seen, [0, undefined]);

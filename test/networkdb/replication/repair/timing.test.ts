@@ -15,11 +15,11 @@ const holding = (count: number) => ({
 });
 
 const agree = (node: ScriptedNode, peer: string): void =>
-  node.comparison.heardChecksum(peer, node.comparison.checksumFor(peer));
+  node.repairs.heardChecksum(peer, node.repairs.checksumFor(peer));
 
 /** Lets an ack differ. @returns what the node sends in the next half second */
 function differ(node: ScriptedNode, peer = 'a'): SentComparison[] {
-  node.comparison.heardChecksum(peer, OTHER_CHECKSUM);
+  node.repairs.heardChecksum(peer, OTHER_CHECKSUM);
   return node.comparisons(500);
 }
 
@@ -31,10 +31,10 @@ function invite(node: ScriptedNode, peer = 'a'): SentComparison[] {
 
 /** The peer sends entries in answer to a request, and the node stores or refuses one. */
 function deliver(node: ScriptedNode, request: SentComparison, fate: 'fetched' | 'refused'): void {
-  node.comparison[fate]();
-  node.comparison.applied(request.to, false);
-  node.comparison[fate]();
-  node.comparison.applied(request.to, true);
+  node.repairs[fate]();
+  node.repairs.applied(request.to, false);
+  node.repairs[fate]();
+  node.repairs.applied(request.to, true);
   node.answerComparison(request, { hasEntries: true });
 }
 
@@ -77,8 +77,8 @@ test('a pause ends when checksums match, when the member comes back, or when its
       node.state.replica.activate(node.record('a'));
     },
     (node) => {
-      node.comparison.fetched();
-      node.comparison.applied('a', true);
+      node.repairs.fetched();
+      node.repairs.applied('a', true);
     },
   ];
   for (const end of ends) {
@@ -90,7 +90,7 @@ test('a pause ends when checksums match, when the member comes back, or when its
 
 test('a member that fails before its repair begins is not made to pause when it is back', () => {
   const node = nodeWith(['a']);
-  node.comparison.heardChecksum('a', OTHER_CHECKSUM);
+  node.repairs.heardChecksum('a', OTHER_CHECKSUM);
   node.remove('a');
   assert.deepEqual(node.comparisons(500), []);
   node.state.replica.activate(node.record('a'));
@@ -101,11 +101,11 @@ test('members that have no checksums, cannot compare or have failed start no rep
   const node = nodeWith(['a', 'failed']);
   node.add(['old'], OLD);
   node.remove('failed');
-  node.comparison.heardChecksum('a', NO_BYTES);
-  node.comparison.heardChecksum('old', OTHER_CHECKSUM);
-  node.comparison.hurry('old');
+  node.repairs.heardChecksum('a', NO_BYTES);
+  node.repairs.heardChecksum('old', OTHER_CHECKSUM);
+  node.repairs.hurry('old');
   for (const peer of ['old', 'failed', 'unknown']) node.receiveComparison(peer, holding(1));
-  assert.deepEqual([node.comparisons(1_000), node.comparison.checksumFor('old').length], [[], 0]);
+  assert.deepEqual([node.comparisons(1_000), node.repairs.checksumFor('old').length], [[], 0]);
 });
 
 test('of ten members that invite a node at once, it compares with three, one after the other', () => {
@@ -122,7 +122,7 @@ test('of ten members that invite a node at once, it compares with three, one aft
 
 test('an invitation replaces a planned repair', () => {
   const node = nodeWith(['a', 'b']);
-  node.comparison.heardChecksum('a', OTHER_CHECKSUM);
+  node.repairs.heardChecksum('a', OTHER_CHECKSUM);
   node.receiveComparison('b');
   assert.deepEqual([...new Set(peersOf(node.comparisons(1_000)))], ['b']);
 });
@@ -157,8 +157,8 @@ test('nobody is invited if the peer has left the network by the end of its repai
 test('a repair whose answer is lost after its entries is followed by another', () => {
   const node = nodeWith(['a']);
   const { number } = only(invite(node));
-  node.comparison.fetched();
-  node.comparison.applied('a', true);
+  node.repairs.fetched();
+  node.repairs.applied('a', true);
   const requests = node.comparisons(220).filter(({ keyspaces }) => keyspaces.length > 0);
   assert.notEqual(only(requests).number, number);
 });
@@ -173,12 +173,12 @@ test('a peer that is behind is invited to fetch first, and examined thoroughly 3
 });
 
 test('a round compares by stream only if no ack has brought a checksum since the last one', () => {
-  nodeWith([]).comparison.round();
+  nodeWith([]).repairs.round();
   const node = nodeWith(['a']);
   agree(node, 'a');
-  node.comparison.round();
+  node.repairs.round();
   assert.deepEqual(node.comparisons(), []);
-  node.comparison.round();
+  node.repairs.round();
   const request = only(node.comparisons(1_000));
   node.answerComparison(request);
   assert.deepEqual([request.route, only(differ(node)).route], ['stream', 'packets']);
@@ -189,7 +189,7 @@ test('a repair leaves out the writes of the last second or two', () => {
   const times = [1, 2, 3].map((second) => {
     node.run(1_000);
     const { time } = node.put(`key ${second}`);
-    node.comparison.checksumFor('a');
+    node.repairs.checksumFor('a');
     return time;
   });
   assert.equal(only(invite(node)).settled, times[1]);
@@ -218,8 +218,8 @@ test('an entry that the checksums exclude is sent back when it beats a fetched o
   const node = nodeWith(['a', 'failed']);
   const entries = [node.put('counted'), node.put('hidden', { owner: 'failed' })];
   node.remove('failed');
-  for (const entry of entries) node.comparison.standsAbove(entry);
-  node.comparison.applied('a', true);
+  for (const entry of entries) node.repairs.standsAbove(entry);
+  node.repairs.applied('a', true);
   assert.deepEqual(contentOf(only(node.syncs())), ['@failed', 'hidden']);
 });
 
@@ -238,7 +238,7 @@ test('one mismatch is put down to a write in flight, but a second starts a repai
   const node = nodeWith(['a', 'b']);
   const repairs = ['first', 'second'].map((key) => {
     agree(node, 'b');
-    node.comparison.heardChecksum('a', OTHER_CHECKSUM);
+    node.repairs.heardChecksum('a', OTHER_CHECKSUM);
     node.put(key);
     return peersOf(node.comparisons(500));
   });

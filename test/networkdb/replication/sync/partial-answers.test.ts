@@ -82,14 +82,14 @@ function unknownMember(options: FakeClusterOptions = {}) {
 
 test('a repair whose last chunk has no entries does not end the join of another network', () => {
   const { cluster, a, b, join } = unknownMember();
-  const { comparison, state } = b.engine;
+  const { repairs, state } = b.engine;
   // The last of these entries fills the first chunk.
   const entries = ['1', '2', '3', '4', '5'].flatMap((key) => {
     const version = { time: state.tableClock.increment(), owner: 'b', isDeleted: false };
     state.replica.write(at(key), { ...version, value: 'x'.repeat(60_000) }, 0, 'remote');
     return state.store.get(asKeyspace('prod'), 't', key) ?? [];
   });
-  comparison.server.send('a', entries);
+  repairs.server.send('a', entries);
   cluster.clock.runFor(5);
   assert.deepEqual(join(), { k: 'x' });
   assert.equal(a.engine.state.counters.get('tables.dropped.malformed'), 0);

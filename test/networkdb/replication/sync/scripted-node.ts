@@ -20,7 +20,7 @@ import {
 import type { TablesOptions } from '../../../../src/networkdb/index.ts';
 import { LinkWatermarks } from '../../../../src/networkdb/replication/spread/outboxes/link-watermarks.ts';
 import { BulkSync } from '../../../../src/networkdb/replication/sync/bulk-sync.ts';
-import { TableComparison } from '../../../../src/networkdb/replication/repair/scheduler.ts';
+import { RepairScheduler } from '../../../../src/networkdb/replication/repair/scheduler.ts';
 import { SyncRounds } from '../../../../src/networkdb/replication/sync/sync-rounds.ts';
 import type { EntryVersion, StoredEntry } from '../../../../src/networkdb/store/entry.ts';
 import { keyspaceOf } from '../../../../src/networkdb/store/keyspaces.ts';
@@ -56,7 +56,7 @@ export interface SentComparison extends Comparison {
 export class ScriptedNode extends BareNode {
   readonly bulkSync: BulkSync = new BulkSync(this.state);
   readonly watermarks: LinkWatermarks = new LinkWatermarks(this.clock);
-  readonly comparison: TableComparison = new TableComparison(
+  readonly repairs: RepairScheduler = new RepairScheduler(
     this.state,
     this.bulkSync,
     {
@@ -68,7 +68,7 @@ export class ScriptedNode extends BareNode {
   readonly rounds: SyncRounds = new SyncRounds({
     state: this.state,
     bulkSync: this.bulkSync,
-    comparison: this.comparison,
+    repairs: this.repairs,
     inbound: { whenMerged: (run) => run() },
   });
   readonly #syncs: SentSync[] = [];
@@ -122,7 +122,7 @@ export class ScriptedNode extends BareNode {
   /** A peer's comparison message arrives. By default it is an invitation. */
   receiveComparison(from: string, fields: Partial<Comparison> = {}): void {
     const empty = { node: from, isAnswer: false, number: 0, settled: 0, keyspaces: [] };
-    this.comparison.message(encodeComparison({ ...empty, ...fields }), 'packets');
+    this.repairs.message(encodeComparison({ ...empty, ...fields }), 'packets');
   }
 
   /** The peer answers a comparison request. By default it says that the checksums match. */
@@ -150,7 +150,7 @@ export class ScriptedNode extends BareNode {
   remove(name: string, how: 'fail' | 'depart' = 'fail'): void {
     this.state.replica[how](this.record(name));
     this.bulkSync.peerGone(name);
-    this.comparison.peerGone(name);
+    this.repairs.peerGone(name);
   }
 
   /** Stops the parts in the engine's order. */
