@@ -17,14 +17,14 @@ import { MAX_KEPT_WRITES } from './write-numbers.ts';
  */
 
 /** How a confirmation ended: the member holds the writes, is leaving, or may lack some and can be asked again. */
-export type Verdict = 'holds' | 'leaving' | 'unknown';
+export type Outcome = 'holds' | 'leaving' | 'unknown';
 
 /** A reconciliation that is running, or has found that the member holds the writes. */
 export interface ReconciliationRecord {
   /** The number of the latest local write when it began. */
   readonly upTo: number;
-  /** The callbacks that wait for its verdict, or null once it has passed. */
-  waiting: ((verdict: Verdict) => void)[] | null;
+  /** The callbacks that wait for its outcome, or null once it has passed. */
+  waiting: ((outcome: Outcome) => void)[] | null;
 }
 
 /** Consecutive numbers, from `first` to `last`. */

@@ -1,7 +1,7 @@
 import type { Uses } from '../../replica/context.ts';
 import type { StoredEntry } from '../../store/entry.ts';
 import { networkOf } from '../../store/keyspaces.ts';
-import type { Verdict } from './ack-progress.ts';
+import type { Outcome } from './ack-progress.ts';
 import type { RepairScheduler } from '../repair/scheduler.ts';
 import type { MemberEpoch } from './member-epochs.ts';
 
@@ -82,23 +82,23 @@ export class EvictedDeletes {
    *
    * @param time - from `timeOfCheck()` at the start of the reconciliation or poll. Pass 0 if that covers only some of our writes
    * to the network
-   * @returns a function that takes the verdict of the reconciliation or poll, and calls `done` once the evicted deletes are
+   * @returns a function that takes the outcome of the reconciliation or poll, and calls `done` once the evicted deletes are
    * checked too
    */
   checkAfter(
     kind: 'reconciliation' | 'poll',
     { network, member, epoch }: Asked,
     time: number,
-    done: (verdict: Verdict) => void,
-  ): (verdict: Verdict) => void {
+    done: (outcome: Outcome) => void,
+  ): (outcome: Outcome) => void {
     const finish = (isDeleted: boolean): void => {
       if (isDeleted) epoch.deletedUpTo = Math.max(epoch.deletedUpTo, time);
       done(isDeleted ? 'holds' : 'unknown');
     };
-    return (verdict) => {
+    return (outcome) => {
       const departed = kind === 'reconciliation' ? (this.#newestDeparted.get(network) ?? 0) : 0;
       const newest = Math.max(departed, this.#newest.get(network) ?? 0);
-      if (verdict !== 'holds') done(verdict);
+      if (outcome !== 'holds') done(outcome);
       else if (newest <= epoch.deletedUpTo) finish(true);
       else this.#repairs.searchForDeleted(member, finish);
     };

@@ -124,10 +124,10 @@ export async function flush(
   const startedAt = clock.now();
   const expiring = expiringKeyspaces(state, network, options.tables);
 
-  const hasConfirmed = (name: string): boolean => confirmation.verdicts.get(name) === 'holds';
+  const hasConfirmed = (name: string): boolean => confirmation.outcomes.get(name) === 'holds';
   // A leaving member serves reads until it closes, so it needs the writes. It will not keep them, so it is not listed
   // in `holders`.
-  const isServedLeaver = (name: string): boolean => confirmation.verdicts.get(name) === 'leaving';
+  const isServedLeaver = (name: string): boolean => confirmation.outcomes.get(name) === 'leaving';
   const canDoWithout = (name: string): boolean => members === 'all' && joiners.spare(network, name);
   const result = (): FlushResult => {
     const others = othersOn(state, network).filter((name) => !isServedLeaver(name));

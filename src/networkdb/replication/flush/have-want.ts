@@ -4,7 +4,7 @@ import type { Uses } from '../../replica/context.ts';
 import type { StoreContext, Write } from '../../replica/write.ts';
 import { currentWrite, eventOf, messageOf } from '../../replica/write.ts';
 import type { StoredEntry } from '../../store/entry.ts';
-import type { Verdict } from './ack-progress.ts';
+import type { Outcome } from './ack-progress.ts';
 import type { Outbox } from '../spread/outboxes/outbox.ts';
 import { countSent } from '../spread/outboxes/table-lane.ts';
 
@@ -24,7 +24,7 @@ interface Terms {
   /** Whether to give up once the member says that it is leaving. */
   readonly skipsLeaver: boolean;
   /** Called in place of a step's `next`. */
-  readonly onFailed: (verdict: Exclude<Verdict, 'holds'>) => void;
+  readonly onFailed: (outcome: Exclude<Outcome, 'holds'>) => void;
 }
 
 interface Have {

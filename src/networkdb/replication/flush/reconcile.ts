@@ -8,7 +8,7 @@ import type { FrozenTable } from '../../store/store.ts';
 import { addChecksum, encodeChecksum, emptyChecksum } from '../../store/checksums.ts';
 import type { SnapshotRange } from './reconcile-ranges.ts';
 import { encodeRanges, narrow, rangesOf } from './reconcile-ranges.ts';
-import type { Verdict } from './ack-progress.ts';
+import type { Outcome } from './ack-progress.ts';
 import type { HaveWantContext } from './have-want.ts';
 import { HaveWant } from './have-want.ts';
 import type { Outbox } from '../spread/outboxes/outbox.ts';
@@ -70,7 +70,7 @@ export class Reconciliation {
   readonly #onNarrowed: (() => void) | undefined;
 
   /** Starts the reconciliation. @param done - called once, in a later turn */
-  constructor(state: Context, outbox: Outbox, covered: ReconciliationScope, done: (verdict: Verdict) => void) {
+  constructor(state: Context, outbox: Outbox, covered: ReconciliationScope, done: (outcome: Outcome) => void) {
     const { isHandOver, table, includes } = covered;
     this.#state = state;
     this.#haveWant = new HaveWant(state, outbox, {

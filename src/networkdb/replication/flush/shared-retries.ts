@@ -1,7 +1,7 @@
 import { PendingSet } from '../../../runtime/index.ts';
 import type { Links } from '../../links/links.ts';
 import type { Uses } from '../../replica/context.ts';
-import type { Verdict } from './ack-progress.ts';
+import type { Outcome } from './ack-progress.ts';
 
 /*
  * Asks one member on behalf of all the confirmations that wait for it, so that the cost of a member that does not
@@ -9,7 +9,7 @@ import type { Verdict } from './ack-progress.ts';
  *
  * A new question goes over the link at once. All further work is shared, and happens in rounds:
  *
- *   - Questions that got no verdict over the link are repeated together, in one attempt for each set of tables.
+ *   - Questions that got no outcome over the link are repeated together, in one attempt for each set of tables.
  *   - A member without a link is polled. A poll covers all questions from before its start.
  *   - A member that has not answered the last poll gets only an empty query, until it answers.
  *
@@ -23,7 +23,7 @@ export interface Question {
   readonly startedAt: number;
   /** The same for questions about the same tables. */
   readonly scopeKey: string;
-  readonly hear: (verdict: Exclude<Verdict, 'unknown'>) => void;
+  readonly hear: (outcome: Exclude<Outcome, 'unknown'>) => void;
 }
 
 /** Receives the answers to a poll. */
@@ -39,7 +39,7 @@ export interface PollListener {
 export interface Ways<Q> {
   readonly links: Pick<Links, 'isOpen' | 'isOverloaded' | 'isUsable'>;
   /** Makes one attempt for questions with the same scope. */
-  overLink(questions: readonly Q[], done: (verdict: Verdict) => void): void;
+  overLink(questions: readonly Q[], done: (outcome: Outcome) => void): void;
   /** Sends a few queries, however many questions there are. @param questions - oldest first */
   poll(questions: readonly Q[], listener: PollListener): void;
   /** Prepares a query about nothing, which any running member answers. */
@@ -127,8 +127,8 @@ export class SharedRetries<Q extends Question> {
   }
 
   #attempt(questions: readonly Q[]): void {
-    this.#ways.overLink(questions, (verdict) => {
-      if (verdict !== 'unknown') return this.#close(questions, verdict);
+    this.#ways.overLink(questions, (outcome) => {
+      if (outcome !== 'unknown') return this.#close(questions, outcome);
       for (const question of questions) if (this.#open.has(question)) this.#repeatLater(question);
     });
   }
@@ -167,11 +167,11 @@ export class SharedRetries<Q extends Question> {
     this.#emptyQuery = null;
   }
 
-  #close(questions: readonly Q[], verdict: Exclude<Verdict, 'unknown'>): void {
+  #close(questions: readonly Q[], outcome: Exclude<Outcome, 'unknown'>): void {
     for (const question of questions) {
       if (!this.#open.has(question)) continue;
       this.withdraw(question);
-      question.hear(verdict);
+      question.hear(outcome);
     }
   }
 

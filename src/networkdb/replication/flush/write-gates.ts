@@ -120,9 +120,9 @@ export class WriteGates {
       members: () => (attachments.isParticipant(network, member) ? [member] : []),
       onLeft: () => end('closed'),
       onProgress: () => {
-        const verdict = confirmation.verdicts.get(member);
-        if (verdict === 'holds') this.#noteConfirmed(network, member, upTo);
-        if (verdict !== undefined) end(verdict === 'holds' ? null : 'gone');
+        const outcome = confirmation.outcomes.get(member);
+        if (outcome === 'holds') this.#noteConfirmed(network, member, upTo);
+        if (outcome !== undefined) end(outcome === 'holds' ? null : 'gone');
         else if (this.#links.queuedBytes(member) === 0) end(null);
         else checkLeave();
       },

@@ -60,7 +60,7 @@ export async function handOver(
   // Members whose release knows all these keyspaces come first.
   const candidates = (): string[] => {
     const staying = othersOn(state, network).filter(
-      (name) => confirmations.canConfirm(name) && confirmation.verdicts.get(name) !== 'leaving',
+      (name) => confirmations.canConfirm(name) && confirmation.outcomes.get(name) !== 'leaving',
     );
     const ordered = inTurn(localName, staying);
     const takesAll = (name: string): boolean =>
@@ -68,7 +68,7 @@ export async function handOver(
     return [...ordered.filter(takesAll), ...ordered.filter((name) => !takesAll(name))];
   };
   const unheld = (staying: readonly string[]): Keyspace[] => {
-    const holders = staying.filter((name) => confirmation.verdicts.has(name));
+    const holders = staying.filter((name) => confirmation.outcomes.has(name));
     return keyspaces.filter((keyspace) => eligible(keyspace, holders).length === 0);
   };
   const finish = (): void => {

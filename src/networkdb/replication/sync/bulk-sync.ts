@@ -300,9 +300,9 @@ export class BulkSync {
   }
 
   #guess(message: BulkSyncMessage, pending: Pending, isOnlyRequest: boolean): void {
-    const verdict = endsRequest(this.#state, message, pending);
-    if (verdict === 'no') return;
-    if (verdict === 'yes' || isOnlyRequest) return this.#finish(pending, null);
+    const guess = endsRequest(this.#state, message, pending);
+    if (guess === 'no') return;
+    if (guess === 'yes' || isOnlyRequest) return this.#finish(pending, null);
     pending.timer?.cancel();
     pending.timer = this.#state.clock.schedule(SECOND_ANSWER_MS, () => this.#finish(pending, null));
   }

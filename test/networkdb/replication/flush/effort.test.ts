@@ -26,13 +26,13 @@ function pair(options: FakeClusterOptions = {}) {
   const write = (table = 't', value = 'value'): unknown =>
     a.engine.writer.set({ keyspace: asKeyspace('prod'), table, key: 'key' }, encode(value));
   write();
-  /** Runs a confirmation on `a` for a while, and returns its verdict on `b`. */
+  /** Runs a confirmation on `a` for a while, and returns its outcome on `b`. */
   const confirm = (task: Partial<Task> = {}, forMs = 500): string | undefined => {
     const confirmation = a.engine.confirmations.create({ ...TASK, ...task });
     confirmation.start();
     cluster.clock.runFor(forMs);
     confirmation.stop();
-    return confirmation.verdicts.get('b');
+    return confirmation.outcomes.get('b');
   };
   const reconciliations = (): number => a.engine.stats().counters['tables.audits'] ?? 0;
   return { cluster, a, b, write, confirm, reconciliations };
@@ -108,18 +108,18 @@ test('a member that is leaving is no holder, although it has passed a reconcilia
   assert.equal(confirm(), 'leaving');
 });
 
-test('a member that returns after a failure may be a new process, so its verdict ends before it announces itself', () => {
+test('a member that returns after a failure may be a new process, so its outcome ends before it announces itself', () => {
   const { cluster, a } = pair();
   const confirmation = a.engine.confirmations.create(TASK);
   confirmation.start();
   cluster.clock.runFor(500);
-  assert.equal(confirmation.verdicts.get('b'), 'holds');
+  assert.equal(confirmation.outcomes.get('b'), 'holds');
   const { nodes, replica } = a.engine.state;
   replica.fail(nodes.get('b')!);
   replica.activate(nodes.get('b')!);
-  assert.equal(confirmation.verdicts.get('b'), undefined);
+  assert.equal(confirmation.outcomes.get('b'), undefined);
   cluster.clock.runFor(1_000);
-  assert.equal(confirmation.verdicts.get('b'), 'holds');
+  assert.equal(confirmation.outcomes.get('b'), 'holds');
 });
 
 test('a flush asks for one acknowledgement, however many tables earlier flushes have confirmed', (t) => {

@@ -7,7 +7,7 @@ import { FakeCluster } from '../../../../testkit/peers/fake-membership.ts';
 
 const LOCATION = { keyspace: keyspacesOf('prod').find(isLasting)!, table: 't', key: 'key' };
 
-/** Hands over an entry that has just come from a writer that is gone. @returns the stayer's verdict after half a second */
+/** Hands over an entry that has just come from a writer that is gone. @returns the stayer's outcome after half a second */
 function handOver(cluster: FakeCluster, { engine }: FakeNode): string | undefined {
   const time = engine.state.tableClock.increment() + 1_000;
   engine.state.tableClock.witness(time);
@@ -22,7 +22,7 @@ function handOver(cluster: FakeCluster, { engine }: FakeNode): string | undefine
   });
   confirmation.start();
   cluster.clock.runFor(500);
-  return confirmation.verdicts.get('stayer');
+  return confirmation.outcomes.get('stayer');
 }
 
 test('in a hand-over, a member without a link fetches the entries of a writer that is gone before it confirms', () => {

@@ -53,11 +53,11 @@ class Pair {
   /** Runs a reconciliation. @returns the listed entries, each as `key@time` */
   reconcile(table?: string): string[] {
     const { links, outbox, state } = this.node;
-    const verdicts: string[] = [];
+    const outcomes: string[] = [];
     const includes = (): boolean => (this.readCount += 1) > 0;
-    new Reconciliation(state, outbox, { isHandOver: false, table, includes }, (it) => verdicts.push(it));
+    new Reconciliation(state, outbox, { isHandOver: false, table, includes }, (it) => outcomes.push(it));
     this.node.run(1_000);
-    assert.deepEqual(verdicts, ['holds']);
+    assert.deepEqual(outcomes, ['holds']);
     return links.carried.flatMap(({ writes }) => writes);
   }
 }

@@ -1,4 +1,4 @@
-// What a reconciliation asks and sends, and its verdict.
+// What a reconciliation asks and sends, and its outcome.
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
@@ -31,14 +31,14 @@ const lacksAll = ({ kind, writes }: Carried) =>
     ? {}
     : { lacking: kind === WRITES_KIND.have ? [...writes.keys()] : [0] };
 
-/** Reconciles with a member. @returns a list that gets the verdict */
+/** Reconciles with a member. @returns a list that gets the outcome */
 function reconcile(node: BareOutboxes, covered: Partial<ReconciliationScope> = {}, member = 'a'): string[] {
-  const verdicts: string[] = [];
+  const outcomes: string[] = [];
   const all = { isHandOver: false, includes: () => true };
-  new Reconciliation(node.state, node.outboxes.of('prod', member), { ...all, ...covered }, (verdict) =>
-    verdicts.push(verdict),
+  new Reconciliation(node.state, node.outboxes.of('prod', member), { ...all, ...covered }, (outcome) =>
+    outcomes.push(outcome),
   );
-  return verdicts;
+  return outcomes;
 }
 
 const itemsOf = ({ links }: BareOutboxes, kind: number): (readonly string[])[] =>
@@ -48,9 +48,9 @@ test('a reconciliation sends only the entries that the member lacks, and counts 
   const node = new BareOutboxes();
   for (const key of ['x', 'y', 'z']) store(node, key);
   node.links.ackFor = ({ kind }) => (kind === WRITES_KIND.direct ? {} : { lacking: [1, 99] });
-  const verdicts = reconcile(node);
+  const outcomes = reconcile(node);
   node.run(100);
-  assert.deepEqual([verdicts, itemsOf(node, WRITES_KIND.direct)], [['holds'], [['y@1']]]);
+  assert.deepEqual([outcomes, itemsOf(node, WRITES_KIND.direct)], [['holds'], [['y@1']]]);
   for (const name of ['tables.sent.overLinks', 'tables.sent.events'])
     assert.equal(node.state.counters.get(name), 1);
   assert.equal(
@@ -62,10 +62,10 @@ test('a reconciliation sends only the entries that the member lacks, and counts 
 test('a member with the same checksum gets no have list', () => {
   const node = new BareOutboxes();
   store(node, 'k');
-  const verdicts = reconcile(node);
+  const outcomes = reconcile(node);
   node.run(100);
   assert.deepEqual(
-    [verdicts, node.links.carried.length, node.state.counters.get('tables.audits')],
+    [outcomes, node.links.carried.length, node.state.counters.get('tables.audits')],
     [['holds'], 1, 1],
   );
 });
@@ -75,13 +75,13 @@ test('a member that lacks none of the listed entries is sent nothing', () => {
   store(node, 'k');
   node.links.ackFor = ({ kind }) =>
     kind === WRITES_KIND.checksumOfAll ? { lacking: [0] } : {};
-  const verdicts = reconcile(node);
+  const outcomes = reconcile(node);
   node.run(100);
-  assert.deepEqual([verdicts, node.links.carried.length], [['holds'], 2]);
+  assert.deepEqual([outcomes, node.links.carried.length], [['holds'], 2]);
 });
 
 test('a member that refuses an entry, is leaving or loses its link takes no hand-over', () => {
-  for (const [ack, verdict] of [
+  for (const [ack, outcome] of [
     [{ lacking: [0] }, 'unknown'],
     [{ isLeaving: true }, 'leaving'],
     [null, 'unknown'],
@@ -89,10 +89,10 @@ test('a member that refuses an entry, is leaving or loses its link takes no hand
     const node = new BareOutboxes();
     store(node, 'k', { keyspace: keyspaceOf('prod', 'network') });
     node.links.ackFor = (item) => (item.kind === WRITES_KIND.direct ? ack : lacksAll(item));
-    const verdicts = reconcile(node, { isHandOver: true });
+    const outcomes = reconcile(node, { isHandOver: true });
     node.run(100);
     if (ack === null) node.outboxes.linkFailed('a');
-    assert.deepEqual(verdicts, [verdict]);
+    assert.deepEqual(outcomes, [outcome]);
   }
 });
 
@@ -100,11 +100,11 @@ test('large entries go in several items, at a pace that the user has set', () =>
   const node = new BareOutboxes({ pacesLinks: true, maxBytesPerSecond: 300_000 });
   for (const key of ['x', 'y']) store(node, key, { value: 'v'.repeat(300_000) });
   node.links.ackFor = lacksAll;
-  const verdicts = reconcile(node);
+  const outcomes = reconcile(node);
   node.run(500);
-  assert.deepEqual([verdicts, itemsOf(node, WRITES_KIND.direct).length], [[], 1]);
+  assert.deepEqual([outcomes, itemsOf(node, WRITES_KIND.direct).length], [[], 1]);
   node.run(1_000);
-  assert.deepEqual([verdicts, itemsOf(node, WRITES_KIND.direct).length], [['holds'], 2]);
+  assert.deepEqual([outcomes, itemsOf(node, WRITES_KIND.direct).length], [['holds'], 2]);
 });
 
 test('a reconciliation of the lasting entries neither checksums nor lists the owned ones', () => {
@@ -125,8 +125,8 @@ test('a reconciliation of a member of 1.2 sends no ranges, and passes over many 
   node.add(['old'], { features: LOCAL_FEATURES & ~FEATURE.snapshotRanges });
   for (let at = 0; at < 5_000; at += 1) store(node, `${at}`);
   node.links.ackFor = lacksAll;
-  const verdicts = reconcile(node, { includes: () => false }, 'old');
+  const outcomes = reconcile(node, { includes: () => false }, 'old');
   node.run(100);
   assert.deepEqual(itemsOf(node, WRITES_KIND.ranges), []);
-  assert.deepEqual([verdicts, node.state.slices.counts().slices], [['holds'], 1]);
+  assert.deepEqual([outcomes, node.state.slices.counts().slices], [['holds'], 1]);
 });

@@ -21,7 +21,7 @@ export class ScriptedJoins extends IdleMember {
   readonly joiners: Joiners;
   /** The members to which no link can be opened. */
   readonly unlinked: Set<string> = new Set();
-  /** The running confirmations, each with its verdicts. */
+  /** The running confirmations, each with its outcomes. */
   readonly confirming: Map<Task, Map<string, 'holds'>> = new Map();
   /** Called when running flushes are to decide again whether they are done. */
   onReconsider: () => void = () => undefined;
@@ -47,9 +47,9 @@ export class ScriptedJoins extends IdleMember {
     const confirmations = {
       reconsider: () => this.onReconsider(),
       create: (task: Task) => {
-        const verdicts = new Map<string, 'holds'>();
-        const start = (): unknown => this.confirming.set(task, verdicts);
-        return { verdicts, start, stop: () => this.confirming.delete(task) };
+        const outcomes = new Map<string, 'holds'>();
+        const start = (): unknown => this.confirming.set(task, outcomes);
+        return { outcomes, start, stop: () => this.confirming.delete(task) };
       },
     };
     this.joiners = new Joiners(state, links as never, confirmations as never);
@@ -75,8 +75,8 @@ export class ScriptedJoins extends IdleMember {
 
   /** Gives each running confirmation a round, in which `holder` confirms the writes. */
   round(holder?: string): void {
-    for (const [task, verdicts] of [...this.confirming]) {
-      if (holder !== undefined && task.members().includes(holder)) verdicts.set(holder, 'holds');
+    for (const [task, outcomes] of [...this.confirming]) {
+      if (holder !== undefined && task.members().includes(holder)) outcomes.set(holder, 'holds');
       task.onProgress();
     }
   }

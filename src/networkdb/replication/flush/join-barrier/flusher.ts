@@ -277,7 +277,7 @@ export class Joiners {
       scope: {},
       members: () => [member],
       onProgress: () => {
-        const isHeld = confirmation.verdicts.has(member);
+        const isHeld = confirmation.outcomes.has(member);
         if (!isHeld && attachments.isParticipant(network, member) && clock.now() < endsAt) return;
         confirmation.stop();
         done(isHeld);
