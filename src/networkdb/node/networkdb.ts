@@ -468,11 +468,11 @@ export class NetworkDB extends NodeEmitter implements AsyncDisposable {
       const isReady = (): void => {
         waiter.resolve(network);
       };
-      const release = (): void => this.#engine.joiners.own.release(name);
+      const release = (): void => this.#engine.joinBarrier.own.release(name);
       waiter.promise.then(release, release);
       if (wait.waitForSync === false) isReady();
       else {
-        this.#engine.joiners.own.promise(name);
+        this.#engine.joinBarrier.own.promise(name);
         network.synced.then(isReady, isReady);
       }
     } catch (error) {

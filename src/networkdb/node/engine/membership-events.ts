@@ -21,7 +21,7 @@ import type { Inbound } from '../../replication/inbound/inbound.ts';
 import type { UnknownMembers } from '../../replication/inbound/unknown-members.ts';
 import type { ReturningOwners } from '../../replication/returning-owners.ts';
 import type { Confirmations } from '../../replication/flush/confirmations.ts';
-import type { Joiners } from '../../replication/flush/join-barrier/flusher.ts';
+import type { FlusherSide } from '../../replication/flush/join-barrier/flusher.ts';
 import { isNameHeld } from '../../replica/peers/membership.ts';
 import type { Ownership } from '../../ownership/ownership.ts';
 import type { Standings } from '../readiness/standings.ts';
@@ -41,7 +41,7 @@ export interface EngineParts extends HandlerParts {
   readonly unknown: UnknownMembers;
   readonly returning: ReturningOwners;
   readonly confirmations: Confirmations;
-  readonly joiners: Joiners;
+  readonly joinBarrier: FlusherSide;
   readonly channels: Channels;
   readonly services: Services;
   readonly rounds: SyncRounds;
@@ -219,11 +219,11 @@ export function nodeReturned(parts: EngineParts, name: string): void {
 
 /** Resumes what has waited to learn a member's networks. @param missed - see `UnknownMembersHooks` */
 export function memberKnown(parts: EngineParts, name: string, missed: readonly string[]): void {
-  const { channels, joiners, returning } = parts;
+  const { channels, joinBarrier, returning } = parts;
   returning.compare(name);
   // Report the messages that we published without this member as lost. Skip a network whose join the member announced
   // to us: it was not on that network before, so it has missed nothing.
-  if (missed.some((network) => !joiners.hasAnnounced(network, name))) channels.leftOut(name);
+  if (missed.some((network) => !joinBarrier.hasAnnounced(network, name))) channels.leftOut(name);
   reconsiderFlushes(parts);
 }
 
@@ -250,7 +250,7 @@ function nodeGone(parts: EngineParts, node: ClusterNode): void {
   parts.router.memberGone(node.name);
   parts.channels.memberGone(node.name, record.state === 'left');
   parts.services.memberGone(node.name, record.state === 'left');
-  parts.joiners.memberGone(node.name);
+  parts.joinBarrier.memberGone(node.name);
   parts.unknown.memberGone(node.name);
   reconsiderFlushes(parts);
   parts.standings.review();

@@ -15,7 +15,7 @@ import type { OutgrownMajorities } from '../../replica/outgrown-majorities.ts';
 import type { QuorumSize } from './quorum-size.ts';
 import { othersOn } from '../sync/peers.ts';
 import type { Confirmations } from './confirmations.ts';
-import type { Joiners } from './join-barrier/flusher.ts';
+import type { FlusherSide } from './join-barrier/flusher.ts';
 
 /** The parts of the engine that a flush uses. */
 export interface FlushParts {
@@ -30,7 +30,7 @@ export interface FlushParts {
     | 'waiters'
   >;
   readonly confirmations: Confirmations;
-  readonly joiners: Joiners;
+  readonly joinBarrier: FlusherSide;
   readonly unknown: UnknownMembers;
   readonly quorumSize: QuorumSize;
   readonly outgrown: OutgrownMajorities;
@@ -112,7 +112,7 @@ const RULES = {
  * `fields.missing`; the signal's reason
  */
 export async function flush(
-  { state, confirmations, joiners, unknown, quorumSize, outgrown, writer }: FlushParts,
+  { state, confirmations, joinBarrier, unknown, quorumSize, outgrown, writer }: FlushParts,
   network: string,
   options: FlushOptions = {},
 ): Promise<FlushResult> {
@@ -128,7 +128,7 @@ export async function flush(
   // A leaving member serves reads until it closes, so it needs the writes. It will not keep them, so it is not listed
   // in `holders`.
   const isServedLeaver = (name: string): boolean => confirmation.outcomes.get(name) === 'leaving';
-  const canDoWithout = (name: string): boolean => members === 'all' && joiners.spare(network, name);
+  const canDoWithout = (name: string): boolean => members === 'all' && joinBarrier.spare(network, name);
   const result = (): FlushResult => {
     const others = othersOn(state, network).filter((name) => !isServedLeaver(name));
     // A member of 0.2 confirms only the keyspaces that it knows, so it can have confirmed and still be missing.
@@ -149,7 +149,7 @@ export async function flush(
     Math.max(listedSize(now), quorumSize.fullSize(network), confirmation.reportedSize());
   const isLatecomer = (name: string): boolean =>
     attachments.isParticipant(network, name)
-      ? joiners.hasAnnounced(network, name, startedAt + LATECOMER_MS)
+      ? joinBarrier.hasAnnounced(network, name, startedAt + LATECOMER_MS)
       : unknown.isListedAfter(name, startedAt + LATECOMER_MS);
   const isAwaited = (name: string): boolean =>
     !hasConfirmed(name) &&
@@ -211,7 +211,7 @@ export async function flush(
     (error: unknown) => operations.flushed(interruptionOf(error, signal) ?? 'failed', startedAt),
   );
   if (waiter.isOpen) {
-    if (members === 'all') joiners.ask(network);
+    if (members === 'all') joinBarrier.ask(network);
     unknown.askNow();
     confirmation.start();
   }

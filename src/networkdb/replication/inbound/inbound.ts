@@ -18,7 +18,7 @@ import { CodecError, SLICE_BYTES } from '../../../runtime/index.ts';
 import type { Uses } from '../../replica/context.ts';
 import type { SyncedChunk } from '../repair/version-vector-exchange.ts';
 import type { SyncWishes } from '../sync/sync-content.ts';
-import type { Joiners } from '../flush/join-barrier/flusher.ts';
+import type { FlusherSide } from '../flush/join-barrier/flusher.ts';
 import { mergePushPull } from './attachment-exchange.ts';
 import type { HandlerParts, Source } from './handlers.ts';
 import { handleNetworkEvent, handleNodeEvent, handleTableEvent, isPlausible } from './handlers.ts';
@@ -52,7 +52,7 @@ type Done = (isHandled: boolean) => void;
 
 type Parts = HandlerParts & {
   readonly state: Uses<'dropUndecoded' | 'life' | 'slices'>;
-  readonly joiners: Joiners;
+  readonly joinBarrier: FlusherSide;
   readonly unknown: UnknownMembers;
 };
 
@@ -232,7 +232,7 @@ export class Inbound {
       case GOSSIP_TYPE.attachmentsAnswer:
         return this.pushPull(wrapGossip(type, data));
       case GOSSIP_TYPE.joinNote:
-        return parts.joiners.packetArrived(decodeJoinNote(data));
+        return parts.joinBarrier.packetArrived(decodeJoinNote(data));
       case GOSSIP_TYPE.comparison:
         if (source.chunk !== undefined) {
           const {

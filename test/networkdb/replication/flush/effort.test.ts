@@ -84,7 +84,7 @@ test('a flush asks a new member for its networks at once', async () => {
 
 test('a flush goes on without a joiner that has sent no promise unasked, and does not reconcile with it', async () => {
   const { cluster, a, b, reconciliations } = pair();
-  b.engine.joiners.own.begin('prod', (_, done) => done());
+  b.engine.joinBarrier.own.begin('prod', (_, done) => done());
   const flushed = flush(a.engine, 'prod');
   cluster.clock.runFor(1_000);
   assert.deepEqual([(await flushed).missing, reconciliations()], [['b'], 0]);

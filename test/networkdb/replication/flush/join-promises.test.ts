@@ -8,14 +8,14 @@ import { ScriptedJoins } from './scripted-joins.ts';
 const WAYS = ['packet', 'link'] as const;
 
 /** Whether a flush would go on without the member `j`. */
-const goesOn = ({ joiners }: ScriptedJoins): boolean => joiners.spare('prod', 'j');
+const goesOn = ({ joinBarrier }: ScriptedJoins): boolean => joinBarrier.spare('prod', 'j');
 
 /** A flusher to which the member `j` has said that it is joining. */
 function promised(way: (typeof WAYS)[number]): ScriptedJoins {
   const flusher = new ScriptedJoins('j');
   if (way === 'packet') flusher.byPacket('j', 'joining');
   else {
-    flusher.joiners.ask('prod');
+    flusher.joinBarrier.ask('prod');
     flusher.byLink('j', 'joining');
   }
   flusher.sent();
@@ -26,7 +26,7 @@ test('a flusher asks a member once a second whether it is joining, until it hear
   const flusher = new ScriptedJoins('j');
   const notesOfFlushAfter = (waitMs: number): string[] => {
     flusher.clock.runFor(waitMs);
-    flusher.joiners.ask('prod');
+    flusher.joinBarrier.ask('prod');
     return flusher.sent();
   };
   assert.deepEqual([0, 999, 1].map(notesOfFlushAfter), [
@@ -42,7 +42,7 @@ test('a flusher does not ask members that cannot answer', () => {
   const flusher = new ScriptedJoins('unlinked');
   flusher.unlinked.add('unlinked');
   flusher.add('old', { features: FIRST_FEATURES });
-  flusher.joiners.ask('prod');
+  flusher.joinBarrier.ask('prod');
   assert.deepEqual(flusher.sent(), []);
 });
 
@@ -50,7 +50,7 @@ test('a new member is asked before the next flush, but only by a node that has f
   const flusher = new ScriptedJoins();
   flusher.add('before');
   assert.deepEqual(flusher.sent(), []);
-  flusher.joiners.ask('prod');
+  flusher.joinBarrier.ask('prod');
   flusher.sent();
   flusher.add('soon');
   flusher.clock.runFor(60_000);
@@ -61,7 +61,7 @@ test('a new member is asked before the next flush, but only by a node that has f
 for (const way of WAYS) {
   test(`a running flush stops waiting as soon as a promise arrives by ${way}`, () => {
     const flusher = new ScriptedJoins('j');
-    flusher.joiners.ask('prod');
+    flusher.joinBarrier.ask('prod');
     let isDone = goesOn(flusher);
     assert.equal(isDone, false);
     flusher.onReconsider = () => (isDone = goesOn(flusher));
@@ -107,11 +107,11 @@ const ENDS: [(typeof WAYS)[number], string, (flusher: ScriptedJoins) => void][] 
     'the member has left and a flush begins',
     (flusher) => {
       flusher.remove('j', 'depart');
-      flusher.joiners.ask('prod');
+      flusher.joinBarrier.ask('prod');
     },
   ],
-  ['link', 'the flusher leaves the network', ({ joiners }) => joiners.leaveNetwork('prod')],
-  ['packet', 'the flusher leaves the network', ({ joiners }) => joiners.leaveNetwork('prod')],
+  ['link', 'the flusher leaves the network', ({ joinBarrier }) => joinBarrier.leaveNetwork('prod')],
+  ['packet', 'the flusher leaves the network', ({ joinBarrier }) => joinBarrier.leaveNetwork('prod')],
   ['packet', 'the member takes it back', (flusher) => flusher.byPacket('j', 'joined')],
   ['packet', 'the member closes its join', (flusher) => flusher.byPacket('j', 'closing')],
   [
@@ -119,7 +119,7 @@ const ENDS: [(typeof WAYS)[number], string, (flusher: ScriptedJoins) => void][] 
     'the member fails and returns',
     (flusher) => {
       flusher.remove('j', 'fail');
-      flusher.joiners.memberGone('j');
+      flusher.joinBarrier.memberGone('j');
       flusher.add('j');
     },
   ],
@@ -174,7 +174,7 @@ test('skipped writes are still owed to a joiner that failed, but not to one that
     const flusher = promised('packet');
     assert.ok(goesOn(flusher));
     flusher.remove('j', how);
-    flusher.joiners.memberGone('j');
+    flusher.joinBarrier.memberGone('j');
     flusher.add('j');
     flusher.byPacket('j', 'closing');
     assert.deepEqual(flusher.sent(), [
@@ -198,7 +198,7 @@ test('notes are ignored if they concern another network or have no valid time, a
 test('promises of unknown senders are kept in limited number, and displace none of a member', () => {
   const flusher = promised('packet');
   const names = Array.from({ length: 1_500 }, (_, at) => `stranger-${at}`);
-  const kept = (): number => names.filter((it) => flusher.joiners.hasAnnounced('prod', it)).length;
+  const kept = (): number => names.filter((it) => flusher.joinBarrier.hasAnnounced('prod', it)).length;
   for (const name of names.slice(0, 1_000)) flusher.byPacket(name, 'joining');
   assert.equal(kept(), 1_000, 'a packet may overtake the news that its sender is a member');
   for (const name of names.slice(1_000)) flusher.byPacket(name, 'joining');

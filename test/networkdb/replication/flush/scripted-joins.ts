@@ -8,7 +8,7 @@ import {
 } from '../../../../src/codec/index.ts';
 import type { Links } from '../../../../src/networkdb/links/links.ts';
 import type { Task } from '../../../../src/networkdb/replication/flush/confirmations.ts';
-import { Joiners } from '../../../../src/networkdb/replication/flush/join-barrier/flusher.ts';
+import { FlusherSide } from '../../../../src/networkdb/replication/flush/join-barrier/flusher.ts';
 import { IdleMember } from './idle-member.ts';
 
 type Note = keyof typeof JOIN_NOTE;
@@ -18,7 +18,7 @@ const nameOf = (note: number | undefined): string | undefined =>
 
 /** One member's side of the agreement between flushes and joins. The test plays the peers, links and confirmations. */
 export class ScriptedJoins extends IdleMember {
-  readonly joiners: Joiners;
+  readonly joinBarrier: FlusherSide;
   /** The members to which no link can be opened. */
   readonly unlinked: Set<string> = new Set();
   /** The running confirmations, each with its outcomes. */
@@ -52,8 +52,8 @@ export class ScriptedJoins extends IdleMember {
         return { outcomes, start, stop: () => this.confirming.delete(task) };
       },
     };
-    this.joiners = new Joiners(state, links as never, confirmations as never);
-    state.replica.onParticipant = (network, name) => this.joiners.participantAdded(network, name);
+    this.joinBarrier = new FlusherSide(state, links as never, confirmations as never);
+    state.replica.onParticipant = (network, name) => this.joinBarrier.participantAdded(network, name);
   }
 
   /** The notes that were sent since the last call. */
@@ -66,7 +66,7 @@ export class ScriptedJoins extends IdleMember {
   }
 
   byPacket(node: string, note: Note, time: WireTime = 1, network = 'prod'): void {
-    this.joiners.packetArrived({ network, node, note: JOIN_NOTE[note], time });
+    this.joinBarrier.packetArrived({ network, node, note: JOIN_NOTE[note], time });
   }
 
   resetLink(member: string): void {

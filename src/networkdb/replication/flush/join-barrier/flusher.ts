@@ -5,7 +5,7 @@ import { tellsOfJoining } from '../../../older/index.ts';
 import type { Uses } from '../../../replica/context.ts';
 import { othersOn } from '../../sync/peers.ts';
 import type { Confirmations } from '../confirmations.ts';
-import { OwnJoins, sendNotePacket } from './joiner.ts';
+import { JoinerSide, sendNotePacket } from './joiner.ts';
 
 /*
  * A member that is still inside `joinNetwork()` serves nobody, and can confirm nothing until its copy has
@@ -64,9 +64,9 @@ const REPEAT_MS = 1_000;
 const RECENT_MS = 60_000;
 
 /** The flusher's side of the agreement between flushes and joins. */
-export class Joiners {
+export class FlusherSide {
   /** The joiner's side. */
-  readonly own: OwnJoins;
+  readonly own: JoinerSide;
   readonly #state: Context;
   readonly #links: Links;
   readonly #confirmations: Confirmations;
@@ -85,7 +85,7 @@ export class Joiners {
     this.#state = state;
     this.#links = links;
     this.#confirmations = confirmations;
-    this.own = new OwnJoins(state, (...note) => this.#send(...note));
+    this.own = new JoinerSide(state, (...note) => this.#send(...note));
     links.handle(LANE.joins, {
       receive: (from, { network }, [note]) => this.#receive(from, network, note),
       reset: (member) => {

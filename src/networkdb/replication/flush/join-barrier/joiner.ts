@@ -76,7 +76,7 @@ export function sendNotePacket(
 }
 
 /** This node's running calls of `joinNetwork()`. */
-export class OwnJoins {
+export class JoinerSide {
   readonly #state: Context;
   readonly #send: SendNote;
   /** By network. */

@@ -8,7 +8,7 @@ import { ScriptedJoins } from '../scripted-joins.ts';
 /** A member whose join has begun and has been promised to `flushers`. */
 function joining(...flushers: string[]) {
   const joiner = new ScriptedJoins(...flushers);
-  const { own } = joiner.joiners;
+  const { own } = joiner.joinBarrier;
   const fetches: { members: readonly string[]; end: () => void }[] = [];
   const afterSync = own.begin('prod', (members, end) => {
     if (members.length === 0) end();
@@ -89,7 +89,7 @@ test('leaving the network ends a waiting join, and takes its promises back', () 
   const { joiner, join } = joining('a');
   join.endSync();
   joiner.sent();
-  joiner.joiners.leaveNetwork('prod');
+  joiner.joinBarrier.leaveNetwork('prod');
   assert.deepEqual([join.ends, joiner.sent()], [1, ['joined to a by link']]);
 });
 
