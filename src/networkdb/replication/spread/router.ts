@@ -342,7 +342,7 @@ export class Router {
   #inPlaceOfPackets(write: Write, ring: GossipRing): void {
     this.gossip.forget(write);
     for (const member of ring.peers) {
-      this.gossip.direct.spared(member);
+      this.gossip.direct.linkReplacedPacket(member);
       this.outboxes.send(member, write, 'store', true);
     }
   }
@@ -499,7 +499,7 @@ export class Router {
       if (mayGossip && this.#isOccasional(write)) {
         // The write may have used the link only because of a flush. Send it in packets too, which may arrive where TCP
         // fails.
-        this.gossip.direct.doubt(member);
+        this.gossip.direct.linkOverdue(member);
         this.#byPackets(write, ring);
       }
       if (mode !== 'store') this.#reassign(mode, write, ring);

@@ -50,7 +50,7 @@ interface Sent {
    * The members that already needed detours when this packet was sent or became overdue. Their acknowledgements of it
    * do not change the loss score, because they say nothing new about the direct path.
    */
-  readonly doubted: string[];
+  readonly detoured: string[];
   sends: number;
   sentAt: number;
 }
@@ -145,7 +145,7 @@ export class DirectPackets {
     const number = (this.#number = (this.#number % 0xffff_fffe) + 2);
     const { keyspace } = ring;
     const missing = new Set(members);
-    this.#transmit({ keyspace, number, events, missing, doubted: [], sends: 0, sentAt: 0 });
+    this.#transmit({ keyspace, number, events, missing, detoured: [], sends: 0, sentAt: 0 });
     const { limits, options } = this.#state;
     for (const oldest of this.#sent.values()) {
       if (this.#length <= options.limits.maxQueuedEvents) break;
@@ -181,13 +181,13 @@ export class DirectPackets {
     return this.#detours.isLossy(member);
   }
 
-  /** Notes that a write goes to a member by link, in place of a packet. It counts as arrived unless `doubt` follows. */
-  spared(member: string): void {
+  /** Notes that a write goes to a member by link, in place of a packet. It counts as arrived unless `linkOverdue` follows. */
+  linkReplacedPacket(member: string): void {
     this.#detours.score(member, false);
   }
 
   /** Notes that such a write is overdue. The member's next packets go by way of others too, because its path may be broken. */
-  doubt(member: string): void {
+  linkOverdue(member: string): void {
     if (!this.#state.nodes.isActive(member)) return;
     const isNews = !this.#detours.areNeeded(member);
     this.#detours.overdue(member);
@@ -226,7 +226,7 @@ export class DirectPackets {
     if (isOverloaded) return;
     for (const member of missing) {
       if (!this.#detours.areNeeded(member)) continue;
-      if (sent.sends === 1) sent.doubted.push(member);
+      if (sent.sends === 1) sent.detoured.push(member);
       const others = this.#rings.of(keyspace).peers.filter((name) => name !== member);
       const sound = others.filter((name) => !this.#detours.areNeeded(name));
       send(sample(random, sound.length >= THIRD_MEMBERS ? sound : others, THIRD_MEMBERS), member);
@@ -257,7 +257,7 @@ export class DirectPackets {
         if (!peers.includes(member)) missing.delete(member);
         else {
           // One lost acknowledgement leaves several packets overdue. Only the first counts as missed.
-          if (sent.sends === 1 && this.#detours.areNeeded(member)) sent.doubted.push(member);
+          if (sent.sends === 1 && this.#detours.areNeeded(member)) sent.detoured.push(member);
           this.#detours.overdue(member);
         }
       }
@@ -284,7 +284,7 @@ export class DirectPackets {
     for (const number of acknowledged) {
       const sent = this.#sent.get(number - (number % 2));
       if (sent?.missing.delete(from) !== true) continue;
-      if (!sent.doubted.includes(from)) this.#detours.score(from, number !== sent.number);
+      if (!sent.detoured.includes(from)) this.#detours.score(from, number !== sent.number);
       if (sent.missing.size === 0) this.#forget(sent);
     }
     if (this.#sent.size > 0) return;
