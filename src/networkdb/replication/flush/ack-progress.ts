@@ -2,8 +2,8 @@ import { ForwardedWrites } from './forwarded-writes.ts';
 import { MAX_KEPT_WRITES } from './write-numbers.ts';
 
 /*
- * What this node can show about the local writes that one member holds. Each local write has a number
- * (`write-numbers.ts`), and only three things count as acknowledgement progress:
+ * Tracks which local writes one member is known to hold, as a Raft leader tracks the progress of a follower. Each local
+ * write has a number (`write-numbers.ts`), and only three things show that the member holds it:
  *
  *   - A reconciliation (`reconcile.ts`) covers all writes up to the number that was the latest when it began.
  *   - A write that was queued on the member's own link is covered once the member answers a barrier behind it, or
@@ -39,11 +39,17 @@ interface Run {
  */
 const MAX_RUNS = MAX_KEPT_WRITES + 1;
 
-/** The acknowledgement progress about one member on one network. Its outbox replaces it when the member may have lost writes. */
+/**
+ * Which local writes one member has acknowledged on one network. The outbox replaces it when the member may have lost
+ * writes.
+ */
 export class AckProgress {
   /** The latest reconciliation of each table. The empty name stands for all tables. */
   readonly reconciliations: Map<string, ReconciliationRecord> = new Map();
-  /** Up to this number, writes that bypassed this link are resent while their keys are still known. For `afterWrites`. */
+  /**
+   * Up to this write number, the router copies the writes that bypassed this link onto it before it forgets their keys.
+   * That saves `afterWrites` a reconciliation (`write-gates.ts`).
+   */
   keptCompleteUpTo = 0;
   readonly forwarded: ForwardedWrites = new ForwardedWrites();
   /** The numbers of the writes that were queued on the link or added to `forwarded`, in rising order. */

@@ -8,13 +8,15 @@ import type { EvictedDeletes } from './evicted-deletes.ts';
 import { FIRST_ASKED, inTurn } from './hand-over-order.ts';
 
 /*
- * A hand-over must also deliver the deletes whose tombstones this node has evicted. That takes a search
+ * A leaving node hands its lasting entries over to a member (`leave/hand-over.ts`). It must also deliver the deletes
+ * whose tombstones this node has evicted. That takes a search of the member's tables for deleted entries
  * (`evicted-deletes.ts`), unless the member has confirmed them.
  *
  * A full store evicts tombstones all the time, and a search would add several round trips to every stop. So while
  * lasting tombstones are being evicted, this node has the members that a hand-over asks first confirm its writes, as
- * they would for a flush. It asks twice in the life of a tombstone, and never below the limit. Times only decide when to
- * ask: a member that has not answered is searched.
+ * they would for a flush. It asks about twice between the writing of a tombstone and its eviction, and never while the
+ * store is below its limit. The timing affects only the cost: the hand-over still searches a member that has not
+ * answered.
  *
  * A process that joins gets its tables from the members, so it starts with what any of them has confirmed.
  */
@@ -28,7 +30,7 @@ export interface Asker {
   readonly ask: (network: string, member: string, done: (isHeld: boolean) => void) => void;
 }
 
-/** All times are those of `EvictedDeletes`. */
+/** What one member has confirmed. The times are Lamport times, as `EvictedDeletes.timeOf` gives them. */
 interface Progress {
   /** The member has applied this node's deletes up to this time. */
   confirmedUpTo: number;
@@ -102,7 +104,7 @@ export class ConfirmedDeletes {
     const hasTombstones = keyspacesOf(network)
       .filter(isLasting)
       .some((keyspace) => (store.findGroup(keyspace, localName)?.tombstoneCount ?? 0) > 0);
-    // A joiner would get a second copy of what it is fetching.
+    // Ask only ready members. A joiner would get a second copy of what it is fetching.
     const members = inTurn(localName, othersOn(this.#state, network)).filter(
       (name) => attachments.isReady(network, name) && this.#asker.canAsk(name),
     );

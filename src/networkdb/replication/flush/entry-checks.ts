@@ -10,9 +10,9 @@ import { rangeTo } from '../repair/ranges.ts';
  * Finds out which of some entries a member without a link already has, so that a poll need not carry them. Carrying
  * more than a packet takes a stream, which does not reach a member whose TCP is blocked.
  *
- * The member is asked for the checksum of each run: a series of the chosen entries that are neighbours in their owner's
- * group. So the owner's other entries do not affect the answer. Each query fits in a packet, and its answer starts the
- * next one.
+ * The member is asked for the checksum of each run: a series of the chosen entries that are consecutive among their
+ * owner's entries. So the owner's other entries do not affect the answer. Each query fits in a packet, and its answer
+ * starts the next one.
  */
 
 /** The ranges of one query take about this much at most. */

@@ -6,16 +6,17 @@ import type { RepairScheduler } from '../repair/scheduler.ts';
 import type { MemberEpoch } from './member-epochs.ts';
 
 /*
- * Reconciliations and polls check the entries that this node stores. So they miss a delete whose tombstone has been evicted, and
- * the member may still serve the deleted entry. After such an eviction, a member must also pass a comparison in which
- * it turns out to hold no entry that we have deleted. If it holds one, we delete that again (`inbound/handlers.ts`),
- * and the confirmation starts over.
+ * Reconciliations and polls check the entries that this node stores. So they miss a delete whose tombstone has been
+ * evicted, and the member may still serve the deleted entry. After such an eviction, a member must also pass a
+ * comparison in which it turns out to hold no entry that we have deleted. If it holds one, we delete that again
+ * (`inbound/handlers.ts`), and the confirmation starts over.
  *
  * Only the tombstones of deletes that the member had not confirmed yet matter. A full store evicts old tombstones all
  * the time, and those cost one comparison for each epoch of a member.
  *
- * A reconciliation has the same gap when a member overwrites our write and then leaves, because its entry leaves with it. Another
- * member may still serve our earlier value of the key. A poll notices that, since the value is in the checksum of our entries.
+ * A reconciliation has the same gap when a member overwrites our write and then leaves, because its entry leaves with
+ * it. Another member may still serve our earlier value of the key. A poll notices that, since the value is in the
+ * checksum of our entries.
  *
  * A check covers the deletes up to the time at which it began. A lasting delete takes the date for its time
  * (`local-writes/stamps.ts`), which can be behind the table clock. So that no earlier check seems to cover it, such a
@@ -35,11 +36,13 @@ export interface Asked {
 export class EvictedDeletes {
   readonly #state: Context;
   readonly #repairs: RepairScheduler;
-  /** By network: the Lamport time of the newest one. */
+  /** By network: the Lamport time of our newest delete whose tombstone was evicted. */
   readonly #newest = new Map<string, number>();
   /** By network: the Lamport time of the newest entry that overwrote a write of ours, and has left with its owner. */
   readonly #newestDeparted = new Map<string, number>();
-  /** The tombstones whose own time is not after the latest check before them, with the time that counts. */
+  /**
+   * Our tombstones whose Lamport time is not after the latest check, each with the later time that is used for it here.
+   */
   readonly #lateTimes = new WeakMap<StoredEntry, number>();
   #latestLateTime = 0;
   #checkedUpTo = 0;
@@ -80,8 +83,8 @@ export class EvictedDeletes {
   /**
    * Adds the check of evicted deletes to a reconciliation or a poll.
    *
-   * @param time - from `timeOfCheck()` at the start of the reconciliation or poll. Pass 0 if that covers only some of our writes
-   * to the network
+   * @param time - from `timeOfCheck()` at the start of the reconciliation or poll. Pass 0 if that covers only some of
+   * our writes to the network
    * @returns a function that takes the outcome of the reconciliation or poll, and calls `done` once the evicted deletes are
    * checked too
    */

@@ -73,7 +73,10 @@ export interface FlushOptions extends WaitOptions {
 export interface FlushResult {
   /** Names of the other members that have all the writes, except those that are leaving. */
   readonly holders: readonly string[];
-  /** Members that lack some writes, have not answered yet, are still joining, or run a version that cannot hold or confirm them. */
+  /**
+   * Members that lack some writes, have not answered yet, are still joining, or run a version that cannot hold or
+   * confirm them.
+   */
   readonly missing: readonly string[];
   readonly tookMs: number;
 }
@@ -141,7 +144,8 @@ export async function flush(
   const isEstimated = members === 'majority' && majorityOf === undefined;
   if (isEstimated) quorumSize.noteUse(network);
   if (majorityOf !== undefined) outgrown.noteCall(network, majorityOf);
-  // This also counts leavers, and the members that are listed, but have not yet said whether they are on the network.
+  // The size of the network as this node lists it. It includes leaving members, and members that have not yet said
+  // whether they are on the network.
   const listedSize = ({ holders, missing }: FlushResult): number =>
     1 + holders.length + missing.length + othersOn(state, network).filter(isServedLeaver).length;
   const fullSize = (now: FlushResult): number =>
@@ -224,7 +228,10 @@ function failedStillCount(names: readonly string[]): string {
   return `failed members still count (${which}): bring them back, or use networkdb forget on those that are gone for good`;
 }
 
-/** The expiring keyspaces that have one of the named tables, or else writes of this node. */
+/**
+ * Returns the expiring keyspaces that a flush covers: those with one of the named tables or, if none is named, those
+ * with writes of this node.
+ */
 function expiringKeyspaces(
   { localName, store }: FlushParts['state'],
   network: string,

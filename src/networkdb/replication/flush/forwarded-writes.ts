@@ -2,18 +2,19 @@ import type { EntryLocation } from '../../store/entry.ts';
 import { MAX_KEPT_WRITES } from './write-numbers.ts';
 
 /*
- * In a large network, a write reaches most members through a forwarder (`spread/groups.ts`). A flush must still hear from each
- * member that the write has arrived, and a second copy of a large one would be wasteful. So the flush offers it by key and
- * version (`have-want.ts`). This list has the writes for which one member has not confirmed such an offer yet.
+ * In a large network, a write reaches most members through a forwarder (`spread/groups.ts`). A flush must still hear
+ * from each member that the write has arrived, and a second copy of a large one would be wasteful. So the flush sends
+ * only its key and version, in a have list (`have-want.ts`). This file keeps the writes that one member has not
+ * confirmed in that way yet.
  */
 
 type OnAnswer = (isHeld: boolean) => void;
 
-/** The writes to one table that are offered together. */
+/** The writes to one table that share a have list. */
 interface Batch {
   readonly table: string;
   readonly locations: EntryLocation[];
-  /** The flushes that wait for the answer. Empty while no offer is under way. */
+  /** The flushes that wait for the answer. Empty while no have list is under way. */
   readonly waiting: OnAnswer[];
 }
 
@@ -34,7 +35,7 @@ export class ForwardedWrites {
   }
 
   /**
-   * Finds out whether the member holds the listed writes. Calls that overlap share their offers.
+   * Finds out whether the member holds the listed writes. Calls that overlap share their have lists.
    *
    * @param tables - undefined for all
    */

@@ -1,4 +1,4 @@
-/* The members that a leaving node asks to take its lasting entries. */
+/* Chooses the members that a leaving node asks to take its lasting entries (`leave/hand-over.ts`). */
 
 /** A hand-over asks this many members at first. */
 export const FIRST_ASKED = 3;

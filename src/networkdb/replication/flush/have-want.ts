@@ -9,21 +9,22 @@ import type { Outbox } from '../spread/outboxes/outbox.ts';
 import { countSent } from '../spread/outboxes/table-lane.ts';
 
 /*
- * An offer lists the keys and versions of some entries, without their values. The member names those for which it has
- * neither that write nor a later one. This node then sends these, and the member confirms them.
+ * A have/want exchange, as in Git. This node sends a have list: the keys and versions of some entries, without their
+ * values. The member names those that it wants, because it has neither that write nor a later one. This node then sends
+ * these, and the member acknowledges them.
  */
 
-/** The shared state that offers use. */
+/** The shared state that a have/want exchange uses. */
 export type HaveWantContext = StoreContext & Uses<'clock' | 'counters' | 'life' | 'pacer' | 'slices'>;
 
 interface Terms {
-  /** Offers about different tables do not wait for each other. Undefined for all tables. */
+  /** Each table has a lane of its own, so that its exchange waits for no other table. Undefined for all tables. */
   readonly table: string | undefined;
-  /** Which of the given entries to offer. */
+  /** Which of the given entries to list. */
   readonly includes: (entry: StoredEntry) => boolean;
   /** Whether to give up once the member says that it is leaving. */
   readonly skipsLeaver: boolean;
-  /** Called in place of a step's `next`. */
+  /** Called when a step fails. That step's `next` is then never called. */
   readonly onFailed: (outcome: Exclude<Outcome, 'holds'>) => void;
 }
 
@@ -34,18 +35,18 @@ interface Have {
 
 const BATCH_BYTES = 262_144;
 
-/** Slice budget charged per entry that is offered. */
+/** Slice budget charged per entry that is listed. */
 const HAVE_BYTES = 128;
 
-/** Looking at this many entries costs as much as one offer. */
+/** Looking at this many entries costs as much as listing one. */
 const LOOKED_AT_ONCE = 32;
 
-/** Stands for an entry's value in an offer. */
+/** Returns four bytes of an entry's hash, which replace its value in a have list. */
 export function digestOf({ hashA }: StoredEntry): Uint8Array {
   return Uint8Array.of(hashA >>> 24, hashA >>> 16, hashA >>> 8, hashA);
 }
 
-/** A series of offers and other questions to one member, over its link. */
+/** Sends have lists and other questions to one member, over its link. */
 export class HaveWant {
   readonly #state: HaveWantContext;
   readonly #outbox: Outbox;
@@ -57,7 +58,11 @@ export class HaveWant {
     this.#terms = terms;
   }
 
-  /** Offers entries, a batch at a time. @param next - called once the member holds them all */
+  /**
+   * Lists entries a batch at a time, and sends those that the member wants.
+   *
+   * @param next - called once the member holds them all
+   */
   list(rest: Iterator<StoredEntry, void>, next: () => void): void {
     const haves: Have[] = [];
     this.#state.slices.start(this.#collect(rest, haves), () => {

@@ -3,8 +3,8 @@ import type { Attachment } from '../../replica/peers/attachments.ts';
 
 /*
  * What a member has confirmed is true only while that process stays on the network: it drops the tables when it leaves
- * the network or restarts. So a confirmation notes the member's epoch when it asks, and counts the answer only while
- * the member still has that epoch.
+ * the network or restarts. An epoch is a period in which it has done neither. A confirmation notes the member's epoch
+ * when it asks, and counts the answer only while the member still has that epoch.
  *
  * A new epoch begins whenever the member becomes a participant again, and with every new attachment that does not show
  * it to have been ready throughout. That is more often than it loses its tables. The member is then merely asked again.
@@ -12,7 +12,10 @@ import type { Attachment } from '../../replica/peers/attachments.ts';
 
 type Context = Uses<'attachments' | 'clock'>;
 
-/** A member's clock may run faster than ours, so its time of readiness counts only by this share. */
+/**
+ * A member says for how long it has been ready. Its clock may run faster than ours, so only this share of that time is
+ * trusted.
+ */
 const TRUSTED_SHARE = 0.5;
 
 /** A time during which a member has not dropped the tables of a network, as far as this node has heard. */
@@ -41,8 +44,9 @@ export class MemberEpochs {
   }
 
   /**
-   * A member renews its attachment for each process that joins through it. If that ended its epoch, a flush beside a
-   * crash loop might never have the answers of all members at once.
+   * Carries a member's epoch over to its new attachment, if it has been ready since before the epoch began. A member
+   * renews its attachment for each process that joins through it. If each renewal ended the epoch, then while another
+   * member is in a crash loop, a flush might never have valid answers from all members at once.
    */
   renewed(former: Attachment, attachment: Attachment): void {
     const epoch = this.#epochs.get(former);

@@ -54,9 +54,10 @@ const SECOND_POLL_MS = 500;
 export type PollClient = Pick<ComparisonClient, 'isBusy' | 'open'>;
 
 /**
- * Keeps polls out of the way of links. An overloaded member accepts only one connection in each turn of its event loop,
- * so polls by stream would queue ahead of the dial that makes them needless. A member whose release has links is
- * therefore polled in packets, and is sent more than a packet of values only once a dial has failed.
+ * Returns a client whose polls do not delay the opening of links. An overloaded member accepts only one connection in
+ * each turn of its event loop, so polls by stream would queue ahead of the dial that makes them needless. A member
+ * whose release has links is therefore polled in packets, and is sent more than a packet of values only once a dial has
+ * failed.
  */
 export function pollClient(client: ComparisonClient, links: Links): PollClient {
   return {

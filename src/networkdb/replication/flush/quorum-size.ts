@@ -1,17 +1,17 @@
 import type { Uses } from '../../replica/context.ts';
 
 /*
- * Tells how many members a network should have, for majorities. A member that is cut off declares the
- * others failed, and must not take itself for the majority. So a failed member leaves a vacancy, which
- * counts until the member returns, a new member fills it, or `reapEntryMs` has passed.
+ * Computes the size of a network, of which a majority needs more than half. A member that is cut off declares the
+ * others failed, and must not take itself for the majority. So a failed member still counts until it returns, a new
+ * member replaces it, or `reapEntryMs` has passed.
  *
- * Only a member that arrives after the failure fills it. In a young cluster every member is new, and the
- * smaller side of a partition would fill its vacancies with its own members. The same goes for a deploy that starts
- * new members first: to them, old members that were killed look the same as old members behind a partition.
- * Only an operator can tell the two apart, and does so with `networkdb forget`.
+ * Only a member that arrives after the failure can replace a failed one. In a young cluster every member is new, and
+ * the smaller side of a partition would take its own members for the replacements of the others. The same goes for a
+ * deploy that starts new members first: to them, old members that were killed look the same as old members behind a
+ * partition. Only an operator can tell the two apart, and does so with `networkdb forget`.
  *
- * Nor does a member fill one if it only takes over from a member that leaves, shortly before or after. Each
- * restart on the smaller side would otherwise bring that side one step nearer to a majority. That also holds if
+ * Nor does a new member replace a failed one if it only takes over from a member that leaves, shortly before or after.
+ * Each restart on the smaller side would otherwise bring that side one step nearer to a majority. That also holds if
  * the failure falls between the leave and the arrival. A member that returns under its name may take longer.
  */
 
@@ -22,7 +22,10 @@ const RESTART_MS = 300_000;
 
 interface Failure {
   readonly endsAt: number;
-  /** A filled vacancy is remembered, so that its member does not fill another one by returning. */
+  /**
+   * When a new member replaced the failed one. The record is kept, so that the failed member does not count as new if
+   * it returns.
+   */
   replacedAt: number | null;
 }
 
@@ -32,7 +35,7 @@ interface Leave {
   isReplaced: boolean;
 }
 
-/** Leaves and arrivals that are remembered per network, the latest. */
+/** The most leaves, and the most arrivals, that are remembered per network. The oldest are dropped first. */
 const MAX_REMEMBERED = 256;
 
 /** The recent changes to the members of a network. */
@@ -41,7 +44,7 @@ interface MemberChanges {
   readonly failures: Map<string, Failure>;
   /** By member, oldest first. */
   readonly leaves: Map<string, Leave>;
-  /** When members arrived that have filled no place, oldest first. */
+  /** The arrival times of the members that have replaced nobody, oldest first. */
   readonly joinTimes: number[];
   /** Whether a flush on this node has relied on the count. */
   isUsed: boolean;
@@ -49,7 +52,7 @@ interface MemberChanges {
 
 /** How a node counts a majority of a network. */
 export type MajorityCount = Readonly<{
-  /** The participants and open vacancies, this node included. */
+  /** The members on the network, this node included, plus the failed ones that still count. */
   size: number;
   /** The failed members that count, if the participants are no majority because of them. Otherwise empty. */
   blockers: readonly string[];
@@ -57,7 +60,7 @@ export type MajorityCount = Readonly<{
   isUsed: boolean;
 }>;
 
-/** The failed members of the networks that this node is on. */
+/** Counts the members of each network that this node is on, including the failed ones that nobody has replaced. */
 export class QuorumSize {
   readonly #state: Context;
   readonly #networks = new Map<string, MemberChanges>();
@@ -104,7 +107,8 @@ export class QuorumSize {
         ([name, { replacedAt }]) =>
           replacedAt !== null && now - replacedAt <= RESTART_MS && !this.#hasLeft(name),
       ) ?? [];
-    // Beside an open vacancy, an earlier arrival is no successor: in a young cluster, every member has just arrived.
+    // While a failed member still counts, an earlier arrival is not taken for the leaver's successor: in a young
+    // cluster, every member has just arrived.
     const isReplaced =
       justReplaced !== undefined ||
       (this.#open(changes).length === 0 && changes.joinTimes.pop() !== undefined);
@@ -118,14 +122,17 @@ export class QuorumSize {
     this.#networks.delete(network);
   }
 
-  /** The number of participants and open vacancies, this node included. */
+  /** The number of members on the network, this node included, plus the failed ones that still count. */
   fullSize(network: string): number {
     const changes = this.#current(network);
     const open = changes === undefined ? 0 : this.#open(changes).length;
     return this.#state.attachments.participantCount(network) + open;
   }
 
-  /** The full size if it includes vacancies, or else 0. A member that joined later has not seen those failures. */
+  /**
+   * Returns `fullSize` if it includes failed members, or else 0. Acknowledgements carry it, because a member that
+   * joined later has not seen those failures.
+   */
   sizeToReport(network: string): number {
     const size = this.fullSize(network);
     return size > this.#state.attachments.participantCount(network) ? size : 0;

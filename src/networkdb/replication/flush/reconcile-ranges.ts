@@ -9,12 +9,12 @@ import { addChecksum, emptyChecksum } from '../../store/checksums.ts';
 import { boundsOf, hasChecksum, rangeTo } from '../repair/ranges.ts';
 
 /*
- * Narrows a reconciliation (`reconcile.ts`) down to the entries that a member may lack. A range is a run of one owner's entries in
- * the order of their times. If the member has the same checksum (checksum) for a range, it holds all those entries. A range
- * that differs is split, until it is small enough to list. The store keeps a checksum for each page, so only the pages that
- * differ are read.
+ * Narrows a reconciliation (`reconcile.ts`) down to the entries that a member may lack. A range is a run of one owner's
+ * entries in the order of their times. If the member has the same checksum (checksum) for a range, it holds all those
+ * entries. A range that differs is split, until it is small enough to list. The store keeps a checksum for each page,
+ * so only the pages that differ are read.
  *
- * Two things differ from the periodic comparison (`repair/compare/`), because here a match is a proof:
+ * Two things differ from the periodic comparison (`repair/`), because here a match is a proof:
  *
  *   - The ranges come from a snapshot. In the store, an overwrite could move a key out of a range that is still to be
  *     checked, and into one that has passed.

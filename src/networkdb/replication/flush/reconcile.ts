@@ -14,14 +14,15 @@ import { HaveWant } from './have-want.ts';
 import type { Outbox } from '../spread/outboxes/outbox.ts';
 
 /*
- * A reconciliation makes sure that a member holds some of our entries, however they were sent so far. Every step uses its link.
+ * A reconciliation makes sure that a member holds some of our entries, however they were sent so far. Every step uses
+ * the member's link. The counter `tables.audits` counts reconciliations.
  *
  *   1. If the member has the same checksum for the whole network, it holds everything. In a quiet network it has.
  *   2. Otherwise the checksums of ever smaller ranges show where the two differ (`reconcile-ranges.ts`).
  *   3. This node lists its entries in those ranges, and sends the ones that the member lacks (`have-want.ts`).
  *
- * Small tables skip step 2, and so does a member whose release lacks it. The entries come from a snapshot, so a reconciliation
- * ends however busy the tables are.
+ * Small tables skip step 2, and so does a member whose release lacks it. The entries come from a snapshot, so a
+ * reconciliation ends however busy the tables are.
  */
 
 type Context = HaveWantContext & Uses<'localName' | 'nodes'>;
@@ -61,7 +62,7 @@ export function checksumFor(
   return encodeChecksum(checksum);
 }
 
-/** One reconciliation of one member. */
+/** One reconciliation with one member. */
 export class Reconciliation {
   readonly #state: Context;
   readonly #haveWant: HaveWant;
@@ -104,8 +105,8 @@ export class Reconciliation {
   }
 
   /**
-   * Asks about ranges until none is left, and then offers the entries of those that differed. Offers come last, because
-   * they can take long, and each write meanwhile makes the member differ more from the snapshot.
+   * Asks about ranges until none is left, and then sends have lists of the entries in those that differed. The lists
+   * come last, because they can take long, and each write meanwhile makes the member differ more from the snapshot.
    */
   #compare(ranges: SnapshotRange[], entries: StoredEntry[]): void {
     const { localName, slices } = this.#state;

@@ -13,7 +13,8 @@ import type { Outcome } from './ack-progress.ts';
  *   - A member without a link is polled. A poll covers all questions from before its start.
  *   - A member that has not answered the last poll gets only an empty query, until it answers.
  *
- * There is no timer here. Each waiting confirmation asks again and again, and most of those calls do nothing.
+ * There is no timer here. Each waiting confirmation asks again and again, and a call that comes before the next round
+ * is due does nothing.
  */
 
 /** What one confirmation wants to know from one member. */

@@ -22,7 +22,10 @@ import type { Confirmations } from './confirmations.ts';
 
 type Context = Uses<'attachments' | 'life' | 'localName' | 'membership' | 'nodes'>;
 
-/** What a member has confirmed. It counts only for that process, and until the member joins the network anew. */
+/**
+ * What a member has confirmed. It counts only for the member's process that confirmed it, and only until the member
+ * joins the network anew.
+ */
 interface Confirmed {
   /** The number of a local write. */
   readonly upTo: number;
@@ -36,9 +39,14 @@ export class WriteGates {
   readonly #links: Links;
   readonly #router: Router;
   readonly #confirmations: Confirmations;
-  /** An outbox replaces its acknowledgement progress whenever the member may have lost writes. */
+  /**
+   * The key is the outbox's `AckProgress`. The outbox replaces that whenever the member may have lost writes, which
+   * voids the confirmation.
+   */
   readonly #confirmed = new WeakMap<AckProgress, Confirmed>();
-  /** By network: the members whose confirmations start before the links next write. */
+  /**
+   * By network: the members whose confirmations are due. They start just before the links next write to their sockets.
+   */
   readonly #due = new Map<string, string[]>();
   /** The pairs of network and member with a confirmation that is due or running, and the process that its item was queued for. */
   readonly #busy = new Map<string, number | undefined>();
@@ -90,7 +98,8 @@ export class WriteGates {
     if (life.isClosed) return;
     for (const [network, members] of this.#due) {
       this.#due.delete(network);
-      // A member that gets a write by link does not gossip it on. If many do, all must get it that way.
+      // A member that gets a write by link does not gossip it on. So if many members are asked, gossip may miss the
+      // others, and all must get the write by link.
       const mostSingle = Math.max(1, attachments.participantCount(network) * MAX_SINGLE_SHARE);
       if (members.length > mostSingle)
         this.#router.beforeFlush(network, othersOn(this.#state, network));
@@ -116,7 +125,8 @@ export class WriteGates {
     const confirmation = this.#confirmations.create({
       network,
       scope: {},
-      // A caller may be unknown here for a moment, so a member that is not on the network is waited for too.
+      // A member is asked only while it is on the network. Otherwise the gate waits, because it may be a caller whose
+      // join we have not heard of yet.
       members: () => (attachments.isParticipant(network, member) ? [member] : []),
       onLeft: () => end('closed'),
       onProgress: () => {
@@ -157,7 +167,8 @@ export class WriteGates {
       isAsking = true;
       this.#router.outboxes.of(network, member).ping((ack) => {
         isAsking = false;
-        // A ping carries no writes, so its acknowledgement lists something as lacking only if the member is not on the network.
+        // A ping carries no writes, so its acknowledgement lists something as lacking only if the member is not on the
+        // network.
         if (ack !== null && ack.lacking.length > 0 && isListed()) onLeft();
       });
     };
@@ -176,5 +187,8 @@ const MAX_SINGLE_SHARE = 0.1;
 /** How much longer a gate waits while a backlog of writes is still being sent. */
 const BACKLOG_MS = 50_000;
 const STEP_MS = 1_000;
-/** For this many writes after a confirmation, a second copy of each is taken to cost less than another reconciliation. */
+/**
+ * For this many writes after a confirmation, the member's link also gets a copy of each write that went another way.
+ * That is assumed to cost less than another reconciliation.
+ */
 const KEPT_COMPLETE_WRITES = 16_384;

@@ -13,7 +13,7 @@ import { networkOf } from '../../store/keyspaces.ts';
 /** The key of a write that a flush can send again. */
 export interface KeptWrite extends EntryLocation {
   readonly number: number;
-  /** Set if forwarders were to pass it on. It is `large` if it exceeds a packet. */
+  /** Set if the write went to forwarders (`spread/groups.ts`). It is `large` if the write exceeds a packet. */
   readonly forwarded?: 'small' | 'large' | undefined;
 }
 
@@ -45,7 +45,8 @@ export class WriteNumbers {
   ): readonly KeptWrite[] | null {
     if (number === undefined) return null;
     const { kept } = this.#of(networkOf(keyspace));
-    // One write that is not kept forces a reconciliation, which then covers the older ones too.
+    // When the list is full, drop all of it. A single missing write forces a reconciliation, which covers the others
+    // too.
     return kept.push({ keyspace, table, key, number, forwarded }) > MAX_KEPT_WRITES
       ? kept.splice(0)
       : null;

@@ -11,7 +11,8 @@ import { othersOn } from '../sync/peers.ts';
  * member does. One that is still joining holds only what this node has sent to it, or what it has confirmed in a flush.
  *
  * A draining member may be stopping, and may have handed its entries over to this very node. It may also stay, or find
- * another member to hand them to. So a node that forgets a network beside draining members warns only if they then leave nobody behind.
+ * another member to hand them to. So a node that forgets a network beside draining members warns only if they then
+ * leave nobody behind.
  */
 
 type Context = Uses<'attachments' | 'clock' | 'localName' | 'nodes' | 'options' | 'store' | 'warn'>;

@@ -12,7 +12,10 @@ import { distanceMs } from '../../replica/peers/distance.ts';
 
 type Context = Uses<'counters' | 'localName' | 'membership'>;
 
-/** An answer uses the request's transport, because the path may be dropping all packets. */
+/**
+ * How a comparison message travels. An answer goes the same way as its request, because the path may be dropping all
+ * packets.
+ */
 export type Route = 'packets' | 'stream';
 
 /** A request that may go to several peers, and may be repeated. It has no timeout, so its owner must cancel it. */
@@ -23,7 +26,10 @@ export interface Request {
    * @returns whether it went by packet
    */
   send(peer: string, keyspaces: Comparison['keyspaces'], settled?: number): boolean;
-  /** Has checksums checked once the peer has applied some table events, which travel in the same message. */
+  /**
+   * Sends some table events and a check in one message, so that the peer compares the checksums after it has applied
+   * the events.
+   */
   sendBehind(peer: string, events: readonly Uint8Array[], keyspaces: Comparison['keyspaces']): void;
   /** Asks for the memory of deletes of each keyspace whose checksum matches. The peer answers only if one does. */
   askForMemory(peer: string, keyspaces: Comparison['keyspaces']): void;
@@ -140,7 +146,7 @@ export class ComparisonClient {
   /**
    * Invites a peer to compare with us, because we probably hold entries that it lacks.
    *
-   * @param settled - only in a hand-over: the Lamport time up to which we offer our entries
+   * @param settled - only in a hand-over: the Lamport time up to which the peer should fetch our entries
    */
   invite(peer: string, settled = 0): void {
     sendComparison(this.#state, peer, this.route, { settled });

@@ -27,7 +27,7 @@ import {
 } from './ranges.ts';
 
 /*
- * One comparison with one peer, which fetches the entries that we lack:
+ * One repair: a series of comparisons with one peer, which fetches the entries that we lack:
  *
  *   us                                          peer
  *   the checksum of each keyspace                 ---->
@@ -62,7 +62,10 @@ type Context = Uses<
 /** A request that went by packet is repeated at this interval. Both waits grow with the peer's distance. */
 const RESEND_MS = 200;
 
-/** In a repair that a caller waits for, this repeat of a request goes by stream, because UDP may be blocked. */
+/**
+ * If a caller waits for the repair, a request that is repeated for the second time goes by stream, because UDP may be
+ * blocked.
+ */
 const STREAM_REPEAT = 2;
 
 /** A repair is abandoned after this long without an answer or entries. */
@@ -244,7 +247,8 @@ export class RepairRun {
           this.isPartial ||= kind === 'differs';
         }
       }
-      // Only a list makes the peer send entries.
+      // Name the writes that links are still bringing only if the request has a list, because only a list makes the
+      // peer send entries.
       const arriving = ranges.some(({ kind }) => kind === 'ids')
         ? this.#options.arriving(name)
         : [];

@@ -18,8 +18,9 @@ import type { LinkBacklogs } from './server.ts';
 import { ComparisonServer } from './server.ts';
 
 /*
- * Decides when to compare tables, and with which peer. A node runs one repair (`repairs.ts`) at a time,
- * so it receives nothing twice.
+ * Schedules anti-entropy: decides when to compare tables, and with which peer. A repair is a series of comparisons with
+ * one peer that fetches the entries that we lack. An invitation asks a peer to start a repair with its sender. A node
+ * runs one repair (`repairs.ts`) at a time, so it receives nothing twice.
  *
  *   the checksum in a peer's ack differs from ours    compare half a second later; during writes, only at the second mismatch
  *   a peer returns, or invites us                compare at once
@@ -127,9 +128,12 @@ export class RepairScheduler {
   #divergedFrom: string | null = null;
   /** Whether the latest checksum in an ack matched ours. Null if none has arrived in this round. */
   #hasMatched: boolean | null = null;
-  /** Writes up to this Lamport time should have spread. */
+  /**
+   * The stable time: writes up to this Lamport time should have reached every member, and a repair fetches no later
+   * ones. Messages carry it as `settled`.
+   */
   #stableTime = 0;
-  /** The latest sample of the table clock. It counts as settled at the next sample. */
+  /** The latest sample of the table clock. It becomes the stable time at the next sample. */
   #sample = { time: 0, at: 0 };
 
   constructor(
@@ -190,9 +194,9 @@ export class RepairScheduler {
   }
 
   /**
-   * Has a peer fetch all our entries now, because this node is about to leave. Repairs usually leave out the latest
+   * Asks a peer to fetch all our entries now, because this node is about to leave. Repairs usually leave out the latest
    * writes, which their writers are still sending. But a writer may have crashed, and a leaving node cannot wait to
-   * find out. So it counts all its entries as settled, and says so in the invitation.
+   * find out. So it raises its stable time to cover all its entries, and sends that time in the invitation.
    */
   handOverTo(peer: string): void {
     this.#raiseStableTime(this.#state.tableClock.time);
@@ -304,8 +308,9 @@ export class RepairScheduler {
   }
 
   /**
-   * One fruitless repair does not block an invitation, because the peer may have fetched entries since. Nothing blocks
-   * a hand-over, because the peer now offers entries that it left out before, and will soon be gone.
+   * Handles an invitation. It is ignored only during a long backoff: after one repair that fetched nothing, the peer
+   * may have fetched entries since. A leaving peer's invitation is never ignored, because that peer now sends entries
+   * that it left out before, and will soon be gone.
    */
   #invited(peer: string, isHandOver: boolean): void {
     if (isHandOver || this.#backoffMs(peer) <= MIN_BACKOFF_MS) this.hurry(peer);
@@ -362,11 +367,13 @@ export class RepairScheduler {
     const { peer, isAnswered, hasDiffered, hasWithheld, isPartial, isPeerBehind } = repair;
     this.#repair = null;
     if (this.#hasFetched) {
-      // Without packets every new write is fetched, so invitations would never end.
+      // Invite others only if packets get through. Otherwise every new write arrives by repair, and invitations would
+      // never end.
       if (this.client.route === 'packets') this.#inviteOthers(peer);
       if (isPartial) this.#urgent.add(peer);
     } else if (hasWithheld) {
-      // The peer holds entries that we lack, and we need them from it as soon as their link breaks.
+      // The peer left out entries that a link is still bringing. Do not delay the next repair, because we need them
+      // from the peer if that link breaks.
       this.#backOff(peer, 0);
     } else {
       if (!isAnswered) this.#backOff(peer, SILENT_BACKOFF_MS);
@@ -378,7 +385,10 @@ export class RepairScheduler {
     if (this.#urgent.size > 0) this.#planUrgent();
   }
 
-  /** Random members spread a repair quickly. The next member by name covers those that chance leaves out. */
+  /**
+   * Invites members to fetch what we have just fetched. Random ones spread it quickly, and the next member by name
+   * covers those that chance leaves out.
+   */
   #inviteOthers(peer: string): void {
     const { localName, random } = this.#state;
     const networks = sample(random, comparedNetworks(this.#state, peer), INVITED_NETWORKS);

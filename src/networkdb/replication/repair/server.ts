@@ -89,7 +89,7 @@ export class ComparisonServer {
     const state = this.#state;
     const { node, number } = request;
     const newest = Math.max(Number(request.settled), settled);
-    // A mere check of checksums has no settled time.
+    // A request whose `settled` is 0 only asks whether the checksums match, and fetches nothing.
     const isRepair = Number(request.settled) > 0;
     const reply = (
       keyspaces: readonly ComparedKeyspace[],
@@ -107,7 +107,8 @@ export class ComparisonServer {
       };
       sendComparison(state, node, route, { ...answer, ...(hasWithheld && { hasWithheld }) });
     };
-    // A join may be waiting for a flusher that needs this repair (`flush/evicted-deletes.ts`), so do not wait for its end.
+    // Serve a repair once our tables have been fetched, even if our join has not ended. The join may be waiting for a
+    // member whose flush needs this repair (`flush/evicted-deletes.ts`).
     const isServed = (network: string): boolean =>
       isShared(state, node, network) &&
       (!isRepair || state.attachments.joined(network)?.hasFetched === true);

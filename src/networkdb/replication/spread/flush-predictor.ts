@@ -12,8 +12,8 @@ interface History {
 }
 
 /**
- * Tells on which networks this node confirms its writes. A flush needs them on the members' links, so packets would only
- * be a second copy.
+ * Predicts from a network's recent flushes whether one will follow a write. A flush needs the write on the members'
+ * links, so the router then sends no packets, which would only be a second copy.
  */
 export class FlushPredictor {
   readonly #networks = new Map<string, History>();

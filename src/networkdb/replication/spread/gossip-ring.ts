@@ -5,8 +5,8 @@ import type { Uses } from '../../replica/context.ts';
 import { networkOf } from '../../store/keyspaces.ts';
 
 /*
- * The members that hold a keyspace form a gossip ring, so nodes with the same member list see the same gossip ring. Gossip goes
- * to both neighbours and to random members. A node may stop sending an event once both neighbours have sent it.
+ * The members that hold a keyspace are sorted into a ring, so nodes with the same member list see the same ring. Gossip
+ * goes to both neighbours and to random members. A node may stop sending an event once both neighbours have sent it.
  * Random gossip alone needs about 14 copies per member to miss only one in a million. With the gossip ring, a member is
  * missed only if both neighbours fail to reach it.
  *

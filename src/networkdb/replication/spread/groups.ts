@@ -17,8 +17,8 @@ const GROUP_SIZE = 24;
 export interface Group {
   readonly recipients: Recipients;
   /**
-   * In the order in which this node asks them to forward a write to the group. Writers start at different members, to
-   * spread the load.
+   * The group's members, in the order in which this node asks them to forward a write. Writers start at different
+   * members, to spread the load.
    */
   readonly members: readonly string[];
 }

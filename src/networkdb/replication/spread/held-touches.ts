@@ -3,8 +3,9 @@ import type { Uses } from '../../replica/context.ts';
 import type { KeptWrite } from '../flush/write-numbers.ts';
 
 /*
- * Touches that are stored here, but not sent yet. Nobody waits for them, and waking a member costs more than applying
- * ten of them, so they travel together.
+ * A touch moves the deadline of an entry without a new write. This file collects the touches that are stored here, but
+ * not sent yet. Nobody waits for them, and waking a member costs more than applying ten of them, so they travel
+ * together.
  *
  * They leave ahead of this node's next write, flush, comparison or leave. That wakes the members anyway, and keeps all
  * writes in their order. Only the keys are held, so a touch that another member's write has beaten is never sent.
@@ -54,7 +55,7 @@ export class HeldTouches {
     else this.#timer ??= this.#state.life.after(HOLD_MS, () => this.release());
   }
 
-  /** Sends them all. */
+  /** Sends all collected touches now. */
   release(): void {
     if (this.#touches.length === 0) return;
     this.#timer?.cancel();

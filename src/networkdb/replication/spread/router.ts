@@ -24,12 +24,12 @@ import type { KeptWrite } from '../flush/write-numbers.ts';
 import { WriteNumbers } from '../flush/write-numbers.ts';
 
 /*
- * Chooses the transport and the recipients of every write. There are two transports: gossip in packets (`gossip/`) and links
- * (`outboxes/`). Neither transport knows the other. Each returns to the router the writes that it cannot deliver, and
- * the router chooses another way for them. The gossip ring is the ring of members, in which each gossips to its two
+ * Chooses the transport and the recipients of every write. There are two transports: gossip in packets (`gossip/`) and
+ * links (`outboxes/`). Neither transport knows the other. Each returns to the router the writes that it cannot deliver,
+ * and the router chooses another way for them. In the gossip ring (`gossip-ring.ts`), each gossips to its two
  * neighbours and to random others. A keyspace is a set of a network's entries (`keyspaces.ts`).
  *
- *   the write                               transport     to
+ *   the write                               by       to
  *   ours
  *     small and occasional                  gossip   each member of a small network, or else along the gossip ring
  *     small, and its keyspace is busy          links    our group, and one member of each other group (`spread/groups.ts`)
@@ -37,12 +37,12 @@ import { WriteNumbers } from '../flush/write-numbers.ts';
  *     asked for by a flush                  links    each member, in place of unsent packets and copies for forwarders
  *     occasional, and a flush will follow   links    each member (`spread/flush-predictor.ts`)
  *   received
- *     by gossip along the gossip ring, or in a
+ *     by gossip along the ring, or in a
  *     bulk sync                             gossip   along the gossip ring
  *     by link, with recipients named        links    those recipients
  *     large, from Go in a bulk sync         links    as if it were ours
  *     in any other way                      -        nobody: its sender serves everybody
- *   rerouted
+ *   returned to the router
  *     by gossip: a member does not answer   links    that member; everybody, if neither neighbour answers
  *     by a link that is silent or refused   links    a third member, which passes it on
  *     the same, and it is occasional or
@@ -55,8 +55,9 @@ import { WriteNumbers } from '../flush/write-numbers.ts';
  * write takes no transport. Whatever is still missed, such as the writes that a member should have passed on when it
  * crashed, is left to comparison (`repair/`).
  *
- * A flush (`flush/`) counts only what a member confirms over its own link, and reconciles with the member if a write is not
- * accounted for (`flush/ack-progress.ts`). To spare it that reconciliation, the router keeps the keys of writes that went another way.
+ * A flush (`flush/`) counts only what a member confirms over its own link, and reconciles with the member if a write is
+ * not accounted for (`flush/ack-progress.ts`). To spare it that reconciliation, the router keeps the keys of writes
+ * that went another way.
  *
  * Go and earlier releases change three things, all served by `older/`. A member without a usable link gets one-way
  * streams in its place, and small writes stay in packets along the gossip ring for its sake. A backlog is relayed along the
@@ -99,7 +100,7 @@ const MAX_DIRECT = 15;
 /** After a member has arrived, writes go along the gossip ring for this long: it also reaches those that we do not know. */
 const NEW_MEMBER_MS = 2_000;
 
-/** Above this relay queue length, bulk-synced events are not relayed. Later syncs spread them. */
+/** While more events than this wait to be relayed, those from a bulk sync are not relayed. Later syncs spread them. */
 const MAX_RELAYED_ON_SYNC = 16_384;
 
 /**
@@ -220,8 +221,8 @@ export class Router {
   }
 
   /**
-   * Puts the latest local writes that went another way into the links of the members that a flush asks. If it asks
-   * only one of several, the writes stay kept for the others.
+   * Puts the latest local writes that went another way into the links of the members that a flush asks. If it asks only
+   * one member of several, the router keeps the writes' keys for a later flush to the others.
    *
    * @param tables - the tables that are flushed, or undefined for all
    * @returns the small ones among these writes
@@ -326,7 +327,8 @@ export class Router {
   }
 
   /**
-   * Members without a link, such as Go's, get the write by one-way stream.
+   * Sends a write to each member of our group, and to one forwarder in each other group. Members without a link, such
+   * as Go's, get it by one-way stream.
    *
    * @param except - a member of our group that has the write
    */
@@ -347,7 +349,7 @@ export class Router {
     }
   }
 
-  /** Asks one member to serve a group. If none can, serves each of them. */
+  /** Asks one member to forward a write to its group. If none can, sends the write to each of them. */
   #toGroup({ recipients, members }: Group, write: Write, ring: GossipRing): void {
     const head = members.find((name) => this.#canForward(name, ring));
     if (head !== undefined) this.outboxes.send(head, write, recipients);
@@ -364,7 +366,7 @@ export class Router {
     this.streams.send(member, write, mode === 'relay');
   }
 
-  /** Asks a third member to pass a write on. It does not ask a fourth. */
+  /** Sends a write to a member by way of a third one. A write that is already on such a detour gets no second one. */
   #detour(member: string, write: Write, ring: GossipRing): void {
     if (write.isLastLeg === true || !this.#links.supports(member)) return;
     if (this.#savesCopies(write, ring)) return this.gossip.direct.sendOnce(member, write.message);
@@ -405,7 +407,7 @@ export class Router {
     tables: readonly string[] | undefined,
   ): void {
     const { clock, localName } = this.#state;
-    // Every release knows this keyspace, so its gossip ring leaves nobody out.
+    // Use the keyspace of owned entries. Every release knows it, so its gossip ring has all members.
     const ring = this.#rings.of(keyspaceOf(network, 'owner'));
     if (clock.now() - ring.grewAt < NEW_MEMBER_MS) return;
     const isReached = (member: string): boolean =>
@@ -421,8 +423,8 @@ export class Router {
   }
 
   /**
-   * Accounts for the kept writes that the links of some members have not carried. A small one is queued on those links.
-   * For a large one, the flush will first ask whether it has arrived.
+   * Fills the gaps in some members' acknowledgement progress: the kept writes that their links have not carried. A
+   * small write is queued on those links. For a large one, the flush will first ask whether it has arrived.
    *
    * @returns the small ones
    */
@@ -454,7 +456,7 @@ export class Router {
     });
   }
 
-  // What the transports hand back
+  // Rerouting the writes that a transport cannot deliver
 
   /**
    * Chooses another way for a gossip list that has grown too long for packets. The first two rules serve members of
@@ -521,7 +523,7 @@ export class Router {
     });
   }
 
-  /** A link cannot be opened, or its member is gone. */
+  /** Reroutes the writes that were queued for a link that cannot be opened, or whose member is gone. */
   #linkRefused(member: string, mode: DeliveryMode, writes: readonly Write[]): void {
     if (mode !== 'store') {
       return this.#resend(writes, (write, ring) => this.#reassign(mode, write, ring));

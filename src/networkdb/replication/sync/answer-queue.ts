@@ -28,7 +28,7 @@ const MAX_NUMBERS = 4_096;
 interface Queued extends Omit<SyncContent, 'networks' | 'numbers'> {
   readonly networks: Set<string>;
   readonly numbers: Set<number>;
-  /** Runs while the receiver has no address. */
+  /** Runs while the receiver has no address, and drops the answer if none becomes known. */
   expiry?: Timer;
 }
 
@@ -93,7 +93,7 @@ export class AnswerQueue {
       scope: queued?.scope === 'all' ? 'all' : scope,
       lasting: wider((queued ?? request).lasting, request.lasting),
       wantsOffer: request.wantsOffer === true || queued?.wantsOffer === true,
-      // An answer stops only if every request that it covers allows that.
+      // Take the lower rate: an answer may stop for being slow only if every request that it covers allows that.
       minRate: Math.min((queued ?? request).minRate ?? 0, request.minRate ?? 0),
       summary,
     });

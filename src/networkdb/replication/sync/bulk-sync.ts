@@ -43,9 +43,9 @@ import { errorOfNotice, rateCheck, reportUnfinished, slowRateOf } from './unfini
  * a failure and another peer is tried, whereas Go counts it as done. The timeout is per chunk: large tables
  * on a slow path can outlast any fixed timeout, and a retry would send them twice.
  *
- * Each side sends all entries of the networks, or only its own if the request says so. That flag is our
- * extension, and is sent only to peers that announce support for it. If the entries are many, each side first
- * offers them, and leaves out those that the other holds (`sync/delta-sync/delta-sync.ts`).
+ * Each side sends all entries of the networks, or only its own if the request says so. That flag is our extension, and
+ * is sent only to peers that announce support for it. If the entries are many, each side runs a delta sync, which
+ * leaves out those that the other holds (`sync/delta-sync/delta-sync.ts`).
  */
 
 type Context = Uses<
@@ -233,7 +233,9 @@ export class BulkSync {
     });
   }
 
-  /** Answers a peer's offer. It may precede the answer to a request of ours, so it counts as progress. */
+  /**
+   * Answers an offer of a peer's delta sync. It may precede the answer to a request of ours, so it counts as progress.
+   */
   offered(offer: Comparison, route: Route): void {
     for (const pending of this.#pendingAt(offer.node)) this.#noteProgress(pending);
     this.#deltaReceiver.answer(offer, route);

@@ -18,7 +18,7 @@ const MAX_CHUNK_BYTES = 4_194_304;
 
 /** A chunk that takes more than this share of `bulkSyncTimeoutMs` is slow. */
 const SLOW_SHARE = 1 / 12;
-/** One that takes more than this share shows that the answers overload the uplink. */
+/** A chunk that takes more than this share of `bulkSyncTimeoutMs` shows that the answers overload the uplink. */
 const OVERLOAD_SHARE = 1 / 2;
 
 const ANSWERS_AT_ONCE = 8;
@@ -36,7 +36,10 @@ export class ChunkPace {
     return this.#isOverloaded ? 1 : ANSWERS_AT_ONCE;
   }
 
-  /** Each further answer starts with half as much, because the speed of the uplink is not known yet. */
+  /**
+   * Returns the size of a sync's first chunk. It is halved for each further answer that is running, because the speed
+   * of the uplink is not known yet.
+   */
   firstBytes(answerCount: number): number {
     return this.#bounded(FIRST_CHUNK_BYTES >> Math.max(0, answerCount - 1));
   }
@@ -53,7 +56,8 @@ export class ChunkPace {
     const isOverloaded = this.#isOverloaded
       ? this.#isSlow(tookMs)
       : answerCount > 1 && tookMs > OVERLOAD_SHARE * options.bulkSyncTimeoutMs;
-    // This outlasts the requests that have yet to time out, so that their retries do not all start together again.
+    // Stay in this state until all waiting requests have timed out, so that their retries do not all start together
+    // again.
     if (isOverloaded) this.#overloadedUntil = clock.now() + 2 * options.bulkSyncTimeoutMs;
   }
 

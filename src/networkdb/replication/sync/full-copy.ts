@@ -10,8 +10,8 @@ import { slowRateOf } from './unfinished-answers.ts';
  * A joiner's exchange of all entries with one member, its source.
  *
  * The request names a lowest rate if other members could take over. A source that falls behind it stops
- * (`unfinished-answers.ts`), and the next one sends only what is still lacking. So a change costs one offer. If all that
- * were tried are slow, the fastest sends the rest.
+ * (`unfinished-answers.ts`), and the next one sends only what is still lacking. So changing the source costs only the
+ * round trips of a delta sync. If all that were tried are slow, the fastest sends the rest.
  *
  * If our entries are pushed beside the request (`parallel-push.ts`), the answer cannot show what the source has made of
  * them, such as a new tombstone for an entry that it had deleted. The source is therefore asked again along with the
@@ -39,7 +39,7 @@ export class FullCopy {
   readonly #network: string;
   /** The sources that were too slow, with their bytes per second. */
   readonly #slowRates = new Map<string, number>();
-  /** Whether one of them has our entries. */
+  /** Whether one of the slow sources has received our entries. */
   #hasSentEntries = false;
 
   constructor(state: Context, bulkSync: BulkSync, network: string) {
@@ -95,7 +95,10 @@ export class FullCopy {
     return rates.size === 0 ? undefined : Math.ceil(Math.max(...rates.values()) / 2);
   }
 
-  /** A member that makes no offers would start from the beginning. */
+  /**
+   * The members that have not been tried yet. One without delta sync is left out, because it would send everything
+   * again.
+   */
   #untried(usable: readonly string[]): string[] {
     return usable.filter((peer) => !this.#slowRates.has(peer) && supportsDeltaSync(this.#state, peer));
   }

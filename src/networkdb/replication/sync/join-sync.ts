@@ -14,11 +14,11 @@ import type { SyncWishes } from './sync-content.ts';
 import { slowRateOf } from './unfinished-answers.ts';
 
 /*
- * The initial sync of a network. One member sends all its entries (`full-copy.ts`). Each of the others then confirms, by packet, that
- * this copy holds its own writes and its lasting entries. A member that does not confirm is asked by stream, and sends
- * those that we lack. A repair cannot replace that request, because it leaves out the latest writes. Members of 0.1
- * cannot confirm, and are asked at once. So a joiner receives one copy of the tables, or two from 0.1, whereas Go
- * fetches one from every member.
+ * The initial sync of a network. One member sends all its entries (`full-copy.ts`). Each of the others then confirms,
+ * by packet, that this copy holds its own writes and its lasting entries. A member that does not confirm is asked by
+ * stream, and sends those that we lack. A repair cannot replace that request, because it leaves out the latest writes.
+ * Members of 0.1 cannot confirm, and are asked at once. So a joiner receives one copy of the tables, or two from 0.1,
+ * whereas Go fetches one from every member.
  *
  * Every member holds the lasting entries, so several answers at once would each bring the same ones. Therefore one
  * member sends them first. A member that is asked before the full copy has arrived sends only its other entries, and is
@@ -110,7 +110,7 @@ export class JoinSync {
   /** Null before the start and after the end. */
   #unasked: string[] | null = null;
   readonly #asked = new Set<string>();
-  /** The questions whose answer is pending. A member that takes the copy over from a slow one can have two. */
+  /** The requests whose answer is pending. A member that takes over the full copy from a slow one can have two. */
   readonly #running = new Set<{ readonly peer: string; readonly isCopy: boolean }>();
   readonly #copy: FullCopy;
   /** Members that sent their own entries and could be asked for a full copy. */
@@ -129,7 +129,10 @@ export class JoinSync {
   #kind: JoinKind = 'first';
   #hasCopy = false;
   #hasAskedLate = false;
-  /** Without a ready member's copy, one member is asked for its lasting entries ahead of the others. Set once one was. */
+  /**
+   * If no ready member has sent a full copy, one member is asked for its lasting entries before the others are. This
+   * says whether that has happened.
+   */
   #hasAskedFirst = false;
   /** Active until the answer of the member that goes first has arrived, failed or stalled. The others wait for it. */
   #copyTimer: Timer | null = null;
@@ -242,7 +245,10 @@ export class JoinSync {
     this.#unasked?.push(peer);
   }
 
-  /** Only a ready member's copy makes us ready. One that was joining when it answered may be ready by now. */
+  /**
+   * Returns a ready member to ask for a full copy at the end, if none has sent one. Only such a copy makes this node
+   * ready, and a member that was joining when it answered may be ready by now.
+   */
   #lateSource(): string | undefined {
     const { state } = this.#parts;
     if (this.#readySources.length > 0 || this.#hasAskedLate || this.#kind === 'repeat')

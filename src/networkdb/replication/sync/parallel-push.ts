@@ -7,15 +7,16 @@ import type { SyncContent } from './sync-content.ts';
 import { select } from './sync-selection.ts';
 
 /*
- * A joiner that starts from a file has many entries to offer. In a request they precede the answer, so the round trips
- * of the two offers add up. Instead the request can go out empty, while the entries are pushed beside it.
+ * A joiner that starts from its tables file has many entries, so both it and the member run a delta sync. If the
+ * entries travel in the request, the answer begins only after them, and the round trips of the two delta syncs add up.
+ * So the request can go out empty, while the entries are pushed in parallel.
  */
 
 type Context = Uses<'forgotten' | 'localName' | 'membership' | 'nodes' | 'store'>;
 
 type Request = Pick<SyncContent, 'peer' | 'networks' | 'scope' | 'lasting' | 'minRate'>;
 
-/** Whether the entries of a request would need an offer. */
+/** Whether the entries of a request are enough for a delta sync. */
 export function isWorthPushing(state: Context, request: Request): boolean {
   if (!supportsDeltaSync(state, request.peer)) return false;
   const selection = select(state, { ...request, isRequest: true });

@@ -3,6 +3,10 @@ import type { Address } from '../../../runtime/index.ts';
 import { compares, keyspacesWith } from '../../older/index.ts';
 import type { Uses } from '../../replica/context.ts';
 
+/*
+ * Helpers that say which members, networks and keyspaces this node shares with a peer, and how to address that peer.
+ */
+
 type Context = Uses<'attachments' | 'localName' | 'nodes'>;
 
 /** The other members of a network, in name order. */

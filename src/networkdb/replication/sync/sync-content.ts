@@ -30,7 +30,7 @@ export interface SyncWishes {
   readonly summary?: readonly ComparedKeyspace[];
   /** For the scope `own`: which network-owned entries the answer covers. With `none`, the request has none either. */
   readonly lasting?: Comparison['lasting'];
-  /** Whether the requester holds entries and answers offers (`sync/delta-sync/delta-sync.ts`). */
+  /** Whether the requester holds entries and supports a delta sync (`delta-sync/delta-sync.ts`). */
   readonly wantsOffer?: boolean;
   /** The bytes per second below which the requester would rather ask another member (`unfinished-answers.ts`). */
   readonly minRate?: number | undefined;

@@ -114,7 +114,7 @@ export class SyncRounds {
     });
     this.#joins.add(finish);
     this.#exchanges.set(network, join);
-    // Received attachments may name further members.
+    // Start only once the received attachments are merged, because they may name further members to ask.
     this.beforeJoinSync(() => {
       this.#parts.inbound.whenMerged(() => {
         if (this.#joins.has(finish)) join.start(kind);

@@ -17,15 +17,16 @@ import {
 import type { SyncContent } from './sync-content.ts';
 
 /*
- * Chooses the entries that a bulk sync covers: all of its networks or only this node's, including tombstones and
- * hidden entries. The choice is a snapshot. An offer (`sync/delta-sync/delta-sync.ts`) then removes those that the receiver holds.
+ * Chooses the entries that a bulk sync covers: all of its networks or only this node's, including tombstones and hidden
+ * entries. The choice is a snapshot. A delta sync (`sync/delta-sync/delta-sync.ts`) then removes those that the
+ * receiver holds.
  *
  * The writer of a network-owned entry (`keyspaces.ts`) may be gone, so "only this node's" does not suffice for a joiner.
  * Its request says whether the answer covers all of them or none. By default an answer covers all if they are few, and
  * otherwise this node's. A sync that leaves the receiver with a whole lasting keyspace ends with our memory of its deletes.
  *
- * A request for a member's own entries may carry a summary: the checksums of what the requester already holds.
- * The answer leaves out the ranges with equal checksums, which often saves the offer's round trips.
+ * A request for a member's own entries may carry a summary: the checksums of what the requester already holds. The
+ * answer leaves out the ranges with equal checksums, which often saves the round trips of a delta sync.
  */
 
 type Context = Uses<'forgotten' | 'localName' | 'nodes' | 'store'>;
@@ -40,7 +41,10 @@ export interface Selection {
    * appends. The `entries` of a {@link SyncContent} stay as they are given.
    */
   readonly lists: readonly (readonly StoredEntry[])[];
-  /** What we remember of the deletes in each lasting keyspace that the receiver will hold whole (`version-vector-exchange.ts`). */
+  /**
+   * What we remember of the deletes in each lasting keyspace that the receiver will hold whole
+   * (`version-vector-exchange.ts`).
+   */
   readonly memories: readonly KeyspaceMemory[];
 }
 

@@ -24,7 +24,7 @@ const MAX_RATE = 0xffff_ffff;
 export function rateCheck(peer: string, minRate: number): NonNullable<SyncContent['afterChunk']> {
   let lagMs = 0;
   return (bytes, tookMs) => {
-    // A fast start earns no credit, so a member that begins to stutter later is noticed as soon.
+    // The lag never falls below 0, so a fast start does not hide a later slowdown.
     lagMs = Math.max(0, lagMs + tookMs - (1_000 * bytes) / minRate);
     if (lagMs <= MAX_LAG_MS) return null;
     return tooSlow(peer, Math.min(Math.ceil((1_000 * bytes) / tookMs), MAX_RATE));

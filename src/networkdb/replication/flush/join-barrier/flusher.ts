@@ -8,8 +8,9 @@ import type { Confirmations } from '../confirmations.ts';
 import { JoinerSide, sendNotePacket } from './joiner.ts';
 
 /*
- * A member that is still inside `joinNetwork()` serves nobody, and can confirm nothing until its copy has
- * arrived. So a flush does not wait for it. In return it waits for the flusher before its call resolves:
+ * A member that is still inside `joinNetwork()` serves nobody, and can confirm nothing until its copy has arrived. So a
+ * flush does not wait for it. In return, the joiner waits for the flusher's writes before its call resolves. This
+ * exchange of notes is the join barrier:
  *
  *   flusher                                  joiner (`join-barrier/joiner.ts`)
  *   stops waiting for it   ◀─ joining ───    announces itself, and remembers whom it has told
@@ -47,10 +48,10 @@ interface Known {
 
 /** The latest join that a member has told us of in packets. */
 interface AnnouncedJoin {
-  /** The Lamport time that names it. */
+  /** The Lamport time of the joiner's attachment, which identifies this join. */
   readonly time: number;
   readonly heardAt: number;
-  /** Whether the member has yet to close it. */
+  /** Whether the member has yet to say that its sync has ended. */
   isOpen: boolean;
 }
 
@@ -63,7 +64,7 @@ const REPEAT_MS = 1_000;
 /** A node that has flushed within this time will probably do so again. */
 const RECENT_MS = 60_000;
 
-/** The flusher's side of the agreement between flushes and joins. */
+/** The flusher's side of the join barrier. */
 export class FlusherSide {
   /** The joiner's side. */
   readonly own: JoinerSide;
@@ -195,7 +196,7 @@ export class FlusherSide {
     for (const name of joins.keys()) if (!nodes.isActive(name)) joins.delete(name);
   }
 
-  /** Has flushes wait for a member again. */
+  /** Makes flushes wait for a member again. */
   #endPromise(network: string, member: string): void {
     const known = this.#known.get(network)?.get(member);
     if (known !== undefined) known.stage = 'joined';
@@ -259,8 +260,9 @@ export class FlusherSide {
   }
 
   /**
-   * Saves the first flush a round trip to a joiner that is distant enough to have opened a link. Nothing waits for this.
-   * It covers one network for each member, because that may be joining hundreds.
+   * Reconciles with a joiner now, so that the first flush need not. That saves a round trip to a joiner that is distant
+   * enough to have opened a link. Nothing waits for the result. Only one network is reconciled for each member, because
+   * the member may be joining hundreds.
    */
   #reconcileAhead(network: string, member: string): void {
     if (this.#reconciledAhead.has(member)) return;
@@ -268,7 +270,7 @@ export class FlusherSide {
     this.#confirm(network, member, () => undefined);
   }
 
-  /** Waits until a member holds our writes so far, or is gone, or has had the time of a sync. */
+  /** Waits until a member holds our writes so far, or is gone, or `bulkSyncTimeoutMs` has passed. */
   #confirm(network: string, member: string, done: (isHeld: boolean) => void): void {
     const { attachments, clock, options } = this.#state;
     const endsAt = clock.now() + options.bulkSyncTimeoutMs;

@@ -7,8 +7,8 @@ import { isNameHeld } from '../../../replica/peers/membership.ts';
 import { othersOn } from '../../sync/peers.ts';
 
 /*
- * The joiner's side of the agreement in `join-barrier/flusher.ts`: it promises to catch up with the flushes that go on without it,
- * and keeps that promise before `joinNetwork()` resolves.
+ * The joiner's side of the join barrier (`flusher.ts`). A flusher is a member whose flushes go on without a joining
+ * node. The joiner promises to catch up with those flushes, and keeps that promise before `joinNetwork()` resolves.
  *
  * A flusher can stop or crash before it has said that this node has its writes. The members that it did wait for have
  * them, but may have answered the sync earlier. So they are asked again. One such round is enough: it begins when the
@@ -28,7 +28,7 @@ type Context = Uses<
   | 'warn'
 >;
 
-/** Sends a note over the link to a member. */
+/** Sends one of the join barrier's messages (`JOIN_NOTE`) over the link to a member. */
 export type SendNote = (member: string, network: string, note: number) => void;
 
 /** Fetches what some members hold and this node lacks. `done` is called when each has answered or failed to. */
@@ -39,16 +39,16 @@ interface Join {
   readonly time: number;
   /** The members whose flushes may not wait for this node, and how each was told. */
   readonly flushers: Map<string, 'packet' | 'link'>;
-  /** All that have been flushers while they were ready. They may hold what another one has flushed. */
+  /** The members that have been flushers while they were ready. Each may hold writes that another has flushed. */
   readonly holders: Set<string>;
   /** The flushers that the sync could not reach, and that have not answered a packet since. */
   readonly unheard: Set<string>;
-  /** The members that have let a sync or a closing note fail. Asking them again would only repeat that wait. */
+  /** The members that did not answer a sync or a `closing` note. Asking them again would only repeat that wait. */
   readonly silent: Set<string>;
   /** Whether a flusher has gone or fallen silent since the members were last asked for their entries. */
   hasLostFlusher: boolean;
   readonly fetchFrom: FetchFrom;
-  /** Whether members are told without having asked. */
+  /** Whether this node sends `joining` to members that have not asked. */
   isPromising: boolean;
   /** Set once the sync has ended. Ends the join if no flusher is left. */
   proceed: (() => void) | null;
@@ -109,7 +109,10 @@ export class JoinerSide {
     return (done) => this.#close(network, join, done);
   }
 
-  /** Tells the members that their flushes need not wait, because the caller of `joinNetwork()` waits for them. */
+  /**
+   * Tells the members that their flushes need not wait for this node, because `joinNetwork()` will wait for their
+   * writes.
+   */
   promise(network: string): void {
     const join = this.#joins.get(network);
     if (join === undefined) return;
@@ -145,7 +148,10 @@ export class JoinerSide {
     if (join?.time === time) join.unheard.delete(member);
   }
 
-  /** Has flushes wait for this node again, because its `joinNetwork()` has ended before the sync. */
+  /**
+   * Tells the flushers to wait for this node again. Call this when `joinNetwork()` ends before the join barrier is
+   * complete.
+   */
   release(network: string): void {
     const join = this.#joins.get(network);
     if (join === undefined) return;
@@ -191,7 +197,7 @@ export class JoinerSide {
     if (this.#state.attachments.isReady(network, member)) join.holders.add(member);
   }
 
-  /** Warns if no ready member could send what a lost flusher has left with the others. */
+  /** Warns if a flusher was lost, and no ready member could be asked for the writes that it had flushed. */
   #warnIfCutOff(network: string, { holders, silent }: Join): void {
     const { attachments, membership, nodes, warn } = this.#state;
     const others = othersOn(this.#state, network);
@@ -225,7 +231,7 @@ export class JoinerSide {
     const proceed = (): void => {
       if (isRunning() && !life.isClosed) {
         if (isFetching) return;
-        // The unheard flushers have probably crashed, so the round does not wait until they are given up.
+        // Fetch again once only unheard flushers remain. They have probably crashed, so do not wait for their timeout.
         if (join.hasLostFlusher && [...flushers.keys()].every((member) => unheard.has(member)))
           return fetchAgain();
       }

@@ -95,7 +95,7 @@ export class Broadcasts {
     this.#all = Object.values(this.lists);
   }
 
-  /** The recipients. */
+  /** The members to which this queue's events go. */
   get ring(): GossipRing {
     return this.#rings.of(this.keyspace);
   }
@@ -186,12 +186,15 @@ export class Broadcasts {
     return events;
   }
 
-  /** Takes unsent events for connections, which need no retransmissions. */
+  /** Takes unsent events that will go over links or streams. No retransmission is queued for them. */
   takeBatch(list: FreshList, limitBytes: number): WaitingEvent[] {
     return this.lists[list].take({ overheadBytes: LARGE_PART_OVERHEAD_BYTES, limitBytes });
   }
 
-  /** Queues an event that no connection could deliver for packets, unless a newer one is queued. */
+  /**
+   * Queues an event for retransmission in packets, because no connection could deliver it. Does nothing if its key is
+   * already queued.
+   */
   requeue(
     list: 'own' | 'relay',
     { table, key, message }: TableKey & Pick<WaitingEvent, 'message'>,

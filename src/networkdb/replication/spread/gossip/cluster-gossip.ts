@@ -38,7 +38,7 @@ const MAX_NOTIFIED = 128;
 /** With more events queued than this, those of one packet are sent as one message. */
 const MAX_SEPARATE_EVENTS = 16;
 
-/** A larger message would be handled like one from a stream. */
+/** The limit for a compound of events. The receiver would handle a larger one as if it had come by stream. */
 const MAX_COMPOUND_BYTES = 2_048;
 
 /** The queue of node and network events. */
@@ -87,7 +87,8 @@ export class ClusterGossip {
     const inner = encodeNodeEvent({ kind, time, node: localName });
     this.relayNodeEvent(inner, finished);
     if (kind === 'join') return;
-    // Directly too, so that members stop sending calls and messages while this node can still take the last ones.
+    // Also tell the members directly, so that they stop sending calls and messages while this node can still take the
+    // last ones.
     const peers = new Set(
       attachments.joinedNetworks().flatMap((it) => attachments.participants(it)),
     );

@@ -1,7 +1,8 @@
 import type { Clock } from '../../../../runtime/index.ts';
 
 /*
- * Decides which members get direct packets by way of others too. That triples the packets, so it is done in two cases:
+ * Decides which members also get their direct packets by a detour, that is, by way of two other members. That triples
+ * the packets, so it is done in two cases:
  *
  * - The member has missed a packet, and has acknowledged nothing by its own path since. That path may be broken.
  * - Loss is heavy, on its path or on all paths together, and the member has missed a packet lately. Heavier loss
@@ -21,7 +22,7 @@ interface Path {
 /** What the acknowledgements of direct packets have shown about the paths to the members. */
 export class Detours {
   readonly #clock: Clock;
-  /** Only of members that have missed a packet. */
+  /** By member. A member has an entry only once it has missed a packet. */
   readonly #paths = new Map<string, Path>();
   #lossScore = 0;
 

@@ -19,10 +19,10 @@ import { Detours } from './detours.ts';
  *   packet ──────▶ ─────────▶               each time also by way of two other members
  *          ◀────── ◀───────── ack           returns straight if the packet came so, and by up to two of those members
  *
- * While a path seems broken or loses much, first sends go by way of others too (`gossip/detours.ts`). A first send has an
- * even number and its retransmissions the next odd one, so the acknowledgement tells whether the member missed it or
- * was only slow. What it never acknowledges is rerouted. An overloaded node makes only the first send, and
- * only on the direct path.
+ * While a path seems broken or loses much, first sends go by way of others too (`gossip/detours.ts`). A first send has
+ * an even number and its retransmissions the next odd one, so the acknowledgement tells whether the member missed it or
+ * was only slow. The router sends what is never acknowledged another way. An overloaded node makes only the first send,
+ * and only on the direct path.
  */
 
 type Context = Uses<
@@ -38,7 +38,7 @@ type Context = Uses<
   | 'random'
 >;
 
-/** Takes back writes that a member has not acknowledged. */
+/** Returns the writes that a member has not acknowledged to the router. */
 export type OnUnanswered = (member: string, locations: readonly EntryLocation[]) => void;
 
 interface Sent {
@@ -91,7 +91,7 @@ export class DirectPackets {
   /** When the latest packet came by way of a third member. */
   #detouredAt = -Infinity;
   #number = 0;
-  /** The events in `#sent`. */
+  /** The number of events in `#sent`. */
   #length = 0;
 
   constructor(
@@ -121,7 +121,7 @@ export class DirectPackets {
     return this.#length;
   }
 
-  /** The same for one keyspace. */
+  /** The number of writes in one keyspace that some member has not acknowledged yet. */
   lengthOf(keyspace: Keyspace): number {
     let length = 0;
     for (const sent of this.#sent.values())
@@ -181,12 +181,18 @@ export class DirectPackets {
     return this.#detours.isLossy(member);
   }
 
-  /** Notes that a write goes to a member by link, in place of a packet. It counts as arrived unless `linkOverdue` follows. */
+  /**
+   * Notes that a write goes to a member by link, in place of a packet. The loss score counts it as arrived, and counts
+   * a miss if `linkOverdue` follows.
+   */
   linkReplacedPacket(member: string): void {
     this.#detours.score(member, false);
   }
 
-  /** Notes that such a write is overdue. The member's next packets go by way of others too, because its path may be broken. */
+  /**
+   * Notes that a write which took a link in place of a packet is overdue. The member's next packets go by way of others
+   * too, because its path may be broken.
+   */
   linkOverdue(member: string): void {
     if (!this.#state.nodes.isActive(member)) return;
     const isNews = !this.#detours.areNeeded(member);

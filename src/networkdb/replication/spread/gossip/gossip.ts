@@ -16,8 +16,8 @@ import type { OnUnanswered } from './direct.ts';
 import { DirectPackets } from './direct.ts';
 
 /*
- * The gossip transport: small writes in packets, from queues that limit retransmissions. Direct packets are in `gossip/direct.ts`.
- * The others travel along the gossip ring:
+ * The gossip transport: small writes in packets, from queues that limit retransmissions. Direct packets are in
+ * `gossip/direct.ts`. The others travel along the gossip ring:
  *
  *   fresh      batched and sent within 4 ms to both neighbours and to random members, so that a few short hops
  *              reach every member
@@ -31,8 +31,9 @@ import { DirectPackets } from './direct.ts';
  * missed it, or may have had it already. So the last retransmission also goes in a direct packet, which the neighbour
  * must acknowledge.
  *
- * Two things are rerouted: a backlog, which as packets would be slow and overrun buffers, and what a member does not
- * acknowledge. Events that arrive by stream wait until the whole message is applied, to see whether they are a backlog.
+ * Two things are returned to the router: a backlog, which as packets would be slow and overrun buffers, and what a
+ * member does not acknowledge. Events that arrive by stream wait until the whole message is applied, to see whether
+ * they are a backlog.
  */
 
 type Context = Uses<
@@ -48,7 +49,7 @@ type Context = Uses<
   | 'random'
 >;
 
-/** Takes back what packets cannot deliver. */
+/** How gossip returns the writes that packets cannot deliver to the router, which sends them another way. */
 export interface GossipFallback {
   /**
    * @returns the function to call with each write of a list that has grown too long, or null if they stay in packets
@@ -118,7 +119,8 @@ export class GossipSender {
     this.#ticker = new Ticker(state, {
       intervalMs: () => state.options.gossipIntervalMs,
       onTick: () => {
-        // Skip recent sends, which may still be confirmed. This also limits each event to one send per round.
+        // Skip the events that were sent recently, because a neighbour may still send them back. This also limits each
+        // event to one send per round.
         this.#sentUntil = state.clock.now() - state.options.gossipIntervalMs / 2;
         for (const queue of this.#busyQueues()) this.#due.repeats.add(queue);
         if (this.#restOfRound === null) this.#repeat();
@@ -174,7 +176,7 @@ export class GossipSender {
     return { own, relay: queue.relayLength };
   }
 
-  /** The same for all keyspaces. */
+  /** The events that wait to be sent or retransmitted, in all keyspaces together. */
   get size(): { own: number; relay: number } {
     return [...this.#queues.keys()]
       .map((keyspace) => this.sizeOf(keyspace))
@@ -190,7 +192,7 @@ export class GossipSender {
     return this.direct.unanswering(ring);
   }
 
-  /** Whether that holds for both neighbours, so that our packets probably get nowhere. */
+  /** Whether both neighbours have lately acknowledged no packet, so that our packets probably get nowhere. */
   isCutOff(ring: GossipRing): boolean {
     const { next = '', previous = next } = ring;
     const unanswering = this.unanswering(ring);
@@ -255,8 +257,8 @@ export class GossipSender {
   }
 
   /**
-   * Serves queues for one event loop turn. A queue that defers events goes to the back. Those that sent
-   * packets go last, or one busy network would always use up a peer's window.
+   * Lets the queues send in turn, for one turn of the event loop. A queue with events left goes to the back, and those
+   * that have sent packets go last. Otherwise one busy network would always use up the packets that a peer may be sent.
    *
    * @returns whether all are done
    */
@@ -264,7 +266,7 @@ export class GossipSender {
     this.#tries = 0;
     const served: Broadcasts[] = [];
     for (const queue of [...due]) {
-      // The queues that got no credit are first next time.
+      // If the limit on the sending rate stops this loop, the queues that it has not reached go first next time.
       if (this.#tries >= TRIES_PER_TURN || !this.#state.pacer.hasCredit()) break;
       due.delete(queue);
       const sentBefore = this.#sentPackets;
@@ -294,7 +296,7 @@ export class GossipSender {
     if (this.#shed(queue, 'relay', BACKLOG_BYTES)) return true;
     const isComplete = this.incomingStreams === 0;
     if (this.#shed(queue, 'streamed', isComplete ? MIN_STREAM_BYTES : BATCH_BYTES)) return true;
-    // A remainder that is no backlog, or that has no other way, goes by packet.
+    // The events that came by stream and were not rerouted as a backlog are relayed in packets.
     if (isComplete && streamed.length > 0) {
       for (const event of streamed.take()) relay.put(event);
     }
@@ -331,7 +333,7 @@ export class GossipSender {
     return true;
   }
 
-  /** Has a neighbour acknowledge events that it has not sent back. */
+  /** Sends a neighbour the events that it has not sent back, in direct packets, which it must acknowledge. */
   #ask(ring: GossipRing, neighbour: string, events: readonly WaitingEvent[]): void {
     if (events.length === 0) return;
     if (this.fitsDirect({ message: messageOf(events) }, ring)) {
@@ -390,7 +392,10 @@ export class GossipSender {
     return false;
   }
 
-  /** Returns the neighbours and random others up to `gossipNodes`. A relay's others are in our zone. */
+  /**
+   * Returns the neighbours and random others up to `gossipNodes`. A packet for the neighbours takes the random ones
+   * from our zone, if that has enough.
+   */
   #choose(ring: GossipRing, neighbours: readonly string[]): string[] {
     const { options, random } = this.#state;
     const { peers } = ring;

@@ -3,14 +3,14 @@ import { MAX_ARRIVING } from '../../../../codec/index.ts';
 import type { Clock } from '../../../../runtime/index.ts';
 
 /*
- * How far links have got with each owner's writes. A link brings writes in about the order in which they were made. So
- * while it keeps bringing an owner's writes, the later ones are still queued for this node, and a repair that fetched
- * them from another member would only add a copy.
+ * Keeps a low watermark for each owner: the Lamport time up to which links have delivered its writes. A link brings
+ * writes in about the order in which they were made. So while it keeps bringing an owner's writes, the later ones are
+ * still queued for this node, and a repair that fetched them from another member would only add a copy.
  *
  * This never holds up the repair of a lost write for long: the link either passes that write's time, or falls quiet.
  *
- * A rewritten key keeps its place in a queue, and each table has its own queue. So the position of a link is the lowest
- * time among the writes that it has brought in the current and the previous period.
+ * A rewritten key keeps its place in a queue, and each table has its own queue. So the watermark is the lowest time
+ * among the writes that it has brought in the current and the previous period.
  */
 
 /** An owner's writes have stopped arriving once none has come for this long. */

@@ -22,16 +22,16 @@ import { MAX_KEPT_WRITES } from '../../flush/write-numbers.ts';
 
 /*
  * What this node sends to one member on one network. There is one lane (an ordered queue on the link) for each table
- * and delivery mode, so that no table waits for another. The delivery mode says whether the member only stores the writes, or also
- * passes them on (`outboxes/table-lane.ts`).
+ * and delivery mode, so that no table waits for another. The delivery mode says whether the member only stores the
+ * writes, or also passes them on (`table-lane.ts`).
  *
- * An item that a link has begun to send holds up its lane to the end. So large writes get a second lane, and the
- * table's other writes pass them. That is safe for one key too, because the member keeps the later write in whatever
- * order the two arrive.
+ * An item that a link has begun to send blocks its lane until it has been sent completely. So large writes get a second
+ * lane, and the table's other writes pass them. That is safe for one key too, because the member keeps the later write
+ * in whatever order the two arrive.
  *
- * The outbox also collects the acknowledgement progress on which a flush names the member as a holder (`ack-progress.ts`). It starts
- * again without any when the link reports a loss, when the member says that it lacks something, and when this node
- * joins the network anew.
+ * The outbox also records which of our writes the member has acknowledged, so that a flush can name it as a holder
+ * (`ack-progress.ts`). That record is reset when the link reports a loss, when the member says that it lacks something,
+ * and when this node joins the network anew.
  */
 
 type Context = Uses<
@@ -48,7 +48,7 @@ type Context = Uses<
   | 'warn'
 >;
 
-/** Takes back what a link cannot deliver. */
+/** How an outbox returns the writes that its link cannot deliver to the router, which sends them another way. */
 export interface LinkFallback {
   /** The member does not answer. Writes with the delivery mode `store` also stay queued, in case it answers again. */
   silent(member: string, mode: DeliveryMode, locations: readonly EntryLocation[]): void;
@@ -65,11 +65,11 @@ export interface LinkFallback {
 export interface OutboxOwner {
   readonly links: Links;
   readonly fallback: LinkFallback;
-  /** A number that no recent item has had. */
+  /** Returns a number that no recent item has had. The member repeats it in its acknowledgement. */
   nextNumber(): number;
-  /** Has `watch` called periodically, for as long as the outbox has lanes. */
+  /** Arranges for `Outbox.watch` to be called periodically, for as long as the outbox has lanes. */
   watch(outbox: Outbox): void;
-  /** Has a lane's writes sent soon, or after `delayMs`. */
+  /** Schedules the sending of a lane's writes: soon, or after `delayMs`. */
   schedule(outbox: Outbox, lane: TableLane, delayMs?: number): void;
 }
 
@@ -77,12 +77,12 @@ export interface OutboxOwner {
 const BEHIND_MS = 5_000;
 
 /**
- * If a lane has more bytes than this queued, its barrier (a request for an acknowledgement) does not start the `BARRIER_ACK_MS`
- * deadline: a healthy member may need longer to apply the writes ahead of the barrier.
+ * If a lane has more bytes than this queued, its barrier (a request for an acknowledgement) does not start the
+ * `BARRIER_ACK_MS` deadline: a healthy member may need longer to apply the writes ahead of the barrier.
  */
 const PROMPT_BYTES = 32_768;
 
-/** Put before the name of a lane, it names the lane for the large writes with the same table and delivery mode. */
+/** Large writes have a lane of their own. Its name is this prefix, followed by the name of the usual lane. */
 const LARGE = 'L';
 
 /** The lanes to one member on one network. */
@@ -102,11 +102,11 @@ export class Outbox implements LaneOwner {
   readonly #unanswered: UnansweredWrites;
   readonly #awaited = new PendingMap<number, OnAck>();
   #progress = new AckProgress();
-  /** Spares small writes the search for a lane of large ones, which most outboxes never have. */
+  /** While this is false, a small write need not look for a lane of large writes. Most outboxes never have one. */
   #hadLargeLane = false;
   /** How many writes that were added with `isPrompt` have no acknowledgement yet. */
   #promptCount = 0;
-  /** The attachment of this node under which the acknowledgement progress was collected. Each `joinNetwork()` makes a new one. */
+  /** This node's attachment to the network when `#progress` began. Each `joinNetwork()` makes a new one. */
   #joined: OwnAttachment | undefined;
 
   constructor(state: Context, owner: OutboxOwner, member: string, network: string) {
@@ -127,7 +127,9 @@ export class Outbox implements LaneOwner {
     return true;
   }
 
-  /** What shows which of our writes the member holds. A new object means that the earlier acknowledgement progress is void. */
+  /**
+   * Which of our writes the member has acknowledged. It is replaced by an empty one if the member may have lost them.
+   */
   get progress(): AckProgress {
     const joined = this.#state.attachments.own(this.network);
     if (joined !== this.#joined) this.resetProgress();
@@ -139,7 +141,8 @@ export class Outbox implements LaneOwner {
    * Queues a write.
    *
    * @param name - the same for all writes with this keyspace, table and delivery mode
-   * @param isPrompt - whether to send it at once with a barrier, so that a broken path shows as soon as a lost packet would
+   * @param isPrompt - whether to send it at once with a barrier, so that a broken path is noticed as quickly as a lost
+   * packet would be
    */
   add(name: string, write: Write, mode: DeliveryMode, isPrompt: boolean): void {
     const usual = this.lanes.get(name);
@@ -183,7 +186,7 @@ export class Outbox implements LaneOwner {
       .flatMap(({ queue }) => (queue.length > MAX_KEPT_WRITES ? [] : queue.clear()));
   }
 
-  /** Has the link take a lane's writes, or returns them to the router if it cannot be opened. */
+  /** Tells the link that a lane has writes to send. If the link cannot be opened, returns them to the router. */
   wake(lane: TableLane): void {
     const { fallback, links } = this.#owner;
     if (lane.queue.length === 0) return;
@@ -196,8 +199,8 @@ export class Outbox implements LaneOwner {
   }
 
   /**
-   * Call this when the connection has broken. A prompt write took the link in place of a packet, so it does not wait for
-   * the next connection.
+   * Call this when the connection has broken. Writes that were added with `isPrompt` replace packets and must not be
+   * slower, so they are rerouted without waiting for the next connection.
    */
   interrupted(): void {
     if (this.#promptCount > 0) this.#unanswered.interrupted();
@@ -235,8 +238,8 @@ export class Outbox implements LaneOwner {
   }
 
   /**
-   * Resets the acknowledgement progress, and calls everything that waits for an acknowledgement with null. Call this when the link has
-   * failed or cannot be opened, or the member is gone.
+   * Resets the acknowledgement progress, and calls everything that waits for an acknowledgement with null. Call this
+   * when the link has failed or cannot be opened, or the member is gone.
    */
   breakOff(): void {
     this.resetProgress();
@@ -284,7 +287,8 @@ export class Outbox implements LaneOwner {
   }
 
   /**
-   * Runs periodically: frees idle lanes, sends barriers in others, and reports a member that falls behind.
+   * Runs periodically. It frees idle lanes, sends a barrier in the others to learn whether the member keeps up, and
+   * reports a member that falls behind.
    *
    * @param isDue - whether a lane gets a barrier now
    */

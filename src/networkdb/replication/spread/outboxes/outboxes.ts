@@ -10,7 +10,10 @@ import { Outbox } from './outbox.ts';
 import { SAME_MOMENT_MS, SendRate } from './send-rate.ts';
 import type { DeliveryMode, TableLane } from './table-lane.ts';
 
-/* The link transport: one copy of a write for each member that it is sent to, at that member's pace. */
+/*
+ * Sends table writes over links. Each recipient has an outbox (`outbox.ts`) with its own copy of a write, so a slow
+ * member delays no other.
+ */
 
 type Context = Uses<
   | 'attachments'
@@ -28,7 +31,7 @@ type Context = Uses<
 >;
 
 /**
- * Unless `tables.batchMs` is set, a node that sends often (`outboxes/send-rate.ts`) collects its writes for this long, because
+ * Unless `tables.batchMs` is set, a node that sends often (`send-rate.ts`) collects its writes for this long, because
  * waking a member costs more than applying ten writes. The first write after a pause does not wait. A flush never does.
  */
 const COLLECT_MS = 15;
@@ -66,7 +69,7 @@ export class Outboxes implements OutboxOwner {
   #watchRounds = 0;
   #sentAt = -Infinity;
   #number = 0;
-  /** Most writes go to the same lane as the one before. */
+  /** Caches the name of the latest write's lane, because most writes go to the same lane as the one before. */
   #lastLane = { keyspace: '', table: '', mode: 'store' as DeliveryMode, network: '', name: '' };
 
   constructor(state: Context, links: Links, fallback: LinkFallback) {
@@ -136,15 +139,16 @@ export class Outboxes implements OutboxOwner {
       if (outbox === undefined) continue;
       outbox.breakOff();
       for (const lane of outbox.lanes.values()) {
-        // Not at once, because the link is in the middle of ending.
+        // Wake the lane after a delay, because the link is still in the middle of ending.
         if (lane.queue.length > 0) this.schedule(outbox, lane, 1);
       }
     }
   }
 
   /**
-   * Resets the acknowledgement progress about a member that has joined a network anew, because it may have dropped our writes. This
-   * is needed for earlier releases only: a current member reports it with an unrequested acknowledgement (`receiver.ts`).
+   * Resets the acknowledgement progress of a member that has joined a network anew, because it may have dropped our
+   * writes. This is needed for earlier releases only: a current member reports it with an unrequested acknowledgement
+   * (`receiver.ts`).
    */
   participantAdded(network: string, member: string): void {
     this.find(network, member)?.resetProgress();

@@ -34,8 +34,8 @@ import type { Outboxes } from './outboxes.ts';
  * for that lane meanwhile.
  *
  * A writer remembers which of its writes we have confirmed. We drop them if we leave the network or restart, and the
- * writer may not have heard of that. So after each join, our first answer to a writer is an unrequested acknowledgement, which
- * makes it discard what it remembers.
+ * writer may not have heard of that. So after each join, our first answer to a writer is an unrequested
+ * acknowledgement, which makes it discard what it remembers.
  */
 
 type Context = Uses<
@@ -85,7 +85,7 @@ export class WriteReceiver {
   readonly #backlogs = new Map<string, WritesItem[]>();
   /** For each join of a network, the writers that have had their first answer. */
   readonly #answered = new WeakMap<OwnAttachment, Set<string>>();
-  /** Charged since the budget was last renewed. */
+  /** The bytes that have been applied at once since the budget of `TURN_BYTES` was last renewed. */
   #turnBytes = 0;
   /** The current event. Safe to reuse because handlers never overlap. */
   readonly #event = new TableEventReader('immutable');
@@ -225,12 +225,15 @@ export class WriteReceiver {
     return true;
   }
 
-  /** A touch has the time of the write that it renews, so it does not show how far its link has got. */
+  /**
+   * A touch (a later deadline for an entry) has the time of the write that it renews, so it must not move the link's
+   * watermark.
+   */
   #isTouch({ keyspace, table, key, time }: TableEventReader): boolean {
     return isExpiring(keyspace) && this.#state.store.get(keyspace, table, key)?.time === time;
   }
 
-  /** Applies an event, unless it is only offered. @returns whether we now have it, or a write that beats it */
+  /** Applies an event, unless it is part of a have list. @returns whether we now have it, or a write that beats it */
   #isHeld(from: string, event: TableEventReader, kind: WritesItem['kind']): boolean {
     const isHave = kind === WRITES_KIND.have;
     const { attachments, countdown, expiry, options, store } = this.#state;
@@ -253,7 +256,7 @@ export class WriteReceiver {
       if (order === 0) return expiry.compare(event as EntryVersion, held) <= 0;
     }
     // A write that expired long ago by our clock counts as held, unless we still have an older version of the key. An
-    // offer cannot be judged in this way, because it does not carry the deadline.
+    // event in a have list cannot be judged in this way, because it does not carry the deadline.
     if (held === undefined && !isHave && expiry.isOver(keyspace, event)) return true;
     const retentionMs = event.residualReapSeconds * 1_000;
     if (held === undefined && isDeleted) {
@@ -263,7 +266,8 @@ export class WriteReceiver {
       if (!store.tombstones.hasRoomFor(tombstone, options.limits.maxTombstones)) return true;
     }
     if (isLasting(keyspace)) return false;
-    // An entry that beat the sender's write is gone here, together with its owner.
+    // The sender's write was overwritten by an owner that has left the network. We dropped that owner's entries, so
+    // there is nothing to hold.
     if (owner !== from && attachments.peer(owner, networkOf(keyspace))?.isLeaving !== false)
       return true;
     // The tombstone has been reaped here already.

@@ -3,14 +3,17 @@ import { TokenBucket } from '../../../../runtime/index.ts';
 
 /**
  * Writes that are queued within this time count as one send. They are most likely one write for several recipients, or
- * come from one loop, so they share their records anyway.
+ * come from one loop, so the link encrypts and sends them together anyway.
  */
 export const SAME_MOMENT_MS = 0.25;
 
 /** Up to this rate a batch would hold only about two writes, which saves too little to be worth their wait. */
 const AT_ONCE = { perSecond: 150, burst: 16 };
 
-/** The rate counts as high for this long. Otherwise each new token would send one write by itself. */
+/**
+ * Once the token bucket is empty, the rate counts as high for this long. Otherwise each new token would send one write
+ * by itself.
+ */
 const HIGH_MS = 100;
 
 /** Tells whether this node sends writes so often that collecting them pays. */

@@ -34,7 +34,7 @@ export interface LaneKind {
 export interface LaneOwner {
   /** Registers a callback. @returns the number that the acknowledgement will carry */
   expect(onAck: OnAck): number;
-  /** Wakes the lane again once the pace allows. */
+  /** Wakes the lane again once the limit on the sending rate allows. */
   pause(lane: TableLane): void;
   /** Makes the next flush reconcile with the member. */
   resetProgress(): void;
@@ -55,8 +55,8 @@ export class TableLane implements LaneSource {
   readonly kind: LaneKind;
   readonly queue: WriteQueue;
   /**
-   * How many of the queue's writes (counted as in `queue.added`) are ahead of a barrier that was answered, or given up
-   * after it was sent.
+   * How many of the queue's writes (counted as in `queue.added`) need no further barrier. They are ahead of one that
+   * was sent, and then either answered or given up.
    */
   answeredCount = 0;
   /** When the outbox placed the barrier with which it watches the lane, or null if that has been answered. */
@@ -65,8 +65,8 @@ export class TableLane implements LaneSource {
   readonly #owner: LaneOwner;
   readonly #barriers: Barrier[] = [];
   /**
-   * In a lane for large writes: the keys whose writes are neither settled nor overtaken, each with the value of
-   * `queue.added` after its latest write.
+   * In a lane for large writes: the keys whose writes still need a barrier and have not been overtaken by a later small
+   * write, each with the value of `queue.added` after its latest write.
    */
   readonly #wanted = new Map<string, number>();
 
@@ -100,7 +100,8 @@ export class TableLane implements LaneSource {
 
   /**
    * Notes that the table's other lane has queued a later write to a key. If the earlier write is still queued here, the
-   * later one takes its place too, because a barrier that is already behind that place must still vouch for the key.
+   * later one replaces it here too, because a flush that already waits for a barrier in this lane must still cover the
+   * key.
    */
   overtakenBy(write: Write): void {
     this.#wanted.delete(write.key);
@@ -165,7 +166,7 @@ export class TableLane implements LaneSource {
   }
 }
 
-/** Counts writes that go over a link, and charges them to a pace that the user has set. */
+/** Counts writes that go over a link, and charges them to the limit on the sending rate, if the user has set one. */
 export function countSent(
   { counters, options, pacer }: Uses<'counters' | 'options' | 'pacer'>,
   events: number,

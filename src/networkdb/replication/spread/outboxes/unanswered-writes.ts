@@ -16,13 +16,14 @@ import type { TableLane } from './table-lane.ts';
 
 type Context = Uses<'clock' | 'life' | 'membership'>;
 
-/** By lane. */
+/** The keys of the unanswered writes, by lane. */
 export type LaneKeys = Map<TableLane, string[]>;
 
 /**
- * A member counts as silent if it is not heard within these times: after a dial, after a write that would otherwise
- * have gone in a packet, after the barrier of a flush, and after other writes on an open link. The stall that a member
- * reports is added, up to the longest of these times. Or its distance is added, if that gives it longer.
+ * A member counts as silent if it is not heard within these times. In this order, they apply after a dial, after a
+ * write that would otherwise have gone in a packet, after the barrier of a flush, and after other writes on an open
+ * link. A member that reports a stall of its event loop gets that much longer, up to the longest of these times. A
+ * distant member gets its round trips added instead, if that gives it more time.
  */
 export const OPENING_MS = 500;
 export const PROMPT_MS = 200;
@@ -41,7 +42,10 @@ const MAX_KEYS = 32_768;
  */
 const UPLINK_DELAYS = 3;
 
-/** While a member is excused, the check is repeated this often, because the excuse can end at any time. */
+/**
+ * While a stall or a slow uplink explains a late answer, the check is repeated this often, because that can end at any
+ * time.
+ */
 const RECHECK_MS = 50;
 
 /** Watches the link to one member. */
@@ -56,7 +60,7 @@ export class UnansweredWrites {
   /** While the member is silent: the keys that have been reported, and those written since. */
   #reported: readonly LaneKeys[] = [];
   #whileSilent: LaneKeys = new Map();
-  /** An answer is expected to what was sent at this time. */
+  /** When we sent the message whose answer the scheduled check expects. */
   #askedAt = 0;
   #askedPatienceMs = 0;
   #lastSentAt = 0;
@@ -165,7 +169,9 @@ export class UnansweredWrites {
     this.#whileSilent = new Map();
   }
 
-  /** Until when something else than a broken path explains that the member has not been heard. */
+  /**
+   * Returns the time until which a stall, the distance or our own uplink explains why the member has not been heard.
+   */
   #excusedUntil(): number {
     const [links, askedAt] = [this.#links, this.#askedAt];
     const answerMs = this.#askedPatienceMs + links.memberStallMs(this.#member);

@@ -8,7 +8,8 @@ import { compareKeyspacePositions, PARTS, RANGE_BYTES, rangeTo } from '../../rep
 import type { Selection } from '../sync-selection.ts';
 
 /*
- * Before a bulk sync sends many entries, it offers them, and then sends only those that the receiver lacks:
+ * A delta sync makes a large bulk sync send only the entries that the receiver lacks. The sender first describes its
+ * entries in messages called offers:
  *
  *   sender                                          receiver
  *   checksums of sixteen ranges of its snapshot  ---->
@@ -19,7 +20,7 @@ import type { Selection } from '../sync-selection.ts';
  *                                           <----   which of them it lacks
  *
  * Invariant: an entry leaves the snapshot only if the receiver has said that it holds it. So the sync has the same
- * effect as without the offer, whatever either side writes meanwhile. Comparing two live tables, as a repair does, cannot
+ * effect as a full one, whatever either side writes meanwhile. Comparing two live tables, as a repair does, cannot
  * promise that: an overwrite moves its key into a range that may already have matched.
  */
 
@@ -27,8 +28,8 @@ import type { Selection } from '../sync-selection.ts';
 const MIN_DELTA_SYNC_BYTES = 16_384;
 
 /**
- * An assumed bandwidth of 4 Mbit/s. If sending the entries takes less than a round trip at that rate, they are not
- * offered.
+ * An assumed bandwidth of 4 Mbit/s. If sending the entries takes less than a round trip at that rate, they are all
+ * sent, without a delta sync.
  */
 const BYTES_PER_MS = 500;
 /** A longer round trip shows a congested path rather than a distant one. */
@@ -65,7 +66,7 @@ interface Piece {
   readonly kind: 'checksum' | 'ids';
 }
 
-/** Whether a sync is large enough for an offer. */
+/** Whether a sync is large enough for a delta sync to pay. */
 export function isWorthDeltaSync({ lists }: Selection, roundTripMs: number): boolean {
   const pieces = lists.map((entries) => ({ of: { entries }, start: 0, end: entries.length }));
   return exceeds(pieces, MIN_DELTA_SYNC_BYTES + bytesPerRoundTrip(roundTripMs));
@@ -129,7 +130,8 @@ export class DeltaSync {
       return [];
     });
     this.#open = narrowed(differing, roundTripMs).concat(this.#open);
-    // A stream takes a further round trip to connect.
+    // Stop asking once sending the open pieces takes less time than the next question would. A question by stream takes
+    // a further round trip to connect.
     const roundTrips = needsStream(this.#open) ? 2 : 1;
     if (!exceeds(this.#open, roundTrips * bytesPerRoundTrip(roundTripMs))) this.#open = [];
   }
@@ -180,8 +182,8 @@ function exceeds(
 }
 
 /**
- * The next question about pieces that differ. Checksums that exceed a packet need a stream, as lists do. So the pieces are
- * listed at once if that takes only a fraction of the round trip that it saves.
+ * Returns the pieces to ask about next, given those that differ. Checksums that exceed a packet need a stream, as lists
+ * do. So the pieces are listed at once if that takes only a fraction of the round trip that it saves.
  */
 function narrowed(differing: readonly Piece[], roundTripMs: number): Piece[] {
   const parts = differing.flatMap((piece) => divide(piece));

@@ -18,7 +18,7 @@ const MAX_RUNNING = 32;
 /** Entries that one step of a slice visits. */
 const STEP_ENTRIES = 64;
 
-/** Answers offers (`delta-sync.ts`): says which of the described entries this node lacks. */
+/** Answers the offers of a delta sync (`delta-sync.ts`): says which of the described entries this node lacks. */
 export class DeltaSyncReceiver {
   readonly #state: Context;
   /** The offers that are being examined, by number and sender. Their repeats are ignored. */

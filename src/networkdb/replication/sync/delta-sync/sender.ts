@@ -10,9 +10,10 @@ import type { SyncStreams } from '../sync-streams.ts';
 import { DeltaSync } from './delta-sync.ts';
 
 /*
- * Carries the messages of offers (`delta-sync.ts`). One goes in a packet if it fits. Without an answer it is repeated by
- * stream, because packets may be blocked, or the receiver may not list this node yet. An offer fails for the same
- * reasons as a chunk of its sync: a stream cannot be written, or the receiver is silent for `bulkSyncTimeoutMs`.
+ * Sends the offers of a delta sync, which describe the sender's entries (`delta-sync.ts`). An offer goes in a packet if
+ * it fits. Without an answer it is repeated by stream, because packets may be blocked, or the receiver may not list
+ * this node yet. A delta sync fails for the same reasons as a chunk of its sync: a stream cannot be written, or the
+ * receiver is silent for `bulkSyncTimeoutMs`.
  */
 
 type Context = Uses<
@@ -31,7 +32,10 @@ type Context = Uses<
 const MIN_REPEAT_MS = 50;
 const MAX_REPEAT_MS = 1_600;
 
-/** From this round trip on, the connection of a reply takes long enough to ask for a packet instead. */
+/**
+ * If the round trip is at least this long, the receiver is asked to reply in a packet, because opening a connection for
+ * the reply would take too long.
+ */
 const DISTANT_MS = 20;
 
 /** Receives the entries that are left to send, or why the sync cannot go on. */
@@ -52,7 +56,7 @@ interface Running {
   timer?: Timer;
 }
 
-/** This node's running offers. */
+/** This node's running delta syncs. */
 export class DeltaSyncSender {
   readonly #state: Context;
   readonly #running = new Set<Running>();
@@ -78,7 +82,7 @@ export class DeltaSyncSender {
     this.#proceed(run);
   }
 
-  /** Handles the answer to a comparison message. @returns whether it belongs to an offer */
+  /** Handles the answer to a comparison message. @returns whether it belongs to a delta sync */
   answered({ node, number, lacks = [], storeId }: Comparison, route: Route): boolean {
     const run = [...this.#running].find((it) => it.peer === node && it.number === number);
     if (run === undefined) return false;
@@ -98,7 +102,7 @@ export class DeltaSyncSender {
     return true;
   }
 
-  /** Fails the offers to one peer, or to all. */
+  /** Fails the delta syncs to one peer, or to all. */
   fail(error: Error, peer?: string): void {
     for (const run of [...this.#running])
       if (run.peer === (peer ?? run.peer)) this.#end(run, error);
