@@ -11,7 +11,12 @@ import { Refusals } from './health/refusals.ts';
 import { RoundTrips } from './health/round-trips.ts';
 import { Reachability } from './health/reachability.ts';
 import { Warnings } from './warnings.ts';
-import { hasStartIds, nonceBudgetWatcher, knowsGossipRing, meansCommonPort } from './older/index.ts';
+import {
+  hasStartIds,
+  nonceBudgetWatcher,
+  knowsGossipRing,
+  meansCommonPort,
+} from './older/index.ts';
 import { ReplayGuard, ClusterTime } from './replay-guard.ts';
 import { ListeningClock } from './health/listening-clock.ts';
 import { LoopHealth, observedClock } from './health/loop-health.ts';

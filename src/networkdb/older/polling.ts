@@ -99,7 +99,11 @@ export class Poll {
    */
   ask(member: string, epoch: object, onAnswer: (isHeld: boolean) => void): void {
     const state = this.#state;
-    const progress = this.#progress.get(epoch) ?? { hasAnswered: false, delivered: 0, requests: [] };
+    const progress = this.#progress.get(epoch) ?? {
+      hasAnswered: false,
+      delivered: 0,
+      requests: [],
+    };
     this.#progress.set(epoch, progress);
     const writes: Write[] = [];
     let [upTo, bytes] = [progress.delivered, 0];

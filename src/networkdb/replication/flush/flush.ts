@@ -131,7 +131,8 @@ export async function flush(
   // A leaving member serves reads until it closes, so it needs the writes. It will not keep them, so it is not listed
   // in `holders`.
   const isServedLeaver = (name: string): boolean => confirmation.outcomes.get(name) === 'leaving';
-  const canDoWithout = (name: string): boolean => members === 'all' && joinBarrier.spare(network, name);
+  const canDoWithout = (name: string): boolean =>
+    members === 'all' && joinBarrier.spare(network, name);
   const result = (): FlushResult => {
     const others = othersOn(state, network).filter((name) => !isServedLeaver(name));
     // A member of 0.2 confirms only the keyspaces that it knows, so it can have confirmed and still be missing.

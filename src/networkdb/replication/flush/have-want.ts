@@ -15,7 +15,8 @@ import { countSent } from '../spread/outboxes/table-lane.ts';
  */
 
 /** The shared state that a have/want exchange uses. */
-export type HaveWantContext = StoreContext & Uses<'clock' | 'counters' | 'life' | 'pacer' | 'slices'>;
+export type HaveWantContext = StoreContext &
+  Uses<'clock' | 'counters' | 'life' | 'pacer' | 'slices'>;
 
 interface Terms {
   /** Each table has a lane of its own, so that its exchange waits for no other table. Undefined for all tables. */

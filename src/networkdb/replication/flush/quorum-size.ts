@@ -81,7 +81,8 @@ export class QuorumSize {
 
   participantAdded(network: string, name: string): void {
     const changes = this.#current(network);
-    if (changes === undefined || changes.failures.delete(name) || changes.leaves.delete(name)) return;
+    if (changes === undefined || changes.failures.delete(name) || changes.leaves.delete(name))
+      return;
     const now = this.#state.clock.now();
     const leave = [...changes.leaves.values()].find(
       (it) => !it.isReplaced && now - it.at <= RESTART_MS,

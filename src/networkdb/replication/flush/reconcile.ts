@@ -71,7 +71,12 @@ export class Reconciliation {
   readonly #onNarrowed: (() => void) | undefined;
 
   /** Starts the reconciliation. @param done - called once, in a later turn */
-  constructor(state: Context, outbox: Outbox, covered: ReconciliationScope, done: (outcome: Outcome) => void) {
+  constructor(
+    state: Context,
+    outbox: Outbox,
+    covered: ReconciliationScope,
+    done: (outcome: Outcome) => void,
+  ) {
     const { isHandOver, table, includes } = covered;
     this.#state = state;
     this.#haveWant = new HaveWant(state, outbox, {
@@ -91,7 +96,10 @@ export class Reconciliation {
     });
   }
 
-  #search({ member, network }: Outbox, { isHandOver, table, mayInclude }: ReconciliationScope): void {
+  #search(
+    { member, network }: Outbox,
+    { isHandOver, table, mayInclude }: ReconciliationScope,
+  ): void {
     const { store } = this.#state;
     const isCovered = (keyspace: Keyspace): boolean =>
       (!isHandOver || isLasting(keyspace)) &&

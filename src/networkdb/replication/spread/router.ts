@@ -302,8 +302,7 @@ export class Router {
       const wantsLinks = options.route === 'auto' ? isBusy : options.route === 'links';
       if ((wantsLinks && this.#linksReachAll(ring)) || this.#savesCopies(write, ring))
         this.#byLinks(write, ring);
-      else if (expectsFlush && this.#linksReplacePackets(ring))
-        this.#inPlaceOfPackets(write, ring);
+      else if (expectsFlush && this.#linksReplacePackets(ring)) this.#inPlaceOfPackets(write, ring);
       else this.#byPackets(write, ring);
     } else if (options.oversize !== 'bulk-only') {
       if (ring.peers.length > 0) counters.add('tables.oversize.events');
@@ -320,8 +319,7 @@ export class Router {
       write.at - ring.grewAt >= NEW_MEMBER_MS &&
       this.gossip.fitsDirect(write, ring);
     if (this.gossip.isCutOff(ring)) this.#byLinks(write, ring);
-    else
-      for (const member of this.gossip.unanswering(ring)) this.#toMember(member, write, ring);
+    else for (const member of this.gossip.unanswering(ring)) this.#toMember(member, write, ring);
     this.gossip.add(isDirect ? 'direct' : 'own', write);
     this.#keep(write, ring);
   }
@@ -545,8 +543,7 @@ export class Router {
     if (mode === 'relay') {
       if (!this.#alongRing(write, ring)) this.#lastResort('relay', write);
     } else if (isOneMember(mode)) this.#detour(mode.from, write, ring);
-    else
-      this.#toGroup({ recipients: mode, members: membersAmong(ring, mode) }, write, ring);
+    else this.#toGroup({ recipients: mode, members: membersAmong(ring, mode) }, write, ring);
   }
 
   #lastResort(list: 'own' | 'relay', write: Write): void {
@@ -555,7 +552,10 @@ export class Router {
   }
 
   /** Calls `send` with what is stored for each key now, in slices: there may be many. */
-  #resend(locations: readonly EntryLocation[], send: (write: Write, ring: GossipRing) => void): void {
+  #resend(
+    locations: readonly EntryLocation[],
+    send: (write: Write, ring: GossipRing) => void,
+  ): void {
     const [state, rings] = [this.#state, this.#rings];
     function* steps(): Generator<number, void> {
       for (const location of locations) {

@@ -100,6 +100,8 @@ export class FullCopy {
    * again.
    */
   #untried(usable: readonly string[]): string[] {
-    return usable.filter((peer) => !this.#slowRates.has(peer) && supportsDeltaSync(this.#state, peer));
+    return usable.filter(
+      (peer) => !this.#slowRates.has(peer) && supportsDeltaSync(this.#state, peer),
+    );
   }
 }

@@ -111,7 +111,11 @@ const ENDS: [(typeof WAYS)[number], string, (flusher: ScriptedJoins) => void][] 
     },
   ],
   ['link', 'the flusher leaves the network', ({ joinBarrier }) => joinBarrier.leaveNetwork('prod')],
-  ['packet', 'the flusher leaves the network', ({ joinBarrier }) => joinBarrier.leaveNetwork('prod')],
+  [
+    'packet',
+    'the flusher leaves the network',
+    ({ joinBarrier }) => joinBarrier.leaveNetwork('prod'),
+  ],
   ['packet', 'the member takes it back', (flusher) => flusher.byPacket('j', 'joined')],
   ['packet', 'the member closes its join', (flusher) => flusher.byPacket('j', 'closing')],
   [
@@ -198,7 +202,8 @@ test('notes are ignored if they concern another network or have no valid time, a
 test('promises of unknown senders are kept in limited number, and displace none of a member', () => {
   const flusher = promised('packet');
   const names = Array.from({ length: 1_500 }, (_, at) => `stranger-${at}`);
-  const kept = (): number => names.filter((it) => flusher.joinBarrier.hasAnnounced('prod', it)).length;
+  const kept = (): number =>
+    names.filter((it) => flusher.joinBarrier.hasAnnounced('prod', it)).length;
   for (const name of names.slice(0, 1_000)) flusher.byPacket(name, 'joining');
   assert.equal(kept(), 1_000, 'a packet may overtake the news that its sender is a member');
   for (const name of names.slice(1_000)) flusher.byPacket(name, 'joining');

@@ -55,7 +55,9 @@ class Pair {
     const { links, outbox, state } = this.node;
     const outcomes: string[] = [];
     const includes = (): boolean => (this.readCount += 1) > 0;
-    new Reconciliation(state, outbox, { isHandOver: false, table, includes }, (it) => outcomes.push(it));
+    new Reconciliation(state, outbox, { isHandOver: false, table, includes }, (it) =>
+      outcomes.push(it),
+    );
     this.node.run(1_000);
     assert.deepEqual(outcomes, ['holds']);
     return links.carried.flatMap(({ writes }) => writes);

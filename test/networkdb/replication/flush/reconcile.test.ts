@@ -32,11 +32,18 @@ const lacksAll = ({ kind, writes }: Carried) =>
     : { lacking: kind === WRITES_KIND.have ? [...writes.keys()] : [0] };
 
 /** Reconciles with a member. @returns a list that gets the outcome */
-function reconcile(node: BareOutboxes, covered: Partial<ReconciliationScope> = {}, member = 'a'): string[] {
+function reconcile(
+  node: BareOutboxes,
+  covered: Partial<ReconciliationScope> = {},
+  member = 'a',
+): string[] {
   const outcomes: string[] = [];
   const all = { isHandOver: false, includes: () => true };
-  new Reconciliation(node.state, node.outboxes.of('prod', member), { ...all, ...covered }, (outcome) =>
-    outcomes.push(outcome),
+  new Reconciliation(
+    node.state,
+    node.outboxes.of('prod', member),
+    { ...all, ...covered },
+    (outcome) => outcomes.push(outcome),
   );
   return outcomes;
 }
@@ -73,8 +80,7 @@ test('a member with the same checksum gets no have list', () => {
 test('a member that lacks none of the listed entries is sent nothing', () => {
   const node = new BareOutboxes();
   store(node, 'k');
-  node.links.ackFor = ({ kind }) =>
-    kind === WRITES_KIND.checksumOfAll ? { lacking: [0] } : {};
+  node.links.ackFor = ({ kind }) => (kind === WRITES_KIND.checksumOfAll ? { lacking: [0] } : {});
   const outcomes = reconcile(node);
   node.run(100);
   assert.deepEqual([outcomes, node.links.carried.length], [['holds'], 2]);

@@ -57,7 +57,9 @@ test('the queries to a frozen member grow neither with the waiting flushes nor w
 
 slow('flushes share the reconciliations of a member that refuses their writes', async () => {
   const overfill = (_: World, [a]: [Member, ...Member[]]): void => fill(a.table, 10);
-  const reconciliations = await costOfWaiting(50, 'tables.audits', overfill, { limits: { maxEntries: 5 } });
+  const reconciliations = await costOfWaiting(50, 'tables.audits', overfill, {
+    limits: { maxEntries: 5 },
+  });
   atMost(reconciliations, 30, 'reconciliations of two members');
 });
 

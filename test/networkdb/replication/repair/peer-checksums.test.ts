@@ -75,11 +75,7 @@ test('the running checksum for each peer equals a recount, whatever has changed'
     if (randomBelow(random, 2) === 0) continue;
     for (const peer of peers) {
       const checksum = recounted(node, peer);
-      assert.deepEqual(
-        node.repairs.checksums.checksumFor(peer),
-        checksum,
-        `step ${step}, ${peer}`,
-      );
+      assert.deepEqual(node.repairs.checksums.checksumFor(peer), checksum, `step ${step}, ${peer}`);
       seen.add(checksum?.hashA);
     }
   }

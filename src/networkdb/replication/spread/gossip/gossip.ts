@@ -420,7 +420,10 @@ export class GossipSender {
   }
 
   /** A random member of each other zone that has no recipient yet, so that all zones start at once. */
-  #oneInEachZone({ allForward, ownZone, zones }: GossipRing, recipients: readonly string[]): string[] {
+  #oneInEachZone(
+    { allForward, ownZone, zones }: GossipRing,
+    recipients: readonly string[],
+  ): string[] {
     if (!allForward || zones.size === 1) return [];
     const { random } = this.#state;
     const unserved = [...zones].filter(

@@ -115,7 +115,9 @@ export class Outbox implements LaneOwner {
     this.member = member;
     this.network = network;
     this.#joined = state.attachments.own(network);
-    this.#unanswered = new UnansweredWrites(state, owner.links, member, (keys) => this.#reroute(keys));
+    this.#unanswered = new UnansweredWrites(state, owner.links, member, (keys) =>
+      this.#reroute(keys),
+    );
   }
 
   /** Whether the member has stopped answering. If nothing is on its way to it, a ping finds out when that ends. */
@@ -180,9 +182,7 @@ export class Outbox implements LaneOwner {
    */
   takeBack(recipients: Recipients, tables: readonly string[] | undefined): Write[] {
     return [...this.lanes.values()]
-      .filter(
-        ({ kind }) => isFor(kind.mode, recipients) && (tables?.includes(kind.table) ?? true),
-      )
+      .filter(({ kind }) => isFor(kind.mode, recipients) && (tables?.includes(kind.table) ?? true))
       .flatMap(({ queue }) => (queue.length > MAX_KEPT_WRITES ? [] : queue.clear()));
   }
 
@@ -225,7 +225,9 @@ export class Outbox implements LaneOwner {
     const lanes = [...this.lanes.values()];
     this.lanes.clear();
     const isPassedOn = (lane: TableLane): boolean => lane.kind.mode !== 'store';
-    this.#reroute(unanswered.map((keys) => new Map([...keys].filter(([lane]) => isPassedOn(lane)))));
+    this.#reroute(
+      unanswered.map((keys) => new Map([...keys].filter(([lane]) => isPassedOn(lane)))),
+    );
     for (const lane of lanes) {
       const writes = lane.queue.clear();
       if (isPassedOn(lane)) this.#owner.fallback.refused(this.member, lane.kind.mode, writes);
@@ -351,7 +353,5 @@ export class Outbox implements LaneOwner {
 }
 
 function isFor(mode: DeliveryMode, { zone, from, to }: Recipients): boolean {
-  return (
-    typeof mode === 'object' && mode.zone === zone && mode.from === from && mode.to === to
-  );
+  return typeof mode === 'object' && mode.zone === zone && mode.from === from && mode.to === to;
 }

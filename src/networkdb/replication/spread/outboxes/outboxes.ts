@@ -78,7 +78,8 @@ export class Outboxes implements OutboxOwner {
     this.links = links;
     this.fallback = fallback;
     links.handle(LANE.confirmations, {
-      receive: (from, { network }, item) => this.find(network, from)?.received(decodeWriteAck(item)),
+      receive: (from, { network }, item) =>
+        this.find(network, from)?.received(decodeWriteAck(item)),
       reset: (member) => this.linkFailed(member),
     });
   }

@@ -10,7 +10,9 @@ for (const [list, pauseMs] of [
   ['direct', 20],
 ] as const) {
   test(`the warning about a full queue of ${list} writes names the network, also for a lasting table`, (t) => {
-    const node = new BareGossip({ limits: { ...DEFAULT_TABLES_OPTIONS.limits, maxQueuedEvents: 2 } });
+    const node = new BareGossip({
+      limits: { ...DEFAULT_TABLES_OPTIONS.limits, maxQueuedEvents: 2 },
+    });
     node.add(['a']);
     const reached = t.mock.method(node.state.limits, 'reached');
     for (const key of ['x', 'y', 'z']) {

@@ -164,7 +164,11 @@ test('acknowledgement progress is void once the member or this node may have dro
     assert.equal(node.outbox.progress.lastGap(1), 0, what);
     cause(node);
     assert.equal(node.outbox.progress.lastGap(1), 1, what);
-    assert.equal(node.outbox.progress, node.outbox.progress, `${what}: new acknowledgement progress counts`);
+    assert.equal(
+      node.outbox.progress,
+      node.outbox.progress,
+      `${what}: new acknowledgement progress counts`,
+    );
   }
 });
 
