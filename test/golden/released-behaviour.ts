@@ -1,5 +1,13 @@
 import { execFileSync } from 'node:child_process';
-import { cpSync, mkdirSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
+import {
+  cpSync,
+  mkdirSync,
+  readdirSync,
+  readFileSync,
+  rmSync,
+  symlinkSync,
+  writeFileSync,
+} from 'node:fs';
 import { join, resolve } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { parseArgs } from 'node:util';
@@ -72,6 +80,23 @@ function shareHistory(home: string): void {
   writeFileSync(join(home, '.git/objects/info/alternates'), `${resolve(objects.trim())}\n`);
 }
 
+/** Gives the checkout today's packages, and from the release's lock file those that we have dropped, such as its linter. */
+function linkPackages(home: string): void {
+  const locked = join(home, '.test-dist', 'locked');
+  for (const file of ['package.json', 'package-lock.json'])
+    cpSync(join(home, file), join(locked, file));
+  execFileSync('npm', ['ci', '--ignore-scripts', '--no-audit', '--no-fund', '--prefer-offline'], {
+    cwd: locked,
+  });
+  const folders = [join(locked, 'node_modules'), resolve('node_modules')];
+  const packages = new Map(
+    folders.flatMap((folder) => readdirSync(folder).map((name) => [name, join(folder, name)])),
+  );
+  mkdirSync(join(home, 'node_modules'));
+  for (const [name, path] of packages)
+    symlinkSync(path, join(home, 'node_modules', name), 'junction');
+}
+
 /** Makes a checkout of the release in which the library is today's. @returns its folder */
 function checkOut(release: Release): string {
   const home = resolve('.test-dist', `behaviour-${release}`);
@@ -84,7 +109,7 @@ function checkOut(release: Release): string {
   // The release's test helpers keep its internal modules, but every entry point leads to today's package.
   const manifest = manifestFor(home);
   redirectEntryPoints(home, manifest);
-  symlinkSync(resolve('node_modules'), join(home, 'node_modules'), 'junction');
+  linkPackages(home);
   // The application tests pack their checkout. Without scripts, that packs today's build as it is.
   mkdirSync(join(home, 'dist'));
   cpSync(join(record ?? '.', 'dist'), join(home, 'dist'), { recursive: true });

@@ -32,7 +32,7 @@ const written = [
     ['.ts', '.js', '.md'],
   ),
   ...readFiles(['README.md', 'CHANGELOG.md', 'CONTRIBUTING.md', 'SECURITY.md', 'test'], ['.md']),
-  ...readFiles(['eslint.config.js', 'package.json', '.ci', '.github'], ['']),
+  ...readFiles(['.oxlintrc.json', 'package.json', '.ci', '.github'], ['']),
 ];
 
 function sample(path: string, ...lines: string[]): SourceFile {

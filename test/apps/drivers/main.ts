@@ -1,15 +1,12 @@
 import assert from 'node:assert/strict';
-import { writeFileSync } from 'node:fs';
-import { join, resolve } from 'node:path';
 import type { TestContext } from 'node:test';
-import { pathToFileURL } from 'node:url';
 
 import { brokerVersion, startNats, startRedis } from '../../../benchmarks/brokers/server.ts';
 import { hasRelease } from '../../../testkit/released.ts';
-import type { App } from '../app.ts';
 import { IS_NEWEST } from '../app.ts';
 import { COMPARISONS } from './comparisons.ts';
 import { installDrivers, installReleased, TSC } from './install.ts';
+import { lint } from './lint.ts';
 import { runPrograms, savePrograms } from './pages.ts';
 import { startTrio } from './replica.ts';
 import { besideCrashLoop, besideFrozen } from './sick.ts';
@@ -155,33 +152,4 @@ export async function drivers(t: TestContext, tarball: string): Promise<void> {
   });
   // A type assertion that the locked versions need can be a finding with newer ones.
   if (!IS_NEWEST) await t.test("the drivers pass this repository's lint rules", () => lint(app));
-}
-
-/** `npm run lint` leaves these files out, because their types need the frameworks. */
-async function lint(app: App): Promise<void> {
-  const config = `
-    import rules from ${JSON.stringify(pathToFileURL('eslint.config.js').href)};
-    const parserOptions = { project: './tsconfig.json', tsconfigRootDir: import.meta.dirname };
-    export default [
-      ...rules.filter((each) => each.files !== undefined),
-      { files: ['**/*.ts'], languageOptions: { parserOptions } },
-      {
-        // Beside the drivers lies test code, and Nest declares its modules and options as classes.
-        files: ['*.ts', 'contracts/*.ts', 'frameworks/*.ts'],
-        rules: {
-          ...rules.find((each) => each.files?.includes('test/**/*.ts')).rules,
-          '@typescript-eslint/no-extraneous-class': 'off',
-          '@typescript-eslint/no-unsafe-class-instance-assignment': 'off',
-        },
-      },
-    ];`;
-  writeFileSync(join(app.folder, 'eslint.config.js'), config);
-  await app.run([
-    process.execPath,
-    resolve('node_modules/eslint/bin/eslint.js'),
-    '*.ts',
-    'contracts',
-    'examples',
-    'frameworks',
-  ]);
 }

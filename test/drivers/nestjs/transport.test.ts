@@ -183,9 +183,9 @@ slow(
 );
 
 slow('a Nest client avoids a server that answers with errors, until it recovers', async () => {
-  const { throwError } = await import('rxjs');
+  const rxjs = await import('rxjs');
   await play(3, async (scene) => {
-    let answer: unknown = throwError(() => ({ code: 'broken' }));
+    let answer: unknown = rxjs.throwError(() => ({ code: 'broken' }));
     await Promise.all([scene.listen(1, 'b'), scene.serve(2, () => answer)]);
     const { broken = 0 } = await load(scene);
     assert.ok(broken > 0 && broken < 25, `${broken} of 200 have failed`);
@@ -196,16 +196,21 @@ slow('a Nest client avoids a server that answers with errors, until it recovers'
 });
 
 slow("a Nest server keeps its share when clients take only its streams' first values", async () => {
-  const { firstValueFrom, NEVER, startWith } = await import('rxjs');
+  const rxjs = await import('rxjs');
+  const { firstValueFrom, NEVER } = rxjs;
   await play(3, async (scene) => {
-    await Promise.all([scene.listen(1, 'b'), scene.serve(2, () => NEVER.pipe(startWith('c')))]);
+    await Promise.all([
+      scene.listen(1, 'b'),
+      scene.serve(2, () => NEVER.pipe(rxjs.startWith('c'))),
+    ]);
     const ask = () => firstValueFrom(scene.client.send<string>('who', 1));
     assert.deepEqual(await load({ ...scene, ask }), { b: 100, c: 100 });
   });
 });
 
 test('a closing Nest server waits for an Observable, and gives up on an endless one', async () => {
-  const { defer, NEVER, startWith } = await import('rxjs');
+  const rxjs = await import('rxjs');
+  const { defer, NEVER } = rxjs;
   await play(2, async ({ ask, client, serve, world }) => {
     const secondsToClose = async (isEvent: boolean, result: Observable<unknown>) => {
       const server = await serve(1, () => result, isEvent);
@@ -216,11 +221,11 @@ test('a closing Nest server waits for an Observable, and gives up on an endless 
       return Math.round((world.now - began) / 100) / 10;
     };
     const work = defer(() => world.sleep(5_000));
-    assert.equal(await secondsToClose(true, work.pipe(startWith(1))), 4);
+    assert.equal(await secondsToClose(true, work.pipe(rxjs.startWith(1))), 4);
     assert.equal(await secondsToClose(true, NEVER), 10);
     assert.equal(await secondsToClose(false, work), 4);
     assert.equal(await secondsToClose(false, NEVER), 5);
-    assert.equal(await secondsToClose(false, NEVER.pipe(startWith(1))), 2.5);
+    assert.equal(await secondsToClose(false, NEVER.pipe(rxjs.startWith(1))), 2.5);
   });
 });
 
@@ -251,7 +256,7 @@ slow('the errors of a request name its pattern, also if that has one server', ()
 
 slow("Nest's error replies count as failed on both sides, with one server and with several", () =>
   play(3, async ({ world, serve, ask }) => {
-    const { throwError } = await import('rxjs');
+    const rxjs = await import('rxjs');
     const count = (name: string, outcome: string): number =>
       world.nodes
         .flatMap(({ db }) => metrics(db).find((metric) => metric.name === name)!.samples)
@@ -261,7 +266,7 @@ slow("Nest's error replies count as failed on both sides, with one server and wi
     for (const servers of [1, 2]) {
       await serve(servers, () => answers.shift());
       answers.push(
-        throwError(() => ({ code: 'sold out' })),
+        rxjs.throwError(() => ({ code: 'sold out' })),
         { err: 'only data' },
       );
       assert.deepEqual([await ask(), await ask()], ['sold out', { err: 'only data' }]);

@@ -3,14 +3,13 @@ import { setTimeout as delay } from 'node:timers/promises';
 
 import { Controller, Module } from '@nestjs/common';
 import { NestFactory } from '@nestjs/core';
-import type { ClientProxy, MicroserviceOptions, Server } from '@nestjs/microservices';
+import type { ClientProxy, MicroserviceOptions, RedisContext, Server } from '@nestjs/microservices';
 import {
   ClientProxyFactory,
   Ctx,
   EventPattern,
   MessagePattern,
   Payload,
-  RedisContext,
   RpcException,
   Transport,
 } from '@nestjs/microservices';
