@@ -10,7 +10,7 @@ import { Shop } from './shop.ts';
 
 /* One run of a shop. `shop.ts` has the promises that it checks. */
 
-/** After a stall, a replica distrusts its sessions for ten seconds. That would hide a mistake in the next episode. */
+/** After a stall, a replica treats its sessions as stale for 10 s. That would hide a mistake in the next episode. */
 const REST_MS = 12_000;
 
 /** Runs the plan of a shop to its end. */

@@ -26,7 +26,7 @@ function minutesLeft(world: World, at: number, id: string = 's'): number {
 const everywhere = (world: World): number[] => [0, 1, 2].map((at) => minutesLeft(world, at));
 
 /** Runs a scene just after the first member has extended the session `s`. */
-async function afterExtension(
+async function afterTouch(
   scene: (world: World, stores: [Store, Store, Store]) => Promise<void>,
   session: SessionData = aged(),
 ): Promise<void> {
@@ -40,7 +40,7 @@ async function afterExtension(
 }
 
 test('a touch counts at once on its own member, and on the others after a quarter of a second', async () => {
-  await afterExtension(async (world) => {
+  await afterTouch(async (world) => {
     assert.equal(minutesLeft(world, 0), 60);
     await world.sleep(200);
     assert.deepEqual(everywhere(world), [60, 30, 30]);
@@ -50,7 +50,7 @@ test('a touch counts at once on its own member, and on the others after a quarte
 });
 
 test('a session near its end is extended everywhere at once', async () => {
-  await afterExtension(async (world) => {
+  await afterTouch(async (world) => {
     await world.sleep(10);
     assert.deepEqual(everywhere(world), [60, 60, 60]);
   }, aged(2_100));
@@ -58,7 +58,7 @@ test('a session near its end is extended everywhere at once', async () => {
 
 for (const way of ['write', 'flush', 'stop', 'leave of the network'] as const) {
   test(`a touch goes with the member's next ${way}`, async () => {
-    await afterExtension(async (world) => {
+    await afterTouch(async (world) => {
       const { db, name } = world.nodes[0]!;
       const acts = {
         write: () => tableOf(world, name, 'other').set('k', 'v'),
@@ -75,7 +75,7 @@ for (const way of ['write', 'flush', 'stop', 'leave of the network'] as const) {
 }
 
 test('a save keeps a touch that has not reached its member yet', async () => {
-  await afterExtension(async (world, stores) => {
+  await afterTouch(async (world, stores) => {
     await world.sleep(240);
     await stores[2].set('s', aged(HOUR_MS / 2, 'admin'));
     await world.sleep(50);
@@ -90,7 +90,7 @@ test('a save that shortens the life of the cookie, or knows of the touch, has it
     [0, 0, aged(300_000)],
     [2, 600, aged(300_000)],
   ] as const) {
-    await afterExtension(async (world, stores) => {
+    await afterTouch(async (world, stores) => {
       await world.sleep(afterMs);
       await stores[at].set('s', session);
       await world.sleep(1_000);
@@ -100,7 +100,7 @@ test('a save that shortens the life of the cookie, or knows of the touch, has it
 });
 
 test('a logout beats a touch that is still waiting', async () => {
-  await afterExtension(async (world, stores) => {
+  await afterTouch(async (world, stores) => {
     await stores[2].destroy('s');
     await world.sleep(1_000);
     assert.deepEqual(everywhere(world), [0, 0, 0]);

@@ -68,7 +68,7 @@ export class Audience {
 
   add(onMessage: (message: unknown) => unknown): Pick<Subscription, 'close' | 'ready'> {
     const { position, ready } = this.#parts.admit();
-    const call = guarded((round: Round) => this.#pass(round, onMessage), this.#parts.report);
+    const call = guarded((round: Round) => this.#deliver(round, onMessage), this.#parts.report);
     const listener = { position, call, isClosed: false };
     this.#listeners.add(listener);
     const close = (): void => {
@@ -95,7 +95,7 @@ export class Audience {
     return { message, rest, next: rest.next().value, item: null, traced: null };
   }
 
-  #pass(round: Round, onMessage: (message: unknown) => unknown): unknown {
+  #deliver(round: Round, onMessage: (message: unknown) => unknown): unknown {
     const { decode, decodesOnce, report, tracer } = this.#parts;
     const { bytes, arrival, index } = round.message;
     const item = round.item ?? decode(bytes, arrival, index);

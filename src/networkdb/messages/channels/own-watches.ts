@@ -74,7 +74,7 @@ export class OwnWatches {
       // Few callers await it, and closing must not raise an unhandled rejection.
       waiter.promise.catch(() => undefined);
       this.#waiters.set(version, waiter);
-      if (patienceMs(this.#state) > USUAL_PATIENCE_MS) this.#passSilentLater(version);
+      if (patienceMs(this.#state) > USUAL_PATIENCE_MS) this.#skipSilentLater(version);
     }
     return waiter.promise;
   }
@@ -155,13 +155,13 @@ export class OwnWatches {
    * Stops waiting for silent subscribers after the default timeout, even where links are configured to wait longer.
    * Applications await `ready` at startup and in requests, which must not be delayed for so long.
    */
-  #passSilentLater(version: number): void {
+  #skipSilentLater(version: number): void {
     this.#state.life.after(USUAL_PATIENCE_MS, () => {
       for (const [member, { applied, state }] of this.#subscribers) {
         const isAwaited = state === 'current' && applied < version;
         if (isAwaited && !this.#links.isOpen(member)) this.resync(member);
       }
-      if (this.#waiters.has(version)) this.#passSilentLater(version);
+      if (this.#waiters.has(version)) this.#skipSilentLater(version);
     });
   }
 
