@@ -96,14 +96,14 @@ export const BREAKAGES: readonly Breakage[] = [
   },
   {
     name: 'joining a network does not wait for the exchange',
-    file: 'networkdb/replication/repair/sync-rounds.js',
+    file: 'networkdb/replication/sync/sync-rounds.js',
     find: 'join.start(kind);',
     replace: '{ done(null); join.start(kind); }',
     noticedBy: 213,
   },
   {
     name: 'bulk syncs are not answered',
-    file: 'networkdb/replication/repair/answer-queue.js',
+    file: 'networkdb/replication/sync/answer-queue.js',
     find: '#pumpAnswers() {',
     replace: '#pumpAnswers() { return;',
     noticedBy: 191,
@@ -117,7 +117,7 @@ export const BREAKAGES: readonly Breakage[] = [
   },
   {
     name: 'writes of others are not passed on',
-    file: 'networkdb/replication/router.js',
+    file: 'networkdb/replication/spread/router.js',
     find: 'relay(event, path, from) {',
     replace: 'relay(event, path, from) { return;',
     noticedBy: 'networkdb/replication/inbound/handlers',
@@ -138,10 +138,10 @@ export const BREAKAGES: readonly Breakage[] = [
   },
   {
     name: 'who joins a network alone does not catch up on meeting others',
-    file: 'networkdb/replication/repair/sync-rounds.js',
+    file: 'networkdb/replication/sync/sync-rounds.js',
     find: 'participantAdded(network, node) {',
     replace: 'participantAdded(network, node) { return;',
-    noticedBy: 'networkdb/replication/repair/first-exchange',
+    noticedBy: 'networkdb/replication/sync/first-exchange',
   },
   {
     name: 'watchers do not hear that a group of entries goes',
@@ -152,7 +152,7 @@ export const BREAKAGES: readonly Breakage[] = [
   },
   {
     name: 'values too large for a packet wait for the next exchange',
-    file: 'networkdb/replication/router.js',
+    file: 'networkdb/replication/spread/router.js',
     find: 'this.#lateJoiners.noteLargeWrite();',
     replace: 'return;',
     noticedBy: 'networkdb/replication/spread/gossip/large-events',
@@ -250,21 +250,21 @@ export const BREAKAGES: readonly Breakage[] = [
   },
   {
     name: 'failed members do not count in a majority',
-    file: 'networkdb/replication/flush/vacancies.js',
+    file: 'networkdb/replication/flush/quorum-size.js',
     find: 'memberFailed(name) {',
     replace: 'memberFailed(name) { return;',
     noticedBy: 18,
   },
   {
     name: 'a newcomer never replaces a member that fails after its arrival',
-    file: 'networkdb/node/queries/newcomers.js',
+    file: 'networkdb/node/queries/replacements.js',
     find: 'function canReplace(newcomer, place) {',
     replace: 'function canReplace(newcomer, place) { if (place.hasFailed) return false;',
     noticedBy: 49,
   },
   {
     name: 'members that started together replace each other',
-    file: 'networkdb/node/queries/newcomers.js',
+    file: 'networkdb/node/queries/replacements.js',
     find: 'function canReplace(newcomer, place) {',
     replace: 'function canReplace(newcomer, place) { return true;',
     noticedBy: 49,
