@@ -94,7 +94,7 @@ export class Poll {
    * Sends one query. Values are not repeated while earlier ones are on their way to the member, because the copies would
    * fill a slow uplink, and none would arrive in time.
    *
-   * @param stay - a new object if the member may have lost what earlier queries have carried
+   * @param epoch - a new object if the member may have lost what earlier queries have carried
    * @param onAnswer - told whether the answer shows that the member holds the writes
    */
   ask(member: string, epoch: object, onAnswer: (isHeld: boolean) => void): void {

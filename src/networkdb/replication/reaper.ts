@@ -75,7 +75,7 @@ export class Reaper {
     this.#ticker.stop();
   }
 
-  /** One round. */
+  /** Runs one round of the clean-up. */
   tick(): void {
     const state = this.#state;
     state.countdown.advance(state.options.reapPeriodMs);

@@ -4,9 +4,9 @@ import type { EntryLocation, EntryVersion } from '../../store/entry.ts';
 import { networkOf } from '../../store/keyspaces.ts';
 
 /*
- * A member that starts alone sees empty or outdated tables. A default that it writes then is later than the
- * operator's setting, and replaces it everywhere once the member finds its cluster. Such a write is blind.
- * It must still win, because nothing tells it from a deliberate change, but somebody has to be told.
+ * A member that starts alone sees empty or outdated tables. A default that it writes then is later than the operator's
+ * setting, and replaces it everywhere once the member finds its cluster. Such a write is blind. It must still win,
+ * because nothing tells it from a deliberate change, but the operator gets a warning.
  *
  * The writer may never receive the value that it replaced. So the write says how much its writer had seen,
  * and any member that holds both versions warns. Expiring tables are exempt: replacing is their normal use.

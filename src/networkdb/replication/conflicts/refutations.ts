@@ -45,7 +45,10 @@ const ANSWERS = { perSecond: 1_000, burst: 4_000 };
 const MAX_HELD = 4_096;
 const MAX_HELD_BYTES = 8_388_608;
 
-/** A program that joins its network right after its cluster does so within this time, and then announces no leave. */
+/**
+ * A program that joins its network right after its cluster does so within this time. Waiting that long avoids
+ * announcing a leave of a network that it is about to join.
+ */
 const REJOIN_MS = 1;
 
 /** Slice budget charged per answer. */
@@ -82,8 +85,9 @@ export class StaleStateRefuter {
   }
 
   /**
-   * The process that the cluster lists under our name had our address, so it has ended, and its networks are left now.
-   * In a crash loop, no process might outlive the hold, and the member would keep its keys and hold up flushes.
+   * Call this when the process that the cluster lists under our name had our address, and so must have ended. This node
+   * then announces at once that it has left that process's networks. If it waited for the end of `hold`, a process in a
+   * crash loop might never announce that, and the member would keep its assigned keys and delay flushes.
    */
   predecessorEnded(): void {
     this.#heldAttachments.holdFor(REJOIN_MS);

@@ -175,7 +175,8 @@ export function handleNetworkEvent(
   else state.replica.detach(node, network, time);
   hear(isNew);
   if (path === 'gossip' || path === 'stream') clusterGossip.relayNetworkEvent(network, node, inner);
-  // A member without UDP cannot gossip that it has become ready. Its keys have two owners until all members know.
+  // A member without UDP cannot gossip that it has become ready, so gossip it on its behalf. Until all members know,
+  // they disagree on which keys are assigned to it.
   else if (hasBecomeReady && kind === 'join')
     clusterGossip.relayNetworkEvent(network, node, encodeNetworkEvent(event));
   if (kind === 'join') replay(parts, node, network);
@@ -218,7 +219,8 @@ export function handleTableEvent(
   const isNew = lasts
     ? mergeLasting(parts, write, source)
     : mergeOwned(parts, write, source, network);
-  // Peers already have the initial sync's entries. Still relay gossip, which may have reached only us.
+  // During our initial sync, relay only what came by gossip, which may have reached only us. Peers already have the
+  // entries of the sync.
   const { path, from } = source;
   if (isNew && (own.isSynced || path === 'gossip')) parts.router.relay(event, path, from);
 }

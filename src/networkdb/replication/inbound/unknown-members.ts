@@ -49,7 +49,7 @@ export interface UnknownMembersHooks {
 
 interface Unknown {
   readonly listedAt: number;
-  /** The attachments that we hold of a member that was away may be out of date. */
+  /** Whether the member has returned or restarted. The attachments that we hold of it may then be out of date. */
   readonly isBack: boolean;
   askAt: number;
   attempts: number;
@@ -60,9 +60,15 @@ const FIRST_QUESTION_MS = 200;
 /** The wait for an answer doubles from the first value to the second. */
 const MIN_RETRY_MS = 300;
 const MAX_RETRY_MS = 2_400;
-/** By then, the members that can reach a silent member have asked it themselves. */
+/**
+ * A third member is asked about a silent one after this long. By then, the members that can reach the silent one have
+ * asked it themselves.
+ */
 const ASK_THIRD_MS = 5_000;
-/** A merge lists many members at once, and their answers must fit the receive buffer. */
+/**
+ * When two parts of a cluster merge, many members are listed at once. They are asked in steps, so that their answers
+ * fit the receive buffer.
+ */
 const QUESTIONS_PER_STEP = 64;
 const STEP_MS = 20;
 const MAX_PUSH_PULLS = 4;

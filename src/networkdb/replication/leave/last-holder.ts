@@ -10,9 +10,9 @@ import { othersOn } from '../sync/peers.ts';
  * A node that leaves a network drops its lasting entries at once, so it must already know who else holds them. A ready
  * member does. One that is still joining holds only what this node has sent to it, or what it has confirmed in a flush.
  *
- * A draining member may be stopping, and may have handed its entries over to this very node. It may also stay, or find
- * another member to hand them to. So a node that forgets a network beside draining members warns only if they then
- * leave nobody behind.
+ * A draining member may be stopping, and may have handed its entries over to this very node. It may also stay, or hand
+ * them to another member. So if only draining members hold a network that this node forgets, it warns only if they all
+ * go soon afterwards.
  */
 
 type Context = Uses<'attachments' | 'clock' | 'localName' | 'nodes' | 'options' | 'store' | 'warn'>;
@@ -20,12 +20,17 @@ type Context = Uses<'attachments' | 'clock' | 'localName' | 'nodes' | 'options' 
 /** The lasting entries that a joining member is known to hold. */
 interface Held {
   hasAll: boolean;
-  /** Whether it has confirmed this node's writes to all tables, and else to which. */
+  /**
+   * Whether it has confirmed this node's writes to all tables. If not, `ownTables` lists the tables for which it has.
+   */
   hasOwn: boolean;
   readonly ownTables: Set<string>;
 }
 
-/** A member that has handed over is gone within this time. One that hands over later finds out itself that nobody stays. */
+/**
+ * A draining member that has already handed its entries over is gone within this time. One that hands them over later
+ * notices by itself that no member is left to hold them.
+ */
 const STOPPING_MS = 30_000;
 
 /** Warns if this node is the last that holds some lasting entries. */

@@ -11,9 +11,9 @@ import { networkOf } from '../../store/keyspaces.ts';
  *
  * But a caller that flushes is about to say "saved", so its call must beat the earlier writes that have not arrived
  * here. In a lasting table, a flush therefore turns the repeats of its own turn of the event loop into writes. Such a
- * write has `sameSince`, by which a member that holds the repeated version keeps it from its watches. Otherwise a
- * listener that sets and flushes would wake itself for ever. For that reason repeats stay unsent beside a member whose
- * release does not know the field.
+ * write has `sameSince`, which tells a member that holds the repeated version not to report the write to its watches.
+ * Otherwise a listener that sets and flushes would wake itself for ever. For that reason repeats stay unsent while the
+ * release of some member does not know the field.
  */
 
 type Context = Uses<'attachments' | 'clock' | 'expiry' | 'life' | 'nodes'>;

@@ -7,9 +7,9 @@ import { hashOf } from '../../store/checksums.ts';
 import { isExpiring, isLasting, networkOf } from '../../store/keyspaces.ts';
 
 /*
- * The Lamport time of a local write. An owner's entries take the next time of the table clock. That clock
- * can be far ahead of the date, and then no longer says which of two unrelated writes came later. So a
- * lasting write takes the least time that is
+ * Chooses the Lamport time of a local write. An owned entry takes the next time of the table clock. That clock can be
+ * far ahead of the date, and then no longer says which of two unrelated writes came later. So a lasting write takes the
+ * least time that is
  *
  *   at least the date                     of two writes that know nothing of each other, the later wins
  *   above the key's held version          a write beats what its writer has seen, whatever the clocks say

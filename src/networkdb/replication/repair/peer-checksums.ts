@@ -36,7 +36,9 @@ export class PeerChecksums {
   readonly #changedNetworks: () => readonly string[];
   readonly #counted = new Map<string, Counted>();
   readonly #totals = new Map<string, Total>();
-  /** The networks to count anew. One stays listed until its initial sync has ended. */
+  /**
+   * The networks whose part of the totals must be computed again. One stays listed until its initial sync has ended.
+   */
   readonly #stale: Set<string>;
 
   constructor(state: Context) {

@@ -109,7 +109,7 @@ export class MemoryExchange {
     }
   }
 
-  /** Runs at each reaper tick. An answer counts until the next one. */
+  /** Runs at each reaper tick. It cancels the previous tick's requests, and sends new ones. */
   tick(): void {
     const { clock, options } = this.#state;
     for (const [peer, { at }] of this.#syncs)

@@ -26,13 +26,13 @@ import { WriteNumbers } from '../flush/write-numbers.ts';
 /*
  * Chooses the transport and the recipients of every write. There are two transports: gossip in packets (`gossip/`) and
  * links (`outboxes/`). Neither transport knows the other. Each returns to the router the writes that it cannot deliver,
- * and the router chooses another way for them. In the gossip ring (`gossip-ring.ts`), each gossips to its two
+ * and the router chooses another way for them. In the gossip ring (`gossip-ring.ts`), each member gossips to its two
  * neighbours and to random others. A keyspace is a set of a network's entries (`keyspaces.ts`).
  *
  *   the write                               by       to
  *   ours
  *     small and occasional                  gossip   each member of a small network, or else along the gossip ring
- *     small, and its keyspace is busy          links    our group, and one member of each other group (`spread/groups.ts`)
+ *     small, and its keyspace is busy       links    our group, and one member of each other group (`groups.ts`)
  *     large, or part of a backlog           links    the same
  *     asked for by a flush                  links    each member, in place of unsent packets and copies for forwarders
  *     occasional, and a flush will follow   links    each member (`spread/flush-predictor.ts`)

@@ -125,7 +125,10 @@ export class DeltaSyncSender {
     this.#end(run, yield* run.delta.rest(run.storeId ?? 0));
   }
 
-  /** @param waitedMs - the waits so far. A checksum, so that time in which this process was frozen does not count */
+  /**
+   * @param waitedMs - the waits so far. They are added up instead of reading the clock, so that time in which this
+   * process was frozen does not count
+   */
   #send(run: Running, message: Partial<Comparison>, waitedMs: number): void {
     const { clock, life, options } = this.#state;
     const { peer } = run;
