@@ -29,13 +29,13 @@ import {
 /*
  * One repair: a series of comparisons with one peer, which fetches the entries that we lack:
  *
- *   us                                          peer
- *   the checksum of each keyspace                 ---->
- *                                         <---- keyspaces that differ, with their sizes
- *   checksums of sixteen parts of each         ---->
- *                                         <---- parts that differ, and so on
- *   a list of each part with few entries  ---->
- *                                         <---- entries that are not listed
+ *   us                                           peer
+ *   the checksum of each keyspace          ---->
+ *                                          <---- keyspaces that differ, with their sizes
+ *   checksums of sixteen parts of each     ---->
+ *                                          <---- parts that differ, and so on
+ *   a list of each part with few entries   ---->
+ *                                          <---- entries that are not listed
  *
  * A missed overwrite makes two ranges differ: the one with the new version, where the peer has an
  * extra entry, and the one with the old version, where we have one. Fetching the new version fixes

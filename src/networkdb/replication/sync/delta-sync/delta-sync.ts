@@ -11,13 +11,13 @@ import type { Selection } from '../sync-selection.ts';
  * A delta sync makes a large bulk sync send only the entries that the receiver lacks. The sender first describes its
  * entries in messages called offers:
  *
- *   sender                                          receiver
- *   checksums of sixteen ranges of its snapshot  ---->
- *                                           <----   for each: the same checksum, another checksum, or no entries
- *   checksums of parts of those that differ      ---->
- *                                           <----   and so on
- *   the hashes in each short range          ---->
- *                                           <----   which of them it lacks
+ *   sender                                                receiver
+ *   checksums of sixteen ranges of its snapshot   ---->
+ *                                                 <----   for each: the same checksum, another checksum, or no entries
+ *   checksums of parts of those that differ       ---->
+ *                                                 <----   and so on
+ *   the hashes in each short range                ---->
+ *                                                 <----   which of them it lacks
  *
  * Invariant: an entry leaves the snapshot only if the receiver has said that it holds it. So the sync has the same
  * effect as a full one, whatever either side writes meanwhile. Comparing two live tables, as a repair does, cannot
