@@ -118,9 +118,9 @@ function sortedLeaves<L extends Keyed>(bucket: Bucket<L>): readonly L[] {
   for (; bucket.sortedCount < leaves.length; bucket.sortedCount += 1) {
     const end = bucket.sortedCount;
     const leaf = leaves[end] as L;
-    const place = countBefore(leaves, leaf.key, end);
-    for (let at = end; at > place; at -= 1) leaves[at] = leaves[at - 1] as L;
-    leaves[place] = leaf;
+    const index = countBefore(leaves, leaf.key, end);
+    for (let at = end; at > index; at -= 1) leaves[at] = leaves[at - 1] as L;
+    leaves[index] = leaf;
   }
   return leaves;
 }

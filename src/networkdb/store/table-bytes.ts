@@ -34,11 +34,11 @@ export class TableBytes {
 
   /** The bytes of live entries in each table of a network. */
   byTable(network: string): ReadonlyMap<string, number> {
-    const checksums = new Map<string, number>();
+    const totals = new Map<string, number>();
     for (const keyspace of keyspacesOf(network)) {
       for (const [table, bytes] of this.#byKeyspace.get(keyspace) ?? [])
-        tally(checksums, table, bytes);
+        tally(totals, table, bytes);
     }
-    return checksums;
+    return totals;
   }
 }

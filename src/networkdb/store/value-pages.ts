@@ -14,7 +14,7 @@ import { MAX_TEXT_BYTES, textAt } from '../../codec/index.ts';
 
 const PAGE_BYTES = 4_096;
 /** Packs offset and length into one small integer, which needs no allocation. Exceeds any length. */
-const PLACE_UNIT = 512;
+const LOCATION_UNIT = 512;
 
 let page = new Uint8Array(0);
 let used = 0;
@@ -39,16 +39,16 @@ export function putInPage({ bytes, start, end }: ByteRange): number {
   const at = used;
   page.set(bytes.subarray(start, end), at);
   used += length;
-  return at * PLACE_UNIT + length;
+  return at * LOCATION_UNIT + length;
 }
 
 /** Reads a value from a page as a string with one character per byte. */
-export function pageText(of: Uint8Array, place: number): string {
-  const at = Math.floor(place / PLACE_UNIT);
-  return textAt(of, at, at + lengthAt(place));
+export function pageText(of: Uint8Array, location: number): string {
+  const at = Math.floor(location / LOCATION_UNIT);
+  return textAt(of, at, at + lengthAt(location));
 }
 
 /** The length of the value at a location in a page. */
-export function lengthAt(place: number): number {
-  return place % PLACE_UNIT;
+export function lengthAt(location: number): number {
+  return location % LOCATION_UNIT;
 }

@@ -119,7 +119,7 @@ export class LogWriter {
   addEntry(entry: EntryLocation & EntryVersion): number {
     const before = this.bytes;
     const list = encoded(JSON.stringify(itemsOf(entry)));
-    this.#out.put(checksumOfBytes(list)).byte(KEYSPACE).put(list);
+    this.#out.put(checksumOfBytes(list)).byte(BLANK).put(list);
     this.#endLine(entry.keyspace);
     return this.bytes - before;
   }
@@ -335,12 +335,12 @@ export class LogReader {
     this.#unreadable = null;
   }
 
-  #checkLabel(label: string, location: string): void {
+  #checkLabel(label: string, where: string): void {
     if (label === this.#label) return;
     const [theirs, ours] = [label, this.#label].map((text) =>
       text === '' ? 'no label' : `the label ${JSON.stringify(excerpt(text))}`,
     );
-    throw new SyntaxError(`${location} is from a cluster with ${theirs}, but this one has ${ours}`);
+    throw new SyntaxError(`${where} is from a cluster with ${theirs}, but this one has ${ours}`);
   }
 }
 
@@ -485,7 +485,7 @@ const MAX_FOREIGN_LENGTH = 8 * 2 ** 20;
 const MAX_FOREIGN_LINES = 100_000;
 /** Fits the longest label with all of its characters escaped. */
 const MAX_LABEL_LENGTH = 2_048;
-const KEYSPACE = 0x20;
+const BLANK = 0x20;
 const LINE_FEED = 0x0a;
 const encoder = new TextEncoder();
 /** Saves an allocation for each line. */
