@@ -24,7 +24,7 @@ const HOUR_MS = 3_600_000;
 /** Long enough for an untouched session to expire and be freed. */
 const LONG_ABSENCE_MS = SESSION_MS + 3 * REAP_ENTRY_MS;
 
-/** The pause between a member's requests for its peers' memory of deletes. */
+/** The pause between a member's requests for its peers' version vectors. */
 const ASKING_MS = 30_000;
 
 export const EPISODES: Readonly<Record<Episode, (scene: Scene) => Promise<void>>> = {

@@ -7,8 +7,8 @@ import { requireName } from '../field-checks.ts';
 import { malformedError, requireWithin } from '../errors.ts';
 import { MAX_BULK_SYNC_NETWORKS, MAX_COMPARED_IDS, MAX_COMPARED_RANGES } from '../limits.ts';
 import { networkdb as schema } from '../generated/networkdb.js';
-import type { KeyspaceMemory } from './memory.ts';
-import { memoriesOf, memoryFields } from './memory.ts';
+import type { KeyspaceVectors } from './memory.ts';
+import { vectorsOf, vectorFields } from './memory.ts';
 
 /** The most owners that a request may list in `arriving` for one keyspace. */
 export const MAX_ARRIVING = 64;
@@ -64,10 +64,10 @@ export interface Comparison {
   readonly hasEntries?: boolean;
   /** In a reply: missing entries were left out, because the request named them as arriving. Absent for false. */
   readonly hasWithheld?: boolean;
-  /** In a request: asks for the {@link KeyspaceMemory} of each keyspace whose checksum matches. Absent for false. */
+  /** In a request: asks for the {@link KeyspaceVectors} of each keyspace whose checksum matches. Absent for false. */
   readonly wantsMemory?: boolean;
   /** In the reply to that, and at the end of a bulk sync. Absent for none. */
-  readonly memories?: readonly KeyspaceMemory[];
+  readonly memories?: readonly KeyspaceVectors[];
   /** In a request: the ranges describe entries that a bulk sync is about to send. Absent for false. */
   readonly isOffer?: boolean;
   /**
@@ -101,7 +101,7 @@ const LASTING = [undefined, 'none', 'all'] as const;
 export function encodeComparison({ settled, keyspaces, ...message }: Comparison): Uint8Array {
   return encodeBody(schema.Comparison, {
     ...message,
-    memories: (message.memories ?? []).map(memoryFields),
+    memories: (message.memories ?? []).map(vectorFields),
     lacks: (message.lacks ?? []) as number[],
     lasting: LASTING.indexOf(message.lasting),
     minRate: message.minRate ?? 0,
@@ -147,7 +147,7 @@ export function decodeComparison(data: Uint8Array): Comparison {
     ...(hasEntries && { hasEntries }),
     ...(hasWithheld && { hasWithheld }),
     ...(wantsMemory && { wantsMemory }),
-    ...(m.memories.length > 0 && { memories: memoriesOf(m.memories) }),
+    ...(m.memories.length > 0 && { memories: vectorsOf(m.memories) }),
     ...(isOffer && { isOffer }),
     ...(lacks.length > 0 && { lacks }),
     ...(storeId > 0 && { storeId }),

@@ -11,7 +11,7 @@ import { asKeyspace } from './keyspace.ts';
 export type SerialRange = readonly [first: number, last: number];
 
 /** What a member remembers of one lasting table. */
-export interface TableMemory {
+export interface TableVector {
   readonly keyspace: Keyspace;
   readonly table: string;
   /** The Lamport time of the newest evicted tombstone, or 0. */
@@ -23,14 +23,14 @@ export interface TableMemory {
 }
 
 /** What a member remembers of the tables of one keyspace. */
-export interface KeyspaceMemory {
+export interface KeyspaceVectors {
   readonly keyspace: Keyspace;
   /** uint32. In a bulk sync, how many entries of the keyspace the sync covers. Otherwise 0. */
   readonly entries: number;
   /** uint32. How many of them were not sent, because the receiver with `storeId` held them. Both are absent for none. */
   readonly omitted?: number;
   readonly storeId?: number;
-  readonly tables: readonly TableMemory[];
+  readonly tables: readonly TableVector[];
 }
 
 /** Reads ranges from a flat list of their ends. @returns null unless all are ranges of safe, positive integers */
@@ -45,7 +45,7 @@ export function serialRangesOf(ends: readonly unknown[]): SerialRange[] | null {
 }
 
 /** Converts a memory for the generated encoder. */
-export function memoryFields({ keyspace, tables, ...counts }: KeyspaceMemory): object {
+export function vectorFields({ keyspace, tables, ...counts }: KeyspaceVectors): object {
   const fields = tables.map(({ table, cutoff, seen, date }) => {
     return { table, cutoff, seen: seen.flat(), date };
   });
@@ -53,11 +53,11 @@ export function memoryFields({ keyspace, tables, ...counts }: KeyspaceMemory): o
 }
 
 /** Converts decoded memories. @throws CodecError for invalid input, `ERR_CODEC_LIMIT` for too many ranges */
-export function memoriesOf(decoded: readonly unknown[]): KeyspaceMemory[] {
+export function vectorsOf(decoded: readonly unknown[]): KeyspaceVectors[] {
   let count = 0;
   requireWithin('spaces of a memory', decoded.length, MAX_SERIAL_RANGES);
-  return (decoded as readonly schema.SpaceMemory[]).map((memory) => {
-    const { name, entries, tables, omitted, storeId } = memory;
+  return (decoded as readonly schema.SpaceMemory[]).map((vector) => {
+    const { name, entries, tables, omitted, storeId } = vector;
     const keyspace = asKeyspace(requireName(name));
     const decodedTables: readonly unknown[] = tables;
     const read = (decodedTables as readonly schema.TableMemory[]).map(

@@ -16,7 +16,7 @@ export type Uses<Name extends keyof TableContext> = Pick<TableContext, Name>;
 /** Creates an empty replica, and puts it beside the node's services. */
 export function tableContext(services: NodeServices): TableContext {
   const replica = new Replica(services);
-  const { store, attachments, nodes, countdown, forgotten, networkClock, tableClock, watches } =
+  const { store, attachments, nodes, countdown, versionVectors, networkClock, tableClock, watches } =
     replica;
   const { clock, options } = services;
   const pacer = new TablePacing(clock, options.maxBytesPerSecond);
@@ -27,7 +27,7 @@ export function tableContext(services: NodeServices): TableContext {
     nodes,
     countdown,
     expiry: replica.expiry,
-    forgotten,
+    versionVectors,
     networkClock,
     tableClock,
     watches,

@@ -1,7 +1,7 @@
 import type { ReaperClock } from '../store/clocks.ts';
 import { startOfClocks } from '../store/clocks.ts';
 import type { StoredEntry } from '../store/entry.ts';
-import type { ForgottenDeletes } from '../store/version-vectors.ts';
+import type { VersionVectors } from '../store/version-vectors.ts';
 import { isLasting, networkOf } from '../store/keyspaces.ts';
 import type { EntryStore } from '../store/store.ts';
 import { REMOVAL_BYTES } from '../store/store.ts';
@@ -21,7 +21,7 @@ import type { Attachments } from './peers/attachments.ts';
 type Context = Pick<NodeServices, 'clock' | 'limits' | 'options'> & {
   readonly attachments: Attachments;
   readonly countdown: ReaperClock;
-  readonly forgotten: ForgottenDeletes;
+  readonly versionVectors: VersionVectors;
   readonly store: EntryStore;
 };
 
@@ -74,12 +74,12 @@ export class Evictions {
   }
 
   #evict(tombstone: StoredEntry): void {
-    const { forgotten, store } = this.#state;
+    const { versionVectors, store } = this.#state;
     store.remove(tombstone);
     // An expired stub with `outlasts` has ended an older write before that one's deadline, as a delete does.
     const hasEndedOthers = tombstone.isDeleted || tombstone.outlasts > 0;
     if (!hasEndedOthers) return;
-    if (isLasting(tombstone.keyspace)) forgotten.forget(tombstone, tombstone.time);
+    if (isLasting(tombstone.keyspace)) versionVectors.forget(tombstone, tombstone.time);
     this.#onEvicted(tombstone);
   }
 

@@ -23,7 +23,7 @@ import type {
   TimedEntry,
 } from '../store/entry.ts';
 import { isRepeatOf, isVisible } from '../store/entry.ts';
-import { ForgottenDeletes } from '../store/version-vectors.ts';
+import { VersionVectors } from '../store/version-vectors.ts';
 import { tally } from '../store/map-keys.ts';
 import type { TableLifetime } from '../store/keyspaces.ts';
 import {
@@ -72,7 +72,7 @@ export type ReplicaState = Pick<
   | 'nodes'
   | 'countdown'
   | 'expiry'
-  | 'forgotten'
+  | 'versionVectors'
   | 'networkClock'
   | 'tableClock'
   | 'watches'
@@ -85,7 +85,7 @@ export class Replica {
   readonly nodes: NodeTable = new NodeTable();
   readonly countdown: ReaperClock = new ReaperClock();
   readonly failureReports: FailureReports = new FailureReports(this);
-  readonly forgotten: ForgottenDeletes = new ForgottenDeletes();
+  readonly versionVectors: VersionVectors = new VersionVectors();
   /** By owner: a snapshot of the entries that its recent restart dropped. */
   readonly formerEntries: Map<string, { tables: readonly FrozenTable[]; expiry: Timer }> =
     new Map();
@@ -125,9 +125,9 @@ export class Replica {
       nodes: this.nodes,
       store: this.store,
     });
-    const { attachments, countdown, forgotten, store, tableClock } = this;
+    const { attachments, countdown, versionVectors, store, tableClock } = this;
     this.evictions = new Evictions(
-      { ...services, attachments, countdown, forgotten, store },
+      { ...services, attachments, countdown, versionVectors, store },
       (tombstone) => this.onEvicted?.(tombstone),
     );
     this.expiry = new Expiry({ ...services, countdown, store, tableClock }, (entry) =>
@@ -181,7 +181,7 @@ export class Replica {
     const isJoined = this.attachments.joined(networkOf(keyspace)) !== undefined;
     // A running node may have deleted the entry long ago. It then knows better than the file.
     const isMissed = held === undefined && isJoined && !version.isDeleted;
-    if (isMissed && this.forgotten.judge(address, version) === 'deleted') return;
+    if (isMissed && this.versionVectors.judge(address, version) === 'deleted') return;
     this.tableClock.witness(version.time);
     const expiresAt = version.isDeleted ? NEVER : 0;
     if (isJoined) return this.write(address, version, expiresAt, 'remote', held ?? null);
@@ -386,9 +386,9 @@ export class Replica {
   #forgetLasting(network: string): void {
     const keyspaces = keyspacesFor(network, 'network');
     const isKnown = keyspaces.some(
-      (it) => this.store.has(it) || this.forgotten.list(it).length > 0,
+      (it) => this.store.has(it) || this.versionVectors.list(it).length > 0,
     );
-    for (const keyspace of keyspaces) this.forgotten.drop(keyspace);
+    for (const keyspace of keyspaces) this.versionVectors.drop(keyspace);
     for (const group of this.#groupsFor(network, 'network')) this.#setGroup(group, 'gone');
     if (isKnown) this.onForgotten?.(network);
   }
@@ -423,7 +423,7 @@ export class Replica {
       ? this.#putTimed(group, at, version, expiresAt, replaced)
       : this.store.put(group, at, version, expiresAt);
     if (replaced?.isLive === true && isLasting(group.keyspace))
-      this.forgotten.seeReplaced(replaced);
+      this.versionVectors.seeReplaced(replaced);
     if (!entry.isLive) this.evictions.makeRoom();
     return entry;
   }

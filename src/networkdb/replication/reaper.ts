@@ -20,7 +20,7 @@ type Context = Uses<
   | 'countdown'
   | 'counters'
   | 'expiry'
-  | 'forgotten'
+  | 'versionVectors'
   | 'nodes'
   | 'options'
   | 'random'
@@ -80,7 +80,7 @@ export class Reaper {
     const state = this.#state;
     state.countdown.advance(state.options.reapPeriodMs);
     this.#reapOwn();
-    state.forgotten.noteDate(state.expiry.now());
+    state.versionVectors.noteDate(state.expiry.now());
     state.store.tombstones.ignoresTables = !evictsByTable(state);
     state.expiry.checkDate();
     this.#hooks.onTick();

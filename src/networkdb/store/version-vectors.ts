@@ -1,4 +1,4 @@
-import type { Keyspace, TableMemory } from '../../codec/index.ts';
+import type { Keyspace, TableVector } from '../../codec/index.ts';
 import { MAX_SERIAL_RANGES } from '../../codec/index.ts';
 import type { Random } from '../../runtime/index.ts';
 import { deadlineOf } from './deadlines.ts';
@@ -46,7 +46,7 @@ interface Remembered extends TableLocation {
 }
 
 /** What a member remembers of each lasting table, beyond its entries and tombstones. */
-export class ForgottenDeletes {
+export class VersionVectors {
   /** How often a keyspace was dropped. Entries that were held before that may be gone. */
   dropCount = 0;
   /** The keyspaces of which a file has said that tombstones were evicted before this process started. */
@@ -57,7 +57,7 @@ export class ForgottenDeletes {
   #latestDate = 0;
   #firstStoreId: number | null = null;
   /** A copy of what was added since `takeNews`. Null without a tables file. */
-  #news: ForgottenDeletes | null = null;
+  #news: VersionVectors | null = null;
   #onAdopted: (() => void) | null = null;
 
   /** Whether `takeNews` would return anything. */
@@ -136,15 +136,15 @@ export class ForgottenDeletes {
    *
    * @returns whether any number was new, unless they did not all fit. They would then be new again the next time
    */
-  adopt(memories: Iterable<TableMemory>): boolean {
+  adopt(memories: Iterable<TableVector>): boolean {
     let hasNews = false;
-    for (const memory of memories) {
-      const remembered = this.#open(memory);
-      const news = memory.seen.filter(([first, last]) => this.#addRange(remembered, first, last));
-      if (news.length > 0) this.#news?.adopt([{ ...memory, seen: news }]);
+    for (const vector of memories) {
+      const remembered = this.#open(vector);
+      const news = vector.seen.filter(([first, last]) => this.#addRange(remembered, first, last));
+      if (news.length > 0) this.#news?.adopt([{ ...vector, seen: news }]);
       hasNews ||= news.length > 0;
-      this.#raiseCutoff(remembered, memory.cutoff);
-      this.noteDate(memory.date);
+      this.#raiseCutoff(remembered, vector.cutoff);
+      this.noteDate(vector.date);
     }
     const fits = this.#size <= MAX_SERIAL_RANGES;
     this.#limit();
@@ -153,7 +153,7 @@ export class ForgottenDeletes {
   }
 
   /** A copy of what is remembered of one keyspace, or of all. */
-  list(keyspace?: Keyspace): TableMemory[] {
+  list(keyspace?: Keyspace): TableVector[] {
     return this.#tables.values(keyspace).map(({ keyspace, table, cutoff, seen }) => {
       const date = isExpiring(keyspace) ? this.#latestDate : 0;
       return { keyspace, table, cutoff, seen: [...seen.ranges], date };
@@ -162,20 +162,20 @@ export class ForgottenDeletes {
 
   /** Starts collecting what is added, for the tables file. @param onAdopted - hears of news that come without a write */
   collectNews(onAdopted: () => void): void {
-    this.#news = new ForgottenDeletes();
+    this.#news = new VersionVectors();
     this.#onAdopted = onAdopted;
   }
 
   /** Returns what was added since the last call. */
-  takeNews(): TableMemory[] {
+  takeNews(): TableVector[] {
     this.#news?.noteDate(this.#latestDate);
     const news = this.#news?.list() ?? [];
-    this.#news &&= new ForgottenDeletes();
+    this.#news &&= new VersionVectors();
     return news;
   }
 
   /** Puts back a result of `takeNews` that was not saved, so that the next call returns it again. */
-  returnNews(news: readonly TableMemory[]): void {
+  returnNews(news: readonly TableVector[]): void {
     this.#news?.adopt(news);
   }
 

@@ -63,7 +63,7 @@ test('ranges over a limit, of unknown kind or with a malformed checksum are reje
   assert.throws(() => decodeComparison(new Uint8Array(0)), { code: 'ERR_CODEC_MALFORMED' });
 });
 
-test('a memory of deletes round-trips, unless it has too many ranges or a wrong number', () => {
+test('version vectors round-trip, unless they have too many ranges or a wrong number', () => {
   const keyspace = asKeyspace('prod\0\0');
   const withMemory = (seen: readonly SerialRange[]): Comparison => ({
     ...comparisonOf([]),

@@ -1,4 +1,4 @@
-// The memory of deletes beside the real code of 0.4, and in files that pass between the two.
+// The version vectors beside the real code of 0.4, and in files that pass between the two.
 import assert from 'node:assert/strict';
 
 import type { Table } from '../../../src/index.ts';

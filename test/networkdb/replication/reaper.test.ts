@@ -137,8 +137,8 @@ test('after a date that ran ahead is set back, what it ended is fetched again an
   date = 1_000;
   tick();
   assert.deepEqual([wasEarly, (held() as Tombstone).isEarly], [false, true]);
-  state.forgotten.adopt([
+  state.versionVectors.adopt([
     { keyspace: location.keyspace, table: 't', cutoff: 1, seen: [[5, 5]], date: 0 },
   ]);
-  assert.equal(state.forgotten.judge(location, version), 'doubtful');
+  assert.equal(state.versionVectors.judge(location, version), 'doubtful');
 });

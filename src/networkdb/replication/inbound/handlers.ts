@@ -47,7 +47,7 @@ type Context = Uses<
   | 'counters'
   | 'drop'
   | 'expiry'
-  | 'forgotten'
+  | 'versionVectors'
   | 'limits'
   | 'localName'
   | 'networkClock'
@@ -327,7 +327,7 @@ function mergeLasting(parts: HandlerParts, write: Write, source: Source): boolea
   noteSeen(parts, write, source);
   // Peers may have seen versions of this key that we have missed.
   if (isCatchingUp(source) || (isDeleted && held === undefined))
-    parts.memoryExchange.want(keyspace);
+    parts.vectorExchange.want(keyspace);
   countAccepted(parts, source);
   return true;
 }
@@ -338,16 +338,16 @@ function mergeLasting(parts: HandlerParts, write: Write, source: Source): boolea
  * the last case we also publish a new tombstone, so that the sender deletes it too.
  */
 function isOutdated(parts: HandlerParts, write: Write, version: EntryVersion): boolean {
-  const { attachments, expiry, forgotten, options, store, warn } = parts.state;
+  const { attachments, expiry, versionVectors, options, store, warn } = parts.state;
   const { keyspace, table, key, time } = write;
   if (version.isDeleted) {
     const tombstone = { keyspace, table, key, time, expiresAt: NEVER, valueBytes: 0 };
     if (store.tombstones.hasRoomFor(tombstone, options.limits.maxTombstones)) return false;
-    forgotten.forget(write, time);
+    versionVectors.forget(write, time);
     return true;
   }
   if (isExpiring(keyspace) && expiry.hasEnded(version)) return expiry.isOver(keyspace, version);
-  const absence = forgotten.judge(write, version);
+  const absence = versionVectors.judge(write, version);
   if (absence === 'deleted') {
     parts.repairs.receivedDeleted();
     parts.writer.supersede(write, version, { isDeleted: true, value: '' });
@@ -357,7 +357,7 @@ function isOutdated(parts: HandlerParts, write: Write, version: EntryVersion): b
     // same sync then look doubtful. That is no reason to warn, unless our tables file shows that
     // tombstones were evicted before this process started.
     const isNewcomer =
-      attachments.joined(network)?.isSynced === false && !forgotten.savedCutoffs.has(keyspace);
+      attachments.joined(network)?.isSynced === false && !versionVectors.savedCutoffs.has(keyspace);
     if (!isNewcomer) warn.entryMayHaveReturned({ network, table, key });
   }
   return absence === 'deleted';
@@ -367,9 +367,9 @@ function isOutdated(parts: HandlerParts, write: Write, version: EntryVersion): b
  * Remembers the serial number of a lasting write that we hold, or that lost to one. Syncs and repairs skip
  * numbers, which would take a range each, so we fetch the sender's ranges instead.
  */
-function noteSeen({ memoryExchange, state }: HandlerParts, write: Write, source: Source): void {
+function noteSeen({ vectorExchange, state }: HandlerParts, write: Write, source: Source): void {
   if (write.serial === 0 || isCatchingUp(source)) return;
-  if (state.forgotten.see(write, write.serial)) memoryExchange.want(write.keyspace);
+  if (state.versionVectors.see(write, write.serial)) vectorExchange.want(write.keyspace);
 }
 
 function isCatchingUp({ path }: Source): boolean {

@@ -18,7 +18,7 @@ import { isExpiring, isLasting, networkOf } from '../../store/keyspaces.ts';
  * Lasting times therefore order the writes of one key only. The table clock stays at or above all of them.
  */
 
-type Context = Uses<'clock' | 'forgotten' | 'tableClock'>;
+type Context = Uses<'clock' | 'versionVectors' | 'tableClock'>;
 
 /** Takes the time for a write. @param held - the key's newest known version, even if hidden or deleted */
 export function stampOf(
@@ -26,21 +26,21 @@ export function stampOf(
   location: TableLocation,
   held: Pick<StoredEntry, 'time'> | undefined,
 ): number {
-  const { clock, forgotten, tableClock } = state;
+  const { clock, versionVectors, tableClock } = state;
   const date = isLasting(location.keyspace) ? startOfClocks(clock) : 0;
   if (date === 0) return tableClock.increment();
-  const time = Math.max(date, (held?.time ?? 0) + 1, forgotten.cutoffOf(location) + 1);
+  const time = Math.max(date, (held?.time ?? 0) + 1, versionVectors.cutoffOf(location) + 1);
   tableClock.witness(time);
   return time;
 }
 
 /** Takes the serial number for a write or touch. It is 0 unless the table is lasting. */
 export function serialOf(
-  { clock, forgotten, localName, random }: Uses<'clock' | 'forgotten' | 'localName' | 'random'>,
+  { clock, versionVectors, localName, random }: Uses<'clock' | 'versionVectors' | 'localName' | 'random'>,
   location: TableLocation,
 ): number {
   if (!isLasting(location.keyspace)) return 0;
-  return forgotten.nextSerial(location, () => {
+  return versionVectors.nextSerial(location, () => {
     // The name and the date keep two processes apart even if their generators were given one seed.
     const [key, time] = [`${random.uint32()} ${random.uint32()}`, startOfClocks(clock)];
     const { keyspace, table } = location;

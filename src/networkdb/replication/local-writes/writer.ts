@@ -27,7 +27,7 @@ type Context = Uses<
   | 'clock'
   | 'countdown'
   | 'expiry'
-  | 'forgotten'
+  | 'versionVectors'
   | 'life'
   | 'localName'
   | 'nodes'

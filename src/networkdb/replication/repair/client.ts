@@ -31,8 +31,8 @@ export interface Request {
    * the events.
    */
   sendBehind(peer: string, events: readonly Uint8Array[], keyspaces: Comparison['keyspaces']): void;
-  /** Asks for the memory of deletes of each keyspace whose checksum matches. The peer answers only if one does. */
-  askForMemory(peer: string, keyspaces: Comparison['keyspaces']): void;
+  /** Asks for the version vectors of each keyspace whose checksum matches. The peer answers only if one does. */
+  askForVectors(peer: string, keyspaces: Comparison['keyspaces']): void;
   cancel(): void;
 }
 
@@ -125,7 +125,7 @@ export class ComparisonClient {
           { events, done },
         );
       },
-      askForMemory: (peer, keyspaces) => {
+      askForVectors: (peer, keyspaces) => {
         asked.add(peer);
         sendComparison(this.#state, peer, this.route, { number, keyspaces, wantsMemory: true });
       },

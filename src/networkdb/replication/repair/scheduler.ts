@@ -48,7 +48,7 @@ type Context = Uses<
   | 'countdown'
   | 'counters'
   | 'expiry'
-  | 'forgotten'
+  | 'versionVectors'
   | 'life'
   | 'limits'
   | 'localName'

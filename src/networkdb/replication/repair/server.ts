@@ -28,7 +28,7 @@ type Context = Uses<
   | 'countdown'
   | 'counters'
   | 'expiry'
-  | 'forgotten'
+  | 'versionVectors'
   | 'life'
   | 'localName'
   | 'membership'
@@ -145,13 +145,13 @@ export class ComparisonServer {
     });
   }
 
-  /** Answers with the memory of deletes of the keyspaces in which the member holds all our entries. */
-  shareMemory({ node, number, keyspaces }: Comparison, route: Route): void {
-    const { attachments, forgotten, store } = this.#state;
+  /** Answers with the version vectors of the keyspaces in which the member holds all our entries. */
+  shareVectors({ node, number, keyspaces }: Comparison, route: Route): void {
+    const { attachments, versionVectors, store } = this.#state;
     const memories = keyspaces.flatMap(({ name: keyspace, ranges: [whole] }) => {
       if (!isLasting(keyspace) || attachments.joined(networkOf(keyspace)) === undefined) return [];
       if (whole === undefined || !hasChecksum(whole, store.checksumOf(keyspace))) return [];
-      return [{ keyspace, entries: 0, tables: forgotten.list(keyspace) }];
+      return [{ keyspace, entries: 0, tables: versionVectors.list(keyspace) }];
     });
     if (memories.length > 0)
       sendComparison(this.#state, node, route, { isAnswer: true, number, memories });

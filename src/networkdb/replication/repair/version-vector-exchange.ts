@@ -1,4 +1,4 @@
-import type { Comparison, Keyspace, KeyspaceMemory } from '../../../codec/index.ts';
+import type { Comparison, Keyspace, KeyspaceVectors } from '../../../codec/index.ts';
 import { sample } from '../../../runtime/index.ts';
 import { remembersSerials } from '../../older/index.ts';
 import type { Uses } from '../../replica/context.ts';
@@ -11,7 +11,7 @@ import { summarizeKeyspace } from './ranges.ts';
 import { othersOn } from '../sync/peers.ts';
 
 /*
- * Copies the peers' memory of deletes, so that it survives when processes are replaced. That memory
+ * Copies the peers' version vectors, so that it survives when processes are replaced. That memory
  * lists the serial numbers of the network-owned writes that a node has seen. A node treats a write
  * that it has seen but no longer holds as deleted (`version-vectors.ts`).
  *
@@ -28,7 +28,7 @@ type Context = Uses<
   | 'attachments'
   | 'clock'
   | 'expiry'
-  | 'forgotten'
+  | 'versionVectors'
   | 'localName'
   | 'nodes'
   | 'options'
@@ -49,7 +49,7 @@ const KEYSPACES_AT_ONCE = 8;
 export interface SyncedChunk {
   /** By lasting keyspace: how many entries it had. Infinity if a limit refused one. */
   readonly counts: Map<Keyspace, number>;
-  memories: readonly KeyspaceMemory[];
+  memories: readonly KeyspaceVectors[];
 }
 
 /** The chunks so far of a peer's bulk sync. */
@@ -59,8 +59,8 @@ interface Progress {
   at: number;
 }
 
-/** Fetches and adopts the peers' memory of deletes. */
-export class MemoryExchange {
+/** Fetches and adopts the peers' version vectors. */
+export class VersionVectorExchange {
   readonly #state: Context;
   readonly #client: ComparisonClient;
   readonly #syncs = new Map<string, Progress>();
@@ -81,8 +81,8 @@ export class MemoryExchange {
 
   /** Handles a message of a bulk sync, once it and the earlier ones are applied. */
   synced(peer: string, { counts, memories }: SyncedChunk, isLast: boolean): void {
-    const { clock, forgotten, nodes, random } = this.#state;
-    const { dropCount } = forgotten;
+    const { clock, versionVectors, nodes, random } = this.#state;
+    const { dropCount } = versionVectors;
     const progress = this.#syncs.get(peer) ?? {
       counts: new Map<Keyspace, number>(),
       dropCount,
@@ -95,16 +95,16 @@ export class MemoryExchange {
       return;
     }
     this.#syncs.delete(peer);
-    for (const memory of memories.filter(({ keyspace }) => this.#isJoined(keyspace))) {
+    for (const vectors of memories.filter(({ keyspace }) => this.#isJoined(keyspace))) {
       // Also count the entries that the sender left out because we held them, unless we have since restarted or dropped
       // them.
-      const { omitted = 0, storeId } = memory;
-      const held = omitted > 0 && storeId === forgotten.storeId(random) ? omitted : 0;
-      const count = (progress.counts.get(memory.keyspace) ?? 0) + held;
-      if (count !== memory.entries || progress.dropCount !== dropCount) this.want(memory.keyspace);
+      const { omitted = 0, storeId } = vectors;
+      const held = omitted > 0 && storeId === versionVectors.storeId(random) ? omitted : 0;
+      const count = (progress.counts.get(vectors.keyspace) ?? 0) + held;
+      if (count !== vectors.entries || progress.dropCount !== dropCount) this.want(vectors.keyspace);
       else {
-        this.#adopt(memory);
-        this.#wanted.delete(memory.keyspace);
+        this.#adopt(vectors);
+        this.#wanted.delete(vectors.keyspace);
       }
     }
   }
@@ -125,13 +125,13 @@ export class MemoryExchange {
     this.#wanted.delete(keyspace);
     if (!this.#isJoined(keyspace)) return;
     this.want(keyspace);
-    const { dropCount } = state.forgotten;
+    const { dropCount } = state.versionVectors;
     let hasNews = false;
     const request = this.#client.open(({ memories = [] }: Comparison) => {
-      const memory = memories.find((each) => each.keyspace === keyspace);
-      if (memory === undefined || dropCount !== state.forgotten.dropCount) return;
+      const vectors = memories.find((each) => each.keyspace === keyspace);
+      if (vectors === undefined || dropCount !== state.versionVectors.dropCount) return;
       this.#pausedUntil = state.clock.now() + PAUSE_MS;
-      hasNews = this.#adopt(memory) || hasNews;
+      hasNews = this.#adopt(vectors) || hasNews;
       // If these peers knew more than we did, others may too.
       if (hasNews) this.want(keyspace);
       else this.#wanted.delete(keyspace);
@@ -139,7 +139,7 @@ export class MemoryExchange {
     this.#requests.push(request);
     const peers = othersOn(state, networkOf(keyspace)).filter((it) => remembersSerials(state, it));
     for (const peer of sample(state.random, peers, PEERS_ASKED))
-      request.askForMemory(peer, [summarizeKeyspace(state.store, keyspace)]);
+      request.askForVectors(peer, [summarizeKeyspace(state.store, keyspace)]);
   }
 
   #isJoined(keyspace: Keyspace): boolean {
@@ -147,13 +147,13 @@ export class MemoryExchange {
   }
 
   /** Adds a peer's memory to ours. @returns whether we learned new serial numbers, and all fit */
-  #adopt({ tables }: KeyspaceMemory): boolean {
-    const { expiry, forgotten, tableClock } = this.#state;
-    forgotten.noteDate(expiry.now());
+  #adopt({ tables }: KeyspaceVectors): boolean {
+    const { expiry, versionVectors, tableClock } = this.#state;
+    versionVectors.noteDate(expiry.now());
     const valid = tables.filter(
       ({ table, cutoff }) =>
         (table === ALL_TABLES || isValidName('table', table)) && tableClock.judge(cutoff) === 'ok',
     );
-    return forgotten.adopt(valid);
+    return versionVectors.adopt(valid);
   }
 }

@@ -53,7 +53,7 @@ type Context = Uses<
   | 'clock'
   | 'countdown'
   | 'counters'
-  | 'forgotten'
+  | 'versionVectors'
   | 'life'
   | 'limits'
   | 'localName'

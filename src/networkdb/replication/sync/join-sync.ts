@@ -41,7 +41,7 @@ import { slowRateOf } from './unfinished-answers.ts';
 type Context = Uses<
   | 'attachments'
   | 'clock'
-  | 'forgotten'
+  | 'versionVectors'
   | 'life'
   | 'localName'
   | 'membership'

@@ -12,7 +12,7 @@ import { select } from './sync-selection.ts';
  * So the request can go out empty, while the entries are pushed in parallel.
  */
 
-type Context = Uses<'forgotten' | 'localName' | 'membership' | 'nodes' | 'store'>;
+type Context = Uses<'versionVectors' | 'localName' | 'membership' | 'nodes' | 'store'>;
 
 type Request = Pick<SyncContent, 'peer' | 'networks' | 'scope' | 'lasting' | 'minRate'>;
 

@@ -1,4 +1,4 @@
-import type { ComparedKeyspace, Keyspace, KeyspaceMemory } from '../../../codec/index.ts';
+import type { ComparedKeyspace, Keyspace, KeyspaceVectors } from '../../../codec/index.ts';
 import { remembersSerials, keyspacesWith } from '../../older/index.ts';
 import type { Uses } from '../../replica/context.ts';
 import type { Position } from '../../store/entry-pages.ts';
@@ -29,7 +29,7 @@ import type { SyncContent } from './sync-content.ts';
  * answer leaves out the ranges with equal checksums, which often saves the round trips of a delta sync.
  */
 
-type Context = Uses<'forgotten' | 'localName' | 'nodes' | 'store'>;
+type Context = Uses<'versionVectors' | 'localName' | 'nodes' | 'store'>;
 
 /** By default, an answer covers the network-owned entries of all writers up to this count. */
 const MAX_LASTING_IN_EVERY_ANSWER = 1_024;
@@ -61,14 +61,14 @@ export function summaryFor(state: Context, peer: string, network: string): Compa
 
 /** Takes the snapshot for a sync. */
 export function select(state: Context, content: SyncContent): Selection {
-  const { forgotten, localName, store } = state;
+  const { versionVectors, localName, store } = state;
   const { peer, networks, scope, owners, entries, summary = [] } = content;
   const ofOwner = (keyspace: Keyspace, owner: string) =>
     store.findGroup(keyspace, owner)?.entries.toArray() ?? [];
   const ofAll = (keyspace: Keyspace) =>
     store.groupsOf(keyspace).map(({ entries }) => entries.toArray());
   const checksumsOf = (keyspace: Keyspace) => summary.find(({ name }) => name === keyspace);
-  const memories: KeyspaceMemory[] = [];
+  const memories: KeyspaceVectors[] = [];
   if (entries !== undefined) return { lists: [entries], memories };
   const keyspaces = networks.flatMap((network) => keyspacesWith(state, peer, network));
   const [owned, lasting] = [
@@ -90,7 +90,7 @@ export function select(state: Context, content: SyncContent): Selection {
     const theirs = checksumsOf(keyspace)?.ranges[0];
     const isEqual = theirs !== undefined && hasChecksum(theirs, store.checksumOf(keyspace));
     if (!isEqual && writers === 'own') return [ofOwner(keyspace, localName)];
-    const tables = remembersSerials(state, peer) ? forgotten.list(keyspace) : [];
+    const tables = remembersSerials(state, peer) ? versionVectors.list(keyspace) : [];
     if (tables.length > 0)
       memories.push({ keyspace, entries: isEqual ? 0 : store.sizeOf([keyspace]), tables });
     return isEqual ? [] : ofAll(keyspace);

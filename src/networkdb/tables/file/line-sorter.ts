@@ -75,7 +75,7 @@ export class LineSorter {
     this.#lines.push(line);
     // A damaged line stays, because it tells readers that the file may lack entries.
     if (role.kind === 'unreadable' && !text.endsWith('\n')) line.fate = 'struck';
-    if (role.kind === 'memory') line.fate = 'struck';
+    if (role.kind === 'seen') line.fate = 'struck';
     if (role.kind === 'entry') this.#addEntry(line, role.entry);
     if (role.kind !== 'note') return;
     const earlier = this.#notes.get(role.subject);

@@ -1,4 +1,4 @@
-import type { TableMemory } from '../../../codec/index.ts';
+import type { TableVector } from '../../../codec/index.ts';
 import { textBytes } from '../../../codec/index.ts';
 import { SliceScheduler, TransportError } from '../../../runtime/index.ts';
 import type { Uses } from '../../replica/context.ts';
@@ -24,7 +24,7 @@ import { logHead, LogReader, LogWriter } from './tables-file-text.ts';
  * memory nor a turn of the event loop grows with the tables.
  */
 
-type Context = Uses<'clock' | 'expiry' | 'forgotten' | 'options' | 'replica' | 'store'>;
+type Context = Uses<'clock' | 'expiry' | 'versionVectors' | 'options' | 'replica' | 'store'>;
 
 /** Asked between two pieces of a new file: whether to go on, to append the latest changes first, or to give up. */
 export type Pace = () => 'write' | 'append' | 'stop';
@@ -92,7 +92,7 @@ export class LogContents {
    * @throws GossipError with `ERR_FILE`
    */
   async read(): Promise<FileCondition & { readonly damage: Damage | null }> {
-    const { clock, expiry, forgotten, options } = this.#state;
+    const { clock, expiry, versionVectors, options } = this.#state;
     const [reader, head] = [new LogReader(this.#label), new HeadCheck(this.#label)];
     const total = { weight: 0 };
     this.#hasHead = false;
@@ -103,11 +103,11 @@ export class LogContents {
         this.#hasHead ||= lines.some((line) => line !== '');
         await this.#inSlices(this.#restore(reader, lines, total));
       }
-      forgotten.noteDate(expiry.now());
-      const memory = this.#stillKnown(reader.memory(startOfClocks(clock) - options.reapEntryMs));
-      for (const { cutoff, keyspace } of memory)
-        if (cutoff > 0) forgotten.savedCutoffs.add(keyspace);
-      forgotten.adopt(memory);
+      versionVectors.noteDate(expiry.now());
+      const vectors = this.#stillKnown(reader.vectors(startOfClocks(clock) - options.reapEntryMs));
+      for (const { cutoff, keyspace } of vectors)
+        if (cutoff > 0) versionVectors.savedCutoffs.add(keyspace);
+      versionVectors.adopt(vectors);
     } catch (error) {
       if (!(error instanceof SyntaxError)) throw error;
       const { path } = this.#file;
@@ -124,13 +124,13 @@ export class LogContents {
 
   /** Appends the changes noted so far, then their serial numbers (`#seen` lines). Later changes wait for the next call. */
   async append(): Promise<void> {
-    const { forgotten } = this.#state;
-    const news = forgotten.takeNews();
+    const { versionVectors } = this.#state;
+    const news = versionVectors.takeNews();
     this.#forgottenMeanwhile.clear();
     try {
       await this.#backlog.saving(() => this.#appendChanges(this.#changed.pending(), news));
     } catch (error) {
-      forgotten.returnNews(this.#stillKnown(news));
+      versionVectors.returnNews(this.#stillKnown(news));
       throw error;
     }
   }
@@ -148,20 +148,20 @@ export class LogContents {
     if (pace === null) this.#changed = new Changes();
     // Copy the seen serial numbers together with the entries. A later copy would cover entries that this file lacks,
     // and a restart would take those for deleted.
-    const { forgotten, store } = this.#state;
-    const [news, memory, entries] = [
-      forgotten.takeNews(),
-      forgotten.list(),
+    const { versionVectors, store } = this.#state;
+    const [news, vectors, entries] = [
+      versionVectors.takeNews(),
+      versionVectors.list(),
       without(store.lastingEntries(), this.#givenUp),
     ];
     try {
       const replace = (): Promise<void> =>
-        this.#file.replace(this.#newFile(entries, memory, pace, confirm));
+        this.#file.replace(this.#newFile(entries, vectors, pace, confirm));
       await (pace === null ? this.#backlog.saving(replace) : replace());
     } catch (error) {
       if (pace === null) for (const { entry } of this.#changed.pending()) covered.note(entry);
       this.#changed = covered;
-      forgotten.returnNews(this.#stillKnown(news));
+      versionVectors.returnNews(this.#stillKnown(news));
       if (error instanceof Stopped) return false;
       throw error;
     }
@@ -205,7 +205,7 @@ export class LogContents {
         }
         if (findsMissing && !result.isShrunk) await this.#inSlices(this.#noteMissing(sorter));
         // Shrinking removes all `#seen` lines, so the next append must write all serial numbers again.
-        this.#state.forgotten.returnNews(this.#state.forgotten.list());
+        this.#state.versionVectors.returnNews(this.#state.versionVectors.list());
         await shrink(file, sorting, confirm);
         // The omitted tombstones need no append, because the file no longer has the values that they delete.
         await this.#inSlices(this.#settleGivenUp());
@@ -220,21 +220,21 @@ export class LogContents {
     }
   }
 
-  #stillKnown(memory: readonly TableMemory[]): TableMemory[] {
-    return memory.filter(({ keyspace }) => !this.#forgottenMeanwhile.has(networkOf(keyspace)));
+  #stillKnown(vectors: readonly TableVector[]): TableVector[] {
+    return vectors.filter(({ keyspace }) => !this.#forgottenMeanwhile.has(networkOf(keyspace)));
   }
 
   /** A large file takes seconds. Changes of that time go to the old file, and to the end of the new one. */
   async *#newFile(
     entries: Iterable<StoredEntry>,
-    memory: readonly TableMemory[],
+    vectors: readonly TableVector[],
     pace: Pace | null,
     confirm: () => Promise<void>,
   ): AsyncGenerator<Uint8Array, void> {
     const meanwhile: Change[][] = [];
     let isFirst = true;
     for await (const { writer, isLast } of this.#pieces(followed(entries, meanwhile))) {
-      if (isLast) for (const table of this.#stillKnown(memory)) writer.addMemory(table);
+      if (isLast) for (const table of this.#stillKnown(vectors)) writer.addVector(table);
       yield isFirst ? writer.asFile(this.#label) : writer.asLines();
       isFirst = false;
       const next = isLast || pace === null ? 'write' : pace();
@@ -252,11 +252,11 @@ export class LogContents {
   /** @param saved - gets the changes of each append */
   async #appendChanges(
     pending: Iterable<Change>,
-    memory: readonly TableMemory[],
+    vectors: readonly TableVector[],
     saved?: Change[][],
   ): Promise<void> {
     for await (const { writer, changes, isLast } of this.#pieces(pending)) {
-      if (isLast) for (const table of this.#stillKnown(memory)) writer.addMemory(table);
+      if (isLast) for (const table of this.#stillKnown(vectors)) writer.addVector(table);
       if (writer.bytes === 0) {
         for (const { settle } of changes) settle?.();
         return;
@@ -286,7 +286,7 @@ export class LogContents {
 
   /** @param tombstones - gets those that are given up */
   *#giveUp(tombstones: StoredEntry[]): Generator<number, void> {
-    const { forgotten, store } = this.#state;
+    const { versionVectors, store } = this.#state;
     let spareBytes = 0;
     for (const entry of store.lastingEntries()) {
       if (!entry.isLive && !this.#givenUp.has(entry)) {
@@ -301,7 +301,7 @@ export class LogContents {
     }
     if (spareBytes < 0) tombstones.length = 0;
     for (const entry of tombstones) {
-      if (entry.isDeleted || entry.outlasts > 0) forgotten.forget(entry, entry.time);
+      if (entry.isDeleted || entry.outlasts > 0) versionVectors.forget(entry, entry.time);
       this.#givenUp.add(entry);
       yield LINE_BYTES;
     }

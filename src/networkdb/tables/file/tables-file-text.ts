@@ -1,4 +1,4 @@
-import type { KeptBytes, Keyspace, TableMemory } from '../../../codec/index.ts';
+import type { KeptBytes, Keyspace, TableVector } from '../../../codec/index.ts';
 import {
   arrayOf,
   ByteWriter,
@@ -14,7 +14,7 @@ import { excerpt, isWellFormed, printable, utf8 } from '../../../runtime/index.t
 import { MAX_ACCEPTED_TIME } from '../../store/clocks.ts';
 import { deadlineOf, keptPayloadOf, MAX_DEADLINE, withDeadline } from '../../store/deadlines.ts';
 import type { EntryLocation, EntryVersion, SavedEntry } from '../../store/entry.ts';
-import { ALL_TABLES, ForgottenDeletes } from '../../store/version-vectors.ts';
+import { ALL_TABLES, VersionVectors } from '../../store/version-vectors.ts';
 import { isValidName } from '../../store/names.ts';
 import { isExpiring, networkOf, keyspaceOf } from '../../store/keyspaces.ts';
 
@@ -34,7 +34,7 @@ import { isExpiring, networkOf, keyspaceOf } from '../../store/keyspaces.ts';
  * A line that was cut short casts no doubt on those above it. It is the last line, without a line feed, or the next
  * append has put the comment `##cut` below it. Other lines that start with `##` are left over from `shrink.ts`.
  *
- * The `#seen` lines add up to the memory of deletes (`version-vectors.ts`). A restarted node deletes everywhere
+ * The `#seen` lines add up to the version vectors (`version-vectors.ts`). A restarted node deletes everywhere
  * what it has seen and lacks. So each line follows the entries that it covers, and its ranges are ignored in a
  * damaged file. Releases before 0.5 take these lines for comments. They wrote two others, which hold for all tables
  * of a keyspace. Of each, the last counts:
@@ -124,7 +124,7 @@ export class LogWriter {
     return this.bytes - before;
   }
 
-  addMemory({ keyspace, table, cutoff, seen, date }: TableMemory): void {
+  addVector({ keyspace, table, cutoff, seen, date }: TableVector): void {
     const list = [
       networkOf(keyspace),
       table,
@@ -183,7 +183,7 @@ export class LogReader {
   /** The `#cutoff` lines of earlier releases, by keyspace. Final after `end`. */
   readonly cutoffs: Map<Keyspace, { readonly forgotten: number; readonly sure: number }> =
     new Map();
-  readonly #memory = new ForgottenDeletes();
+  readonly #vectors = new VersionVectors();
   readonly #records = new Map<Keyspace, number>();
   #lines = 0;
   #entries = 0;
@@ -249,7 +249,7 @@ export class LogReader {
     if (isCutMark(line)) this.#unreadable = null;
     else this.#countDamage();
     if (line.startsWith(CUTOFF_MARK)) this.#readCutoff(line.slice(CUTOFF_MARK.length));
-    if (line.startsWith(SEEN_MARK)) this.#readMemory(line.slice(SEEN_MARK.length));
+    if (line.startsWith(SEEN_MARK)) this.#readVector(line.slice(SEEN_MARK.length));
     if (line.startsWith('#')) return null;
     const [word, rest] = splitWord(line);
     if (word === VERSION_WORD) {
@@ -295,15 +295,15 @@ export class LogReader {
    * Finishes reading, like `end`.
    *
    * @param ripeTime - the Lamport time of one retention ago. 0.3 and 0.4 let a cutoff count up to that
-   * @returns the file's memory of deletes, which holds together with all its entries
+   * @returns the file's version vectors, which holds together with all its entries
    */
-  memory(ripeTime: number): TableMemory[] {
+  vectors(ripeTime: number): TableVector[] {
     const records = [...this.end()];
     for (const [keyspace, { forgotten, sure }] of this.cutoffs)
       records.push([keyspace, Math.min(forgotten, sure, ripeTime)]);
     for (const [keyspace, record] of records)
-      if (record > 0) this.#memory.forget({ keyspace, table: ALL_TABLES }, record);
-    const tables = this.#memory.list();
+      if (record > 0) this.#vectors.forget({ keyspace, table: ALL_TABLES }, record);
+    const tables = this.#vectors.list();
     return this.damaged.length === 0 ? tables : tables.map((table) => ({ ...table, seen: [] }));
   }
 
@@ -311,14 +311,14 @@ export class LogReader {
     return this.#hasVersion || this.#entries > 0;
   }
 
-  #readMemory(line: string): void {
+  #readVector(line: string): void {
     const [network, table, cutoff, ends, last] = checkedList(line);
     const [seen, date] = [Array.isArray(ends) ? serialRangesOf(ends) : null, last ?? 0];
     const isNamed =
       typeof network === 'string' && typeof table === 'string' && isValidName('table', table);
     if (isNamed && isTime(cutoff) && isTime(date) && seen !== null) {
       const keyspace = keyspaceOf(network, 'network', last !== undefined);
-      this.#memory.adopt([{ keyspace, table, cutoff, seen, date }]);
+      this.#vectors.adopt([{ keyspace, table, cutoff, seen, date }]);
     } else this.#unreadable = this.#lines;
   }
 
@@ -358,7 +358,7 @@ export function claimedChecksum(start: string): { checksum: number; from: number
 export type LineRole =
   | { readonly kind: 'entry'; readonly entry: SavedEntry }
   | { readonly kind: 'note'; readonly subject: string }
-  | { readonly kind: 'version' | 'head' | 'memory' | 'cut' | 'spare' | 'unreadable' };
+  | { readonly kind: 'version' | 'head' | 'seen' | 'cut' | 'spare' | 'unreadable' };
 
 /** Tells what a line that is not blank is for, without reading it into anything. */
 export function roleOf(written: string): LineRole {
@@ -366,7 +366,7 @@ export function roleOf(written: string): LineRole {
   if (isCutMark(line)) return { kind: 'cut' };
   if (line.startsWith(SPARE_MARK)) return { kind: 'spare' };
   if (line.startsWith(`${VERSION_WORD} `)) return { kind: 'version' };
-  if (line.startsWith(SEEN_MARK)) return { kind: 'memory' };
+  if (line.startsWith(SEEN_MARK)) return { kind: 'seen' };
   const mark = line.startsWith(CUTOFF_MARK) ? CUTOFF_MARK : '';
   if (mark === '' && (line.startsWith('#') || line.startsWith(`${LABEL_WORD} `)))
     return { kind: 'head' };

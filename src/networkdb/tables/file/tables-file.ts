@@ -44,7 +44,7 @@ type Context = Uses<
   | 'attachments'
   | 'clock'
   | 'expiry'
-  | 'forgotten'
+  | 'versionVectors'
   | 'localName'
   | 'options'
   | 'replica'
@@ -132,7 +132,7 @@ export class TablesFile {
     this.#isUnread = !isOurs;
     watchers.push({ stored: (entry) => this.#note(entry) });
     if (isOurs) await this.#file.removeUnfinished();
-    this.#state.forgotten.collectNews(() => this.#saveAfter(DELAY_MS));
+    this.#state.versionVectors.collectNews(() => this.#saveAfter(DELAY_MS));
     this.#state.replica.onForgotten = (network) => this.#forget(network);
     // Try twice: a refused append first leads to a rewrite, and only a second refusal shows that the volume is the
     // cause.
@@ -200,11 +200,11 @@ export class TablesFile {
   /** A pass after which the process may end. Never rejects. */
   async #saveOrWarn(): Promise<void> {
     if (await this.#file.wasReplaced()) this.#isIncomplete = true;
-    const hasMemory = this.#obstacle === null && this.#state.forgotten.hasNews;
+    const hasNewSerials = this.#obstacle === null && this.#state.versionVectors.hasNews;
     const mustForget = this.#obstacle !== 'locked' && this.#compaction.hasForgotten;
     // Only a pass reports damage, and a job that just reads may stop before the first.
     const mustReport = this.#obstacle === null && !this.#isUnread && this.#damage.found !== null;
-    const isNeeded = this.#hasUnsaved || hasMemory || mustForget || mustReport;
+    const isNeeded = this.#hasUnsaved || hasNewSerials || mustForget || mustReport;
     const obstacle = isNeeded ? await this.#saveAsHeir() : null;
     this.#report();
     if (obstacle === null || (obstacle === 'locked' && this.#sharing.isSaved)) return;
@@ -282,7 +282,7 @@ export class TablesFile {
     const isFailing = isUnserved || obstacle instanceof Error;
     this.onOutcome?.(this.#file.path, isFailing ? reasonOf(obstacle) : null);
     if (obstacle === null) {
-      const { hasNews } = this.#state.forgotten;
+      const { hasNews } = this.#state.versionVectors;
       const { hasForgotten, isDue } = this.#compaction;
       if (this.#hasUnsaved || hasNews || isDue || hasForgotten) this.#saveAfter(DELAY_MS);
     } else if (obstacle === 'locked') {

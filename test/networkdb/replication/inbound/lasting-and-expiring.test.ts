@@ -46,7 +46,7 @@ const endingIn = (ms: number): Uint8Array => withDeadline(encode('v'), DATE + ms
 const bodiesOf = ({ sent }: Bench, type: number): Uint8Array[] =>
   sent.map(({ bytes }) => decodeGossip(bytes)).flatMap((it) => (it.type === type ? [it.data] : []));
 
-/** Lets a tick pass. @returns whether the node has asked a peer for its memory of deletes */
+/** Lets a tick pass. @returns whether the node has asked a peer for its version vectors */
 function asksForMemory(node: Bench): boolean {
   node.cluster.clock.runFor(6_000);
   return bodiesOf(node, GOSSIP_TYPE.comparison).some(
@@ -80,9 +80,9 @@ test('an entry whose delete found no room is reported as possibly returned', () 
   self.kill();
 });
 
-test('a node that has missed a lasting write asks a peer for its memory of deletes', () => {
+test('a node that has missed a lasting write asks a peer for its version vectors', () => {
   const node = start();
-  node.self.engine.state.forgotten.see({ keyspace: LASTING, table: 't' }, 6);
+  node.self.engine.state.versionVectors.see({ keyspace: LASTING, table: 't' }, 6);
   receive(node.self, lasting({ time: 10, serial: 7 }));
   assert.ok(!asksForMemory(node));
   receive(node.self, lasting({ time: 12, serial: 9 }));

@@ -122,7 +122,7 @@ test('an expired entry leaves the checksums once a member of 0.3, which keeps no
   }
 });
 
-test('the memory of deletes is shared only for a lasting keyspace of a joined network whose checksum matches', () => {
+test('the version vectors are shared only for a lasting keyspace of a joined network whose checksum matches', () => {
   const node = nodeWith(['a']);
   const askFor = (keyspaces: ComparedKeyspace[]): unknown[] => {
     node.receiveComparison('a', { number: 1, wantsMemory: true, keyspaces });

@@ -1,16 +1,16 @@
-// When a node adopts a peer's memory of deletes, and how often it asks for one.
+// When a node adopts a peer's version vectors, and how often it asks for them.
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { queryObjects } from 'node:v8';
 
-import type { Keyspace, KeyspaceMemory } from '../../../../src/codec/index.ts';
-import { MemoryExchange } from '../../../../src/networkdb/replication/repair/version-vector-exchange.ts';
+import type { Keyspace, KeyspaceVectors } from '../../../../src/codec/index.ts';
+import { VersionVectorExchange } from '../../../../src/networkdb/replication/repair/version-vector-exchange.ts';
 import { keyspaceOf } from '../../../../src/networkdb/store/keyspaces.ts';
 import { slow } from '../../../support/slow.ts';
 import type { SentComparison } from '../sync/scripted-node.ts';
 import { LASTING, names, nodeWith, only } from '../sync/scripted-node.ts';
 
-function memoryOf(serial: number, entries = 0, keyspace: Keyspace = LASTING): KeyspaceMemory {
+function memoryOf(serial: number, entries = 0, keyspace: Keyspace = LASTING): KeyspaceVectors {
   const table = { keyspace, table: 't', cutoff: 0, seen: [[serial, serial] as const], date: 0 };
   return { keyspace, entries, tables: [table] };
 }
@@ -19,9 +19,9 @@ function scene() {
   const node = nodeWith(['a']);
   const exchange = new MemoryExchange(node.state, node.repairs.client);
   /** A chunk with so many lasting entries has been applied. Only the last one has a memory. */
-  const chunk = (count: number, memory?: KeyspaceMemory, from = 'a'): void => {
-    const memories = memory === undefined ? [] : [memory];
-    exchange.synced(from, { counts: new Map([[LASTING, count]]), memories }, memory !== undefined);
+  const chunk = (count: number, vectors?: KeyspaceVectors, from = 'a'): void => {
+    const memories = vectors === undefined ? [] : [vectors];
+    exchange.synced(from, { counts: new Map([[LASTING, count]]), memories }, vectors !== undefined);
   };
   /** Lets time pass up to a reaper tick. @returns the questions that it sends */
   const tick = (ms = 5_000): SentComparison[] => {
@@ -32,11 +32,11 @@ function scene() {
   const answer = (question: SentComparison, serial: number): void =>
     node.answerComparison(question, { memories: [memoryOf(serial)] });
   const seen = (): number[] =>
-    node.state.forgotten.list().flatMap((table) => table.seen.map(([first]) => first));
+    node.state.versionVectors.list().flatMap((table) => table.seen.map(([first]) => first));
   return { node, exchange, chunk, tick, answer, seen };
 }
 
-test('the memory of a sync is adopted if all its chunks have arrived, however long that took', () => {
+test('the version vectors of a sync are adopted if all its chunks have arrived, however long that took', () => {
   const { exchange, chunk, tick, seen } = scene();
   for (const serial of [10, 20]) {
     for (let at = 0; at < 3; at += 1) {
@@ -49,7 +49,7 @@ test('the memory of a sync is adopted if all its chunks have arrived, however lo
   assert.deepEqual([seen(), tick()], [[10, 20], []]);
 });
 
-test('the memory of a sync that lacks a chunk is not adopted, and the node asks for it', () => {
+test('the version vectors of a sync that lacks a chunk are not adopted, and the node asks for them', () => {
   const { chunk, tick, seen } = scene();
   chunk(1, memoryOf(10, 3));
   assert.deepEqual([seen(), only(tick()).wantsMemory], [[], true]);
@@ -57,12 +57,12 @@ test('the memory of a sync that lacks a chunk is not adopted, and the node asks 
 
 test('entries that an offer has left out count only for the process that held them, and still does', () => {
   const { node, chunk, seen } = scene();
-  const { forgotten, random } = node.state;
-  const storeId = forgotten.storeId(random);
+  const { versionVectors, random } = node.state;
+  const storeId = versionVectors.storeId(random);
   chunk(1, { ...memoryOf(10, 3), omitted: 2, storeId: storeId - 7 });
   chunk(1, { ...memoryOf(20, 3), omitted: 2, storeId });
   assert.deepEqual(seen(), [20]);
-  forgotten.drop(LASTING);
+  versionVectors.drop(LASTING);
   chunk(1, { ...memoryOf(30, 3), omitted: 2, storeId });
   assert.deepEqual(seen(), []);
 });
@@ -78,10 +78,10 @@ test('the chunks of a sync that broke off do not count for the next one', () => 
 test('no memory is adopted if this node has dropped entries since the sync began, or since it asked', () => {
   const { node, chunk, tick, answer, seen } = scene();
   chunk(2);
-  node.state.forgotten.drop(LASTING);
+  node.state.versionVectors.drop(LASTING);
   chunk(1, memoryOf(10, 3));
   const question = only(tick());
-  node.state.forgotten.drop(LASTING);
+  node.state.versionVectors.drop(LASTING);
   answer(question, 20);
   assert.deepEqual(seen(), []);
 });
@@ -130,7 +130,7 @@ test("an adopted memory is dated, so that this node's wrong date cannot pass for
   const keyspace = keyspaceOf('prod', 'network', true);
   node.run(1_000);
   exchange.synced('a', { counts: new Map(), memories: [memoryOf(10, 0, keyspace)] }, true);
-  assert.equal(only(node.state.forgotten.list(keyspace)).date, node.state.expiry.now());
+  assert.equal(only(node.state.versionVectors.list(keyspace)).date, node.state.expiry.now());
 });
 
 slow('questions that are never answered do not pile up', () => {

@@ -86,12 +86,12 @@ test("a request for a member's own entries carries checksums only of what this n
   assert.deepEqual(summed(), [OWNED, LASTING]);
 });
 
-test('an answer leaves out the entries whose checksums match, but still has the memory of deletes', () => {
+test('an answer leaves out the entries whose checksums match, but still has the version vectors', () => {
   const node = nodeWith(['a', 'b']);
   node.put('ours');
   node.put('of b', { owner: 'b' });
   node.put('lasting', { keyspace: LASTING, owner: 'b' });
-  node.state.forgotten.see({ keyspace: LASTING, table: 't' }, 7);
+  node.state.versionVectors.see({ keyspace: LASTING, table: 't' }, 7);
   const answers = [ownAnswer(node), ownAnswer(node, summaryFor(node.state, 'self', 'prod'))];
   assert.deepEqual(answers.map(contentOf), [['@self', 'ours', 'lasting'], ['@self']]);
   const counts = answers.map((it) => only(only(comparisonsIn(it)).memories ?? []).entries);

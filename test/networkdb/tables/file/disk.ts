@@ -138,11 +138,11 @@ export async function withNode(
   await simulate({ seed: 1, nodes: 0 }, async (world) => use(await start(world, disk, limits)));
 }
 
-/** The keys that have a line in the file, and the number of writes that its memory of deletes covers. */
+/** The keys that have a line in the file, and the number of writes that its version vectors cover. */
 export function saved(disk: Disk): { keys: string[]; seenCount: number } {
   const reader = new LogReader('');
   const entries = (disk.get(PATH) ?? '').split('\n').flatMap((line) => reader.read(line) ?? []);
-  const ranges = reader.memory(0).flatMap(({ seen }) => seen);
+  const ranges = reader.vectors(0).flatMap(({ seen }) => seen);
   return {
     keys: [...new Set(entries.map(({ address }) => address.key))].sort(),
     seenCount: ranges.reduce((sum, [first, last]) => sum + last - first + 1, 0),

@@ -13,7 +13,7 @@ import { entryOf, lineWith } from './lines.ts';
 function read(text: string, label = '') {
   const reader = new LogReader(label);
   const entries = text.split('\n').flatMap((line) => reader.read(line) ?? []);
-  const cutoffs = reader.memory(1_000).map(({ cutoff }) => cutoff);
+  const cutoffs = reader.vectors(1_000).map(({ cutoff }) => cutoff);
   const keys = entries.map(({ address }) => address.key);
   return { entries, keys, cutoffs, damaged: reader.damaged };
 }

@@ -149,7 +149,7 @@ test('the golden tables file with a cutoff and a blind write is parsed correctly
   const [blind] = lines.flatMap((line) => reader.read(line) ?? []);
   assert.deepEqual([blind?.version.seenBefore, blind?.version.blindSince], [1, 2_000_000_001]);
   assert.deepEqual([...reader.end()], [['prod\0', 1_400_000]]);
-  assert.deepEqual([...reader.cutoffs], [['prod\0', { forgotten: 1_600_000, sure: 1_500_000 }]]);
+  assert.deepEqual([...reader.cutoffs], [['prod\0', { versionVectors: 1_600_000, sure: 1_500_000 }]]);
 });
 
 test('the golden tables file with serial numbers is parsed, but proves no delete if it is damaged', () => {
@@ -157,20 +157,20 @@ test('the golden tables file with serial numbers is parsed, but proves no delete
   const read = (from: string): unknown => {
     const reader = new LogReader('');
     const entries = from.split('\n').flatMap((line) => reader.read(line) ?? []);
-    return { serials: entries.map(({ version }) => version.serial), memory: reader.memory(0) };
+    return { serials: entries.map(({ version }) => version.serial), vectors: reader.vectors(0) };
   };
   const flags = { keyspace: 'prod\0', table: 'flags', cutoff: 2_000_000_002, date: 0 };
   const deny = { keyspace: 'prod\0\0', table: 'deny', cutoff: 0, date: 1_800_000_000_000 };
   assert.deepEqual(read(text), {
     serials: [8_850, 4_000_000_000_000_001],
-    memory: [
+    vectors: [
       { ...flags, seen: [[8_801, 8_850]] },
       { ...deny, seen: [[4_000_000_000_000_000, 4_000_000_000_000_001]] },
     ],
   });
   assert.deepEqual(read(text.replace('dark-mode', 'dark-mod')), {
     serials: [4_000_000_000_000_001],
-    memory: [flags, deny].map((table) => ({ ...table, seen: [] })),
+    vectors: [flags, deny].map((table) => ({ ...table, seen: [] })),
   });
 });
 
@@ -269,7 +269,7 @@ test('a start saves the date by which it has ended entries, in case that date is
     const savedDate = (): number => {
       const reader = new LogReader('');
       for (const line of (files.get(PATH) ?? '').split('\n')) reader.read(line);
-      return Math.max(...reader.memory(0).map(({ date }) => date));
+      return Math.max(...reader.vectors(0).map(({ date }) => date));
     };
     const { node } = await start(world, files);
     const network = await node.db.joinNetwork('shop');

@@ -9,7 +9,7 @@ import { addressOf, recipientOf } from '../peers.ts';
 import type { SyncStreams } from '../sync-streams.ts';
 
 type Context = Uses<
-  'counters' | 'forgotten' | 'localName' | 'membership' | 'nodes' | 'random' | 'slices' | 'store'
+  'counters' | 'versionVectors' | 'localName' | 'membership' | 'nodes' | 'random' | 'slices' | 'store'
 >;
 
 /** Offers that are examined at once. The senders of further ones repeat them. */
@@ -48,7 +48,7 @@ export class DeltaSyncReceiver {
     if (this.#running.has(id)) return;
     if (this.#running.size >= MAX_RUNNING) return state.counters.add('tables.comparisons.refused');
     this.#running.add(id);
-    const storeId = state.forgotten.storeId(state.random);
+    const storeId = state.versionVectors.storeId(state.random);
     const lacks: number[] = [];
     state.slices.start(this.#examine(keyspaces, lacks), () => {
       this.#running.delete(id);
