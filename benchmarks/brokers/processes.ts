@@ -7,7 +7,7 @@ import type { Answer, Commands, Heard, Order, System } from './worker.ts';
 
 /* The processes of one service on one system, and what is measured on them. */
 
-const PATIENCE_MS = 90_000;
+const WAIT_TIMEOUT_MS = 90_000;
 
 /** Late acknowledgements and retransmissions within this time belong to a round's cost. */
 const TAIL_MS = 250;
@@ -36,7 +36,7 @@ export class Worker {
     const { result } = await this.child.ask(
       { id, name, args },
       (told) => told.id === id,
-      PATIENCE_MS,
+      WAIT_TIMEOUT_MS,
     );
     return result as Awaited<ReturnType<Commands[Name]>>;
   }

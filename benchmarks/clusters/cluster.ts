@@ -9,7 +9,7 @@ import { CountingTransport } from './counting-transport.ts';
 
 const KEY = new Uint8Array(32).fill(7);
 const POLL_MS = 1;
-const PATIENCE_MS = 60_000;
+const WAIT_TIMEOUT_MS = 60_000;
 
 /** One member, and its table once it is on the network. */
 export interface ClusterMember {
@@ -95,9 +95,9 @@ export const closeAll = async (members: readonly ClusterMember[]): Promise<void>
 export async function until(
   holds: () => boolean,
   what: string,
-  patienceMs: number = PATIENCE_MS,
+  waitTimeoutMs: number = WAIT_TIMEOUT_MS,
 ): Promise<void> {
-  const end = performance.now() + patienceMs;
+  const end = performance.now() + waitTimeoutMs;
   while (!holds()) {
     if (performance.now() > end) throw new Error(`timed out waiting for ${what}`);
     await pause(POLL_MS);

@@ -8,7 +8,7 @@ import { closeAll, noneSent, pause, startCluster, until } from './cluster.ts';
 
 const SETTLE_MS = 5_000;
 const IDLE_MS = 30_000;
-const PATIENCE_MS = 120_000;
+const WAIT_TIMEOUT_MS = 120_000;
 
 export const idle: AnyBench = benchOf({
   name: 'idle',
@@ -49,7 +49,7 @@ export const killed: AnyBench = benchOf({
     await pause(3_000);
     victim.child.kill();
     const startedAt = performance.now();
-    await until(all(size - 1), 'all members to detect the kill', PATIENCE_MS);
+    await until(all(size - 1), 'all members to detect the kill', WAIT_TIMEOUT_MS);
     const ms = performance.now() - startedAt;
     await closeAll(members);
     return { ms };

@@ -8,7 +8,7 @@ import { VALUE_BYTES } from '../framework/workload.ts';
 /* A member fetches `size` entries from another process, while its application blocks every turn for 20 ms. */
 
 const TURN_MS = 20;
-const PATIENCE_MS = 120_000;
+const WAIT_TIMEOUT_MS = 120_000;
 
 async function fetchWhileBusy(at: number, port: number, size: number): Promise<Figures> {
   const member = await startMember(at);
@@ -20,7 +20,7 @@ async function fetchWhileBusy(at: number, port: number, size: number): Promise<F
     const joining = joinNetwork(member).finally(() => (fetch.isOver = true));
     let turns = 0;
     for (; !fetch.isOver || member.table?.size !== size; turns += 1) {
-      check(performance.now() - startedAt < PATIENCE_MS, 'all entries');
+      check(performance.now() - startedAt < WAIT_TIMEOUT_MS, 'all entries');
       Atomics.wait(cell, 0, 0, TURN_MS);
       await new Promise(setImmediate);
     }

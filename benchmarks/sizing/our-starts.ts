@@ -10,7 +10,7 @@ import type { Commands, Order } from './member.ts';
 import type { TableSize } from './sessions.ts';
 import type { Holder, Start, StartCost, Usage } from './usage.ts';
 
-const PATIENCE_MS = 900_000;
+const WAIT_TIMEOUT_MS = 900_000;
 /** A process that uses less processor time than this in a second has finished its work. */
 const QUIET_MS = 50;
 
@@ -32,7 +32,7 @@ export class Member {
     name: Name,
     ...args: Parameters<Commands[Name]>
   ): Promise<Awaited<ReturnType<Commands[Name]>>> {
-    const { result } = await this.child.ask({ name, args }, undefined, PATIENCE_MS);
+    const { result } = await this.child.ask({ name, args }, undefined, WAIT_TIMEOUT_MS);
     return result as Awaited<ReturnType<Commands[Name]>>;
   }
 }
@@ -75,7 +75,7 @@ export async function ourHolder(size: TableSize, release?: Release): Promise<Hol
 async function usageUntilQuiet(members: readonly Member[], file: string): Promise<Usage[]> {
   const read = (): Promise<Usage[]> => Promise.all(members.map((member) => member.call('usage')));
   const changedAt = (): unknown => statSync(file, { throwIfNoEntry: false })?.mtimeMs;
-  for (const end = performance.now() + PATIENCE_MS; performance.now() < end;) {
+  for (const end = performance.now() + WAIT_TIMEOUT_MS; performance.now() < end;) {
     const [before, fileBefore] = [await read(), changedAt()];
     await pause(1_000);
     const isBusy = (await read()).some(({ cpuMs }, at) => cpuMs - before[at]!.cpuMs > QUIET_MS);

@@ -19,7 +19,7 @@ import { peakBytesOf } from './usage.ts';
  */
 
 const HOST = '127.0.0.1';
-const PATIENCE_MS = 300_000;
+const WAIT_TIMEOUT_MS = 300_000;
 const CPU_FIELDS = ['sys', 'user', 'sys_children', 'user_children'];
 
 /** The parts of ioredis that we use. */
@@ -44,7 +44,7 @@ export async function redisHolder(size: TableSize, packages: string): Promise<Ho
       ...['--tls-cert-file', cert, '--tls-key-file', key, '--tls-ca-cert-file', cert],
       ...['--tls-replication', 'yes', '--repl-diskless-sync-delay', '0', ...more],
     ]);
-    await child.prints(/ready to accept connections/i, PATIENCE_MS);
+    await child.prints(/ready to accept connections/i, WAIT_TIMEOUT_MS);
     return new Server(child, new Redis(socket));
   };
   const port = `${await freePort()}`;
@@ -62,7 +62,7 @@ export async function redisHolder(size: TableSize, packages: string): Promise<Ho
     const startedAt = performance.now();
     const replica = await launch(name, hasSeed ? ['--replicaof', HOST, port] : []);
     if (hasSeed)
-      await replica.child.prints(/Finished with success|accepted a Partial/, PATIENCE_MS);
+      await replica.child.prints(/Finished with success|accepted a Partial/, WAIT_TIMEOUT_MS);
     const readyMs = performance.now() - startedAt;
     // The time of the process that wrote the copy counts only once that has ended.
     while ((await primary.info('rdb_bgsave_in_progress')) > 0) await pause(50);

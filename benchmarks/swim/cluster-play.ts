@@ -16,7 +16,7 @@ export interface Pace {
   readonly idleMs: number;
   /** How long to watch for failure reports after a stall. */
   readonly watchMs: number;
-  readonly patienceMs: number;
+  readonly waitTimeoutMs: number;
   /** Stalls of an event loop. */
   readonly stallsMs: readonly number[];
 }
@@ -28,7 +28,7 @@ export const PACE: Pace = {
   settleMs: 3_000,
   idleMs: 10_000,
   watchMs: 5_000,
-  patienceMs: 30_000,
+  waitTimeoutMs: 30_000,
   stallsMs: STALLS,
 };
 
@@ -70,7 +70,7 @@ async function withCluster(
     check(first !== undefined && others.length > 0, 'a cluster has several members');
     first?.join(null);
     for (const other of others) other.join(first?.name ?? null);
-    await until(() => knowAll(cluster), 'a cluster that knows all its members', pace.patienceMs);
+    await until(() => knowAll(cluster), 'a cluster that knows all its members', pace.waitTimeoutMs);
     const startMs = performance.now() - from;
     await pause(pace.settleMs);
     return await play(cluster, startMs);
@@ -111,7 +111,7 @@ async function idle(cluster: readonly MemberNode[], { idleMs }: Pace): Promise<F
 /** Median time for a metadata change to reach all other members, or null if one times out. */
 async function metadata(
   cluster: readonly MemberNode[],
-  { patienceMs }: Pace,
+  { waitTimeoutMs }: Pace,
 ): Promise<number | null> {
   const took: number[] = [];
   for (let at = 0; at < METADATA_CHANGES; at += 1) {
@@ -126,7 +126,7 @@ async function metadata(
     node.setMetadata(text);
     const hasCome = await comes(
       () => others.every((other) => other.hasSeen(node.name, text)),
-      patienceMs,
+      waitTimeoutMs,
     );
     if (!hasCome) return null;
     took.push(performance.now() - from);
@@ -136,14 +136,14 @@ async function metadata(
 
 async function killed(
   cluster: readonly MemberNode[],
-  { patienceMs }: Pace,
+  { waitTimeoutMs }: Pace,
 ): Promise<number | null> {
   const victim = cluster.at(-1) as MemberNode;
   const others = cluster.slice(0, -1);
   const from = performance.now();
   victim.kill();
   const isGone = (): boolean => others.every(({ view }) => !(victim.name in view.members));
-  return (await comes(isGone, patienceMs)) ? performance.now() - from : null;
+  return (await comes(isGone, waitTimeoutMs)) ? performance.now() - from : null;
 }
 
 /** Counts failure reports after one member stalls: those about it, and those by it. */
@@ -175,9 +175,9 @@ function blamed(cluster: readonly MemberNode[]): number {
   return cluster.reduce((sum, { view }) => sum + view.faulty.length, 0);
 }
 
-async function comes(holds: () => boolean, patienceMs: number): Promise<boolean> {
+async function comes(holds: () => boolean, waitTimeoutMs: number): Promise<boolean> {
   try {
-    await until(holds, 'the condition', patienceMs);
+    await until(holds, 'the condition', waitTimeoutMs);
     return true;
   } catch {
     return false;

@@ -14,7 +14,7 @@ import { playClusters } from '../../benchmarks/swim/cluster-play.ts';
 import { SWIM_ROWS } from '../../benchmarks/swim/rows.ts';
 
 const INSTALL = new URL('../../benchmarks/swim/install.js', import.meta.url).href;
-const PACE: Pace = { settleMs: 0, idleMs: 2, watchMs: 2, patienceMs: 40, stallsMs: [2] };
+const PACE: Pace = { settleMs: 0, idleMs: 2, watchMs: 2, waitTimeoutMs: 40, stallsMs: [2] };
 
 type Fault =
   'nobody hears' | 'wrong metadata' | 'no news' | 'news too early' | 'silence' | 'blame' | 'no end';

@@ -156,8 +156,8 @@ export function expressStore(
       const limit = ownLimit === undefined ? knownLimit : ownLimit(key);
       if (!isThenable(limit)) return slide(key, limit);
       const what = 'the limit of expressStore()';
-      const patience = { clock: node.clock, what, timeoutMs: LIMIT_TIMEOUT_MS };
-      return within(patience, limit).then((found) => slide(key, found));
+      const waitLimit = { clock: node.clock, what, timeoutMs: LIMIT_TIMEOUT_MS };
+      return within(waitLimit, limit).then((found) => slide(key, found));
     },
     decrement(key) {
       if (skipped === null) return void limiter().refund(key);

@@ -24,7 +24,7 @@ const STALL_SHARE = 0.9;
  * Shorter stalls are everyday jitter, and are ignored. If one does get this member suspected, it hears of the
  * suspicion.
  */
-const MIN_PATIENCE_MS = 200;
+const MIN_STALE_TIMEOUT_MS = 200;
 /** How long the sessions count as stale after a stall, a suspicion or a return, so that anti-entropy can catch up. */
 const CATCH_UP_MS = 10_000;
 
@@ -52,7 +52,7 @@ export function canSaveWithout(
 /** Notices that writers may have skipped this member. */
 export class Staleness {
   readonly #network: Network;
-  readonly #patienceMs: number;
+  readonly #staleTimeoutMs: number;
   #timer: Timer | null = null;
   #ranAt: number;
   #ranOnDate: number;
@@ -63,9 +63,9 @@ export class Staleness {
 
   constructor(network: Network, waitMs: number) {
     const { clock, detector } = network.node;
-    const suspectAfterMs = Math.max(MIN_PATIENCE_MS, detector?.suspectAfterMs ?? Infinity);
+    const suspectAfterMs = Math.max(MIN_STALE_TIMEOUT_MS, detector?.suspectAfterMs ?? Infinity);
     this.#network = network;
-    this.#patienceMs = Math.min(waitMs, suspectAfterMs);
+    this.#staleTimeoutMs = Math.min(waitMs, suspectAfterMs);
     this.#ranAt = clock.now();
     this.#ranOnDate = clock.wallTime?.() ?? 0;
     this.#beat();
@@ -100,7 +100,7 @@ export class Staleness {
   #beat(): void {
     this.#noteRunning();
     if (this.#network.node.isOpen) this.#peers = this.#network.peers();
-    const beatMs = BEAT_SHARE * this.#patienceMs;
+    const beatMs = BEAT_SHARE * this.#staleTimeoutMs;
     this.#timer = this.#network.node.clock.schedule(beatMs, () => this.#beat());
   }
 
@@ -113,7 +113,7 @@ export class Staleness {
     const now = clock.now();
     const date = clock.wallTime?.() ?? 0;
     const awayMs = Math.max(now - this.#ranAt, date - this.#ranOnDate);
-    if (awayMs > STALL_SHARE * this.#patienceMs) {
+    if (awayMs > STALL_SHARE * this.#staleTimeoutMs) {
       this.#returnedAt = now;
       this.#peersBeforeStall = this.#peers;
     }

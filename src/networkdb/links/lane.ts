@@ -11,7 +11,7 @@ export type Item = readonly Uint8Array[];
 /**
  * Why items were lost:
  *
- * - `silent`: the link made no progress within `patienceMs()`, or at least a minute on a slow uplink.
+ * - `silent`: the link made no progress within `stallTimeoutMs()`, or at least a minute on a slow uplink.
  * - `gone`: the other process failed, left, restarted or forgot the link.
  * - `full`: too much was queued.
  * - `closed`: this node closed.

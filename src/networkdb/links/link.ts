@@ -9,7 +9,7 @@ import { Incoming } from './incoming.ts';
 import type { Lane, LaneFilter, LinkLoss } from './lane.ts';
 import { WINDOW_BYTES } from './lane.ts';
 import { Outgoing } from './outgoing.ts';
-import { patienceMs } from '../replica/peers/stall-timeout.ts';
+import { stallTimeoutMs } from '../replica/peers/stall-timeout.ts';
 import { Watchdog } from './watchdog.ts';
 import type { Stalls } from './stalls.ts';
 import { SLOW_MS } from './stalls.ts';
@@ -150,7 +150,7 @@ export class Link {
     this.#watchdog = new Watchdog(state.clock, {
       isWaiting: () => this.#hasWork,
       isUplinkSlow: () => owner.isUplinkSlow(),
-      patienceMs: () => patienceMs(state),
+      stallTimeoutMs: () => stallTimeoutMs(state),
       silent: (isLastChance) => {
         this.connections.markSilent();
         if (isLastChance) this.connections.hurry();
@@ -402,7 +402,7 @@ export class Link {
       if (!isIdle) this.usedAt = this.#state.clock.now();
       this.#idleTimer = this.#checkIdleLater(isIdle ? idleChecks + 1 : 0);
       if (isIdle && idleChecks === 1) this.connections.disconnect();
-      const lastCheck = 2 + Math.ceil(patienceMs(this.#state) / IDLE_CHECK_MS);
+      const lastCheck = 2 + Math.ceil(stallTimeoutMs(this.#state) / IDLE_CHECK_MS);
       if (isIdle && idleChecks === lastCheck) this.end(null);
     });
   }

@@ -113,7 +113,7 @@ export class Uplink {
 
   /** The most that a record should carry while so many links take turns. Infinity if full records are small enough. */
   recordBytesFor(linkCount: number): number {
-    const roundBytes = patienceOf(this.#probes.probeTimeoutMs) * ROUND_BYTES;
+    const roundBytes = probeTimeoutShare(this.#probes.probeTimeoutMs) * ROUND_BYTES;
     const shareBytes = Math.floor(roundBytes / linkCount);
     return shareBytes >= FULL_RECORD_BYTES ? Infinity : Math.max(shareBytes, MIN_RECORD_BYTES);
   }
@@ -194,7 +194,7 @@ interface Bounds {
 
 /** @param rememberedBytes - what the uplink carries in a probe timeout, or Infinity if it has never been busy */
 function boundsFor(probeTimeoutMs: number, rememberedBytes: number): Bounds {
-  const share = patienceOf(probeTimeoutMs);
+  const share = probeTimeoutShare(probeTimeoutMs);
   const startBytes = Math.max(share * START_BYTES, 2 * OWN_BYTES);
   return {
     floorBytes: Math.min(
@@ -206,7 +206,7 @@ function boundsFor(probeTimeoutMs: number, rememberedBytes: number): Bounds {
 }
 
 /** How long members wait for a silent node, as a fraction of what they wait by default. At most 1. */
-function patienceOf(probeTimeoutMs: number): number {
+function probeTimeoutShare(probeTimeoutMs: number): number {
   return Math.min(1, probeTimeoutMs / USUAL_PROBE_TIMEOUT_MS);
 }
 

@@ -16,7 +16,7 @@ import type { Clock, Timer } from '../../runtime/index.ts';
 export interface WatchdogEvents {
   isWaiting(): boolean;
   isUplinkSlow(): boolean;
-  patienceMs(): number;
+  stallTimeoutMs(): number;
   /** The link has made no progress since the last check. @param isLastChance - whether the next check may give up */
   silent(isLastChance: boolean): void;
   giveUp(): void;
@@ -74,7 +74,7 @@ export class Watchdog {
     this.#hasProgress = false;
     this.#timer = null;
     if (!isWaiting) return;
-    const limitMs = Math.max(events.patienceMs(), events.isUplinkSlow() ? SLOW_UPLINK_MS : 0);
+    const limitMs = Math.max(events.stallTimeoutMs(), events.isUplinkSlow() ? SLOW_UPLINK_MS : 0);
     if (this.#silentMs >= limitMs) return events.giveUp();
     this.#checkAfter(CHECK_MS);
     if (this.#silentMs > 0) events.silent(this.#silentMs + CHECK_MS >= limitMs);

@@ -3,7 +3,7 @@ import type { Clock } from './clock.ts';
 import { addAbortListener, removeAbortListener } from './waiters.ts';
 
 /** How long to wait for a callback of the application. */
-export interface Patience {
+export interface WaitLimit {
   readonly clock: Clock;
   /** The name of the callback. */
   readonly what: string;
@@ -16,8 +16,8 @@ export interface Patience {
  *
  * @throws TimeoutError with `ERR_TIMEOUT`; the signal's reason; what the callback rejects with
  */
-export function within<T>(patience: Patience, result: T | PromiseLike<T>): Promise<T> {
-  const { clock, what, timeoutMs, signal } = patience;
+export function within<T>(waitLimit: WaitLimit, result: T | PromiseLike<T>): Promise<T> {
+  const { clock, what, timeoutMs, signal } = waitLimit;
   return new Promise<T>((resolve, reject) => {
     const end = (): void => {
       timer.cancel();

@@ -23,9 +23,9 @@ export function convergenceTerms(config: NetworkDBConfig, { nodes, gone }: RingS
   const records = nodes + gone;
   const scale = Math.max(1, Math.log10(records));
   const exchangeMs = (pushPull.intervalMs || 0) + (bulkSyncIntervalMs || 0);
-  const patience = suspicion.secondChance && wire === 'protobuf' ? MAX_SUSPICION_FACTOR : 1;
+  const factor = suspicion.secondChance && wire === 'protobuf' ? MAX_SUSPICION_FACTOR : 1;
   const looks = suspicion.secondChance ? MAX_FINAL_PROBES : 0;
-  const shortestMs = patience * suspicion.mult * scale * probeMs;
+  const shortestMs = factor * suspicion.mult * scale * probeMs;
   const healthMs = (awareness.maxMult * (awareness.maxMult + 1) * probeMs) / 2;
   return {
     health: healthMs,

@@ -118,14 +118,14 @@ export function diagnostics(db: NetworkDB, options: DiagnosticsOptions = {}): Di
     return options.authorize === undefined ? show() : ifAuthorized(request, show);
   };
 
-  const patience = { clock: db.node.clock, what: 'authorize', timeoutMs: AUTHORIZE_MS };
+  const waitLimit = { clock: db.node.clock, what: 'authorize', timeoutMs: AUTHORIZE_MS };
   const logger = failureLogger(db.node.logger, db.node.clock);
   const ifAuthorized = async (
     request: DiagnosticsRequest,
     show: () => Reply | Promise<Reply>,
   ): Promise<Reply> => {
     try {
-      const verdict: unknown = await within(patience, options.authorize?.(request));
+      const verdict: unknown = await within(waitLimit, options.authorize?.(request));
       return verdict === true ? await show() : plain(403, 'not authorized\n');
     } catch (error) {
       logger.error({ error }, 'diagnostics: a request failed');

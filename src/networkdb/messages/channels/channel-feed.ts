@@ -83,7 +83,7 @@ export class ChannelFeed<T> extends Feed<T> {
   waitsBeforeRead: number = Infinity;
   usedBypasses = 0;
   readonly #clock: Clock;
-  readonly #patienceMs: number;
+  readonly #stallTimeoutMs: number;
   readonly #decode: MessageDecoder<T>;
   readonly #events: FeedEvents;
   readonly #queue = new Fifo<Arrival>();
@@ -96,9 +96,9 @@ export class ChannelFeed<T> extends Feed<T> {
   #hasRead = false;
   #hasOverflowed = false;
 
-  constructor(clock: Clock, patienceMs: number, decode: MessageDecoder<T>, events: FeedEvents) {
+  constructor(clock: Clock, stallTimeoutMs: number, decode: MessageDecoder<T>, events: FeedEvents) {
     super();
-    this.#patienceMs = patienceMs;
+    this.#stallTimeoutMs = stallTimeoutMs;
     this.#clock = clock;
     this.#decode = decode;
     this.#events = events;
@@ -189,12 +189,12 @@ export class ChannelFeed<T> extends Feed<T> {
 
   #failIfUnread(): Timer {
     this.#hasRead = false;
-    return this.#clock.schedule(this.#patienceMs, () => {
+    return this.#clock.schedule(this.#stallTimeoutMs, () => {
       if (this.#hasRead || this.isSubscription || this.isHeldBack())
         this.#stallTimer = this.#failIfUnread();
       else
         this.overflow(
-          `a channel watch was not read for ${this.#patienceMs / 1_000} s while a megabyte was queued`,
+          `a channel watch was not read for ${this.#stallTimeoutMs / 1_000} s while a megabyte was queued`,
         );
     });
   }

@@ -3,7 +3,7 @@ import { encodeWatchListMessage } from '../../../codec/index.ts';
 import type { Waiter } from '../../../runtime/index.ts';
 import type { Uses } from '../../replica/context.ts';
 import type { Links } from '../../links/links.ts';
-import { patienceMs, USUAL_PATIENCE_MS } from '../../replica/peers/stall-timeout.ts';
+import { stallTimeoutMs, DEFAULT_STALL_TIMEOUT_MS } from '../../replica/peers/stall-timeout.ts';
 import { tally } from '../../store/map-keys.ts';
 import { listLane } from './watch-keys.ts';
 

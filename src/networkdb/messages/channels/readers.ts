@@ -1,6 +1,6 @@
 import type { LaneId, MessageBatch } from '../../../codec/index.ts';
 import type { WaitOptions } from '../../../runtime/index.ts';
-import { patienceMs } from '../../replica/peers/stall-timeout.ts';
+import { stallTimeoutMs } from '../../replica/peers/stall-timeout.ts';
 import type { Uses } from '../../replica/context.ts';
 import { ReceivedHeaders } from '../../tracing/headers.ts';
 import type { Arrival, MessageDecoder } from './channel-feed.ts';
@@ -39,7 +39,7 @@ export class Readers {
     const watched = this.#watched.get(lane.key) ?? new WatchedChannel();
     // A reader may be awaiting a call or a flush to a silent member, so its read timeout is as long as a link's
     // timeout.
-    const limitMs = patienceMs(this.#state);
+    const limitMs = stallTimeoutMs(this.#state);
     const feed: ChannelFeed<T> = new ChannelFeed(this.#state.clock, limitMs, decode, {
       resume: () => {
         this.deadlockBreaker.noteRoom(feed);

@@ -71,8 +71,8 @@ export class Balancer {
         skipped.push(member);
         return true;
       };
-      const patienceMs = membership.probeTimeoutMs * PATIENCE_GROWTH ** skipped.length;
-      const attempt = { leftMs, unsentMs: Math.min(patienceMs, leftMs / 2), skips };
+      const sendTimeoutMs = membership.probeTimeoutMs * SEND_TIMEOUT_GROWTH ** skipped.length;
+      const attempt = { leftMs, unsentMs: Math.min(sendTimeoutMs, leftMs / 2), skips };
       try {
         const wait = { signal, timeoutMs };
         const reply = await this.#parts.callers.call(member, lanes, request, wait, attempt);
@@ -126,6 +126,6 @@ export class Balancer {
   }
 }
 
-const PATIENCE_GROWTH = 4;
+const SEND_TIMEOUT_GROWTH = 4;
 /** Beyond this, the oldest pool is dropped. That is harmless: the node only has to learn again who serves. */
 const MAX_POOLS = 4_096;

@@ -72,7 +72,7 @@ export class LeaveTime {
   /** Creates a waiter that rejects with `ERR_TIMEOUT` at the step's limit, or with the reason of the leave's signal. */
   waiter(what: string, limit: StepLimit, onEnd?: () => void): Waiter<undefined> {
     const { clock, life, waiters } = this.#state;
-    let patientUntil = clock.now() + limit.usualMs;
+    let waitsUntil = clock.now() + limit.usualMs;
     let timer: Timer | null = null;
     const checkLater = (): void => {
       const delayMs = Math.min(CHECK_MS, Math.max(0, Math.ceil(limit.endsAt - clock.now())));
@@ -80,8 +80,8 @@ export class LeaveTime {
     };
     const check = (): void => {
       const now = clock.now();
-      patientUntil = Math.max(patientUntil, (limit.movedAt?.() ?? -Infinity) + STUCK_MS);
-      const isWorthWaiting = this.#hasRecentProgress() || now < patientUntil;
+      waitsUntil = Math.max(waitsUntil, (limit.movedAt?.() ?? -Infinity) + STUCK_MS);
+      const isWorthWaiting = this.#hasRecentProgress() || now < waitsUntil;
       if (now < limit.endsAt && isWorthWaiting) return checkLater();
       const timeoutMs = Math.round(Math.min(now, limit.endsAt) - this.#startedAt);
       const text = `timed out after ${timeoutMs} ms waiting for ${what}`;

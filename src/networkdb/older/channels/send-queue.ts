@@ -3,7 +3,7 @@ import { decodeChannelReceipt, encodeChannelGreeting } from '../../../codec/inde
 import type { LongLivedHandlers, LongLivedStream } from '../../../memberlist/index.ts';
 import type { Timer, Waiter, WaitOptions } from '../../../runtime/index.ts';
 import { CodecError } from '../../../runtime/index.ts';
-import { patienceMs } from '../../replica/peers/stall-timeout.ts';
+import { stallTimeoutMs } from '../../replica/peers/stall-timeout.ts';
 import type { Uses } from '../../replica/context.ts';
 
 /*
@@ -210,7 +210,7 @@ export class SendQueue {
         this.#silentChecks = this.#hasProgress ? 0 : this.#silentChecks + 1;
         this.#hasProgress = false;
         this.#scheduleCheck();
-        if (this.#silentChecks * CHECK_MS >= patienceMs(this.#state)) this.#dropSession('silent');
+        if (this.#silentChecks * CHECK_MS >= stallTimeoutMs(this.#state)) this.#dropSession('silent');
         else if (this.#silentChecks > 0 && this.#stream !== null) {
           // During a partition TCP backs off its retransmissions, so a new connection recovers sooner.
           this.#disconnect();

@@ -1,7 +1,7 @@
 import type { Timer } from '../../../runtime/index.ts';
 import type { Gate, GateFor, LinkLoss } from '../../links/lane.ts';
 import type { Links } from '../../links/links.ts';
-import { patienceMs } from '../../replica/peers/stall-timeout.ts';
+import { stallTimeoutMs } from '../../replica/peers/stall-timeout.ts';
 import type { Uses } from '../../replica/context.ts';
 import type { Attachment } from '../../replica/peers/attachments.ts';
 import { tupleKey } from '../../store/map-keys.ts';
@@ -137,7 +137,7 @@ export class WriteGates {
         else checkLeave();
       },
     });
-    const limitMs = patienceMs(this.#state);
+    const limitMs = stallTimeoutMs(this.#state);
     // Steps are counted instead of time, so that a stall of this process is not blamed on the member.
     const wait = (waitedMs: number, idleMs: number): void => {
       if (idleMs >= limitMs || waitedMs >= limitMs + BACKLOG_MS) return end('silent');

@@ -62,9 +62,9 @@ export class UnansweredWrites {
   #whileSilent: LaneKeys = new Map();
   /** When we sent the message whose answer the scheduled check expects. */
   #askedAt = 0;
-  #askedPatienceMs = 0;
+  #askedTimeoutMs = 0;
   #lastSentAt = 0;
-  #patienceMs = 0;
+  #answerTimeoutMs = 0;
   #check: { readonly at: number; timer: Timer } | null = null;
   #silentSince: number | null = null;
 
@@ -102,10 +102,10 @@ export class UnansweredWrites {
     if (this.isSilent) return;
     const now = this.#state.clock.now();
     this.#lastSentAt = now;
-    this.#patienceMs = withinMs;
+    this.#answerTimeoutMs = withinMs;
     if (this.#check !== null && this.#check.at <= now + withinMs) return;
     this.#askedAt = now;
-    this.#askedPatienceMs = withinMs;
+    this.#askedTimeoutMs = withinMs;
     this.#checkIn(withinMs);
   }
 
@@ -174,12 +174,12 @@ export class UnansweredWrites {
    */
   #excusedUntil(): number {
     const [links, askedAt] = [this.#links, this.#askedAt];
-    const answerMs = this.#askedPatienceMs + links.memberStallMs(this.#member);
+    const answerMs = this.#askedTimeoutMs + links.memberStallMs(this.#member);
     const tripCount = links.isOpen(this.#member) ? 1 : 2;
-    const distantMs = this.#askedPatienceMs + tripCount * distanceMs(this.#state, this.#member);
-    const patienceMs = Math.max(Math.min(answerMs, ACKNOWLEDGEMENT_MS), distantMs);
+    const distantMs = this.#askedTimeoutMs + tripCount * distanceMs(this.#state, this.#member);
+    const answerTimeoutMs = Math.max(Math.min(answerMs, ACKNOWLEDGEMENT_MS), distantMs);
     const uplinkMs = UPLINK_DELAYS * links.uplinkDelayMs(askedAt);
-    return askedAt + Math.max(patienceMs + links.stallMs(askedAt), uplinkMs);
+    return askedAt + Math.max(answerTimeoutMs + links.stallMs(askedAt), uplinkMs);
   }
 
   #judge(): void {
@@ -190,8 +190,8 @@ export class UnansweredWrites {
       this.#older = this.#newer;
       this.#newer = new Map();
       this.#askedAt = this.#lastSentAt;
-      this.#askedPatienceMs = this.#patienceMs;
-      this.#checkIn(Math.max(0, this.#askedAt + this.#patienceMs - clock.now()));
+      this.#askedTimeoutMs = this.#answerTimeoutMs;
+      this.#checkIn(Math.max(0, this.#askedAt + this.#answerTimeoutMs - clock.now()));
     } else {
       const excusedMs = this.#excusedUntil() - clock.now();
       if (excusedMs >= 1) return this.#checkIn(Math.min(excusedMs, RECHECK_MS));
