@@ -19,7 +19,7 @@ import type { SilentSeeds } from '../../config.ts';
 export type Wait = 'always' | 'cache' | 'over' | 'none';
 
 /** The blocker that keeps a member joining longest. */
-export interface Silence {
+export interface SeedWait {
   readonly wait: Exclude<Wait, 'none'>;
   readonly text: string;
 }
@@ -44,11 +44,11 @@ const WAITS: Readonly<Record<Kind, Readonly<Record<SilentSeeds | 'unset', Wait>>
  * @param blockers - refusals are left to the caller
  * @param hasSavedEntries - whether a tables file gave the member entries, so that it would not be ready with nothing
  */
-export function longestSilence(
+export function longestSeedWait(
   blockers: readonly BootstrapBlocker[],
   silentSeeds: SilentSeeds | null,
   hasSavedEntries: boolean,
-): Silence | null {
+): SeedWait | null {
   const column = silentSeeds ?? (hasSavedEntries ? 'ignore' : 'unset');
   for (const wait of ['always', 'cache', 'over'] as const) {
     const blocker = blockers.find(({ kind }) => kind !== 'refused' && WAITS[kind][column] === wait);
@@ -71,10 +71,10 @@ export function longestSilence(
  * @param readyHosts - the hosts of the ready members that this node lists. It may list some that it cannot reach
  * @returns the reason to wait, or null if there is none
  */
-export function outnumberingSilence(
+export function minorityWait(
   blockers: readonly BootstrapBlocker[],
   readyHosts: readonly string[],
-): Silence | null {
+): SeedWait | null {
   const silent = new Set(blockers.flatMap(({ silentHost }) => silentHost ?? []));
   const inReach = new Set(readyHosts.filter((host) => !silent.has(host)));
   // At least one host counts as ready: that of the member which sent the tables, even if it has left since.

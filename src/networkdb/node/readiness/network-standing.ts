@@ -9,8 +9,8 @@ import type { JoinResult } from '../../replication/sync/join-sync.ts';
 import { isPortClosed, MAX_OTHERS } from '../../replication/sync/join-sync.ts';
 import { othersOn } from '../../replication/sync/peers.ts';
 import { keyspacesFor } from '../../store/keyspaces.ts';
-import type { Silence } from './bootstrap-timeout.ts';
-import { longestSilence, outnumberingSilence } from './bootstrap-timeout.ts';
+import type { SeedWait } from './bootstrap-timeout.ts';
+import { longestSeedWait, minorityWait } from './bootstrap-timeout.ts';
 
 /*
  * Decides whether this node may act for a network:
@@ -67,7 +67,7 @@ interface Obstacle {
   readonly cause: JoiningCause;
   readonly text: string;
   /** For the cause `seeds`: how long the member waits before it becomes ready alone. */
-  readonly wait?: Silence['wait'];
+  readonly wait?: SeedWait['wait'];
   /** The tables of any of these members would help. */
   readonly sources?: readonly string[];
 }
@@ -251,11 +251,11 @@ export class NetworkStanding {
       readinessEvidence?.bootstrapBlockers({ network, isAlone, knowsReadyMember, failedAt }) ?? [];
     const refusal = blockers.find(({ kind }) => kind === 'refused');
     if (refusal !== undefined) return { cause: 'refused', text: refusal.text };
-    const silence = longestSilence(blockers, state.options.silentSeeds, this.#hasSavedEntries);
+    const seedWait = longestSeedWait(blockers, state.options.silentSeeds, this.#hasSavedEntries);
     const [lost] =
       [...this.#seen].find(([it, hasEnded]) => !hasEnded && state.nodes.isFailed(it)) ?? [];
-    if (lost === undefined || silence?.wait === 'always')
-      return silence && { cause: 'seeds', ...silence };
+    if (lost === undefined || seedWait?.wait === 'always')
+      return seedWait && { cause: 'seeds', ...seedWait };
     const text = `${lost} fell silent before it had sent the tables`;
     return { cause: 'seeds', wait: 'cache', text };
   }
@@ -274,8 +274,8 @@ export class NetworkStanding {
     const blockers = membership.readinessEvidence
       ?.bootstrapBlockers()
       .filter(({ silentHost = '' }) => silentHost !== ownHost && !ignored.has(silentHost));
-    const silence = outnumberingSilence(blockers ?? [], readyHosts);
-    return silence && { cause: 'seeds', ...silence };
+    const seedWait = minorityWait(blockers ?? [], readyHosts);
+    return seedWait && { cause: 'seeds', ...seedWait };
   }
 
   /** @returns where members of this network have failed. Only `silentSeeds: 'wait'` waits for those */
@@ -377,7 +377,7 @@ export class NetworkStanding {
   }
 
   /** @param silence - the obstacle that this node has stopped waiting for, or null if there was none */
-  #becomeReady(silence: Obstacle | null): void {
+  #becomeReady(seedWait: Obstacle | null): void {
     const { clock, warn } = this.#parts.state;
     const afterMs = this.joiningMs;
     this.#isFounder = !this.#hasReadyTables && !this.#hasBeenReady;
@@ -387,7 +387,7 @@ export class NetworkStanding {
     this.#failedAt.clear();
     this.#elder = null;
     this.#change(clock.now());
-    if (silence !== null) warn.readyAlone(this.#own.network, afterMs, silence.text);
+    if (seedWait !== null) warn.readyAlone(this.#own.network, afterMs, seedWait.text);
   }
 
   #change(readyAt: number | null): void {
