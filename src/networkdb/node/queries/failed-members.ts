@@ -108,10 +108,10 @@ export class FailedMembers {
   #wasVisitor(departure: Departure): boolean {
     const { nodes } = this.#state;
     if (this.list().some(({ isReplaced }) => !isReplaced)) return false;
-    const isElder = (name: string): boolean =>
+    const startedEarlier = (name: string): boolean =>
       mayBeLater(departure, { startedAt: startOf(nodes.get(name)?.metadata ?? NO_BYTES) });
     return (
-      this.#newcomers.dropSpare(departure.name, departure.at) && nodes.names('active').some(isElder)
+      this.#newcomers.dropSpare(departure.name, departure.at) && nodes.names('active').some(startedEarlier)
     );
   }
 

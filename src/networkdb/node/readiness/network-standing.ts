@@ -90,10 +90,10 @@ export class NetworkStanding {
   #hasReadyTables = false;
   #wasAskedInVain = false;
   /** Whether it is ready without a ready member's tables, and has never been joining again. */
-  #isFounder = false;
+  #hasBootstrapped = false;
   #hasBeenReady = false;
   /** The member of an older cluster whose tables it must have. */
-  #elder: string | null = null;
+  #olderMember: string | null = null;
   /** The ready members that this node has seen while it joined, and whether each is known to have ended. */
   readonly #seen = new Map<string, boolean>();
   /** Where members of this network have failed. Kept here, because the wait for them outlasts the day for which they are remembered. */
@@ -184,15 +184,15 @@ export class NetworkStanding {
   /** A member says that it has been ready for at least so long. @param isNew - whether it was unknown until now */
   heardOfReady(member: string, readyMs: number, isNew: boolean): void {
     const { hasMetPeers, readyAt } = this.#own;
-    if (!this.#isFounder || readyAt === null || (hasMetPeers && !isNew)) return;
+    if (!this.#hasBootstrapped || readyAt === null || (hasMetPeers && !isNew)) return;
     if (readyMs <= this.#parts.state.clock.now() - readyAt) return;
     this.joinAgain();
-    this.#elder = member;
+    this.#olderMember = member;
   }
 
   /** Forgets the evidence so far. */
   joinAgain(): void {
-    this.#isFounder = this.#hasReadyTables = false;
+    this.#hasBootstrapped = this.#hasReadyTables = false;
     this.#silentMs = 0;
     if (this.value === 'ready' || this.value === 'draining') this.#change(null);
     this.reviewSoon();
@@ -310,7 +310,7 @@ export class NetworkStanding {
   /** The members whose tables would make this one ready. */
   #readyMembers(): readonly string[] {
     const ready = this.#readyOthers();
-    return this.#elder !== null && ready.includes(this.#elder) ? [this.#elder] : ready;
+    return this.#olderMember !== null && ready.includes(this.#olderMember) ? [this.#olderMember] : ready;
   }
 
   #readyOthers(): readonly string[] {
@@ -336,8 +336,8 @@ export class NetworkStanding {
 
   #gotReadyTables(member: string): void {
     const { attachments } = this.#parts.state;
-    const lacksElder = this.#elder !== null && attachments.isReady(this.#own.network, this.#elder);
-    if (member === this.#elder || !lacksElder) this.#hasReadyTables = true;
+    const awaitsOlderMember = this.#olderMember !== null && attachments.isReady(this.#own.network, this.#olderMember);
+    if (member === this.#olderMember || !awaitsOlderMember) this.#hasReadyTables = true;
   }
 
   #fetch(sources: readonly string[]): void {
@@ -380,12 +380,12 @@ export class NetworkStanding {
   #becomeReady(seedWait: Obstacle | null): void {
     const { clock, warn } = this.#parts.state;
     const afterMs = this.joiningMs;
-    this.#isFounder = !this.#hasReadyTables && !this.#hasBeenReady;
+    this.#hasBootstrapped = !this.#hasReadyTables && !this.#hasBeenReady;
     this.#hasBeenReady = true;
     this.#asked = new Set();
     this.#seen.clear();
     this.#failedAt.clear();
-    this.#elder = null;
+    this.#olderMember = null;
     this.#change(clock.now());
     if (seedWait !== null) warn.readyAlone(this.#own.network, afterMs, seedWait.text);
   }

@@ -111,30 +111,30 @@ test("by default, a ready member's tables are enough however many seeds are sile
   assert.equal(standing.value, 'ready');
 });
 
-test('a founder that meets an older cluster joins again, and needs the tables of the member that showed it', () => {
+test('a node that bootstrapped that meets an older cluster joins again, and needs the tables of the member that showed it', () => {
   const { answer, clock, cluster, did, standing, sync } = scene();
   sync();
   clock.runFor(5_000);
-  cluster.members.set('follower', 'ready').set('elder', 'ready');
-  standing.heardOfReady('elder', 60_000, true);
+  cluster.members.set('follower', 'ready').set('older', 'ready');
+  standing.heardOfReady('older', 60_000, true);
   clock.runFor(100);
-  assert.deepEqual([standing.joiningMs, did.fetches.map(({ member }) => member)], [100, ['elder']]);
+  assert.deepEqual([standing.joiningMs, did.fetches.map(({ member }) => member)], [100, ['older']]);
   sync({ readySources: ['follower'] });
   assert.equal(standing.value, 'joining');
   answer();
   assert.equal(standing.value, 'ready');
 });
 
-test('a founder gives way only once, and then waits for silent seeds as long as at its start', () => {
+test('a node that bootstrapped gives way only once, and then waits for silent seeds as long as at its start', () => {
   const { clock, cluster, standing, sync } = scene();
   cluster.blockers = [SILENT];
   sync();
   clock.runFor(CACHE_MS);
-  standing.heardOfReady('elder', 60_000, true);
+  standing.heardOfReady('older', 60_000, true);
   clock.runFor(CACHE_MS - 1_000);
   assert.equal(standing.reason, SILENT.text);
   clock.runFor(2_000);
-  standing.heardOfReady('elder', 60_000, true);
+  standing.heardOfReady('older', 60_000, true);
   assert.equal(standing.value, 'ready');
 });
 
@@ -181,8 +181,8 @@ test('a node that became ready between two retries still retries when it has to 
 test('the member that showed an older cluster is not needed for a later join', () => {
   const { answer, clock, cluster, standing, sync } = scene();
   sync();
-  cluster.members.set('follower', 'ready').set('elder', 'ready');
-  standing.heardOfReady('elder', 60_000, true);
+  cluster.members.set('follower', 'ready').set('older', 'ready');
+  standing.heardOfReady('older', 60_000, true);
   clock.runFor(100);
   answer();
   assert.equal(standing.value, 'ready');

@@ -183,15 +183,15 @@ test('a member counts as joining if any copy of its join says so', () => {
   self.kill();
 });
 
-test('a founder joins again when it hears of a member that has been ready for longer', () => {
+test('a node that bootstrapped joins again when it hears of a member that has been ready for longer', () => {
   const join = { kind: 'join', time: 9, node: 'other', network: 'prod' } as const;
-  const elder = { ...join, readyMs: 60_000 };
+  const older = { ...join, readyMs: 60_000 };
   const cases: [string, NetworkEvent[], string][] = [
-    ['an elder', [elder], 'joining'],
+    ['an older member', [older], 'joining'],
     ['a younger member', [join], 'ready'],
-    ['an elder whose first copy lacked its age', [join, elder], 'joining'],
-    ['a member that is joining', [{ ...elder, isJoining: true }], 'ready'],
-    ['a member that leaves', [join, { ...elder, kind: 'leave', time: 10 }], 'ready'],
+    ['an older member whose first copy lacked its age', [join, older], 'joining'],
+    ['a member that is joining', [{ ...older, isJoining: true }], 'ready'],
+    ['a member that leaves', [join, { ...older, kind: 'leave', time: 10 }], 'ready'],
   ];
   for (const [name, events, standing] of cases) {
     const { self } = bench({ features: FEATURE.standing });
