@@ -3,7 +3,7 @@ import type { Member } from '../../../memberlist/index.ts';
 import { formatAddress } from '../../../runtime/index.ts';
 import type { Uses } from '../../replica/context.ts';
 import type { Departure, Run } from './replacements.ts';
-import { mayBeLater, Newcomers, SCALE_DOWN_MS } from './replacements.ts';
+import { mayBeLater, Replacements, SCALE_DOWN_MS } from './replacements.ts';
 
 /*
  * Tells which failed members still need an operator's attention. Each newcomer replaces one of them: any that has
@@ -40,7 +40,7 @@ export class FailedMembers {
   /** By name, oldest first. */
   readonly #failures = new Map<string, Departure>();
   readonly #leaves = new Map<string, Departure>();
-  readonly #newcomers = new Newcomers();
+  readonly #replacements = new Replacements();
 
   constructor(state: Context) {
     this.#state = state;
@@ -52,8 +52,8 @@ export class FailedMembers {
     this.#failures.delete(member.name);
     if (this.#leaves.delete(member.name) || own?.isReplaced === false) return;
     // If a failed member returns after it was replaced, the cluster has an extra member, which may replace another.
-    const extra = (own && this.#newcomers.withdraw(own)) ?? runOf(member);
-    this.#newcomers.add(extra, this.#state.clock.now(), this.#departureFor(member));
+    const extra = (own && this.#replacements.withdraw(own)) ?? runOf(member);
+    this.#replacements.add(extra, this.#state.clock.now(), this.#departureFor(member));
   }
 
   /**
@@ -72,7 +72,7 @@ export class FailedMembers {
       isReplaced: false,
     };
     if (!departure.hasFailed && this.#wasVisitor(departure)) departure.isReplaced = true;
-    else this.#newcomers.fill(departure);
+    else this.#replacements.fill(departure);
     const departures = departure.hasFailed ? this.#failures : this.#leaves;
     departures.delete(name);
     departures.set(name, departure);
@@ -111,7 +111,7 @@ export class FailedMembers {
     const startedEarlier = (name: string): boolean =>
       mayBeLater(departure, { startedAt: startOf(nodes.get(name)?.metadata ?? NO_BYTES) });
     return (
-      this.#newcomers.dropSpare(departure.name, departure.at) && nodes.names('active').some(startedEarlier)
+      this.#replacements.dropSpare(departure.name, departure.at) && nodes.names('active').some(startedEarlier)
     );
   }
 

@@ -56,7 +56,7 @@ interface Newcomer extends Run {
 }
 
 /** The members that have arrived lately, and whom each has replaced. */
-export class Newcomers {
+export class Replacements {
   /** The latest start first. */
   #recent: Newcomer[] = [];
   /** This node. */

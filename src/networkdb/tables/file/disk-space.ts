@@ -4,7 +4,7 @@ import type { LogContents } from './log-contents.ts';
 import type { LogFile } from './log-file.ts';
 
 /** Makes room for the tables file on a volume that is full. */
-export class Room {
+export class DiskSpace {
   readonly #file: LogFile;
   readonly #contents: LogContents;
   readonly #copy: DamagedCopy;
@@ -37,7 +37,7 @@ export class Room {
    * Runs a write. If the volume is too full, shrinks the file and tries again, then also without a damaged copy, and at
    * last without tombstones.
    */
-  async makeFor<T>(write: () => Promise<T>): Promise<T> {
+  async retryIfFull<T>(write: () => Promise<T>): Promise<T> {
     const shrinkAndWrite = async (error: unknown): Promise<T> => {
       if (isOutOfSpace(error) && (await this.shrink())) return write();
       throw error;

@@ -11,7 +11,7 @@ import { DamagedCopy } from './damage.ts';
 import type { Pace } from './log-contents.ts';
 import { LogContents } from './log-contents.ts';
 import { LogFile } from './log-file.ts';
-import { Room } from './disk-space.ts';
+import { DiskSpace } from './disk-space.ts';
 import { Sharing } from './sharing.ts';
 import { VolumeTrial } from './volume.ts';
 import { FileFullError } from './whole-texts.ts';
@@ -68,7 +68,7 @@ export class TablesFile {
   /** Warnings that wait for the end of a pass. During `open`, nobody listens yet. */
   readonly #reports: ((warn: TableWarnings) => void)[] = [];
   readonly #damage: DamagedCopy;
-  readonly #room: Room;
+  readonly #diskSpace: DiskSpace;
   readonly #trial: VolumeTrial;
   /** Whether the file may hold writes of another process that we lack. */
   #isUnread = true;
@@ -104,7 +104,7 @@ export class TablesFile {
     const report = (warning: (warn: TableWarnings) => void): void =>
       void this.#reports.push(warning);
     this.#damage = new DamagedCopy(this.#file, report);
-    this.#room = new Room(this.#file, this.#contents, this.#damage, () => this.#confirmLock());
+    this.#diskSpace = new DiskSpace(this.#file, this.#contents, this.#damage, () => this.#confirmLock());
     this.#trial = new VolumeTrial(this.#file, report);
   }
 
@@ -137,7 +137,7 @@ export class TablesFile {
     // Try twice: a refused append first leads to a rewrite, and only a second refusal shows that the volume is the
     // cause.
     const probe = (): Promise<void> => this.#file.append('');
-    if (isOurs && !(await this.#room.makeFor(() => this.#appendOrRewrite(probe))))
+    if (isOurs && !(await this.#diskSpace.retryIfFull(() => this.#appendOrRewrite(probe))))
       await this.#appendOrRewrite(probe);
   }
 
@@ -205,14 +205,14 @@ export class TablesFile {
     // Only a pass reports damage, and a job that just reads may stop before the first.
     const mustReport = this.#obstacle === null && !this.#isUnread && this.#damage.found !== null;
     const isNeeded = this.#hasUnsaved || hasNewSerials || mustForget || mustReport;
-    const obstacle = isNeeded ? await this.#saveAsHeir() : null;
+    const obstacle = isNeeded ? await this.#saveOrTakeOver() : null;
     this.#report();
     if (obstacle === null || (obstacle === 'locked' && this.#sharing.isSaved)) return;
     this.#state.warn.tablesFileUnsaved(this.#file.path, reasonOf(obstacle));
   }
 
   /** A pass that waits for a dead process's lock to expire, because nobody may be left to save after this node. */
-  async #saveAsHeir(): Promise<Obstacle | null> {
+  async #saveOrTakeOver(): Promise<Obstacle | null> {
     const { clock } = this.#state;
     for (;;) {
       const obstacle = await this.#save();
@@ -241,7 +241,7 @@ export class TablesFile {
     if (this.#obstacle === 'locked' || this.#contents.changeCount > maxEntries + maxTombstones)
       this.#isIncomplete = true;
     else this.#contents.note(entry);
-    if (!entry.isLive) this.#room.mayHaveSpareLines();
+    if (!entry.isLive) this.#diskSpace.mayHaveSpareLines();
     this.#saveAfter(DELAY_MS);
   }
 
@@ -249,7 +249,7 @@ export class TablesFile {
   #forget(network: string): void {
     this.#contents.forgetNetwork(network);
     this.#compaction.networkForgotten();
-    this.#room.mayHaveSpareLines();
+    this.#diskSpace.mayHaveSpareLines();
     this.#saveAfter(DELAY_MS);
   }
 
@@ -257,7 +257,7 @@ export class TablesFile {
     if (!isLasting(entry.keyspace)) return;
     this.#compaction.count(entry, change);
     if (change > 0 || !entry.isLive) return;
-    this.#room.mayHaveSpareLines();
+    this.#diskSpace.mayHaveSpareLines();
     if (this.#compaction.isDue) this.#saveAfter(DELAY_MS);
   }
 
@@ -314,7 +314,7 @@ export class TablesFile {
       }
       this.#obstacle = null;
       this.#sharing.taken();
-      await this.#room.makeFor(async () => {
+      await this.#diskSpace.retryIfFull(async () => {
         if (this.#isIncomplete) return this.#complete();
         const hasAppended = await this.#appendOrRewrite(() => this.#contents.append());
         if (!hasAppended) return;
@@ -341,7 +341,7 @@ export class TablesFile {
     const { damage, ...condition } = await this.#contents.read();
     this.#damage.found = damage;
     if (damage === 'zeros') this.#isIncomplete = true;
-    this.#room.mayHaveSpareLines();
+    this.#diskSpace.mayHaveSpareLines();
     this.#isUnread = false;
     this.#compaction.fileRead(condition);
   }
@@ -398,7 +398,7 @@ export class TablesFile {
     };
     this.#isCompacting = true;
     await this.#rewrite(pace).catch(async (error: unknown) => {
-      if (isOutOfSpace(error)) await this.#room.shrink(isWanted);
+      if (isOutOfSpace(error)) await this.#diskSpace.shrink(isWanted);
       if (this.#file.bytes >= bytes)
         this.#reports.push((warn) => warn.tablesFileNotCompacted(path, error as Error));
       this.#compaction.rewriteEnded(false);
