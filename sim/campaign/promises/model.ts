@@ -6,9 +6,9 @@ import type { EntryAddress } from '../../../src/networkdb/index.ts';
  *
  * A write stands while its writer runs, has not left the network since and has not written the key again.
  *
- *   key with one writer's name      exactly the standing write of the process that has the name now
+ *   key with one writer's name      exactly the latest write of the process that has the name now
  *   several names, nobody gone      exactly the greatest of all writes in the total order
- *   several names, somebody gone    nothing, or one of the standing writes, the same everywhere
+ *   several names, somebody gone    nothing, or one of the latest writes, the same everywhere
  *
  * The last case is looser because values overwritten by a departed writer are lost, and a node that leaves a
  * network deletes its entries at Lamport times that the model does not see.
@@ -39,55 +39,55 @@ export type Allowed = readonly (Seen | null)[];
 interface KeyHistory {
   readonly address: EntryAddress;
   readonly writes: Write[];
-  /** Each process's standing write. */
-  readonly standing: Map<ProcessLife, Write>;
+  /** Each process's latest write. */
+  readonly latest: Map<ProcessLife, Write>;
   /** A process that wrote here has ended or left the network. */
   isTorn: boolean;
 }
 
 /** All writes of a run. */
 export class Model {
-  readonly #places = new Map<string, KeyHistory>();
+  readonly #histories = new Map<string, KeyHistory>();
 
   /** A process wrote or deleted a key. */
   wrote(address: EntryAddress, write: Write): void {
     const id = placeId(address);
-    const known = this.#places.get(id);
-    const place: KeyHistory = known ?? { address, writes: [], standing: new Map(), isTorn: false };
-    if (known === undefined) this.#places.set(id, place);
-    place.writes.push(write);
-    place.standing.set(write.life, write);
+    const known = this.#histories.get(id);
+    const history: KeyHistory = known ?? { address, writes: [], latest: new Map(), isTorn: false };
+    if (known === undefined) this.#histories.set(id, history);
+    history.writes.push(write);
+    history.latest.set(write.life, write);
   }
 
   /** A process has left a network on purpose. */
   left(life: ProcessLife, network: string): void {
-    for (const place of this.#places.values()) {
-      if (place.address.network !== network || !hasWriter(place, life)) continue;
-      place.standing.delete(life);
-      place.isTorn = true;
+    for (const history of this.#histories.values()) {
+      if (history.address.network !== network || !hasWriter(history, life)) continue;
+      history.latest.delete(life);
+      history.isTorn = true;
     }
   }
 
   /** A process has stopped. */
   ended(life: ProcessLife): void {
-    for (const place of this.#places.values()) {
-      if (!hasWriter(place, life)) continue;
-      place.standing.delete(life);
-      place.isTorn = true;
+    for (const history of this.#histories.values()) {
+      if (!hasWriter(history, life)) continue;
+      history.latest.delete(life);
+      history.isTorn = true;
     }
   }
 
   /** Every key of a table that was ever written, with its allowed values. */
   *allowed(network: string, table: string): Generator<readonly [key: string, Allowed]> {
-    for (const { address, ...place } of this.#places.values()) {
+    for (const { address, ...history } of this.#histories.values()) {
       if (address.network !== network || address.table !== table) continue;
-      yield [address.key, allowedAt(place)];
+      yield [address.key, allowedAt(history)];
     }
   }
 }
 
-function allowedAt({ writes, standing, isTorn }: Omit<KeyHistory, 'address'>): Allowed {
-  const puts = [...standing.values()].filter(({ isDeleted }) => !isDeleted).map(seenOf);
+function allowedAt({ writes, latest, isTorn }: Omit<KeyHistory, 'address'>): Allowed {
+  const puts = [...latest.values()].filter(({ isDeleted }) => !isDeleted).map(seenOf);
   if (isOneName(writes)) return puts.length > 0 ? puts : [null];
   if (isTorn) return [null, ...puts];
   const greatest = writes.reduce((best, write) => (compare(write, best) > 0 ? write : best));

@@ -42,7 +42,7 @@ interface Tiers {
   /** Neither joining nor draining. */
   readonly working: readonly string[];
   /** Not joining. */
-  readonly settled: readonly string[];
+  readonly pastJoining: readonly string[];
   readonly allKnowStanding: boolean;
 }
 
@@ -66,11 +66,11 @@ export function candidates(context: Context, network: string, options: OwnerOpti
     tags === undefined ? names : names.filter((name) => hasTags(profile(context, name).tags, tags));
   const working = fitting(tiers.working);
   if (working.length > 0) return { members: working };
-  const settled = fitting(tiers.settled);
-  if (settled.length === 0) return { members: fitting(peers) };
-  if (!tiers.allKnowStanding) return { members: settled };
-  const doAllShare = settled.every((name) => sharesWhenAllDrain(context, name));
-  return { members: settled, allDrain: doAllShare ? 'share' : 'keep' };
+  const pastJoining = fitting(tiers.pastJoining);
+  if (pastJoining.length === 0) return { members: fitting(peers) };
+  if (!tiers.allKnowStanding) return { members: pastJoining };
+  const doAllShare = pastJoining.every((name) => sharesWhenAllDrain(context, name));
+  return { members: pastJoining, allDrain: doAllShare ? 'share' : 'keep' };
 }
 
 /** Whether a node has called `drain()`. */
@@ -95,9 +95,9 @@ function tiersOf(context: Context, network: string, peers: readonly string[]): T
     name === localName
       ? attachments.joined(network)?.readyAt !== null
       : attachments.isReady(network, name);
-  const settled = allKnowStanding ? peers.filter(isReady) : peers;
-  const working = allKnowDraining ? settled.filter((name) => !isDraining(context, name)) : settled;
-  return { working, settled, allKnowStanding };
+  const pastJoining = allKnowStanding ? peers.filter(isReady) : peers;
+  const working = allKnowDraining ? pastJoining.filter((name) => !isDraining(context, name)) : pastJoining;
+  return { working, pastJoining, allKnowStanding };
 }
 
 function profile({ nodes }: Uses<'nodes'>, name: string): MemberProfile {

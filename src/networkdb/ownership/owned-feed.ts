@@ -13,17 +13,17 @@ export interface OwnedChange {
 const SCORES_PER_STEP = 512;
 
 /** Who may own keys now, and whether this member may gain any. */
-export interface Claim {
+export interface Eligibility {
   readonly members: readonly string[];
   readonly mayGain: boolean;
   /** Whether it keeps the keys that it has, whoever ranks first. */
   readonly keepsAll: boolean;
 }
 
-export const NO_CLAIM: Claim = { members: [], mayGain: false, keepsAll: false };
+export const NOT_ELIGIBLE: Eligibility = { members: [], mayGain: false, keepsAll: false };
 
 interface Scan {
-  readonly claim: Claim;
+  readonly eligibility: Eligibility;
   readonly gained: string[];
   readonly lost: string[];
   at: number;
@@ -36,18 +36,18 @@ interface Scan {
 export class OwnedFeed extends Feed<OwnedChange> {
   readonly #name: string;
   readonly #keys: readonly string[];
-  readonly #claim: () => Claim;
+  readonly #eligibility: () => Eligibility;
   readonly #owned = new Set<string>();
   #isFirst = true;
   #isStale = true;
   #mustLoseAll = false;
   #scan: Scan | null = null;
 
-  constructor(name: string, keys: readonly string[], claim: () => Claim) {
+  constructor(name: string, keys: readonly string[], eligibility: () => Eligibility) {
     super();
     this.#name = name;
     this.#keys = keys;
-    this.#claim = claim;
+    this.#eligibility = eligibility;
   }
 
   get bufferedCount(): number {
@@ -70,7 +70,7 @@ export class OwnedFeed extends Feed<OwnedChange> {
     if (this.#scan === null) {
       if (!this.#isStale) return null;
       this.#scan = {
-        claim: this.#mustLoseAll ? NO_CLAIM : this.#claim(),
+        eligibility: this.#mustLoseAll ? NOT_ELIGIBLE : this.#eligibility(),
         gained: [],
         lost: [],
         at: 0,
@@ -79,8 +79,8 @@ export class OwnedFeed extends Feed<OwnedChange> {
       this.#mustLoseAll = false;
     }
     const scan = this.#scan;
-    const { claim, gained, lost } = scan;
-    const { keepsAll, mayGain, members } = claim;
+    const { eligibility, gained, lost } = scan;
+    const { keepsAll, mayGain, members } = eligibility;
     const end = scan.at + Math.ceil(SCORES_PER_STEP / (1 + members.length));
     for (const key of this.#keys.slice(scan.at, end)) {
       const mayOwn = mayGain || this.#owned.has(key);

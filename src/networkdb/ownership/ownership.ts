@@ -9,8 +9,8 @@ import type { Candidates, OwnerOptions } from './candidates.ts';
 import { candidates, inContact, isDraining } from './candidates.ts';
 import type { CatchUps } from './catch-ups.ts';
 import { membersFor } from './members-for.ts';
-import type { Claim, OwnedChange } from './owned-feed.ts';
-import { NO_CLAIM, OwnedFeed } from './owned-feed.ts';
+import type { Eligibility, OwnedChange } from './owned-feed.ts';
+import { NOT_ELIGIBLE, OwnedFeed } from './owned-feed.ts';
 
 type Context = Uses<'attachments' | 'clock' | 'life' | 'localName' | 'membership' | 'nodes'>;
 
@@ -140,7 +140,7 @@ export class Ownership {
     checkOptions('watchOwned', options, { signal: ANY, ...OWNER_RULES });
     checkWait(options);
     const chosen = { majorityOf: options.majorityOf, tags: options.tags && copyTags(options.tags) };
-    const feed = new OwnedFeed(localName, distinctKeys(keys), () => this.#claim(network, chosen));
+    const feed = new OwnedFeed(localName, distinctKeys(keys), () => this.#eligibility(network, chosen));
     const feeds = this.#feeds.get(network) ?? new Set();
     this.#feeds.set(network, feeds.add(feed));
     if (chosen.majorityOf !== undefined) this.#majorities.set(feed, chosen.majorityOf);
@@ -170,10 +170,10 @@ export class Ownership {
   }
 
   /** A joining member owns nothing. One that is catching up gains nothing, nor does a draining one unless all drain. */
-  #claim(network: string, options: OwnerOptions): Claim {
+  #eligibility(network: string, options: OwnerOptions): Eligibility {
     const { attachments, life, localName } = this.#context;
     const isJoining = (attachments.joined(network)?.readyAt ?? null) === null;
-    if (life.hasLeft || life.isClosed || isJoining) return NO_CLAIM;
+    if (life.hasLeft || life.isClosed || isJoining) return NOT_ELIGIBLE;
     const { allDrain, members } = this.#candidates(network, options);
     const isWilling = allDrain === 'share' || !isDraining(this.#context, localName);
     const mayGain =

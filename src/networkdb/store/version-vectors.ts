@@ -35,7 +35,7 @@ const SERIAL_STARTS = 2 ** 52;
 const KEPT_SHARE = 3 / 4;
 
 /** What lacking an offered entry means. `doubtful`: we never saw it, but an evicted tombstone might have beaten it. */
-export type Absence = 'new' | 'deleted' | 'doubtful';
+export type MissingEntry = 'new' | 'deleted' | 'doubtful';
 
 interface Remembered extends TableLocation {
   /** Time of the table's newest evicted tombstone, or 0. */
@@ -85,7 +85,7 @@ export class VersionVectors {
   }
 
   /** Judges a live version of a key for which we hold nothing. */
-  judge(location: EntryLocation, version: EntryVersion): Absence {
+  judge(location: EntryLocation, version: EntryVersion): MissingEntry {
     const { keyspace, table, key } = location;
     const { time, owner, value, serial = 0 } = version;
     if (time > this.cutoffOf(location)) return 'new';
