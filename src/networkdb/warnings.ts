@@ -24,7 +24,10 @@ export class TableWarnings extends Warner {
   readonly #hostileTimes: TokenBucket;
   /** The tables that were opened with `logKeys: false`, by network. */
   readonly #secretTables = new Map<string, Set<string>>();
-  /** Some of the tables that were opened without it. Tools hide the keys of a table that no member lists here. */
+  /**
+   * Some of the tables that were opened without `logKeys: false`. Tools hide the keys of a table that no member lists
+   * here.
+   */
   readonly #plainTables = new Map<string, Set<string>>();
 
   constructor(clock: Clock, raise: Raise) {
@@ -59,7 +62,10 @@ export class TableWarnings extends Warner {
     this.raise('WARN_READY_ALONE', text, { network, afterMs });
   }
 
-  /** Passes on a problem in the words of a seed source. An error that is not the library's comes from the application's code. */
+  /**
+   * Passes on a problem in the words of a seed source. An error that is not the library's comes from the application's
+   * code.
+   */
   seeds(message: string, fields: LogFields): void {
     const { error } = { ...fields };
     if (error === undefined || error instanceof GossipError)
@@ -170,7 +176,10 @@ export class TableWarnings extends Warner {
     );
   }
 
-  /** Passes on a limit in the words of a feature built on networks, or with `fields.error` a failure of the application's code. */
+  /**
+   * Passes on a limit in the words of a feature built on networks, or with `fields.error` a failure of the
+   * application's code.
+   */
   featureLimit(message: string, fields: LogFields): void {
     if ('error' in Object(fields))
       this.failure(

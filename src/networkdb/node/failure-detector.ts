@@ -14,12 +14,15 @@ export interface FailureDetector {
    * Why a member is a suspect, or null.
    *
    * - `silent`: it has missed a probe while its host held the connection open, as for a frozen process.
-   * - `unreachable`: it has missed a probe, without that sign. It may be running, and know nothing.
+   * - `unreachable`: it has missed a probe, without that sign. It may be running, and not know that it is suspected.
    * - `refused`: its link broke, and its host refuses connections.
    * - `closed`: its link broke, and connections are accepted and closed, as by a sidecar.
    */
   reasonFor(member: string): 'silent' | 'unreachable' | 'refused' | 'closed' | null;
-  /** Since when the cluster has gossiped a member as suspect. Infinity if it does not, as during an early suspicion. */
+  /**
+   * Since when the cluster has gossiped a member as suspect. Infinity if it does not, as while only this node suspects
+   * it.
+   */
   accusedSince(member: string): number;
   /**
    * Whether a member, or without one any member, has not answered since its link broke. It may suspect this node, and be

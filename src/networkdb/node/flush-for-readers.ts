@@ -2,7 +2,7 @@ import type { Network } from './network.ts';
 
 /**
  * The flush of a driver whose next read may go to any member. A suspect may be alive and serve its old value. So this
- * does without one only if the cluster had accused it before the call, and some other member is healthy. It uses only
+ * skips a suspect only if the cluster had accused it before the call, and some other member is healthy. It uses only
  * the public API.
  *
  * @param canSpare - whether the caller can also do without these other suspects

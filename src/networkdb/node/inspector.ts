@@ -45,7 +45,7 @@ export function inspect(db: object): Inspector {
   throw new StateError('ERR_ARGUMENT_INVALID', 'the node comes from another copy of networkdb');
 }
 
-/** Gives a node its inspector. The campaign does this for nodes of earlier releases. */
+/** Gives a node its inspector. The simulation campaign does this for nodes of earlier releases. */
 export function setInspector(db: object, inspector: Inspector): void {
   inspectors.set(db, inspector);
 }

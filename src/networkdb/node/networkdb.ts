@@ -181,7 +181,7 @@ export class NetworkDB extends NodeEmitter implements AsyncDisposable {
   // eslint-disable-next-line @typescript-eslint/unified-signatures -- `Parameters<>` reads this one, and must not widen
   static create(options?: NetworkDBOptions): Promise<NetworkDB>;
   static async create(plain: LooseOptions<PlainNetworkDBOptions> = {}): Promise<NetworkDB> {
-    // The rule of `encryption.keys` reads a string too.
+    // The cast is safe, because the check of `encryption.keys` also accepts a string.
     const options = plain as NetworkDBOptions;
     return NetworkDB.start(withVariables(options), async (db) => {
       const seeds = await seedsFromEnvironment(options.runtime);
@@ -298,7 +298,8 @@ export class NetworkDB extends NodeEmitter implements AsyncDisposable {
    * A node from `joinCluster()` has already joined.
    *
    * The targets are remembered, and contacted again if they later go missing. If the call fails or times out, the node
-   * tries the unreachable ones again after a second, and then with backoff. The next `join` or `setBootstrap` replaces them.
+   * tries the unreachable ones again after a second, and then with backoff. The next `join` or `setBootstrap` replaces
+   * them.
    *
    * `targets` may be a function that yields lists for the node's lifetime: see {@link Seeds} and
    * `networkdb/discovery`. Finding no peers is then not an error: the node is the first, and keeps looking.
@@ -391,7 +392,8 @@ export class NetworkDB extends NodeEmitter implements AsyncDisposable {
   /**
    * Replaces this node's tags. All members, this one too, get the event `update`.
    *
-   * @throws StateError with `ERR_ARGUMENT_INVALID`, `ERR_VALUE_TOO_LARGE`, `ERR_LEFT` or `ERR_CLOSED`; nothing has changed
+   * @throws StateError with `ERR_ARGUMENT_INVALID`, `ERR_VALUE_TOO_LARGE`, `ERR_LEFT` or `ERR_CLOSED`; nothing has
+   * changed
    */
   setTags(tags: Tags): void {
     checkArgument('setTags', 'tags', tags, TAGS);

@@ -14,7 +14,7 @@ import type { Queries, Query } from './ports.ts';
  * A key that is overwritten meanwhile drops out of that checksum, so a member that has neither of its values would
  * match. Each query therefore carries the new values of such keys in front of it, in the same message.
  *
- * The sum covers all of this node's entries, whichever tables a flush names. So a poll can keep failing although the
+ * The checksum covers all of this node's entries, whichever tables a flush names. So a poll can keep failing although the
  * member has the flushed writes: if it lacks another entry, if a touch is always on its way, if its clock is so far
  * ahead that it has discarded an expiring entry, or if one side has evicted tombstones at its limit. A member also does
  * not say what it has refused, so one that refuses the write which replaced ours can still match.

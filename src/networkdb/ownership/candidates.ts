@@ -29,8 +29,8 @@ export interface OwnerOptions {
 export interface Candidates {
   readonly members: readonly string[];
   /**
-   * Set if they all drain. They then share the keys as if none did. Beside members that would not take their share,
-   * each keeps the keys that it has.
+   * Set if they all drain. With `share`, they share the keys as if none drained. With `keep`, each keeps the keys that
+   * it has, because some run an earlier release that would not take its share.
    */
   readonly allDrain?: 'share' | 'keep';
 }
@@ -46,7 +46,10 @@ interface Tiers {
   readonly allKnowStanding: boolean;
 }
 
-/** By list of participants, which is replaced whenever one of them, its metadata or its standing changes. */
+/**
+ * A cache, keyed by a network's list of members. That list is replaced whenever a member, its metadata or its standing
+ * changes.
+ */
 const tiersByPeers = new WeakMap<readonly string[], Tiers>();
 
 /**

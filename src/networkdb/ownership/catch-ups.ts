@@ -30,7 +30,7 @@ export interface CatchUpPorts {
 interface Absence {
   /** The fewest members that were in contact. 0 if this node counted as failed. */
   contactCount: number;
-  /** The members that know what this node has missed, but are not listed here yet. One of them must be. */
+  /** The members that know what this node has missed, but are not yet active here. The fetch waits until one is. */
   witnesses: readonly string[];
   /** The witnesses, or the member that was met last. */
   sources: readonly string[];
@@ -39,7 +39,7 @@ interface Absence {
   needsFetch: boolean;
   /** How often this node has counted as failed again. A fetch that began earlier lacks the writes of that time. */
   repeatCount: number;
-  /** Set once somebody waits. */
+  /** Limits the wait. It is set when a watch or task first has to wait. */
   deadline?: Timer;
   recheck?: Timer;
   readonly waiting: (() => void)[];

@@ -189,7 +189,7 @@ export class Ownership {
     return this.#context.attachments.isParticipant(network, this.#context.localName);
   }
 
-  /** Changes come in the middle of a step, and often many at once, so they are reported afterwards. */
+  /** Reports a change in a later turn, because changes occur in the middle of an update, and often many at once. */
   #note(network: string): void {
     if (!this.#feeds.has(network) && !this.#audience.isListening()) return;
     this.#changed.add(network);

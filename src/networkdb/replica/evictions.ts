@@ -11,8 +11,8 @@ import type { NodeServices } from './node-services.ts';
 import type { Attachments } from './peers/attachments.ts';
 
 /*
- * Keeps tombstones and expired stubs within `limits.maxTombstones`, and within a budget of `limits.maxBytes` that is apart
- * from that of the live entries.
+ * Keeps tombstones and expired stubs within `limits.maxTombstones`, and within a budget of `limits.maxBytes` that is
+ * apart from that of the live entries.
  *
  * A small budget can be used up faster than a delete spreads. A member that had evicted the tombstone would then take
  * the entry back from one that still has it. So the budget spares the latest deletes, unless this node is alone.
@@ -36,7 +36,7 @@ export class Evictions {
   readonly #state: Context;
   readonly #onEvicted: (tombstone: StoredEntry) => void;
 
-  /** @param onEvicted - hears of those that have ended older writes */
+  /** @param onEvicted - called for each evicted tombstone that was keeping an older write from returning */
   constructor(state: Context, onEvicted: (tombstone: StoredEntry) => void) {
     this.#state = state;
     this.#onEvicted = onEvicted;
@@ -57,7 +57,7 @@ export class Evictions {
     for (let count = 0; count < MAX_AT_ONCE; count += 1) if (!this.#evictForBytes()) return;
   }
 
-  /** Evicts what the budget had spared, one tombstone per step. */
+  /** Evicts the tombstones that were kept above the budget while they spread, one tombstone per step. */
   *trim(): Generator<number, void> {
     while (this.#evictForBytes()) yield REMOVAL_BYTES;
   }
@@ -86,7 +86,8 @@ export class Evictions {
   #isSpreading({ keyspace, time, expiresAt, isDeleted }: Parameters<IsNeeded>[0]): boolean {
     const { attachments, clock, countdown, options } = this.#state;
     if (isDeleted === false || attachments.participantCount(networkOf(keyspace)) < 2) return false;
-    // A lasting tombstone has the date for its time. Any other has had its retention counted down since the delete.
+    // The Lamport time of a lasting tombstone is the date of the delete. The age of any other is the part of its
+    // retention that has passed.
     const ageMs = isLasting(keyspace)
       ? startOfClocks(clock) - time
       : options.reapEntryMs - countdown.leftMs(expiresAt);

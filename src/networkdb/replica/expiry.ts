@@ -39,7 +39,10 @@ const LONGEST_WAIT_MS = 1_000;
 /** What decides how long a write is remembered. */
 type Ending = Pick<EntryVersion, 'isDeleted' | 'value' | 'outlasts'>;
 
-/** Far reap times are rounded to this share of the retention. Members may differ by twice as much. */
+/**
+ * Distant reap times are rounded up to a multiple of `reapEntryMs / FAR_STEPS`. That is half of the time for which a
+ * tombstone is left out of the checksums.
+ */
 const FAR_STEPS = 12;
 
 /** The `outlasts` of a version that replaces an entry of an expiring keyspace. */
@@ -59,11 +62,14 @@ export class Expiry {
   readonly #state: Context;
   readonly #lapse: (entry: TimedEntry) => void;
   #timer: Timer | null = null;
-  /** The date of the next look. -Infinity while a look is running. */
+  /** The date of the next check for due entries. -Infinity while a check is running. */
   #looksAt = Infinity;
   /** The date at the latest check of whether it has been set back, or at which an entry has ended since. */
   #latestDate = 0;
-  /** The latest date that was taken back, and the table clock's time when that last happened. */
+  /**
+   * The latest date that the system clock showed before it was set back, and the table clock's time at the last such
+   * correction.
+   */
   #wrong = { date: 0, time: 0 };
 
   /** @param lapse - ends an entry, which must take it out of the store's deadlines */
@@ -107,7 +113,8 @@ export class Expiry {
     const [end, isWhole] = [endOf(value), !isExpiredStub(value)];
     const later = end - endOf(held.value);
     if (!isLapsed(held)) return isWhole ? compareVersions(version, held) : -Math.abs(later) || 0;
-    // It wins if it brings a value that is still due, or confirms an expired stub that came early.
+    // We hold a stub, so the later deadline wins. With equal deadlines, the version wins if it restores a value that
+    // has not expired here, or if the deadline has now passed for a stub that arrived early.
     return later || Number(end > this.now() ? isWhole : held.isEarly);
   }
 
@@ -132,7 +139,10 @@ export class Expiry {
     return this.#retentionMs(version) <= this.#state.options.reapPeriodMs;
   }
 
-  /** Runs periodically. If the date was set back, marks what it ended too early, so that it is fetched again. */
+  /**
+   * Runs periodically. If the date was set back, marks the entries that expired too early, so that a repair fetches
+   * them again.
+   */
   checkDate(): void {
     const now = this.now();
     if (now < this.#latestDate - LONGEST_WAIT_MS) {
@@ -143,7 +153,10 @@ export class Expiry {
     this.#latestDate = now;
   }
 
-  /** Whether this node may have freed a write by its date, be that right or wrong. Lacking it then proves nothing. */
+  /**
+   * Whether this node may have freed a write as expired, perhaps by a wrong clock. If so, its absence does not prove a
+   * delete.
+   */
   mayHaveFreed(keyspace: Keyspace, version: EntryVersion): boolean {
     if (!isExpiring(keyspace) || version.isDeleted) return false;
     this.checkDate();

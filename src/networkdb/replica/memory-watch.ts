@@ -7,8 +7,8 @@ import type { Uses } from './context.ts';
  * Every replica holds the same entries, so tables that outgrow memory kill all replicas together. The node warns
  * when its tables take more memory than the process has left, which leaves time until they have doubled.
  *
- * It refuses nothing. A node that dropped its peers' writes would serve wrong data, so the place to refuse is the
- * writer, with `limits.maxBytes`.
+ * It refuses nothing. A node that dropped its peers' writes would serve wrong data, so only the writer may refuse, with
+ * `limits.maxBytes`.
  */
 
 type Context = Uses<'store' | 'warn'>;

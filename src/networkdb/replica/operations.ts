@@ -28,7 +28,7 @@ export interface OperationStats {
   readonly unreadableByName: ByResource<{ count: number }>;
 }
 
-/** A place with its key for maps. A handle keeps it, so that a call makes no text. */
+/** A resource with its map key. A handle keeps it, so that a call need not build the string. */
 export interface KeyedResource extends Resource {
   readonly key: string;
 }
@@ -37,7 +37,7 @@ export function keyed({ kind, network, name }: Resource): KeyedResource {
   return { kind, network, name, key: `${kind} ${network.length} ${network}${name}` };
 }
 
-/** Counts what the application does, in total and by name. The totals include the places that have no row. */
+/** Counts what the application does, in total and by name. The totals include the resources that have no row. */
 export class Operations {
   readonly #clock: Clock;
   readonly #calls = noCalls();
@@ -67,7 +67,7 @@ export class Operations {
   /** @param service - null if this node no longer serves it */
   handled(service: KeyedResource | null, outcome: HandlerOutcome): void {
     this.#handled[outcome] += 1;
-    // Time stands still for these rows, so none becomes idle: `serviceEnded` removes them.
+    // Pass a constant time, so that these rows never become idle. `serviceEnded` removes them instead.
     const row = service && this.#handledByService.use(service, 0);
     if (row !== null) row.outcomes[outcome] += 1;
   }
@@ -127,22 +127,22 @@ interface Row<Figures> {
 }
 
 /**
- * Figures for a limited number of places. A counter that starts over hides rare failures. So an idle row gives way only
- * when another place needs the room, and it counts on from its former figures if it returns.
+ * Figures for a limited number of resources. A counter that starts over hides rare failures. So an idle row is
+ * displaced only when another resource needs the room, and it counts on from its former figures if it returns.
  */
 class Rows<Figures extends object> {
   readonly #create: () => Figures;
   readonly #rows = new Map<string, Row<Figures>>();
-  /** The rows that have given way, oldest first. */
+  /** The displaced rows, oldest first. */
   readonly #displaced = new Map<string, Row<Figures>>();
-  /** No row is idle before this time. It saves a search at each use of a place without a row. */
+  /** No row is idle before this time. It saves a search at each use of a resource without a row. */
   #idleAt = -Infinity;
 
   constructor(create: () => Figures) {
     this.#create = create;
   }
 
-  /** @returns null if there is no room for another place */
+  /** @returns null if there is no room for another row */
   use(resource: KeyedResource, now: number): Figures | null {
     const row = this.#rows.get(resource.key) ?? this.#admit(resource, now);
     if (row === undefined) return null;
@@ -155,7 +155,7 @@ class Rows<Figures extends object> {
     this.#displaced.delete(key);
   }
 
-  /** Keeps only the rows of some networks. @returns those that have not given way */
+  /** Keeps only the rows of some networks. @returns those that are not displaced */
   retain(networks: ReadonlySet<string>): (Resource & Figures)[] {
     for (const rows of [this.#rows, this.#displaced])
       for (const [key, { resource }] of rows) if (!networks.has(resource.network)) rows.delete(key);

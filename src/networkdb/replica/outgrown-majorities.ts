@@ -15,7 +15,10 @@ const REPEAT_MS = 600_000;
 
 /** How a network's majorities are asked for, and by how many members. */
 interface Usage {
-  /** The least `majorityOf` of the latest calls. Earlier ones do not count, because a program may raise it while it runs. */
+  /**
+   * The least `majorityOf` of the latest calls. Earlier ones do not count, because a program may raise it while it
+   * runs.
+   */
   called: number;
   /** Whether a check has seen that number, so that the next call replaces it. */
   isChecked: boolean;
@@ -23,7 +26,7 @@ interface Usage {
   warnedAt: number;
 }
 
-/** Warns of networks that have room for two majorities. */
+/** Warns of networks with so many members that both sides of a partition could have a majority. */
 export class OutgrownMajorities {
   readonly #state: Context;
   readonly #networks = new Map<string, Usage>();

@@ -104,7 +104,7 @@ export class Replica {
   onParticipantLeft: ((network: string, node: string) => void) | null = null;
   /** Called when a peer's join replaces its earlier attachment. */
   onRenewed: ((former: Attachment, attachment: Attachment) => void) | null = null;
-  /** Called when a tombstone that has ended older writes is evicted to make room. */
+  /** Called when a tombstone that was keeping older writes from returning is evicted to make room. */
   onEvicted: ((tombstone: StoredEntry) => void) | null = null;
   /** Called when this node has dropped what it knew of a network's lasting tables, without deleting anything. */
   onForgotten: ((network: string) => void) | null = null;
@@ -382,7 +382,10 @@ export class Replica {
     return [...counts].sort(([, a], [, b]) => b - a).map(([network]) => network);
   }
 
-  /** The serial numbers go with the entries. Otherwise this node would take the entries for deleted when it returns. */
+  /**
+   * Drops a network's lasting entries together with their version vectors. Otherwise this node would take the entries
+   * for deleted when it returns.
+   */
   #forgetLasting(network: string): void {
     const keyspaces = keyspacesFor(network, 'network');
     const isKnown = keyspaces.some(

@@ -15,7 +15,7 @@ export interface Write extends EntryLocation {
   readonly at: number;
   /** Its number among this node's writes to the network, if it is one of them. See `ack-progress.ts`. */
   readonly number?: number | undefined;
-  /** Whether this node is the third member that takes it around a broken path. */
+  /** Whether this node forwards it for a writer that cannot reach the recipient directly. */
   readonly isLastLeg?: boolean;
 }
 

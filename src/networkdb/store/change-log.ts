@@ -1,6 +1,6 @@
 /**
- * Lists the keys that have changed, so that a periodic task need not look at the others. Each reader has its own list, and
- * must read it periodically, because nothing else bounds it.
+ * Lists the keys that have changed, so that a periodic task need not look at the others. Each reader has its own list,
+ * and must read it periodically, because nothing else bounds it.
  */
 export class ChangeLog<Key> {
   readonly #unread: Set<Key>[] = [];

@@ -5,7 +5,7 @@ import { StateError } from '../../runtime/index.ts';
  * Lamport time. One clock orders attachments and node events of the whole cluster, another the
  * writes to tables. Invariant: the clock is at or past every time it has accepted, so a write made
  * now beats every write seen. Times above 2^53 - 1 are always rejected. After its first exchange with a
- * peer the clock is settled, and also rejects times that are implausibly far ahead.
+ * peer the clock counts as settled, and also rejects times that are implausibly far ahead.
  *
  * The table clock never falls behind the date, counted in milliseconds since 2020, and both clocks start
  * there. So a restarted cluster, which remembers nothing, is not beaten by replayed packets, and of two

@@ -52,7 +52,7 @@ export function keptPayloadOf(entry: {
   return typeof value === 'string' ? value.slice(DEADLINE_BYTES) : value.subarray(DEADLINE_BYTES);
 }
 
-/** A binary heap by deadline. Items know their place, so a renewed entry leaves nothing behind. */
+/** A binary heap by deadline. Items store their index, so a renewed entry's old item can be removed at once. */
 export class DeadlineQueue<T extends { readonly deadline: number; index: number }> {
   readonly #heap: T[] = [];
 

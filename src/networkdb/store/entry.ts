@@ -26,7 +26,10 @@ export interface EntryVersion {
   /** True for a tombstone, which may keep the last value. */
   readonly isDeleted: boolean;
   readonly value: KeptBytes;
-  /** Above 0 for a blind write: it was made knowing only the key's writes before this time. See `blind-writes.ts`. */
+  /**
+   * Above 0 for a blind write, which a node makes before it has met any peer: it was made knowing only the key's writes
+   * before this time. See `blind-writes.ts`.
+   */
   readonly seenBefore?: number;
   /** Above 0 if its writer has made blind writes to the key before: the time of the first. */
   readonly blindSince?: number;
@@ -42,7 +45,7 @@ export interface EntryVersion {
 export interface NewVersion extends Omit<EntryVersion, 'owner'> {
   /** The value's location in a received buffer. Values received together are stored together. */
   readonly valueRange?: ByteRange;
-  /** Takes the place of the hash of its fields. */
+  /** If set, it is used as the entry's hash, instead of one computed from the fields. */
   readonly checksum?: Checksum;
   /** Whether this node has just moved its deadline. */
   readonly isTouchedHere?: boolean;
@@ -59,7 +62,7 @@ export interface EntryLocation {
 export type TableKey = Omit<EntryLocation, 'keyspace'>;
 
 /**
- * All entries of one owner in one network. They share one state.
+ * All entries of one owner in one keyspace. They share one state.
  *
  * `present`: visible unless tombstones. `hidden`: the owner has failed and may return. `gone`: the
  * owner has left, so the entries are invisible and are gradually removed from the index.
@@ -243,8 +246,8 @@ class SerialEntry extends StoredEntry {
 }
 
 /**
- * A live entry with an end of its own. In an expiring table that is its deadline. If it arrived while its owner was
- * failed, it has its own reaper time during that failure.
+ * A live entry that expires independently of its group. In an expiring table that is its deadline. If it arrived while
+ * its owner was failed, it has its own reaper time during that failure.
  */
 class ExpiringEntry extends SerialEntry {
   /** Its position in the store's {@link DeadlineQueue}. */
@@ -284,7 +287,7 @@ export function isTimed(entry: StoredEntry | undefined): entry is TimedEntry {
 
 type Cause = 'deleted' | 'lapsed' | 'lapsed early';
 
-/** A deleted entry, or a lapsed one: see {@link lapsedEntry}. */
+/** A deleted entry, or one whose deadline has passed (a lapsed one): see {@link lapsedEntry}. */
 export class Tombstone extends StoredEntry {
   /** Its position among the tombstones of its table: see `tombstones.ts`. */
   index = -1;
@@ -357,7 +360,7 @@ export function newEntry(
 }
 
 /**
- * Makes an entry whose value has given way to an expired stub (`expired-stubs.ts`). Readers and the reaper treat it as a
+ * Makes an entry whose value is replaced by an expired stub (`expired-stubs.ts`). Readers and the reaper treat it as a
  * tombstone. Between members it remains the write that it was.
  *
  * @param version - whole, or an expired stub; `now` is this node's date

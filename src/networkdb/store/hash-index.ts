@@ -21,7 +21,7 @@ const MIN_LOAD = 0.2;
 const MIN_SLOTS = 4;
 const FREE = -1;
 
-/** Ordinary keys hardly ever need this many. */
+/** The most slots that a search inspects. Ordinary keys hardly ever need this many. */
 const MAX_PROBES = 512;
 
 /** FNV-1a over UTF-16 units, and a last round that mixes the high bits into the low ones. */
@@ -78,7 +78,7 @@ class Shard<T extends Keyed> {
   #cells = freeCells<T>(MIN_SLOTS);
   /**
    * The items that found no slot within {@link MAX_PROBES}. Our hash has no secret, so whoever chooses keys can make
-   * them collide. That of a `Map` has one.
+   * them collide. A `Map` seeds its hash with a secret, so it resists that.
    */
   #overflow: Map<string, T> | undefined;
 

@@ -3,8 +3,8 @@ import { DEADLINE_BYTES } from './deadlines.ts';
 import { isExpiring, isLasting } from './keyspaces.ts';
 
 /*
- * A full store must still take the writes that lead back out of it. Deletes and writes that do not grow an entry
- * need no room. This file names the writes that need a little, and get it.
+ * A full store must still accept the writes that help to empty it. Deletes and writes that do not grow an entry
+ * need no room. This file names the writes that do need a little, and may exceed the limits.
  */
 
 /**
@@ -15,7 +15,7 @@ export function isMarker(keyspace: Keyspace, valueBytes: number): boolean {
   return valueBytes === DEADLINE_BYTES && isExpiring(keyspace);
 }
 
-/** Up to how many entries a node accepts this one from a peer. Markers have a reserve. */
+/** Up to how many entries a node accepts this one from a peer. Markers may use twice the limit. */
 export function entryLimit(
   maxEntries: number,
   { keyspace, valueBytes }: { readonly keyspace: Keyspace; readonly valueBytes: number },

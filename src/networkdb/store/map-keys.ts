@@ -1,6 +1,6 @@
 import type { Keyspace } from '../../codec/index.ts';
 
-/** Combines network, table and key into one map key. */
+/** Combines keyspace, table and key into one map key. */
 export function locationKey(location: {
   readonly keyspace: Keyspace;
   readonly table: string;

@@ -30,7 +30,7 @@ interface KeyspaceContents {
   present: ReadonlySet<OwnerGroup> | null;
 }
 
-/** Slice budget charged per removal. */
+/** The cost of one removal, in the bytes by which the scheduler limits work per event loop turn. */
 export const REMOVAL_BYTES = 128;
 
 /** A snapshot of one table, including its invisible entries. */
@@ -125,7 +125,7 @@ export class EntryStore {
     return isVisible(entry) ? entry : undefined;
   }
 
-  /** Returns an owner's group in a network, creating it with `state` if needed. */
+  /** Returns an owner's group in a keyspace, creating it with `state` if needed. */
   group(keyspace: Keyspace, owner: string, state: 'present' | 'hidden'): OwnerGroup {
     const contents = this.#contentsOf(keyspace);
     let group = contents.groups.get(owner);
@@ -138,12 +138,12 @@ export class EntryStore {
     return group;
   }
 
-  /** The group of an owner in a network, if it has any entries there. */
+  /** The group of an owner in a keyspace, if it has any entries there. */
   findGroup(keyspace: Keyspace, owner: string): OwnerGroup | undefined {
     return this.#keyspaces.get(keyspace)?.groups.get(owner);
   }
 
-  /** The groups of a network, in the order they appeared. */
+  /** The groups of a keyspace, in the order they appeared. */
   groupsOf(keyspace: Keyspace): readonly OwnerGroup[] {
     return [...(this.#keyspaces.get(keyspace)?.groups.values() ?? [])];
   }
@@ -177,7 +177,7 @@ export class EntryStore {
     for (const watcher of this.watchers) watcher.groupChanged?.(group);
   }
 
-  /** Returns a network's visible groups. The set is never modified, so snapshots can keep it. */
+  /** Returns a keyspace's visible groups. The set is never modified, so snapshots can keep it. */
   presentGroups(keyspace: Keyspace): ReadonlySet<OwnerGroup> {
     const contents = this.#keyspaces.get(keyspace);
     if (contents === undefined) return new Set();
@@ -206,7 +206,10 @@ export class EntryStore {
     return this.#insert(lapsedEntry(group, address, version, { expiresAt, now }));
   }
 
-  /** Ends a stored entry at its deadline, and frees its value. That is no write. */
+  /**
+   * Ends a stored entry at its deadline, and frees its value. This does not count as a write, so `stored` is not
+   * called.
+   */
   lapse(entry: TimedEntry, expiresAt: number): void {
     const { group, time, value, outlasts, deadline } = entry;
     const version = { time, isDeleted: false, value, outlasts, checksum: entry };
@@ -243,7 +246,7 @@ export class EntryStore {
     }
   }
 
-  /** Returns snapshots of the tables whose names match exactly, sorted by network and table. */
+  /** Returns snapshots of the tables whose names match exactly, sorted by keyspace and table. */
   snapshot(filter: { keyspace?: Keyspace | undefined; table?: string | undefined }): FrozenTable[] {
     const keyspaces = filter.keyspace === undefined ? this.#keyspaces.keys() : [filter.keyspace];
     return sortedTexts(keyspaces).flatMap((keyspace) => {
@@ -286,7 +289,7 @@ export class EntryStore {
     return count;
   }
 
-  /** Counts the visible entries of every non-empty table in both keyspaces, sorted by name. */
+  /** Counts the visible entries of every non-empty table in all of a network's keyspaces, sorted by name. */
   visibleCounts(network: string): ReadonlyMap<string, number> {
     const counts = new Map<string, number>();
     for (const group of keyspacesOf(network).flatMap((keyspace) => [
@@ -310,7 +313,7 @@ export class EntryStore {
     return counts;
   }
 
-  /** Groups of failed owners. */
+  /** Groups of failed owners, and the lasting groups of networks that this node is not on. */
   hiddenGroups(): Iterable<OwnerGroup> {
     return this.#hidden;
   }

@@ -13,7 +13,7 @@ export function entryBytes(key: string, valueBytes: number): number {
 export class TableBytes {
   /** In live entries, including hidden ones. */
   live = 0;
-  /** In tombstones and in the expired stubs of expired entries. */
+  /** In tombstones and in the stubs of expired entries. */
   ended = 0;
   readonly #byKeyspace = new Map<Keyspace, Map<string, number>>();
 

@@ -4,8 +4,8 @@ import { TableMap } from './map-keys.ts';
 import { entryBytes } from './table-bytes.ts';
 
 /*
- * Decides which tombstone or expired stub gives way when they take too many bytes: the earliest write of the table in which
- * they take the most.
+ * Decides which tombstone or expired stub is evicted when they take too many bytes: the earliest write of the table in
+ * which they take the most.
  *
  * That order is the same on every member. An order by expiry is not, because each member counts down by its own clock.
  * Members would then keep different ones, and repair the difference until all had expired.
@@ -88,7 +88,7 @@ export class TombstoneBudget {
   }
 }
 
-/** Orders writes by their Lamport time, and those with the same time by their place. */
+/** Orders writes by their Lamport time, and those with the same time by key, table and keyspace. */
 export function isEarlier(a: Ranked, b: Ranked): boolean {
   if (a.time !== b.time) return a.time < b.time;
   if (a.key !== b.key) return a.key < b.key;

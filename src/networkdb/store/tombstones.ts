@@ -57,7 +57,7 @@ class Shares<Kind extends Queue> {
   }
 }
 
-/** A store's tombstones, including the expired stubs of expired entries. */
+/** A store's tombstones, including the stubs of expired entries. */
 export class Tombstones {
   /** Whether the oldest tombstone of all tables is evicted instead, as a member of an earlier release does. */
   ignoresTables = false;
@@ -90,7 +90,9 @@ export class Tombstones {
     return this.#givingWay(maxTombstones, 0, true)?.queue.first;
   }
 
-  /** Whether a new delete's tombstone would stay. One that would not is refused, or peers would pass it around forever. */
+  /**
+   * Whether a new delete's tombstone would stay. One that would not is refused, or peers would pass it around forever.
+   */
   hasRoomFor(offered: Ranked, maxTombstones: number): boolean {
     if (this.budget?.hasRoomFor(offered) === false) return false;
     const lasts = isLasting(offered.keyspace);
@@ -116,7 +118,7 @@ export class Tombstones {
       yield* queue.between(before, lateUntil);
   }
 
-  /** The table that must give way once `added` more tombstones are stored, which may be lasting ones. */
+  /** The table that must lose a tombstone once `added` more tombstones are stored, which may be lasting ones. */
   #givingWay(maxTombstones: number, added: number, mayLast: boolean): Share | undefined {
     const isOverCap = mayLast && this.#lasting.size + added > MAX_LASTING_TOMBSTONES;
     if (!isOverCap && this.size + added <= maxTombstones) return undefined;

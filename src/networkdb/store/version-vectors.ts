@@ -15,7 +15,8 @@ import { hashOf } from './checksums.ts';
  * a year may still have such an entry. It may also have entries that we never received, and those must stay.
  *
  * So every write and every touch of a lasting entry has a serial number, and we remember which numbers we have
- * seen. A process counts up from a random start in each table, so its writes take one range.
+ * seen. A process counts up from a random start in each table, so its writes take one range. A table's ranges are its
+ * version vector.
  *
  *   Invariant: if a number is remembered, we hold that version, or it was replaced, was deleted or has expired.
  *
@@ -66,8 +67,8 @@ export class VersionVectors {
   }
 
   /**
-   * A uint32 that changes when this node restarts or drops a keyspace. While it is unchanged, this node's answers to
-   * offers remain valid.
+   * A uint32 that changes when this node restarts or drops a keyspace. While it is unchanged, what this node has told
+   * peers that it holds remains true.
    */
   storeId(random: Random): number {
     this.#firstStoreId ??= random.uint32();
@@ -160,7 +161,11 @@ export class VersionVectors {
     });
   }
 
-  /** Starts collecting what is added, for the tables file. @param onAdopted - hears of news that come without a write */
+  /**
+   * Starts collecting what is added, for the tables file.
+   *
+   * @param onAdopted - called when numbers are added without a write, as from a peer
+   */
   collectNews(onAdopted: () => void): void {
     this.#news = new VersionVectors();
     this.#onAdopted = onAdopted;

@@ -23,7 +23,7 @@ export function cached<T>(codec: TableCodec<T>, read: ValueReader<T>): ValueRead
   };
 }
 
-/** Uses no recursion, because a peer chooses how deep a value is nested. */
+/** Freezes a value and all that it contains. It uses no recursion, because a peer chooses how deep a value is nested. */
 function freezeDeeply(root: unknown): unknown {
   const objects = new Set([root]);
   for (const value of objects) {

@@ -5,13 +5,14 @@ import { isExpiring, isLasting, networkOf, keyspacesOf } from '../store/keyspace
 
 /*
  * A table has one kind: a lifetime, and whether its entries expire. Each kind is stored in a keyspace of its own, so a
- * handle of one kind never sees the entries of another. A member refuses to open a table against the entries that
- * it has. Two members that open an empty table differently cannot know, so each warns once it has the other's entries.
+ * handle of one kind never sees the entries of another. A member refuses to open a table if it has entries of another
+ * kind for it. Two members that open an empty table differently cannot know, so each warns once it has the other's
+ * entries.
  */
 
 type Context = Uses<'slices' | 'store' | 'warn'>;
 
-/** Slice budget charged for looking at one table. */
+/** The cost of checking one table, in the bytes by which the scheduler limits work per event loop turn. */
 const LOOK_BYTES = 128;
 
 /** The kind of each table that this process has opened. */

@@ -47,7 +47,8 @@ export function checkPlainWrite(options: unknown, warn: UsageWarner): void {
 }
 
 /**
- * Catches `set(key, value, 60_000)`, as caches take it. A number or a date has no fields, so it would pass for no options.
+ * Catches `set(key, value, 60_000)`, as caches take it. A number or a date has no fields, so it would pass for no
+ * options.
  *
  * @throws StateError `ERR_ARGUMENT_INVALID`
  */

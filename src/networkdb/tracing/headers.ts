@@ -2,7 +2,7 @@ import type { MessageHeaders } from '../../codec/index.ts';
 import { decodeHeaders, encodeHeaders } from '../../codec/index.ts';
 import type { Counters } from '../../runtime/index.ts';
 
-/* Headers never cost a message: those that are too large or damaged are dropped and counted. */
+/* Headers that are too large or damaged are dropped and counted. Their message is delivered all the same. */
 
 export const NO_HEADERS: MessageHeaders = Object.freeze({});
 

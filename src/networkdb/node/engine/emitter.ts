@@ -21,7 +21,7 @@ type AnyListener = (...args: unknown[]) => void;
 /** An event that has listeners. */
 interface Subscription {
   readonly deliver: AnyListener;
-  /** Each listener's guarded form. */
+  /** For each listener, a wrapper that catches its errors and keeps its async context. */
   readonly calls: WeakMap<object, AnyListener>;
   /** For each listener that was only ever added with a signal, those signals and their abort listeners. */
   readonly signals: Map<object, Map<AbortSignal, () => void>>;
@@ -86,8 +86,8 @@ export class NodeEmitter extends EventEmitter {
   /**
    * Adds an event listener. See {@link NetworkDBEventMap}.
    *
-   * @param options - `signal` removes the listener when it aborts. If it has already aborted, nothing is added. A listener
-   * that was added several times is called once, and stays until all of its signals have aborted
+   * @param options - `signal` removes the listener when it aborts. If it has already aborted, nothing is added. A
+   * listener that was added several times is called once, and stays until all of its signals have aborted
    * @throws StateError with `ERR_ARGUMENT_INVALID` or `ERR_CLOSED`
    */
   override on<N extends Name>(
@@ -108,7 +108,7 @@ export class NodeEmitter extends EventEmitter {
     const signal = this.#signalOf('once', options);
     if (signal?.aborted === true) return this;
     super.once(name, listener as AnyListener);
-    // That has appended a wrapper.
+    // `super.once()` has appended a wrapper of the listener, and the signal must remove that wrapper.
     if (signal !== undefined)
       this.#keepUntil(signal, name, this.rawListeners(name).at(-1) as AnyListener);
     return this;

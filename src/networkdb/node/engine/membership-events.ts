@@ -121,7 +121,7 @@ export function delegatesOf(
       onSeeds: () => standings.reviewSoon(),
       onNameHolder: () => {
         standings.nameHolderChanged();
-        // While the name was held, `hasBroadcasts` hid the queue, and gossip asks again only after a nudge.
+        // While another process had our name, `hasBroadcasts` returned false. Gossip asks again only if we wake it.
         if (!isNameHeld(state.membership)) state.membership.nudge();
       },
       onPredecessor: () => parts.refuter.predecessorEnded(),

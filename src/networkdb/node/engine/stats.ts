@@ -44,7 +44,7 @@ export interface TableStats {
     /** Writes that wait for a link or a stream, counted once per recipient. */
     readonly oversize: number;
   };
-  /** Events waiting for the attachment or node that they depend on. */
+  /** Events that wait because this node does not yet know their writer, or that it is on the network. */
   readonly earlyEvents: number;
   /** Local entries waiting to be rewritten because Go nodes hold a different write with the same time. */
   readonly waitingRewrites: number;
@@ -83,7 +83,10 @@ export interface NetworkStats {
   readonly standing: Standing;
   /** Why this node is still joining, or null. */
   readonly joiningReason: string | null;
-  /** The kind of that reason: its name is in use, it waits for tables, a seed refuses it, or its seeds are in doubt. */
+  /**
+   * The kind of that reason: its name is in use, it waits for tables, a seed refuses it, or its seeds do not yet show
+   * whether a cluster exists.
+   */
   readonly joiningCause: 'name' | 'tables' | 'refused' | 'seeds' | null;
   /** How long it has been joining; 0 if it is not. */
   readonly joiningMs: number;

@@ -141,7 +141,7 @@ function addressIn(text: string): Address | null {
   }
 }
 
-/** The last label is no number, because the system would read `8000` or `10.0.5` as an address. */
+/** The last label must not be a number, because the system would read `8000` or `10.0.5` as an address. */
 const HOST_NAME = /^([\w-]+\.)*(?!\d+\.?$)[\w-]+\.?$/;
 
 function isV6(host: string): boolean {

@@ -59,7 +59,8 @@ export interface ClusterPlan {
  * Fills in the options that the caller has left out from the environment.
  *
  * @throws StateError with `ERR_ARGUMENT_INVALID` for a seed that is no address
- * @throws ConfigError with `ERR_CONFIG_INVALID` for a wrong key or variable, or if a key or seeds are missing where they are needed
+ * @throws ConfigError with `ERR_CONFIG_INVALID` for a wrong key or variable, or if a key or seeds are missing where
+ * they are needed
  */
 export function planCluster(
   { seeds: givenSeeds, ...given }: ClusterOptions,
@@ -145,8 +146,8 @@ function seedsOfOption(seeds: string | readonly JoinTarget[] | Seeds): Seeds | n
 }
 
 /**
- * Throws unless the seed is one address. An entry that is a list itself, such as `'a,b'`, is refused too, because it would
- * otherwise be taken for a host name that DNS does not know.
+ * Throws unless the seed is one address. An entry that is a list itself, such as `'a,b'`, is refused too, because it
+ * would otherwise be taken for a host name that DNS does not know.
  */
 function checkSeed(target: JoinTarget): void {
   const text = typeof target === 'string' ? target : '';

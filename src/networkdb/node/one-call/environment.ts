@@ -9,7 +9,7 @@ import { bareVariable, isBlankVariable, nodeEnvironment } from '../../../runtime
 
 /**
  * The variables that may hold the cluster's keys. The first that is set counts. Messages and pages name only
- * `CLUSTER_KEYS`, but the order stays as released programs know it.
+ * `CLUSTER_KEYS`, but the order must not change, because released programs rely on it.
  */
 export const KEY_VARIABLES: readonly string[] = ['CLUSTER_KEY', 'CLUSTER_KEYS', 'NETWORKDB_KEY'];
 export const SEEDS_VARIABLE = 'NETWORKDB_SEEDS';

@@ -81,8 +81,8 @@ export const joinCluster: {
    * By default it takes the first free port from 7946 to 7977, unless `bindPort` or `advertisePort` is given. Without a
    * key and seeds it listens on loopback only.
    *
-   * Without seeds, it waits for the processes on this machine that called it with the same name, even if they are paused or
-   * refuse its key, and for paused ones that are on that network. Others get two seconds to answer.
+   * Without seeds, it waits for the processes on this machine that called it with the same name, even if they are
+   * paused or refuse its key, and for paused ones that are on that network. Others get two seconds to answer.
    *
    * Later calls in the process share the node, until it is stopped.
    *
@@ -102,11 +102,11 @@ export const joinCluster: {
   name: string,
   plain: LooseOptions<PlainJoinClusterOptions> = {},
 ): Promise<JoinedCluster> {
-  // The rule of `encryption.keys` reads a string too.
+  // The cast is safe, because the check of `encryption.keys` also accepts a string.
   const options = plain as ClusterOptions & Omit<JoinClusterOptions, 'seeds'>;
   const validator = new Validator(optionPaths);
   rule.requireGroup(options, validator);
-  // Before anything else, because a misspelt option would be reported as a missing key or seed.
+  // Check the names first, because a misspelt option would be reported as a missing key or seed.
   validator.knownKeys('', options, [
     ...OWN_OPTIONS,
     ...optionPaths().filter((it) => !it.includes('.')),

@@ -210,7 +210,7 @@ async function* changeLines(
       // A node that leaves a network drops its copy. The operator must not see deletes of entries that the other
       // members still have, so the watch reports the leave instead, or ends.
       if (isJoined(at)) {
-        // The leave of a network without entries causes no change, so its name would stay for good.
+        // Bound the set. Leaving an empty network causes no change, so nothing else would remove its name.
         if (!reported.has(at) && reported.size >= engine.state.attachments.joinedCount + MAX_LEFT)
           for (const name of reported) if (!isJoined(name)) reported.delete(name);
         reported.add(at);

@@ -47,7 +47,7 @@ export interface ChangeParts {
 
 interface Change {
   readonly address: EntryLocation;
-  /** As it is stored, so with its deadline. */
+  /** The value in its stored form, which includes the deadline. Null for a delete. */
   readonly value: Uint8Array | null;
   readonly expiresAt: number | undefined;
   readonly after: number | undefined;
@@ -89,7 +89,7 @@ export async function writeLines(
   try {
     await walk(pace, changes, write);
   } catch (error) {
-    // Room cannot be checked beforehand, because earlier changes use it or free it.
+    // `limits.maxBytes` cannot be checked beforehand, because each change alters the bytes in use.
     if (!(error instanceof GossipError) || error.code !== 'ERR_TABLES_FULL') throw error;
     lines.push({ bad: lines.length, problem: error.message });
   }

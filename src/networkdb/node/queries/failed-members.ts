@@ -6,8 +6,8 @@ import type { Departure, Run } from './replacements.ts';
 import { mayBeLater, Replacements, SCALE_DOWN_MS } from './replacements.ts';
 
 /*
- * Tells which failed members still need an operator's attention. Each newcomer replaces one of them: any that has
- * failed before it arrives, or one that fails soon afterwards (`replacements.ts`).
+ * Tells which failed members still need an operator's attention. Each new member (a newcomer) replaces one of them: any
+ * that has failed before it arrives, or one that fails soon afterwards (`replacements.ts`).
  *
  * A newcomer may instead replace a member that has left, and then replaces no failed one. It replaces the member with
  * the same name, or else address, or else hostname. If none matches, a recent leave comes before a failure, because a
@@ -23,7 +23,7 @@ export interface FailedMember {
   readonly name: string;
   /** `host:port` or `[v6]:port`. */
   readonly address: string;
-  /** As it last announced them. */
+  /** The hostname and tags that the member last announced. */
   readonly hostname: string;
   readonly tags: Readonly<Record<string, string>>;
   /** Time since the failure. */
@@ -102,8 +102,9 @@ export class FailedMembers {
   }
 
   /**
-   * A short-lived member that came after the others and has replaced nobody, such as a job, leaves no place to fill.
-   * Beside an open failure that guess is not made: the member's successor would hide the failure.
+   * A short-lived member that came after the others and has replaced nobody, such as a job, needs no replacement. While
+   * a failed member is still unreplaced, we do not make that guess: if it were wrong, the short-lived member's
+   * successor would count as replacing the failed one.
    */
   #wasVisitor(departure: Departure): boolean {
     const { nodes } = this.#state;
@@ -115,7 +116,7 @@ export class FailedMembers {
     );
   }
 
-  /** The open place that a newcomer fills, if there is any. */
+  /** The departed member that a newcomer replaces, if any is still unreplaced. */
   #departureFor(member: Member): Departure | undefined {
     const { clock, nodes, options } = this.#state;
     const [address, { hostname }] = [formatAddress(member), profileOf(member.metadata)];
@@ -145,6 +146,8 @@ function runOf(member: Member): Run {
   return { name: member.name, address: formatAddress(member), startedAt: startOf(member.metadata) };
 }
 
-/** How long a failure usually takes to detect. It stands in where this node has not heard from a member since. */
+/**
+ * How long a failure usually takes to detect. A member is taken to have run until then, unless we heard from it later.
+ */
 const DETECTION_MS = 10_000;
 const MAX_DEPARTURES = 1_000;

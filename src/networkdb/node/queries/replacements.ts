@@ -9,10 +9,11 @@
  *
  * Members that started together do neither, so the loss of one of them is reported.
  *
- * A node that has just joined does not know whom the others replaced, and takes too many for replacements. `status` and the alert
- * therefore report a failure if any member does.
+ * A node that has just joined does not know whom the others replaced, and takes too many for replacements. `status` and
+ * the alert therefore report a failure if any member does.
  *
- * Counting members would be simpler, but cannot tell a deploy that starts new processes first from a cluster that has grown.
+ * Counting members would be simpler, but cannot tell a deploy that starts new processes first from a cluster that has
+ * grown.
  */
 
 /** How long before a member is gone its replacement may have arrived. */
@@ -27,15 +28,15 @@ const PROMPT_MS = 3_000;
 export const SCALE_DOWN_MS = 60_000;
 const MAX_NEWCOMERS = 256;
 
-/** One run of a member. */
+/** One process of a member, from its start to its end. */
 export interface Run {
   readonly name: string;
   readonly address: string;
-  /** By its own date, or null if it does not say. */
+  /** When the process started, by its own clock. Null if it does not announce that. */
   readonly startedAt: number | null;
 }
 
-/** What a member leaves behind when it fails or leaves. */
+/** The failure or leave of a member, which a new member may make up for. */
 export interface Departure extends Run {
   readonly hostname: string;
   readonly hasFailed: boolean;
@@ -50,7 +51,7 @@ export interface Departure extends Run {
 
 interface Newcomer extends Run {
   readonly arrivedAt: number;
-  /** The place that it has taken. */
+  /** The departed member that it has replaced. */
   departure: Departure | null;
   isGone: boolean;
 }
@@ -65,7 +66,7 @@ export class Replacements {
   /**
    * The first run must be that of this node. A member that started before it counts as having arrived at its start.
    *
-   * @param place - an open one that it takes at once
+   * @param departure - an unreplaced member, which the new one replaces at once
    */
   add(run: Run, now: number, departure: Departure | undefined): void {
     this.#dropOlder(now);
@@ -79,14 +80,15 @@ export class Replacements {
     this.#recent.length = Math.min(this.#recent.length, MAX_NEWCOMERS);
   }
 
-  /** Gives a new place to a newcomer that can replace its member, if there is one. */
+  /** Records a departure, and matches it with a recent newcomer that can replace the member, if there is one. */
   fill(departure: Departure): void {
     this.#dropOlder(departure.at);
     for (const one of this.#recent) one.isGone ||= one.name === departure.name;
     departure.isOfDeploy = this.#recent.some(
       (one) => one.departure && mayBeLater(departure, one.departure),
     );
-    // A leave takes its successor back from a failure. A deploy that starts new processes first would otherwise hide that.
+    // If this member's successor was matched with a failure, match it with this leave instead. Otherwise a deploy that
+    // starts new processes first would hide the failure.
     const successor = this.#recent.find(
       (one) => isNearer(one, departure) && canReplace(one, departure),
     );
@@ -112,8 +114,8 @@ export class Replacements {
   }
 
   /**
-   * Failures are detected in any order, so the only newcomer that fits may have been given to another member. It
-   * changes places if that member can be replaced without it.
+   * Failures are detected in any order, so the only newcomer that fits may have been given to another member. It is
+   * reassigned if another newcomer can replace that member, as along an augmenting path in a bipartite matching.
    */
   #fill(departure: Departure, tried: Set<Newcomer>): boolean {
     const fitting = this.#recent.filter((one) => !tried.has(one) && canReplace(one, departure));
@@ -150,9 +152,10 @@ function canReplace(newcomer: Newcomer, departure: Departure): boolean {
   if (newcomer.address === departure.address) return !(leadOf(newcomer, departure) > 0);
   if (newcomer.arrivedAt > departure.at) return true;
   if (hasFollowed(newcomer, departure)) return true;
-  // It may have replaced a member that this node never met, and can no longer say so.
+  // Do not count a newcomer that is gone itself. It may have replaced a member that this node never met.
   if (newcomer.isGone) return false;
-  // A leave is never reported, and one that stayed open would take the replacement of a later failure.
+  // Match a leave readily. A mistake hides no failure, while an unmatched leave would take the newcomer that replaces a
+  // later failure.
   if (!departure.hasFailed) return mayBeLater(newcomer, departure);
   const [leadMs, besideMs] = [leadOf(departure, newcomer), departure.heardAt - newcomer.arrivedAt];
   if (leadMs > GENERATION_MS) return true;

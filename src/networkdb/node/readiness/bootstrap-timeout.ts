@@ -9,7 +9,8 @@ import type { SilentSeeds } from '../../config.ts';
  */
 
 /**
- * How long a `BootstrapBlocker` keeps a member joining. A blocker is a reason why the seeds do not prove that no cluster exists.
+ * How long a `BootstrapBlocker` keeps a member joining. A blocker is a reason why the seeds do not prove that no
+ * cluster exists.
  *
  * - `always`: the member stays joining while the blocker lasts.
  * - `cache`: it becomes ready alone after `dns.cacheMs`.

@@ -19,8 +19,8 @@ import { longestSeedWait, minorityWait } from './bootstrap-timeout.ts';
  *      ▲──────────┘ it started alone, and now meets an older cluster
  *
  * A node becomes ready when it has the tables of a ready member, or when its seeds are current and lead to no ready
- * member. If the seeds do not answer, it becomes ready after a wait, where `bootstrap-timeout.ts` allows that. `#obstacle`
- * implements this rule. Other members read the result from the node's attachment.
+ * member. If the seeds do not answer, it becomes ready after a wait, where `bootstrap-timeout.ts` allows that.
+ * `#obstacle` implements this rule. Other members read the result from the node's attachment.
  */
 
 /**
@@ -89,14 +89,17 @@ export class NetworkStanding {
   #asked = new Set<string>();
   #hasReadyTables = false;
   #wasAskedInVain = false;
-  /** Whether it is ready without a ready member's tables, and has never been joining again. */
+  /** Whether this node started a cluster: it became ready without a ready member's tables, and has been ready since. */
   #hasBootstrapped = false;
   #hasBeenReady = false;
-  /** The member of an older cluster whose tables it must have. */
+  /** A member of an older cluster that this node met after it had bootstrapped. It must fetch that member's tables. */
   #olderMember: string | null = null;
   /** The ready members that this node has seen while it joined, and whether each is known to have ended. */
   readonly #seen = new Map<string, boolean>();
-  /** Where members of this network have failed. Kept here, because the wait for them outlasts the day for which they are remembered. */
+  /**
+   * Where members of this network have failed. Kept here, because the node table forgets them after a day, and the wait
+   * may last longer.
+   */
   readonly #failedAt = new Map<string, Address>();
   #fetchingFrom: string | null = null;
   #mayFetch = true;
@@ -172,7 +175,7 @@ export class NetworkStanding {
     return waiter.promise;
   }
 
-  /** A sync with all members has ended. */
+  /** Records the result of a sync with all members. */
   synced({ asked, ended, missed, readySources }: JoinResult): void {
     this.#wasAskedInVain ||= missed.length > 0;
     if (this.value !== 'joining') return;
@@ -181,7 +184,11 @@ export class NetworkStanding {
     for (const member of readySources) this.#gotReadyTables(member);
   }
 
-  /** A member says that it has been ready for at least so long. @param isNew - whether it was unknown until now */
+  /**
+   * Handles a member's report that it has been ready for `readyMs`. If this node bootstrapped later, it joins again.
+   *
+   * @param isNew - whether it was unknown until now
+   */
   heardOfReady(member: string, readyMs: number, isNew: boolean): void {
     const { hasMetPeers, readyAt } = this.#own;
     if (!this.#hasBootstrapped || readyAt === null || (hasMetPeers && !isNew)) return;
@@ -190,7 +197,7 @@ export class NetworkStanding {
     this.#olderMember = member;
   }
 
-  /** Forgets the evidence so far. */
+  /** Returns to `joining`, and forgets the tables received and the time waited so far. */
   joinAgain(): void {
     this.#hasBootstrapped = this.#hasReadyTables = false;
     this.#silentMs = 0;
@@ -267,7 +274,7 @@ export class NetworkStanding {
     // Ignore silent seeds on this node's own host. They may not have answered yet, but they cannot be behind a
     // partition.
     const ownHost = membership.readinessEvidence?.ownAddress().host;
-    // Nor can a host that is known to have had only members of other networks hide this one's latest writes.
+    // Also ignore hosts that are known to have run only members of other networks. They hold no writes of this one.
     const ignored = new Set(replica.failureReports.addresses().map(({ host }) => host));
     for (const { host } of this.#noteFailedMembers()) ignored.delete(host);
     for (const name of this.#others()) ignored.delete(nodes.get(name)?.address.host ?? '');

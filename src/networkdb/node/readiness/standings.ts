@@ -41,7 +41,7 @@ export class Standings {
     this.#shared = {
       state,
       bulkSync,
-      // Attachments that wait to be merged may name ready members.
+      // A push/pull that waits to be merged counts as a sync, because it may name ready members.
       isSyncing: (network) => rounds.isSyncing(network) || inbound.isMerging,
       mayBeOn: (network) => parts.unknown.mayBeOn(network),
       announce: (own) => {
@@ -147,7 +147,7 @@ export class Standings {
     clusterGossip.announceNetwork('join', own.network, own.time);
   }
 
-  /** One search serves all networks. */
+  /** Contacts the seeds again. One search serves all networks, so calls in quick succession are skipped. */
   #askSeedsAgain(): void {
     const { clock, membership } = this.#parts.state;
     if (clock.now() - this.#askedSeedsAt < RETRY_MS / 2) return;

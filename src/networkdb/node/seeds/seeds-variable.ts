@@ -8,7 +8,8 @@ import { SEEDS_VARIABLE } from '../one-call/environment.ts';
 /**
  * Returns the seeds in the environment variable `NETWORKDB_SEEDS`, or null if it is not set.
  *
- * A replaced port disables it: a simulated node must not look for real ones.
+ * It is ignored if `runtime` replaces the clock, the transport or the like, because a simulated node must not look for
+ * real seeds.
  */
 export async function seedsFromEnvironment(runtime: RuntimeOptions = {}): Promise<Seeds | null> {
   if (hasPorts(runtime) || nodeEnvironment(SEEDS_VARIABLE) === null) return null;
@@ -32,13 +33,19 @@ export function withSilentSeedsVariable<Options extends NetworkDBOptions>(
   return silentSeeds === null ? options : { ...options, silentSeeds };
 }
 
-/** Applies `NETWORKDB_SILENT_SEEDS` to the options of `create()`, unless the runtime replaces a port. */
+/**
+ * Applies `NETWORKDB_SILENT_SEEDS` to the options of `create()`, unless `runtime` replaces a service, as in a
+ * simulation.
+ */
 export function withVariables(options: NetworkDBOptions): NetworkDBOptions {
   const isReal = rule.isGroup(options) && !hasPorts((options as NetworkDBOptions).runtime);
   return isReal ? withSilentSeedsVariable(options) : options;
 }
 
-/** Whether a node replaces a port that the protocol runs on, as a simulated one does. The logger and the memory only observe. */
+/**
+ * Whether `runtime` replaces a service that the protocol runs on, as in a simulation. `logger` and `memory` do not
+ * count, because they only observe.
+ */
 function hasPorts(runtime: RuntimeOptions | null | undefined): boolean {
   return Object.entries<unknown>({ ...runtime }).some(
     ([name, port]) => port !== undefined && name !== 'logger' && name !== 'memory',

@@ -11,7 +11,7 @@ export function untilRead(
   { clock, waiters, watches }: Uses<'clock' | 'waiters' | 'watches'>,
   wait: WaitOptions,
 ): Promise<boolean> {
-  // Only a later turn shows what is left, because readers run in microtasks.
+  // Readers run in microtasks, so check in a later turn of the event loop whether any still have items.
   const checkLater = (): Timer =>
     clock.afterPendingInput(() => {
       if (watches.isDelivering) timer = checkLater();
@@ -25,7 +25,10 @@ export function untilRead(
   });
 }
 
-/** Like {@link untilRead}. When the time is up, each reader gets a last step of its own. */
+/**
+ * Like {@link untilRead}. When the time is up, it lifts the readers' shared limit and gives them one more turn of the
+ * event loop.
+ */
 export async function finishReads(
   state: Uses<'clock' | 'waiters' | 'watches'>,
   wait: WaitOptions,

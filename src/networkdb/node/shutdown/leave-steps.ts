@@ -44,8 +44,8 @@ export function handOverLasting(parts: Parts, time: LeaveTime): Promise<void>[] 
   const usualMs = time.within(HAND_OVER_SHARE).timeoutMs;
   const endsAt = Math.max(state.clock.now() + usualMs, time.sendingEndsAt(HAND_OVER_SHARE));
   return lastingNetworks(state).map((network) => {
-    // A joining member fetches the tables over streams, and perhaps from another member. Comparing checksums takes
-    // several round trips, but hardly any bytes.
+    // Two kinds of progress do not show in the links' acknowledged bytes. A joining member fetches the tables over
+    // streams, perhaps from another member. And comparing checksums takes several round trips, but hardly any bytes.
     const movedAt = (): number =>
       hasJoiner(state, network) ? state.clock.now() : confirmations.narrowedAt;
     const limit = { usualMs, endsAt, movedAt };

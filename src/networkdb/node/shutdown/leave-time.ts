@@ -5,7 +5,7 @@ import type { Uses } from '../../replica/context.ts';
 
 /*
  * The time limits of one leave. A step that sends data gets its usual time. It then goes on as long as members keep
- * acknowledging data, up to a last moment. So a slow uplink gets the time that it needs, and a dead one does not.
+ * acknowledging data, up to a deadline. So a slow uplink gets the time that it needs, and a dead one does not.
  */
 
 type Context = Uses<'clock' | 'life' | 'waiters'>;

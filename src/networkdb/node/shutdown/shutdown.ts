@@ -31,7 +31,10 @@ const STOP_JOBS_MS = 10_000;
 const STOP_SENDING_MS = 20_000;
 /** The fraction of the leave's timeout that running calls may use, unless `graceMs` gives them more in a stop. */
 const CALLS_SHARE = 0.5;
-/** The fraction for which a stop lets listeners catch up while they can still write. Small, because the hand-over waits. */
+/**
+ * The fraction of the leave's timeout in which `stop()` lets listeners catch up while they can still write. It is
+ * small, because lasting entries are handed over only afterwards.
+ */
 const LISTENERS_SHARE = 0.2;
 const UNREAD =
   'this member has left before its listeners got all that had arrived; the rest is lost if the process exits now';

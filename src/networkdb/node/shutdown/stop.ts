@@ -5,18 +5,21 @@ import { CallScope } from '../../../runtime/index.ts';
 export interface Stoppable {
   /** Resolves when the watches have reported the keys that the drain took. */
   drain(): Promise<void>;
-  /** Resolves when listeners have had their backlog, or their time. Null if they have none. */
+  /** Resolves when listeners have received their backlog, or after a timeout. Null if they have no backlog. */
   finishReads(): Promise<unknown> | null;
   /** Starts the timer that warns of a callback that does not finish. */
   warnLater(): Timer;
-  /** Resolves when no job of an add-on runs, or they have had their time. */
+  /** Resolves when no job of an add-on runs, or after a timeout. */
   finishJobs(): Promise<void>;
   /** Does nothing if the node is closed. */
   leave(): Promise<void>;
   close(): Promise<void>;
 }
 
-/** An orderly stop: drain, the host's callbacks and the jobs, leave, close. Each step runs even if an earlier one has failed. */
+/**
+ * An orderly stop: drain, the host's callbacks and the jobs, leave, close. Each step runs even if an earlier one has
+ * failed.
+ */
 export class Stop {
   /** Resolves when the node is closed, with the error of its leave if that failed. */
   readonly ended: Promise<{ readonly error: unknown } | null>;

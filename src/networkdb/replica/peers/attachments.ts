@@ -9,15 +9,15 @@ import { sortedTexts } from '../../store/text-order.ts';
 import type { AttachmentObserver } from './nodes.ts';
 
 /*
- * Tracks which nodes are on which networks. Local attachments are stored separately, and only this node
- * changes them. Invariant: a node is a participant of a network if and only if it is active and has a
- * non-leaving attachment there. A failed node keeps its attachments, unless `maxNetworks` needs the room. A node
- * that left has none.
+ * Tracks which nodes are on which networks. An attachment is the record that one node is on one network. Local
+ * attachments are stored separately, and only this node changes them. Invariant: a node is a participant of a network
+ * if and only if it is active and has a non-leaving attachment there. A failed node keeps its attachments, unless
+ * `maxNetworks` needs the room. A node that left has none.
  *
  * Networks that a peer has left are remembered separately for a while, and do not count towards its total.
  */
 
-/** Attachments are summed in this many buckets, by node name. */
+/** Attachments are divided by node name into this many buckets, each with a checksum. */
 export const CHECKSUM_BUCKETS = 16;
 
 type ByNetwork = Map<string, Attachment>;
@@ -36,7 +36,10 @@ export interface OwnAttachment extends Attachment {
   readonly network: string;
   /** The initial sync has ended. Until then, only events that arrive in packets are relayed. */
   isSynced: boolean;
-  /** The initial sync has fetched the tables. It may still wait for flushers (`flush/join-barrier/flusher.ts`). */
+  /**
+   * The initial sync has fetched the tables. It may still wait to catch up with members whose flushes skipped this node
+   * (`flush/join-barrier/flusher.ts`).
+   */
   hasFetched: boolean;
   /** We have synced with a peer, in either direction, since joining. */
   hasMetPeers: boolean;
@@ -213,7 +216,7 @@ export class Attachments {
     if (hasChanged && this.isParticipant(network, node)) this.#changed(network, node);
   }
 
-  /** Corrects a peer's attachment that arrived without its standing. */
+  /** Corrects a peer's attachment that arrived without saying that the peer is still joining. */
   markJoining(node: string, network: string): void {
     const networks = this.#peers.get(node);
     const attachment = networks?.get(network);
@@ -368,7 +371,7 @@ export class Attachments {
 
 const NONE: ReadonlyMap<string, Attachment> = new Map();
 
-/** The bucket in which a node's attachments are summed. */
+/** The bucket in which a node's attachments are checksummed. */
 export function bucketOf(node: string): number {
   return (hashAttachment(node, '', 0).hashA >>> 0) % CHECKSUM_BUCKETS;
 }

@@ -12,8 +12,9 @@ import type { NodeRecord, NodeTable } from './nodes.ts';
  * networks' tables (`node/readiness/`).
  *
  * The membership never lists a member that was suspect or failed before this node came. So the push/pull of a join
- * reports those members, and a node passes on the reports that it got, because their witnesses may all be replaced. A report
- * ends when its member or a successor at its address appears, or when the witnesses would have forgotten the member.
+ * reports those members, and a node passes on the reports that it got, because their witnesses may all be replaced. A
+ * report ends when its member or a successor at its address appears, or when the witnesses would have forgotten the
+ * member.
  */
 
 interface ReportSources {
@@ -103,7 +104,7 @@ export class FailureReports {
     const { attachments, countdown, nodes } = this.#state;
     const address = { host, port };
     if (canonicalHost(host) !== host) return;
-    // What this node has seen itself counts for more, unless it never learnt the failed member's networks.
+    // Prefer this node's own record to a report, unless it never learnt the failed member's networks.
     const record = nodes.get(node);
     if (record !== undefined && (record.state !== 'failed' || attachments.networkCountOf(node) > 0))
       return;

@@ -49,7 +49,9 @@ export class JoinPackets {
     }
   }
 
-  /** Pings a member behind the messages so far. `done` is called when it has answered or the time is up. */
+  /**
+   * Pings a member after the messages that are queued for it. `done` is called when it has answered or the time is up.
+   */
   roundTrip(member: string, timeoutMs: number, done: () => void): void {
     const batch = this.#batches.get(member);
     if (batch === undefined) return this.#ping(member, timeoutMs, done);

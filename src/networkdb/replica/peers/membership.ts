@@ -86,7 +86,7 @@ export class MembershipBridge {
     return this.#memberlist?.internals.longLived.toleratedSilenceMs ?? 0;
   }
 
-  /** Whether nothing waits on their stream behind the records that are being delivered. */
+  /** Whether the records that are being delivered are the last that their stream has received so far. */
   get hasReadAll(): boolean {
     return this.#memberlist?.internals.longLived.hasReadAll ?? false;
   }

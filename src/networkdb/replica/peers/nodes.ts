@@ -33,7 +33,7 @@ export interface NodeRecord {
   time: number | null;
   /** Reaper time at which the record is dropped; 0 while active. */
   expiresAt: number;
-  /** When it last showed this node that it runs, by a probe or around a join. Null if it never has. */
+  /** When this node last heard from it, through a probe or a join. Null if it never has. */
   heardAt: number | null;
 }
 

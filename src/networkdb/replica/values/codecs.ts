@@ -149,7 +149,9 @@ export function runsHostCode(codec: TableCodec<unknown>): boolean {
   return codec !== bytes && codec !== UTF8 && codec !== PLAIN_JSON;
 }
 
-/** Whether a codec's schema is a function that has accepted a written value without returning one, as an assertion does. */
+/**
+ * Whether a codec's schema is a function that has accepted a written value without returning one, as an assertion does.
+ */
 export function hasReturnedNothing(codec: TableCodec<unknown>): boolean {
   return RETURNED_NOTHING.has(codec);
 }
@@ -177,7 +179,7 @@ function createJson<T>(check?: (value: unknown) => T, isFunction = false): Table
   return codec;
 }
 
-/** `JSON.stringify` never writes the space, and earlier releases read this as null. */
+/** Encodes `undefined`. `JSON.stringify` never writes the trailing blank, and earlier releases read the text as null. */
 const ABSENT_JSON = 'null ';
 
 /**

@@ -47,5 +47,5 @@ function joined(steps: readonly unknown[]): string | undefined {
   return named.length === 0 ? undefined : named.join('.').slice(0, MAX_LENGTH);
 }
 
-/** A peer chooses the keys of a record. */
+/** Limits a path's length, because it can contain object keys that a peer has chosen. */
 const MAX_LENGTH = 200;

@@ -63,8 +63,9 @@ interface YupParts {
 }
 
 /**
- * `validateSync()` would start such a test and drop its promise, whose rejection ends the process. This finds the tests
- * of objects and arrays. It cannot see one in `lazy()`, `when()` or a tuple, or a plain function that returns a promise.
+ * Whether a Yup schema has an asynchronous test. `validateSync()` would start such a test and drop its promise, whose
+ * rejection ends the process. This finds the tests of objects and arrays. It cannot see one in `lazy()`, `when()` or a
+ * tuple, or a plain function that returns a promise.
  */
 function hasAsyncTest(schema: unknown): boolean {
   const { tests = [], fields = {}, innerType } = Object(schema) as YupParts;
@@ -80,8 +81,8 @@ function refuseAsync(): never {
 }
 
 /**
- * A function returns the value, which may be a boolean. Ajv's return a verdict instead, and are recognised by their
- * property `errors`. It is read after the call, because Ajv's standalone code sets it only then.
+ * A function returns the value, which may be a boolean. Ajv's return whether it is valid instead, and are recognised by
+ * their property `errors`. It is read after the call, because Ajv's standalone code sets it only then.
  */
 function functionResult<T>(schema: (value: unknown) => T, value: unknown): T {
   const result = refusePromise('a schema', schema(value));

@@ -14,11 +14,11 @@ import { Heap } from '../../store/heap.ts';
 
 /** A subscriber that holds an item. */
 export interface Dispatched {
-  /** The item's place in the order of arrival. */
+  /** The item's position in the order of arrival. */
   readonly position: number;
   /** Subscribers of the same item are called in the order of this number. */
   readonly serial: number;
-  /** For the dispatcher: the subscriber's place in the heap. */
+  /** For the dispatcher: the subscriber's index in the heap. */
   index: number;
   readonly tally: Tally;
   /** Passes the item to the listener, and charges the budget. Must not throw. */

@@ -15,7 +15,10 @@ import type { ReaderGroup } from './reader-groups.ts';
 
 type Context = Uses<'failures' | 'warn' | 'watches'>;
 
-/** A listener's subscription to a channel or a table. It ends when it is closed, its `signal` aborts, or the node closes. */
+/**
+ * A listener's subscription to a channel or a table. It ends when it is closed, its `signal` aborts, or the node
+ * closes.
+ */
 export interface Subscription extends Disposable, AsyncDisposable {
   /**
    * For a table, resolves when the listener has been called with the existing entries, or the subscription has ended. It
@@ -36,7 +39,7 @@ export interface Subscribed<T> {
   /** Called once the feed is open. Without it, `ready` waits for the feed's initial entries. */
   readonly ready?: () => Promise<void>;
   /**
-   * For a listener that stands for many, and calls one of them each time: whether it wants the same item again. Such a
+   * For a listener that fans an item out to many others, one per call: whether it wants the same item again. Such a
    * listener must not throw, and sets the async context itself.
    */
   readonly hasMore?: () => boolean;
@@ -48,7 +51,10 @@ export interface Subscribed<T> {
   readonly overflow: () => { readonly text: string; readonly fields: LogFields };
 }
 
-/** Passes each item of a feed to a listener. Nothing waits for the listener, so it holds up no sender and no other listener. */
+/**
+ * Passes each item of a feed to a listener. Nothing waits for the listener, so it holds up no sender and no other
+ * listener.
+ */
 export function subscribe<T>(
   state: Context,
   source: Subscribed<T>,
@@ -81,9 +87,9 @@ class Subscriber<T> implements Dispatched {
   readonly #source: Subscribed<T>;
   readonly #signal: AbortSignal | undefined;
   readonly #group: ReaderGroup;
-  /** Takes an item from outside `deliver`. */
+  /** Takes the next item when an idle feed becomes readable. */
   readonly #wake: () => void;
-  /** For the items without a position, so that a large snapshot holds up no other subscriber. */
+  /** Delivers the items of a snapshot, which have no position, so that a large snapshot holds up no other subscriber. */
   #ownDispatcher: Dispatcher | null = null;
   #feed: Feed<T>;
   /** Null while it waits for the feed. */

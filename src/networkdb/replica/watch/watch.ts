@@ -61,7 +61,11 @@ interface ChangeSet {
 
 /** Receives changes from the hub, in order. */
 export interface ChangeSink {
-  /** Takes a change that it is listed for in `WatchHub.feeds`. Must not throw. @param position - rises with each change */
+  /**
+   * Takes a change that it is listed for in `WatchHub.feeds`. Must not throw.
+   *
+   * @param position - rises with each change
+   */
   offer(notice: Notice, about: Pick<ChangeSet, 'sequence' | 'origin'>, position: number): void;
   /** The node has closed. */
   end(): void;
@@ -69,7 +73,7 @@ export interface ChangeSink {
 
 /** Above this many undelivered changes, the backlog is delivered synchronously. */
 const MAX_PENDING = 1_048_576;
-/** Slice budget charged per change and watcher. */
+/** The cost of one change for one watcher, in the bytes by which the scheduler limits work per event loop turn. */
 const DELIVERY_BYTES = 64;
 /** This many skipped entries of a snapshot count as one read. */
 const SKIPS_PER_READ = 16;
@@ -77,14 +81,17 @@ const SKIPS_PER_READ = 16;
 const BEHIND_SHARE = 1 / 16;
 /** With this many unread changes, a reader no longer waits for the others. */
 const FAR_BEHIND = 16_384;
-/** Leaves room for what arrives until a reader that is far behind has sped up. */
+/**
+ * The most changes that may exceed `buffer` while a reader waits for others. It covers what arrives until a reader that
+ * is far behind has sped up.
+ */
 const MAX_EXCUSED = 2 * FAR_BEHIND;
 
 /** Delivers changes to all watches of one node. */
 export class WatchHub {
   readonly state: WatchedState;
   readonly feeds: WatchIndex<ChangeSink> = new WatchIndex();
-  /** Those of tables, and those of channels too. */
+  /** The readers of tables, and also those of channels. */
   readonly readers: ReaderGroups;
   /** Number of the newest change set. */
   sequence = 0;

@@ -40,7 +40,10 @@ export class Compaction {
   #retriesAbove = -1;
   /** The size of the values that were replaced, deleted or have expired since the last rewrite began. */
   #outdatedBytes = 0;
-  /** How often the node has forgotten a network: in all, until the latest rewrite began, and until the last ended one began. */
+  /**
+   * `count` is how often the node has forgotten a network. `atBegin` is its value when the latest rewrite began, and
+   * `done` its value when the latest finished rewrite began.
+   */
   readonly #forgets = { count: 0, atBegin: 0, done: 0 };
   #forgetsFrom = -Infinity;
 

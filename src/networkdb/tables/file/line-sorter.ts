@@ -104,7 +104,8 @@ export class LineSorter {
         time - earlier.time ||
         compareText(owner, earlier.owner) ||
         found.deadline - earlier.deadline;
-      // Struck, or the older value would return if a crash left it without the newer line.
+      // Turn the older line into a comment first. Otherwise its value would return if a crash left it without the newer
+      // line.
       (order < 0 ? line : earlier.line).fate = 'struck';
       if (order < 0) return;
     }

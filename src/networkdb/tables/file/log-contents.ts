@@ -20,8 +20,8 @@ import { shrink, spansOf } from './shrink.ts';
 import { logHead, LogReader, LogWriter } from './tables-file-text.ts';
 
 /*
- * Moves entries between the store and the file. Each way works in pieces, and each piece in slices, so neither
- * memory nor a turn of the event loop grows with the tables.
+ * Moves entries between the store and the file. Both directions work in pieces, and yield to the event loop within each
+ * piece, so neither memory nor a turn of the event loop grows with the tables.
  */
 
 type Context = Uses<'clock' | 'expiry' | 'versionVectors' | 'options' | 'replica' | 'store'>;
@@ -42,7 +42,7 @@ export class LogContents {
   readonly #label: string;
   readonly #backlog: Backlog;
   readonly #needed: NeededSize;
-  /** Not the node's own queue, because the last write comes after the tables have stopped. */
+  /** A scheduler apart from the node's, because the last write comes after the tables have stopped. */
   readonly #slices: SliceScheduler;
   /** Tombstones that the file goes without, for lack of room. */
   readonly #givenUp = new WeakSet<StoredEntry>();
@@ -122,7 +122,9 @@ export class LogContents {
     };
   }
 
-  /** Appends the changes noted so far, then their serial numbers (`#seen` lines). Later changes wait for the next call. */
+  /**
+   * Appends the changes noted so far, then their serial numbers (`#seen` lines). Later changes wait for the next call.
+   */
   async append(): Promise<void> {
     const { versionVectors } = this.#state;
     const news = versionVectors.takeNews();
@@ -138,7 +140,7 @@ export class LogContents {
   /**
    * Replaces the file with the entries of the store.
    *
-   * @param pace - given if the old file can be appended to. Without it, the new file settles the noted changes
+   * @param pace - given if the old file can be appended to. Without it, the new file saves the noted changes too
    * @param confirm - runs before each write to the file in place, and throws if that is no longer allowed
    * @returns false if `pace` has given up. The old file then stays, and so it does if this rejects
    */
@@ -174,7 +176,8 @@ export class LogContents {
    * Lets the next shrink or rewrite leave out the present tombstones. The store keeps them. In the file, the serial
    * numbers of the writes that were seen stand in for them, as they do for evicted ones.
    *
-   * The serial numbers can only be saved after all changes. So tombstones stay if they are too few to make room for those.
+   * The serial numbers can only be saved after all changes. So tombstones stay if they are too few to make room for
+   * those.
    *
    * @returns whether any were given up
    */
@@ -241,7 +244,7 @@ export class LogContents {
       if (next === 'stop') throw new Stopped();
       if (next === 'write') continue;
       await confirm();
-      // What the old file refuses stays a change, which the next pass appends to the new one.
+      // If the append to the old file fails, the changes stay pending, and the next pass appends them to the new file.
       await this.#backlog
         .saving(() => this.#appendChanges(this.#changed.pending(), [], meanwhile))
         .catch(() => null);

@@ -22,14 +22,17 @@ export class Sharing {
   /** The latest holder that was a member of our networks. */
   #saver: string | null = null;
   #isOrphaned = false;
-  /** From then on this node writes nothing. Changes that still arrive are those of other members, which see to them. */
+  /**
+   * Whether this node's leave has handed its entries over. It writes nothing afterwards, and other members see to it
+   * that their own later changes are saved.
+   */
   #isHandedOver = false;
 
   constructor(state: Context) {
     this.#state = state;
   }
 
-  /** Whether the holder has been a stranger for too long to be a replica that starts with us. */
+  /** Whether the lock's holder has been outside our networks for too long to be a replica that is starting with us. */
   get isUnserved(): boolean {
     return this.#state.clock.now() - (this.#unservedSince ?? Infinity) >= MEETING_MS;
   }

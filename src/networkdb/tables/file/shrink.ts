@@ -37,7 +37,7 @@ interface Move {
 }
 
 const PIECE_BYTES = 1_048_576;
-/** Each move waits for the disk. A gap that takes more moves than this without growing to a piece is not worth it. */
+/** Each move waits for the disk. A gap is left open if it takes more moves than this without growing to `PIECE_BYTES`. */
 const MAX_SMALL_MOVES = 256;
 const LINE_FEED = 0x0a;
 const MARK = new TextEncoder().encode(SPARE_MARK);

@@ -31,8 +31,8 @@ import { isExpiring, networkOf, keyspaceOf } from '../../store/keyspaces.ts';
  * key's newest write, regardless of line order. Incomplete lines and lines with a bad checksum are
  * skipped, so truncation or corruption loses only the affected lines.
  *
- * A line that was cut short casts no doubt on those above it. It is the last line, without a line feed, or the next
- * append has put the comment `##cut` below it. Other lines that start with `##` are left over from `shrink.ts`.
+ * A line that was cut short does not make the file count as damaged. It is the last line, without a line feed, or the
+ * next append has put the comment `##cut` below it. Other lines that start with `##` are left over from `shrink.ts`.
  *
  * The `#seen` lines add up to the version vectors (`version-vectors.ts`). A restarted node deletes everywhere
  * what it has seen and lacks. So each line follows the entries that it covers, and its ranges are ignored in a
@@ -46,9 +46,9 @@ import { isExpiring, networkOf, keyspaceOf } from '../../store/keyspaces.ts';
  *
  * Version 2 adds one item to the lines of expiring tables: the entry's deadline in milliseconds since 1970,
  * or 0 for a delete or a record, or the date in a `#seen` line. Only text with such lines is marked as version 2,
- * so a service that uses no expiry can return to 0.2. An expired entry has its expired stub for a value (`expired-stubs.ts`),
- * and so the deadline 0. Two further items are the entry's `outlasts`, which 0.3 ignores, and its serial number,
- * which 0.4 ignores too.
+ * so a service that uses no expiry can return to 0.2. An expired entry has its expired stub for a value
+ * (`expired-stubs.ts`), and so the deadline 0. Two further items are the entry's `outlasts`, which 0.3 ignores, and its
+ * serial number, which 0.4 ignores too.
  */
 
 /** Starts a line that readers skip, and that the next shrinking removes. */
@@ -295,7 +295,7 @@ export class LogReader {
    * Finishes reading, like `end`.
    *
    * @param ripeTime - the Lamport time of one retention ago. 0.3 and 0.4 let a cutoff count up to that
-   * @returns the file's version vectors, which holds together with all its entries
+   * @returns the file's version vectors, which are valid only together with all its entries
    */
   vectors(ripeTime: number): TableVector[] {
     const records = [...this.end()];
@@ -385,7 +385,7 @@ function splitWord(line: string): readonly [word: string, rest: string] {
   return at < 0 ? ['', ''] : [line.slice(0, at), line.slice(at + 1)];
 }
 
-/** The mark may itself have been cut short. */
+/** Whether a line is `##cut`, or the start of it, because that comment may itself have been cut short. */
 function isCutMark(line: string): boolean {
   return CUT_MARK.startsWith(line);
 }

@@ -80,7 +80,9 @@ export class TablesFile {
   /** Whether `flush` is waiting, so that a compaction must make way. */
   #isFlushing = false;
   #isCompacting = false;
-  /** A node that stops waits only once for an orphaned lock. */
+  /**
+   * When a stopping node gives up waiting for a dead process's lock. It is set once, so that the node waits only once.
+   */
   #waitEndsAt: number | null = null;
   #pass: Promise<void> | null = null;
   #timer: Timer | null = null;
@@ -197,7 +199,7 @@ export class TablesFile {
     return this.#isFlushing || this.#phase === 'closing';
   }
 
-  /** A pass after which the process may end. Never rejects. */
+  /** The last pass before the process may exit. It warns if changes stay unsaved. Never rejects. */
   async #saveOrWarn(): Promise<void> {
     if (await this.#file.wasReplaced()) this.#isIncomplete = true;
     const hasNewSerials = this.#obstacle === null && this.#state.versionVectors.hasNews;
@@ -245,7 +247,10 @@ export class TablesFile {
     this.#saveAfter(DELAY_MS);
   }
 
-  /** A file that another process holds is that one's to keep. If this node takes it over, it reads the network again. */
+  /**
+   * Schedules the removal of a network from the file. A file that another process has locked stays as it is, and if
+   * this node takes it over later, it reads the network's entries again.
+   */
   #forget(network: string): void {
     this.#contents.forgetNetwork(network);
     this.#compaction.networkForgotten();
@@ -346,7 +351,11 @@ export class TablesFile {
     this.#compaction.fileRead(condition);
   }
 
-  /** A rewrite needs the folder and an append needs the file, so one may work where the other fails. @returns whether it appended */
+  /**
+   * A rewrite needs the folder and an append needs the file, so one may work where the other fails.
+   *
+   * @returns whether it appended
+   */
   async #appendOrRewrite(append: () => Promise<void>): Promise<boolean> {
     const hasChanges = this.#contents.changeCount > 0;
     try {
@@ -382,7 +391,8 @@ export class TablesFile {
   /**
    * A rewrite that only saves space. Appending goes on if it fails.
    *
-   * @param forgets - whether it removes a forgotten network. Any other makes way for a stop, unless it is overdue
+   * @param forgets - whether it removes a forgotten network. Any other compaction is abandoned when the node stops,
+   * unless it is overdue
    */
   async #compact(forgets: boolean): Promise<void> {
     const { clock } = this.#state;

@@ -31,7 +31,10 @@ export class Topics implements ChangeSink {
   readonly #inUse = new Map<string, Topic>();
   /** Grace periods by table name, least recently opened first. */
   readonly #graces = new Map<string, number>();
-  /** For a topic that is not remembered. Services with so many topics treat them alike. */
+  /**
+   * The grace period of a topic that is not in `#graces`. A service with that many topics probably uses one value for
+   * all.
+   */
   #otherGraceMs = DEFAULT_GRACE_MS;
   #hasLeft = false;
 
@@ -73,14 +76,14 @@ export class Topics implements ChangeSink {
   offer(notice: Notice, { sequence }: { readonly sequence: number }): void {
     if (!('entry' in notice)) return;
     const { kind, entry } = notice;
-    // Only a lost entry cannot be read from the table later.
+    // Build an unused topic only for an entry that vanished with its process. Any other can be read from the table later.
     const isLost = kind === 'delete' && entry.value.length > 0;
     let topic = this.#inUse.get(entry.table);
     if (topic === undefined) {
       if (!isLost || !entry.table.startsWith(TABLE_PREFIX)) return;
       topic = this.#build(entry.table, this.#graces.get(entry.table) ?? this.#otherGraceMs);
     }
-    // A roster that was built after the loss never had the entry.
+    // A roster that was built after the entry vanished never had it. Add it, so that it can become `unknown`.
     if (isLost && sequence <= topic.builtAfter) topic.apply(entry);
     if (kind !== 'delete' && isCurrent(entry)) topic.apply(entry);
     else topic.refresh(entry.key);
