@@ -1,5 +1,5 @@
 import { utf8 } from '../../../src/networkdb/index.ts';
-import { USUAL_PATIENCE_MS } from '../../../src/networkdb/replica/peers/stall-timeout.ts';
+import { DEFAULT_STALL_TIMEOUT_MS } from '../../../src/networkdb/replica/peers/stall-timeout.ts';
 import type { Step } from '../run/script.ts';
 import type { Member } from './member.ts';
 import type { Episode } from './plan.ts';
@@ -63,7 +63,7 @@ export const EPISODES: Readonly<
       for (const tenant of tenants) platform.write(hub, tenant, 'plan', platform.newName('plan'));
       await Promise.all(tenants.map((tenant) => newsOf(hub, tenant).publish('plan')));
       platform.count('tenants: messages to leavers', tenants.length * workers.length);
-      await platform.world.sleep(USUAL_PATIENCE_MS + 2_000);
+      await platform.world.sleep(DEFAULT_STALL_TIMEOUT_MS + 2_000);
       const [leaver] = hub.waitedFor;
       if (leaver !== undefined) platform.breach('leavers', `${hub.name} waited for ${leaver}`);
       // The workers have dropped what these changes replace, and must not bring it back or take it for deleted.

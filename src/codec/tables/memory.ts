@@ -5,7 +5,7 @@ import { MAX_SERIAL_RANGES } from '../limits.ts';
 import type { Keyspace } from './keyspace.ts';
 import { asKeyspace } from './keyspace.ts';
 
-/* What a member remembers of the writes to lasting tables. It travels inside a comparison message. */
+/* Version vectors say which writes to lasting tables a member has seen. They travel inside a comparison message. */
 
 /** The serial numbers from the first to the last, inclusive. */
 export type SerialRange = readonly [first: number, last: number];
@@ -44,7 +44,7 @@ export function serialRangesOf(ends: readonly unknown[]): SerialRange[] | null {
   return ranges;
 }
 
-/** Converts a memory for the generated encoder. */
+/** Converts version vectors for the generated encoder. */
 export function vectorFields({ keyspace, tables, ...counts }: KeyspaceVectors): object {
   const fields = tables.map(({ table, cutoff, seen, date }) => {
     return { table, cutoff, seen: seen.flat(), date };
@@ -52,7 +52,7 @@ export function vectorFields({ keyspace, tables, ...counts }: KeyspaceVectors): 
   return { ...counts, name: keyspace, tables: fields };
 }
 
-/** Converts decoded memories. @throws CodecError for invalid input, `ERR_CODEC_LIMIT` for too many ranges */
+/** Converts decoded version vectors. @throws CodecError for invalid input, `ERR_CODEC_LIMIT` for too many ranges */
 export function vectorsOf(decoded: readonly unknown[]): KeyspaceVectors[] {
   let count = 0;
   requireWithin('spaces of a memory', decoded.length, MAX_SERIAL_RANGES);

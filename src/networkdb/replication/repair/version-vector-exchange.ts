@@ -11,15 +11,15 @@ import { summarizeKeyspace } from './ranges.ts';
 import { othersOn } from '../sync/peers.ts';
 
 /*
- * Copies the peers' version vectors, so that it survives when processes are replaced. That memory
+ * Copies the peers' version vectors, so that they survive when processes are replaced. A vector
  * lists the serial numbers of the network-owned writes that a node has seen. A node treats a write
  * that it has seen but no longer holds as deleted (`version-vectors.ts`).
  *
- * So we may adopt a peer's memory only once we hold all of its entries. Otherwise we would take an
+ * So we may adopt a peer's vectors only once we hold all of its entries. Otherwise we would take an
  * entry that we have not received yet for a deleted one. There are two ways to know that we do:
  *
- *   a bulk sync covers a whole keyspace    its last chunk has the memory, and the number of entries
- *   our checksum of a keyspace equals a peer's  we ask with the checksum, and the peer answers with the memory if it matches
+ *   a bulk sync covers a whole keyspace         its last chunk has the vectors, and the number of entries
+ *   our checksum of a keyspace equals a peer's  we ask with the checksum, and the peer answers with the vectors if it matches
  *
  * We ask only after we may have missed a write, so a cluster in which every write arrives sends nothing.
  */
@@ -101,7 +101,8 @@ export class VersionVectorExchange {
       const { omitted = 0, storeId } = vectors;
       const held = omitted > 0 && storeId === versionVectors.storeId(random) ? omitted : 0;
       const count = (progress.counts.get(vectors.keyspace) ?? 0) + held;
-      if (count !== vectors.entries || progress.dropCount !== dropCount) this.want(vectors.keyspace);
+      if (count !== vectors.entries || progress.dropCount !== dropCount)
+        this.want(vectors.keyspace);
       else {
         this.#adopt(vectors);
         this.#wanted.delete(vectors.keyspace);
@@ -146,7 +147,7 @@ export class VersionVectorExchange {
     return isLasting(keyspace) && this.#state.attachments.joined(networkOf(keyspace)) !== undefined;
   }
 
-  /** Adds a peer's memory to ours. @returns whether we learned new serial numbers, and all fit */
+  /** Adds a peer's version vectors to ours. @returns whether we learned new serial numbers, and all fit */
   #adopt({ tables }: KeyspaceVectors): boolean {
     const { expiry, versionVectors, tableClock } = this.#state;
     versionVectors.noteDate(expiry.now());

@@ -66,9 +66,9 @@ function cut({ ownZone, peers, zones }: GossipRing, localName: string): Groups {
     });
   });
   const own = groups.find(({ members }) => members.includes(localName)) as Group;
-  const location = own.members.indexOf(localName);
+  const ownIndex = own.members.indexOf(localName);
   const inTurn = ({ recipients, members }: Group): Group => {
-    const first = location % members.length;
+    const first = ownIndex % members.length;
     return { recipients, members: [...members.slice(first), ...members.slice(0, first)] };
   };
   return {

@@ -23,7 +23,7 @@ import type { SyncContent } from './sync-content.ts';
  *
  * The writer of a network-owned entry (`keyspaces.ts`) may be gone, so "only this node's" does not suffice for a joiner.
  * Its request says whether the answer covers all of them or none. By default an answer covers all if they are few, and
- * otherwise this node's. A sync that leaves the receiver with a whole lasting keyspace ends with our memory of its deletes.
+ * otherwise this node's. A sync that leaves the receiver with a whole lasting keyspace ends with our version vectors for it.
  *
  * A request for a member's own entries may carry a summary: the checksums of what the requester already holds. The
  * answer leaves out the ranges with equal checksums, which often saves the round trips of a delta sync.
