@@ -99,7 +99,9 @@ function tiersOf(context: Context, network: string, peers: readonly string[]): T
       ? attachments.joined(network)?.readyAt !== null
       : attachments.isReady(network, name);
   const pastJoining = allKnowStanding ? peers.filter(isReady) : peers;
-  const working = allKnowDraining ? pastJoining.filter((name) => !isDraining(context, name)) : pastJoining;
+  const working = allKnowDraining
+    ? pastJoining.filter((name) => !isDraining(context, name))
+    : pastJoining;
   return { working, pastJoining, allKnowStanding };
 }
 

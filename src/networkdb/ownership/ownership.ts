@@ -140,7 +140,9 @@ export class Ownership {
     checkOptions('watchOwned', options, { signal: ANY, ...OWNER_RULES });
     checkWait(options);
     const chosen = { majorityOf: options.majorityOf, tags: options.tags && copyTags(options.tags) };
-    const feed = new OwnedFeed(localName, distinctKeys(keys), () => this.#eligibility(network, chosen));
+    const feed = new OwnedFeed(localName, distinctKeys(keys), () =>
+      this.#eligibility(network, chosen),
+    );
     const feeds = this.#feeds.get(network) ?? new Set();
     this.#feeds.set(network, feeds.add(feed));
     if (chosen.majorityOf !== undefined) this.#majorities.set(feed, chosen.majorityOf);

@@ -16,8 +16,16 @@ export type Uses<Name extends keyof TableContext> = Pick<TableContext, Name>;
 /** Creates an empty replica, and puts it beside the node's services. */
 export function tableContext(services: NodeServices): TableContext {
   const replica = new Replica(services);
-  const { store, attachments, nodes, countdown, versionVectors, networkClock, tableClock, watches } =
-    replica;
+  const {
+    store,
+    attachments,
+    nodes,
+    countdown,
+    versionVectors,
+    networkClock,
+    tableClock,
+    watches,
+  } = replica;
   const { clock, options } = services;
   const pacer = new TablePacing(clock, options.maxBytesPerSecond);
   return {

@@ -52,7 +52,10 @@ test('at the limit of ranges, the table with the most loses its shortest, and do
     ['deleted', 'deleted', 'doubtful'],
   );
   versionVectors.adopt([{ keyspace, table: 'busy', cutoff: 9, seen: [[1, 2e6]], date: 0 }]);
-  assert.deepEqual([rangesIn(versionVectors), judge('busy', 2 * MAX_SERIAL_RANGES - 2)], [2, 'deleted']);
+  assert.deepEqual(
+    [rangesIn(versionVectors), judge('busy', 2 * MAX_SERIAL_RANGES - 2)],
+    [2, 'deleted'],
+  );
 });
 
 test('a memory that does not fit is no reason to ask for it again', () => {

@@ -112,7 +112,8 @@ export class FailedMembers {
     const startedEarlier = (name: string): boolean =>
       mayBeLater(departure, { startedAt: startOf(nodes.get(name)?.metadata ?? NO_BYTES) });
     return (
-      this.#replacements.dropSpare(departure.name, departure.at) && nodes.names('active').some(startedEarlier)
+      this.#replacements.dropSpare(departure.name, departure.at) &&
+      nodes.names('active').some(startedEarlier)
     );
   }
 

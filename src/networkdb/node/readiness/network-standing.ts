@@ -317,7 +317,9 @@ export class NetworkStanding {
   /** The members whose tables would make this one ready. */
   #readyMembers(): readonly string[] {
     const ready = this.#readyOthers();
-    return this.#olderMember !== null && ready.includes(this.#olderMember) ? [this.#olderMember] : ready;
+    return this.#olderMember !== null && ready.includes(this.#olderMember)
+      ? [this.#olderMember]
+      : ready;
   }
 
   #readyOthers(): readonly string[] {
@@ -343,7 +345,8 @@ export class NetworkStanding {
 
   #gotReadyTables(member: string): void {
     const { attachments } = this.#parts.state;
-    const awaitsOlderMember = this.#olderMember !== null && attachments.isReady(this.#own.network, this.#olderMember);
+    const awaitsOlderMember =
+      this.#olderMember !== null && attachments.isReady(this.#own.network, this.#olderMember);
     if (member === this.#olderMember || !awaitsOlderMember) this.#hasReadyTables = true;
   }
 

@@ -210,7 +210,8 @@ export class SendQueue {
         this.#silentChecks = this.#hasProgress ? 0 : this.#silentChecks + 1;
         this.#hasProgress = false;
         this.#scheduleCheck();
-        if (this.#silentChecks * CHECK_MS >= stallTimeoutMs(this.#state)) this.#dropSession('silent');
+        if (this.#silentChecks * CHECK_MS >= stallTimeoutMs(this.#state))
+          this.#dropSession('silent');
         else if (this.#silentChecks > 0 && this.#stream !== null) {
           // During a partition TCP backs off its retransmissions, so a new connection recovers sooner.
           this.#disconnect();

@@ -36,7 +36,12 @@ export function stampOf(
 
 /** Takes the serial number for a write or touch. It is 0 unless the table is lasting. */
 export function serialOf(
-  { clock, versionVectors, localName, random }: Uses<'clock' | 'versionVectors' | 'localName' | 'random'>,
+  {
+    clock,
+    versionVectors,
+    localName,
+    random,
+  }: Uses<'clock' | 'versionVectors' | 'localName' | 'random'>,
   location: TableLocation,
 ): number {
   if (!isLasting(location.keyspace)) return 0;

@@ -18,7 +18,9 @@ import { slowRateOf } from './unfinished-answers.ts';
  * other members. Without other members that would be a further step, so the entries stay in the request.
  */
 
-type Context = Uses<'attachments' | 'versionVectors' | 'localName' | 'membership' | 'nodes' | 'store'>;
+type Context = Uses<
+  'attachments' | 'versionVectors' | 'localName' | 'membership' | 'nodes' | 'store'
+>;
 
 /** Below this many bytes per second, 4 Mbit/s, another member is worth a try. */
 const MIN_RATE = 500_000;

@@ -106,7 +106,9 @@ export class TablesFile {
     const report = (warning: (warn: TableWarnings) => void): void =>
       void this.#reports.push(warning);
     this.#damage = new DamagedCopy(this.#file, report);
-    this.#diskSpace = new DiskSpace(this.#file, this.#contents, this.#damage, () => this.#confirmLock());
+    this.#diskSpace = new DiskSpace(this.#file, this.#contents, this.#damage, () =>
+      this.#confirmLock(),
+    );
     this.#trial = new VolumeTrial(this.#file, report);
   }
 

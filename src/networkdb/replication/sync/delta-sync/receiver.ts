@@ -9,7 +9,14 @@ import { addressOf, recipientOf } from '../peers.ts';
 import type { SyncStreams } from '../sync-streams.ts';
 
 type Context = Uses<
-  'counters' | 'versionVectors' | 'localName' | 'membership' | 'nodes' | 'random' | 'slices' | 'store'
+  | 'counters'
+  | 'versionVectors'
+  | 'localName'
+  | 'membership'
+  | 'nodes'
+  | 'random'
+  | 'slices'
+  | 'store'
 >;
 
 /** Offers that are examined at once. The senders of further ones repeat them. */
