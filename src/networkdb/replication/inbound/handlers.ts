@@ -31,7 +31,7 @@ import { isValidName } from '../../store/names.ts';
 import { isExpiring, isLasting, networkOf, NEVER } from '../../store/keyspaces.ts';
 import type { BulkSync } from '../sync/bulk-sync.ts';
 import type { RepairScheduler } from '../repair/scheduler.ts';
-import type { MemoryExchange, SyncedChunk } from '../repair/version-vector-exchange.ts';
+import type { VersionVectorExchange, SyncedChunk } from '../repair/version-vector-exchange.ts';
 import type { Writer } from '../local-writes/writer.ts';
 import type { EarlyEvents } from './early-events.ts';
 
@@ -73,7 +73,7 @@ export interface HandlerParts {
   readonly notices: OwnerNotices;
   readonly bulkSync: BulkSync;
   readonly repairs: RepairScheduler;
-  readonly memoryExchange: MemoryExchange;
+  readonly vectorExchange: VersionVectorExchange;
   readonly links: Links;
   /** Hears that a peer has been ready on a network for at least so long. `isNew` says that it was not known there. */
   heardOfReady(network: string, node: string, readyMs: number, isNew: boolean): void;

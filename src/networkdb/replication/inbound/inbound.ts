@@ -253,7 +253,7 @@ export class Inbound {
   }
 
   #bulkSync(data: Uint8Array): void {
-    const { bulkSync, repairs, memoryExchange, state } = this.#parts;
+    const { bulkSync, repairs, vectorExchange, state } = this.#parts;
     const message = decodeBulkSync(data);
     const { node, time } = message;
     if (!isPlausible(state, state.tableClock, time, node)) return;
@@ -267,7 +267,7 @@ export class Inbound {
     this.#readStream(message.payload, source, (isHandled) => {
       end(() => {
         if (isRepair) repairs.applied(node, time > 0);
-        else memoryExchange.synced(node, chunk, time > 0);
+        else vectorExchange.synced(node, chunk, time > 0);
         if (isHandled) bulkSync.applied(message, time, source.wishes);
         else bulkSync.dropped(node);
       });

@@ -261,7 +261,7 @@ export class RepairScheduler {
     if (message.hasEntries === true && this.#state.tableClock.judge(message.settled) === 'ok')
       this.#raiseStableTime(Number(message.settled));
     if (isAnswer) this.client.answered(message);
-    else if (message.wantsMemory === true) this.server.shareMemory(message, route);
+    else if (message.wantsMemory === true) this.server.shareVectors(message, route);
     else if (keyspaces.length > 0) this.server.answer(message, route, this.#stableTime);
     else this.#invited(node, Number(message.settled) > 0);
   }

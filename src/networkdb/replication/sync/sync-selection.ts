@@ -45,7 +45,7 @@ export interface Selection {
    * What we remember of the deletes in each lasting keyspace that the receiver will hold whole
    * (`version-vector-exchange.ts`).
    */
-  readonly memories: readonly KeyspaceMemory[];
+  readonly memories: readonly KeyspaceVectors[];
 }
 
 /** Summarizes what we hold of the entries that a peer would send for the scope `own`. */

@@ -17,7 +17,7 @@ function memoryOf(serial: number, entries = 0, keyspace: Keyspace = LASTING): Ke
 
 function scene() {
   const node = nodeWith(['a']);
-  const exchange = new MemoryExchange(node.state, node.repairs.client);
+  const exchange = new VersionVectorExchange(node.state, node.repairs.client);
   /** A chunk with so many lasting entries has been applied. Only the last one has a memory. */
   const chunk = (count: number, vectors?: KeyspaceVectors, from = 'a'): void => {
     const memories = vectors === undefined ? [] : [vectors];
