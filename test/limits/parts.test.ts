@@ -92,8 +92,8 @@ test('the oldest of 8,193 seeds is asked again, and its new answer is remembered
   const survey = new SeedSurvey(context as unknown as MemberComponents);
   const seeds = keys(8_193).map((_, at) => ({ host: `10.9.${at >> 8}.${at & 255}`, port: 7946 }));
   for (const seed of seeds) survey.contacted(seed, null);
-  const versionVectors = seeds.filter((seed) => survey.isWorthAsking(seed));
-  assert.deepEqual(versionVectors, seeds.slice(0, 1));
-  for (const seed of versionVectors) survey.contacted(seed, null);
-  assert.ok(!versionVectors.some((seed) => survey.isWorthAsking(seed)));
+  const forgotten = seeds.filter((seed) => survey.isWorthAsking(seed));
+  assert.deepEqual(forgotten, seeds.slice(0, 1));
+  for (const seed of forgotten) survey.contacted(seed, null);
+  assert.ok(!forgotten.some((seed) => survey.isWorthAsking(seed)));
 });
