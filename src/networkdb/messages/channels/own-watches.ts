@@ -74,7 +74,7 @@ export class OwnWatches {
       // Few callers await it, and closing must not raise an unhandled rejection.
       waiter.promise.catch(() => undefined);
       this.#waiters.set(version, waiter);
-      if (patienceMs(this.#state) > USUAL_PATIENCE_MS) this.#skipSilentLater(version);
+      if (stallTimeoutMs(this.#state) > DEFAULT_STALL_TIMEOUT_MS) this.#skipSilentLater(version);
     }
     return waiter.promise;
   }
@@ -156,7 +156,7 @@ export class OwnWatches {
    * Applications await `ready` at startup and in requests, which must not be delayed for so long.
    */
   #skipSilentLater(version: number): void {
-    this.#state.life.after(USUAL_PATIENCE_MS, () => {
+    this.#state.life.after(DEFAULT_STALL_TIMEOUT_MS, () => {
       for (const [member, { applied, state }] of this.#subscribers) {
         const isAwaited = state === 'current' && applied < version;
         if (isAwaited && !this.#links.isOpen(member)) this.resync(member);
