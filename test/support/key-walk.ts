@@ -73,7 +73,7 @@ class Member {
       requests: { answered: () => true, ask: note('asks'), end: note('shares') },
       retirement: { heard: ignore },
       renewal: { withheld: ignore },
-      post: { send: note('answers') },
+      transport: { send: note('answers') },
     };
     this.store = store;
     this.calls = new RingKeys({ ...context, keyManager: { store } } as never, ignore);
