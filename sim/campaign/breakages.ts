@@ -258,15 +258,15 @@ export const BREAKAGES: readonly Breakage[] = [
   {
     name: 'a newcomer never replaces a member that fails after its arrival',
     file: 'networkdb/node/queries/replacements.js',
-    find: 'function canReplace(newcomer, place) {',
-    replace: 'function canReplace(newcomer, place) { if (place.hasFailed) return false;',
+    find: 'function canReplace(newcomer, departure) {',
+    replace: 'function canReplace(newcomer, departure) { if (departure.hasFailed) return false;',
     noticedBy: 49,
   },
   {
     name: 'members that started together replace each other',
     file: 'networkdb/node/queries/replacements.js',
-    find: 'function canReplace(newcomer, place) {',
-    replace: 'function canReplace(newcomer, place) { return true;',
+    find: 'function canReplace(newcomer, departure) {',
+    replace: 'function canReplace(newcomer, departure) { return true;',
     noticedBy: 49,
   },
   {
