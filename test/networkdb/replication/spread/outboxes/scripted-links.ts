@@ -108,7 +108,7 @@ export class ScriptedLinks {
     this.#heardAt.delete(member);
   }
 
-  hold(): () => void {
+  pause(): () => void {
     this.heldCount += 1;
     return () => void (this.heldCount -= 1);
   }
