@@ -149,10 +149,7 @@ test('the golden tables file with a cutoff and a blind write is parsed correctly
   const [blind] = lines.flatMap((line) => reader.read(line) ?? []);
   assert.deepEqual([blind?.version.seenBefore, blind?.version.blindSince], [1, 2_000_000_001]);
   assert.deepEqual([...reader.end()], [['prod\0', 1_400_000]]);
-  assert.deepEqual(
-    [...reader.cutoffs],
-    [['prod\0', { versionVectors: 1_600_000, sure: 1_500_000 }]],
-  );
+  assert.deepEqual([...reader.cutoffs], [['prod\0', { forgotten: 1_600_000, sure: 1_500_000 }]]);
 });
 
 test('the golden tables file with serial numbers is parsed, but proves no delete if it is damaged', () => {
