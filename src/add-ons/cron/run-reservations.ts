@@ -11,6 +11,9 @@ import type { Times } from './older/index.ts';
  * Each member keeps one entry per task, listing its latest runs. An entry per run would leave a tombstone per run, and
  * a shared entry would lose one of two concurrent reservations. Entries disappear with their owner, but its runs must
  * stay reserved for members with slower clocks, so received reservations are cached here.
+ *
+ * When another member takes over a task with an interval timer, two runs are 0.5 to 1.5 periods apart, because the
+ * members' timers fire at different moments.
  */
 
 export const RESERVATIONS_TABLE = 'cron';

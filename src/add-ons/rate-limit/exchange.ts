@@ -14,6 +14,10 @@ import type { Jump, Windows } from './windows.ts';
  *
  * An answer also has the shares of processes that have gone, so their hits count until the window ends. It is
  * repeated if a process turns out to have gone at about that time, since that one may not have answered for itself.
+ *
+ * Counts can be off in three further ways. A member that is frozen while another stops can miss that one's last hits.
+ * After a deploy that turns on `sliding`, the previous window counts as empty, because fixed limiters do not keep it.
+ * When a wrong clock is corrected, or its member goes, counts may last one window too long.
  */
 
 /** How often the members are looked at, and the least time between two questions to one. */

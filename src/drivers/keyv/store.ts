@@ -8,6 +8,10 @@ import { cacheKeyOf, prefixOf, tableKeyOf } from './keys.ts';
 /*
  * The store takes relative lifetimes, as Keyv 5 gives them. Keyv 6 converts its deadlines for such a store, and leaves
  * namespaces to it if it has all the methods for many keys. The types import neither version, so that they fit both.
+ *
+ * Keyv 5 and 6 do not see each other's entries, so the cache starts empty after that upgrade, as after a change of
+ * namespace. While the tables are at `limits.maxEntries`, no replica confirms a new key, and each `set()` waits for all
+ * of `WAIT_MS`.
  */
 
 const WAIT_MS = 1_000;

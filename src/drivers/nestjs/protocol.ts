@@ -7,6 +7,9 @@ import { utf8Length } from '../../runtime/index.ts';
  * An event travels on a channel, with its pattern as the topic. A request is a call, whose reply is the last answer. The
  * server sends each earlier answer of a stream as a call back to the client, so the answers keep their order, and the
  * loss of one fails the request.
+ *
+ * A pattern is part of a table's key, so it may have about 980 bytes, counted after `encodeURIComponent()`. A new
+ * server cannot be found while the tables hold twice `limits.maxEntries`.
  */
 
 export interface Event {

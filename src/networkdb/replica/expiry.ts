@@ -25,6 +25,10 @@ import { REMOVAL_BYTES } from '../store/store.ts';
  *
  * A write or delete that replaces a later deadline names it as `outlasts`. Its expired stub is kept until then,
  * because a member or file that missed it may return with the older write.
+ *
+ * Reads check the deadline themselves, but `size` can count an expired entry until the next look, for up to a second. A
+ * member whose clock was ahead fetches its expired entries again once the clock is right. If a touch arrives after the
+ * old deadline, watches report a `delete` and then a `create`.
  */
 
 type Context = Pick<NodeServices, 'clock' | 'counters' | 'life' | 'options' | 'slices'> & {

@@ -24,6 +24,9 @@ import { hashOf } from './checksums.ts';
  * also remember the latest date that we or our peers have used for expiry.)
  * A peer's numbers keep the invariant only once we hold all of its entries (`repair/version-vector-exchange.ts`).
  * Forgetting a number is always safe: it can only make us keep an entry.
+ *
+ * The limit of 8,192 ranges lasts for two years, if ten pairs of a process and a table that it writes to are added each
+ * day.
  */
 
 /** Stands for every table of a keyspace, in the one cutoff that a file of 0.4 or before has for all of them. */

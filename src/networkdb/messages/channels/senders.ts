@@ -26,6 +26,9 @@ import type { WatchLists } from './watch-lists.ts';
  * Each channel has one open batch, which is encoded once for all its receivers. It closes just before links
  * write, when it is full, or when the channel's next message goes another way. Either all its messages have headers, or
  * none.
+ *
+ * One loss can raise `messagesLost` twice. If a sender crashes, its receiver is told only if it has part of a message.
+ * If a sender stops on an uplink below about 1 Mbit/s, only the sender may be told.
  */
 
 type Context = Uses<'attachments' | 'clock' | 'counters' | 'localName' | 'membership' | 'nodes'>;

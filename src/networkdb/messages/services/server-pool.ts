@@ -12,6 +12,8 @@ import { CircuitBreaker } from './circuit-breaker.ts';
 /*
  * Chooses the members that `callAny()` asks. Members do not announce their services, so a caller learns from their
  * refusals who does not serve. That works with every release that has services.
+ *
+ * So a member that begins to serve late gets its share up to `MAX_RECHECK_MS` late, unless no other member serves.
  */
 
 export type PoolContext = Uses<

@@ -14,6 +14,11 @@
  *
  * Counting members would be simpler, but cannot tell a deploy that starts new processes first from a cluster that has
  * grown.
+ *
+ * The result errs both ways. A replaced crash stays reported if the cluster scales down within a minute or two of it,
+ * or if the replacement came before `SURGE_MS`. A loss can go unreported within that time after a scale-up or a deploy,
+ * when a reloaded worker takes the failed one's port, or once every member that saw it has restarted. If one of several
+ * failed members is replaced, the wrong one may be named.
  */
 
 /** How long before a member is gone its replacement may have arrived. */

@@ -17,6 +17,11 @@ import { othersOn } from '../sync/peers.ts';
 import type { Confirmations } from './confirmations.ts';
 import type { FlusherSide } from './join-barrier/flusher.ts';
 
+/*
+ * Limits weaken a flush. A member that refuses writes at a limit may still be named a holder if its TCP is blocked, and
+ * a writer at `limits.maxNodes` does not wait for the members that it ignores. Both raise `WARN_LIMIT`.
+ */
+
 /** The parts of the engine that a flush uses. */
 export interface FlushParts {
   readonly state: Uses<

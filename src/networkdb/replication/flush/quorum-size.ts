@@ -13,6 +13,9 @@ import type { Uses } from '../../replica/context.ts';
  * Nor does a new member replace a failed one if it only takes over from a member that leaves, shortly before or after.
  * Each restart on the smaller side would otherwise bring that side one step nearer to a majority. That also holds if
  * the failure falls between the leave and the arrival. A member that returns under its name may take longer.
+ *
+ * A member that fails during its join counts too. So a single replica loses its majority if a second one dies while it
+ * joins.
  */
 
 type Context = Uses<'attachments' | 'clock' | 'nodes' | 'options'>;

@@ -18,6 +18,10 @@ import type { Confirmations } from './confirmations.ts';
  * meanwhile. Each member has one confirmation at a time, which covers all items that were queued when it began. If it
  * does not succeed in time, or the member has left the network, the waiting items are dropped and reported as lost: a
  * gate never opens without one.
+ *
+ * A backlog in any table delays a gated item, and later items in its lane wait behind it. A gate orders reads, not
+ * listeners: the table's subscribers may be called after the channel's. A receiver can still find no entry, if that has
+ * expired, its owner has gone, or the receiver has left the network while the item was on its way.
  */
 
 type Context = Uses<'attachments' | 'life' | 'localName' | 'membership' | 'nodes'>;
