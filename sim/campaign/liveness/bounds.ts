@@ -5,7 +5,7 @@ import type { Liveness, Sickness } from './settings.ts';
 
 /*
  * What the healthy members (the core) must still do while others are faulty (sick), and within what time.
- * docs/reference/failures.md states the same bounds for users.
+ * docs/reference/failures.md states the main bounds for users.
  *
  * A busy core is blocked for up to two thirds of the time in stalls of up to 0.4 s, or for 130 ms in every turn. Beside
  * a stuttering member, a rotation may take 18 of its pauses longer, and a join that fetches large tables from it ten.
