@@ -11,17 +11,21 @@ import type { SyncContent, SyncWishes } from './sync-content.ts';
  *
  * A request often arrives before the gossip that announces its sender. We then know no process of that name, or only
  * the former one. A lost answer would make the sender wait for its timeout. So an answer waits until the name has an
- * address, and is repeated at the announcement if it has failed or went to another address.
+ * address, and it is sent again when gossip announces the requester, if the first attempt failed or went to another
+ * address.
  */
 
 type Context = Uses<
   'attachments' | 'clock' | 'counters' | 'life' | 'limits' | 'localName' | 'nodes' | 'options'
 >;
 
-/** How long an answer is kept for the announcement of its receiver. */
+/** How long an answer is kept while we wait for gossip to announce the requester. */
 const ANNOUNCEMENT_MS = 5_000;
 
-/** A queued answer keeps the numbers of this many requests, the latest. A joiner sends one per network. */
+/**
+ * A queued answer keeps the numbers of at most this many requests, and drops the oldest. A joiner sends one request per
+ * network.
+ */
 const MAX_NUMBERS = 4_096;
 
 /** An answer that has not started yet. Its sets grow in place, because a joiner may add thousands of requests. */
@@ -64,7 +68,10 @@ export class AnswerQueue {
     return this.#queued.size;
   }
 
-  /** Merges a peer's requests, since one answer can end them all. Only the last summary is current. */
+  /**
+   * Queues the answer to a request. A peer's queued requests are merged, since one answer can serve them all. Only the
+   * last request's `summary` is kept, because the earlier ones are out of date.
+   */
   add(request: SyncContent): void {
     const { peer, networks, scope, summary = [], numbers = [], absent = [] } = request;
     const { attachments, counters, limits, options } = this.#state;
@@ -109,7 +116,7 @@ export class AnswerQueue {
     if (address === undefined || (sameAddress(recent.address, address) && !recent.hasFailed))
       return;
     this.running.delete(node);
-    // The summary may describe an earlier process.
+    // Drop the summary of what the requester holds, because it may describe an earlier process of that name.
     this.add({ ...recent.answer, summary: [] });
   }
 

@@ -38,10 +38,10 @@ import { errorOfNotice, rateCheck, reportUnfinished, slowRateOf } from './unfini
  *   chunk, chunk, request(N)  ---->  applies
  *   applies, done             <----  chunk, chunk, answer(N)
  *
- * The last chunk of an answer repeats the numbers of the requests that had arrived when the answer began.
- * Nothing else ends a request, unless the peer is too old for numbers (`unnumbered.ts`). A missing answer is
- * a failure and another peer is tried, whereas Go counts it as done. The timeout is per chunk: large tables
- * on a slow path can outlast any fixed timeout, and a retry would send them twice.
+ * The last chunk of an answer repeats the numbers of the requests that had arrived when the answer began. No other
+ * message counts as the answer, unless the peer is too old for numbers (`unnumbered.ts`). A missing answer is a failure
+ * and another peer is tried, whereas Go counts it as done. The timeout is per chunk: large tables on a slow path can
+ * outlast any fixed timeout, and a retry would send them twice.
  *
  * Each side sends all entries of the networks, or only its own if the request says so. That flag is our extension, and
  * is sent only to peers that announce support for it. If the entries are many, each side runs a delta sync, which
@@ -75,7 +75,7 @@ export type SyncDone = (error: GossipError | null) => void;
 
 /** A request that awaits its answer. */
 interface Pending extends SyncContent {
-  /** The Lamport time that it carried. */
+  /** The Lamport time that the request carried. */
   readonly time: number;
   /** Whether the peer was known to be on any of the networks. */
   readonly isToMember: boolean;
@@ -94,7 +94,7 @@ export class BulkSync {
   onLastingSent: ((network: string, peer: string) => void) | null = null;
   /** Sync statistics per peer. */
   readonly peerSyncs: PeerSyncs = new PeerSyncs();
-  /** The messages that are being applied, by sender. */
+  /** The received messages that are being applied, by sender. */
   readonly incoming: OrderedCompletions = new OrderedCompletions();
   readonly deltaSender: DeltaSyncSender;
   readonly #deltaReceiver: DeltaSyncReceiver;
@@ -132,7 +132,7 @@ export class BulkSync {
    *
    * @param scope - which entries each side sends
    * @param done - called once and never synchronously, when the answer has been applied or the sync has failed
-   * @param limits - narrow or widen the scope
+   * @param limits - change which entries the request and its answer carry, or set a lowest rate for the answer
    */
   request(
     peer: string,
@@ -183,7 +183,9 @@ export class BulkSync {
     return this.#answers.running.has(peer);
   }
 
-  /** Whether a peer's answer has made progress since a time of the clock. */
+  /**
+   * Whether a peer's entries are being applied now, or a chunk of its answer has arrived after the clock time `since`.
+   */
   hasProgressed(peer: string, since: number): boolean {
     return (
       this.incoming.has(peer) ||
@@ -202,7 +204,7 @@ export class BulkSync {
     const scope = message.ownOnly === true ? 'own' : 'all';
     const { attachments, nodes, tableClock } = this.#state;
     const { node: peer, networks } = message;
-    // Earlier nodes at this peer's address will never answer under their names.
+    // Nodes that used this peer's address earlier will never answer under their names, so fail our requests to them.
     const address = nodes.get(peer)?.address;
     if (address !== undefined && this.#pending.size > 0)
       for (const { name } of nodes.allAt(address)) if (name !== peer) this.peerGone(name);
@@ -217,7 +219,8 @@ export class BulkSync {
       const isAlone = attachments.participants(network).length <= 2;
       if (own !== undefined && isAlone) own.hasMetPeers = true;
     }
-    // A summary is checked in one event loop turn, so it may be no larger than `summaryFor` makes it.
+    // A summary (the checksums of what the requester holds) is checked in one event loop turn. So ignore any that is
+    // larger than `summaryFor` would make it.
     const usable = summary.filter(({ ranges }) => ranges.length <= PARTS + 2 && isInOrder(ranges));
     const numbers = message.numbers?.slice(0, 1) ?? [];
     const absent = numbers.length === 0 && scope === 'own' ? networks : [];
@@ -234,14 +237,18 @@ export class BulkSync {
   }
 
   /**
-   * Answers an offer of a peer's delta sync. It may precede the answer to a request of ours, so it counts as progress.
+   * Answers an offer, in which a peer describes its entries for a delta sync. The offer may precede the answer to a
+   * request of ours, so it restarts the timeouts of our requests to that peer.
    */
   offered(offer: Comparison, route: Route): void {
     for (const pending of this.#pendingAt(offer.node)) this.#noteProgress(pending);
     this.#deltaReceiver.answer(offer, route);
   }
 
-  /** Fails the requests whose answer a peer has given up, once its earlier chunks are applied. */
+  /**
+   * Handles a peer's notice that it has given up an answer. The requests that the notice names fail once the chunks
+   * that did arrive are applied.
+   */
   unfinished(notice: Comparison): void {
     const numbers = new Set(notice.unfinished);
     this.incoming.begin(notice.node)(() => {
@@ -280,11 +287,13 @@ export class BulkSync {
     this.#streams.fail(closed);
   }
 
-  /** Ends the requests that a message answers. An earlier chunk restarts their timeouts. */
+  /**
+   * Ends the requests that a message answers. A chunk that is not the answer's last restarts their timeouts instead.
+   */
   #matchRequests(message: BulkSyncMessage, time: number): void {
     const { node, networks, isRequest, numbers } = message;
     const requests = this.#pendingAt(node);
-    // Our record of a peer's features may predate its upgrade.
+    // Use the numbers whenever the message has any, because our record of the peer's features may predate its upgrade.
     const isNumbered = numbers !== undefined || numbersAnswers(this.#state, node);
     const answered = new Set(isRequest ? [] : numbers);
     for (const pending of requests) {
@@ -334,7 +343,7 @@ export class BulkSync {
     const leftMs = Math.max(0, Math.min(timeoutMs, pending.deadline - clock.now()));
     pending.timer?.cancel();
     pending.timer = clock.schedule(leftMs, () => {
-      // The answer may have arrived while the loop was blocked.
+      // The answer may have arrived while the event loop was blocked, so read pending input before failing the request.
       pending.timer = clock.afterPendingInput(() => {
         const text = `${peer} did not answer a bulk sync`;
         this.#finish(pending, new TimeoutError('ERR_TIMEOUT', text, { peer, timeoutMs }));
@@ -415,7 +424,8 @@ export class BulkSync {
   #sendLast(content: SyncContent, chunk: BulkSyncWriter, done: SyncDone): void {
     const { attachments, random, tableClock } = this.#state;
     const { peer, networks, owners, numbers = [], isRequest = false } = content;
-    // A push of some owners' entries carries no time, or an older peer would take it for a full answer.
+    // A push of some owners' entries carries no Lamport time. With a time, an older peer would take it for a full
+    // answer.
     const time = owners === undefined ? tableClock.increment() : 0;
     if (!isRequest) return this.#write(content, chunk.finish({ time, isRequest, numbers }), done);
     this.#addWishes(content, chunk);

@@ -4,8 +4,9 @@ import type { Uses } from '../../replica/context.ts';
  * Fits bulk syncs to the uplink that they share. A peer waits `bulkSyncTimeoutMs` for each chunk, and then starts the
  * whole sync over. So several syncs that overload the uplink together would never end.
  *
- * A chunk is therefore sized by the time that the one before it took. A large value cannot be divided, so if its chunk
- * comes close to the timeout beside other answers, the node answers one peer at a time until the uplink has recovered.
+ * A chunk is therefore sized by the time that the one before it took. A large value cannot be divided, so its chunk may
+ * still come close to the timeout. If that happens while other answers are running, the node answers one peer at a time
+ * until the uplink has recovered.
  */
 
 type Context = Uses<'clock' | 'membership' | 'options'>;
@@ -13,7 +14,7 @@ type Context = Uses<'clock' | 'membership' | 'options'>;
 /** Size of the first chunk. The peer applies it while the next one is in transit. */
 export const FIRST_CHUNK_BYTES = 262_144;
 const MIN_CHUNK_BYTES = 32_768;
-/** Chunks grow up to this, because each costs a round trip or two. */
+/** Chunks grow up to this size. Larger chunks are more efficient, because each chunk costs a round trip or two. */
 const MAX_CHUNK_BYTES = 4_194_304;
 
 /** A chunk that takes more than this share of `bulkSyncTimeoutMs` is slow. */
@@ -44,7 +45,10 @@ export class ChunkPace {
     return this.#bounded(FIRST_CHUNK_BYTES >> Math.max(0, answerCount - 1));
   }
 
-  /** Halves the size after a slow chunk, and doubles it if the next chunk should still not be slow. */
+  /**
+   * Returns the size of the next chunk: half the last size after a slow chunk, and twice that size if even such a chunk
+   * should not be slow.
+   */
   nextBytes(lastBytes: number, tookMs: number): number {
     if (this.#isSlow(tookMs)) return this.#bounded(lastBytes / 2);
     return this.#isSlow(2 * tookMs) ? lastBytes : this.#bounded(2 * lastBytes);
@@ -65,7 +69,10 @@ export class ChunkPace {
     return this.#state.clock.now() < this.#overloadedUntil;
   }
 
-  /** A chunk is one stream message. Its last entry may exceed its size, so it aims at no more than half of that limit. */
+  /**
+   * Keeps a chunk size within its bounds. A chunk is one stream message, and its last entry may take it beyond the
+   * planned size. So the size is at most half the limit for a stream message.
+   */
   #bounded(bytes: number): number {
     const mostBytes = Math.min(MAX_CHUNK_BYTES, this.#state.membership.maxStreamMessageBytes >> 1);
     return Math.max(MIN_CHUNK_BYTES, Math.min(bytes, mostBytes));

@@ -11,24 +11,28 @@ import { slowRateOf } from './unfinished-answers.ts';
  *
  * The request names a lowest rate if other members could take over. A source that falls behind it stops
  * (`unfinished-answers.ts`), and the next one sends only what is still lacking. So changing the source costs only the
- * round trips of a delta sync. If all that were tried are slow, the fastest sends the rest.
+ * round trips of a delta sync. If all the members that were tried are slow, the fastest sends the rest.
  *
  * If our entries are pushed beside the request (`parallel-push.ts`), the answer cannot show what the source has made of
  * them, such as a new tombstone for an entry that it had deleted. The source is therefore asked again along with the
- * other members. Without other members that would be a further step, so the entries stay in the request.
+ * other members. If there are no other members, asking again would lengthen the join, so the entries stay in the
+ * request.
  */
 
 type Context = Uses<
   'attachments' | 'versionVectors' | 'localName' | 'membership' | 'nodes' | 'store'
 >;
 
-/** Below this many bytes per second, 4 Mbit/s, another member is worth a try. */
+/** If a source sends fewer bytes per second than this (4 Mbit/s), another member is worth a try. */
 const MIN_RATE = 500_000;
 
-/** TCP's window limits a healthy source on a distant path, so no more than this is expected for each round trip. */
+/**
+ * TCP's window limits even a healthy source on a distant path. So the lowest rate never demands more than this many
+ * bytes per round trip.
+ */
 const MIN_BYTES_PER_ROUND_TRIP = 32_768;
 
-/** The joiner's own path may be what is slow, so it tries no more members than this. */
+/** The most members that a joiner tries as its source. Its own path may be what is slow, and then no change helps. */
 const MAX_SOURCES = 4;
 
 /** @param isOutdated - whether the answer may have been made before the source had our entries */
@@ -51,6 +55,8 @@ export class FullCopy {
   }
 
   /**
+   * Asks a peer for the full copy.
+   *
    * @param usable - the members that could take over
    * @param done - called once and never synchronously
    */
@@ -75,7 +81,11 @@ export class FullCopy {
     });
   }
 
-  /** Chooses the member that takes over from a slow source. @param usable - the best guess first */
+  /**
+   * Chooses the member that takes over from a slow source.
+   *
+   * @param usable - the candidates, with the most promising first
+   */
   nextSource(usable: readonly string[]): string | undefined {
     const rateOf = (peer: string): number => this.#slowRates.get(peer) ?? 0;
     const [untried] = this.#slowRates.size < MAX_SOURCES ? this.#untried(usable) : [];
@@ -84,7 +94,8 @@ export class FullCopy {
   }
 
   #minRateFor(peer: string, usable: readonly string[]): number | undefined {
-    // The rate travels in a comparison, which Go logs as an unknown message.
+    // Name no rate to a peer without delta sync. The rate travels in a `Comparison` message, which Go would log as
+    // unknown.
     if (!supportsDeltaSync(this.#state, peer)) return undefined;
     const rates = this.#slowRates;
     if (rates.has(peer) || rates.size >= MAX_SOURCES) return undefined;
@@ -93,12 +104,12 @@ export class FullCopy {
       const roundTripMs = this.#state.membership.readinessEvidence?.roundTripMsTo(peer) ?? 0;
       return Math.min(MIN_RATE, Math.ceil((1_000 * MIN_BYTES_PER_ROUND_TRIP) / roundTripMs));
     }
-    // The last member to be tried is kept, unless it is clearly slower than an earlier one.
+    // This is the last member to be tried. Keep it unless it is less than half as fast as the best earlier one.
     return rates.size === 0 ? undefined : Math.ceil(Math.max(...rates.values()) / 2);
   }
 
   /**
-   * The members that have not been tried yet. One without delta sync is left out, because it would send everything
+   * The members that have not been tried yet. A member without delta sync is left out, because it would send everything
    * again.
    */
   #untried(usable: readonly string[]): string[] {

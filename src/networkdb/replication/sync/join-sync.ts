@@ -14,15 +14,16 @@ import type { SyncWishes } from './sync-content.ts';
 import { slowRateOf } from './unfinished-answers.ts';
 
 /*
- * The initial sync of a network. One member sends all its entries (`full-copy.ts`). Each of the others then confirms,
- * by packet, that this copy holds its own writes and its lasting entries. A member that does not confirm is asked by
- * stream, and sends those that we lack. A repair cannot replace that request, because it leaves out the latest writes.
- * Members of 0.1 cannot confirm, and are asked at once. So a joiner receives one copy of the tables, or two from 0.1,
- * whereas Go fetches one from every member.
+ * The initial sync of a network. One member sends all the entries that it holds: the full copy (`full-copy.ts`). Each
+ * other member then confirms, by packet, that we now have its own writes and the lasting entries that it holds.
+ * (Lasting entries outlive their writer.) A member that does not confirm is asked by stream, and sends the entries that
+ * we lack. A repair by anti-entropy cannot replace that request, because a repair leaves out the latest writes. Members
+ * of 0.1 cannot confirm, and are asked at once. So a joiner receives one copy of the tables, or two from 0.1, whereas
+ * Go fetches one from every member.
  *
  * Every member holds the lasting entries, so several answers at once would each bring the same ones. Therefore one
- * member sends them first. A member that is asked before the full copy has arrived sends only its other entries, and is
- * asked for the lasting ones afterwards.
+ * member sends them first. A member that is asked before the full copy has arrived sends only its own entries that are
+ * not lasting, and is asked for the lasting ones afterwards.
  *
  * Guarantee: afterwards we have everything that each responding member had written when it answered, and the lasting
  * entries that it held. It sends us its later writes, because it knows by then that we joined.
@@ -36,6 +37,9 @@ import { slowRateOf } from './unfinished-answers.ts';
  *
  * One full copy alone would not give this guarantee. Its sender may not have received another
  * member's latest writes yet, and a repair would fetch them only after the join has ended.
+ *
+ * A member is ready once it has finished joining and may act for the network (`node/readiness/network-standing.ts`).
+ * Only a full copy from a ready member makes this node ready.
  */
 
 type Context = Uses<
@@ -55,7 +59,7 @@ const SYNCS_AT_ONCE = 8;
 /** Maximum number of nodes asked that were not known members when the sync started. */
 export const MAX_OTHERS = 32;
 
-/** Timeout for nodes that may not be members. */
+/** How long the sync waits for answers from nodes that are not known to be members. */
 const OTHERS_MS = 1_900;
 
 /** Milliseconds in which news of a join reaches nearly all nodes of a large cluster. */
@@ -64,10 +68,10 @@ const ANNOUNCEMENT_MS = 300;
 /** The other members are asked anyway if the full copy makes no progress for this long. */
 const COPY_STALL_MS = 1_000;
 
-/** We wait for a confirmation twice as long as the full copy took, up to this. */
+/** We wait for a confirmation twice as long as the full copy took, but no longer than this. */
 const CONFIRM_MAX_MS = 250;
 
-/** The parts of the engine that syncs use. */
+/** The components of the engine that syncs use. */
 export interface SyncParts {
   readonly state: Context;
   readonly bulkSync: BulkSync;
@@ -79,24 +83,25 @@ export interface SyncParts {
  * Why a node syncs with all members:
  * - `first`: it has joined the network. Nodes that are not known to be members are asked too.
  * - `catch-up`: it has no member's tables yet.
- * - `return`: it was away, and its work waits. So all members send their new writes at once, and one adds those of the
- *   writers that have gone.
- * - `repeat`: a member has gone during its join, and may have left writes with the others (`flush/join-barrier/joiner.ts`).
+ * - `return`: it was away, and takes no work until it has caught up. So all members send their new writes at once, and
+ *   one of them adds the lasting entries of all writers, including the writers that have gone.
+ * - `repeat`: a member has gone during this node's join, and may have left writes with the others
+ *   (`flush/join-barrier/joiner.ts`).
  */
 export type JoinKind = 'first' | 'catch-up' | 'return' | 'repeat';
 
-/** Whom a sync with all members has reached. */
+/** Which nodes a sync with all members has reached, and which it has not. */
 export interface JoinResult {
   /** The nodes that have answered, or failed to. */
   readonly asked: readonly string[];
   /**
-   * The members whose request failed, unless another has sent a full copy. A ready member that failed to send the copy
-   * stays listed until another ready member sends one.
+   * The members whose request failed. Once a full copy has arrived, this lists only the ready members that failed to
+   * send the copy, and only if no other ready member has sent one.
    */
   readonly missed: readonly string[];
-  /** The members whose request has failed. */
+  /** All members whose request has failed, whether or not a full copy has arrived. */
   readonly silent: readonly string[];
-  /** The nodes whose port is closed, so that their process has ended. */
+  /** The nodes whose port is closed, which shows that their process has ended. */
   readonly ended: readonly string[];
   /** The members that were ready when they sent a full copy. */
   readonly readySources: readonly string[];
@@ -107,7 +112,7 @@ export class JoinSync {
   readonly #parts: SyncParts;
   readonly #network: string;
   readonly #done: () => void;
-  /** Null before the start and after the end. */
+  /** The nodes that have yet to be asked. Null before the sync starts and after it ends. */
   #unasked: string[] | null = null;
   readonly #asked = new Set<string>();
   /** The requests whose answer is pending. A member that takes over the full copy from a slow one can have two. */
@@ -115,11 +120,11 @@ export class JoinSync {
   readonly #copy: FullCopy;
   /** Members that sent their own entries and could be asked for a full copy. */
   readonly #answered: string[] = [];
-  /** Those of them that have yet to be asked for their lasting entries. */
+  /** The members of `#answered` that have yet to be asked for their lasting entries. */
   readonly #withoutLasting = new Set<string>();
   /** Members whose request failed. */
   readonly #silent = new Set<string>();
-  /** Those of them that were ready, and were asked for the full copy. */
+  /** The members of `#silent` that were ready, and were asked for the full copy. */
   readonly #silentSources = new Set<string>();
   readonly #readySources: string[] = [];
   readonly #ended: string[] = [];
@@ -134,16 +139,22 @@ export class JoinSync {
    * says whether that has happened.
    */
   #hasAskedFirst = false;
-  /** Active until the answer of the member that goes first has arrived, failed or stalled. The others wait for it. */
+  /**
+   * Runs until the full copy, or the first answer with lasting entries, has arrived, failed or stalled. Meanwhile we do
+   * not ask the members that can confirm by checksum.
+   */
   #copyTimer: Timer | null = null;
   /** Active while we wait for nodes that may not be members. */
   #othersTimer: Timer | null = null;
   #awaitsAnnouncements = false;
   #othersLeft = MAX_OTHERS;
-  /** Timeout for a confirmation. 0 without a full copy, and after a timeout, since packets may be blocked. */
+  /**
+   * How long to wait for a confirmation. 0 means that members are asked by stream at once. That is the case without a
+   * full copy, and after a confirmation has timed out, since packets may be blocked.
+   */
   #confirmMs = 0;
 
-  /** @param done - called when every member has answered or failed to, and must call `abandon` */
+  /** @param done - called when every member has answered or failed to. It must call `abandon` */
   constructor(parts: SyncParts, network: string, sources: readonly string[], done: () => void) {
     this.#sources = sources;
     this.#parts = parts;
@@ -259,7 +270,10 @@ export class JoinSync {
     return source;
   }
 
-  /** Whether this node has had a copy before. The members then have its entries, or fetch them themselves. */
+  /**
+   * Whether our requests can leave out our own entries. That is so if this node has had a full copy before, because the
+   * members then have its entries, or fetch them themselves.
+   */
   get #onlyFetches(): boolean {
     return this.#kind === 'return' || this.#kind === 'repeat';
   }
@@ -284,9 +298,9 @@ export class JoinSync {
   }
 
   /**
-   * Asks a member to confirm that its checksums equal ours for its own entries, our own entries and
-   * all network-owned entries. A bulk sync of scope `own` would then bring nothing new to either
-   * side. If the member reports a difference or does not answer in time, we run that sync.
+   * Asks a member to confirm that its checksums equal ours for its own entries, our own entries and all lasting
+   * entries. A bulk sync of scope `own` would then bring nothing new to either side. If the member reports a difference
+   * or does not answer in time, we run that sync.
    */
   #confirm(peer: string): void {
     const { repairs, state } = this.#parts;
@@ -373,7 +387,7 @@ export class JoinSync {
     this.#askLater(slow);
     this.#copyTimer?.cancel();
     this.#copyTimer = null;
-    // The members that have been quick to send their own entries are the least likely to be slow too.
+    // Prefer the members that have already sent their own entries, because they are the least likely to be slow too.
     const usable = shuffle(this.#parts.state.random, this.#possibleSources());
     const quick = this.#answered.filter((peer) => usable.includes(peer));
     const next = this.#copy.nextSource([...quick, ...usable]);
@@ -391,7 +405,8 @@ export class JoinSync {
   /** Which lasting entries to ask a member for, along with its own entries. */
   #lastingFrom(peer: string): SyncWishes['lasting'] {
     const { state } = this.#parts;
-    // A node at its limits would be sent the refused entries again by every member.
+    // If a limit has made this node refuse entries, do not ask for all lasting entries. Every member would send the
+    // refused ones again.
     const isFull = state.attachments.joined(this.#network)?.hasRefusedWrites === true;
     if (isFull || !supportsDeltaSync(state, peer)) return undefined;
     if (this.#kind === 'return') return peer === (this.#source ??= peer) ? 'all' : undefined;

@@ -3,7 +3,7 @@
  * concurrently, and a short last chunk must not end the sync before the others are applied.
  */
 export class OrderedCompletions {
-  /** A job has its callback once it has ended. */
+  /** The jobs of each key, in start order. A job's `follow` is set to its completion callback when the job ends. */
   readonly #running = new Map<string, Set<{ follow?: () => void }>>();
 
   /** Whether a job of this key is running. */

@@ -9,14 +9,14 @@ import { select } from './sync-selection.ts';
 /*
  * A joiner that starts from its tables file has many entries, so both it and the member run a delta sync. If the
  * entries travel in the request, the answer begins only after them, and the round trips of the two delta syncs add up.
- * So the request can go out empty, while the entries are pushed in parallel.
+ * To avoid that, the joiner sends the request without entries, and pushes the entries in parallel.
  */
 
 type Context = Uses<'versionVectors' | 'localName' | 'membership' | 'nodes' | 'store'>;
 
 type Request = Pick<SyncContent, 'peer' | 'networks' | 'scope' | 'lasting' | 'minRate'>;
 
-/** Whether the entries of a request are enough for a delta sync. */
+/** Whether a request would carry enough entries for a delta sync, so that it pays to push them separately. */
 export function isWorthPushing(state: Context, request: Request): boolean {
   if (!supportsDeltaSync(state, request.peer)) return false;
   const selection = select(state, { ...request, isRequest: true });
@@ -24,7 +24,7 @@ export function isWorthPushing(state: Context, request: Request): boolean {
 }
 
 /**
- * Sends a request without entries, and pushes those at the same time. The push stops if the request fails.
+ * Sends a request without entries, and pushes the entries at the same time. The push stops if the request fails.
  *
  * @param done - called when both have ended, with the first error and whether the peer has the entries
  */

@@ -15,19 +15,25 @@ export function othersOn({ attachments, localName }: Context, network: string): 
   return [...attachments.participants(network)].filter((name) => name !== localName);
 }
 
-/** A peer's address, unless it is unknown or has left. A message under such a name is from a process that is new to us. */
+/**
+ * Returns a peer's address, or undefined if the peer is unknown or has left. A message under the name of a peer that
+ * has left comes from a new process, whose address we do not know yet.
+ */
 export function addressOf({ nodes }: Uses<'nodes'>, peer: string): Address | undefined {
   const record = nodes.get(peer);
   return record?.state === 'left' ? undefined : record?.address;
 }
 
-/** How to address a peer. The membership layer no longer knows the name of a failed one, which may still be running. */
+/**
+ * Returns the name or address under which to send to a peer. A failed peer may still be running, but the membership
+ * layer no longer knows its name, so its address is returned.
+ */
 export function recipientOf({ nodes }: Uses<'nodes'>, peer: string): string | Address {
   const record = nodes.get(peer);
   return record?.state === 'failed' ? record.address : peer;
 }
 
-/** The other members of some networks that support comparisons. */
+/** The other members that are on any of these networks and can compare tables by checksums. */
 export function comparingOn(state: Context, networks: readonly string[]): string[] {
   const others = new Set(networks.flatMap((network) => othersOn(state, network)));
   return [...others].filter((name) => compares(state, name));
@@ -43,12 +49,12 @@ export function isShared({ attachments }: Context, peer: string, network: string
   return attachments.isParticipant(network, peer) && attachments.joined(network) !== undefined;
 }
 
-/** The keyspaces that are compared with a peer. */
+/** The keyspaces whose checksums this node compares with a peer's. */
 export function comparedKeyspaces(state: Context, peer: string): Keyspace[] {
   return comparedNetworks(state, peer).flatMap((name) => keyspacesWith(state, peer, name));
 }
 
-/** The shared networks whose initial sync has ended. Only those are compared. */
+/** The networks that this node shares with a peer, and whose initial sync has ended. Only their tables are compared. */
 export function comparedNetworks(state: Context, peer: string): string[] {
   return sharedNetworks(state, peer).filter((name) => state.attachments.joined(name)?.isSynced);
 }

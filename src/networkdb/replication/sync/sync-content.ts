@@ -9,12 +9,16 @@ import type { OwnerGroup, StoredEntry } from '../../store/entry.ts';
 import { isLasting, networkOf, keyspaceOf } from '../../store/keyspaces.ts';
 
 /*
- * Writes the entries of a bulk sync (`sync-selection.ts`) into chunks. Each chunk starts with our own attachments,
- * and an owner's attachment precedes its first entry, so a receiver that missed the join accepts them.
+ * Writes the entries of a bulk sync (`sync-selection.ts`) into chunks, which travel as separate messages.
  *
- * A Go node gets attachments only if it announces support, because otherwise an older one would replace a
- * newer one in its relay queue. It learns them from push/pull and gossip instead. The exception is a
- * returning member, whose attachments it has dropped: they are resent with its entries (`go-peers.ts`).
+ * A receiver accepts an entry only if it has the owner's attachment: the record that the owner is on the network. So
+ * each chunk starts with our own attachments, and every other owner's attachment precedes its first entry. A receiver
+ * that missed the owner's join then still accepts the entries.
+ *
+ * A Go node gets attachments only if it announces support, because otherwise an older attachment would replace a newer
+ * one in its relay queue. It learns them from push/pull and gossip instead. The exception is a member that returns
+ * after a failure. The Go node has dropped that member's attachments, so we resend them with its entries
+ * (`go-peers.ts`).
  */
 
 type Context = Uses<
@@ -24,11 +28,14 @@ type Context = Uses<
 /** Whether a sync carries all entries or only the sender's. */
 export type SyncScope = 'all' | 'own';
 
-/** What a request says about its answer. */
+/** What a bulk sync request says about the answer that it wants. */
 export interface SyncWishes {
   /** For the scope `own`: the checksums of what the requester already holds. */
   readonly summary?: readonly ComparedKeyspace[];
-  /** For the scope `own`: which network-owned entries the answer covers. With `none`, the request has none either. */
+  /**
+   * For the scope `own`: which lasting entries the answer covers. If this is `none`, the request carries no lasting
+   * entries either.
+   */
   readonly lasting?: Comparison['lasting'];
   /** Whether the requester holds entries and supports a delta sync (`delta-sync/delta-sync.ts`). */
   readonly wantsOffer?: boolean;
@@ -42,9 +49,9 @@ export interface SyncContent extends SyncWishes {
   readonly networks: readonly string[];
   readonly scope: SyncScope;
   readonly isRequest?: boolean;
-  /** Whether it carries the entries of a request that was sent without them (`parallel-push.ts`). */
+  /** Whether this sync carries the entries of a request that was sent without them (`parallel-push.ts`). */
   readonly isPush?: boolean;
-  /** In an answer: the numbers of the requests that it ends. */
+  /** In an answer: the numbers of the requests that it answers. */
   readonly numbers?: readonly number[];
   /**
    * In an answer: whether all those requests said that their sender reads Brotli. A feature bit would not do, because
@@ -63,7 +70,7 @@ export interface SyncContent extends SyncWishes {
 
 /** Walks the selected entries and writes them into chunks. */
 export class SyncWalk {
-  /** Whether everything has been put into chunks. */
+  /** Whether all entries have been put into chunks. */
   isDone = false;
   readonly #state: Context;
   readonly #networks: readonly string[];
@@ -82,9 +89,9 @@ export class SyncWalk {
   }
 
   /**
-   * Fills one chunk, and yields the bytes of each item.
+   * Fills one chunk, and yields the size in bytes of each attachment and entry that it adds.
    *
-   * @param maxBytes - the chunk ends with the entry that reaches this
+   * @param maxBytes - the chunk ends with the entry that brings it to this size
    */
   *fill(chunk: BulkSyncWriter, maxBytes: number): Generator<number, void> {
     const attached = new Set<OwnerGroup | undefined>();

@@ -16,7 +16,8 @@ import { othersOn, sharedNetworks } from './peers.ts';
  *     node if there are any (`go-peers.ts`);
  *   - when nodes return, with just one of them after a random delay, because half the cluster returns at
  *     once after a partition. Go nodes that dropped state are then sent it again.
- * In the last two cases, peers that compare tables (`repair/scheduler.ts`) are skipped.
+ * In the last two cases, peers that run anti-entropy by checksums (`repair/scheduler.ts`) are skipped, because that
+ * brings them up to date. The second case is called a catch-up sync.
  */
 
 /**
@@ -42,7 +43,9 @@ type Parts = SyncParts & { readonly state: Context };
 
 /** Schedules bulk syncs. */
 export class SyncRounds {
-  /** Delays initial syncs while the node is still looking for its cluster. */
+  /**
+   * Wraps the start of each initial sync, so that it can be delayed while the node is still looking for its cluster.
+   */
   beforeJoinSync: (start: () => void) => void = (start) => start();
   /** Set by the engine. Called when an initial or catch-up sync has ended, or was not needed after all. */
   onSynced: (network: string, result: JoinResult | null) => void = () => undefined;
@@ -108,13 +111,14 @@ export class SyncRounds {
     const join = new JoinSync(this.#parts, network, sources, () => {
       const { result } = join;
       const missed = this.#noteMissed(network, result.missed);
-      // The network may have been left, and joined again.
+      // Report nothing if this node has left the network since the sync began, even if it has joined again.
       if (attachments.joined(network) === own) this.onSynced(network, { ...result, missed });
       finish(null);
     });
     this.#joins.add(finish);
     this.#exchanges.set(network, join);
-    // Start only once the received attachments are merged, because they may name further members to ask.
+    // Start only once the received attachments (the records of who is on which network) are merged, because they may
+    // name further members to ask.
     this.beforeJoinSync(() => {
       this.#parts.inbound.whenMerged(() => {
         if (this.#joins.has(finish)) join.start(kind);
@@ -154,7 +158,7 @@ export class SyncRounds {
   #noteMissed(network: string, asked: readonly string[]): readonly string[] {
     const { attachments, nodes, warn } = this.#parts.state;
     const own = attachments.joined(network);
-    // A member that has left has handed its entries over, or warned of their loss.
+    // Ignore members that have left. Each has handed its entries over, or warned of their loss.
     const missed = asked.filter(
       (name) => nodes.isFailed(name) || attachments.isParticipant(network, name),
     );
@@ -173,7 +177,8 @@ export class SyncRounds {
     life.after(delayMs, () => {
       this.#catchUps.delete(network);
       if (attachments.joined(network)?.hasMetPeers !== false) return this.onSynced(network, null);
-      // A request carries our entries, so it would send them a second time to a member that we are answering.
+      // Postpone our request while we are answering a member. A request carries our entries, so that member would get
+      // them twice.
       const isAnswering = othersOn(state, network).some((name) => bulkSync.isAnswering(name));
       if ((isAnswering && store.sizeOf(keyspacesOf(network)) > 0) || this.#awaitsRequest(network))
         return this.#catchUp(network, CATCH_UP_HOLDING_MS);
@@ -182,8 +187,9 @@ export class SyncRounds {
   }
 
   /**
-   * Whether the only other member's request is on its way, and will replace our catch-up sync. It can be late behind
-   * hundreds of others. A node that is not ready does not wait, because its start depends on that sync.
+   * Whether the only other member's request is on its way, and will replace our catch-up sync. That request can be
+   * delayed behind hundreds of others. A node that is not ready yet does not wait for it, because it needs the sync to
+   * become ready.
    */
   #awaitsRequest(network: string): boolean {
     const { state } = this.#parts;
@@ -229,7 +235,8 @@ export class SyncRounds {
     const { repairs, state } = this.#parts;
     repairs.round();
     if (this.#isRoundRunning || state.clock.now() < this.#restsUntil) return;
-    // The rest of a round visits every network, and is only for members that cannot compare.
+    // What follows visits every network, and serves only members that cannot compare checksums. Skip it if there are
+    // none.
     if (state.nodes.names('active').every((name) => compares(state, name))) return;
     this.#isRoundRunning = true;
     // Skip networks with a running initial or catch-up sync, which carries the same entries.

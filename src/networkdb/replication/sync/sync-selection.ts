@@ -17,13 +17,14 @@ import {
 import type { SyncContent } from './sync-content.ts';
 
 /*
- * Chooses the entries that a bulk sync covers: all of its networks or only this node's, including tombstones and hidden
- * entries. The choice is a snapshot. A delta sync (`sync/delta-sync/delta-sync.ts`) then removes those that the
- * receiver holds.
+ * Chooses the entries that a bulk sync covers: all entries of its networks, or only those that this node wrote. That
+ * includes tombstones and hidden entries. The choice is a snapshot. A delta sync (`sync/delta-sync/delta-sync.ts`) then
+ * removes those that the receiver holds.
  *
- * The writer of a network-owned entry (`keyspaces.ts`) may be gone, so "only this node's" does not suffice for a joiner.
- * Its request says whether the answer covers all of them or none. By default an answer covers all if they are few, and
- * otherwise this node's. A sync that leaves the receiver with a whole lasting keyspace ends with our version vectors for it.
+ * The writer of a lasting entry (one that outlives its writer, see `keyspaces.ts`) may be gone, so a joiner needs more
+ * than each member's own entries. Its request says whether the answer covers all lasting entries or none. By default an
+ * answer covers all if they are few, and otherwise those that this node wrote. A sync that leaves the receiver with a
+ * whole lasting keyspace ends with our version vectors for it.
  *
  * A request for a member's own entries may carry a summary: the checksums of what the requester already holds. The
  * answer leaves out the ranges with equal checksums, which often saves the round trips of a delta sync.
@@ -31,19 +32,20 @@ import type { SyncContent } from './sync-content.ts';
 
 type Context = Uses<'versionVectors' | 'localName' | 'nodes' | 'store'>;
 
-/** By default, an answer covers the network-owned entries of all writers up to this count. */
+/** By default, an answer covers the lasting entries of all writers if there are at most this many entries. */
 const MAX_LASTING_IN_EVERY_ANSWER = 1_024;
 
 /** A snapshot of what a sync covers. Entries are immutable, so a copy of a list is a snapshot. */
 export interface Selection {
   /**
-   * Each list has entries of one owner in one keyspace, by time. That is the order of the receiver's index, so it only
-   * appends. The `entries` of a {@link SyncContent} stay as they are given.
+   * Each list has the entries of one owner in one keyspace, sorted by time. That is the order of the receiver's index,
+   * so the receiver only has to append. If a {@link SyncContent} gives its own `entries`, they form one list in the
+   * given order.
    */
   readonly lists: readonly (readonly StoredEntry[])[];
   /**
-   * What we remember of the deletes in each lasting keyspace that the receiver will hold whole
-   * (`version-vector-exchange.ts`).
+   * Our version vectors for each lasting keyspace that the receiver will hold whole. They let it recognise entries that
+   * were deleted (`version-vector-exchange.ts`).
    */
   readonly memories: readonly KeyspaceVectors[];
 }
@@ -98,14 +100,14 @@ export function select(state: Context, content: SyncContent): Selection {
   return { lists: [...ownedLists, ...lastingLists], memories };
 }
 
-/** Whether a sync covers all network-owned entries of its networks. */
+/** Whether a sync covers all lasting entries of its networks. */
 export function coversLasting({ store }: Context, content: SyncContent): boolean {
   if (content.entries !== undefined || content.owners !== undefined) return false;
   const lasting = content.networks.flatMap((network) => keyspacesFor(network, 'network'));
   return lastingWriters(content, store.sizeOf(lasting)) === 'all';
 }
 
-/** Whose network-owned entries a sync covers. @param count - how many this node holds */
+/** Whose lasting entries a sync covers. @param count - how many this node holds */
 function lastingWriters(content: SyncContent, count: number): 'all' | 'own' | 'none' {
   const { isPush = false, isRequest = false, lasting, scope } = content;
   if (scope === 'all') return 'all';
@@ -113,7 +115,7 @@ function lastingWriters(content: SyncContent, count: number): 'all' | 'own' | 'n
   return lasting ?? (count <= MAX_LASTING_IN_EVERY_ANSWER ? 'all' : 'own');
 }
 
-/** The parts of our own entries for which a peer has another checksum. */
+/** Returns our own entries in the ranges whose checksums differ from those in a peer's summary. */
 function differingRanges(
   { localName, store }: Context,
   own: readonly StoredEntry[],

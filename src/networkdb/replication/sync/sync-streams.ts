@@ -6,31 +6,41 @@ import type { Uses } from '../../replica/context.ts';
 import { recipientOf } from './peers.ts';
 
 /*
- * Bounds the connections of bulk syncs. Each message needs one, and a peer resets those beyond its `maxInboundStreams`.
+ * Bounds the connections of bulk syncs. Each message needs a connection, and a peer resets those beyond its
+ * `maxInboundStreams`.
  *
  * Every peer has its own queues, so a slow or frozen peer delays no sync with another. It has one queue for each kind of
  * message, so that neither a small request nor an answer waits behind large uploads. Beyond the first few, small
  * messages share their connections, so a thousand joins take about as many round trips as one.
  *
- * Several nodes can still fill one peer together. After a reset, a queue therefore pauses, sends the message again, and
- * goes on with one connection, plus one for each that succeeds. A message that arrives twice does no harm. A proxy also
- * resets connections if the process behind it has ended, so the queue gives up early unless the peer answers a ping.
- * Other failures are not retried, because another member may answer sooner.
+ * Several nodes together can still exceed a peer's limit. After a reset, a queue therefore pauses and sends the message
+ * again. It then allows itself one connection, and one more after each success. A message that arrives twice does no
+ * harm. A proxy also resets connections if the process behind it has ended, so the queue gives up early unless the peer
+ * answers a ping. Other failures are not retried, because another member may answer sooner.
  */
 
 type Context = Uses<'clock' | 'counters' | 'life' | 'membership' | 'nodes' | 'random'>;
 
-/** The most connections to one peer, by kind of message. Peers that read no batches get `large` ones for all requests. */
+/**
+ * The most connections to one peer, by kind of message. If a peer cannot read batches, all requests to it count as
+ * `large`.
+ */
 const MAX_CONNECTIONS = { small: 16, large: 64, answer: 2 } as const;
 
 /** With this many connections open, small messages wait for the end of the event loop turn, to form a batch. */
 const UNBATCHED_CONNECTIONS = 8;
 
-/** This is below the smallest chunk, so a sync's last message is the only one that can be in a batch. */
+/**
+ * The largest message that counts as small. This is below the smallest chunk size, so only a sync's last message can be
+ * in a batch.
+ */
 const MAX_SMALL_BYTES = 16_384;
 const MAX_BATCH_BYTES = 262_144;
 
-/** The pause doubles from the first value to the second, so the retries of a message take about ten seconds. */
+/**
+ * The pause before a retry doubles from `MIN_PAUSE_MS` to `MAX_PAUSE_MS`, so all retries of a message take about ten
+ * seconds.
+ */
 const MIN_PAUSE_MS = 25;
 const MAX_PAUSE_MS = 1_000;
 const MAX_RETRIES = 15;
@@ -109,7 +119,7 @@ export class SyncStreams {
     if (isIdle && this.#queues[kind].get(peer) === queue) this.#queues[kind].delete(peer);
   }
 
-  /** How many of the first messages fit into one. */
+  /** How many messages from the front of the queue fit into one batch. */
   #batchLength(waiting: readonly Message[]): number {
     let roomBytes = Math.min(MAX_BATCH_BYTES, this.#state.membership.maxStreamMessageBytes >> 1);
     const firstLeftOut = waiting.findIndex(({ bytes }) => (roomBytes -= bytes.length) < 0);
@@ -127,7 +137,8 @@ export class SyncStreams {
         queue.sentCount += 1;
         queue.maxOpenCount = Math.min(queue.maxOpenCount + 1, MAX_CONNECTIONS[queue.kind]);
       } else if (isBusy(error) && !state.life.isClosed) return this.#retry(queue, batch, error);
-      // If nothing has reached the peer meanwhile, the waiting messages would fail too, one timeout after another.
+      // If nothing has reached the peer meanwhile, the waiting messages would fail too, one timeout after another. Fail
+      // them now.
       else if (queue.sentCount === sentCount && isUnreachable(error))
         this.#failWaiting(queue, error);
       this.#pump(queue);
@@ -156,7 +167,10 @@ export class SyncStreams {
     this.#failIfEnded(queue, error);
   }
 
-  /** Pings the peer. Each pause does so until one ping is answered, so a single lost packet ends nothing. */
+  /**
+   * Pings the peer, and fails the waiting messages if it does not answer, because its process has then probably ended.
+   * Each pause sends a new ping until one is answered, so a single lost packet fails nothing.
+   */
   #failIfEnded(queue: Queue, error: Error): void {
     const { life, membership } = this.#state;
     const { peer, sentCount } = queue;

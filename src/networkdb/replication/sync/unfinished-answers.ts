@@ -6,8 +6,9 @@ import { sendComparison } from '../repair/client.ts';
 import type { SyncContent } from './sync-content.ts';
 
 /*
- * An answer to a bulk sync can end without its last chunk: a connection fails, or it falls behind the lowest rate that
- * the request has named. Its sender then says so, and the requester turns to another member without waiting for a timeout.
+ * An answer to a bulk sync can end without its last chunk: a connection fails, or the answer falls behind the lowest
+ * rate that the request has named. The sender then sends a notice, and the requester turns to another member without
+ * waiting for a timeout.
  *
  * The sender judges the rate, because it can stop between two chunks. A requester could only cancel while the next
  * chunk is on its way, and the next member would send those entries a second time.
@@ -15,7 +16,10 @@ import type { SyncContent } from './sync-content.ts';
 
 type Context = Uses<'counters' | 'life' | 'localName' | 'membership' | 'nodes'>;
 
-/** How far an answer may fall behind. This covers the round trips of the first, small chunks on a distant path. */
+/**
+ * How far an answer may fall behind the lowest rate. This allows for the round trips of the first, small chunks on a
+ * distant path.
+ */
 const MAX_LAG_MS = 1_500;
 
 const MAX_RATE = 0xffff_ffff;
@@ -36,18 +40,22 @@ export function slowRateOf(error: GossipError | null): number | undefined {
   return error?.fields['slowRate'] as number | undefined;
 }
 
-/** Tells a requester that its answer has ended early. Requests without numbers cannot be named, and time out. */
+/**
+ * Tells a requester that its answer has ended early. The notice names requests by their numbers, so requests without a
+ * number just time out.
+ */
 export function reportUnfinished(state: Context, answer: SyncContent, error: GossipError): void {
   const { numbers: unfinished = [], peer } = answer;
   if (unfinished.length === 0 || state.life.isClosed || !state.nodes.isActive(peer)) return;
   const slowRate = slowRateOf(error) ?? 0;
   const notice = { isAnswer: true, unfinished, slowRate };
   const isPacket = sendComparison(state, peer, 'packets', notice);
-  // A packet is quicker, but may be lost or blocked, and one connection that fails says little about the next.
+  // Send the notice by stream too. A packet is quicker, but may be lost or blocked, and a new connection may well
+  // succeed although the last one failed.
   if (isPacket) sendComparison(state, peer, 'stream', notice);
 }
 
-/** The error with which such a notice ends the requests that it names. */
+/** The error with which our requests fail when a peer says that it has given up their answer. */
 export function errorOfNotice({ node: peer, slowRate }: Comparison): GossipError {
   if (slowRate !== undefined) return tooSlow(peer, slowRate);
   const text = `${peer} could not send its answer to a bulk sync`;

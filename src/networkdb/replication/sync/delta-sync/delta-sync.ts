@@ -9,7 +9,7 @@ import type { Selection } from '../sync-selection.ts';
 
 /*
  * A delta sync makes a large bulk sync send only the entries that the receiver lacks. The sender first describes its
- * entries in messages called offers:
+ * entries in messages called offers. An offer divides the sender's sorted entries into ranges (`repair/ranges.ts`):
  *
  *   sender                                                receiver
  *   checksums of sixteen ranges of its snapshot   ---->
@@ -24,7 +24,9 @@ import type { Selection } from '../sync-selection.ts';
  * promise that: an overwrite moves its key into a range that may already have matched.
  */
 
-/** A sync up to this size is sent as it is, because the round trips would cost more than they save. */
+/**
+ * A sync up to this size sends all its entries, because the round trips of a delta sync would cost more than they save.
+ */
 const MIN_DELTA_SYNC_BYTES = 16_384;
 
 /**
@@ -32,33 +34,36 @@ const MIN_DELTA_SYNC_BYTES = 16_384;
  * sent, without a delta sync.
  */
 const BYTES_PER_MS = 500;
-/** A longer round trip shows a congested path rather than a distant one. */
+/** Round trips count as at most this long, because a longer one shows a congested path rather than a distant one. */
 const MAX_ROUND_TRIP_MS = 200;
 
-/** About what an entry takes in a sync, besides its key and its value. */
+/** The approximate size of an entry in a sync, without its key and its value. */
 const ENTRY_OVERHEAD_BYTES = 40;
 
-/** A differing range up to this size is listed. Its hashes take no more room than the checksums of sixteen parts. */
+/**
+ * A differing range with up to this many entries is described by a list of their hashes. That list takes no more room
+ * than the checksums of sixteen subranges would.
+ */
 const MAX_LISTED = 3 * MAX_COMPARED_IDS;
 
-/** About what a range takes in a message, what an entry takes in a list, and what fits into a packet. */
+/** Approximate sizes for estimating an offer: one range, one entry in a list of hashes, and the room in a packet. */
 const MESSAGE_BYTES = { range: 32, entry: 8, packet: 1_300 } as const;
 
-/** Keeps a message below about 150 KB. */
+/** The most ranges in one offer. This keeps the message below about 150 KB. */
 const MAX_RANGES_AT_ONCE = 512;
 
-/** Entries that one step of a slice visits. */
+/** A long loop yields to the scheduler (`slices.ts`) each time it has visited this many entries. */
 const STEP_ENTRIES = 256;
 
-/** The offered entries of one keyspace, in the order of ranges. */
+/** The offered entries of one keyspace, sorted by owner, time and hash. */
 interface Offered {
   readonly keyspace: Keyspace;
   readonly entries: StoredEntry[];
-  /** 1 for each entry that the receiver holds. */
+  /** Has a byte for each entry, which is 1 if the receiver holds that entry. */
   readonly held: Uint8Array;
 }
 
-/** The entries from `start` up to, but not including, `end`. */
+/** One range of an offer: the entries from index `start` up to, but not including, `end`. */
 interface Piece {
   readonly of: Offered;
   readonly start: number;
@@ -72,11 +77,14 @@ export function isWorthDeltaSync({ lists }: Selection, roundTripMs: number): boo
   return exceeds(pieces, MIN_DELTA_SYNC_BYTES + bytesPerRoundTrip(roundTripMs));
 }
 
-/** Narrows down which entries of one sync its receiver lacks. The generators yield their cost for a slice. */
+/**
+ * Narrows down which entries of one sync its receiver lacks. The generators yield the cost of each step, by which the
+ * scheduler limits the work in one event loop turn.
+ */
 export class DeltaSync {
   readonly #memories: Selection['memories'];
   readonly #keyspaces: Offered[] = [];
-  /** The pieces that the receiver has not judged yet, in order. A message describes the first ones. */
+  /** The pieces that the receiver has not answered for yet, in order. The next offer describes the first of them. */
   #open: Piece[] = [];
 
   constructor({ lists, memories }: Selection) {
@@ -96,12 +104,12 @@ export class DeltaSync {
     }
   }
 
-  /** How many ranges the next message describes. 0 once all are judged. */
+  /** How many ranges the next offer describes. It is 0 when there is nothing left to ask. */
   get askedCount(): number {
     return Math.min(this.#open.length, MAX_RANGES_AT_ONCE);
   }
 
-  /** Writes the next message into `keyspaces`. */
+  /** Writes the next offer into `keyspaces`. */
   *describe(keyspaces: ComparedKeyspace[]): Generator<number, void> {
     let ranges: ComparedRange[] = [];
     let previous: Piece | undefined;
@@ -117,7 +125,10 @@ export class DeltaSync {
     }
   }
 
-  /** Takes the receiver's answer to the latest message: a number for each described range. */
+  /**
+   * Applies the receiver's answer to the latest offer. `lacks` has a number for each described range: a verdict on its
+   * checksum, or one bit for each listed entry.
+   */
   judge(lacks: readonly number[], roundTripMs: number): void {
     const differing = this.#open.splice(0, this.askedCount).flatMap((piece, index) => {
       const { of, start, end, kind } = piece;
@@ -130,8 +141,8 @@ export class DeltaSync {
       return [];
     });
     this.#open = narrowed(differing, roundTripMs).concat(this.#open);
-    // Stop asking once sending the open pieces takes less time than the next question would. A question by stream takes
-    // a further round trip to connect.
+    // Stop asking once sending the entries of the open pieces takes less time than the next offer would. An offer that
+    // needs a stream takes a further round trip to connect.
     const roundTrips = needsStream(this.#open) ? 2 : 1;
     if (!exceeds(this.#open, roundTrips * bytesPerRoundTrip(roundTripMs))) this.#open = [];
   }
@@ -139,7 +150,7 @@ export class DeltaSync {
   /**
    * Returns what is left to send.
    *
-   * @param storeId - the receiver's, from its answers
+   * @param storeId - the id that the receiver gave in its answers (see `VersionVectors.storeId`)
    */
   *rest(storeId: number): Generator<number, Selection> {
     const lists: StoredEntry[][] = [];
@@ -148,7 +159,8 @@ export class DeltaSync {
       const list: StoredEntry[] = [];
       for (let at = 0; at < entries.length; at += 1) {
         const entry = entryAt(entries, at);
-        // Checksums exclude the oldest tombstones, so a match does not show that the receiver has those.
+        // Checksums exclude the oldest tombstones, so a match does not show that the receiver has those. Send them in
+        // any case.
         if (held[at] === 0 || (!entry.isCounted && entry.isDeleted)) list.push(entry);
         if (at % STEP_ENTRIES === 0) yield RANGE_BYTES;
       }
@@ -182,8 +194,9 @@ function exceeds(
 }
 
 /**
- * Returns the pieces to ask about next, given those that differ. Checksums that exceed a packet need a stream, as lists
- * do. So the pieces are listed at once if that takes only a fraction of the round trip that it saves.
+ * Returns the pieces to ask about next, given those that differ. Normally each is divided into smaller pieces with a
+ * checksum each. But if those checksums exceed a packet, they need a stream, just as lists of hashes do. We then list
+ * all hashes at once, provided that sending them takes only a fraction of the round trip that this saves.
  */
 function narrowed(differing: readonly Piece[], roundTripMs: number): Piece[] {
   const parts = differing.flatMap((piece) => divide(piece));
@@ -200,7 +213,10 @@ function needsStream(pieces: readonly Piece[]): boolean {
   return pieces.reduce((bytes, piece) => bytes + bytesOf(piece), 0) > packet;
 }
 
-/** Divides a piece into lists if it is short, and otherwise into parts with a checksum each. */
+/**
+ * Divides a piece into smaller ones. They will be described by lists of hashes if the piece is short, and otherwise by
+ * a checksum each.
+ */
 function divide({ of, start, end }: Piece, maxListed: number = MAX_LISTED): Piece[] {
   const kind = end - start <= maxListed ? 'ids' : 'checksum';
   const size = Math.max(MAX_COMPARED_IDS, kind === 'ids' ? 0 : Math.ceil((end - start) / PARTS));
@@ -209,7 +225,8 @@ function divide({ of, start, end }: Piece, maxListed: number = MAX_LISTED): Piec
   const pieces: Piece[] = [];
   for (let from = start; from < end;) {
     let to = Math.min(from + size, end);
-    // No range can end between two entries with one time and hash. Such a piece is not offered, and so is sent.
+    // A range cannot end between two entries with the same time and hash. A piece that would have to grow for that
+    // reason is left out of the offer, so its entries are simply sent.
     while (to < end && isTied(to)) to += 1;
     if (to - from <= size) pieces.push({ of, start: from, end: to, kind });
     from = to;
@@ -239,7 +256,10 @@ function positionBefore({ owner, time, hash }: KeyspacePosition): KeyspacePositi
   return { owner, time: time - 1, hash: LAST_POSITION.hash };
 }
 
-/** `flat()` would block the event loop many times longer, and one `concat()` could exceed the limit on arguments. */
+/**
+ * Concatenates lists, in batches. `flat()` would block the event loop many times longer, and a single `concat()` could
+ * exceed the limit on arguments.
+ */
 function joined(lists: readonly (readonly StoredEntry[])[]): StoredEntry[] {
   let all: StoredEntry[] = [];
   for (let at = 0; at < lists.length; at += 8_192) all = all.concat(...lists.slice(at, at + 8_192));

@@ -19,10 +19,10 @@ type Context = Uses<
   | 'store'
 >;
 
-/** Offers that are examined at once. The senders of further ones repeat them. */
+/** The most offers that are examined at once. Further offers are ignored, and their senders repeat them. */
 const MAX_RUNNING = 32;
 
-/** Entries that one step of a slice visits. */
+/** A long loop yields to the scheduler (`slices.ts`) each time it has visited this many entries. */
 const STEP_ENTRIES = 64;
 
 /** Answers the offers of a delta sync (`delta-sync.ts`): says which of the described entries this node lacks. */
@@ -71,7 +71,8 @@ export class DeltaSyncReceiver {
     for (const { name, ranges } of keyspaces) {
       for (const { range, within } of boundsOf(ranges)) {
         if (range.kind === 'same') continue;
-        // A range of one owner includes its hidden entries, because a returning owner offers those.
+        // If a range covers a single owner, include the entries that we have hidden since that owner failed. An owner
+        // that returns offers exactly those.
         const { owner } = within.upTo;
         const where = within.after.owner === owner ? { ...within, onlyOwner: owner } : within;
         if (range.kind === 'ids') lacks.push(yield* this.#lackedBits(name, range, where));
@@ -87,7 +88,10 @@ export class DeltaSyncReceiver {
     return hasChecksum(range, checksum) ? OFFERED_CHECKSUM.same : OFFERED_CHECKSUM.differs;
   }
 
-  /** Returns a uint32 with a bit for each listed entry that this node lacks, the lowest for the first. */
+  /**
+   * Returns a uint32 with a bit set for each listed entry that this node lacks. The lowest bit stands for the first
+   * entry.
+   */
   *#lackedBits(
     keyspace: Keyspace,
     { hashes }: ComparedRange,

@@ -11,7 +11,7 @@ import { DeltaSync } from './delta-sync.ts';
 
 /*
  * Sends the offers of a delta sync, which describe the sender's entries (`delta-sync.ts`). An offer goes in a packet if
- * it fits. Without an answer it is repeated by stream, because packets may be blocked, or the receiver may not list
+ * it fits. Without an answer it is repeated by stream, because packets may be blocked, or the receiver may not know
  * this node yet. A delta sync fails for the same reasons as a chunk of its sync: a stream cannot be written, or the
  * receiver is silent for `bulkSyncTimeoutMs`.
  */
@@ -28,7 +28,10 @@ type Context = Uses<
   | 'slices'
 >;
 
-/** The wait for an answer doubles from the first value to the second. Two round trips are added to it. */
+/**
+ * The wait for an answer doubles with each repeat, from `MIN_REPEAT_MS` to `MAX_REPEAT_MS`. Two round trips are added
+ * to it.
+ */
 const MIN_REPEAT_MS = 50;
 const MAX_REPEAT_MS = 1_600;
 
@@ -47,11 +50,14 @@ interface Running {
   readonly done: Done;
   route: Route;
   roundTripMs: number;
-  /** When the message that awaits its answer was sent in a packet. Null if it took a stream, which is no measure of the path. */
+  /**
+   * When the offer that awaits its answer was sent in a packet. Null if it went by stream, because the time that a
+   * stream takes does not measure the round trip.
+   */
   askedAt: number | null;
-  /** The number of the message that awaits its answer, or null while the next one is prepared. */
+  /** The number of the offer that awaits its answer, or null while the next offer is being prepared. */
   number: number | null;
-  /** From the receiver's first answer. */
+  /** The id of the receiver's store (see `VersionVectors.storeId`), taken from its first answer. */
   storeId?: number;
   timer?: Timer;
 }
@@ -82,7 +88,11 @@ export class DeltaSyncSender {
     this.#proceed(run);
   }
 
-  /** Handles the answer to a comparison message. @returns whether it belongs to a delta sync */
+  /**
+   * Handles an answer that may be for one of our offers. Repairs use the same message type.
+   *
+   * @returns whether it belongs to a delta sync
+   */
   answered({ node, number, lacks = [], storeId }: Comparison, route: Route): boolean {
     const run = [...this.#running].find((it) => it.peer === node && it.number === number);
     if (run === undefined) return false;
@@ -95,7 +105,8 @@ export class DeltaSyncSender {
       if (run.askedAt !== null)
         run.roundTripMs = Math.min(this.#state.clock.now() - run.askedAt, MAX_REPEAT_MS);
     }
-    // After a rollback, an earlier release may answer. It judges no range, so all entries are sent.
+    // If the peer was rolled back, an earlier release may answer. Its answer says nothing about the ranges, so all
+    // their entries are sent.
     run.storeId ??= storeId ?? 0;
     run.delta.judge(lacks, run.roundTripMs);
     this.#proceed(run);
@@ -114,7 +125,7 @@ export class DeltaSyncSender {
     const keyspaces: ComparedKeyspace[] = [];
     slices.start(run.delta.describe(keyspaces), () => {
       if (!this.#running.has(run)) return;
-      // The number is random, so that neither another comparison nor our former process has it.
+      // The number is random, so that an answer to a repair or to this node's former process does not match it.
       run.number = random.uint32();
       run.askedAt = null;
       this.#send(run, { isOffer: true, number: run.number, keyspaces }, 0);
@@ -126,8 +137,10 @@ export class DeltaSyncSender {
   }
 
   /**
-   * @param waitedMs - the waits so far. They are added up instead of reading the clock, so that time in which this
-   * process was frozen does not count
+   * Sends an offer, and repeats it until it is answered or the timeout has passed.
+   *
+   * @param waitedMs - the sum of the waits so far. They are added up instead of reading the clock, so that time in
+   * which this process was frozen does not count
    */
   #send(run: Running, message: Partial<Comparison>, waitedMs: number): void {
     const { clock, life, options } = this.#state;
@@ -142,7 +155,8 @@ export class DeltaSyncSender {
       if (run.number !== message.number) return;
       if (error !== null) return this.#end(run, error);
       if (route === 'packets') run.askedAt = clock.now();
-      // A stream to a receiver that has answered before is hardly ever lost.
+      // A stream to a receiver that has answered before is hardly ever lost, so use the longest wait before repeating
+      // it.
       const isSure = route === 'stream' && !replyByPacket && run.storeId !== undefined;
       const backoffMs = isSure ? MAX_REPEAT_MS : Math.min(MIN_REPEAT_MS + waitedMs, MAX_REPEAT_MS);
       const waitMs = backoffMs + 2 * run.roundTripMs;
