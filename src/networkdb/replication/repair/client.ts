@@ -18,10 +18,15 @@ type Context = Uses<'counters' | 'localName' | 'membership'>;
  */
 export type Route = 'packets' | 'stream';
 
-/** A request that may go to several peers, and may be repeated. It has no timeout, so its owner must cancel it. */
+/**
+ * A request to compare checksums. It may go to several peers, and may be repeated. It has no timeout, so the caller
+ * must cancel it.
+ */
 export interface Request {
   /**
-   * Without `settled`, the peer only checks the checksums, and an answer without keyspaces means that they match.
+   * Sends the request to a peer. With `settled`, the peer sends the entries up to that Lamport time that our lists
+   * lack. Without it, the request is a check: the peer only compares the checksums, and an answer without keyspaces
+   * means that they match.
    *
    * @returns whether it went by packet
    */
@@ -31,7 +36,10 @@ export interface Request {
    * the events.
    */
   sendBehind(peer: string, events: readonly Uint8Array[], keyspaces: Comparison['keyspaces']): void;
-  /** Asks for the version vectors of each keyspace whose checksum matches. The peer answers only if one does. */
+  /**
+   * Asks for the version vectors of each keyspace whose checksum matches. The peer answers only if at least one
+   * checksum matches.
+   */
   askForVectors(peer: string, keyspaces: Comparison['keyspaces']): void;
   cancel(): void;
 }
@@ -44,7 +52,7 @@ export function comparisonBytes(state: Context, fields: Partial<Comparison>): Ui
   return wrapGossip(GOSSIP_TYPE.comparison, encodeComparison({ ...empty, ...fields }));
 }
 
-/** The table events that travel in front of a comparison, and how it is sent. */
+/** The table events that precede a comparison in the same message, and the callbacks for sending that message. */
 export interface Load {
   readonly events: readonly Uint8Array[];
   /** Called when the message has been sent, or has failed. */
@@ -82,10 +90,12 @@ export function sendComparison(
 
 /** Sends comparison requests and matches the answers to them. */
 export class ComparisonClient {
-  /** `stream` while no probe acks with checksums arrive, because packets may then be blocked. */
+  /**
+   * How requests travel. It is `stream` while no probe acks with checksums arrive, because packets may then be blocked.
+   */
   route: Route = 'packets';
   readonly #state: Context;
-  /** By request number. */
+  /** The open requests, by number. */
   readonly #pending = new Map<
     number,
     { readonly asked: Set<string>; readonly onAnswer: OnAnswer }
@@ -98,7 +108,7 @@ export class ComparisonClient {
     this.#state = state;
   }
 
-  /** Creates a request, and sends nothing yet. @param routeTo - replaces `route` for the checks of some peers */
+  /** Creates a request, and sends nothing yet. @param routeTo - chooses the route to each peer, in place of `route` */
   open(onAnswer: OnAnswer, routeTo?: (peer: string) => Route): Request {
     const number = (this.#number = (this.#number + 1) >>> 0);
     const asked = new Set<string>();
@@ -144,9 +154,10 @@ export class ComparisonClient {
   }
 
   /**
-   * Invites a peer to compare with us, because we probably hold entries that it lacks.
+   * Asks a peer to start a repair with us, because we probably hold entries that it lacks.
    *
-   * @param settled - only in a hand-over: the Lamport time up to which the peer should fetch our entries
+   * @param settled - given only when this node is about to leave: the Lamport time up to which the peer should fetch
+   * our entries
    */
   invite(peer: string, settled = 0): void {
     sendComparison(this.#state, peer, this.route, { settled });

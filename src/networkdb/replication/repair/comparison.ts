@@ -27,7 +27,8 @@ import {
 } from './ranges.ts';
 
 /*
- * One repair: a series of comparisons with one peer, which fetches the entries that we lack:
+ * One repair (a run of anti-entropy) finds and fetches the entries that a peer holds and we lack. It compares the
+ * checksums of ever smaller ranges of the sorted entries (`ranges.ts`):
  *
  *   us                                           peer
  *   the checksum of each keyspace          ---->
@@ -59,7 +60,10 @@ type Context = Uses<
   | 'store'
 >;
 
-/** A request that went by packet is repeated at this interval. Both waits grow with the peer's distance. */
+/**
+ * A request that went by packet is repeated at this interval. This interval and `TIMEOUT_MS` both grow with the round
+ * trip to the peer.
+ */
 const RESEND_MS = 200;
 
 /**
@@ -74,13 +78,16 @@ const TIMEOUT_MS = 2_000;
 /** The round trips from a request to its first entries, if both take a new stream. */
 const TRIPS_TO_ENTRIES = 3;
 
-/** The round trips from the last entries to the answer: the peer waits for the end of their stream, and may dial anew. */
+/**
+ * The round trips from the last entries to the answer. The peer answers only when the stream with the entries has
+ * ended, and may need a new connection for that.
+ */
 const TRIPS_TO_ANSWER = 2;
 
 /** Maximum number of requests. Five 16-way splits are enough for a million entries. */
 const MAX_ROUNDS = 12;
 
-/** Nothing is skipped in a keyspace up to this size. Listing all of it takes about 5 KB. */
+/** In a keyspace with up to this many entries, a repair skips no range. Listing all of them takes only about 5 KB. */
 const SMALL_KEYSPACE = PARTS * MAX_COMPARED_IDS;
 
 /** What to compare, and how. */
@@ -90,8 +97,9 @@ export interface RepairOptions {
   readonly settled: number;
   /** Returns the writes to a keyspace that links are still bringing. They are not fetched either. */
   readonly arriving: (keyspace: Keyspace) => readonly Arriving[];
+  /** Whether to examine every difference, without the shortcuts that the header describes. */
   readonly isThorough: boolean;
-  /** Whether a caller waits for the result. A request that packets do not get through is then sent by stream too. */
+  /** Whether a caller waits for the result. If so, a request that gets no answer by packet is sent by stream too. */
   readonly isAwaited: boolean;
   /** Called once, when the repair has ended. */
   readonly done: () => void;
@@ -106,7 +114,7 @@ export class RepairRun {
   hasDiffered = false;
   /** Whether some differences were left unexamined. */
   isPartial = false;
-  /** Whether it has examined every difference, and has received what the peer sent for it. */
+  /** Whether the repair has examined every difference, and has received the entries that the peer sent. */
   isComplete = false;
   /** Whether a keyspace was skipped because the peer should fetch first. */
   isPeerBehind = false;

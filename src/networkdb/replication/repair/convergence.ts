@@ -9,9 +9,9 @@ import type { ComparisonClient, Request } from './client.ts';
 import { summarizeKeyspace, checksumOfKeyspaces } from './ranges.ts';
 
 /*
- * Detects that all members of a network hold the same entries. When the local checksum and the member
- * list have not changed for one tick, each member is asked to confirm the checksum. Any change discards
- * the confirmations. The monitor has no timer and sends nothing while the event has no listener.
+ * Detects that all members of a network hold the same entries. When the local checksum and the member list have not
+ * changed for one tick, each member is asked to confirm the checksum. Any change discards the confirmations. The
+ * monitor has no timer and sends nothing while the `converged` event has no listener.
  */
 
 type Context = Uses<'attachments' | 'clock' | 'life' | 'localName' | 'nodes' | 'store'>;
@@ -36,7 +36,9 @@ const MAX_BACKOFF_MS = 4_000;
 /** Collects the confirmations for one state of one network. */
 interface Poll {
   readonly checksum: Checksum;
-  /** `Attachments` returns the same array until the members change. */
+  /**
+   * The network's members. `Attachments` returns the same array until they change, so a change shows in its identity.
+   */
   readonly members: readonly string[];
   readonly request: Request;
   /** Members that have yet to confirm, each with the number of attempts and the time of the next one. */
@@ -44,7 +46,7 @@ interface Poll {
   isReported?: true;
 }
 
-/** Reports each network once per state that all its members share. */
+/** Reports a network each time all its members have come to hold the same entries. */
 export class ConvergenceMonitor {
   readonly #state: Context;
   readonly #client: ComparisonClient;

@@ -1,9 +1,9 @@
 import type { Clock } from '../../../runtime/index.ts';
 
 /*
- * Measures how far each member is behind this node, without sending anything. An equal checksum in an
- * ack shows that the member lacks nothing. A comparison that the member runs against us shows how many
- * entries it lacks. Comparisons ignore writes in flight, so a healthy member has no lag under load.
+ * Measures how far each member is behind this node, without sending anything. An equal checksum in an ack shows that
+ * the member lacks nothing. A repair that the member runs against us (`comparison.ts`) shows how many entries it lacks.
+ * Either counts as a check. Repairs ignore writes in flight, so a healthy member has no lag under load.
  *
  * Comparing a checksum of our writes up to some time would not work. An overwrite removes the old entry
  * from our checksum before it reaches the member, so a healthy member would seem to lag under load.
@@ -23,7 +23,7 @@ export interface MemberLag {
 export class LagTracker {
   readonly #clock: Clock;
   readonly #checks = new Map<string, { missingEntries: number; behindMs: number; at: number }>();
-  /** Missing entries found so far by each member's running comparison. */
+  /** By member: how many missing entries its running repair has found so far. */
   readonly #running = new Map<string, number>();
 
   constructor(clock: Clock) {
@@ -39,7 +39,7 @@ export class LagTracker {
     this.#checks.set(member, { missingEntries, behindMs, at });
   }
 
-  /** Adds one round of a comparison. The last round finishes the check. */
+  /** Adds the result of one request of a member's repair. The last request finishes the check. */
   addRound(member: string, round: { missing: number; isFirst: boolean; isLast: boolean }): void {
     const earlier = round.isFirst ? 0 : this.#running.get(member);
     if (earlier === undefined) return;

@@ -6,21 +6,23 @@ import type { Checksum } from '../../store/checksums.ts';
 import { addChecksum, emptyChecksum } from '../../store/checksums.ts';
 
 /*
- * Every probe carries the checksum of all networks that are compared with its peer (`comparedNetworks`). This keeps a
- * running total for each peer, and corrects it only for the networks that have changed, so a quiet network costs nothing.
+ * Every ack to a probe carries one checksum over all networks that we compare with the prober (`comparedNetworks`).
+ * This file keeps a running total for each peer, and corrects it only for the networks that have changed, so a quiet
+ * network costs nothing.
  *
- * There is a total for each kind of keyspace, because a peer's release may not know all kinds, and may change.
+ * There is a total for each kind of keyspace, because a peer's release may not know all kinds, and the peer may be
+ * upgraded or rolled back.
  */
 
 type Context = Uses<'attachments' | 'nodes' | 'store'>;
 
-/** A keyspace of each kind, in the order of the checksums. */
+/** One sample keyspace of each kind, in the order in which the arrays below hold their checksums. */
 const KINDS: readonly Keyspace[] = keyspacesOf('any');
 
 /** What a network has added to the totals. */
 interface Counted {
   readonly members: readonly string[];
-  /** Empty keyspaces, which are the majority, have none. */
+  /** One checksum for each kind of keyspace. It is null for an empty keyspace, as most are. */
   readonly checksums: readonly (Checksum | null)[];
 }
 
@@ -37,7 +39,8 @@ export class PeerChecksums {
   readonly #counted = new Map<string, Counted>();
   readonly #totals = new Map<string, Total>();
   /**
-   * The networks whose part of the totals must be computed again. One stays listed until its initial sync has ended.
+   * The networks whose contribution to the totals must be computed again. A network stays in this set until its initial
+   * sync has ended.
    */
   readonly #stale: Set<string>;
 

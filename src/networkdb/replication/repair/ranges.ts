@@ -14,8 +14,9 @@ import { addChecksum, emptyChecksum } from '../../store/checksums.ts';
 import { compareText } from '../../store/text-order.ts';
 
 /*
- * Orders a keyspace's present entries by owner, then time, then hash. A range in that order is described
- * by its checksum or, if it is small, by a list of its entries.
+ * Orders a keyspace's entries by owner, then time, then hash. A range is a stretch of that order. To compare tables,
+ * members describe a range by its checksum or, if it is small, by a list of its entries' hashes. The hidden entries of
+ * failed owners are normally left out.
  */
 
 /** An entry's position in its keyspace. */
@@ -51,14 +52,17 @@ export const PARTS = 16;
  */
 const MIN_PART_ENTRIES = MAX_COMPARED_IDS / 2;
 
-/** Slice budget charged per range examined. */
+/** The cost of examining one range, in the bytes by which the scheduler (`slices.ts`) limits the work per turn. */
 export const RANGE_BYTES = 2_048;
 
 export function compareKeyspacePositions(a: KeyspacePosition, b: KeyspacePosition): number {
   return compareOwners(a.owner, b.owner) || comparePositions(a, b);
 }
 
-/** Returns the number of entries in a range, and the checksum of the counted ones. */
+/**
+ * Returns the number of entries in a range, and their checksum. The checksum excludes tombstones that are about to
+ * expire.
+ */
 export function measure(
   store: EntryStore,
   keyspace: Keyspace,
@@ -135,7 +139,10 @@ export function hasChecksum({ hashes }: ComparedRange, { hashA, hashB }: Checksu
   return hashes[0] === hashA && hashes[1] === hashB;
 }
 
-/** Describes a range by the checksums of its parts: at most {@link PARTS}, and one for the rest. */
+/**
+ * Splits a range into at most {@link PARTS} parts of similar size, plus one for any remainder, and returns their
+ * checksums.
+ */
 export function split(store: EntryStore, keyspace: Keyspace, range: Range): ComparedRange[] {
   const partSize = Math.max(
     MIN_PART_ENTRIES,
@@ -164,13 +171,18 @@ export function split(store: EntryStore, keyspace: Keyspace, range: Range): Comp
   return parts;
 }
 
-/** Appends a skipped range, and merges it with a skipped one before it. */
+/**
+ * Appends a range up to `end` that the peer need not examine. If the previous range is skipped too, the two are merged.
+ */
 export function skipTo(ranges: ComparedRange[], end: KeyspacePosition): void {
   if (ranges.at(-1)?.kind === 'same') ranges.pop();
   ranges.push(rangeTo(end, 'same'));
 }
 
-/** Ranges with both ends: each begins where the one before it ends. */
+/**
+ * Yields each range of a message with both its bounds. A message gives only the ends, because each range begins where
+ * the one before it ends.
+ */
 export function* boundsOf(
   ranges: readonly ComparedRange[],
 ): Generator<{ range: ComparedRange; within: Range }, void> {
@@ -191,7 +203,7 @@ export function isInOrder(ranges: readonly ComparedRange[]): boolean {
   return true;
 }
 
-/** A range without hashes. */
+/** Makes a range of a message that ends at a position and carries no hashes. */
 export function rangeTo(
   { owner, time, hash }: KeyspacePosition,
   kind: ComparedRange['kind'],
@@ -216,7 +228,10 @@ function isAll({ after, upTo }: Span): boolean {
   return after === FIRST_POSITION && upTo === LAST_POSITION;
 }
 
-/** Caches each immutable set of groups, sorted by owner. */
+/**
+ * Caches the owners' groups of entries in sorted order. The store never modifies a set of groups, so the set is the
+ * key.
+ */
 const ordered = new WeakMap<ReadonlySet<OwnerGroup>, readonly OwnerGroup[]>();
 
 /** Splits a range into one span per owner. */

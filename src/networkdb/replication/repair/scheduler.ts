@@ -18,9 +18,9 @@ import type { LinkBacklogs } from './server.ts';
 import { ComparisonServer } from './server.ts';
 
 /*
- * Schedules anti-entropy: decides when to compare tables, and with which peer. A repair is a series of comparisons with
- * one peer that fetches the entries that we lack. An invitation asks a peer to start a repair with its sender. A node
- * runs one repair (`repairs.ts`) at a time, so it receives nothing twice.
+ * Schedules anti-entropy: decides when to compare tables, and with which peer. In a repair, we compare checksums with
+ * one peer in several rounds, and fetch the entries that we lack. An invitation is a message that asks a peer to start
+ * a repair with its sender. A node runs one repair (`comparison.ts`) at a time, so it receives nothing twice.
  *
  *   a peer's ack has another checksum            compare half a second later; during writes, only at the second mismatch
  *   a peer returns, or invites us                compare at once
@@ -33,7 +33,7 @@ import { ComparisonServer } from './server.ts';
  *
  * A thorough repair also examines the ranges that an ordinary one skips to save traffic.
  *
- * Fetched entries are not gossiped. Invitations spread them as fast, and each member receives them
+ * Fetched entries are not gossiped. Invitations spread them as fast as gossip would, and each member receives them
  * once.
  *
  * Checksums exclude two kinds of entries. Counting those of failed owners would make each joiner fetch
@@ -66,6 +66,7 @@ const RECHECK_MS = 500;
 
 /** Many members often return at once. We collect them for this long and pick a few at random, to spread the load. */
 const GATHER_MS = 20;
+/** Of the peers that are waiting for a prompt repair, this many are kept. The others are dropped. */
 const MAX_URGENT = 3;
 
 /** Time that a peer gets to catch up before we compare with it thoroughly. */
@@ -75,7 +76,7 @@ const CATCH_UP_MS = 3_000;
 const MIN_BACKOFF_MS = 1_000;
 const MAX_BACKOFF_MS = 30_000;
 
-/** The upper bound for a peer that does not answer, and may well hold something new. */
+/** The longest backoff for a peer that does not answer. It is short because that peer may well hold something new. */
 const SILENT_BACKOFF_MS = 4_000;
 
 /** How often the table clock is sampled. */
@@ -84,10 +85,10 @@ const SAMPLE_MS = 1_000;
 /** Random members invited after a repair, besides its peer and the next member by name. */
 const RANDOM_INVITATIONS = 3;
 
-/** They are drawn from at most this many networks, which bounds the work. */
+/** The members to invite are drawn from at most this many networks, which bounds the work. */
 const INVITED_NETWORKS = 8;
 
-/** The short checksum of empty tables. An ack without bytes has no checksum at all. */
+/** Stands for the checksum of empty tables, in one byte. Zero bytes would mean that the ack has no checksum at all. */
 const EMPTY_CHECKSUM = Uint8Array.of(0);
 
 type Cause = 'mismatch' | 'urgent' | 'thorough';
@@ -104,27 +105,31 @@ export class RepairScheduler {
   readonly #bulkSync: BulkSync;
   readonly #watermarks: LinkWatermarks;
   /**
-   * Sends the touches that this node has collected. A touch has the time of an old write, so a repair would take it for
-   * lost, fetch it, and invite further repairs.
+   * Sends the touches (moved deadlines) that this node is holding for a batch. It is called before a comparison is
+   * handled. A touch has the Lamport time of an old write, so a repair would take it for lost, fetch it, and invite
+   * further repairs.
    */
   readonly #sendTouches: () => void;
   readonly #backoffs = new Map<string, { readonly lengthMs: number; readonly endsAt: number }>();
-  /** Members that probably hold entries that we lack. */
+  /** Members that probably hold entries that we lack, and with which we will therefore start a repair soon. */
   #urgent = new Set<string>();
   /** By peer: the callers of `searchForDeleted` whose repair has not begun. */
   readonly #searches = new Map<string, OnSearched[]>();
   #repair: RepairRun | null = null;
   /** Starts the next repair. */
   #timer: Timer | null = null;
-  /** Local entries that beat the ones we received. */
+  /** Local entries that beat fetched ones, but that the checksums exclude. They will be sent back to the peer. */
   readonly #winners: StoredEntry[] = [];
   /** Whether a fetched entry has been stored since the latest repair began. */
   #hasFetched = false;
-  /** Whether an entry that we had deleted has arrived since then. */
+  /** Whether an entry that we had deleted has arrived since the latest repair began. */
   #hasReceivedDeleted = false;
-  /** Whether a limit has refused an entry since then, and whether that has been reported. */
+  /** Whether a limit has refused an entry since the latest repair began, and whether that has been reported. */
   #refusal: 'none' | 'new' | 'reported' = 'reported';
-  /** The peer named in the warning about refused entries, until our checksums match or it is gone. */
+  /**
+   * The peer that the warning about refused entries has named. The warning is not repeated until our checksums match
+   * that peer's, or the peer is gone.
+   */
   #divergedFrom: string | null = null;
   /** Whether the latest checksum in an ack matched ours. Null if none has arrived in this round. */
   #hasMatched: boolean | null = null;
@@ -214,7 +219,10 @@ export class RepairScheduler {
     this.hurry(peer);
   }
 
-  /** Runs periodically. If no ack has carried a checksum since the last round, compares with one peer by stream. */
+  /**
+   * Runs periodically. If no ack has carried a checksum since the last round, packets may be blocked, so this starts a
+   * repair with one peer by stream.
+   */
   round(): void {
     const state = this.#state;
     const hasReceivedChecksums = this.#hasMatched !== null;
@@ -282,7 +290,10 @@ export class RepairScheduler {
     if (this.#refusal === 'none') this.#refusal = 'new';
   }
 
-  /** Records that a stored entry beat a fetched one. */
+  /**
+   * Records that a stored entry beat a fetched one. If the checksums exclude the stored entry, the peer would never
+   * fetch it, so it is queued to be sent back.
+   */
   standsAbove(held: StoredEntry): void {
     if (!held.isCounted || held.group.state === 'hidden') this.#winners.push(held);
   }
@@ -308,15 +319,15 @@ export class RepairScheduler {
   }
 
   /**
-   * Handles an invitation. It is ignored only during a long backoff: after one repair that fetched nothing, the peer
-   * may have fetched entries since. A leaving peer's invitation is never ignored, because that peer now sends entries
-   * that it left out before, and will soon be gone.
+   * Handles a peer's invitation to start a repair. It is ignored only during a long backoff. A short backoff means that
+   * just one repair fetched nothing, and the peer may have received entries since. A leaving peer's invitation is never
+   * ignored, because that peer now sends entries that it left out before, and will soon be gone.
    */
   #invited(peer: string, isHandOver: boolean): void {
     if (isHandOver || this.#backoffMs(peer) <= MIN_BACKOFF_MS) this.hurry(peer);
   }
 
-  /** Replaces the planned repair. */
+  /** Schedules the next repair, in place of any that was scheduled before. */
   #plan(delayMs: number, begin: () => void): void {
     this.#timer?.cancel();
     this.#timer = this.#state.life.after(delayMs, () => {

@@ -38,28 +38,34 @@ type Context = Uses<
   | 'store'
 >;
 
-/** What comparisons need to know of the links. */
+/** What the server needs to know about the links: whether writes are still queued for a peer. */
 export type LinkBacklogs = Pick<Links, 'isBehindWithWrites'>;
 
-/** What the comparison of a request has found. */
+/** What we have found by comparing a request's ranges with our entries. */
 interface Findings {
   readonly differing: ComparedKeyspace[];
   /** The entries to send. */
   readonly missing: StoredEntry[];
-  /** How many more the peer lacks, but expects by link. */
+  /** How many further entries the peer lacks. They are not sent, because the peer expects them over a link. */
   withheldCount: number;
 }
 
 /** Maximum number of requests handled concurrently. Other peers retry later. */
 const MAX_CONCURRENT_REQUESTS = 8;
 
-/** A repair that cannot use a stream sends no more packets than fit a receive buffer. The next one sends the rest. */
+/**
+ * The most packets that one repair sends if no stream reaches the peer. This many fit into a receive buffer. The next
+ * repair sends the remaining entries.
+ */
 const MAX_PACKETS = 128;
 
-/** Slice budget charged per entry examined. */
+/** The cost of examining one entry, in the bytes by which the scheduler (`slices.ts`) limits the work per turn. */
 const ENTRY_BYTES = 64;
 
-/** Answers comparison requests: names the ranges whose checksums differ, and sends the entries that lists lack. */
+/**
+ * Answers the requests of a peer that compares tables with us (`comparison.ts`). If a request gives a range's checksum,
+ * the answer says whether ours differs. If it lists a range's entries, we send those that the list lacks.
+ */
 export class ComparisonServer {
   readonly lag: LagTracker;
   readonly #state: Context;
@@ -67,7 +73,10 @@ export class ComparisonServer {
   readonly #links: LinkBacklogs;
   /** Members that we are sending entries to. */
   readonly #receivers = new Set<string>();
-  /** By member: the request that last got entries. A resent copy must not get them again. */
+  /**
+   * By member: the number of the latest request for which we sent entries. A repeat of that request must not get them
+   * again.
+   */
   readonly #lastServed = new Map<string, number>();
   /** The requests being compared, by number and member. Their resent copies are ignored. */
   readonly #running = new Set<string>();
@@ -89,7 +98,7 @@ export class ComparisonServer {
     const state = this.#state;
     const { node, number } = request;
     const newest = Math.max(Number(request.settled), settled);
-    // A request whose `settled` is 0 only asks whether the checksums match, and fetches nothing.
+    // A request whose `settled` is 0 is a check: it only asks whether the checksums match, and fetches nothing.
     const isRepair = Number(request.settled) > 0;
     const reply = (
       keyspaces: readonly ComparedKeyspace[],
@@ -158,8 +167,8 @@ export class ComparisonServer {
   }
 
   /**
-   * Sends entries to a member, unless others are still on their way to it, from a sync, an earlier repair or its link.
-   * The member probably lacks just those, and a second copy would take the uplink away from the first.
+   * Sends entries to a member, unless a sync, an earlier repair or its link is still bringing it entries. The member
+   * probably lacks just those, and a second copy would compete with the first for the uplink.
    */
   send(peer: string, entries: readonly StoredEntry[], done?: (isSent: boolean) => void): void {
     if (entries.length === 0) return done?.(false);
@@ -175,7 +184,10 @@ export class ComparisonServer {
     });
   }
 
-  /** Sends the first small entries to a member that no stream reaches. Its TCP may be blocked. */
+  /**
+   * Sends entries in packets to a member that no stream reaches, since its TCP may be blocked. Entries that are too
+   * large for a packet are left out.
+   */
   #sendInPackets(peer: string, entries: readonly StoredEntry[]): void {
     const { clock, membership } = this.#state;
     const { sender } = membership;
@@ -188,9 +200,9 @@ export class ComparisonServer {
   }
 
   /**
-   * Whether an entry has expired and the peer will not store what is left of it (`expired-stubs.ts`),
-   * because its release is too old or the retention is over. The caller then excludes the entry
-   * from our checksums, which would otherwise keep differing from the peer's.
+   * Whether an entry has expired and the peer will not store its stub (`expired-stubs.ts`), because the peer's release
+   * is too old or the stub's retention is over. The caller then excludes the entry from our checksums, which would
+   * otherwise keep differing from the peer's.
    */
   #isNeverKept(peer: string, entry: StoredEntry): boolean {
     if (!isLapsed(entry)) return false;

@@ -11,15 +11,15 @@ import { summarizeKeyspace } from './ranges.ts';
 import { othersOn } from '../sync/peers.ts';
 
 /*
- * Copies the peers' version vectors, so that they survive when processes are replaced. A vector
- * lists the serial numbers of the network-owned writes that a node has seen. A node treats a write
- * that it has seen but no longer holds as deleted (`version-vectors.ts`).
+ * Copies the peers' version vectors, so that they survive when processes are replaced. A vector lists the serial
+ * numbers of the writes to lasting entries (those that outlive their writer) that a node has seen. A node treats a
+ * write that it has seen but no longer holds as deleted (`version-vectors.ts`).
  *
  * So we may adopt a peer's vectors only once we hold all of its entries. Otherwise we would take an
  * entry that we have not received yet for a deleted one. There are two ways to know that we do:
  *
  *   a bulk sync covers a whole keyspace         its last chunk has the vectors, and the number of entries
- *   our checksum of a keyspace equals a peer's  we ask with the checksum, and the peer answers with the vectors if it matches
+ *   our checksum of a keyspace equals a peer's  we send the checksum, and get the vectors if it still matches
  *
  * We ask only after we may have missed a write, so a cluster in which every write arrives sends nothing.
  */
@@ -39,7 +39,7 @@ type Context = Uses<
 
 const PEERS_ASKED = 2;
 
-/** The pause after an answer, which bounds the traffic when writes are missed all the time. */
+/** After an answer, we ask nobody for this long. That bounds the traffic when writes are missed all the time. */
 const PAUSE_MS = 30_000;
 
 /** The most keyspaces that one reaper tick asks about. */
@@ -47,12 +47,15 @@ const KEYSPACES_AT_ONCE = 8;
 
 /** What one message of a bulk sync has brought. */
 export interface SyncedChunk {
-  /** By lasting keyspace: how many entries it had. Infinity if a limit refused one. */
+  /**
+   * By lasting keyspace: how many entries the message had. Infinity if a limit refused one of them, so that the total
+   * cannot match the sender's count.
+   */
   readonly counts: Map<Keyspace, number>;
   memories: readonly KeyspaceVectors[];
 }
 
-/** The chunks so far of a peer's bulk sync. */
+/** What the chunks of a peer's running bulk sync have brought so far. */
 interface Progress {
   readonly counts: Map<Keyspace, number>;
   readonly dropCount: number;
@@ -133,7 +136,7 @@ export class VersionVectorExchange {
       if (vectors === undefined || dropCount !== state.versionVectors.dropCount) return;
       this.#pausedUntil = state.clock.now() + PAUSE_MS;
       hasNews = this.#adopt(vectors) || hasNews;
-      // If these peers knew more than we did, others may too.
+      // If these peers knew more than we did, others may too, so ask again later.
       if (hasNews) this.want(keyspace);
       else this.#wanted.delete(keyspace);
     });
