@@ -9,9 +9,9 @@ import type { Router } from '../spread/router.ts';
 import { Cooldown } from './cooldown.ts';
 
 /*
- * Forwards a write to the owner that must react to it. Only an owner may rewrite its entry, and it may
- * not have seen the conflicting write, because members relay only winners. One bulk sync can affect
- * thousands of keys. Each write too large for a packet takes a stream and uses the shared send budget.
+ * Forwards a write to the owner that must react to it. Only an owner may rewrite its entry, and it may not have seen
+ * the conflicting write, because members relay only winners. The notices are rate-limited, because one bulk sync can
+ * affect thousands of keys. Each write too large for a packet takes a stream and uses the shared send budget.
  */
 
 type Context = Uses<
@@ -44,8 +44,8 @@ export class OwnerNotices {
   }
 
   /**
-   * Sends a hidden entry to the owner of a live write that lost to it (see `unknown-owners.ts`). Only members
-   * of 0.1 need this. The others get the entry when they compare tables.
+   * Sends a failed owner's hidden entry to the owner of a live write that lost to it (see `unknown-owners.ts`). Only
+   * members of 0.1 need this. The others get the entry when they compare tables.
    */
   writeLost(owner: string, winner: StoredEntry): void {
     if (winner.group.state !== 'hidden' || winner.owner === owner) return;

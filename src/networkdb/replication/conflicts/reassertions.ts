@@ -60,7 +60,7 @@ export class Reassertions {
       this.#state.counters.add('tables.rewrites.skipped');
       return;
     }
-    // The caller's address may be a reader that is reused.
+    // Copy the address, because the caller may have passed a decoder object that it reuses for the next event.
     const { keyspace, table, key } = address;
     const steps = this.#rewrite(location, {
       address: { keyspace, table, key },
@@ -75,7 +75,10 @@ export class Reassertions {
     this.#waitingBytes = bytes;
   }
 
-  /** A job of one step, so that rewrites that are due together run in slices. */
+  /**
+   * Performs one rewrite, if it is still needed. It is a generator so that the scheduler (`slices.ts`) can spread many
+   * rewrites that are due together over several event loop turns.
+   */
   *#rewrite(location: string, { address, mine, isNeeded }: Rewrite): Generator<number, void> {
     const { attachments, clock, counters, store } = this.#state;
     if (this.#waiting.get(location)?.mine !== mine) return;

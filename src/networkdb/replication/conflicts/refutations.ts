@@ -9,15 +9,16 @@ import { networkOf } from '../../store/keyspaces.ts';
 import type { Writer } from '../local-writes/writer.ts';
 
 /*
- * Refutes state left by this node's previous process. After a restart under the same name, peers still
- * hold its old entries and attachments, and only the owner may correct them. So an event about this node
- * that contradicts local state is answered with a later time: an entry with our value or a tombstone,
- * an attachment with a join or leave. Go ignores such events, so the old entries stay forever and beat
- * the first new writes. An old write with the same time as a current one is also answered, because this
- * library keeps the greater of the two and Go keeps the first.
+ * Refutes state left by this node's previous process. After a restart under the same name, peers still hold its old
+ * entries and attachments (the records of which networks it is on), and only the owner may correct them. So an event
+ * about this node that contradicts local state is answered with a later time: an entry with our value or a tombstone,
+ * an attachment with a join or leave. Go ignores such events, so the old entries stay forever and beat the first new
+ * writes. An old write with the same time as a current one is also answered, because this library keeps the greater of
+ * the two and Go keeps the first.
  *
- * The answer to an entry is only one tick later than that entry. A member that has seen the entry writes at least two
- * ticks later (`LamportClock.witness`), so its write beats the answer too, whenever the answer is made.
+ * The answer to an entry is only one tick later than that entry. A member that has seen the entry moves its clock past
+ * it, and so writes at least two ticks later. That member's write therefore beats our answer too, no matter when we
+ * answer.
  *
  * Answers are rate-limited because a peer could forge such events. The next sync repeats any unanswered
  * event. Nothing is answered while another process claims our name, or the two would correct each other
@@ -46,15 +47,16 @@ const MAX_HELD = 4_096;
 const MAX_HELD_BYTES = 8_388_608;
 
 /**
- * A program that joins its network right after its cluster does so within this time. Waiting that long avoids
- * announcing a leave of a network that it is about to join.
+ * The delay before answering once the previous process is known to have ended. A program that joins its network right
+ * after its cluster does so within this time. Waiting that long avoids announcing a leave of a network that it is about
+ * to join.
  */
 const REJOIN_MS = 1;
 
-/** Slice budget charged per answer. */
+/** The cost of one answer, in the bytes by which the scheduler (`slices.ts`) limits the work per turn. */
 const ANSWER_BYTES = 1_024;
 
-/** Answers events about ourselves. */
+/** Corrects the events that peers attribute to this node, if they contradict its state. */
 export class StaleStateRefuter {
   readonly #state: Context;
   readonly #writer: Writer;
@@ -135,7 +137,10 @@ export class StaleStateRefuter {
     state.counters.add('tables.ghosts.attachments');
   }
 
-  /** Keeps a delete of an earlier process for as long as the others do, so that all checksums agree. */
+  /**
+   * Stores the tombstone of a delete by this node's earlier process for as long as the other members keep it, so that
+   * all checksums agree.
+   */
   #keepTombstone(event: ReadTableEvent, tombstone: EntryVersion): void {
     const { countdown, options, replica } = this.#state;
     const leftMs = Math.min(1_000 * event.residualReapSeconds, options.reapEntryMs);
@@ -150,7 +155,7 @@ export class StaleStateRefuter {
   }
 }
 
-/** Answers that wait for the end of a hold. */
+/** Answers that are deferred for a period, called a hold. */
 class HeldAnswers {
   readonly #state: Context;
   #held: (() => void)[] | null = null;

@@ -20,10 +20,9 @@ import type { Reassertions } from './reassertions.ts';
  *   a third member with the write     stores the hidden entry instead, until it expires or its owner
  *                                     joins; the writer either accepts it too or wins with the rewrite
  *
- * An owner counts as gone if it is still unknown after the time that gossip and a periodic push/pull
- * need, and the sender considers it failed (only then does a live entry carry a TTL). An owner that is
- * merely not known yet wins as the later writer. If two nodes reject each other but share a peer,
- * neither rewrites.
+ * An owner counts as gone if two things hold. It is still unknown after the time that gossip and a periodic push/pull
+ * need, and the sender of its entry considers it failed (only then does a live entry carry a TTL). An owner that is
+ * merely not known yet wins as the later writer. If two nodes reject each other but share a peer, neither rewrites.
  */
 
 type Context = Uses<
@@ -33,7 +32,10 @@ type Context = Uses<
 /** An owner that stays unknown for this long counts as gone. */
 const GONE_AFTER_MS = 30_000;
 
-/** No membership packet can carry a longer name. Bounds the memory used per pending key. */
+/**
+ * Writes whose owner has a longer name are ignored, since no membership packet could carry that name. This bounds the
+ * memory used per pending key.
+ */
 const MAX_OWNER_LENGTH = 1_400;
 
 /** Handles a write whose owner is not known to be on the network. */
@@ -44,8 +46,8 @@ export function handleUnknownOwner(
 ): void {
   const { keyspace, table, key, owner, time, isDeleted, residualReapSeconds } = write;
   const { attachments, localName, nodes } = state;
-  // The sender considers the owner alive. If we never learn of the owner, it may not know us either,
-  // and each rewrite would trigger another.
+  // A live entry without a TTL means that the sender considers the owner alive, so do not rewrite. If we never learn of
+  // that owner, it may not know us either. Both would then rewrite, and each rewrite would trigger another.
   if (!isDeleted && residualReapSeconds <= 0) return;
   if (owner.length > MAX_OWNER_LENGTH) return;
   const held = state.store.get(keyspace, table, key);
@@ -63,7 +65,8 @@ export function handleUnknownOwner(
     rewrites.plan({ address: held, mine: held, delayMs: GONE_AFTER_MS, isNeeded });
     return;
   }
-  // A Go node would never rewrite, so its entry stays visible.
+  // The stored entry is a third member's. Keep it if the incoming write's owner has left. Also keep it if a Go node
+  // wrote it, because a Go node would never rewrite it.
   if (nodes.get(owner)?.state === 'left' || isGo(state, held.owner)) return;
   const residualMs = Math.min(residualReapSeconds * 1000, MAX_RESIDUAL_MS);
   if (residualMs <= state.options.reapPeriodMs) return;
