@@ -4,7 +4,10 @@
  */
 export class ChangeLog<Key> {
   readonly #unread: Set<Key>[] = [];
-  /** A key that every reader has yet to read. Most changes repeat the last key, and then cost one comparison. */
+  /**
+   * The key that was noted last, as long as no reader has read it. Most changes repeat that key, and then cost only one
+   * comparison.
+   */
   #latest: Key | undefined;
 
   note(key: Key): void {
@@ -13,7 +16,12 @@ export class ChangeLog<Key> {
     for (const keys of this.#unread) keys.add(key);
   }
 
-  /** @returns a function that returns the keys that have changed since its previous call, or since now */
+  /**
+   * Adds a reader.
+   *
+   * @returns a function that returns the keys that have changed since its previous call. Its first call returns those
+   * that have changed since the reader was added
+   */
   reader(): () => readonly Key[] {
     const keys = new Set<Key>();
     this.#unread.push(keys);

@@ -8,7 +8,7 @@ import { utf8 } from '../../runtime/index.ts';
  * cancel under XOR. The hash is unkeyed: forged collisions evade comparisons, but gossip still spreads them.
  */
 
-/** Both halves, each as an int32. */
+/** A checksum or an entry's hash, as two halves that are each an int32. */
 export interface Checksum {
   hashA: number;
   hashB: number;
@@ -44,7 +44,10 @@ export function isSameChecksum(one: Readonly<Checksum>, other: Readonly<Checksum
 
 /** The fields that are hashed along with the value. */
 export interface Hashed {
-  /** Hashed because a probe carries one total for all networks. */
+  /**
+   * The keyspace is hashed because a probe's ack carries one total for all networks. Otherwise the same entry would add
+   * the same amount in any of them.
+   */
   readonly keyspace: Keyspace;
   readonly owner: string;
   readonly table: string;
@@ -57,7 +60,10 @@ export interface Hashed {
 let left = 0;
 let right = 0;
 
-/** The hash state after the names that all entries of a group share. */
+/**
+ * Returns the hash state after the keyspace and the owner. All of an owner's entries in a keyspace start from this
+ * state, so it is computed only once.
+ */
 export function hashStartOf({ keyspace, owner }: Pick<Hashed, 'keyspace' | 'owner'>): Checksum {
   mixText(keyspace, 0x2545_f491, 0x2722_0a95);
   mixText(owner, left, right);
@@ -93,8 +99,8 @@ function mix(value: number, fromLeft = left, fromRight = right): void {
   right = b ^ (b >>> 13);
 }
 
-// The loops below repeat the steps of `mix` on local variables. An occasional write runs them before V8 has optimised
-// them, and a call for each byte would then be a fifth of all its calls.
+// The loops below repeat the steps of `mix` on local variables instead of calling it. On a node that writes rarely, V8
+// has not optimised them, and one call per byte would make up a fifth of all calls in a write.
 /** @returns whether the text is ASCII */
 function mixText(text: string, fromLeft: number, fromRight: number): boolean {
   let allBits = 0;

@@ -2,21 +2,27 @@ import type { Clock } from '../../runtime/index.ts';
 import { StateError } from '../../runtime/index.ts';
 
 /*
- * Lamport time. One clock orders attachments and node events of the whole cluster, another the
- * writes to tables. Invariant: the clock is at or past every time it has accepted, so a write made
- * now beats every write seen. Times above 2^53 - 1 are always rejected. After its first exchange with a
- * peer the clock counts as settled, and also rejects times that are implausibly far ahead.
+ * Lamport time. One clock orders the joins and leaves of networks and the node events of the whole cluster, another the
+ * writes to tables. Invariant: the clock is at or past every time it has accepted, so a write made now beats every
+ * write seen. Times above 2^53 - 1 are always rejected. After its first exchange with a peer the clock counts as
+ * settled, and also rejects times that are implausibly far ahead.
  *
- * The table clock never falls behind the date, counted in milliseconds since 2020, and both clocks start
- * there. So a restarted cluster, which remembers nothing, is not beaten by replayed packets, and of two
- * writes that know nothing of each other the later one usually wins. A clock still runs ahead of the date
- * above 1,000 events a second, or after meeting a wrong date: `stamps.ts` keeps that out of lasting tables.
+ * The table clock never falls behind the date, counted in milliseconds since 2020, and both clocks start there. So a
+ * restarted cluster, which remembers nothing, is not beaten by replayed packets, and of two writes that know nothing of
+ * each other the later one usually wins. A clock still runs ahead of the date above 1,000 events a second, or after it
+ * has accepted a time from a member whose date is wrong. `stamps.ts` keeps such times out of lasting tables.
  */
 
-/** 1 January 2020. Members whose clocks start at 0 would reject milliseconds since 1970 as a jump. */
+/**
+ * The date from which the clocks count: 1 January 2020. If they counted from 1970, members whose clocks start at 0
+ * would reject our times as too far ahead.
+ */
 const DATE_ORIGIN_MS = 1_577_836_800_000;
 
-/** A later date (after 2051) is treated as wrong. Members whose clocks start at 0 would reject its writes. */
+/**
+ * The latest plausible date (in 2051), as a Lamport time. A later date is ignored, because members whose clocks start
+ * at 0 would reject writes stamped with it.
+ */
 const LATEST_START = 10 ** 12;
 
 /** The date as a Lamport time. 0 if it is unknown or implausible. */
@@ -25,7 +31,10 @@ export function startOfClocks(clock: Pick<Clock, 'wallTime'>): number {
   return time > 0 && time <= LATEST_START ? time : 0;
 }
 
-/** How far ahead of a settled clock a time may lie: 2^40 writes, decades at 1000 a second. */
+/**
+ * How far a received time may lie ahead of a clock that has had its first exchange with a peer. At 1,000 writes a
+ * second, 2^40 writes take decades.
+ */
 export const MAX_LAMPORT_JUMP: number = 2 ** 40;
 
 /** The largest time. Numbers above it lose precision. */

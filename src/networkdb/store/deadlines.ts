@@ -3,16 +3,19 @@ import { bytesOf, slabAlloc } from '../../codec/index.ts';
 import { isExpiring } from './keyspaces.ts';
 
 /*
- * A value in an expiring keyspace starts with its deadline: six bytes, big-endian, in milliseconds since 1970.
- * Events, hashes and the order of writes thus cover the deadline without knowing of it.
+ * A value in an expiring keyspace starts with its deadline: six bytes, big-endian, in milliseconds since 1970. Because
+ * the deadline is part of the value, the code that sends, hashes and orders writes needs no special case for it.
  */
 
 export const DEADLINE_BYTES = 6;
 
-/** The latest deadline, in the year 10889. */
+/** The latest deadline that six bytes can hold. It lies in the year 10889. */
 export const MAX_DEADLINE: number = 2 ** 48 - 1;
 
-/** Returns the stored form of a value that expires. It is cut from a slab, so copy it to keep it. */
+/**
+ * Returns the stored form of a value that expires. The result is part of a larger shared buffer, so copy it if you keep
+ * it.
+ */
 export function withDeadline(payload: Uint8Array, deadline: number): Uint8Array {
   const bytes = slabAlloc(DEADLINE_BYTES + payload.length);
   for (let at = DEADLINE_BYTES - 1, rest = deadline; at >= 0; at -= 1) {
@@ -34,7 +37,7 @@ export function deadlineOf(value: KeptBytes): number {
   return deadline;
 }
 
-/** Copies the bytes that the writer's codec produced. */
+/** Returns a copy of the bytes that the writer's codec produced: the value without its deadline. */
 export function payloadOf(entry: {
   readonly keyspace: Keyspace;
   readonly value: KeptBytes;

@@ -11,10 +11,10 @@ import { compareText } from './text-order.ts';
 import { fitsPage, lastPage, lengthAt, pageText, putInPage } from './value-pages.ts';
 
 /*
- * An entry is the newest known write to (network, table, key). Writes are totally ordered, so nodes that
- * have seen the same writes hold the same entry regardless of arrival order. Entries are immutable.
- * The owner's group determines whether an entry is hidden and until when, so an owner fails and returns
- * in one step however many entries it has.
+ * An entry is the newest known write to (network, table, key). Writes are totally ordered, so nodes that have seen the
+ * same writes hold the same entry regardless of arrival order. Entries are immutable. An owner's entries in a keyspace
+ * form a group. The group determines whether an entry is hidden and until when, so an owner fails and returns in one
+ * step however many entries it has.
  */
 
 /** A write, without its address. */
@@ -27,17 +27,29 @@ export interface EntryVersion {
   readonly isDeleted: boolean;
   readonly value: KeptBytes;
   /**
-   * Above 0 for a blind write, which a node makes before it has met any peer: it was made knowing only the key's writes
-   * before this time. See `blind-writes.ts`.
+   * Above 0 for a blind write, which a node makes before it has synced with any peer. The writer knew only the key's
+   * writes from before this Lamport time. See `blind-writes.ts`.
    */
   readonly seenBefore?: number;
-  /** Above 0 if its writer has made blind writes to the key before: the time of the first. */
+  /**
+   * If the writer has made blind writes to the key before this one, the Lamport time of the first. Otherwise 0 or
+   * absent.
+   */
   readonly blindSince?: number;
-  /** Above 0 if a write that it replaced has a later deadline: the latest. See `expiry.ts`. */
+  /**
+   * If this write replaced writes with later deadlines than its own, the latest of those deadlines. Otherwise 0 or
+   * absent. See `expiry.ts`.
+   */
   readonly outlasts?: number;
-  /** Above 0 for a live, lasting entry: the number of its latest write or touch. See `version-vectors.ts`. */
+  /**
+   * For a live, lasting entry: the serial number of its latest write or touch (a move of its deadline). Otherwise 0 or
+   * absent. See `version-vectors.ts`.
+   */
   readonly serial?: number;
-  /** Above 0 if it only repeats a value: the time at which its writer first wrote that. See `repeats.ts`. */
+  /**
+   * If this write only repeats a value, the Lamport time at which its writer first wrote that value. Otherwise 0 or
+   * absent. See `repeats.ts`.
+   */
   readonly sameSince?: number;
 }
 
@@ -47,7 +59,7 @@ export interface NewVersion extends Omit<EntryVersion, 'owner'> {
   readonly valueRange?: ByteRange;
   /** If set, it is used as the entry's hash, instead of one computed from the fields. */
   readonly checksum?: Checksum;
-  /** Whether this node has just moved its deadline. */
+  /** Whether this version comes from a touch on this node, which has moved the entry's deadline. */
   readonly isTouchedHere?: boolean;
 }
 
@@ -76,7 +88,7 @@ export class OwnerGroup {
   /** While hidden, the reaper time at which live entries from before the failure expire. */
   hiddenUntil = 0;
   readonly entries: EntryPages<StoredEntry> = new EntryPages();
-  /** How many of them are tombstones. */
+  /** How many of the entries are tombstones. */
   tombstoneCount = 0;
   /** Number of live entries per table. */
   readonly liveCounts: Map<string, number> = new Map();
@@ -92,7 +104,9 @@ export class OwnerGroup {
 
 const NO_PAGE = -1;
 
-/** What a write says about earlier writes to its key. Few say anything, and the others share one object. */
+/**
+ * What a write says about earlier writes to its key. Most writes say nothing, and share `NO_HISTORY` to save memory.
+ */
 type History = Required<Pick<EntryVersion, 'seenBefore' | 'blindSince' | 'outlasts' | 'sameSince'>>;
 
 const NO_HISTORY: History = { seenBefore: 0, blindSince: 0, outlasts: 0, sameSince: 0 };
@@ -109,10 +123,11 @@ function historyOf(keyspace: Keyspace, version: NewVersion): History {
 }
 
 /**
- * A stored entry. The garbage collector may have to copy a hundred thousand of these, so each entry is
- * its own tree leaf, reads shared fields from its group and leaves rare fields to its subclasses.
+ * A stored entry. The garbage collector may have to copy a hundred thousand entries, so each entry is its own tree
+ * leaf, reads shared fields from its group and leaves rare fields to its subclasses.
  *
- * Add no fifth class. V8 inlines a field access for up to four shapes, and with more, every table gets slower.
+ * This class and its subclasses are four. Do not add a fifth. V8 inlines a field access for up to four shapes, and with
+ * more, every table gets slower.
  */
 export class StoredEntry implements EntryVersion, EntryLocation, Paged {
   readonly group: OwnerGroup;
@@ -123,7 +138,7 @@ export class StoredEntry implements EntryVersion, EntryLocation, Paged {
   readonly hashA: number;
   readonly hashB: number;
   page: Page<this> | null = null;
-  /** The value, or the page that it is in. */
+  /** The value, or the page of packed values that holds it (`value-pages.ts`). */
   readonly #bytes: KeptBytes;
   /** The value's position in the page, or {@link NO_PAGE} for a standalone value. */
   readonly #pageLocation: number;
@@ -147,7 +162,7 @@ export class StoredEntry implements EntryVersion, EntryLocation, Paged {
     }
   }
 
-  /** A paged value is copied on every access. */
+  /** The value. If it is stored in a page, every access copies it. */
   get value(): KeptBytes {
     const bytes = this.#bytes;
     return this.#pageLocation === NO_PAGE
@@ -210,11 +225,14 @@ export class StoredEntry implements EntryVersion, EntryLocation, Paged {
     return 0;
   }
 
-  /** Whether its deadline comes from a touch on this node. A flush covers it then, whoever wrote it. */
+  /**
+   * Whether its deadline comes from a touch on this node. If so, this node's flushes cover the entry, whoever wrote it.
+   */
   get isTouchedHere(): boolean {
     return false;
   }
 
+  /** Whether the checksums include it. Only tombstones can be excluded. */
   get isCounted(): boolean {
     return true;
   }
@@ -246,8 +264,8 @@ class SerialEntry extends StoredEntry {
 }
 
 /**
- * A live entry that expires independently of its group. In an expiring table that is its deadline. If it arrived while
- * its owner was failed, it has its own reaper time during that failure.
+ * A live entry that expires independently of its group. An entry of an expiring table does so at its deadline. An entry
+ * that arrived while its owner was failed has its own reaper time, which applies until that failure ends.
  */
 class ExpiringEntry extends SerialEntry {
   /** Its position in the store's {@link DeadlineQueue}. */
@@ -291,7 +309,7 @@ type Cause = 'deleted' | 'lapsed' | 'lapsed early';
 export class Tombstone extends StoredEntry {
   /** Its position among the tombstones of its table: see `tombstones.ts`. */
   index = -1;
-  /** The same for `tombstone-budget.ts`. */
+  /** Its position in its table's heap in `tombstone-budget.ts`. */
   budgetIndex = -1;
   readonly #expiresAt: number;
   readonly #history: History;
@@ -316,8 +334,9 @@ export class Tombstone extends StoredEntry {
   }
 
   /**
-   * Whether another member's clock ended it before ours would. It then lacks the hash of the whole entry, so
-   * that comparisons fetch the value from a member that still has it.
+   * Whether we received it as an expired stub before its deadline had passed by our own clock. It then does not take
+   * the hash of the whole entry. Our checksum therefore differs, and a repair fetches the value from a member that
+   * still has it.
    */
   get isEarly(): boolean {
     return this.#cause === 'lapsed early';
@@ -361,9 +380,9 @@ export function newEntry(
 
 /**
  * Makes an entry whose value is replaced by an expired stub (`expired-stubs.ts`). Readers and the reaper treat it as a
- * tombstone. Between members it remains the write that it was.
+ * tombstone. Replication still treats it as the original write, not as a delete.
  *
- * @param version - whole, or an expired stub; `now` is this node's date
+ * @param version - the write, with its whole value or an expired stub. `now`, in the last argument, is this node's date
  */
 export function lapsedEntry(
   group: OwnerGroup,
@@ -387,7 +406,10 @@ export function isLapsed(entry: StoredEntry): entry is Tombstone {
   return !entry.isLive && !entry.isDeleted;
 }
 
-/** Whether two versions of an expiring entry come from one write. Touches and lapses make them differ. */
+/**
+ * Whether two versions of an expiring entry come from one write. Such versions can differ, because a touch moves the
+ * deadline, and expiry replaces the value with a stub.
+ */
 export function isSameWrite(keyspace: Keyspace, a: EntryVersion, b: EntryVersion): boolean {
   if (a.time !== b.time || a.owner !== b.owner) return false;
   return !a.isDeleted && !b.isDeleted && isExpiring(keyspace);
@@ -397,7 +419,7 @@ export function isSameWrite(keyspace: Keyspace, a: EntryVersion, b: EntryVersion
 export function isRepeatOf(entry: StoredEntry, previous: StoredEntry): boolean {
   const { sameSince } = entry;
   if (sameSince === 0 || previous.time < sameSince || previous.owner !== entry.owner) return false;
-  // A touch may have moved the deadline, which is part of the value.
+  // Compare the values too, because a touch may have moved the deadline, which is part of the value.
   return entry.isLive && compareKept(entry.value, previous.value) === 0;
 }
 
@@ -428,7 +450,7 @@ export function isCurrent(entry: StoredEntry): boolean {
   return entry.page !== null && isVisible(entry);
 }
 
-/** An entry read from the file. */
+/** An entry read from the tables file. */
 export interface SavedEntry {
   readonly address: EntryLocation;
   readonly version: EntryVersion;

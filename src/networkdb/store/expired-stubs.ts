@@ -9,9 +9,9 @@ import { encodeChecksum } from './checksums.ts';
  *
  *   six zero bytes | ff 01 | the deadline (6) | the hash that the entry had (8)
  *
- * With the hash, a member that has freed the value has the same checksums as one whose clock has not reached the
- * deadline yet. An expired stub is itself a value with the deadline 0. So a release that knows no expired stubs never
- * shows one, never prefers it to the whole value, and still lets it replace older writes.
+ * Because the stub keeps the hash, a member that has freed the value has the same checksums as one whose clock has not
+ * reached the deadline yet. An expired stub is itself a value with the deadline 0. So a release that knows no expired
+ * stubs never shows one, never prefers it to the whole value, and still lets it replace older writes.
  */
 
 const HEAD = '\0\0\0\0\0\0\xff\x01';

@@ -5,13 +5,17 @@ import type { Tombstone } from './entry.ts';
  * Indexes tombstones by expiry, so that the reaper visits only expired ones and a full store can evict
  * the next one to expire.
  *
- * Tombstones with one expiry share an unordered list. Each stores its index, and removal moves the last
- * into the gap. A large `Set` would pause for many milliseconds each time it grows.
+ * Tombstones with the same expiry share an unordered list. Each tombstone stores its index, and a removal moves the
+ * list's last tombstone into the gap. A `Set` is not used, because a large one would pause for many milliseconds each
+ * time it grows.
  */
 
 /** The expiring tombstones of one table. */
 export class ExpiringTombstones {
-  /** Earliest first. Few, because times are whole seconds, and far ones are rounded further. */
+  /**
+   * One list for each expiry time, earliest first. There are few lists, because the times are whole seconds, and
+   * distant times are rounded further.
+   */
   readonly #buckets: { readonly expiresAt: number; readonly list: Tombstone[] }[] = [];
   #size = 0;
 
@@ -48,11 +52,14 @@ export class ExpiringTombstones {
     if (list.length === 0) this.#buckets.splice(at, 1);
   }
 
-  /** Yields the tombstones that expire after one time and by another. Others may come and go meanwhile. */
+  /**
+   * Yields the tombstones that expire later than `after` and no later than `upTo`. Tombstones may be added and removed
+   * during the iteration.
+   */
   *between(after: number, upTo: number): Generator<Tombstone, void> {
     const covered = this.#buckets.filter(({ expiresAt }) => expiresAt > after && expiresAt <= upTo);
     for (const { list } of covered) {
-      // Go backwards, so that a removal moves no tombstone to where we have been.
+      // Go backwards, so that a removal cannot move an unvisited tombstone to a position that we have passed.
       for (let at = list.length - 1; at >= 0; at = Math.min(at, list.length) - 1) {
         yield list[at] as Tombstone;
       }

@@ -1,6 +1,7 @@
 /*
  * Finds items by their key. A `Map` could do that, but it takes more memory, and grows in one step, which blocks the
- * event loop for long when it is large. It also compares a key with others in its bucket, and each is a cache miss.
+ * event loop for long when it is large. A `Map` also compares a key with others in its bucket, and each comparison is a
+ * cache miss.
  *
  * These hash tables use linear probing, and keep each hash beside its item. So a search for an absent key touches no
  * item, and neither does a resize. A large index is divided into shards, which resize one at a time.
@@ -11,7 +12,7 @@ export interface Keyed {
   readonly key: string;
 }
 
-/** V8 stores integers of this size without an allocation, on every platform. */
+/** The size of a hash. V8 stores integers of this size without an allocation, on every platform. */
 const HASH_BITS = 30;
 const SHARD_BITS = 6;
 const MAX_UNSHARDED = 4_096;
@@ -36,7 +37,10 @@ export function hashOfKey(key: string): number {
 /** A set of items with different keys. */
 export class HashIndex<T extends Keyed> {
   #shards = [new Shard<T>()];
-  /** The latest lookup. A write usually follows one of its key, and then need not hash it again. */
+  /**
+   * The key of the latest lookup, and its hash. A write usually follows a lookup of the same key, and then need not
+   * hash it again.
+   */
   #lastKey = '';
   #lastHash = hashOfKey('');
 
@@ -109,7 +113,7 @@ class Shard<T extends Keyed> {
     return item;
   }
 
-  /** Starts over with a number of free slots, and hands out the items that it had. */
+  /** Empties the table, gives it `slots` free slots, and passes each item that it had to `take`. */
   drain(slots: number, take: (hash: number, item: T) => void): void {
     const [cells, overflow] = [this.#cells, this.#overflow];
     this.size = 0;
@@ -145,7 +149,10 @@ class Shard<T extends Keyed> {
     (this.#overflow ??= new Map()).set(item.key, item);
   }
 
-  /** A search ends at a free slot. So each later item whose search passes the gap moves into it, and leaves a new gap. */
+  /**
+   * Frees a slot. A search ends at a free slot, so a gap would hide the items behind it. Each later item whose search
+   * passes the gap therefore moves into it, and leaves a new gap.
+   */
   #free(first: number): void {
     const cells = this.#cells;
     const mask = cells.length - 1;

@@ -3,8 +3,8 @@ import { DEADLINE_BYTES } from './deadlines.ts';
 import { isExpiring, isLasting } from './keyspaces.ts';
 
 /*
- * A full store must still accept the writes that help to empty it. Deletes and writes that do not grow an entry
- * need no room. This file names the writes that do need a little, and may exceed the limits.
+ * A full store must still accept the writes that help to empty it. Deletes and writes that do not grow an entry need no
+ * room. This file identifies the helpful writes that do need a little room, and that may therefore exceed the limits.
  */
 
 /**
@@ -15,7 +15,10 @@ export function isMarker(keyspace: Keyspace, valueBytes: number): boolean {
   return valueBytes === DEADLINE_BYTES && isExpiring(keyspace);
 }
 
-/** Up to how many entries a node accepts this one from a peer. Markers may use twice the limit. */
+/**
+ * Returns the limit on the number of entries that applies when a peer sends this entry. For a marker, it is twice
+ * `maxEntries`.
+ */
 export function entryLimit(
   maxEntries: number,
   { keyspace, valueBytes }: { readonly keyspace: Keyspace; readonly valueBytes: number },
@@ -23,7 +26,10 @@ export function entryLimit(
   return isMarker(keyspace, valueBytes) ? 2 * maxEntries : maxEntries;
 }
 
-/** Whether a table coordinates scheduled tasks. Its size is bounded, and a task may be what cleans up. */
+/**
+ * Whether a table coordinates scheduled tasks. Such a table may exceed the limits, because its size is bounded, and a
+ * scheduled task may be what empties the store.
+ */
 export function isSchedule(keyspace: Keyspace, table: string): boolean {
   return (table === 'cron' || table === 'cron:schedulers') && !isLasting(keyspace);
 }

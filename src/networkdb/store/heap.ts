@@ -4,7 +4,7 @@ export class Heap<Item extends Record<Field, number>, Field extends string = 'in
   readonly #isBefore: (a: Item, b: Item) => boolean;
   readonly #field: Field;
 
-  /** @param field - where an item stores its position. An item that is in two heaps needs two */
+  /** @param field - where an item stores its position. An item that is in two heaps needs two such fields */
   constructor(isBefore: (a: Item, b: Item) => boolean, field: Field) {
     this.#isBefore = isBefore;
     this.#field = field;

@@ -2,15 +2,17 @@ import type { Keyspace } from '../../codec/index.ts';
 import { asKeyspace } from '../../codec/index.ts';
 
 /*
- * A network's entries are kept in four keyspaces. Entries belong to their writers and disappear with them, or
- * belong to the network and last until deleted (`lifetime: 'network'`). Either kind may also expire (`ttlMs`).
+ * A network's entries are kept in four keyspaces. Owned entries belong to their writers and disappear with them.
+ * Lasting entries belong to the network and last until deleted (`lifetime: 'network'`). Either kind may also expire
+ * (`ttlMs`).
  *
  *   zero bytes after the network's name    0         1           2                   3
  *   entries                                owned     lasting     lasting, expiring   owned, expiring
  *
- * These names are used here and on the wire. Users cannot join a network whose name ends with a zero byte,
- * so everything keyed by network name (index, gossip, streams) works for all keyspaces. A member of the network
- * receives only the keyspaces whose features it announces: see `knowsKeyspace` in `older/abilities.ts`.
+ * A keyspace's name is the network's name followed by those zero bytes, both in memory and on the wire. Users cannot
+ * join a network whose name ends with a zero byte, so everything keyed by network name (index, gossip, streams) works
+ * for all keyspaces. A member of the network receives only the keyspaces whose features it announces: see
+ * `knowsKeyspace` in `older/abilities.ts`.
  */
 
 /** How long an entry lives: as long as its owner, or as long as its network. */
@@ -35,12 +37,12 @@ export function keyspacesOf(network: string): readonly Keyspace[] {
   return [network, `${network}\0`, `${network}\0\0`, `${network}\0\0\0`] as Keyspace[];
 }
 
-/** The keyspaces of a network whose entries have a lifetime. */
+/** The two keyspaces of a network whose entries have this lifetime: one without deadlines, and one with them. */
 export function keyspacesFor(network: string, lifetime: TableLifetime): readonly Keyspace[] {
   return [keyspaceOf(network, lifetime), keyspaceOf(network, lifetime, true)];
 }
 
-/** Whether the entries of a keyspace belong to the network. */
+/** Whether the entries of a keyspace are lasting, which means that they outlive their writers. */
 export function isLasting(keyspace: Keyspace): boolean {
   return keyspace.endsWith('\0') && !keyspace.endsWith('\0\0\0');
 }

@@ -7,8 +7,8 @@ import { commonLength, comparesNatively, compareText, rankAt } from './text-orde
  * A binary radix tree (a crit-bit tree), walked in the order of `compareText`, whose snapshots cost
  * nothing until something is written.
  *
- * Shape. A leaf is any object that holds its whole key. A branch holds the number of the first bit in which
- * the keys below it differ. The bits of a key are those of its characters' ranks, 32 for each. A small subtree
+ * Shape. A leaf is any object that holds its whole key. A branch holds the number of the first bit in which the keys
+ * below it differ. Each character of a key contributes 32 bits: its rank in the sort order (`rankAt`). A small subtree
  * is a bucket: an array of leaves, which takes a quarter of the memory of branches, and is faster to walk. A write
  * appends its leaf, and the first reader that needs the order sorts it in. Many tables never have such a reader.
  *
@@ -18,8 +18,8 @@ import { commonLength, comparesNatively, compareText, rankAt } from './text-orde
  *                              /            \
  *                        ["n1/bc"]    ["n1/bcd", "n1/bce"]
  *
- * Lookups. Each step of a search can miss the processor's cache, so the tree also keeps its current leaves in a
- * hash index. Snapshots have none.
+ * Lookups. Each step of a search can miss the processor's cache, so the tree also keeps its current leaves in a hash
+ * index. Snapshots have no such index.
  *
  * Snapshots. Leaves are immutable. Writes change a node only in the generation that created it. A snapshot
  * starts a new generation, so later writes copy each node on their path once. The copies are few, so
@@ -53,16 +53,19 @@ interface Bucket<L> {
 
 interface Branch<L> {
   readonly bit: number;
-  /** The keys in which that bit is clear, and those in which it is set. */
+  /** `low` holds the keys in which `bit` is clear, and `high` those in which it is set. */
   low: Node<L>;
   high: Node<L>;
   readonly generation: number;
 }
 
-/** A bucket splits beyond this size. Two siblings merge when they have half as many leaves together. */
+/**
+ * A bucket splits when it has more leaves than this. Two sibling buckets merge when together they have at most half as
+ * many.
+ */
 const MAX_BUCKET = 64;
 
-/** Lies beyond the bits of every key. */
+/** The result of `firstDifference` for equal keys: a bit number beyond the end of every key. */
 const NO_DIFFERENCE = 2 ** 29;
 
 function branch<L>(bit: number, low: Node<L>, high: Node<L>, generation: number): Branch<L> {
@@ -125,13 +128,13 @@ function sortedLeaves<L extends Keyed>(bucket: Bucket<L>): readonly L[] {
   return leaves;
 }
 
-/** Of some sorted leaves, those that come before a key, or all the others. */
+/** Cuts sorted leaves at a key. Returns those before the key if `isBefore` is set, and otherwise the rest. */
 function cut<L extends Keyed>(leaves: readonly L[], key: string, isBefore: boolean): L[] {
   const count = countBefore(leaves, key);
   return isBefore ? leaves.slice(0, count) : leaves.slice(count);
 }
 
-/** Makes a node of some sorted leaves, for one walk. */
+/** Wraps sorted leaves in a temporary bucket, which serves one walk and is not part of the tree. */
 function partOf<L>(leaves: L[]): Bucket<L> {
   return bucketOf(leaves, leaves.length, 0);
 }
@@ -149,7 +152,10 @@ function subtreeOf<L extends Keyed>(root: Node<L>, prefix: string): Node<L> {
   return partOf(leaves.slice(start, end));
 }
 
-/** The subtrees that hold the keys from `start` on, or in reverse those before it. The first to visit comes last. */
+/**
+ * Returns the subtrees that hold the keys from `start` on, or with `reverse` the keys before `start`. The result is a
+ * stack: its last subtree is visited first.
+ */
 function subtreesFrom<L extends Keyed>(root: Node<L>, start: string, reverse: boolean): Node<L>[] {
   const bit = firstDifference(start, nearest(root, start).leaves[0]?.key ?? start);
   const subtrees: Node<L>[] = [];
@@ -199,7 +205,7 @@ export class RadixSnapshot<L extends Keyed> {
     for (const batch of this.batches(range)) for (const leaf of batch) yield leaf;
   }
 
-  /** Like `range`, a bucket at a time. */
+  /** Like `range`, but yields the leaves of one bucket at a time. */
   *batches({ prefix = '', from, to, reverse = false }: RadixRange = {}): Generator<
     readonly L[],
     void
@@ -222,7 +228,7 @@ export class RadixSnapshot<L extends Keyed> {
 
 /** A mutable radix tree with copy-on-write snapshots. */
 export class RadixTree<L extends Keyed> {
-  /** Acts as the parent of the root, which is its `low` because the first bit of every key is clear. */
+  /** A dummy parent of the root. The root is always its `low` child, because the first bit of every key is clear. */
   readonly #head = branch<L>(0, bucketOf([], 0, 0), bucketOf([], 0, 0), 0);
   readonly #index = new HashIndex<L>();
   #generation = 0;

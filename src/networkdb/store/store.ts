@@ -38,7 +38,7 @@ export interface FrozenTable {
   readonly keyspace: Keyspace;
   readonly table: string;
   readonly entries: RadixSnapshot<StoredEntry>;
-  /** Whether readers saw an entry at that time. Its owner may have failed or returned since. */
+  /** Whether readers saw an entry when the snapshot was taken. Its owner may have failed or returned since. */
   readonly wasVisible: (entry: StoredEntry) => boolean;
 }
 
@@ -73,20 +73,20 @@ export class EntryStore {
   onDrop: ((group: OwnerGroup) => void) | null = null;
   /** How many writes have been stored. */
   putCount = 0;
-  /** Live entries in memory, including hidden ones and those awaiting the sweep. */
+  /** The number of live entries in memory, including hidden ones and those awaiting the sweep. */
   occupied = 0;
   /** The live entries of expiring tables. */
   readonly deadlines: DeadlineQueue<TimedEntry> = new DeadlineQueue();
   readonly bytes: TableBytes = new TableBytes();
   readonly tombstones: Tombstones = new Tombstones();
-  /** The keyspaces whose entries, their visibility or their checksum have changed. */
+  /** Records the keyspaces in which the entries, their visibility or the checksum have changed. */
   readonly changes: ChangeLog<Keyspace> = new ChangeLog();
   readonly #keyspaces = new Map<Keyspace, KeyspaceContents>();
   readonly #hidden = new Set<OwnerGroup>();
   readonly #retired = new Set<OwnerGroup>();
   readonly #slices: SliceScheduler | undefined;
 
-  /** @param slices - runs the sweeps; without it, the caller must */
+  /** @param slices - the scheduler that runs `sweep`. Without it, the caller must run `sweep` itself */
   constructor(slices?: SliceScheduler) {
     this.#slices = slices;
   }
@@ -108,7 +108,7 @@ export class EntryStore {
     return this.#keyspaces.has(keyspace);
   }
 
-  /** The same for one table. */
+  /** Whether a table has any entries, even hidden or deleted ones. */
   hasTable(keyspace: Keyspace, table: string): boolean {
     return this.#keyspaces.get(keyspace)?.tables.has(table) ?? false;
   }
@@ -148,7 +148,7 @@ export class EntryStore {
     return [...(this.#keyspaces.get(keyspace)?.groups.values() ?? [])];
   }
 
-  /** An owner's groups in all networks, excluding network-owned entries. */
+  /** An owner's groups in all networks, excluding lasting entries. */
   groupsOfOwner(owner: string): readonly OwnerGroup[] {
     const groups: OwnerGroup[] = [];
     for (const [keyspace, contents] of this.#keyspaces) {
@@ -235,7 +235,7 @@ export class EntryStore {
     this.changes.note(entry.keyspace);
   }
 
-  /** Frees the entries of retired groups, one per step. */
+  /** Frees the entries of the groups that are gone, one entry per step. */
   *sweep(): Generator<number, void> {
     for (const group of this.#retired) {
       for (const entry of group.entries) {
@@ -263,7 +263,7 @@ export class EntryStore {
     return checksum;
   }
 
-  /** Returns a snapshot of all network-owned entries, including hidden and deleted ones. */
+  /** Returns a snapshot of all lasting entries, including hidden and deleted ones. */
   lastingEntries(): Iterable<StoredEntry> {
     const keyspaces = [...this.#keyspaces.keys()].filter(isLasting);
     const tables = keyspaces.flatMap((keyspace) => this.snapshot({ keyspace }));
@@ -300,7 +300,7 @@ export class EntryStore {
     return new Map([...counts].sort(([a], [b]) => compareText(a, b)));
   }
 
-  /** Counts over all groups. */
+  /** Counts the entries of all groups, and how many of them are tombstones, or are live but hidden. */
   counts(): { entries: number; tombstones: number; hidden: number } {
     const counts = { entries: 0, tombstones: 0, hidden: 0 };
     for (const { groups } of this.#keyspaces.values()) {
@@ -313,12 +313,12 @@ export class EntryStore {
     return counts;
   }
 
-  /** Groups of failed owners, and the lasting groups of networks that this node is not on. */
+  /** The hidden groups: those of failed owners, and those with lasting entries of networks that this node is not on. */
   hiddenGroups(): Iterable<OwnerGroup> {
     return this.#hidden;
   }
 
-  /** Entries in some keyspaces: live, hidden and tombstones. Linear in the number of owners. */
+  /** Counts the entries in some keyspaces, including hidden ones and tombstones. Linear in the number of owners. */
   sizeOf(keyspaces: readonly Keyspace[]): number {
     let size = 0;
     for (const keyspace of keyspaces)

@@ -11,9 +11,9 @@ export function entryBytes(key: string, valueBytes: number): number {
 
 /** Counts the bytes of the keys and values in a store. */
 export class TableBytes {
-  /** In live entries, including hidden ones. */
+  /** The bytes in live entries, including the hidden entries of failed owners. */
   live = 0;
-  /** In tombstones and in the stubs of expired entries. */
+  /** The bytes in tombstones and in the stubs of expired entries. */
   ended = 0;
   readonly #byKeyspace = new Map<Keyspace, Map<string, number>>();
 

@@ -31,7 +31,9 @@ export function sortedTexts<Text extends string>(texts: Iterable<Text>): Text[] 
   return [...texts].sort(compareText);
 }
 
-/** The rank of a UTF-16 unit in that order, which puts surrogates last. 0 after the end of the text. */
+/**
+ * The rank of a text's UTF-16 unit in UTF-8 byte order, which puts surrogates last. It is 0 after the end of the text.
+ */
 export function rankAt(text: string, at: number): number {
   const unit = at < text.length ? text.charCodeAt(at) : -1;
   return unit >= 0xd800 && unit < 0xe000 ? unit + 0x10000 : unit + 1;

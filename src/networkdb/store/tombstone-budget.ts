@@ -4,8 +4,8 @@ import { TableMap } from './map-keys.ts';
 import { entryBytes } from './table-bytes.ts';
 
 /*
- * Decides which tombstone or expired stub is evicted when they take too many bytes: the earliest write of the table in
- * which they take the most.
+ * Decides which tombstone or expired stub is evicted when tombstones and stubs together take too many bytes. It picks
+ * the table in which they take the most bytes, and there the one with the earliest Lamport time.
  *
  * That order is the same on every member. An order by expiry is not, because each member counts down by its own clock.
  * Members would then keep different ones, and repair the difference until all had expired.
@@ -20,7 +20,7 @@ export type Ranked = Pick<
 /** Whether a tombstone must stay for now, even above the budget. */
 export type IsNeeded = (tombstone: Ranked & { readonly isDeleted?: boolean }) => boolean;
 
-/** The tombstones of one table. It is never empty. */
+/** The tombstones of one table. A share exists only while it has at least one. */
 interface Share {
   index: number;
   bytes: number;
@@ -40,7 +40,7 @@ export class TombstoneBudget {
     this.#isNeeded = isNeeded;
   }
 
-  /** The tombstone to evict, if they take too many bytes and one can go. */
+  /** The tombstone to evict. Undefined if the tombstones fit the budget, or if the next in line must stay for now. */
   get surplus(): Tombstone | undefined {
     const first = this.#bytes > this.#maxBytes ? this.#byBytes.first?.queue.first : undefined;
     return first !== undefined && this.#isNeeded(first) ? undefined : first;

@@ -15,18 +15,18 @@ import { isEarlier } from './tombstone-budget.ts';
  * member, so members that have received the same deletes keep the same ones, in whatever order they came.
  */
 
-/** Cap on permanent tombstones. `version-vectors.ts` covers the evicted ones. */
+/** Cap on the tombstones of lasting entries. When one is evicted, `version-vectors.ts` keeps its entry deleted. */
 const MAX_LASTING_TOMBSTONES = 100_000;
 
 type Queue = Pick<ExpiringTombstones, 'size' | 'first' | 'add' | 'delete'>;
 
-/** The tombstones of one table. It is never empty. */
+/** The tombstones of one table. A share exists only while it has at least one. */
 interface Share<Kind extends Queue = Queue> {
   index: number;
   readonly queue: Kind;
 }
 
-/** The tombstones of one kind, by table. */
+/** Either the expiring or the permanent tombstones, by table. */
 class Shares<Kind extends Queue> {
   size = 0;
   readonly byTable: TableMap<Share<Kind>> = new TableMap();
@@ -59,9 +59,12 @@ class Shares<Kind extends Queue> {
 
 /** A store's tombstones, including the stubs of expired entries. */
 export class Tombstones {
-  /** Whether the oldest tombstone of all tables is evicted instead, as a member of an earlier release does. */
+  /**
+   * If true, a full store evicts the oldest tombstone of all tables, as members of earlier releases do. Otherwise it
+   * evicts from the table that has the most.
+   */
   ignoresTables = false;
-  /** Null if their bytes have no limit. Set it before the first tombstone is added. */
+  /** The limit on the tombstones' bytes, or null if there is none. Set it before the first tombstone is added. */
   budget: TombstoneBudget | null = null;
   readonly #expiring = new Shares(() => new ExpiringTombstones());
   readonly #lasting = new Shares(() => new Heap<Tombstone>(isOlder, 'index'));
@@ -91,7 +94,8 @@ export class Tombstones {
   }
 
   /**
-   * Whether a new delete's tombstone would stay. One that would not is refused, or peers would pass it around forever.
+   * Whether a new delete's tombstone would stay, rather than be evicted at once. If not, it must be refused, or peers
+   * would pass it around forever.
    */
   hasRoomFor(offered: Ranked, maxTombstones: number): boolean {
     if (this.budget?.hasRoomFor(offered) === false) return false;
@@ -118,7 +122,10 @@ export class Tombstones {
       yield* queue.between(before, lateUntil);
   }
 
-  /** The table that must lose a tombstone once `added` more tombstones are stored, which may be lasting ones. */
+  /**
+   * Returns the table that must lose a tombstone once `added` more are stored, or undefined if they fit. `mayLast` says
+   * whether the cap on lasting tombstones applies too.
+   */
   #givingWay(maxTombstones: number, added: number, mayLast: boolean): Share | undefined {
     const isOverCap = mayLast && this.#lasting.size + added > MAX_LASTING_TOMBSTONES;
     if (!isOverCap && this.size + added <= maxTombstones) return undefined;

@@ -13,7 +13,10 @@ import { MAX_TEXT_BYTES, textAt } from '../../codec/index.ts';
  */
 
 const PAGE_BYTES = 4_096;
-/** Packs offset and length into one small integer, which needs no allocation. Exceeds any length. */
+/**
+ * A value's location is its offset times this unit, plus its length. That is one small integer, which needs no
+ * allocation. The unit exceeds the length of every value in a page.
+ */
 const LOCATION_UNIT = 512;
 
 let page = new Uint8Array(0);

@@ -14,22 +14,25 @@ import { hashOf } from './checksums.ts';
  * Keeps lasting entries deleted after their tombstones have been evicted. A member or file that was away for
  * a year may still have such an entry. It may also have entries that we never received, and those must stay.
  *
- * So every write and every touch of a lasting entry has a serial number, and we remember which numbers we have
- * seen. A process counts up from a random start in each table, so its writes take one range. A table's ranges are its
- * version vector.
+ * So every write and every touch (a move of the deadline) of a lasting entry has a serial number, and we remember which
+ * numbers we have seen. A process counts up from a random start in each table, so its writes form one range of
+ * consecutive numbers. A table's ranges are its version vector.
  *
  *   Invariant: if a number is remembered, we hold that version, or it was replaced, was deleted or has expired.
  *
- * An offered entry that we have seen and no longer hold was therefore deleted. (Or a wrong clock has expired it, so we
- * also remember the latest date that we or our peers have used for expiry.)
- * A peer's numbers keep the invariant only once we hold all of its entries (`repair/version-vector-exchange.ts`).
- * Forgetting a number is always safe: it can only make us keep an entry.
+ * If a peer sends an entry that we have seen and no longer hold, that entry was therefore deleted. The exception is an
+ * entry that a wrong clock has expired, so we also remember the latest date that we or our peers have used for expiry.
+ * We may adopt a peer's numbers only once we hold all of its entries (`repair/version-vector-exchange.ts`). Forgetting
+ * a number is always safe: it can only make us keep an entry.
  *
- * The limit of 8,192 ranges lasts for two years, if ten pairs of a process and a table that it writes to are added each
- * day.
+ * Each process adds one range for each table that it writes to. At ten new ranges a day, the limit of 8,192 is reached
+ * after two years.
  */
 
-/** Stands for every table of a keyspace, in the one cutoff that a file of 0.4 or before has for all of them. */
+/**
+ * A table name that stands for every table of a keyspace. A tables file of 0.4 or before has only one cutoff (the time
+ * of the newest evicted tombstone) for all of them, and it is stored under this name.
+ */
 export const ALL_TABLES = '';
 
 /** Serial numbers start at or below this, which leaves each process room to count. */
@@ -38,7 +41,10 @@ const SERIAL_STARTS = 2 ** 52;
 /** When the ranges exceed their limit, this share of it stays. */
 const KEPT_SHARE = 3 / 4;
 
-/** What lacking an offered entry means. `doubtful`: we never saw it, but an evicted tombstone might have beaten it. */
+/**
+ * Why we lack an entry that a peer has sent: it is `new` to us, or we have `deleted` it. `doubtful` means that we
+ * cannot tell, because a tombstone that has been evicted might have beaten it.
+ */
 export type MissingEntry = 'new' | 'deleted' | 'doubtful';
 
 interface Remembered extends TableLocation {
@@ -51,16 +57,16 @@ interface Remembered extends TableLocation {
 
 /** What a member remembers of each lasting table, beyond its entries and tombstones. */
 export class VersionVectors {
-  /** How often a keyspace was dropped. Entries that were held before that may be gone. */
+  /** How often this node has dropped a keyspace. If the count has changed, entries that it held before may be gone. */
   dropCount = 0;
-  /** The keyspaces of which a file has said that tombstones were evicted before this process started. */
+  /** The keyspaces in which, according to the tables file, tombstones were evicted before this process started. */
   readonly savedCutoffs: Set<Keyspace> = new Set();
   readonly #tables = new TableMap<Remembered>();
   /** The number of ranges. A table without any counts as one. */
   #size = 0;
   #latestDate = 0;
   #firstStoreId: number | null = null;
-  /** A copy of what was added since `takeNews`. Null without a tables file. */
+  /** A copy of what was added since the last `takeNews`, which has yet to be saved. Null without a tables file. */
   #news: VersionVectors | null = null;
   #onAdopted: (() => void) | null = null;
 
@@ -88,7 +94,7 @@ export class VersionVectors {
     return Math.max(this.#tables.get(location)?.cutoff ?? 0, this.#sharedCutoff(location.keyspace));
   }
 
-  /** Judges a live version of a key for which we hold nothing. */
+  /** Decides whether a live version is new or was deleted. Call it only if we hold nothing for the key. */
   judge(location: EntryLocation, version: EntryVersion): MissingEntry {
     const { keyspace, table, key } = location;
     const { time, owner, value, serial = 0 } = version;
@@ -113,7 +119,11 @@ export class VersionVectors {
     return serial;
   }
 
-  /** Remembers a version that we hold, or that lost to one. @returns whether it began a new range */
+  /**
+   * Remembers the serial number of a version that we hold, or that lost to a version that we hold.
+   *
+   * @returns whether it began a new range
+   */
   see(location: TableLocation, serial: number): boolean {
     const remembered = this.#open(location);
     const { length } = remembered.seen.ranges;
@@ -124,7 +134,10 @@ export class VersionVectors {
     return isApart;
   }
 
-  /** Remembers a stored version as it is replaced. One from an earlier release has no number, so its hash stands in. */
+  /**
+   * Remembers the serial number of a stored version that is being replaced. A version from an earlier release has no
+   * number, so one is derived from its hash.
+   */
   seeReplaced(entry: TableLocation & Checksum & { readonly serial: number }): void {
     this.see(entry, entry.serial || serialOfHash(entry));
   }
@@ -136,9 +149,9 @@ export class VersionVectors {
   }
 
   /**
-   * Adds what a peer or a file remembers. We must hold all of its entries.
+   * Adds the version vectors of a peer or a file. Call it only if we hold all entries of that peer or file.
    *
-   * @returns whether any number was new, unless they did not all fit. They would then be new again the next time
+   * @returns true if any number was new and all of them fit. Numbers that did not fit would seem new again each time
    */
   adopt(memories: Iterable<TableVector>): boolean {
     let hasNews = false;
@@ -156,7 +169,7 @@ export class VersionVectors {
     return hasNews && fits;
   }
 
-  /** A copy of what is remembered of one keyspace, or of all. */
+  /** Returns a copy of the version vectors of one keyspace, or of all keyspaces. */
   list(keyspace?: Keyspace): TableVector[] {
     return this.#tables.values(keyspace).map(({ keyspace, table, cutoff, seen }) => {
       const date = isExpiring(keyspace) ? this.#latestDate : 0;
