@@ -4,9 +4,10 @@ import { readFeatures } from '../../codec/index.ts';
  * A node announces its optional features in its metadata (`codec/node-metadata.ts`).
  *
  * The metadata's first byte is for Go. Go's NetworkDB announces nothing as of Docker 29.7.2, and a one-byte level in
- * later source. At level 1 the attachment relay queue compares Lamport times, so an older attachment from a bulk sync
- * cannot evict a newer one. Without this byte, Go would read our first byte as level 247. It is sent only on the
- * memberlist wire, and the decoder accepts both forms.
+ * later source. The level matters for attachments, the records of which node is on which network. At level 1, Go's
+ * queue for relaying them compares Lamport times, so an older attachment from a bulk sync cannot evict a newer one.
+ * Without the level byte, Go would read our first byte as level 247. The level byte is sent only on the memberlist
+ * wire, and the decoder accepts both forms.
  *
  * Any other metadata is either a Go node's, starting with its level, or purely user data. Such a node
  * has none of our features.
@@ -24,7 +25,10 @@ export interface Capabilities {
   readonly isOurs: boolean;
 }
 
-/** Feature bits. Append only: an assigned bit must keep its meaning. */
+/**
+ * Feature bits. Each comment says what a node that sets the bit does. Append only: an assigned bit must keep its
+ * meaning.
+ */
 export const FEATURE = {
   /** Reads and honours `own_only` of a bulk sync. */
   ownOnlySync: 1,
@@ -44,13 +48,16 @@ export const FEATURE = {
   numberedSync: 128,
   /** Holds entries that expire: see `keyspaces.ts`. */
   expiringTables: 256,
-  /** Accepts links, and uses them for channels and services. */
+  /**
+   * Accepts links (long-lived, acknowledged connections: see `links/links.ts`), and uses them for channels and
+   * services.
+   */
   links: 64,
   /** Leaves draining members out of `membersFor`. */
   draining: 512,
   /**
-   * Supports touches and expired stubs, and says when it is still joining: see `expiry.ts` and
-   * `join-barrier/flusher.ts`.
+   * Supports touches (which move a deadline without a new write) and expired stubs, and says when it is still joining:
+   * see `expiry.ts` and `join-barrier/flusher.ts`.
    */
   touches: 8192,
   /**
@@ -58,13 +65,13 @@ export const FEATURE = {
    * names.
    */
   forwarding: 32768,
-  /** Says in its attachments whether it is joining, and is told when it counted as failed. */
+  /** Says in its attachments whether it is joining, and wants to be told when others have counted it as failed. */
   standing: 4096,
   /** Keeps version vectors of lasting writes, and evicts tombstones by table: see `version-vectors.ts`. */
   serials: 131072,
   /**
    * Answers questions about its networks, accepts the join barrier's messages in packets, takes its share of the keys
-   * when all members drain, and discards withdrawn items of a link.
+   * when all members drain, and discards a half-received message on a link when its sender withdraws it.
    */
   returns: 65536,
   /** Reads the headers of requests and messages. */
@@ -72,11 +79,11 @@ export const FEATURE = {
   /** Does not report a write to its watches if the write only repeats the value: see `repeats.ts`. */
   repeats: 524288,
   /**
-   * Tells its add-ons of broken links and of suspicions against it. Its session store then knows that it may be stale,
-   * so writers need not wait for it.
+   * Tells its add-ons of broken links and of suspicions against it. Its session store then knows that its sessions may
+   * be stale, so writers need not wait for this node.
    */
   suspicions: 1048576,
-  /** Reconciles ranges by checksums over a link, for a flush: see `reconcile-ranges.ts`. */
+  /** Finds out which of a flush's entries it lacks by comparing checksums over a link: see `reconcile-ranges.ts`. */
   snapshotRanges: 4194304,
   /**
    * Supports delta sync: it says which of a bulk sync's entries it lacks. It also lets a request choose the lasting

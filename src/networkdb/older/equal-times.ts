@@ -23,7 +23,10 @@ type Context = Uses<'attachments' | 'localName' | 'nodes' | 'random'>;
 const DELAY_MIN_MS = 1_000;
 const DELAY_SPAN_MS = 1_000;
 
-/** Makes Go nodes agree with the others on two writes with equal times. They may have been seen before. */
+/**
+ * Makes Go nodes agree with the others on two writes with equal times. It may be called more than once for the same
+ * pair.
+ */
 export function resolveCollision(
   parts: Rewriting & { readonly state: Context },
   address: EntryLocation,
@@ -44,7 +47,7 @@ export function resolveCollision(
     notices.send(rewritten.owner, id, () => writer.encode(kind, address, other));
   } else if (rewritten.owner === localName) {
     const delayMs = DELAY_MIN_MS + randomFraction(random) * DELAY_SPAN_MS;
-    // Nothing was written since: the key holds our write, or the one that beat it.
+    // Rewrite only if nothing was written since, so that the key still holds our write, or the Go node's that beat it.
     const isNeeded = ({ time, owner }: EntryVersion): boolean =>
       time === rewritten.time && (owner === localName || isGo(state, owner));
     rewrites.plan({ address, mine: rewritten, delayMs, isNeeded });

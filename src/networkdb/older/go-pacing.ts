@@ -2,9 +2,9 @@ import type { Uses } from '../replica/context.ts';
 import { isGo } from './abilities.ts';
 
 /*
- * A Go node queues at most 1,024 packet messages and drops the rest. It drains that queue slowly under load,
- * because it compares each relayed event with every pending one. So it gets bursts of at most an eighth of the
- * queue, and that many packets per second.
+ * A Go node queues at most 1,024 packet messages and drops the rest. It drains that queue slowly under load, because it
+ * compares each relayed event with every pending one. So we send it at most 128 packets (an eighth of its queue) in a
+ * burst, and on average at most 128 per second.
  */
 
 type Context = Uses<'clock' | 'nodes'>;
@@ -18,7 +18,7 @@ const PACKET_MS = BURST_MS / GO_PACKETS;
 /** The packet budgets of Go nodes. */
 export class GoPacing {
   readonly #state: Context;
-  /** When each budget is full again, least recently used first. */
+  /** By Go node: the clock time at which its budget is full again. The least recently used comes first. */
   readonly #dueAt = new Map<string, number>();
 
   constructor(state: Context) {
@@ -32,7 +32,7 @@ export class GoPacing {
     return peers.every((peer) => (this.#dueAt.get(peer) ?? limit) <= limit);
   }
 
-  /** Counts a packet sent to any peer. */
+  /** Charges a sent packet to the peer's budget. It does nothing unless the peer is a Go node. */
   notePacket(peer: string): void {
     if (!isGo(this.#state, peer)) return;
     const now = this.#state.clock.now();

@@ -10,15 +10,18 @@ import type { Push, Syncs } from './ports.ts';
  *   reminders   As of Docker 29.7.2, Go drops a failed member's entries and attachments, and rejects
  *               entries without an attachment. When the member returns, we resend both.
  *
- * On each network, every Go node is assigned by rank to one non-Go member. While members disagree on
- * the participants, a Go node may be served twice, or not at all and rely on its own sync rounds.
+ * An attachment is the record that a node is on a network.
+ *
+ * On each network, the Go nodes are dealt out in name order to the non-Go members, so that each is served by one of
+ * them. While members disagree on who is on the network, a Go node may be served twice or not at all. In the latter
+ * case it relies on its own sync rounds.
  */
 
 type Context = Uses<'attachments' | 'counters' | 'life' | 'localName' | 'nodes'>;
 
 /**
- * Time for the news of a return to spread. Until then, a Go node would reject the entries of a member that it considers
- * failed.
+ * How long reminders wait for the news of a member's return to spread. Before that, a Go node would still consider the
+ * member failed, and reject its entries.
  */
 const SETTLE_MS = 1_500;
 
@@ -31,8 +34,8 @@ export class GoPeers {
   readonly #bulkSync: Syncs;
   readonly #waiting: Push[] = [];
   /**
-   * The Go nodes with which a sync is running. On a slow path one may span rounds, and a second would send everything
-   * twice.
+   * The Go nodes with which a sync is running. On a slow path a sync may last into the next round, and starting a
+   * second one would send everything twice.
    */
   readonly #visited = new Set<string>();
   #isSending = false;
@@ -46,7 +49,7 @@ export class GoPeers {
   /**
    * Syncs tables with the next Go node.
    *
-   * @param met - peers that were just synced
+   * @param met - the peers that this round has already synced with, which are skipped
    */
   visit(met: ReadonlySet<string>): void {
     const share = [...this.#share(new Set())];

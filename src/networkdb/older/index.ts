@@ -1,7 +1,7 @@
 /*
- * The code for Go members and earlier releases. The rest of the table layer never reads feature bits: it asks here what a
- * peer can do, and hands over the work that is done differently for it. Current members also fall back on one-way streams
- * and polls if no link opens between them.
+ * The code for Go members and earlier releases. The rest of the table layer never reads feature bits: it asks here what
+ * a peer can do, and hands over the work that is done differently for it. Current members also fall back on
+ * `one-way-streams.ts` and `polling.ts` if no link (a long-lived, acknowledged connection) opens between them.
  */
 
 export * from './abilities.ts';

@@ -4,9 +4,10 @@ import type { Syncs } from './ports.ts';
 import { tupleKey } from '../store/map-keys.ts';
 
 /*
- * Go members and members of 0.1 have no anti-entropy by checksums. Large values are not relayed to them, and they may
- * skip their initial sync. So such a member would lack a value that was written while it joined, until a periodic sync
- * happens to bring it. If one appears soon after a large write, the writer therefore sends it all its own entries.
+ * Go members and members of 0.1 have no anti-entropy by checksums. Other members do not pass large values on to them,
+ * and they may skip their initial sync. So such a member would lack a value that was written while it joined, until a
+ * periodic sync happens to bring it. If one appears soon after a large write, the writer therefore sends it all its own
+ * entries.
  */
 
 type Context = Uses<
@@ -16,7 +17,7 @@ type Context = Uses<
 /** How many late joiners are served at once. */
 const MAX_PUSHES = 2;
 
-/** A peer that appears within this time after a write may have joined before it. */
+/** A peer that we learn of within this time after a write may have joined before that write. */
 const RECENT_MS = 5_000;
 
 /** The wait before sending, because a new peer rejects our entries until it has learnt of this node. */
@@ -26,7 +27,7 @@ const SETTLE_MS = 500;
 export class LateJoiners {
   readonly #state: Context;
   readonly #bulkSync: Syncs;
-  /** By network and peer, oldest first. */
+  /** The joiners that wait for our entries, by network and peer, oldest first. */
   readonly #joiners = new Map<string, { network: string; peer: string; isDue: boolean }>();
   #pushes = 0;
   #lastWriteAt = -Infinity;

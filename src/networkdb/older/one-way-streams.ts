@@ -7,12 +7,13 @@ import { tupleKey } from '../store/map-keys.ts';
 import { networkOf } from '../store/keyspaces.ts';
 
 /*
- * Carries writes where there is no link: to Go members, to releases 0.1 and 0.2, and to members to which no link can be
- * opened. Each batch takes a connection of its own, one at a time per member and within the send budget. The receiver
- * sends no acknowledgement.
+ * Carries writes where there is no link (a long-lived, acknowledged connection): to Go members, to releases 0.1 and
+ * 0.2, and to members to which no link can be opened. Each batch takes a connection of its own, one at a time per
+ * member and within the send budget. The receiver sends no acknowledgement.
  *
- * When a stream fails, the writes that its member should have relayed go back to the router at once, which chooses
- * another path. The other writes wait for one more attempt, because by then a crashed member is known to have failed.
+ * When a stream fails, the writes that its receiver should have passed on to other members go back to the router at
+ * once, which chooses another path. The other writes wait for one more attempt, because by then a crashed member is
+ * known to have failed.
  */
 
 type Context = Uses<
@@ -35,7 +36,7 @@ type HandBack = (writes: readonly Write[], isRelayed: boolean) => void;
 interface Line {
   readonly network: string;
   readonly queue: WriteQueue;
-  /** Whether the member is to pass them on. */
+  /** Whether the member is to pass these writes on to other members. */
   readonly isRelayed: boolean;
 }
 
@@ -52,7 +53,7 @@ const REMEMBERED_MS = 120_000;
 export class OneWayStreams {
   readonly #state: Context;
   readonly #fallback: HandBack;
-  /** By member, and then by table. Both are in the order of their turns. */
+  /** The waiting writes, by member and then by table. In both maps, the first entry is served next. */
   readonly #waiting = new Map<string, Map<string, Line>>();
   /** The members with a stream in progress, and its batch. */
   readonly #running = new Map<string, { isRelayed: boolean; writes: readonly Write[] }>();
@@ -71,12 +72,14 @@ export class OneWayStreams {
     return lines.map(({ queue }) => queue.length);
   }
 
-  /** Whether the last stream to a member failed, not long ago. */
+  /** Whether the last stream to a member failed, and did so within `REMEMBERED_MS`. */
   hasFailed(member: string): boolean {
     return this.#hasFailedWithin(member, REMEMBERED_MS);
   }
 
-  /** Queues a write. Sending starts in a later turn, so that the writes of this one travel together. */
+  /**
+   * Queues a write. Sending starts in a later event loop turn, so that the writes of the current turn travel together.
+   */
   send(member: string, write: Write, isRelayed: boolean): void {
     const { counters, life, limits, options } = this.#state;
     const { network, queue } = this.#lineFor(member, write, isRelayed);

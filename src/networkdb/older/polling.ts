@@ -8,16 +8,18 @@ import { knowsKeyspace } from './abilities.ts';
 import type { Queries, Query } from './ports.ts';
 
 /*
- * Confirms writes without a link: with members of 0.2, and where no link can be opened. The member is
- * asked, again and again, whether it has the same checksum for the writes up to the time at which the poll began.
+ * Confirms writes without a link: with members of 0.2, and where no link can be opened. A poll sends the member
+ * repeated queries. Each asks whether the member has the same checksum as we do for the writes up to the Lamport time
+ * at which the poll began.
  *
  * A key that is overwritten meanwhile drops out of that checksum, so a member that has neither of its values would
  * match. Each query therefore carries the new values of such keys in front of it, in the same message.
  *
- * The checksum covers all of this node's entries, whichever tables a flush names. So a poll can keep failing although the
- * member has the flushed writes: if it lacks another entry, if a touch is always on its way, if its clock is so far
- * ahead that it has discarded an expiring entry, or if one side has evicted tombstones at its limit. A member also does
- * not say what it has refused, so one that refuses the write which replaced ours can still match.
+ * The checksum covers all of this node's entries, whichever tables a flush names. So a poll can keep failing although
+ * the member has the flushed writes: if it lacks another entry, if a touch (a move of a deadline) is always on its way,
+ * if its clock is so far ahead that it has discarded an expiring entry, or if one side has evicted tombstones at its
+ * limit. A member also does not say what it has refused, so one that refuses the write which replaced ours can still
+ * match.
  */
 
 type Context = StoreContext & Uses<'clock' | 'nodes' | 'tableClock'>;
@@ -28,7 +30,10 @@ export interface Polled {
   readonly owners: ReadonlyMap<Keyspace, readonly string[]>;
   /** Keys that the checksums do not cover. A member holds the writes only once queries have carried their values to it. */
   readonly required: readonly EntryLocation[];
-  /** Whether a member is known to have the value at an index of `required` already. Queries then do not carry it. */
+  /**
+   * Whether a member is known to have the value at an index of `required` already. Queries then do not carry that
+   * value. `epoch` stands for the member, as in {@link Poll.ask}.
+   */
   readonly isHeld?: (epoch: object, index: number) => boolean;
   /** Writes that the checksums cover, but that may still be on their way. They travel with the first queries. */
   readonly latest: readonly EntryLocation[];
@@ -37,17 +42,18 @@ export interface Polled {
 /** A query carries no further values once it has this size. */
 const CARRIED_BYTES = 1_048_576;
 
-/** An answer to an older query is ignored. */
+/** The most queries to one member that stay open. An answer to an older query is ignored. */
 const MAX_OPEN_QUERIES = 8;
 
 /**
- * Only so many queries carry the latest writes. With them, a query may need a stream, and would never reach a member
- * whose TCP is blocked.
+ * Only the first few queries carry the latest writes. Those writes can make a query too large for a packet, and it
+ * would then never reach a member whose TCP is blocked.
  */
 const QUERIES_WITH_LATEST = 3;
 
 /**
- * While earlier queries are still carrying many bytes to a member, a new one is sent only if it carries at most this.
+ * While earlier queries are still carrying many bytes to a member, a new query is sent only if its values take at most
+ * this many bytes.
  */
 const LIGHT_BYTES = 1_024;
 
@@ -59,7 +65,7 @@ interface Progress {
   readonly requests: Query[];
 }
 
-/** One confirmation's queries to members without a link. */
+/** The queries that confirm one set of writes with the members that have no link. */
 export class Poll {
   readonly #state: Context;
   readonly #client: Queries;
@@ -94,7 +100,8 @@ export class Poll {
    * Sends one query. Values are not repeated while earlier ones are on their way to the member, because the copies would
    * fill a slow uplink, and none would arrive in time.
    *
-   * @param epoch - a new object if the member may have lost what earlier queries have carried
+   * @param epoch - the key under which the member's progress is kept. Pass a new object if the member may have lost
+   * what earlier queries have carried
    * @param onAnswer - told whether the answer shows that the member holds the writes
    */
   ask(member: string, epoch: object, onAnswer: (isHeld: boolean) => void): void {

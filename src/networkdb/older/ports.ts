@@ -5,14 +5,17 @@ import type { EntryLocation, EntryVersion } from '../store/entry.ts';
  * The interfaces through which this folder calls replication. That is a higher layer, so this folder cannot import it.
  */
 
-/** Some owners' attachments and entries, for one peer. */
+/**
+ * A one-way bulk sync to one peer. It carries some owners' entries, and the records that those owners are on the
+ * networks.
+ */
 export interface Push {
   readonly peer: string;
   readonly networks: readonly string[];
   readonly owners: readonly string[];
 }
 
-/** Bulk syncs. Each calls `done` once, whether or not it succeeded. */
+/** Starts bulk syncs. Each method calls `done` once, whether or not the sync succeeded. */
 export interface Syncs {
   request(peer: string, networks: readonly string[], scope: 'all', done: () => void): void;
   tell(push: Push, done: () => void): void;
@@ -28,10 +31,10 @@ export interface Query {
   cancel(): void;
 }
 
-/** Comparisons of tables. */
+/** Creates the requests that compare checksums with a peer. */
 export interface Queries {
   open(onAnswer: (answer: Comparison) => void): Query;
-  /** Whether a peer should get only small queries, as while earlier ones are still carrying many bytes to it. */
+  /** Whether earlier queries are still carrying many bytes to a peer. If so, it should get only small queries. */
   isBusy(peer: string): boolean;
   /** The checksums of some owners' writes up to a Lamport time. */
   summarize(keyspace: Keyspace, owners: readonly string[], time: number): ComparedKeyspace;

@@ -10,8 +10,9 @@ import { compares } from './abilities.ts';
  * that it has the scope that we asked for, and omits no requested network that the peer is on. Even so, a late part of
  * an earlier answer can be mistaken for the new one.
  *
- * A joiner also asks nodes that may not be on the network. 0.2 names such networks in its answer, and
- * expects the same of us. Go and 0.1 omit them, so their answer may belong to another request.
+ * A joiner also asks nodes that may not be on the network. A node of 0.2 names the requested networks that it is not on
+ * in its answer, and expects the same of us. Go and 0.1 omit those networks, so we cannot be sure which request their
+ * answer belongs to.
  */
 
 type Context = Uses<'attachments' | 'localName' | 'nodes'>;
@@ -19,7 +20,10 @@ type Context = Uses<'attachments' | 'localName' | 'nodes'>;
 /** How long to wait for a better answer after `endsRequest` has returned `may`. */
 export const SECOND_ANSWER_MS = 250;
 
-/** Limits on the networks that an answer names although we are not on them. The peer chooses the names. */
+/**
+ * Limits on the requested networks that our answer names although we are not on them. The requester chooses those
+ * names, so they must be bounded.
+ */
 const MAX_ABSENT = { names: 1_024, characters: 16_384 };
 
 /** What is known of a request once it has been sent. */

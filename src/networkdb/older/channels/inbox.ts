@@ -15,14 +15,14 @@ import type { Uses } from '../../replica/context.ts';
  * Receives channel messages from members of release 0.2. Batches are numbered from 1 in each session, and a new stream
  * resumes after the last one received. So each batch is delivered once, however often the stream breaks.
  *
- * An acknowledgement (`ChannelReceipt` on the wire) is sent after 256 KiB, after half a second, or on request. While a
- * reader's queue is full, acknowledgements ask the sender to pause. They repeat, because the sender drops a session
- * after 10 s of silence.
+ * An acknowledgement, called a receipt, is sent after 256 KiB, after half a second, or on request. While a reader's
+ * queue is full, acknowledgements ask the sender to pause. They repeat, because the sender drops a session after 10 s
+ * of silence.
  */
 
 type Context = Uses<'clock' | 'life' | 'localName' | 'membership'>;
 
-/** What the inbox tells the channels. */
+/** The callbacks by which the inbox reports received and missed messages to the channels. */
 export interface InboxEvents {
   /** @param pause - pauses the sender, and returns the function that ends the pause */
   received(
@@ -37,14 +37,14 @@ export interface InboxEvents {
 /** The session of one sender. It outlives its streams. */
 class Session {
   readonly greeting: ChannelGreeting;
-  /** The last batch received, modulo 2^32. */
+  /** The number of the last batch received, modulo 2^32. */
   arrived: number;
   /** The message being reassembled. An oversized one has no `bytes`: its pieces are discarded. */
   large: { bytes: GrowingBytes | null; reservedBytes: number; leftBytes: number } | null = null;
   stream: LongLivedStream | null = null;
   unackedBytes = 0;
   receiptTimer: Timer | null = null;
-  /** One for each channel whose reader is behind. */
+  /** Holds a token for each channel whose reader is behind. The sender stays paused while there is any. */
   readonly pauses: Set<object> = new Set();
 
   constructor(greeting: ChannelGreeting) {
@@ -108,7 +108,10 @@ export class Inbox {
     for (const session of sessions) if (session.receiptTimer !== null) this.#sendReceipt(session);
   }
 
-  /** Closes a member's stream. One that left may still be sending its last batches, so it gets a moment. */
+  /**
+   * Closes a member's stream. A member that has left may still be sending its last batches, so its stream stays open
+   * for `LEAVING_MS`.
+   */
   memberGone(member: string, hasLeft: boolean): void {
     const session = this.#sessions.get(member);
     if (session === undefined) return;
@@ -216,7 +219,7 @@ const LEAVING_MS = 2_000;
 const MAX_CHANNEL_STREAMS = 128;
 /** Limit on senders whose session is kept. */
 const MAX_SESSIONS = 1_024;
-/** Reassembly budget, in messages of the maximum size. */
+/** The memory for all messages that are being reassembled, as a multiple of the largest message size. */
 const MAX_REASSEMBLIES = 4;
 const OVER_BUDGET = 'too many large messages are arriving at once';
 /** Unacknowledged bytes that trigger a receipt: a quarter of the sender's window. */

@@ -10,14 +10,14 @@ import type { QueueLoss, SessionId } from './send-queue.ts';
 import { SendQueue } from './send-queue.ts';
 
 /*
- * Channels with members of release 0.2, which have no links. Each direction has a stream of its own, on which all
- * channels share one order and one flow-control window. Such members know nothing of topics, lists of watches or unread
- * messages.
+ * Channels with members of release 0.2, which have no links (`links/links.ts`). Each direction has a stream of its own,
+ * on which all channels share one order and one flow-control window. Such members know nothing of topics, lists of
+ * watches or unread messages.
  */
 
 type Context = Uses<'clock' | 'life' | 'localName' | 'membership' | 'nodes' | 'random' | 'waiters'>;
 
-/** What this module tells the channels. */
+/** The callbacks by which this module reports received and lost messages to the channels. */
 export interface OlderEvents extends InboxEvents {
   lost(to: string, reason: QueueLoss): void;
 }
@@ -38,8 +38,10 @@ export class OlderMembers {
   }
 
   /**
+   * Queues the messages of one channel for each of the members.
+   *
    * @param messages - the encoded messages, each with its length in front
-   * @param large - instead, one message that is too large for a batch
+   * @param large - if not null, one message that is too large for a batch. It is sent instead of `messages`
    */
   send(
     members: readonly string[],
@@ -55,7 +57,7 @@ export class OlderMembers {
     return this.#sendQueues.get(member)?.hasRoom ?? true;
   }
 
-  /** Resolves to true when there is room, or to false if the queue is lost. */
+  /** Resolves to true when there is room, or to false if the queue is dropped. */
   async untilRoom(member: string, wait: WaitOptions): Promise<boolean> {
     return (await this.#sendQueues.get(member)?.untilRoom(wait)) ?? true;
   }

@@ -23,22 +23,22 @@ export type QueueLoss = 'silent' | 'gone' | 'full' | 'closed';
 
 type Context = Uses<'clock' | 'life' | 'membership' | 'waiters'>;
 
-/** One batch, in parts. */
+/** One batch of messages, as buffers that are written one after another. */
 export type Batch = readonly Uint8Array[];
 
-/** Names a session in the greeting of each of its streams. */
+/** Identifies a session. It is sent in the greeting, the first message of each of the session's streams. */
 export type SessionId = Omit<ChannelGreeting, 'arrived'>;
 
 /** Sends batches to one member, reliably and in order. */
 export class SendQueue {
   readonly member: string;
-  /** Whether the member has gone; the send queue waits for its return. */
+  /** Whether the member has failed or left. If so, the queue does not connect until the member returns. */
   isGone = false;
   readonly #state: Context;
   readonly #newSession: () => SessionId;
   readonly #onLost: (reason: QueueLoss) => void;
   #session: SessionId;
-  /** The last acknowledged batch, modulo 2^32. */
+  /** The number of the last acknowledged batch, modulo 2^32. */
   #arrived = 0;
   #batches: Batch[] = [];
   #queuedBytes = 0;
@@ -51,12 +51,15 @@ export class SendQueue {
   #check: Timer | null = null;
   #silentChecks = 0;
   #hasProgress = false;
-  /** Backpressure from the connection and from the member's readers, respectively. */
+  /**
+   * Writing pauses while the connection's buffer is full (`#isBackedUp`), or the member's readers are behind
+   * (`#isFull`).
+   */
   #isBackedUp = false;
   #isFull = false;
   /** Whether the new session has yet to be announced to the member. */
   #mustAnnounce = false;
-  /** Each waits for the queue to shrink to a number of bytes. */
+  /** The callers that wait for the queue to shrink, each with the size in bytes that it waits for. */
   readonly #waiters = new Map<Waiter<boolean>, number>();
 
   constructor(state: Context, newSession: () => SessionId, lost: (reason: QueueLoss) => void) {
@@ -89,7 +92,7 @@ export class SendQueue {
     return this.#untilDrainedTo(HIGH_WATER_BYTES - 1, wait);
   }
 
-  /** Like {@link untilRoom}, but waits for an empty queue and requests an immediate receipt. */
+  /** Like {@link untilRoom}, but waits for an empty queue and requests an immediate acknowledgement. */
   untilEmpty(wait: WaitOptions): Promise<boolean> {
     if (this.#queuedBytes > 0) this.#stream?.write(RECEIPT_REQUEST);
     return this.#untilDrainedTo(0, wait);
@@ -201,7 +204,10 @@ export class SendQueue {
     return count;
   }
 
-  /** Counts silent checks rather than time, so that a local stall is not blamed on the member. */
+  /**
+   * Checks periodically that the member makes progress, and drops the session if it stays silent. It counts the checks
+   * without progress rather than the time, so that a local stall is not blamed on the member.
+   */
   #scheduleCheck(): void {
     this.#check ??= this.#state.clock.schedule(CHECK_MS, () => {
       this.#check = this.#state.clock.afterPendingInput(() => {
@@ -231,7 +237,7 @@ export class SendQueue {
     this.#mustAnnounce = true;
     this.#redialLater();
     if (hadBatches) this.#onLost(reason);
-    // Closing the node rejects the waiters instead.
+    // When the node closes, it rejects the waiters itself, so do not resolve them here.
     if (reason !== 'closed') for (const waiter of this.#waiters.keys()) waiter.resolve(false);
   }
 }
@@ -242,7 +248,7 @@ function sizeOf(batch: Batch): number {
   return bytes;
 }
 
-/** An empty record requests a receipt. */
+/** An empty record asks the member for an immediate acknowledgement. */
 const RECEIPT_REQUEST: Batch = [];
 /** Queue size at which `publish` waits. */
 const HIGH_WATER_BYTES = 4_194_304;
