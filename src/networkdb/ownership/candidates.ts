@@ -25,12 +25,12 @@ export interface OwnerOptions {
   readonly tags?: Tags | undefined;
 }
 
-/** The members that may own keys, in byte order. */
+/** The members that may own keys, sorted by the UTF-8 bytes of their names. */
 export interface Candidates {
   readonly members: readonly string[];
   /**
-   * Set if they all drain. With `share`, they share the keys as if none drained. With `keep`, each keeps the keys that
-   * it has, because some run an earlier release that would not take its share.
+   * Set if all these members are draining. With `share`, they share the keys as if none drained. With `keep`, each
+   * keeps the keys that it has, because some run an earlier release that would not take its share.
    */
   readonly allDrain?: 'share' | 'keep';
 }
@@ -39,16 +39,16 @@ const NO_CANDIDATES: Candidates = { members: [] };
 
 /** A network's members, narrowed step by step. */
 interface Tiers {
-  /** Neither joining nor draining. */
+  /** The members that are neither joining nor draining. */
   readonly working: readonly string[];
-  /** Not joining. */
+  /** The members that have finished joining, including those that are draining. */
   readonly pastJoining: readonly string[];
   readonly allKnowStanding: boolean;
 }
 
 /**
- * A cache, keyed by a network's list of members. That list is replaced whenever a member, its metadata or its standing
- * changes.
+ * Caches the tiers, keyed by a network's list of members. That list is replaced whenever the members change, or the
+ * metadata or readiness of one of them does.
  */
 const tiersByPeers = new WeakMap<readonly string[], Tiers>();
 

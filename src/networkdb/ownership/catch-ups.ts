@@ -13,31 +13,44 @@ import type { Uses } from '../replica/context.ts';
 
 type Context = Uses<'attachments' | 'clock' | 'life' | 'logger' | 'nodes'>;
 
-/** What catching up needs from the other parts. */
+/** What catching up needs from the rest of the engine. */
 export interface CatchUpPorts {
   /**
-   * Fetches from a network's members what this node lacks, also from those that return meanwhile.
+   * Fetches the entries that this node lacks from a network's members. Members that return during the fetch are asked
+   * too.
    *
    * @param sources - the members that have run without this node
    */
   fetch(network: string, sources: readonly string[], done: () => void): void;
-  /** Whether entries from a member have arrived since a time of the clock. */
+  /** Whether entries from a member have arrived after the clock time `since`. */
   hasProgressed(member: string, since: number): boolean;
-  /** Whether a member is back, but its networks are still unknown or its entries hidden. */
+  /** Whether any member has returned whose networks are still unknown, or whose entries are still hidden. */
   hasReturning(network: string): boolean;
 }
 
 interface Absence {
-  /** The fewest members that were in contact. 0 if this node counted as failed. */
+  /**
+   * The lowest number of members that this node was in contact with during the absence. It is 0 if others counted this
+   * node as failed.
+   */
   contactCount: number;
-  /** The members that know what this node has missed, but are not yet active here. The fetch waits until one is. */
+  /**
+   * The members that know what this node has missed, but that it does not list as active yet. The fetch waits until one
+   * of them is active.
+   */
   witnesses: readonly string[];
-  /** The witnesses, or the member that was met last. */
+  /**
+   * The members that have run without this node, one of which is asked for all lasting entries. They are the members
+   * that reported the absence and those that they list, or else the member that came into contact last.
+   */
   sources: readonly string[];
   notedAt: number;
   /** Whether a new sign of absence has been noted since the latest fetch ended. */
   needsFetch: boolean;
-  /** How often this node has counted as failed again. A fetch that began earlier lacks the writes of that time. */
+  /**
+   * How often others have counted this node as failed again since the absence was noted. A fetch that began before such
+   * a repeat lacks the writes made during it, so another fetch must follow.
+   */
   repeatCount: number;
   /** Limits the wait. It is set when a watch or task first has to wait. */
   deadline?: Timer;
@@ -48,7 +61,10 @@ interface Absence {
 /** The wait ends after this long without progress, so that a member that hangs cannot leave keys unowned for long. */
 const STALL_MS = 2_000;
 
-/** The longest wait. If no work is requested within this time of an absence, the periodic repair catches up instead. */
+/**
+ * The longest time for which work is held back. An absence is also forgotten if no work is requested within this time,
+ * because the periodic repair then catches up instead.
+ */
 const LONGEST_MS = 10_000;
 
 /** The wait is counted in steps, so that time in which this process was frozen does not use it up. */
@@ -69,7 +85,11 @@ export class CatchUps {
     this.#ports = ports;
   }
 
-  /** Others had counted this node as failed. @param witnesses - those that say so, and the members that they list */
+  /**
+   * Notes that other members had counted this node as failed.
+   *
+   * @param witnesses - the members that say so, and the members that they list
+   */
   countedAsFailed(network: string, witnesses: readonly string[]): void {
     const isRepeat = this.#current(network)?.contactCount === 0;
     const absence = this.#note(network, 0, witnesses);
@@ -78,7 +98,11 @@ export class CatchUps {
     if (absence.deadline !== undefined) this.#limit(network, absence, LONGEST_MS);
   }
 
-  /** A ready member has come into contact. @param contactCount - how many were in contact before, if that is tracked */
+  /**
+   * Notes that a ready member has come into contact.
+   *
+   * @param contactCount - how many members were in contact before, or null if that is not tracked
+   */
   met(network: string, member: string, contactCount: number | null): void {
     if (contactCount !== null || this.#current(network)?.deadline !== undefined)
       this.#note(network, contactCount ?? Infinity, [member]);
@@ -87,7 +111,7 @@ export class CatchUps {
   /**
    * Whether work with this `majorityOf` (0 for none) must wait. If so, the node begins to catch up.
    *
-   * @param done - then called when the wait has ended
+   * @param done - called when the wait has ended, if the work must wait
    */
   holdsBack(network: string, majorityOf = 0, done?: () => void): boolean {
     const absence = this.#current(network);
@@ -100,7 +124,10 @@ export class CatchUps {
     return true;
   }
 
-  /** Ends the wait on a network, also when this node leaves it. */
+  /**
+   * Forgets a network's absence, and releases the work that was waiting. It is called when the catch-up has finished or
+   * timed out, and when this node leaves the network.
+   */
   end(network: string): void {
     const absence = this.#absences.get(network);
     this.#absences.delete(network);

@@ -1,7 +1,7 @@
 import { Feed, SKIPPED } from '../../runtime/index.ts';
 import { firstFor } from './members-for.ts';
 
-/** How this member's share of the keys has changed since the last item. */
+/** How this member's share of the keys has changed since the watch last yielded a change. */
 export interface OwnedChange {
   /** Keys that this member now owns, in the order given. */
   readonly gained: readonly string[];
@@ -16,7 +16,7 @@ const SCORES_PER_STEP = 512;
 export interface Eligibility {
   readonly members: readonly string[];
   readonly mayGain: boolean;
-  /** Whether it keeps the keys that it has, whoever ranks first. */
+  /** Whether this member keeps the keys that it has, even those for which another member ranks first. */
   readonly keepsAll: boolean;
 }
 

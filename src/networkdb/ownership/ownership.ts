@@ -30,7 +30,10 @@ export interface WatchOwnedOptions extends OwnerOptions {
   readonly signal?: AbortSignal | undefined;
 }
 
-/** The members of a network have changed, or their tags, or the standing of one, or this node has left. */
+/**
+ * Says that a network's members have changed, that a member's tags or standing (joining, ready or draining) have
+ * changed, or that this node has left.
+ */
 export interface PeersChanged {
   /** The network's name. */
   readonly network: string;
@@ -76,7 +79,11 @@ export class Ownership {
     this.#audience = audience;
   }
 
-  /** Call when a network's members, or their metadata or standing, have changed. @param node - null for this one */
+  /**
+   * Call when a network's members, or their metadata or readiness, have changed.
+   *
+   * @param node - the member that has changed, or null for this node
+   */
   changed(network: string, node: string | null): void {
     if (node === this.#context.localName || this.#isOn(network)) this.#note(network);
   }
@@ -89,7 +96,10 @@ export class Ownership {
     this.#noteAll();
   }
 
-  /** Call when a member has come into contact. If both were ready before, each has worked without the other. */
+  /**
+   * Call when a member has come into contact. If it and this node were both ready before, each has worked without the
+   * other, so this node may have to catch up.
+   */
   met(network: string, member: string): void {
     const { attachments } = this.#context;
     const isReady = (attachments.joined(network)?.readyAt ?? null) !== null;
@@ -115,7 +125,11 @@ export class Ownership {
     await new Promise<void>((resolve) => this.#context.clock.schedule(0, resolve));
   }
 
-  /** Others had counted this node as failed, so its watches lose all their keys until it has caught up. */
+  /**
+   * Call when other members had counted this node as failed. Its watches lose all their keys until it has caught up.
+   *
+   * @param witnesses - the members that say so, and the members that they list
+   */
   countedAsFailed(witnesses: readonly string[]): void {
     for (const network of this.#context.attachments.joinedNetworks()) {
       this.#catchUps.countedAsFailed(network, witnesses);
@@ -171,7 +185,10 @@ export class Ownership {
     return candidates(this.#context, network, options);
   }
 
-  /** A joining member owns nothing. One that is catching up gains nothing, nor does a draining one unless all drain. */
+  /**
+   * Decides which keys this node may own. While it is joining, it owns none. While it is catching up, it gains none.
+   * While it is draining, it gains none unless all members are draining.
+   */
   #eligibility(network: string, options: OwnerOptions): Eligibility {
     const { attachments, life, localName } = this.#context;
     const isJoining = (attachments.joined(network)?.readyAt ?? null) === null;
@@ -191,7 +208,10 @@ export class Ownership {
     return this.#context.attachments.isParticipant(network, this.#context.localName);
   }
 
-  /** Reports a change in a later turn, because changes occur in the middle of an update, and often many at once. */
+  /**
+   * Reports a change in a later event loop turn, because changes occur in the middle of an update, and often many at
+   * once.
+   */
   #note(network: string): void {
     if (!this.#feeds.has(network) && !this.#audience.isListening()) return;
     this.#changed.add(network);
