@@ -13,22 +13,28 @@ interface Operation extends TraceOutcome {
 }
 
 interface Sending extends Operation {
-  /** Empty at first. What subscribers of `start` add travels to the receivers. */
+  /** The headers to send, empty at first. Whatever the subscribers of `start` add here travels to the receivers. */
   readonly headers: Record<string, string>;
 }
 
 interface Receiving extends Operation {
   /** Name of the sending member. */
   readonly from: string;
-  /** What the sender's subscribers have added. */
+  /** The headers that the subscribers on the sending member have added. */
   readonly headers: Readonly<Record<string, string>>;
-  /** Runs the handler or listener. A subscriber of `start` may replace it with a function that calls it in a context. */
+  /**
+   * Runs the handler or listener. A subscriber of `start` may replace it with a wrapper, for example to run it inside a
+   * tracing context.
+   */
   run: () => unknown;
 }
 
-/** What the subscribers of each `TracingChannel` get. The channel's name is `networkdb:` and the key. */
+/**
+ * What the subscribers of each `TracingChannel` get. The channel's name is `networkdb:` followed by the property's
+ * name.
+ */
 export interface TraceEvents {
-  /** A `call()`, or a `callAny()` with all its tries. That one has a `member` only once it has a reply. */
+  /** A `call()`, or a `callAny()` with all its tries. For `callAny()`, `member` is null until there is a reply. */
   call: Sending & { readonly service: string; member: string | null };
   /** A run of a service's handler. */
   handle: Receiving & { readonly service: string };

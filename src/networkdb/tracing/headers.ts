@@ -6,12 +6,15 @@ import type { Counters } from '../../runtime/index.ts';
 
 export const NO_HEADERS: MessageHeaders = Object.freeze({});
 
-/** @returns the block for one message, or null if there is nothing to send */
+/** Encodes the headers of one message. @returns null if there is nothing to send */
 export function packHeaders(headers: MessageHeaders, counters: Counters): Uint8Array | null {
   return encodeHeaders(headers, () => counters.add('links.droppedHeaders'));
 }
 
-/** The headers of a request or a batch. They are decoded only if somebody traces. */
+/**
+ * The headers of a request or a batch of messages. They are decoded on first use, so only if a tracing subscriber needs
+ * them.
+ */
 export class ReceivedHeaders {
   readonly sizeBytes: number;
   readonly #frame: Uint8Array;
