@@ -28,7 +28,7 @@ type Context = StoreContext & Uses<'clock' | 'nodes' | 'tableClock'>;
 export interface Polled {
   /** By keyspace: the owners whose checksums are compared. */
   readonly owners: ReadonlyMap<Keyspace, readonly string[]>;
-  /** Keys that the checksums do not cover. A member holds the writes only once queries have carried their values to it. */
+  /** Keys that the checksums do not cover. A member holds the writes only once queries have brought it their values. */
   readonly required: readonly EntryLocation[];
   /**
    * Whether a member is known to have the value at an index of `required` already. Queries then do not carry that
@@ -97,7 +97,7 @@ export class Poll {
   }
 
   /**
-   * Sends one query. Values are not repeated while earlier ones are on their way to the member, because the copies would
+   * Sends one query. Values are not repeated while earlier ones are on their way to the member, because copies would
    * fill a slow uplink, and none would arrive in time.
    *
    * @param epoch - the key under which the member's progress is kept. Pass a new object if the member may have lost

@@ -22,7 +22,7 @@ import { ComparisonServer } from './server.ts';
  * one peer in several rounds, and fetch the entries that we lack. An invitation is a message that asks a peer to start
  * a repair with its sender. A node runs one repair (`comparison.ts`) at a time, so it receives nothing twice.
  *
- *   a peer's ack has another checksum            compare half a second later; during writes, only at the second mismatch
+ *   a peer's ack has another checksum            compare after 500 ms; during writes, only at the second mismatch
  *   a peer returns, or invites us                compare at once
  *   a peer hands its entries over to us          compare at once, even during a backoff
  *   a flush looks for entries that we deleted    compare thoroughly at once, even during a backoff

@@ -103,7 +103,7 @@ export class BulkSync {
   readonly #streams: SyncStreams;
   readonly #pending = new Map<string, Set<Pending>>();
   readonly #answers: AnswerQueue;
-  /** The latest request's number. The first is random, so that a late answer from before a restart matches no request. */
+  /** The latest request's number. The first is random, so that a late answer from before a restart matches none. */
   #number: number | null = null;
 
   constructor(state: Context) {

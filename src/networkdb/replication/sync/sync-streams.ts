@@ -9,7 +9,7 @@ import { recipientOf } from './peers.ts';
  * Bounds the connections of bulk syncs. Each message needs a connection, and a peer resets those beyond its
  * `maxInboundStreams`.
  *
- * Every peer has its own queues, so a slow or frozen peer delays no sync with another. It has one queue for each kind of
+ * Each peer has its own queues, so a slow or frozen peer delays no sync with another. There is a queue for each kind of
  * message, so that neither a small request nor an answer waits behind large uploads. Beyond the first few, small
  * messages share their connections, so a thousand joins take about as many round trips as one.
  *
