@@ -9,9 +9,10 @@ import { REMOVAL_BYTES } from '../store/store.ts';
 import type { Router } from './spread/router.ts';
 
 /*
- * Removes expired tombstones, failed nodes' entries, left attachments and departed nodes. Each tick counts
- * as one period, however long it really took (`clocks.ts`). Removals update the indexes, so they run
- * in slices. Watchers were already notified when the entries became invisible.
+ * Removes four things once their retention has ended: tombstones, the entries of failed nodes, the records that a node
+ * has left a network, and departed nodes. Each tick counts as one period, however long it really took
+ * (`store/clocks.ts`). Removals update the indexes, so they run in slices: short batches, between which the event loop
+ * does other work. Watchers are not notified here, because they were when the entries became invisible.
  */
 
 type Context = Uses<
@@ -41,11 +42,11 @@ const LOOKED_AT_ONCE = 64;
  */
 const REINSTATE_MS = 10_000;
 
-/** What the reaper tells other parts. */
+/** The callbacks through which the reaper notifies the rest of the engine. */
 interface ReaperHooks {
   /** Lets other periodic checks share the reaper's timer. */
   readonly onTick: () => void;
-  /** A node is active again, and its state must be fetched. */
+  /** Called when a node that was wrongly marked as left is active again. Its state must then be fetched. */
   readonly onReinstated: (node: string) => void;
 }
 
@@ -128,7 +129,7 @@ export class Reaper {
     return this.#state.countdown.leftMs(entry.expiresAt) <= LAST_SECOND_MS;
   }
 
-  /** Removes our expired attachments to networks that we left. */
+  /** Forgets the networks that this node has left, once the record of each leave has expired. */
   #reapOwn(): void {
     const state = this.#state;
     const { attachments, countdown } = state;

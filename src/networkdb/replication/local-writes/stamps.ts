@@ -7,9 +7,10 @@ import { hashOf } from '../../store/checksums.ts';
 import { isExpiring, isLasting, networkOf } from '../../store/keyspaces.ts';
 
 /*
- * Chooses the Lamport time of a local write. An owned entry takes the next time of the table clock. That clock can be
- * far ahead of the date, and then no longer says which of two unrelated writes came later. So a lasting write takes the
- * least time that is
+ * Chooses the Lamport time of a local write. An owned entry (one that disappears with its writer) takes the next time
+ * of the table clock. That clock can be far ahead of the date, and then no longer says which of two unrelated writes
+ * came later. So a write to a lasting table (`lifetime: 'network'`) takes the least time that meets the three
+ * conditions on the left, for the reasons on the right:
  *
  *   at least the date                     of two writes that know nothing of each other, the later wins
  *   above the key's held version          a write beats what its writer has seen, whatever the clocks say
@@ -20,7 +21,11 @@ import { isExpiring, isLasting, networkOf } from '../../store/keyspaces.ts';
 
 type Context = Uses<'clock' | 'versionVectors' | 'tableClock'>;
 
-/** Takes the time for a write. @param held - the key's newest known version, even if hidden or deleted */
+/**
+ * Returns the Lamport time for a new local write, and advances the table clock.
+ *
+ * @param held - the key's newest known version, even if hidden or deleted
+ */
 export function stampOf(
   state: Context,
   location: TableLocation,
@@ -34,7 +39,10 @@ export function stampOf(
   return time;
 }
 
-/** Takes the serial number for a write or touch. It is 0 unless the table is lasting. */
+/**
+ * Returns the next serial number for a write or touch, or 0 if the table is not lasting. Members remember the numbers
+ * that they have seen, to recognize a deleted entry after its tombstone is gone (`store/version-vectors.ts`).
+ */
 export function serialOf(
   {
     clock,
@@ -46,7 +54,8 @@ export function serialOf(
 ): number {
   if (!isLasting(location.keyspace)) return 0;
   return versionVectors.nextSerial(location, () => {
-    // The name and the date keep two processes apart even if their generators were given one seed.
+    // Choose the random number from which this process counts. Hashing in the node's name and the date gives two
+    // processes different starts, even if their random generators have the same seed.
     const [key, time] = [`${random.uint32()} ${random.uint32()}`, startOfClocks(clock)];
     const { keyspace, table } = location;
     return hashOf({ keyspace, table, key, owner: localName, time, isDeleted: false }, '');
@@ -64,7 +73,8 @@ export function blindnessOf(
 ): Blindness {
   if (!isLasting(keyspace) || isExpiring(keyspace)) return SIGHTED;
   if (attachments.joined(networkOf(keyspace))?.hasMetPeers !== false) return SIGHTED;
-  // A second blind write has seen no more of the cluster than the first.
+  // This node has seen no more of the cluster since its previous blind write to the key, so keep that write's
+  // `seenBefore`.
   if (held?.owner === localName && held.seenBefore > 0)
     return { seenBefore: held.seenBefore, blindSince: held.blindSince || held.time };
   return { seenBefore: (held?.time ?? 0) + 1, blindSince: 0 };

@@ -80,8 +80,8 @@ export class Writer {
   }
 
   /**
-   * Moves the deadline of a visible entry to a later date. The entry keeps its owner and its Lamport time, unless the
-   * owner's release is too old for that.
+   * Moves the deadline of a visible entry to a later date. The entry keeps its owner and its Lamport time. The
+   * exception is an owner whose release does not know touches: this node then takes the entry over.
    *
    * @returns false if there is no such entry
    */
@@ -110,8 +110,8 @@ export class Writer {
   }
 
   /**
-   * Replaces a visible entry with a tombstone. In a lasting table the later call wins, so an absent key gets a
-   * tombstone too: an earlier write of another member may still be on its way here.
+   * Replaces a visible entry with a tombstone. In a lasting table (`lifetime: 'network'`) the later call wins, so an
+   * absent key gets a tombstone too: an earlier write of another member may still be on its way here.
    *
    * @returns false if there is no such entry and `ifPresent` is set
    */
@@ -129,7 +129,8 @@ export class Writer {
   }
 
   /**
-   * Stores and publishes an entry or tombstone as ours, with a new Lamport time and without checks.
+   * Stores and publishes an entry or tombstone as ours, with a new Lamport time. It checks neither names, nor
+   * ownership, nor limits.
    *
    * @param version - its `after`, if set, is the Lamport time of a version on another member that the write must beat
    * too
@@ -153,8 +154,8 @@ export class Writer {
 
   /**
    * Replaces a version that should no longer exist: a deleted entry that has come back, or one that an earlier process
-   * with our name left behind. The replacement takes the least time that beats this version. With a new time, it would
-   * also beat later writes that we have not heard of.
+   * with our name left behind. The replacement takes the least time that beats this version. With a fresh time from the
+   * clock, it would also beat later writes that we have not heard of.
    */
   supersede(
     { keyspace, table, key }: EntryLocation,
@@ -171,7 +172,10 @@ export class Writer {
     this.#router.publish(address, this.encode(isDeleted ? 'delete' : 'update', address, version));
   }
 
-  /** Writes the values that were repeated in this turn, because a flush is about to confirm them. See `repeats.ts`. */
+  /**
+   * Turns the `set()` calls of this event loop turn that changed nothing into real writes, because a flush is about to
+   * confirm them. See `repeats.ts`.
+   */
   writeRepeats(network: string, tables: readonly string[] | undefined): void {
     this.#repeats.take(network, tables, (held) => {
       const address = { keyspace: held.keyspace, table: held.table, key: held.key };
@@ -181,7 +185,7 @@ export class Writer {
     });
   }
 
-  /** @throws StateError `ERR_VALUE_TOO_LARGE` if writing the value would */
+  /** @throws StateError `ERR_VALUE_TOO_LARGE` if the value is too large to be written */
   checkSize(address: EntryLocation, value: Uint8Array): void {
     const { localName: owner, options, tableClock } = this.#state;
     this.#checkBytes(address, value.length, options.limits.maxValueBytes);
@@ -245,9 +249,9 @@ export class Writer {
   }
 
   /**
-   * Throws unless the write fits in a packet, with room for the retention time that a later delete adds. The serial
-   * number does not count, so that programs can write values of the same size in every release. A write that only
-   * this number makes too large goes over links.
+   * Throws unless the write fits in a packet, with room for the retention time that a later delete adds. The entry's
+   * serial number is left out of the size, so that the largest allowed value is the same as in releases without serial
+   * numbers. If that number alone makes a write too large for a packet, the write goes over links.
    */
   #checkFitsPacket(address: EntryLocation, version: EntryVersion): void {
     const { length } = this.encode('update', address, { ...version, serial: 0 });
@@ -276,7 +280,7 @@ export class Writer {
     throw this.#refusal('ERR_ENTRY_NOT_OWNED', address, `belongs to ${owner}`, { owner });
   }
 
-  /** Stores and publishes a value, unless we already own the entry with this value. */
+  /** Stores and publishes a value. If we already own the entry with this value, nothing is sent (`repeats.ts`). */
   #put(address: EntryLocation, value: Uint8Array, held: StoredEntry | undefined): void {
     const { localName: owner, options } = this.#state;
     const exists = isVisible(held);
@@ -294,7 +298,7 @@ export class Writer {
     this.#router.publish(address, message);
   }
 
-  /** Stamps a value as this node's next write to a key. */
+  /** Builds the version for this node's next write to a key, with a new Lamport time and serial number. */
   #nextVersion(
     address: EntryLocation,
     value: KeptBytes,
@@ -317,7 +321,10 @@ export class Writer {
     throw this.#refusal('ERR_VALUE_TOO_LARGE', address, problem, fields, 'the value of');
   }
 
-  /** An error may end in a log. So if a table's keys are secrets, its message lacks the key, and loggers skip its fields. */
+  /**
+   * Builds the error for a refused write. Errors often end up in logs. So if the table's keys are secrets, the key is
+   * left out of the message, and the error's `fields` are hidden from loggers.
+   */
   #refusal(
     code: ErrorCode,
     { keyspace, table, key }: EntryLocation,
