@@ -31,20 +31,23 @@ import { handleNetworkEvent, handleNodeEvent } from './handlers.ts';
 type Context = Uses<'attachments' | 'clock' | 'counters' | 'drop' | 'localName' | 'networkClock'>;
 type FailureContext = Uses<'membership' | 'replica'>;
 
-/** Keyspace reserved for the local name, the clock and the envelope. */
+/** The bytes of a push/pull that are reserved for this node's name, the clock and the envelope. */
 const FRAME_BYTES = 1_024;
 
 /** Slice budget charged per attachment. */
 const ENTRY_BYTES = 64;
 
-/** Up to this many attachments share one checksum. They take about as many bytes as a packet. */
+/**
+ * Up to this many attachments share one checksum. Sending them all takes only about one packet, so buckets would save
+ * little.
+ */
 const MAX_IN_ONE_CHECKSUM = 64;
 
 const BUCKET_BYTES = 4;
 
 /**
- * Returns one checksum of the attachments or, if there are many, one per bucket. A periodic push/pull carries
- * only the buckets whose checksums differ.
+ * Returns one checksum of the attachments or, if there are many, one per bucket. A bucket holds the attachments of the
+ * nodes whose names hash to it. A periodic push/pull carries only the buckets whose checksums differ.
  *
  * Checksums exclude leaves and the attachments of failed nodes, because a later member never learns of those.
  * A missed leave still shows, as a join that only one side counts.
@@ -60,7 +63,10 @@ export function attachmentChecksum({ attachments, localName }: Context): Uint8Ar
   return encodeChecksum(total);
 }
 
-/** Returns the peers in the buckets whose checksums differ. Returns all unless both sides have buckets. */
+/**
+ * Returns the peers in the buckets whose checksums differ. Returns all peers if the other side sent no checksums by
+ * bucket.
+ */
 function peersToSend(state: Context, theirs: Uint8Array): Iterable<string> {
   const peers = state.attachments.peers();
   if (theirs.length !== CHECKSUM_BUCKETS * BUCKET_BYTES) return peers;
@@ -74,8 +80,9 @@ function peersToSend(state: Context, theirs: Uint8Array): Iterable<string> {
 /**
  * Encodes our own attachments and those that a peer may lack.
  *
- * @param join - whether a node is joining the cluster. If so, local attachments get a new time, so that
- * a peer that still considers us gone accepts them. The failed members go along too (`failure-reports.ts`).
+ * @param join - whether a node is joining the cluster. If so, local attachments get a new time, so that a peer that
+ * still considers us gone accepts them. The message then also lists the failed members
+ * (`replica/peers/failure-reports.ts`).
  * @param peerChecksum - the peer's {@link attachmentChecksum}, if it sent one
  */
 export function localPushPull(
@@ -122,8 +129,8 @@ export function attachmentsFor(
 /**
  * Merges a peer's attachments. Each one is applied atomically.
  *
- * @returns a generator that yields the bytes of each step, and returns the sender and whether it wants an answer,
- * or null unless the message is a question or an answer
+ * @returns a generator that yields the bytes of each step. For a question about networks or its answer, it returns the
+ * sender and whether it wants an answer. For any other message, it returns null.
  * @throws CodecError on malformed bytes; earlier entries stay applied
  */
 export function* mergePushPull(

@@ -2,10 +2,10 @@ import { ExpiringSet } from '../../../runtime/index.ts';
 import type { Uses } from '../../replica/context.ts';
 
 /*
- * Buffers events that arrive before their prerequisite: a write before its owner's attachment, or an
- * attachment before its node is known to be alive. The prerequisite is usually one packet behind, so
- * the event is kept for a few seconds and replayed when it arrives. Go rejects such events, so an entry
- * written right after a join may wait for the next bulk sync.
+ * Buffers events that arrive before their prerequisite: a write before its owner's attachment (the record that a node
+ * is on a network), or an attachment before its node is known to be alive. The prerequisite is usually one packet
+ * behind, so the event is kept for a few seconds and replayed when it arrives. The Go implementation rejects such
+ * events, so there an entry written right after a join may wait for the next bulk sync.
  */
 
 type Context = Uses<'clock' | 'counters' | 'limits' | 'options'>;
@@ -24,9 +24,8 @@ export interface EarlyEvent {
   /** A copy of the received bytes. */
   readonly inner: Uint8Array;
   /**
-   * Whether a bulk sync or a repair brought it. Those can carry many entries of owners that failed
-   * before this node joined. Their owners are unlikely to appear, so evicting them deserves no
-   * warning.
+   * Whether the event came in a bulk sync or a repair. Both can carry many entries of owners that failed before this
+   * node joined. Such owners are unlikely to appear, so evicting their events deserves no warning.
    */
   readonly isSynced?: boolean;
 }

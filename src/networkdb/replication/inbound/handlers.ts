@@ -36,8 +36,11 @@ import type { Writer } from '../local-writes/writer.ts';
 import type { EarlyEvents } from './early-events.ts';
 
 /*
- * Synchronous handlers for cluster events. Events may be reordered, duplicated, late or forged.
- * Handlers never throw: they drop stale or invalid events and count them by reason.
+ * Synchronous handlers for cluster events. Events may be reordered, duplicated, late or forged. Handlers never throw:
+ * they drop stale or invalid events and count them by reason.
+ *
+ * An attachment is the record that a node is on a network. An owned entry disappears with its writer. A lasting entry
+ * (`lifetime: 'network'`) stays until it is deleted.
  */
 
 type Context = Uses<
@@ -75,7 +78,10 @@ export interface HandlerParts {
   readonly repairs: RepairScheduler;
   readonly vectorExchange: VersionVectorExchange;
   readonly links: Links;
-  /** Hears that a peer has been ready on a network for at least so long. `isNew` says that it was not known there. */
+  /**
+   * Reports that a peer has been ready on a network for at least `readyMs`. `isNew` is true if we did not know before
+   * that the peer is on that network.
+   */
   heardOfReady(network: string, node: string, readyMs: number, isNew: boolean): void;
 }
 
@@ -86,13 +92,16 @@ export interface Source {
   readonly from?: Address | undefined;
   /** The sender's name, for a bulk sync. */
   readonly sender?: string;
-  /** For a bulk sync: collects what the message brings. */
+  /** For a bulk sync: collects the message's entry counts and version vectors, which are checked once it is applied. */
   readonly chunk?: SyncedChunk;
 }
 
 type Write = TableEventReader & EntryVersion;
 
-/** Handles as gossip the events that waited for a node, or for its attachment to `network`. */
+/**
+ * Handles the buffered events (`early-events.ts`) of a node as if they had just arrived by gossip. With `network`,
+ * these are its writes to that network. Without, they are its joins of networks.
+ */
 export function replay(parts: HandlerParts, node: string, network?: string): void {
   const path = 'gossip';
   for (const { inner } of parts.early.take(node, network)) {
@@ -164,10 +173,10 @@ export function handleNetworkEvent(
   }
   const isNew = kind === 'join' && known?.isLeaving !== false;
   if (isNew && !hasRoomForAttachment(state, node, network)) return state.drop('limit');
-  // A second join without a leave may come from a new process whose predecessor was never declared
-  // failed. Our link may still lead to the old process, so redial. A join that only reports that
-  // the member has become ready is no sign of a restart. Nor is that of a process which was ready
-  // when the link last carried something: members repeat their joins whenever they call a missing seed.
+  // A second join without a leave may come from a new process whose predecessor was never declared failed. Our link may
+  // still lead to the old process, so redial. Two kinds of join are no sign of a restart. One only reports that the
+  // member has become ready. The other comes from a process that was already ready when we last heard from it over the
+  // link: members repeat their joins whenever they try to contact a missing seed.
   const hasBecomeReady = known?.isJoining === true && !isJoining;
   const isLinked = parts.links.heardAt(node) > state.clock.now() - (event.readyMs ?? 0);
   if (kind === 'join' && !isNew && !hasBecomeReady && !isLinked) parts.links.redial(node);
@@ -189,7 +198,7 @@ export function handleNetworkEvent(
  * are stored but hidden. Deleting an unknown key also leaves a tombstone, or a late create would
  * revive the entry.
  *
- * @param event - reused once this returns, so copy it to keep it
+ * @param event - the reader is reused for the next event once this returns, so copy whatever must be kept
  */
 export function handleTableEvent(
   parts: HandlerParts,
@@ -279,18 +288,19 @@ function mergeOwned(parts: HandlerParts, write: Write, source: Source, network: 
   }
   const expiresAt = residualMs === 0 ? 0 : state.countdown.after(residualMs);
   if (!hasRoomForEntry(state, held, write, expiresAt)) return refuseAtLimit(parts, write);
-  // Only values from a bulk sync share pages: see `value-pages.ts`.
+  // Only values from a bulk sync are packed into shared buffers (`store/value-pages.ts`).
   const version =
     source.path === 'bulk-sync' ? write : { time, owner, isDeleted, value: write.value, outlasts };
   state.replica.write(write, version, expiresAt, 'remote', held ?? null);
   countAccepted(parts, source);
-  // Relay an unknown delete only while it is young: it may have overtaken a create that peers hold (Go
-  // waits for the next sync). An old one was already reaped here and would circulate forever.
+  // Relay the delete of a key that we do not hold only while its tombstone is young, because it may have overtaken a
+  // create that peers hold. (Go leaves that case to the next sync.) An old tombstone was probably reaped here already,
+  // and relaying it would make it circulate forever.
   const isUnknownDelete = held === undefined && isDeleted;
   return !isUnknownDelete || residualMs > state.options.reapEntryMs / 6;
 }
 
-/** Like `mergeOwned` for a network-owned entry. The writer may be any node, even a departed one or this one. */
+/** Like `mergeOwned`, for a lasting entry. The writer may be any node, even a departed one or this one. */
 function mergeLasting(parts: HandlerParts, write: Write, source: Source): boolean {
   const { state } = parts;
   const { keyspace, table, key, owner, time, isDeleted, seenBefore, blindSince, outlasts } = write;
@@ -325,7 +335,7 @@ function mergeLasting(parts: HandlerParts, write: Write, source: Source): boolea
   }
   state.replica.write(write, version, isDeleted ? NEVER : 0, 'remote', held ?? null);
   noteSeen(parts, write, source);
-  // Peers may have seen versions of this key that we have missed.
+  // Peers may have seen versions of this key that we have missed, so ask for their version vectors.
   if (isCatchingUp(source) || (isDeleted && held === undefined))
     parts.vectorExchange.want(keyspace);
   countAccepted(parts, source);
@@ -333,9 +343,9 @@ function mergeLasting(parts: HandlerParts, write: Write, source: Source): boolea
 }
 
 /**
- * Whether to refuse a network-owned write to a key for which we hold nothing. We refuse a tombstone
- * that has no room, an entry that expired long ago, and an entry that we remember as deleted. In
- * the last case we also publish a new tombstone, so that the sender deletes it too.
+ * Whether to refuse a lasting write to a key for which we hold nothing. We refuse a tombstone for which the store has
+ * no room, an entry that expired long ago, and an entry that we remember as deleted. In the last case we also publish a
+ * new tombstone, so that the sender deletes it too.
  */
 function isOutdated(parts: HandlerParts, write: Write, version: EntryVersion): boolean {
   const { attachments, expiry, versionVectors, options, store, warn } = parts.state;
@@ -353,9 +363,9 @@ function isOutdated(parts: HandlerParts, write: Write, version: EntryVersion): b
     parts.writer.supersede(write, version, { isDeleted: true, value: '' });
   } else if (absence === 'doubtful') {
     const network = networkOf(keyspace);
-    // If the first sync brings more tombstones than fit, we evict some, and older entries of the
-    // same sync then look doubtful. That is no reason to warn, unless our tables file shows that
-    // tombstones were evicted before this process started.
+    // If the first sync brings more tombstones than fit, we evict some, and can then no longer tell whether older
+    // entries of the same sync were deleted. That is no reason to warn, unless our tables file shows that tombstones
+    // were evicted before this process started.
     const isNewcomer =
       attachments.joined(network)?.isSynced === false && !versionVectors.savedCutoffs.has(keyspace);
     if (!isNewcomer) warn.entryMayHaveReturned({ network, table, key });
@@ -364,8 +374,9 @@ function isOutdated(parts: HandlerParts, write: Write, version: EntryVersion): b
 }
 
 /**
- * Remembers the serial number of a lasting write that we hold, or that lost to one. Syncs and repairs skip
- * numbers, which would take a range each, so we fetch the sender's ranges instead.
+ * Adds the serial number of a lasting write to our version vector (`store/version-vectors.ts`), if we hold that write
+ * or one that beats it. Writes from syncs and repairs are left out. Their numbers have gaps, so each would take an
+ * interval of its own in the vector. We fetch the sender's vector instead.
  */
 function noteSeen({ vectorExchange, state }: HandlerParts, write: Write, source: Source): void {
   if (write.serial === 0 || isCatchingUp(source)) return;
@@ -387,8 +398,8 @@ function refuseAtLimit(parts: HandlerParts, write: Write): false {
 }
 
 /**
- * Records that a limit has refused a write. The comparison then reports that the tables differ, and
- * a join stops waiting for writes that this node cannot store (`join-barrier/joiner.ts`).
+ * Records that a limit has refused a write. The repair scheduler (`repair/scheduler.ts`) then reports that the tables
+ * differ, and a join stops waiting for writes that this node cannot store (`flush/join-barrier/joiner.ts`).
  */
 function noteRefusal({ repairs, state }: HandlerParts, { keyspace }: Write): void {
   repairs.refused();
@@ -401,12 +412,15 @@ function countAccepted({ repairs, state }: HandlerParts, { path }: Source): void
   if (path === 'repair') repairs.fetched();
 }
 
-/** A packet with a write that we hold shows that its sender needs no retransmission. */
+/** If a packet brings a write that we already hold, its sender has the write too, so stop retransmitting it there. */
 function acknowledge({ router }: HandlerParts, write: Write, { from }: Source): void {
   if (from !== undefined) router.gossip.echoed(write, from);
 }
 
-/** Returns more than 0 if the version wins, and 0 if we hold it already. Reports writes with equal times. */
+/**
+ * Compares a received version with the stored one. Returns more than 0 if the received one wins, 0 if the two are
+ * equal, and less than 0 if it loses. Two different writes with the same Lamport time are handled as a collision.
+ */
 function rank(
   parts: HandlerParts,
   address: Write,
@@ -419,9 +433,9 @@ function rank(
     const [winner, loser] = order > 0 ? [version, held] : [held, version];
     const isOneOwner = winner.owner === loser.owner;
     if (!isOneOwner) parts.conflicts.note(address, winner, loser);
-    // An owner never writes and deletes a key with one time, so a peer has made up any such
-    // tombstone (see `compareVersions`). Skip the step that makes Go nodes agree: the owner would
-    // not respond to the notice.
+    // `resolveCollision` makes Go nodes agree on the winner, if need be with a notice to the owner. Skip it if a write
+    // and a delete have the same owner and time. An owner never makes such a pair, so a peer has made up the tombstone
+    // (see `compareVersions`), and the owner would not respond to the notice.
     if (!isOneOwner || winner.isDeleted === loser.isDeleted) {
       resolveCollision(parts, address, winner, loser);
     }
@@ -430,9 +444,10 @@ function rank(
 }
 
 /**
- * Whether a write is one of those that its owner's restart dropped. Gossip repeats them for a second or two,
- * and peers that missed the restart include them in bulk syncs. Only the new process may send them again,
- * because its own writes may have arrived before the news of the restart.
+ * Whether a write belongs to its owner's previous process, and was dropped here when the owner restarted. Gossip
+ * repeats such writes for a second or two, and peers that missed the restart include them in bulk syncs. We accept them
+ * again only from the owner itself, because writes of the new process may have arrived before the news of the restart,
+ * and been dropped by mistake.
  */
 function isFromFormerProcess({ replica: { formerEntries } }: Context, write: Write): boolean {
   const former = formerEntries.get(write.owner)?.tables;
@@ -508,7 +523,7 @@ function hasRoomForEntry(
   return false;
 }
 
-/** Whether a clock accepts a node's time. If not, counts the drop. */
+/** Whether a Lamport clock accepts the time of a node's event. If not, the event is counted as dropped. */
 export function isPlausible(
   state: Context,
   clock: LamportClock,

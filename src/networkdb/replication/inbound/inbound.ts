@@ -25,9 +25,9 @@ import { handleNetworkEvent, handleNodeEvent, handleTableEvent, isPlausible } fr
 import type { UnknownMembers } from './unknown-members.ts';
 
 /*
- * Decodes messages and calls the handlers. Packets are handled immediately. Stream messages can be
- * large, so they are read event by event in slices. Decoding stops at malformed bytes, and the earlier
- * events stay applied because each is self-contained.
+ * Decodes messages and calls the handlers. Packets are handled immediately. Stream messages can be large, so they are
+ * read event by event in slices: short batches with a byte budget, between which the event loop does other work.
+ * Decoding stops at malformed bytes, and the earlier events stay applied because each is self-contained.
  */
 
 /** Messages up to this size, which covers packets, are handled immediately. */
@@ -36,7 +36,10 @@ const MAX_INLINE_BYTES = 2_048;
 /** Slice budget charged per event, on top of its size. */
 const PART_BYTES = 32;
 
-/** A larger summary in a bulk sync is ignored, because it stays in memory until the answer is sent. */
+/**
+ * The size limit for a bulk sync's summary of what its sender holds. A larger summary is ignored, because it would stay
+ * in memory until the answer is sent.
+ */
 const MAX_SUMMARY_BYTES = 8_192;
 
 interface MessageSource extends Source {
@@ -47,7 +50,7 @@ interface MessageSource extends Source {
 const STREAM: Source = { path: 'stream' };
 const DIRECT: Source = { path: 'direct' };
 
-/** Called once: when a message has been handled, or with false if the queue is full. */
+/** Called once for each message: with true after it has been handled, or with false if too many bytes were waiting. */
 type Done = (isHandled: boolean) => void;
 
 type Parts = HandlerParts & {
@@ -80,7 +83,10 @@ export class Inbound {
     else this.#readStream(bytes, STREAM);
   }
 
-  /** Merges the attachments from a peer's push/pull, or from a question about networks or its answer. */
+  /**
+   * Merges the attachments (which node is on which network) from a peer's push/pull. A question about our networks and
+   * the answer to such a question (`unknown-members.ts`) have the same body, and are merged here too.
+   */
   pushPull(bytes: Uint8Array): void {
     this.#merges += 1;
     this.#run(bytes, this.#readPushPull(bytes), () => {
@@ -100,7 +106,10 @@ export class Inbound {
     else this.#afterMerges.push(run);
   }
 
-  /** Handles a stream message. Its events are relayed by stream afterwards. */
+  /**
+   * Handles a stream message. Gossip holds back the events that are to be relayed until the message is applied, so that
+   * a large batch can be routed as a whole.
+   */
   #readStream(bytes: Uint8Array, source: Source, done?: Done): void {
     const { gossip } = this.#parts.router;
     gossip.incomingStreams += 1;
@@ -111,8 +120,8 @@ export class Inbound {
       gossip.incomingStreams -= 1;
       gossip.sendSoon();
     };
-    // Apply a sender's chunks one after another. They list each owner's entries by time, so the store then only
-    // appends.
+    // Apply a sender's chunks one after another. The chunks list each owner's entries in time order, so in this order
+    // the store only has to append, which is cheapest.
     const series = source.path === 'bulk-sync' ? source.sender : undefined;
     this.#run(bytes, this.#read(bytes, source), end, series);
   }
@@ -162,7 +171,11 @@ export class Inbound {
     else yield costOf(message, bytes);
   }
 
-  /** Opens an envelope, and handles any message but a compound. @returns null if it is malformed */
+  /**
+   * Decodes a message's envelope and handles the message. A compound is left to the caller.
+   *
+   * @returns null if the message is malformed
+   */
   #open(bytes: Uint8Array, source: Source): GossipMessage | null {
     try {
       const message = decodeGossip(bytes);
@@ -184,7 +197,8 @@ export class Inbound {
       const part = new CompoundReader(data);
       while (part.next()) {
         const cost = PART_BYTES + part.end - part.start;
-        // Most parts are table events, which need no view or generator of their own.
+        // Most parts are table events. Read those in place, which saves allocating a byte view and a generator for
+        // each.
         if (part.enters(GOSSIP_TYPE.tableEvent)) {
           this.#tableEvent(part.bytes, part.start, part.end, source);
           yield cost;
@@ -277,7 +291,8 @@ export class Inbound {
 
 /** The slice budget that a handled message has used. @param message - null if it was malformed */
 function costOf(message: GossipMessage | null, { length }: Uint8Array): number {
-  // A leave may remove thousands of attachments. A bulk sync's payload is sliced separately.
+  // A node's leave may remove thousands of attachments, so it uses up a whole slice. A bulk sync's payload is not
+  // charged here, because it is read in slices of its own.
   if (message?.type === GOSSIP_TYPE.nodeEvent) return SLICE_BYTES;
   return PART_BYTES + (message?.type === GOSSIP_TYPE.bulkSync ? 0 : length);
 }

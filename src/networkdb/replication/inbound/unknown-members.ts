@@ -7,21 +7,21 @@ import { isNameHeld } from '../../replica/peers/membership.ts';
 import { attachmentsFor } from './attachment-exchange.ts';
 
 /*
- * A member is listed as soon as gossip says that it is alive. Which networks it is on is separate news, which this
- * node may have missed: in a partition, during a freeze, or because the member started elsewhere. So each member that
- * is newly listed, or listed again, counts as unknown until one of these happens:
+ * A member is listed (enters this node's member list) as soon as gossip says that it is alive. Which networks it is on
+ * is separate news, which this node may have missed: in a partition, during a freeze, or because the member started
+ * elsewhere. So each member that is newly listed, or listed again, counts as unknown until one of these happens:
  *
  *   it is ready on all our networks, and one    nothing is left to ask; an ordinary join ends here
  *   of us has just joined them
- *   it answers our question, or asks us         both packets carry all attachments of their sender
+ *   it answers our question, or asks us         both packets name all networks of their sender
  *   our push/pull with it has ended             tried if the packet gets no answer; it also makes the member list us
  *   a push/pull with a third member has ended   tried if the member stays silent although it is no suspect
  *
  * A push/pull that the member started is not enough. It may have waited while this node was frozen, so its news can be
  * old, and the member may never have read our reply.
  *
- * Meanwhile a flush for all members waits for it. If it turns out to be on a network where a message was published
- * without it, the message is reported as lost.
+ * While a member is unknown, a flush with `members: 'all'` waits for it. If the member turns out to be on a network
+ * where a message was published without it, that message is reported as lost.
  */
 
 type Context = Uses<
@@ -37,13 +37,15 @@ type Context = Uses<
   | 'random'
 >;
 
-/** What this part needs from the others. */
+/** What `UnknownMembers` needs from the rest of the engine. */
 export interface UnknownMembersHooks {
-  /** Calls back once the attachments that have arrived are merged. */
+  /** Calls back once all received attachments (records that a node is on a network) have been merged. */
   readonly whenMerged: (run: () => void) => void;
   /** Whether a member has told this node directly, by packet, of its join (`flush/join-barrier/flusher.ts`). */
   readonly hasAnnounced: (network: string, member: string) => boolean;
-  /** A member is no longer unknown. `missed` are its networks on which a message was published without it. */
+  /**
+   * Called when a member is no longer unknown. `missed` are its networks on which a message was published without it.
+   */
   readonly onKnown: (member: string, missed: readonly string[]) => void;
 }
 
@@ -55,9 +57,12 @@ interface Unknown {
   attempts: number;
 }
 
-/** A newcomer usually announces its networks within this time, which saves the question. */
+/**
+ * The wait before a new member is asked for its networks. It usually announces them within this time, and then need not
+ * be asked.
+ */
 const FIRST_QUESTION_MS = 200;
-/** The wait for an answer doubles from the first value to the second. */
+/** The wait for an answer doubles with each attempt, from `MIN_RETRY_MS` up to `MAX_RETRY_MS`. */
 const MIN_RETRY_MS = 300;
 const MAX_RETRY_MS = 2_400;
 /**
@@ -78,7 +83,10 @@ export class UnknownMembers {
   readonly #state: Context;
   readonly #hooks: UnknownMembersHooks;
   readonly #unknown = new Map<string, Unknown>();
-  /** By member: the networks on which something was published without it. Kept while the member may return. */
+  /**
+   * By member: the networks on which something was published without it. The record is kept while a failed member may
+   * still return.
+   */
   readonly #missed = new Map<string, Set<string>>();
   /** The networks for which `#missed` is up to date, so that further messages need not visit every member. */
   readonly #publishedOn = new Set<string>();
@@ -96,12 +104,12 @@ export class UnknownMembers {
     return this.#unknown.has(member);
   }
 
-  /** Whether a member is unknown, and was listed after a time. */
+  /** Whether a member is unknown, and entered the member list after the given clock time. */
   isListedAfter(member: string, time: number): boolean {
     return (this.#unknown.get(member)?.listedAt ?? -Infinity) > time;
   }
 
-  /** The members that may be on a network, although they are not among its participants. */
+  /** The unknown members that we do not list on this network. Any of them may turn out to be on it. */
   mayBeOn(network: string): string[] {
     const { attachments } = this.#state;
     return [...this.#unknown.keys()].filter((name) => !attachments.isParticipant(network, name));
@@ -137,7 +145,7 @@ export class UnknownMembers {
     }
   }
 
-  /** Asks the members that have not been asked yet, because a caller waits for them. */
+  /** Skips the wait before the first question to each unknown member, because a flush is waiting for the answers. */
   askNow(): void {
     const now = this.#state.clock.now();
     for (const unknown of this.#unknown.values()) {
@@ -157,7 +165,10 @@ export class UnknownMembers {
     this.#hooks.onKnown(member, missed);
   }
 
-  /** Answers a member's question. One that is not listed here gets no answer, and then starts a push/pull. */
+  /**
+   * Tells a member that has asked which networks this node is on. A member that is not in our member list gets no
+   * answer, so it falls back to a push/pull.
+   */
   answer(member: string): void {
     if (tellsNetworks(this.#state, member)) this.#send(member, GOSSIP_TYPE.attachmentsAnswer);
   }
@@ -194,10 +205,10 @@ export class UnknownMembers {
   }
 
   /**
-   * Whether we can skip asking a member for its networks. We can if it is new, is ready on all our
-   * networks, and met us on each during its join or ours, because a join makes both sides known to
-   * each other. If both were ready before they met, we ask even if a third member has told us its
-   * networks: it may have missed the gossip about this node, and our question tells it ours.
+   * Whether we can skip asking a member for its networks. We can if it is new, is ready on all our networks, and first
+   * met us on each of them while one of us was joining it. A join tells each side about the other. If both nodes had
+   * finished joining before they met, we ask even if a third member has told us its networks: it may have missed the
+   * gossip about this node, and our question tells it ours.
    *
    * The member may be on further networks, where it does not find this node. It then asks us, and
    * its question tells us those networks.
