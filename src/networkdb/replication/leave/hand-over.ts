@@ -9,10 +9,10 @@ import { FIRST_ASKED, inTurn } from '../flush/hand-over-order.ts';
 import type { BulkSync } from '../sync/bulk-sync.ts';
 
 /*
- * Before a node leaves, one member that stays must hold all its lasting entries, whoever wrote them. The
- * others fetch from that one what they lack. A member that is leaving too does not count: it may have
- * finished its own hand-over already. A member of 0.2 confirms only the keyspaces that it knows, so it does
- * not count for expiring entries.
+ * Before a node leaves, one member that stays must hold all its lasting entries (`lifetime: 'network'`), whoever wrote
+ * them. Making sure of that is the hand-over. The other members fetch what they lack from that member. A member that is
+ * leaving too does not count: it may have finished its own hand-over already. A member that runs release 0.2 confirms
+ * only the keyspaces that it knows, so it does not count for expiring entries.
  *
  * That member must also have applied this node's deletes whose tombstones are gone (`flush/confirmed-deletes.ts`).
  */
@@ -35,14 +35,15 @@ export function lastingNetworks({ attachments, store }: Context): readonly strin
     .filter((network) => store.sizeOf(lastingKeyspaces(network)) > 0);
 }
 
-/** Whether a member is still fetching the tables of a network, and so may need long to hold them. */
+/** Whether any other member is still fetching the tables of a network. A hand-over to such a member may take long. */
 export function hasJoiner(state: Context, network: string): boolean {
   return othersOn(state, network).some((name) => !state.attachments.isReady(network, name));
 }
 
 /**
- * Waits until a member that stays holds the lasting entries of a network. If no such member is left, or this
- * node leaves the network meanwhile, it warns, unless a file keeps them.
+ * Waits until a member that stays holds the lasting entries of a network. The wait also ends if no such member is left,
+ * or if this node leaves the network meanwhile. It then warns that the entries are lost, unless this node saves them in
+ * a file.
  *
  * @param createWaiter - sets the time limit
  * @throws TimeoutError `ERR_TIMEOUT`; the signal's reason
@@ -81,7 +82,8 @@ export async function handOver(
   const confirmation: Confirmation = confirmations.create({
     network,
     scope: 'lasting',
-    // A member that is fetching our tables is asked afterwards. Otherwise it would get a second copy of what it lacks.
+    // Do not ask a member while we are sending it our tables in a bulk sync. It would get a second copy of the entries
+    // that are still on their way.
     members: () =>
       candidates()
         .filter((name) => !bulkSync.isAnswering(name))

@@ -7,12 +7,13 @@ import type { Scope } from '../flush/link-checks.ts';
 import { othersOn } from '../sync/peers.ts';
 
 /*
- * A node that leaves a network drops its lasting entries at once, so it must already know who else holds them. A ready
- * member does. One that is still joining holds only what this node has sent to it, or what it has confirmed in a flush.
+ * A node that leaves a network drops its lasting entries (`lifetime: 'network'`) at once, so it must already know who
+ * else holds them. A ready member, which has finished its join, holds them all. One that is still joining holds only
+ * what this node has sent to it, or what it has confirmed in a flush.
  *
  * A draining member may be stopping, and may have handed its entries over to this very node. It may also stay, or hand
- * them to another member. So if only draining members hold a network that this node forgets, it warns only if they all
- * go soon afterwards.
+ * them to another member. So if only draining members hold the entries that this node drops, this node warns only if
+ * all those members go soon afterwards.
  */
 
 type Context = Uses<'attachments' | 'clock' | 'localName' | 'nodes' | 'options' | 'store' | 'warn'>;
@@ -28,17 +29,18 @@ interface Held {
 }
 
 /**
- * A draining member that has already handed its entries over is gone within this time. One that hands them over later
- * notices by itself that no member is left to hold them.
+ * How long this node watches the draining members after it has dropped a network's entries. A member that had already
+ * handed its entries over is gone within this time. One that hands them over later notices by itself that no member is
+ * left to hold them.
  */
 const STOPPING_MS = 30_000;
 
 /** Warns if this node is the last that holds some lasting entries. */
 export class LastHolder {
   readonly #state: Context;
-  /** By network and member, for as long as that member is joining. */
+  /** What each joining member is known to hold, by network and then by member. A record ends with the member's join. */
   readonly #joiners = new Map<string, Map<string, Held>>();
-  /** By forgotten network: the number of entries that only draining members hold, and when it was forgotten. */
+  /** By network whose entries this node has dropped: how many of them only draining members hold, and since when. */
   readonly #atRisk = new Map<string, { readonly entries: number; readonly since: number }>();
 
   constructor(state: Context) {
@@ -56,7 +58,7 @@ export class LastHolder {
     else for (const table of scope.tables) held.ownTables.add(table);
   }
 
-  /** Call when a network's members or their standings have changed. */
+  /** Call when a network's members have changed, or one of them has become ready or begun to drain. */
   changed(network: string): void {
     this.#reviewRisk(network);
     const joiners = this.#joiners.get(network);
