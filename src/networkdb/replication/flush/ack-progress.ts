@@ -6,14 +6,14 @@ import { MAX_KEPT_WRITES } from './write-numbers.ts';
  * write has a number (`write-numbers.ts`), and only three things show that the member holds it:
  *
  *   - A reconciliation (`reconcile.ts`) covers all writes up to the number that was the latest when it began.
- *   - A write that was queued on the member's own link is covered once the member answers a barrier behind it, or
- *     behind a later write to its key.
- *   - A large write that went through a forwarder is covered once the member confirms its key and version
+ *   - A write that was queued on the member's own link is covered once the member answers a barrier (a request for
+ *     an acknowledgement) that was queued behind it, or behind a later write to its key.
+ *   - A large write that another member was to forward is covered once the member confirms its key and version
  *     (`forwarded-writes.ts`).
  *
- * A member holds the writes up to a number if a reconciliation covers the older ones, and the other two rules all the rest.
- * A write that went any other way leaves a gap in the numbers, and a gap leads to a reconciliation. So new ways to send a
- * write need not know about flushes: they can make one slower, but not wrong.
+ * A member holds the writes up to a number if a reconciliation covers the older ones, and the other two rules all the
+ * rest. A write that went any other way leaves a gap in the numbers, and a gap leads to a reconciliation. So new ways
+ * to send a write need not know about flushes: they can make a flush slower, but not wrong.
  */
 
 /** How a confirmation ended: the member holds the writes, is leaving, or may lack some and can be asked again. */
@@ -23,7 +23,7 @@ export type Outcome = 'holds' | 'leaving' | 'unknown';
 export interface ReconciliationRecord {
   /** The number of the latest local write when it began. */
   readonly upTo: number;
-  /** The callbacks that wait for its outcome, or null once it has passed. */
+  /** The callbacks that wait for its outcome, or null once it has found that the member holds the writes. */
   waiting: ((outcome: Outcome) => void)[] | null;
 }
 
@@ -47,8 +47,9 @@ export class AckProgress {
   /** The latest reconciliation of each table. The empty name stands for all tables. */
   readonly reconciliations: Map<string, ReconciliationRecord> = new Map();
   /**
-   * Up to this write number, the router copies the writes that bypassed this link onto it before it forgets their keys.
-   * That saves `afterWrites` a reconciliation (`write-gates.ts`).
+   * The router keeps only a limited number of keys of the writes that bypassed this link. Until the local writes pass
+   * this number, it queues those writes on the link before it forgets their keys. That leaves no gap, so the next
+   * `afterWrites` needs no reconciliation (`write-gates.ts`).
    */
   keptCompleteUpTo = 0;
   readonly forwarded: ForwardedWrites = new ForwardedWrites();

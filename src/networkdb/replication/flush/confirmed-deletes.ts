@@ -8,22 +8,22 @@ import type { EvictedDeletes } from './evicted-deletes.ts';
 import { FIRST_ASKED, inTurn } from './hand-over-order.ts';
 
 /*
- * A leaving node hands its lasting entries over to a member (`leave/hand-over.ts`). It must also deliver the deletes
- * whose tombstones this node has evicted. That takes a search of the member's tables for deleted entries
- * (`evicted-deletes.ts`), unless the member has confirmed them.
+ * A leaving node hands its lasting entries (`lifetime: 'network'`) over to a member (`leave/hand-over.ts`). It must
+ * also deliver the deletes whose tombstones this node has evicted. That takes a search of the member's tables for
+ * deleted entries (`evicted-deletes.ts`), unless the member has confirmed them.
  *
  * A full store evicts tombstones all the time, and a search would add several round trips to every stop. So while
- * lasting tombstones are being evicted, this node has the members that a hand-over asks first confirm its writes, as
- * they would for a flush. It asks about twice between the writing of a tombstone and its eviction, and never while the
- * store is below its limit. The timing affects only the cost: the hand-over still searches a member that has not
- * answered.
+ * lasting tombstones are being evicted, this node gets its writes confirmed in advance, as a flush would. It asks the
+ * members that a hand-over would ask first. It asks them roughly twice between the writing of a tombstone and its
+ * eviction, and never while the store is below its limit. The timing affects only the cost: the hand-over still
+ * searches a member that has not answered.
  *
- * A process that joins gets its tables from the members, so it starts with what any of them has confirmed.
+ * A process that joins gets its tables from the members, so it counts as having confirmed whatever any of them has.
  */
 
 type Context = Uses<'attachments' | 'life' | 'localName' | 'nodes' | 'store' | 'tableClock'>;
 
-/** The way to ask a member. */
+/** How to ask a member whether it holds this node's writes. */
 export interface Asker {
   readonly canAsk: (member: string) => boolean;
   /** Makes one attempt to confirm all of this node's writes to a network. */
@@ -38,9 +38,9 @@ interface Progress {
   isAsking: boolean;
 }
 
-/** What is known of one network, since its first lasting tombstone was evicted. */
+/** The evictions and confirmations of one network. The record begins when its first lasting tombstone is evicted. */
 interface Ledger {
-  /** The times of the newest evicted tombstone, and of the newest that this node wrote. */
+  /** The Lamport time of the newest evicted tombstone. `ownEvicted` counts only the tombstones that this node wrote. */
   evicted: number;
   ownEvicted: number;
   /** The latest time that any member has confirmed. */
@@ -49,7 +49,10 @@ interface Ledger {
   timer: Timer | null;
 }
 
-/** Evictions are collected for this long, which bounds the attempts even if the limit is tiny. */
+/**
+ * After an eviction, this node waits this long before it asks the members. That bounds the rate of attempts, even if
+ * the tombstone limit is so small that every delete evicts one.
+ */
 const COLLECT_MS = 500;
 
 /** Which members have confirmed the lasting deletes of this node. */

@@ -7,15 +7,16 @@ import type { ComparisonClient, Request } from '../repair/client.ts';
 import { rangeTo } from '../repair/ranges.ts';
 
 /*
- * Finds out which of some entries a member without a link already has, so that a poll need not carry them. Carrying
- * more than a packet takes a stream, which does not reach a member whose TCP is blocked.
+ * A member without a link confirms writes in a poll (`polls.ts`), whose queries carry some entries along. This file
+ * finds out which of those entries the member already has, so that the queries can leave them out. A query that exceeds
+ * a packet needs a stream, which does not reach a member whose TCP is blocked.
  *
  * The member is asked for the checksum of each run: a series of the chosen entries that are consecutive among their
  * owner's entries. So the owner's other entries do not affect the answer. Each query fits in a packet, and its answer
  * starts the next one.
  */
 
-/** The ranges of one query take about this much at most. */
+/** The approximate size limit for the ranges of one query, so that the query fits in a packet. */
 const QUERY_BYTES = 800;
 
 /** The size of a run's two ranges, without the owner's name in each. */
@@ -27,7 +28,7 @@ interface Run {
   to: number;
 }
 
-/** How a query asks for a run. */
+/** The two ranges (intervals of an owner's entries, in time order) with which a query asks for a run. */
 interface RunRanges {
   /** The range before the run, which the member skips. */
   readonly gap: ComparedRange;
@@ -47,7 +48,10 @@ export class EntryChecks {
   readonly chosen: StoredEntry[] = [];
   readonly #client: Pick<ComparisonClient, 'open'>;
   readonly #queries: { readonly keyspace: Keyspace; readonly runs: readonly Run[] }[] = [];
-  /** The run of each chosen entry, at the same index. A map by key would block the event loop for long to build. */
+  /**
+   * The run of each chosen entry, at the same index. Building a map by key instead would block the event loop for too
+   * long.
+   */
   readonly #runs: Run[] = [];
   readonly #progress = new Map<object, Progress>();
 
@@ -66,7 +70,10 @@ export class EntryChecks {
     }
   }
 
-  /** Whether the member has shown, during this epoch, that it has the entry at an index of `chosen`. */
+  /**
+   * Whether the member has shown, during this epoch (`member-epochs.ts`), that it has the entry at an index of
+   * `chosen`.
+   */
   isHeld(epoch: object, index: number): boolean {
     const run = this.#runs[index];
     return run !== undefined && this.#progress.get(epoch)?.held.has(run) === true;
@@ -143,7 +150,8 @@ function positionBefore({ time, hash }: Position): Position {
 /**
  * Whether an answer says that the member has a run.
  *
- * @param answered - undefined if all runs match, and empty if the member does not compare the keyspace with us
+ * @param answered - the ranges of the answer. Undefined if all runs match, and empty if the member does not compare the
+ * keyspace with us
  */
 function matches(range: ComparedRange, answered: readonly ComparedRange[] | undefined): boolean {
   if (answered === undefined) return true;

@@ -6,21 +6,22 @@ import type { RepairScheduler } from '../repair/scheduler.ts';
 import type { MemberEpoch } from './member-epochs.ts';
 
 /*
- * Reconciliations and polls check the entries that this node stores. So they miss a delete whose tombstone has been
- * evicted, and the member may still serve the deleted entry. After such an eviction, a member must also pass a
- * comparison in which it turns out to hold no entry that we have deleted. If it holds one, we delete that again
+ * A member confirms our writes in a reconciliation (`reconcile.ts`) or, without a link, in a poll (`polls.ts`). Both
+ * check only the entries that this node stores. So they miss a delete whose tombstone has been evicted, and the member
+ * may still serve the deleted entry. After such an eviction, we therefore also search the member: we fetch every entry
+ * that it holds and we lack. If one of them is an entry that we had deleted, we delete it again
  * (`inbound/handlers.ts`), and the confirmation starts over.
  *
  * Only the tombstones of deletes that the member had not confirmed yet matter. A full store evicts old tombstones all
- * the time, and those cost one comparison for each epoch of a member.
+ * the time, but those cost only one search for each epoch of a member (`member-epochs.ts`).
  *
  * A reconciliation has the same gap when a member overwrites our write and then leaves, because its entry leaves with
  * it. Another member may still serve our earlier value of the key. A poll notices that, since the value is in the
  * checksum of our entries.
  *
- * A check covers the deletes up to the time at which it began. A lasting delete takes the date for its time
- * (`local-writes/stamps.ts`), which can be behind the table clock. So that no earlier check seems to cover it, such a
- * delete counts here with a time just after the latest check.
+ * A check covers the deletes up to the time at which it began. A delete in a lasting table (`lifetime: 'network'`)
+ * takes the date for its time (`local-writes/stamps.ts`), which can be behind the table clock. So that no earlier check
+ * seems to cover it, such a delete counts here with a time just after the latest check.
  */
 
 type Context = Uses<'localName' | 'tableClock'>;
@@ -41,7 +42,8 @@ export class EvictedDeletes {
   /** By network: the Lamport time of the newest entry that overwrote a write of ours, and has left with its owner. */
   readonly #newestDeparted = new Map<string, number>();
   /**
-   * Our tombstones whose Lamport time is not after the latest check, each with the later time that is used for it here.
+   * Our tombstones that were written after a check began, but whose Lamport time is not above that check's time. Each
+   * is mapped to the later time that it counts with here.
    */
   readonly #lateTimes = new WeakMap<StoredEntry, number>();
   #latestLateTime = 0;
@@ -85,8 +87,8 @@ export class EvictedDeletes {
    *
    * @param time - from `timeOfCheck()` at the start of the reconciliation or poll. Pass 0 if that covers only some of
    * our writes to the network
-   * @returns a function that takes the outcome of the reconciliation or poll, and calls `done` once the evicted deletes are
-   * checked too
+   * @returns a function that takes the outcome of the reconciliation or poll, and calls `done` once the evicted deletes
+   * are checked too
    */
   checkAfter(
     kind: 'reconciliation' | 'poll',

@@ -18,8 +18,11 @@ import type { Confirmations } from './confirmations.ts';
 import type { FlusherSide } from './join-barrier/flusher.ts';
 
 /*
- * Limits weaken a flush. A member that refuses writes at a limit may still be named a holder if its TCP is blocked, and
- * a writer at `limits.maxNodes` does not wait for the members that it ignores. Both raise `WARN_LIMIT`.
+ * Implements `Network.flush`, which waits until enough members have confirmed this node's writes.
+ *
+ * A flush guarantees less once a configured limit is reached. A member that refuses writes at a limit may still be
+ * reported as a holder if its TCP is blocked. And a writer that has reached `limits.maxNodes` does not wait for the
+ * members that it ignores. Both cases raise `WARN_LIMIT`.
  */
 
 /** The parts of the engine that a flush uses. */
@@ -89,8 +92,9 @@ export interface FlushResult {
 const TIMEOUT_MS = 30_000;
 
 /**
- * A flush does not wait for a process that arrives this long after it began, because that one's first sync fetches the
- * writes. Otherwise a crash loop would hold the flush for ever, with one new process after another.
+ * A flush does not wait for a process that arrives more than this long after the flush began, because that process
+ * fetches the writes in its first sync. Otherwise a crash loop would hold the flush for ever, with one new process
+ * after another.
  */
 const LATECOMER_MS = 1_000;
 
@@ -116,8 +120,8 @@ const RULES = {
 /**
  * Waits until enough members hold this node's writes to a network.
  *
- * @throws StateError `ERR_ARGUMENT_INVALID`, `ERR_NETWORK_NOT_JOINED`; TimeoutError `ERR_TIMEOUT` with `fields.holders` and
- * `fields.missing`; the signal's reason
+ * @throws StateError `ERR_ARGUMENT_INVALID`, `ERR_NETWORK_NOT_JOINED`; TimeoutError `ERR_TIMEOUT` with `fields.holders`
+ * and `fields.missing`; the signal's reason
  */
 export async function flush(
   { state, confirmations, joinBarrier, unknown, quorumSize, outgrown, writer }: FlushParts,
@@ -140,7 +144,8 @@ export async function flush(
     members === 'all' && joinBarrier.spare(network, name);
   const result = (): FlushResult => {
     const others = othersOn(state, network).filter((name) => !isServedLeaver(name));
-    // A member of 0.2 confirms only the keyspaces that it knows, so it can have confirmed and still be missing.
+    // A member that runs release 0.2 confirms only the keyspaces that it knows, so it can have confirmed and still be
+    // missing.
     const hasAll = (name: string): boolean =>
       hasConfirmed(name) && expiring.every((keyspace) => knowsKeyspace(state, name, keyspace));
     const [holders, missing] = [others.filter(hasAll), others.filter((name) => !hasAll(name))];
@@ -228,7 +233,11 @@ export async function flush(
   return waiter.promise;
 }
 
-/** @param names - empty if only a holder has seen the failures */
+/**
+ * Explains, for a timeout's message, that failed members prevent a majority.
+ *
+ * @param names - the failed members. Empty if this node has not seen the failures, and only a holder has counted them
+ */
 function failedStillCount(names: readonly string[]): string {
   const which = names.length === 0 ? 'networkdb status names them' : listed(names);
   return `failed members still count (${which}): bring them back, or use networkdb forget on those that are gone for good`;

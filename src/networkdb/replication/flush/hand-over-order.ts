@@ -4,7 +4,8 @@
 export const FIRST_ASKED = 3;
 
 /**
- * Orders members from the name after ours, so that nodes that leave at the same time ask different members first.
+ * Rotates the members so that the first name after ours comes first. In this way, nodes that leave at the same time ask
+ * different members first.
  *
  * @param members - in name order
  */

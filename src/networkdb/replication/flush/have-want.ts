@@ -11,7 +11,7 @@ import { countSent } from '../spread/outboxes/table-lane.ts';
 /*
  * A have/want exchange, as in Git. This node sends a have list: the keys and versions of some entries, without their
  * values. The member names those that it wants, because it has neither that write nor a later one. This node then sends
- * these, and the member acknowledges them.
+ * the wanted entries, and the member acknowledges them.
  */
 
 /** The shared state that a have/want exchange uses. */
@@ -19,7 +19,10 @@ export type HaveWantContext = StoreContext &
   Uses<'clock' | 'counters' | 'life' | 'pacer' | 'slices'>;
 
 interface Terms {
-  /** Each table has a lane of its own, so that its exchange waits for no other table. Undefined for all tables. */
+  /**
+   * The table that the exchange is about, or undefined for all tables. Each table has its own lane (an ordered queue on
+   * the link), so that its exchange waits for no other table.
+   */
   readonly table: string | undefined;
   /** Which of the given entries to list. */
   readonly includes: (entry: StoredEntry) => boolean;
@@ -36,7 +39,7 @@ interface Have {
 
 const BATCH_BYTES = 262_144;
 
-/** Slice budget charged per entry that is listed. */
+/** What listing one entry counts against the byte budget of a slice (the work between two yields to the event loop). */
 const HAVE_BYTES = 128;
 
 /** Looking at this many entries costs as much as listing one. */
@@ -75,7 +78,7 @@ export class HaveWant {
     });
   }
 
-  /** Sends one item, and waits for its acknowledgement. */
+  /** Sends one message over the link, and calls `next` with the member's acknowledgement. */
   ask(kind: WritesKind, body: Uint8Array, next: (ack: WriteAck) => void): void {
     const { table = '', skipsLeaver, onFailed } = this.#terms;
     this.#outbox.ask(table, kind, body, (ack) => {

@@ -6,8 +6,9 @@ import type { Attachment } from '../../replica/peers/attachments.ts';
  * the network or restarts. An epoch is a period in which it has done neither. A confirmation notes the member's epoch
  * when it asks, and counts the answer only while the member still has that epoch.
  *
- * A new epoch begins whenever the member becomes a participant again, and with every new attachment that does not show
- * it to have been ready throughout. That is more often than it loses its tables. The member is then merely asked again.
+ * A new epoch begins whenever the member appears on the network again. One also begins with every new attachment (the
+ * record of a join that the member announces), unless that shows that the member has been ready throughout. So an epoch
+ * may end although the member still has its tables. That is harmless: the member is merely asked again.
  */
 
 type Context = Uses<'attachments' | 'clock'>;
@@ -34,7 +35,7 @@ export class MemberEpochs {
     this.#state = state;
   }
 
-  /** Returns the same object for as long as the epoch lasts. */
+  /** Returns a member's current epoch. It is the same object for as long as the epoch lasts, so it can be a map key. */
   of(network: string, member: string): MemberEpoch {
     const attachment = this.#state.attachments.peer(member, network);
     if (attachment === undefined) return this.#begin();

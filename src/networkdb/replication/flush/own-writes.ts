@@ -4,8 +4,8 @@ import type { OwnerGroup, StoredEntry } from '../../store/entry.ts';
 
 /*
  * Tells which stored entries stand for this node's writes, and so must be on a member that a flush names as a holder.
- * Besides our own entries, those are two kinds that have another owner: an entry that we have touched, and one that has
- * overwritten a write of ours.
+ * Besides our own entries, two kinds of entry with another owner do: one whose deadline we have extended (`touch`), and
+ * one that has overwritten a write of ours.
  */
 
 type Context = Uses<'localName' | 'store'>;
@@ -16,6 +16,7 @@ export class OwnWrites {
   readonly #overwrites = new WeakSet<StoredEntry>();
   /**
    * The groups of other owners in which we have touched an entry, or in which an entry has overwritten a write of ours.
+   * A group holds one owner's entries in one keyspace.
    */
   readonly #groups = new WeakSet<OwnerGroup>();
   readonly #latestOverwrites = new WeakMap<OwnerGroup, number>();
@@ -30,12 +31,12 @@ export class OwnWrites {
     );
   }
 
-  /** Whether a group may hold such an entry. */
+  /** Whether a group may hold an entry that stands for a write of ours. */
   mayInclude(group: OwnerGroup): boolean {
     return group.owner === this.#state.localName || this.#groups.has(group);
   }
 
-  /** Must be called whenever an entry takes the place of another. A touch does that too. */
+  /** Must be called whenever an entry takes the place of another. That includes a touch, which stores a new entry. */
   replaced(former: StoredEntry, entry: StoredEntry): void {
     if (entry.owner === this.#state.localName) return;
     const { group, time } = entry;

@@ -12,14 +12,15 @@ import type { PollListener } from './shared-retries.ts';
 import type { OwnWrites } from './own-writes.ts';
 
 /*
- * Chooses what a confirmation asks the members without a link (`older/polling.ts`). A poll compares checksums by owner, but
- * a flush is also about some entries of other owners (`own-writes.ts`). Either of two polls covers them all:
+ * A member without a link confirms writes in a poll: we ask it repeatedly whether its checksums match ours
+ * (`older/polling.ts`). This file chooses what to ask. A poll compares checksums by owner, but a flush is also about
+ * some entries of other owners (`own-writes.ts`). Either of two polls covers them all:
  *
  *   1. The first compares the checksums of those owners too. It needs few bytes, and usually matches at once.
- *   2. Those checksums can differ for long, because they include entries that are not our concern. For example, members do
- *      not fetch the entries of a failed owner. So after a while, a second poll compares only our own checksum, and carries
- *      the entries of the other owners along, unless the member shows that it has them (`entry-checks.ts`). Its cost
- *      grows with the tables, so it is only for members that answer.
+ *   2. Those checksums can differ for long, because they include entries that are not our concern. For example, members
+ *      do not fetch the entries of a failed owner. So after a while, a second poll compares only our own checksum, and
+ *      carries the entries of the other owners along, unless the member shows that it has them (`entry-checks.ts`). Its
+ *      cost grows with the tables, so it is only for members that answer.
  */
 
 type Context = Uses<
@@ -29,7 +30,9 @@ type Context = Uses<
 /** What is to be confirmed. */
 export interface PollSubject {
   readonly network: string;
-  /** Whether it is every member's lasting entries, and not this node's writes. */
+  /**
+   * True to confirm all lasting entries, whoever wrote them, because this node is leaving. False for its own writes.
+   */
   readonly isHandOver: boolean;
   /** Writes that may still be on their way. */
   readonly latest: readonly EntryLocation[];
@@ -50,14 +53,14 @@ const MAX_POLLED_OWNERS = 500;
 /** The second poll starts after this long. Writes that were only on their way have arrived by then. */
 const SECOND_POLL_MS = 500;
 
-/** What polls need of the client of comparisons. */
+/** The methods that polls use to send checksums to a member and get its answer (`repair/client.ts`). */
 export type PollClient = Pick<ComparisonClient, 'isBusy' | 'open'>;
 
 /**
  * Returns a client whose polls do not delay the opening of links. An overloaded member accepts only one connection in
  * each turn of its event loop, so polls by stream would queue ahead of the dial that makes them needless. A member
- * whose release has links is therefore polled in packets, and is sent more than a packet of values only once a dial has
- * failed.
+ * whose release has links is therefore polled in packets. Values that exceed a packet are sent to it only once a dial
+ * has failed.
  */
 export function pollClient(client: ComparisonClient, links: Links): PollClient {
   return {

@@ -1,18 +1,20 @@
 import type { Uses } from '../../replica/context.ts';
 
 /*
- * Computes the size of a network, of which a majority needs more than half. A member that is cut off declares the
- * others failed, and must not take itself for the majority. So a failed member still counts until it returns, a new
- * member replaces it, or `reapEntryMs` has passed.
+ * Computes the size of a network for `members: 'majority'`, which needs more than half of that number. A member that is
+ * cut off declares the others failed, and must not take itself for the majority. So a failed member still counts until
+ * it returns, a new member replaces it, or `reapEntryMs` has passed.
  *
- * Only a member that arrives after the failure can replace a failed one. In a young cluster every member is new, and
- * the smaller side of a partition would take its own members for the replacements of the others. The same goes for a
- * deploy that starts new members first: to them, old members that were killed look the same as old members behind a
- * partition. Only an operator can tell the two apart, and does so with `networkdb forget`.
+ * Only a member that arrives after the failure can replace a failed one. If earlier arrivals counted, then in a young
+ * cluster, where every member is new, the smaller side of a partition would take its own members for the replacements
+ * of the others. The rule also holds for a deploy that starts new members before it kills the old ones. To the new
+ * members, old members that were killed look the same as old members behind a partition. Only an operator can tell the
+ * two apart, and does so with `networkdb forget`.
  *
  * Nor does a new member replace a failed one if it only takes over from a member that leaves, shortly before or after.
  * Each restart on the smaller side would otherwise bring that side one step nearer to a majority. That also holds if
- * the failure falls between the leave and the arrival. A member that returns under its name may take longer.
+ * the failure falls between the leave and the arrival. A member that leaves and returns under the same name replaces
+ * nobody, even if it takes longer than a restart.
  *
  * A member that fails during its join counts too. So a single replica loses its majority if a second one dies while it
  * joins.
@@ -53,11 +55,13 @@ interface MemberChanges {
   isUsed: boolean;
 }
 
-/** How a node counts a majority of a network. */
+/** The size on which a node bases a majority of a network, and the failed members that prevent one. */
 export type MajorityCount = Readonly<{
   /** The members on the network, this node included, plus the failed ones that still count. */
   size: number;
-  /** The failed members that count, if the participants are no majority because of them. Otherwise empty. */
+  /**
+   * If so many failed members still count that the live ones are no majority, this names them. Otherwise it is empty.
+   */
   blockers: readonly string[];
   /** Whether a flush on this node has relied on the count. */
   isUsed: boolean;
@@ -95,13 +99,14 @@ export class QuorumSize {
       return;
     }
     const open = [...changes.failures].filter(([, { replacedAt }]) => replacedAt === null);
-    // A member counts as left once a new process has taken its address. That is probably this one.
+    // Prefer a failed member that is marked as left. That happens when a new process takes its address, and the member
+    // that has just arrived is probably that process.
     const [, failure] = open.find(([failed]) => this.#hasLeft(failed)) ?? open[0] ?? [];
     if (failure !== undefined) failure.replacedAt = now;
     else if (changes.joinTimes.push(now) > MAX_REMEMBERED) changes.joinTimes.shift();
   }
 
-  /** A live member has left the network or the cluster. */
+  /** Call this when a live member has left the network or the cluster. */
   participantLeft(network: string, member: string): void {
     const changes = this.#current(network);
     if (changes === undefined) return;
@@ -181,7 +186,9 @@ export class QuorumSize {
     return this.#state.nodes.get(name)?.state === 'left';
   }
 
-  /** Drops what has expired, and returns the rest if this node is on the network. */
+  /**
+   * Returns a network's recent changes, after dropping the expired ones. Undefined if this node is not on the network.
+   */
   #current(network: string): MemberChanges | undefined {
     const { attachments, clock, options } = this.#state;
     if (attachments.joined(network) === undefined) return undefined;

@@ -10,16 +10,17 @@ import { boundsOf, hasChecksum, rangeTo } from '../repair/ranges.ts';
 
 /*
  * Narrows a reconciliation (`reconcile.ts`) down to the entries that a member may lack. A range is a run of one owner's
- * entries in the order of their times. If the member has the same checksum (checksum) for a range, it holds all those
- * entries. A range that differs is split, until it is small enough to list. The store keeps a checksum for each page,
- * so only the pages that differ are read.
+ * entries in the order of their times. If the member has the same checksum for a range, it holds all those entries. A
+ * range that differs is split, until it is small enough to list. The store keeps a checksum for each page (a block of
+ * consecutive entries), so only the pages that differ are read.
  *
- * Two things differ from the periodic comparison (`repair/`), because here a match is a proof:
+ * A flush takes matching checksums as proof that the member holds the entries. So two things differ from the periodic
+ * comparison of tables (`repair/`):
  *
  *   - The ranges come from a snapshot. In the store, an overwrite could move a key out of a range that is still to be
  *     checked, and into one that has passed.
- *   - The checksums include hidden entries, and tombstones that are about to expire. A member that lacks such a tombstone may
- *     still serve the deleted entry, which lies in another range.
+ *   - The checksums include the hidden entries of failed owners, and tombstones that are about to expire. A member that
+ *     lacks such a tombstone may still serve the deleted entry, which lies in another range.
  */
 
 /** Consecutive entries of one owner, at least one. */
@@ -30,13 +31,13 @@ export interface SnapshotRange {
   readonly pages: readonly FrozenPage<StoredEntry>[];
 }
 
-/** A range of several pages is split into at most this many. */
+/** A range of several pages is split into at most this many smaller ranges. */
 const PARTS = 32;
 
 /** A page is split into ranges of this many entries, which are listed if they differ. */
 const LISTED_ENTRIES = 8;
 
-/** Slice budget charged for reading the entries of a page. */
+/** What reading one page counts against the byte budget of a slice (the work between two yields to the event loop). */
 const PAGE_BYTES = 512;
 
 /** Sorts before every write, and can be encoded. */
@@ -48,7 +49,8 @@ export function rangesOf(group: OwnerGroup): SnapshotRange[] {
 }
 
 /**
- * Sorts ranges that differ into smaller ranges to ask about, and entries to list.
+ * Takes the ranges whose checksums differ. It splits each large one into smaller ranges to ask about, and collects the
+ * entries of each small one for a have list.
  *
  * @param includes - whether the reconciliation covers an entry
  */
@@ -69,7 +71,10 @@ export function* narrow(
   }
 }
 
-/** Encodes ranges as a comparison. Each becomes a checksum, after a skipped range unless it follows the previous one. */
+/**
+ * Encodes ranges and their checksums in the message format of `repair/`. In that format, each range starts where the
+ * previous one ends. So a gap before a range is encoded as an extra range, which the member skips.
+ */
 export function encodeRanges(node: string, asked: readonly SnapshotRange[]): Uint8Array {
   const keyspaces: { name: Keyspace; ranges: ComparedRange[] }[] = [];
   let ranges: ComparedRange[] = [];
@@ -89,7 +94,7 @@ export function encodeRanges(node: string, asked: readonly SnapshotRange[]): Uin
 /**
  * Checks the ranges that a member has sent.
  *
- * @param differing - gets the positions of the checksums that are not ours
+ * @param differing - receives the index of each checksum that differs from ours
  * @throws CodecError if the body is malformed
  */
 export function* checkRanges(

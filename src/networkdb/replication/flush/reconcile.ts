@@ -17,24 +17,28 @@ import type { Outbox } from '../spread/outboxes/outbox.ts';
  * A reconciliation makes sure that a member holds some of our entries, however they were sent so far. Every step uses
  * the member's link. The counter `tables.audits` counts reconciliations.
  *
- *   1. If the member has the same checksum for the whole network, it holds everything. In a quiet network it has.
+ *   1. If the member has the same checksum for the whole network, it holds everything. That is the usual case
+ *      while nobody writes.
  *   2. Otherwise the checksums of ever smaller ranges show where the two differ (`reconcile-ranges.ts`).
  *   3. This node lists its entries in those ranges, and sends the ones that the member lacks (`have-want.ts`).
  *
- * Small tables skip step 2, and so does a member whose release lacks it. The entries come from a snapshot, so a
- * reconciliation ends however busy the tables are.
+ * Small tables skip step 2, and so does a member whose release cannot check ranges. The entries come from a snapshot,
+ * so a reconciliation ends however busy the tables are.
  */
 
 type Context = HaveWantContext & Uses<'localName' | 'nodes'>;
 
 /** The entries that a reconciliation covers. */
 export interface ReconciliationScope {
-  /** Whether this node is leaving. The reconciliation then covers only lasting entries, and ends if the member is leaving too. */
+  /**
+   * Whether this node is leaving. The reconciliation then covers only lasting entries, and ends if the member is
+   * leaving too.
+   */
   readonly isHandOver: boolean;
   /** Undefined for all tables. */
   readonly table?: string | undefined;
   readonly includes: (entry: StoredEntry) => boolean;
-  /** False if `includes` is false for all entries of a group. */
+  /** Lets the search skip an owner's entries as a whole. Returns false only if `includes` is false for all of them. */
   readonly mayInclude?: (group: OwnerGroup) => boolean;
   /** Called after each answer of the member that narrows the search. */
   readonly onNarrowed?: () => void;
@@ -45,10 +49,13 @@ type ChecksumKind = typeof WRITES_KIND.checksumOfAll | typeof WRITES_KIND.checks
 /** Up to this many entries are listed at once, which takes fewer round trips than comparing ranges. */
 const FEW_ENTRIES = 64;
 
-/** Ranges in one item. With a skipped range before each, they stay within `MAX_COMPARED_RANGES`. */
+/**
+ * The most ranges in one message. Encoding may add a skipped range before each, and the total must stay within
+ * `MAX_COMPARED_RANGES`.
+ */
 const BATCH_RANGES = 1_024;
 
-/** The checksum that an item of this kind carries. */
+/** Returns the checksum for step 1: of all entries of a network, or only of the lasting ones, as `kind` says. */
 export function checksumFor(
   { store }: Uses<'store'>,
   network: string,

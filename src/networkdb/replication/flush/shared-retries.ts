@@ -4,13 +4,15 @@ import type { Uses } from '../../replica/context.ts';
 import type { Outcome } from './ack-progress.ts';
 
 /*
- * Asks one member on behalf of all the confirmations that wait for it, so that the cost of a member that does not
- * confirm is the same for one waiting call as for a thousand.
+ * A confirmation (`confirmations.ts`) asks members whether they hold our writes. This file asks one member on behalf of
+ * all the confirmations that wait for it, so that the cost of a member that does not confirm is the same for one
+ * waiting call as for a thousand.
  *
  * A new question goes over the link at once. All further work is shared, and happens in rounds:
  *
  *   - Questions that got no outcome over the link are repeated together, in one attempt for each set of tables.
- *   - A member without a link is polled. A poll covers all questions from before its start.
+ *   - A member without a link is polled: it is asked repeatedly whether its checksums match ours (`polls.ts`). A poll
+ *     covers all questions from before its start.
  *   - A member that has not answered the last poll gets only an empty query, until it answers.
  *
  * There is no timer here. Each waiting confirmation asks again and again, and a call that comes before the next round
@@ -22,7 +24,7 @@ export interface Question {
   /** Later confirmations have higher numbers. */
   readonly number: number;
   readonly startedAt: number;
-  /** The same for questions about the same tables. */
+  /** Identifies the tables that the question is about. Questions with equal keys can share an attempt. */
   readonly scopeKey: string;
   readonly hear: (outcome: Exclude<Outcome, 'unknown'>) => void;
 }
@@ -32,7 +34,7 @@ export interface PollListener {
   /** Whether the member has answered anything since it was first polled. */
   readonly hasAnswered: boolean;
   readonly onAnswer: () => void;
-  /** The member holds the writes of all questions up to this number. */
+  /** Called when the member holds the writes of all questions up to this number. */
   readonly onHeld: (number: number) => void;
 }
 
@@ -43,7 +45,7 @@ export interface Ways<Q> {
   overLink(questions: readonly Q[], done: (outcome: Outcome) => void): void;
   /** Sends a few queries, however many questions there are. @param questions - oldest first */
   poll(questions: readonly Q[], listener: PollListener): void;
-  /** Prepares a query about nothing, which any running member answers. */
+  /** Prepares a query without checksums. Any running member answers it, so it cheaply shows when to resume polling. */
   emptyQuery(onAnswer: () => void): EmptyQuery;
 }
 
@@ -53,8 +55,8 @@ interface EmptyQuery {
 }
 
 /**
- * A member whose link has not opened by then is polled too, because a dial can hang for long. An overloaded node waits
- * longer, because all its dials are slow.
+ * A member whose link has not opened this long after the oldest question is polled too, because a dial can hang for
+ * long. An overloaded node waits longer, because all its dials are slow.
  */
 const OPENING_MS = 300;
 const OVERLOADED_OPENING_MS = 3_000;
@@ -63,7 +65,9 @@ const OVERLOADED_OPENING_MS = 3_000;
 const MIN_PAUSE_MS = 10;
 const MAX_PAUSE_MS = 500;
 
-/** The open questions to one member. A member that may have dropped its tables gets a new instance (`member-epochs.ts`). */
+/**
+ * The open questions to one member. A member that may have dropped its tables gets a new instance (`member-epochs.ts`).
+ */
 export class SharedRetries<Q extends Question> {
   readonly #state: Uses<'clock'>;
   readonly #member: string;
@@ -95,7 +99,8 @@ export class SharedRetries<Q extends Question> {
   ask(question: Q): void {
     if (!this.#open.has(question)) {
       this.#open.add(question);
-      // If an attempt for the same tables has just failed, a new one would too, perhaps after a whole reconciliation.
+      // If an attempt for the same tables has just failed, a new one would probably fail too, perhaps after the cost of
+      // a whole reconciliation. So the question then waits for the next round.
       if (this.#ways.links.isUsable(this.#member) && !this.#toRepeat.has(question.scopeKey))
         this.#attempt([question]);
       else this.#repeatLater(question);

@@ -11,17 +11,19 @@ import type { Router } from '../spread/router.ts';
 import type { Confirmations } from './confirmations.ts';
 
 /*
- * Implements `afterWrites`. An item waits in its lane, behind a gate, until its receiver has confirmed this node's earlier
- * writes, as it would for a flush. The wire does not change, and other receivers do not wait.
+ * Implements the option `afterWrites`. An item (a message on a link, such as a call) waits in its lane (its ordered
+ * queue) until its receiver has confirmed this node's earlier writes, as it would for a flush. That condition is the
+ * item's gate. Nothing changes in the wire format, and other receivers do not wait.
  *
  * A gate is checked at the moment at which its item would be sent. So it closes again if the receiver has restarted
  * meanwhile. Each member has one confirmation at a time, which covers all items that were queued when it began. If it
  * does not succeed in time, or the member has left the network, the waiting items are dropped and reported as lost: a
- * gate never opens without one.
+ * gate never opens without a confirmation.
  *
- * A backlog in any table delays a gated item, and later items in its lane wait behind it. A gate orders reads, not
- * listeners: the table's subscribers may be called after the channel's. A receiver can still find no entry, if that has
- * expired, its owner has gone, or the receiver has left the network while the item was on its way.
+ * A backlog in any table delays a gated item, and later items in its lane wait behind it. A gate guarantees only that
+ * the receiver can read the writes. The table's subscribers may still be called after the channel's. The receiver can
+ * also find an entry missing: if the entry has expired, if its owner has gone, or if the receiver has left the network
+ * while the item was on its way.
  */
 
 type Context = Uses<'attachments' | 'life' | 'localName' | 'membership' | 'nodes'>;
@@ -31,28 +33,31 @@ type Context = Uses<'attachments' | 'life' | 'localName' | 'membership' | 'nodes
  * joins the network anew.
  */
 interface Confirmed {
-  /** The number of a local write. */
+  /** The member has confirmed the local writes up to this number (`write-numbers.ts`). */
   readonly upTo: number;
   readonly process: number | undefined;
   readonly attachment: Attachment | undefined;
 }
 
-/** The gates of a node's items. */
+/** Holds back the messages that were sent with `afterWrites`, until their receivers have this node's writes. */
 export class WriteGates {
   readonly #state: Context;
   readonly #links: Links;
   readonly #router: Router;
   readonly #confirmations: Confirmations;
   /**
-   * The key is the outbox's `AckProgress`. The outbox replaces that whenever the member may have lost writes, which
-   * voids the confirmation.
+   * What each member has confirmed, keyed by the `AckProgress` of its outbox. The outbox replaces that object whenever
+   * the member may have lost writes, which voids the confirmation.
    */
   readonly #confirmed = new WeakMap<AckProgress, Confirmed>();
   /**
    * By network: the members whose confirmations are due. They start just before the links next write to their sockets.
    */
   readonly #due = new Map<string, string[]>();
-  /** The pairs of network and member with a confirmation that is due or running, and the process that its item was queued for. */
+  /**
+   * Has a key for each pair of network and member whose confirmation is due or running. The value identifies the
+   * member's process at the time when the waiting item was queued.
+   */
   readonly #busy = new Map<string, number | undefined>();
 
   constructor(state: Context, router: Router, confirmations: Confirmations) {
@@ -142,7 +147,7 @@ export class WriteGates {
       },
     });
     const limitMs = stallTimeoutMs(this.#state);
-    // Steps are counted instead of time, so that a stall of this process is not blamed on the member.
+    // Add up timer steps instead of reading the clock, so that a stall of this process is not blamed on the member.
     const wait = (waitedMs: number, idleMs: number): void => {
       if (idleMs >= limitMs || waitedMs >= limitMs + BACKLOG_MS) return end('silent');
       timer = life.after(STEP_MS, () =>
@@ -186,7 +191,10 @@ export class WriteGates {
   }
 }
 
-/** Gossip still reaches everybody if up to this share of the members does not pass a write on. */
+/**
+ * The largest share of a network's members that may get a write by link while the others rely on gossip. Those members
+ * do not pass the write on, but up to this share gossip still reaches everybody.
+ */
 const MAX_SINGLE_SHARE = 0.1;
 /** How much longer a gate waits while a backlog of writes is still being sent. */
 const BACKLOG_MS = 50_000;

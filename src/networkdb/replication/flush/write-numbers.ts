@@ -6,14 +6,17 @@ import { networkOf } from '../../store/keyspaces.ts';
  * Numbers the local writes of each network: 1, 2, 3 and so on. The numbers never leave this node. A flush uses them to
  * tell which writes a member's link has carried (`ack-progress.ts`).
  *
- * The keys of the latest writes that did not go over every link are kept. A flush confirms just those writes over the
- * links, which is cheaper than a reconciliation.
+ * This file also keeps the keys of the latest writes that did not go over every link. A flush confirms just those
+ * writes over the links. That is cheaper than a reconciliation, which compares the tables (`reconcile.ts`).
  */
 
 /** The key of a write that a flush can send again. */
 export interface KeptWrite extends EntryLocation {
   readonly number: number;
-  /** Set if the write went to forwarders (`spread/groups.ts`). It is `large` if the write exceeds a packet. */
+  /**
+   * Set if the write was sent to members that forward it to others (`spread/groups.ts`). It is `large` if the write
+   * exceeds a packet.
+   */
   readonly forwarded?: 'small' | 'large' | undefined;
 }
 
@@ -37,7 +40,8 @@ export class WriteNumbers {
   /**
    * Keeps a write for the next flush. A write without a number is not kept, because resending it would confirm nothing.
    *
-   * @returns the writes that are forgotten, if there is no room for this one
+   * @returns null if the list had room. Otherwise the list is emptied, and all its writes are returned, including this
+   * one
    */
   keep(
     { keyspace, table, key, number }: Write,

@@ -8,9 +8,10 @@ import type { Confirmations } from '../confirmations.ts';
 import { JoinerSide, sendNotePacket } from './joiner.ts';
 
 /*
- * A member that is still inside `joinNetwork()` serves nobody, and can confirm nothing until its copy has arrived. So a
- * flush does not wait for it. In return, the joiner waits for the flusher's writes before its call resolves. This
- * exchange of notes is the join barrier:
+ * A member that is still inside `joinNetwork()` serves nobody, and can confirm nothing until its copy of the tables has
+ * arrived. So a flush does not wait for it. In return, the joiner waits for the flusher's writes before its call
+ * resolves. A flusher is a node that calls `flush()`. The two exchange short messages, called notes, and this exchange
+ * is the join barrier:
  *
  *   flusher                                  joiner (`join-barrier/joiner.ts`)
  *   stops waiting for it   ◀─ joining ───    announces itself, and remembers whom it has told
@@ -19,11 +20,12 @@ import { JoinerSide, sendNotePacket } from './joiner.ts';
  *   confirms its writes, waits for the joiner again, and confirms those made meanwhile
  *                          ── caught up ▶    `joinNetwork()` resolves
  *
- * The first confirmation may need a long reconciliation, so flushes still go on without the joiner then. If no flush has gone
- * on without the joiner, nothing needs confirming.
+ * The first confirmation may need a long reconciliation, so flushes do not wait for the joiner until it has ended. If
+ * no flush has gone on without the joiner, nothing needs confirming.
  *
- * The joiner sends `joining` in a packet along with its announcement, so it delays nobody if it starves or freezes
- * afterwards. A flusher also asks over the link, because the packet can be lost and 0.4 sends none.
+ * The joiner sends `joining` in a packet as soon as it announces its join. So it delays no flush even if its process is
+ * starved of CPU or freezes afterwards. A flusher also asks over the link whether a member is joining, because the
+ * packet can be lost, and release 0.4 sends none.
  */
 
 type Context = Uses<
@@ -48,25 +50,28 @@ interface Known {
 
 /** The latest join that a member has told us of in packets. */
 interface AnnouncedJoin {
-  /** The Lamport time of the joiner's attachment, which identifies this join. */
+  /** The Lamport time at which the member joined the network. It identifies this join. */
   readonly time: number;
   readonly heardAt: number;
   /** Whether the member has yet to say that its sync has ended. */
   isOpen: boolean;
 }
 
-/** A joiner's packet can overtake the news that it is a member. This many unknown senders are remembered. */
+/**
+ * A joiner's packet can overtake the news that it is a member. So the joins of up to this many senders that are not in
+ * the member list are remembered.
+ */
 const MAX_UNLISTED = 1_024;
 
 /** A flusher asks a member whether it is joining at most once in this time, until it knows that the join has ended. */
 const REPEAT_MS = 1_000;
 
-/** A node that has flushed within this time will probably do so again. */
+/** A node that has flushed within this time will probably do so again, so it asks new members in advance. */
 const RECENT_MS = 60_000;
 
 /** The flusher's side of the join barrier. */
 export class FlusherSide {
-  /** The joiner's side. */
+  /** The joiner's side of the barrier, for this node's own joins. */
   readonly own: JoinerSide;
   readonly #state: Context;
   readonly #links: Links;
@@ -77,7 +82,7 @@ export class FlusherSide {
   readonly #flushedAt = new Map<string, number>();
   /** By network, then by member. */
   readonly #announced = new Map<string, Map<string, AnnouncedJoin>>();
-  /** By network: the members that a flush has not waited for, until they have caught up. */
+  /** By network: the joiners that a flush has not waited for. Each stays here until it has confirmed our writes. */
   readonly #spared = new Map<string, Set<string>>();
   /** The members for which `#reconcileAhead` has run. */
   readonly #reconciledAhead = new Set<string>();
@@ -105,19 +110,26 @@ export class FlusherSide {
     return true;
   }
 
-  /** Whether a member has told this node of its join when it began. @param after - a clock time */
+  /**
+   * Whether a member has announced its join to this node in a packet.
+   *
+   * @param after - only a join that we first heard of after this clock time counts
+   */
   hasAnnounced(network: string, member: string, after: number = -Infinity): boolean {
     return (this.#announced.get(network)?.get(member)?.heardAt ?? -Infinity) > after;
   }
 
-  /** Whether a member's announced join is still open. The note that closes it can be lost, so this ends after a timeout. */
+  /**
+   * Whether a member's announced join is still open. The note that closes it can be lost, so the join also counts as
+   * closed after `bulkSyncTimeoutMs`.
+   */
   isJoining(network: string, member: string): boolean {
     const { clock, options } = this.#state;
     const isRecent = this.hasAnnounced(network, member, clock.now() - options.bulkSyncTimeoutMs);
     return isRecent && this.#hasPromised(network, member);
   }
 
-  /** Asks the members that may still be joining. Call this when a flush begins. */
+  /** Asks each member that may still be joining whether it is. Call this when a flush begins. */
   ask(network: string): void {
     const { attachments, clock } = this.#state;
     const members = this.#membersOf(network);
@@ -139,7 +151,10 @@ export class FlusherSide {
     if (idleMs < RECENT_MS) this.#ask(network, member);
   }
 
-  /** Call after a member has failed or left. If it returns, it may have ended its join without this node. */
+  /**
+   * Call after a member has failed or left. Its announced joins are forgotten: if it returns, it may have finished them
+   * without waiting for this node's writes.
+   */
   memberGone(member: string): void {
     const { attachments } = this.#state;
     this.#reconciledAhead.delete(member);
@@ -183,7 +198,10 @@ export class FlusherSide {
     return join?.isOpen === true && attachment?.isJoining === true && attachment.time >= join.time;
   }
 
-  /** A join that has been closed stays closed, whatever packet arrives late. */
+  /**
+   * Records a join that a packet has announced or closed. A closed join stays closed, even if its `joining` note
+   * arrives late.
+   */
   #noteJoin(network: string, member: string, time: number, isOpen: boolean): void {
     const { clock, nodes } = this.#state;
     const joins = this.#announced.get(network) ?? new Map<string, AnnouncedJoin>();
@@ -237,7 +255,8 @@ export class FlusherSide {
 
   #catchUp(network: string, member: string): void {
     if (!this.#state.attachments.isParticipant(network, member)) return;
-    // A busy joiner repeats its closing notes by link, for all its networks. Most have never seen a flush.
+    // If this node has never flushed the network, nothing needs confirming, so answer at once. This case is frequent: a
+    // busy joiner repeats its closing notes by link for all its networks, and most of those have never been flushed.
     if (!this.#flushedAt.has(network) && !this.#spared.has(network)) {
       this.#endPromise(network, member);
       this.#send(member, network, JOIN_NOTE.caughtUp);
@@ -260,9 +279,10 @@ export class FlusherSide {
   }
 
   /**
-   * Reconciles with a joiner now, so that the first flush need not. That saves a round trip to a joiner that is distant
-   * enough to have opened a link. Nothing waits for the result. Only one network is reconciled for each member, because
-   * the member may be joining hundreds.
+   * Reconciles with a joiner now, so that the first flush need not. A distant joiner is likely to get here, because it
+   * repeats its closing note by link when the answer is late. That is also where saving a round trip matters most.
+   * Nothing waits for the result. Only one network is reconciled for each member, because the member may be joining
+   * hundreds.
    */
   #reconcileAhead(network: string, member: string): void {
     if (this.#reconciledAhead.has(member)) return;

@@ -10,10 +10,11 @@ import { othersOn } from '../../sync/peers.ts';
  * The joiner's side of the join barrier (`flusher.ts`). A flusher is a member whose flushes go on without a joining
  * node. The joiner promises to catch up with those flushes, and keeps that promise before `joinNetwork()` resolves.
  *
- * A flusher can stop or crash before it has said that this node has its writes. The members that it did wait for have
- * them, but may have answered the sync earlier. So they are asked again. One such round is enough: it begins when the
- * remaining flushers wait for this node again, so no later flush goes on without it. If no ready member is left to
- * answer that round, the join ends with a warning. Waiting would have no end if they have all crashed.
+ * A flusher can stop or crash before it has said that this node has its writes. The members that the flusher did wait
+ * for have those writes, but may have answered this node's first sync before they got them. So the joiner fetches from
+ * them again. One such round is enough: it begins when the remaining flushers wait for this node again, so no later
+ * flush goes on without it. If no ready member is left to answer that round, the join ends with a warning. Waiting
+ * would have no end if they have all crashed.
  */
 
 type Context = Uses<
@@ -31,15 +32,18 @@ type Context = Uses<
 /** Sends one of the join barrier's messages (`JOIN_NOTE`) over the link to a member. */
 export type SendNote = (member: string, network: string, note: number) => void;
 
-/** Fetches what some members hold and this node lacks. `done` is called when each has answered or failed to. */
+/** Fetches the entries that some members hold and this node lacks. Calls `done` once each has answered or failed. */
 export type FetchFrom = (members: readonly string[], done: () => void) => void;
 
 interface Join {
-  /** The Lamport time of the attachment that began this join. Notes in packets name the join by it. */
+  /** The Lamport time at which this node joined the network. Notes in packets name the join by it. */
   readonly time: number;
-  /** The members whose flushes may not wait for this node, and how each was told. */
+  /** The members that were told that their flushes need not wait for this node, and how each was told. */
   readonly flushers: Map<string, 'packet' | 'link'>;
-  /** The members that have been flushers while they were ready. Each may hold writes that another has flushed. */
+  /**
+   * The flushers that were ready when they were told. Each may hold writes that another has flushed, so a warning names
+   * them if they cannot be asked.
+   */
   readonly holders: Set<string>;
   /** The flushers that the sync could not reach, and that have not answered a packet since. */
   readonly unheard: Set<string>;
@@ -50,21 +54,24 @@ interface Join {
   readonly fetchFrom: FetchFrom;
   /** Whether this node sends `joining` to members that have not asked. */
   isPromising: boolean;
-  /** Set once the sync has ended. Ends the join if no flusher is left. */
+  /** Null until the sync has ended. From then on, calling it ends the join if no flusher is left to wait for. */
   proceed: (() => void) | null;
 }
 
 /** The joiner tells at most this many members of its join unasked. The others ask when they flush. */
 const MAX_PROMISES = 128;
 
-/** A closing note without an answer is repeated at intervals that double from the first value to the second. */
+/** An unanswered `closing` note is repeated at intervals that double from `MIN_REPEAT_MS` up to `MAX_REPEAT_MS`. */
 const MIN_REPEAT_MS = 100;
 const MAX_REPEAT_MS = 1_000;
 
-/** A member that the sync could not reach gets this long, and a round trip, to answer one of two closing notes. */
+/**
+ * A member that the sync could not reach gets this long, plus a round trip, to answer a `closing` note. That is time
+ * for two notes. After that, the join no longer waits for the member.
+ */
 const UNHEARD_MS = 200;
 
-/** Sends a note in a packet. @param time - names the join that it is about */
+/** Sends a note in a packet. @param about - the network and the Lamport time of the join that the note is about */
 export function sendNotePacket(
   { joinPackets, localName: node }: Uses<'joinPackets' | 'localName'>,
   members: readonly string[],
@@ -90,7 +97,7 @@ export class JoinerSide {
   /**
    * Begins this node's join of a network.
    *
-   * @returns the function to call when its sync has ended. That calls `done` once the flushers' writes are here
+   * @returns a function to call when the join's sync has ended. It calls `done` once the flushers' writes are here
    */
   begin(network: string, fetchFrom: FetchFrom): (done: () => void) => void {
     const { time } = this.#state.attachments.requireJoined(network);
@@ -142,7 +149,12 @@ export class JoinerSide {
     }
   }
 
-  /** A flusher says that it has writes for this node. @param time - the join that its packet names */
+  /**
+   * Handles a flusher's note that it has writes for this node. The note shows that the flusher is alive, so the join
+   * waits for it.
+   *
+   * @param time - the Lamport time of the join that the note is about
+   */
   catchingUp(network: string, member: string, time: number): void {
     const join = this.#joins.get(network);
     if (join?.time === time) join.unheard.delete(member);
@@ -175,7 +187,11 @@ export class JoinerSide {
     this.#send(member, network, isSyncing ? JOIN_NOTE.joining : JOIN_NOTE.joined);
   }
 
-  /** A flusher says that this node has its writes. @param time - the join that a packet names */
+  /**
+   * Handles a flusher's note that this node has its writes.
+   *
+   * @param time - the Lamport time of the join that the note is about, if it came in a packet
+   */
   caughtUp(network: string, member: string, time?: number): void {
     const join = this.#joins.get(network);
     if (join === undefined || (time ?? join.time) !== join.time) return;
@@ -262,7 +278,7 @@ export class JoinerSide {
       const byPacket = [...flushers.keys()].filter((member) => flushers.get(member) === 'packet');
       sendNotePacket(this.#state, byPacket, { network, time }, JOIN_NOTE.closing);
       for (const [member, way] of flushers) {
-        // Packets may be blocked, so a repeat takes the link too.
+        // Packets may be blocked, so a repeated note also goes over the link.
         if (way === 'link' || (timer !== null && !unheard.has(member)))
           this.#send(member, network, JOIN_NOTE.closing);
       }
