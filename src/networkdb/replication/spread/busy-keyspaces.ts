@@ -3,13 +3,13 @@ import { TokenBucket } from '../../../runtime/index.ts';
 import type { Uses } from '../../replica/context.ts';
 import { keyspacesOf } from '../../store/keyspaces.ts';
 
-/** More writes than this, by all members together, make a keyspace busy. */
+/** A keyspace (`store/keyspaces.ts`) is busy if all members together write to it faster than this. */
 const OCCASIONAL = { perSecond: 20, burst: 8 };
 
-/** A keyspace stays busy for this long. */
+/** A keyspace stays busy for this long after the last write that exceeded the rate. */
 const BUSY_MS = 1_000;
 
-/** Tells occasional writes from sustained writing. */
+/** Tells occasional writes from sustained writing. The router gossips the former, and sends the latter over links. */
 export class BusyKeyspaces {
   readonly #state: Uses<'clock'>;
   readonly #keyspaces = new Map<Keyspace, { readonly allowance: TokenBucket; busyUntil: number }>();

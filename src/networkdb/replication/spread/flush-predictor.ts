@@ -1,7 +1,10 @@
 /** A flush that comes within this time of a write counts as following it. */
 const FOLLOWS_MS = 1_000;
 
-/** So many flushes in a row must have followed their writes. A single one, such as at startup, predicts nothing. */
+/**
+ * A flush is predicted only after this many flushes in a row have followed their writes. A single one, such as at
+ * startup, predicts nothing.
+ */
 const MIN_FLUSHES = 2;
 
 interface History {

@@ -5,13 +5,14 @@ import type { Uses } from '../../replica/context.ts';
 import { networkOf } from '../../store/keyspaces.ts';
 
 /*
- * The members that hold a keyspace are sorted into a ring, so nodes with the same member list see the same ring. Gossip
- * goes to both neighbours and to random members. A node may stop sending an event once both neighbours have sent it.
- * Random gossip alone needs about 14 copies per member to miss only one in a million. With the gossip ring, a member is
- * missed only if both neighbours fail to reach it.
+ * The gossip ring is the members that hold a keyspace (`store/keyspaces.ts`), sorted into a circle. Nodes with the same
+ * member list see the same ring. Gossip goes to both neighbours and to random members. A node may stop sending an event
+ * once both neighbours have sent it. Random gossip alone needs about 14 copies per member to miss only one in a
+ * million. With the ring, a member is missed only if both neighbours fail to reach it.
  *
- * The order is by zone and then by name, so that few neighbours are in different zones. Earlier releases order by
- * name alone. While one of them is in the gossip ring, this node does the same, so that all agree on their neighbours.
+ * The order is by zone and then by name, so that few neighbours are in different zones. Earlier releases order by name
+ * alone. While a member of such a release is in the ring, this node orders by name alone too, so that all agree on
+ * their neighbours.
  */
 
 type Context = Uses<'attachments' | 'clock' | 'localName' | 'nodes'>;
@@ -26,21 +27,23 @@ export const SIDES: readonly Side[] = ['next', 'previous'];
 export interface GossipRing {
   readonly keyspace: Keyspace;
   readonly network: string;
-  /** The network's member list that the gossip ring was built from. */
+  /** The network's member list that the ring was built from. */
   readonly participants: readonly string[];
-  /** The other members in gossip ring order, from `next` to `previous`. */
+  /** The other members in ring order, from `next` to `previous`. */
   readonly peers: readonly string[];
   /** The other members by their tag `zone`, which is empty if they have none. */
   readonly zones: ReadonlyMap<string, readonly string[]>;
   readonly ownZone: string;
-  /** Undefined if we are alone or have left the network. */
+  /** The neighbour after this node. Undefined if we are alone or have left the network. */
   readonly next: string | undefined;
-  /** Also undefined in a gossip ring of two, where it would equal `next`. */
+  /**
+   * The neighbour before this node. Undefined whenever `next` is, and in a ring of two, where it would equal `next`.
+   */
   readonly previous: string | undefined;
   /** Whether all members compare tables, and so fetch missing entries themselves. */
   readonly allCompare: boolean;
   readonly allHaveLinks: boolean;
-  /** Whether all members acknowledge direct packets, and pass writes on when asked. */
+  /** Whether all members acknowledge direct packets (`gossip/direct.ts`), and pass writes on when asked. */
   readonly allForward: boolean;
   /** When a member last arrived. Until some time after that, members may not all know each other. */
   readonly grewAt: number;

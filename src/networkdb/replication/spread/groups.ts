@@ -2,10 +2,10 @@ import type { Recipients } from '../../../codec/index.ts';
 import type { GossipRing } from './gossip-ring.ts';
 
 /*
- * Cuts a large network into groups, so that a writer needs few links and a write enters each zone only a few times.
- * A group is a range of names in one zone. The writer sends a write and a range to one member of the group, which
- * forwards the write to every member that it knows in that range. The ranges of a zone leave no name out, so the
- * write also reaches members that the writer has not heard of.
+ * Cuts a large network into groups, so that a writer needs few links and a write enters each zone only a few times. A
+ * group is a range of names in one zone. The writer sends a write and a range to one member of the group, the
+ * forwarder, which forwards the write to every member that it knows in that range. The ranges of a zone leave no name
+ * out, so the write also reaches members that the writer has not heard of.
  */
 
 /** Up to this many other members are one group, whatever their zones. */
@@ -38,13 +38,13 @@ export function groupsOf(ring: GossipRing, localName: string): Groups {
   return groups;
 }
 
-/** Returns the members of the gossip ring that the recipients include, apart from this node. */
+/** Returns the other members that are in the recipients' zone and range of names. */
 export function membersAmong(ring: GossipRing, { zone, from, to }: Recipients): readonly string[] {
   if (isOneMember({ zone, from, to })) return ring.peers.includes(from) ? [from] : [];
   return ring.zones.get(zone)?.filter((name) => name >= from && (to === '' || name < to)) ?? [];
 }
 
-/** Returns the recipients that consist of just this member, whatever its zone. */
+/** Returns a `Recipients` value that names only this member, whatever its zone. */
 export function oneMember(name: string): Recipients {
   return { zone: '', from: name, to: name };
 }

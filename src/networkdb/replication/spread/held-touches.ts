@@ -7,13 +7,14 @@ import type { KeptWrite } from '../flush/write-numbers.ts';
  * not sent yet. Nobody waits for them, and waking a member costs more than applying ten of them, so they travel
  * together.
  *
- * They leave ahead of this node's next write, flush, comparison or leave. That wakes the members anyway, and keeps all
- * writes in their order. Only the keys are held, so a touch that another member's write has beaten is never sent.
+ * They are sent after a short wait, or earlier if this node writes, flushes, compares its tables with a peer or leaves.
+ * Each of those wakes the members anyway, and sending the touches first keeps all writes in order. Only the keys are
+ * held, so a touch that another member's write has beaten is never sent.
  */
 
 const HOLD_MS = 250;
 
-/** A batch of this size leaves at once, so that it holds up neither the event loop nor the write that follows it. */
+/** A batch of this size is sent at once, so that it holds up neither the event loop nor the write that follows it. */
 const MAX_TOUCHES = 64;
 const MAX_BYTES = 16_384;
 

@@ -27,13 +27,15 @@ import { WriteNumbers } from '../flush/write-numbers.ts';
  * Chooses the transport and the recipients of every write. There are two transports: gossip in packets (`gossip/`) and
  * links (`outboxes/`). Neither transport knows the other. Each returns to the router the writes that it cannot deliver,
  * and the router chooses another way for them. In the gossip ring (`gossip-ring.ts`), each member gossips to its two
- * neighbours and to random others. A keyspace is a set of a network's entries (`keyspaces.ts`).
+ * neighbours and to random others. A keyspace is a set of a network's entries (`store/keyspaces.ts`). A small write
+ * fits in a packet, and is occasional unless its keyspace is busy (`busy-keyspaces.ts`). A forwarder is a member that
+ * passes our writes on to its group of members.
  *
  *   the write                               by       to
  *   ours
  *     small and occasional                  gossip   each member of a small network, or else along the gossip ring
  *     small, and its keyspace is busy       links    our group, and one member of each other group (`groups.ts`)
- *     large, or part of a backlog           links    the same
+ *     large, or part of a backlog           links    our group, and one member of each other group
  *     asked for by a flush                  links    each member, in place of unsent packets and copies for forwarders
  *     occasional, and a flush will follow   links    each member (`spread/flush-predictor.ts`)
  *   received
@@ -41,32 +43,33 @@ import { WriteNumbers } from '../flush/write-numbers.ts';
  *     bulk sync                             gossip   along the gossip ring
  *     by link, with recipients named        links    those recipients
  *     large, from Go in a bulk sync         links    as if it were ours
- *     in any other way                      -        nobody: its sender serves everybody
+ *     in any other way                      -        nobody: its sender reaches all members itself
  *   returned to the router
  *     by gossip: a member does not answer   links    that member; everybody, if neither neighbour answers
  *     by a link that is silent or refused   links    a third member, which passes it on
- *     the same, and it is occasional or
- *     no other link works                   gossip   everybody, if it is small
+ *     by such a link, if it is occasional
+ *     or no other link works                gossip   everybody, if it is small
  *
  * An overloaded node (`links/stalls.ts`) gets every answer late, and the copies above would keep it overloaded. So its
- * occasional writes take links, and a member whose link does not work gets one packet besides, which is not repeated.
+ * occasional writes take links. A member whose link does not work also gets the write in a single packet, which is not
+ * retransmitted.
  *
- * `tables.route` makes every small write count as occasional, or as busy. With `tables.oversize: 'bulk-only'`, a large
- * write takes no transport. Whatever is still missed, such as the writes that a member should have passed on when it
- * crashed, is left to comparison (`repair/`).
+ * `tables.route: 'gossip'` makes every small write count as occasional, and `'links'` makes every keyspace count as
+ * busy. With `tables.oversize: 'bulk-only'`, a large write takes no transport. Whatever is still missed, such as the
+ * writes that a member should have passed on when it crashed, is left to the periodic comparison of tables (`repair/`).
  *
  * A flush (`flush/`) counts only what a member confirms over its own link, and reconciles with the member if a write is
  * not accounted for (`flush/ack-progress.ts`). To spare it that reconciliation, the router keeps the keys of writes
  * that went another way.
  *
- * Go and earlier releases change three things, all served by `older/`. A member without a usable link gets one-way
- * streams in its place, and small writes stay in packets along the gossip ring for its sake. A backlog is relayed along the
- * gossip ring if some member has no links, as is whatever their members ask us to relay. And every received write is
- * gossiped on if some member cannot compare tables.
+ * Members that run Go or an earlier release change three things, with the help of `older/`. First, a member without a
+ * usable link gets one-way streams instead, and for its sake small writes stay in packets along the ring. Second, if
+ * some member has no links, a backlog is relayed along the ring, and so is whatever such older members ask us to relay.
+ * Third, if some member cannot compare tables, writes received by link or in a repair are gossiped on too.
  *
- * A write that takes only links, for the sake of a flush, is late where a packet would not be. A lost segment costs a
- * retransmission, and a connection that a firewall drops silently costs the wait until the member counts as silent.
- * So packets are added on a lossy path, and if the link is broken or has a backlog.
+ * A write that takes only links, because a flush is expected, can arrive later than a packet would. A lost segment
+ * costs a retransmission, and a connection that a firewall drops silently costs the wait until the member counts as
+ * silent. So packets are added on a lossy path, and if the link is broken or has a backlog.
  */
 
 type Context = Uses<
@@ -88,35 +91,42 @@ type Context = Uses<
 >;
 
 /**
- * How a write arrived: by gossip along the gossip ring, in a direct packet, by one-way stream, over a link, over a link
- * from a member that has it relayed along the gossip ring, in a bulk sync, in a repair, or in a push/pull.
+ * How an event arrived. `gossip` means along the ring, and `direct` in a packet that its writer sent to this node
+ * (`gossip/direct.ts`). `stream` is a one-way stream. `relay-link` is a link whose sender asks us to relay the write
+ * along the ring, and `link` is any other use of a link.
  */
 export type EventPath =
   'gossip' | 'direct' | 'stream' | 'link' | 'relay-link' | 'bulk-sync' | 'repair' | 'push-pull';
 
-/** Up to this many other members get direct packets. */
+/** In a network with up to this many other members, the writer sends a packet to each instead of using the ring. */
 const MAX_DIRECT = 15;
 
-/** After a member has arrived, writes go along the gossip ring for this long: it also reaches those that we do not know. */
+/**
+ * After a member has arrived, writes go along the ring for this long. Others may have arrived too, and the ring also
+ * reaches members that we do not know yet.
+ */
 const NEW_MEMBER_MS = 2_000;
 
 /** While more events than this wait to be relayed, those from a bulk sync are not relayed. Later syncs spread them. */
 const MAX_RELAYED_ON_SYNC = 16_384;
 
 /**
- * When a link falls silent and no third member can help, the unanswered writes of a lane are gossiped instead, but
- * only if there are at most this many. The member may be silent from overload, which more packets would worsen.
- * So a longer burst is gossiped only once a dial has failed too.
+ * When a link falls silent and no third member can help, the unanswered writes of a lane (one table's queue on the
+ * link) are gossiped instead, but only if there are at most this many. The member may be silent from overload, which
+ * more packets would worsen. So a longer burst is gossiped only once a dial has failed too.
  */
 const MAX_GOSSIPED_INSTEAD = 250;
 
 /**
- * When a link falls silent, about this many bytes of each `store` lane are sent again by way of a third member. The rest
- * waits for the link, because the cause may be that our own uplink is slow.
+ * When a link falls silent, about this many bytes of each `store` lane are sent again by way of a third member. The
+ * rest waits for the link, because the cause may be that our own uplink is slow.
  */
 const MAX_DETOUR_BYTES = 1_048_576;
 
-/** With more than this queued or unacknowledged, a link may hold a write up. Occasional writes alone stay below it. */
+/**
+ * A link with more bytes than this queued or unacknowledged may delay a write, so it does not replace packets.
+ * Occasional writes alone stay below this limit.
+ */
 const MAX_BYTES_AHEAD = 32_768;
 
 /** Decides how writes travel. */
@@ -172,7 +182,10 @@ export class Router {
     this.#route(writeOf(location, message, this.#state.clock.now(), number), ring);
   }
 
-  /** Sends a local touch later (`spread/held-touches.ts`). It gets its number now, so that a flush covers it. */
+  /**
+   * Queues a local touch (a later deadline for an entry), to be sent in a batch (`held-touches.ts`). It gets its write
+   * number now, so that a flush covers it.
+   */
   hold({ keyspace, table, key }: EntryLocation, valueBytes: number): void {
     const number = this.numbers.next(this.#rings.of(keyspace).network);
     this.touches.add({ keyspace, table, key, number }, valueBytes);
@@ -221,11 +234,12 @@ export class Router {
   }
 
   /**
-   * Puts the latest local writes that went another way into the links of the members that a flush asks. If it asks only
-   * one member of several, the router keeps the writes' keys for a later flush to the others.
+   * Queues the latest local writes that did not go by link on the links of the members that a flush asks, so that the
+   * members can confirm them there. If the flush asks only one member of several, the router keeps the writes' keys for
+   * a later flush to the others.
    *
    * @param tables - the tables that are flushed, or undefined for all
-   * @returns the small ones among these writes
+   * @returns those of the writes that fit in a packet
    */
   beforeFlush(
     network: string,
@@ -347,7 +361,7 @@ export class Router {
     }
   }
 
-  /** Asks one member to forward a write to its group. If none can, sends the write to each of them. */
+  /** Asks one member to forward a write to its group. If none can, sends the write to each member of the group. */
   #toGroup({ recipients, members }: Group, write: Write, ring: GossipRing): void {
     const head = members.find((name) => this.#canForward(name, ring));
     if (head !== undefined) this.outboxes.send(head, write, recipients);
@@ -405,7 +419,7 @@ export class Router {
     tables: readonly string[] | undefined,
   ): void {
     const { clock, localName } = this.#state;
-    // Use the keyspace of owned entries. Every release knows it, so its gossip ring has all members.
+    // Use the keyspace of owned entries. Every release knows it, so its ring has all members.
     const ring = this.#rings.of(keyspaceOf(network, 'owner'));
     if (clock.now() - ring.grewAt < NEW_MEMBER_MS) return;
     const isReached = (member: string): boolean =>
@@ -424,7 +438,7 @@ export class Router {
    * Fills the gaps in some members' acknowledgement progress: the kept writes that their links have not carried. A
    * small write is queued on those links. For a large one, the flush will first ask whether it has arrived.
    *
-   * @returns the small ones
+   * @returns the writes that were to be queued on the links, as opposed to the large ones
    */
   #fillGaps(
     network: string,
@@ -457,11 +471,12 @@ export class Router {
   // Rerouting the writes that a transport cannot deliver
 
   /**
-   * Chooses another way for a gossip list that has grown too long for packets. The first two rules serve members of
-   * this release, and only the relay along the gossip ring is for earlier ones:
+   * Chooses another way for a gossip list that has grown too long for packets. Apart from the two cases below, a
+   * backlog is rerouted only if members of earlier releases are present. It is then relayed along the ring, over links
+   * or streams.
    *
-   * - A burst of our own writes is in packets when some member's link does not work. It takes the links that do, and
-   *   streams or detours to that member.
+   * - A burst of our own writes ends up in such a list when some member's link does not work. It is moved to the links
+   *   that do work, and reaches that member by stream or by way of a third member.
    * - A large batch that came in a sync or stream is dropped from the list. The other members get those writes from
    *   its sender or by comparison, and gossip would bring each of them several copies.
    *
@@ -484,8 +499,8 @@ export class Router {
   }
 
   /**
-   * Finds another way for the writes that a silent link may not have delivered. Those with the delivery mode `store` also
-   * stay on that link, in case the member answers again.
+   * Finds another way for the writes that a silent link may not have delivered. Those with the delivery mode `store`
+   * also stay on that link, in case the member answers again.
    */
   #linkSilent(member: string, mode: DeliveryMode, locations: readonly EntryLocation[]): void {
     let detourBytes = 0;
@@ -538,7 +553,7 @@ export class Router {
     });
   }
 
-  /** Finds another member for what one member should have passed on. */
+  /** Finds another way for a write that a member was asked to relay or forward, and may not have passed on. */
   #reassign(mode: Exclude<DeliveryMode, 'store'>, write: Write, ring: GossipRing): void {
     if (mode === 'relay') {
       if (!this.#alongRing(write, ring)) this.#lastResort('relay', write);
@@ -551,7 +566,10 @@ export class Router {
     else this.#state.counters.add('tables.oversize.failed');
   }
 
-  /** Calls `send` with what is stored for each key now, in slices: there may be many. */
+  /**
+   * Calls `send` with what is stored for each key now. There may be many keys, so it yields to the event loop between
+   * batches.
+   */
   #resend(
     locations: readonly EntryLocation[],
     send: (write: Write, ring: GossipRing) => void,
@@ -586,8 +604,8 @@ export class Router {
   }
 
   /**
-   * Whether packets would add nothing to links. Just after a member has arrived they do: the gossip ring also reaches members
-   * that we do not know yet.
+   * Whether a write can take links alone, because packets would reach no member sooner. That is never so just after a
+   * member has arrived, because the ring also reaches members that we do not know yet.
    */
   #linksReplacePackets(ring: GossipRing): boolean {
     return (
@@ -633,7 +651,10 @@ export class Router {
     return this.#ringRelay.choose(peers, isAvoided);
   }
 
-  /** Whether this node is overloaded, and the write is one that would otherwise be sent again and again in packets. */
+  /**
+   * Whether to avoid retransmitted packets for a write. That is so if this node is overloaded, and the write would
+   * otherwise go in packets that are repeated until they are acknowledged.
+   */
   #savesCopies(write: Write, ring: GossipRing): boolean {
     return (
       this.#links.isOverloaded &&

@@ -9,7 +9,8 @@ import type { GossipRing, GossipRings, Side } from '../gossip-ring.ts';
 import { SIDES } from '../gossip-ring.ts';
 
 /*
- * The table events that wait to be gossiped to the members of one keyspace. There are six lists:
+ * The table events that wait to be gossiped to the members of one keyspace. Each member has two neighbours in the
+ * gossip ring (`spread/gossip-ring.ts`). There are six lists:
  *
  *   direct           local writes for a small network: sent to each member, and retransmitted by `gossip/direct.ts`
  *   own              other local writes: sent to both neighbours and random members, then always
@@ -19,7 +20,8 @@ import { SIDES } from '../gossip-ring.ts';
  *   next, previous   events that a neighbour may lack: retransmitted until it sends them to us or
  *                    the limit is reached
  *
- * Table comparison is too slow to replace the last two lists: under packet loss, some events would take seconds.
+ * The periodic comparison of tables (`repair/`) also finds missed events, but is too slow to replace the last two
+ * lists: under packet loss, some events would take seconds.
  *
  * Invariant: an event is in one of the first four lists until its first send, and only the newest
  * event of each key is queued.
@@ -40,15 +42,15 @@ const COMPOUND_OVERHEAD_BYTES = 5;
 export const EVENT_OVERHEAD_BYTES: number = PART_OVERHEAD_BYTES + COMPOUND_OVERHEAD_BYTES;
 
 /**
- * Until the gossip ring is stable, an event is sent at least this many times to a neighbour that does not send it back. At
- * 25% loss, all these sends fail for 1 event in 65,000.
+ * Until the ring is stable (`STABLE_AFTER_MS`), an event is sent at least this many times to a neighbour that does not
+ * send it back. At 25% loss, all these sends fail for 1 event in 65,000.
  */
 const NEIGHBOUR_SENDS = 8;
 
-/** After this long without a new member, all members are assumed to see the same gossip ring. */
+/** After this long without a new member, the ring counts as stable: all members are assumed to see the same one. */
 const STABLE_AFTER_MS = 5_000;
 
-/** Share of the sends that a stable gossip ring needs: 5 instead of 8 to a neighbour. */
+/** In a stable ring, an event gets only this share of its sends. For example, a neighbour gets 5 instead of 8. */
 const STABLE_SHARE = 0.6;
 
 /** How many events may be skipped because they do not fit in the rest of a packet. */
@@ -172,7 +174,7 @@ export class Broadcasts {
     return this.lists.direct.take({ ...budget, limitBytes: budget.limitBytes - overheadBytes });
   }
 
-  /** Those of the events just taken from a list that will not be sent again. */
+  /** Given the events just taken from a list, returns those for which this is the last send. */
   lastSends(list: RepeatList, events: readonly WaitingEvent[]): WaitingEvent[] {
     const limit = this.#sendLimit(list);
     return events.filter(({ sends }) => sends + 1 >= limit);
@@ -216,10 +218,10 @@ export class Broadcasts {
   }
 
   /**
-   * Returns how many times an event of this list is sent in all. A stable gossip ring reaches every member whatever its
-   * size, and comparison repairs the rare miss. So its limit is lower, and does not grow with the gossip ring. Local
-   * writes keep the full limit while packets are being lost, because their extra sends shorten the slowest
-   * deliveries.
+   * Returns how many times an event of this list is sent in all. A stable ring reaches every member whatever its size,
+   * and the periodic comparison of tables repairs the rare miss. So the limit is then lower, and does not grow with the
+   * number of members. Local writes keep the full limit while packets are being lost, because their extra sends shorten
+   * the slowest deliveries.
    */
   #sendLimit(list: RepeatList): number {
     const { clock, options } = this.#state;
@@ -256,7 +258,7 @@ export interface TakeBudget {
   limitBytes?: number;
   /** Takes the events that were last sent at this time or before, instead of unsent ones. */
   sentUntil?: number | undefined;
-  /** Drops larger events, which no longer fit because packet keyspace has shrunk. */
+  /** Drops larger events, which no longer fit because the room in a packet has shrunk. */
   maxEventBytes?: number;
 }
 
@@ -272,15 +274,15 @@ class Cell {
 }
 
 /**
- * One event per key, ordered by send count and then by age. Each send count has a linked list, so nothing
- * is searched or sorted, and an operation costs the same with ten events or 100,000. The membership's
- * `BroadcastQueue` sends the newest first and cannot hold an event back until its retransmission is due.
+ * One event per key, ordered by send count and then by age. Each send count has a linked list, so nothing is searched
+ * or sorted, and an operation costs the same with ten events or 100,000. The membership's `BroadcastQueue` would not do
+ * here: it sends the newest first and cannot hold an event back until its retransmission is due.
  */
 export class EventList {
   length = 0;
   /** Size of the events that were never sent. */
   freshBytes = 0;
-  /** Size of the others. */
+  /** Size of the events that wait to be retransmitted. */
   repeatBytes = 0;
   /** Events added or visited so far. Tests check this instead of elapsed time. */
   work = 0;

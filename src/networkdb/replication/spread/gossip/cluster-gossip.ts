@@ -35,7 +35,7 @@ type Context = Uses<
 /** Maximum number of members notified directly when we join or leave a network. */
 const MAX_NOTIFIED = 128;
 
-/** With more events queued than this, those of one packet are sent as one message. */
+/** While more events than this are queued, the events of one packet are combined into one compound message. */
 const MAX_SEPARATE_EVENTS = 16;
 
 /** The limit for a compound of events. The receiver would handle a larger one as if it had come by stream. */
@@ -103,8 +103,9 @@ export class ClusterGossip {
   }
 
   /**
-   * Takes events for a membership packet. The receiver's queue counts messages, so a backlog goes in compounds. Otherwise
-   * a few dozen packets with the joins of hundreds of networks would overflow it.
+   * Takes events for a membership packet. The receiver's queue is limited to a number of messages, so a backlog is
+   * combined into compound messages. Otherwise a few dozen packets with the joins of hundreds of networks would
+   * overflow it.
    */
   take(overheadBytes: number, limitBytes: number, freshOnly: boolean): Uint8Array[] {
     if (this.#events.length <= MAX_SEPARATE_EVENTS)

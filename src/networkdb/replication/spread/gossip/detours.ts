@@ -1,8 +1,8 @@
 import type { Clock } from '../../../../runtime/index.ts';
 
 /*
- * Decides which members also get their direct packets by a detour, that is, by way of two other members. That triples
- * the packets, so it is done in two cases:
+ * Decides which members also get their direct packets (`direct.ts`) by a detour, that is, by way of two other members.
+ * That triples the packets, so it is done in two cases:
  *
  * - The member has missed a packet, and has acknowledged nothing by its own path since. That path may be broken.
  * - Loss is heavy, on its path or on all paths together, and the member has missed a packet lately. Heavier loss
@@ -42,19 +42,19 @@ export class Detours {
     return this.#clock.now() - path.missedAt < excess * DETOUR_MS_PER_POINT;
   }
 
-  /** A member's acknowledgement is overdue. It may only be slow. */
+  /** Notes that a member's acknowledgement is overdue. The loss score stays, because the member may only be slow. */
   overdue(member: string): void {
     const { lossScore = 0 } = this.#paths.get(member) ?? {};
     this.#paths.set(member, { missedAt: this.#clock.now(), isProven: false, lossScore });
   }
 
-  /** An acknowledgement has come by the member's own path. */
+  /** Notes that an acknowledgement has come straight from the member, which proves that the direct path works. */
   proven(member: string): void {
     const path = this.#paths.get(member);
     if (path !== undefined) path.isProven = true;
   }
 
-  /** Scores a packet that took no detour, by whether it had to be sent again. */
+  /** Updates the loss scores for a packet that took no detour. It counts as missed if it had to be sent again. */
   score(member: string, wasMissed: boolean): void {
     const change = wasMissed ? 1 : -ARRIVAL_SCORE;
     const path = this.#paths.get(member);
@@ -72,7 +72,7 @@ function bounded(score: number): number {
 }
 
 const ARRIVAL_SCORE = 0.05;
-/** Slight loss seldom gets above this score. */
+/** Loss counts as heavy above this score, which slight loss seldom reaches. */
 const SLIGHT_SCORE = 3;
 const MAX_SCORE = 7;
 const DETOUR_MS_PER_POINT = 5_000;

@@ -12,6 +12,7 @@ import { Detours } from './detours.ts';
 
 /*
  * Gossip for a small network: the writer sends one packet to each member, which acknowledges it and passes nothing on.
+ * These are called direct packets. A detour is a copy that a third member passes on.
  *
  *   writer        third        member
  *   packet ─────────────────▶ (lost)
@@ -19,10 +20,10 @@ import { Detours } from './detours.ts';
  *   packet ──────▶ ─────────▶               each time also by way of two other members
  *          ◀────── ◀───────── ack           returns straight if the packet came so, and by up to two of those members
  *
- * While a path seems broken or loses much, first sends go by way of others too (`gossip/detours.ts`). A first send has
- * an even number and its retransmissions the next odd one, so the acknowledgement tells whether the member missed it or
- * was only slow. The router sends what is never acknowledged another way. An overloaded node makes only the first send,
- * and only on the direct path.
+ * While a path seems broken or loses many packets, first sends go by way of others too (`gossip/detours.ts`). A first
+ * send has an even number and its retransmissions the next odd one, so the acknowledgement tells whether the member
+ * missed it or was only slow. Writes that are never acknowledged go back to the router, which sends them another way.
+ * An overloaded node makes only the first send, and only on the direct path.
  */
 
 type Context = Uses<
@@ -38,7 +39,7 @@ type Context = Uses<
   | 'random'
 >;
 
-/** Returns the writes that a member has not acknowledged to the router. */
+/** Returns to the router the writes that a member has not acknowledged. */
 export type OnUnanswered = (member: string, locations: readonly EntryLocation[]) => void;
 
 interface Sent {
@@ -63,19 +64,22 @@ const COLLECT_SHARE = 0.6;
 /** The most acknowledgements in one packet. This many fit in a packet of any allowed size. */
 const MAX_COLLECTED = 48;
 
-/** A member that has not acknowledged a packet at all counts as unanswering for this long. */
+/**
+ * A member that has acknowledged none of the sends of a packet counts as unanswering for this long, or until it
+ * acknowledges another. Meanwhile the router also sends it writes by link.
+ */
 const UNANSWERING_MS = 10_000;
 
 /** Sends, passes on and acknowledges direct packets. */
 export class DirectPackets {
-  /** The members that have not acknowledged a packet at all, and when it was given up. */
+  /** The members that have acknowledged none of the sends of some packet, each with the time at which we gave up. */
   readonly #unanswering = new Map<string, number>();
   readonly #detours: Detours;
   readonly #state: Context;
   readonly #rings: GossipRings;
   readonly #onUnanswered: OnUnanswered;
   readonly #isOverloaded: () => boolean;
-  /** By number, in the order of their last sends. */
+  /** The packets that some member has not acknowledged yet, by number, in the order of their last sends. */
   readonly #sent = new Map<number, Sent>();
   /**
    * The packet numbers that we have to acknowledge, by sender. `ways` names up to two third members that passed the
@@ -176,14 +180,14 @@ export class DirectPackets {
     return writes;
   }
 
-  /** Whether the path to a member has lately lost much. */
+  /** Whether the path to a member has lately lost many packets. */
   isLossy(member: string): boolean {
     return this.#detours.isLossy(member);
   }
 
   /**
-   * Notes that a write goes to a member by link, in place of a packet. The loss score counts it as arrived, and counts
-   * a miss if `linkOverdue` follows.
+   * Notes that a write goes to a member by link, in place of a packet. The loss score (`detours.ts`) counts it as
+   * arrived, and counts a miss if `linkOverdue` follows.
    */
   linkReplacedPacket(member: string): void {
     this.#detours.score(member, false);

@@ -16,8 +16,9 @@ import type { OnUnanswered } from './direct.ts';
 import { DirectPackets } from './direct.ts';
 
 /*
- * The gossip transport: small writes in packets, from queues that limit retransmissions. Direct packets are in
- * `gossip/direct.ts`. The others travel along the gossip ring:
+ * The gossip transport: small writes in packets, from queues that limit retransmissions. In a small network, the writer
+ * sends each member a direct packet, which the member acknowledges (`direct.ts`). Other writes travel along the gossip
+ * ring, in which each member has two neighbours (`spread/gossip-ring.ts`). They are sent in two phases:
  *
  *   fresh      batched and sent within 4 ms to both neighbours and to random members, so that a few short hops
  *              reach every member
@@ -31,9 +32,9 @@ import { DirectPackets } from './direct.ts';
  * missed it, or may have had it already. So the last retransmission also goes in a direct packet, which the neighbour
  * must acknowledge.
  *
- * Two things are returned to the router: a backlog, which as packets would be slow and overrun buffers, and what a
- * member does not acknowledge. Events that arrive by stream wait until the whole message is applied, to see whether
- * they are a backlog.
+ * Two things are returned to the router, which sends them another way. One is a backlog, which as packets would be slow
+ * and overrun buffers. The other is any write that a member does not acknowledge. Events that arrive by stream wait
+ * until the whole message is applied, to see whether they are a backlog.
  */
 
 type Context = Uses<
@@ -61,8 +62,8 @@ export interface GossipFallback {
 const PROMPT_DELAY_MS = 4;
 /**
  * A local write that comes more than this long after the previous one is sent at the end of the event loop turn,
- * without `PROMPT_DELAY_MS`. Probably no other write would join it, and a timer would wake the process again. With a
- * shorter pause, one packet for each write would exceed what a Go member may get.
+ * without `PROMPT_DELAY_MS`. Probably no other write would join it, and a timer would wake the process again. If this
+ * pause were shorter, one packet for each write could exceed the packet rate that we allow for a Go member.
  */
 const PAUSE_MS = 8;
 const BACKLOG_BYTES = 65_536;
@@ -75,7 +76,7 @@ const SHED_BYTES = 524_288;
 /** Yield to the event loop after this many packets, since there may be thousands of networks. */
 const TRIES_PER_TURN = 128;
 
-/** A local write is sent into at most this many other zones at once. The gossip ring leads into the others. */
+/** A local write is first sent into at most this many other zones. It reaches the remaining zones along the ring. */
 const MAX_ZONES = 8;
 
 /** Sends writes in packets. */
@@ -90,7 +91,7 @@ export class GossipSender {
   readonly #fallback: GossipFallback;
   /** The queues with events, so that idle ones are never scanned. Emptied ones are removed lazily. */
   readonly #busy = new Set<Broadcasts>();
-  /** The queues that wait for their turn to send fresh events, and to retransmit. */
+  /** The queues that wait for their turn: `fresh` to send events for the first time, and `repeats` to retransmit. */
   readonly #due = { fresh: new Set<Broadcasts>(), repeats: new Set<Broadcasts>() };
   readonly #ticker: Ticker;
   readonly #goPacing: GoPacing;
@@ -158,7 +159,9 @@ export class GossipSender {
     return this.#state.membership.sender.packetRoomBytes - EVENT_OVERHEAD_BYTES;
   }
 
-  /** The length of the longest list. */
+  /**
+   * The number of events in the longest list of any queue. The unacknowledged direct packets count as one more list.
+   */
   get longest(): number {
     const queues = [...this.#queues.values()];
     return queues.reduce((most, { longest }) => Math.max(most, longest), this.direct.length);
@@ -248,7 +251,8 @@ export class GossipSender {
 
   #busyQueues(): readonly Broadcasts[] {
     for (const queue of this.#busy) {
-      // With nobody to send to, the events would wait for ever. A later member fetches them.
+      // With nobody to send to, the events would wait for ever. So drop the queue. A member that joins later fetches
+      // the entries in its sync.
       if (queue.ring.peers.length === 0) this.#queues.delete(queue.keyspace);
       const isClosed = this.#queues.get(queue.keyspace) !== queue;
       if (isClosed || queue.longest === 0) this.#busy.delete(queue);
@@ -257,8 +261,9 @@ export class GossipSender {
   }
 
   /**
-   * Lets the queues send in turn, for one turn of the event loop. A queue with events left goes to the back, and those
-   * that have sent packets go last. Otherwise one busy network would always use up the packets that a peer may be sent.
+   * Lets the queues send in turn, for one turn of the event loop. A queue with events left goes to the back of the
+   * line, and those that were able to send go behind those that were not. Otherwise one busy network would always use
+   * up the limit on packets to a peer.
    *
    * @returns whether all are done
    */
@@ -320,13 +325,14 @@ export class GossipSender {
     return queue.lists[list].freshBytes > aboveBytes;
   }
 
-  /** @returns false if the pace allows no packet */
+  /** @returns false if the limits on the sending rate allow no packet now */
   #sendDirectPacket(queue: Broadcasts): boolean {
     const { ring, lists } = queue;
     if (!this.#state.pacer.hasCredit() || !this.#hasRoomFor(ring.peers)) return false;
     this.#tries += 1;
     const events = ring.allForward ? queue.takeDirect(this.direct.overheadBytes(ring)) : [];
-    // The members, or the room in a packet, have changed since these were queued.
+    // If no event could be taken, the members or the room in a packet have changed since the events were queued. Send
+    // them along the ring instead.
     if (events.length === 0) for (const event of lists.direct.take()) lists.own.put(event);
     else this.direct.send(ring, ring.peers, events);
     this.#sentPackets += 1;
@@ -345,13 +351,13 @@ export class GossipSender {
     }
   }
 
-  /** @returns false if the pace allows no packet or no event fits */
+  /** @returns false if the limits on the sending rate allow no packet now, or if no event fits */
   #sendFreshPacket(queue: Broadcasts): boolean {
     const { pacer } = this.#state;
     if (!pacer.hasCredit()) return false;
     this.#tries += 1;
     const { ring } = queue;
-    // A neighbour that has the event gets it too. That acts as our acknowledgement.
+    // Send the event even to a neighbour that has it. Our copy tells that neighbour to stop retransmitting it to us.
     const neighbours = [ring.next, ring.previous].filter((name) => name !== undefined);
     const recipients = this.#choose(ring, neighbours);
     if (queue.lists.own.freshBytes > 0) recipients.push(...this.#oneInEachZone(ring, recipients));
@@ -393,8 +399,8 @@ export class GossipSender {
   }
 
   /**
-   * Returns the neighbours and random others up to `gossipNodes`. A packet for the neighbours takes the random ones
-   * from our zone, if that has enough.
+   * Returns the given neighbours, plus random members up to a total of `gossipNodes`. If there are neighbours, the
+   * random members come from our own zone, provided that it has enough.
    */
   #choose(ring: GossipRing, neighbours: readonly string[]): string[] {
     const { options, random } = this.#state;
@@ -411,7 +417,7 @@ export class GossipSender {
     const skipped = neighbours.length === 2 && peers.length - 4 > wanted ? 4 : neighbours.length;
     const first = Math.ceil(skipped / 2);
     const others = peers.length - skipped;
-    // Floyd's sampling algorithm: one draw per result, whatever the size of the gossip ring.
+    // Floyd's sampling algorithm: one draw per result, whatever the size of the ring.
     for (let last = Math.max(0, others - wanted); last < others; last += 1) {
       const drawn = peers[first + randomBelow(random, last + 1)] as string;
       chosen.push(chosen.includes(drawn) ? (peers[first + last] as string) : drawn);
@@ -419,7 +425,10 @@ export class GossipSender {
     return chosen;
   }
 
-  /** A random member of each other zone that has no recipient yet, so that all zones start at once. */
+  /**
+   * Returns a random member of each other zone that has no recipient yet, so that the write starts to spread in all
+   * zones at once.
+   */
   #oneInEachZone(
     { allForward, ownZone, zones }: GossipRing,
     recipients: readonly string[],

@@ -7,16 +7,21 @@ import type { Clock } from '../../../../runtime/index.ts';
  * writes in about the order in which they were made. So while it keeps bringing an owner's writes, the later ones are
  * still queued for this node, and a repair that fetched them from another member would only add a copy.
  *
- * This never holds up the repair of a lost write for long: the link either passes that write's time, or falls quiet.
+ * This never holds up the repair of a lost write for long: either the watermark rises above that write's time, or the
+ * owner's writes stop arriving and the watermark is dropped.
  *
- * A rewritten key keeps its place in a queue, and each table has its own queue. So the watermark is the lowest time
- * among the writes that it has brought in the current and the previous period.
+ * The order is only approximate, because a rewritten key keeps its place in a queue, and each table has its own queue.
+ * So the watermark is not the latest time, but the lowest among the writes that have arrived in the current and the
+ * previous period.
  */
 
-/** An owner's writes have stopped arriving once none has come for this long. */
+/** The length of a period. An owner's writes also count as no longer arriving once none has come for this long. */
 const PERIOD_MS = 1_000;
 
-/** Bounds the memory. The writes of further keyspaces are repaired as if no link brought them. */
+/**
+ * The most keyspaces that have watermarks, which bounds the memory. The writes of further keyspaces are repaired as if
+ * no link brought them.
+ */
 const MAX_KEYSPACES = 1_024;
 
 interface Watermark {

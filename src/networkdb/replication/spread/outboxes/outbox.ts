@@ -21,13 +21,13 @@ import type { KeptWrite } from '../../flush/write-numbers.ts';
 import { MAX_KEPT_WRITES } from '../../flush/write-numbers.ts';
 
 /*
- * What this node sends to one member on one network. There is one lane (an ordered queue on the link) for each table
- * and delivery mode, so that no table waits for another. The delivery mode says whether the member only stores the
- * writes, or also passes them on (`table-lane.ts`).
+ * An outbox holds the writes that this node sends to one member on one network, over their link (a connection). There
+ * is one lane (an ordered queue on the link) for each table and delivery mode, so that no table waits for another. The
+ * delivery mode says whether the member only stores the writes, or also passes them on (`table-lane.ts`).
  *
- * An item that a link has begun to send blocks its lane until it has been sent completely. So large writes get a second
- * lane, and the table's other writes pass them. That is safe for one key too, because the member keeps the later write
- * in whatever order the two arrive.
+ * A message that a link has begun to send blocks its lane until it has been sent completely. So large writes get a
+ * second lane, and the table's other writes pass them. That is safe for one key too, because the member keeps the later
+ * write in whatever order the two arrive.
  *
  * The outbox also records which of our writes the member has acknowledged, so that a flush can name it as a holder
  * (`ack-progress.ts`). That record is reset when the link reports a loss, when the member says that it lacks something,
@@ -53,8 +53,8 @@ export interface LinkFallback {
   /** The member does not answer. Writes with the delivery mode `store` also stay queued, in case it answers again. */
   silent(member: string, mode: DeliveryMode, locations: readonly EntryLocation[]): void;
   /**
-   * The member is silent, and a new connection to it has failed too. `places` are the writes with the delivery mode `store`
-   * that the member has not acknowledged.
+   * The member does not answer, and a new connection to it has failed too. `locations` are the keys of the writes with
+   * the delivery mode `store` that the member has not acknowledged.
    */
   lost(member: string, locations: readonly EntryLocation[]): void;
   /** The link cannot be opened, or the member is gone. */
@@ -65,7 +65,7 @@ export interface LinkFallback {
 export interface OutboxOwner {
   readonly links: Links;
   readonly fallback: LinkFallback;
-  /** Returns a number that no recent item has had. The member repeats it in its acknowledgement. */
+  /** Returns a number that no recent message has had. The member repeats it in its acknowledgement. */
   nextNumber(): number;
   /** Arranges for `Outbox.watch` to be called periodically, for as long as the outbox has lanes. */
   watch(outbox: Outbox): void;
@@ -73,7 +73,7 @@ export interface OutboxOwner {
   schedule(outbox: Outbox, lane: TableLane, delayMs?: number): void;
 }
 
-/** A member that has not applied a write after this long is reported. */
+/** A member that has not applied a write after this long is reported in a warning. */
 const BEHIND_MS = 5_000;
 
 /**
@@ -91,8 +91,8 @@ export class Outbox implements LaneOwner {
   readonly network: string;
   readonly lanes: Map<string, TableLane> = new Map();
   /**
-   * The network's size for a majority, as the member's latest acknowledgement gave it. It is 0 unless it includes failed
-   * members.
+   * The network's size for a majority (`flush/quorum-size.ts`), as the member's latest acknowledgement gave it. It is 0
+   * unless the member counts failed members in it.
    */
   fullSize: number = 0;
   /** Whether the member's latest acknowledgement said that it is leaving the cluster. */
@@ -106,7 +106,10 @@ export class Outbox implements LaneOwner {
   #hadLargeLane = false;
   /** How many writes that were added with `isPrompt` have no acknowledgement yet. */
   #promptCount = 0;
-  /** This node's attachment to the network when `#progress` began. Each `joinNetwork()` makes a new one. */
+  /**
+   * The record of this node's join of the network when `#progress` began. Each `joinNetwork()` makes a new record, so a
+   * different one shows that the progress is out of date.
+   */
   #joined: OwnAttachment | undefined;
 
   constructor(state: Context, owner: OutboxOwner, member: string, network: string) {
@@ -120,7 +123,10 @@ export class Outbox implements LaneOwner {
     );
   }
 
-  /** Whether the member has stopped answering. If nothing is on its way to it, a ping finds out when that ends. */
+  /**
+   * Whether the member has stopped answering. If so, and no acknowledgement is outstanding, this also pings the member,
+   * so that we notice when it answers again.
+   */
   get isSilent(): boolean {
     if (!this.#unanswered.isSilent) return false;
     if (this.#awaited.size === 0 && this.#owner.links.isUsable(this.member)) {
@@ -142,7 +148,7 @@ export class Outbox implements LaneOwner {
   /**
    * Queues a write.
    *
-   * @param name - the same for all writes with this keyspace, table and delivery mode
+   * @param name - the lane's name, which is the same for all writes with this keyspace, table and delivery mode
    * @param isPrompt - whether to send it at once with a barrier, so that a broken path is noticed as quickly as a lost
    * packet would be
    */
@@ -167,7 +173,10 @@ export class Outbox implements LaneOwner {
     this.#state.limits.reached('maxQueuedEvents', { network: this.network });
   }
 
-  /** Records a write that went through a forwarder, so that the next flush of its table asks whether it has arrived. */
+  /**
+   * Records a write that another member was asked to forward to this one, so that the next flush of its table asks
+   * whether it has arrived.
+   */
   addForwarded(write: KeptWrite): void {
     const { progress } = this;
     if (progress.forwarded.add(write)) progress.queued(write.number);
@@ -175,8 +184,8 @@ export class Outbox implements LaneOwner {
   }
 
   /**
-   * Removes and returns the unsent writes that the member was to forward to a group. A long backlog stays, because it
-   * spreads sooner through forwarders.
+   * Removes and returns the unsent writes that the member was to forward to a group of members (`spread/groups.ts`). A
+   * long backlog stays queued, because forwarding spreads it sooner than sending it to each member would.
    *
    * @param tables - undefined for all
    */
@@ -206,7 +215,10 @@ export class Outbox implements LaneOwner {
     if (this.#promptCount > 0) this.#unanswered.interrupted();
   }
 
-  /** Reroutes what the link has taken since the member was last heard. Call this when a dial has failed. */
+  /**
+   * Returns to the router the writes with the delivery mode `store` that a silent member has not answered. Call this
+   * when a dial has failed.
+   */
   rerouteLost(): void {
     const locations = this.#unanswered
       .takeUnanswered()
@@ -257,12 +269,16 @@ export class Outbox implements LaneOwner {
     this.#queueBarrier(lane, onAck);
   }
 
-  /** Sends an empty item that the member must answer with an acknowledgement, which shows that it is still there. */
+  /** Sends an empty message that the member must answer with an acknowledgement, which shows that it is still there. */
   ping(onAck: OnAck): void {
     this.ask('\0', WRITES_KIND.direct, NO_BYTES, onAck);
   }
 
-  /** Sends an item that wants an acknowledgement. @param topic - items on one topic share a lane */
+  /**
+   * Sends a message that the member must acknowledge.
+   *
+   * @param topic - messages with the same topic share a lane
+   */
   ask(topic: string, kind: WritesKind, body: Uint8Array, onAck: OnAck): void {
     const item = encodeWritesItem({ kind, number: this.expect(onAck), body });
     this.#owner.links.send(this.member, laneId(LANE.writes, this.network, `?${topic}`), item);
@@ -318,7 +334,8 @@ export class Outbox implements LaneOwner {
 
   #openLane(usualName: string, kind: LaneKind): TableLane {
     const name = kind.isForLarge ? LARGE + usualName : usualName;
-    // Recipients can have long names, and the member needs only to tell the lanes apart.
+    // The full name of a forwarding lane includes member names, which can be long. The member only needs to tell the
+    // lanes apart, so a number takes their place on the wire.
     const shortName =
       typeof kind.mode === 'string' ? name : `f${this.#owner.nextNumber()}:${kind.table}`;
     const lane = new TableLane(
@@ -338,8 +355,8 @@ export class Outbox implements LaneOwner {
   }
 
   /**
-   * Returns the writes that a silent member may lack to the router. Another member relays or forwards them in its
-   * place.
+   * Returns to the router the writes that a silent member may lack. If the member was to pass them on, the router asks
+   * another member to do that.
    */
   #reroute(unanswered: readonly LaneKeys[]): void {
     for (const lane of new Set(unanswered.flatMap((keys) => [...keys.keys()]))) {

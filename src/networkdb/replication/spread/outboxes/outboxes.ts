@@ -11,8 +11,8 @@ import { SAME_MOMENT_MS, SendRate } from './send-rate.ts';
 import type { DeliveryMode, TableLane } from './table-lane.ts';
 
 /*
- * Sends table writes over links. Each recipient has an outbox (`outbox.ts`) with its own copy of a write, so a slow
- * member delays no other.
+ * Sends table writes over links. Each recipient has an outbox (`outbox.ts`), which queues the writes for it in lanes:
+ * ordered queues on its link. So a slow member delays no other.
  */
 
 type Context = Uses<
@@ -32,7 +32,8 @@ type Context = Uses<
 
 /**
  * Unless `tables.batchMs` is set, a node that sends often (`send-rate.ts`) collects its writes for this long, because
- * waking a member costs more than applying ten writes. The first write after a pause does not wait. A flush never does.
+ * waking a member costs more than applying ten writes. The first write after a pause does not wait, and neither do
+ * writes that a flush asks for.
  */
 const COLLECT_MS = 15;
 
@@ -44,10 +45,16 @@ const FULL_BYTES = 16_384;
 
 const WATCH_MS = 1_000;
 
-/** A lane without a backlog gets a barrier in only one of so many rounds, because each barrier costs an acknowledgement. */
+/**
+ * A barrier (a request for an acknowledgement) shows whether a member keeps up. A lane without a backlog gets one only
+ * once in this many rounds of `WATCH_MS`, because each barrier costs an answer.
+ */
 const ROUNDS_PER_BARRIER = 5;
 
-/** Dials that keep failing for this long are reported. By then a member that has crashed counts as failed. */
+/**
+ * This node warns if its dials to a member keep failing for this long. A member that has crashed is declared failed
+ * before then, so it causes no warning.
+ */
 const NO_LINK_MS = 15_000;
 
 /** The outboxes of a node. */
@@ -119,7 +126,7 @@ export class Outboxes implements OutboxOwner {
     return this.#outboxes.get(network)?.get(member);
   }
 
-  /** Handles a dial that has failed, and warns if that goes on with a member that seems well. */
+  /** Handles a failed dial. Warns if the dials keep failing although the member is not a suspect. */
   dialFailed(member: string, network: string): void {
     const { attachments, clock, membership, warn } = this.#state;
     const [now, first] = [clock.now(), this.#refusedSince.get(member)];
@@ -212,7 +219,7 @@ export class Outboxes implements OutboxOwner {
   #watchAll(): void {
     const { attachments, life } = this.#state;
     const isRoundForAll = (this.#watchRounds += 1) % ROUNDS_PER_BARRIER === 0;
-    // A barrier would send the writes that are still being collected.
+    // Spare a lane whose writes are still being collected into a batch, because a barrier would send them early.
     const isCollecting = (lane: TableLane): boolean =>
       this.#due.has(lane) && (lane.queue.since ?? 0) >= this.#sentAt;
     const isDue = (lane: TableLane): boolean =>
@@ -234,7 +241,10 @@ export class Outboxes implements OutboxOwner {
   }
 }
 
-/** Returns the name of the lane for some writes. It never starts with `?`, as the lanes of `Outbox.ask` do. */
+/**
+ * Returns the name of the lane for some writes. It never starts with `?`, which is reserved for the lanes of
+ * `Outbox.ask`.
+ */
 function laneName(keyspace: Keyspace, table: string, mode: DeliveryMode): string {
   const location = `${keyspacesOf(networkOf(keyspace)).indexOf(keyspace)}:${table}`;
   if (typeof mode === 'string') return `${mode === 'relay' ? 'r' : 'd'}${location}`;

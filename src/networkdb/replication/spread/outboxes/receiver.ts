@@ -29,9 +29,10 @@ import { digestOf } from '../../flush/have-want.ts';
 import type { Outboxes } from './outboxes.ts';
 
 /*
- * Applies the writes that arrive over links, and answers with acknowledgements. Items are applied at once, up to a
- * budget per turn. The rest is applied in slices, in the order of its lane, and the sender gets no new credit
- * for that lane meanwhile.
+ * Applies the writes that arrive over links, and answers with acknowledgements. An item is one message on a link, and a
+ * lane is an ordered queue of items. Items are applied at once, up to a budget for each turn of the event loop. The
+ * rest is applied in slices (short batches, between which other work runs), in the order of its lane. The lane is
+ * paused meanwhile, so that the sender cannot outrun this node.
  *
  * A writer remembers which of its writes we have confirmed. We drop them if we leave the network or restart, and the
  * writer may not have heard of that. So after each join, our first answer to a writer is an unrequested
@@ -70,7 +71,7 @@ export interface ReceiverHooks {
 
 const RELAYED = { path: 'relay-link' } as const;
 
-/** What may be applied at once in one turn of the event loop. */
+/** The bytes that may be applied at once in one turn of the event loop. */
 const TURN_BYTES = 32_768;
 
 /** Slice budget charged per event, on top of its size. */
@@ -123,9 +124,11 @@ export class WriteReceiver {
 
   /** Whether an item can be applied at once. If so, it is charged to this turn. */
   #fitsInTurn({ kind, body }: WritesItem): boolean {
-    // Always check ranges in slices, because a small item can ask for the checksum of a whole table.
+    // Always check the checksums of a reconciliation's ranges (`flush/reconcile-ranges.ts`) in slices, because a small
+    // item can ask for the checksum of a whole table.
     if (kind === WRITES_KIND.ranges) return false;
-    // One event cannot be sliced, however large it is. Its bytes cost far less than as many in small events.
+    // One event cannot be sliced, however large it is. It also costs far less to apply than the same number of bytes in
+    // small events, so only a fraction of its size is charged.
     const isOneEvent = body[1] === GOSSIP_TYPE.tableEvent;
     const cost = isOneEvent
       ? Math.min(4 * EVENT_BYTES + body.length / 16, TURN_BYTES / 2)
@@ -133,7 +136,8 @@ export class WriteReceiver {
     const before = this.#turnBytes;
     if (before + cost > TURN_BYTES) return false;
     this.#turnBytes += cost;
-    // Most turns stay far below the budget, and need no timer of their own.
+    // Renew the budget only once half of it is used. Most turns use very little, and a timer for each would be
+    // wasteful.
     if (before < TURN_BYTES / 2 && this.#turnBytes >= TURN_BYTES / 2) {
       this.#state.clock.afterPendingInput(() => (this.#turnBytes = 0));
     }
@@ -226,14 +230,18 @@ export class WriteReceiver {
   }
 
   /**
-   * A touch (a later deadline for an entry) has the time of the write that it renews, so it must not move the link's
-   * watermark.
+   * A touch (a later deadline for an entry) has the time of the write that it renews, so it says nothing about how far
+   * the link has got with its owner's writes (`link-watermarks.ts`).
    */
   #isTouch({ keyspace, table, key, time }: TableEventReader): boolean {
     return isExpiring(keyspace) && this.#state.store.get(keyspace, table, key)?.time === time;
   }
 
-  /** Applies an event, unless it is part of a have list. @returns whether we now have it, or a write that beats it */
+  /**
+   * Applies an event, unless it is part of a have list, which only asks whether we hold it (`flush/have-want.ts`).
+   *
+   * @returns whether we now have it, or a write that beats it
+   */
   #isHeld(from: string, event: TableEventReader, kind: WritesItem['kind']): boolean {
     const isHave = kind === WRITES_KIND.have;
     const { attachments, countdown, expiry, options, store } = this.#state;
@@ -270,7 +278,8 @@ export class WriteReceiver {
     // there is nothing to hold.
     if (owner !== from && attachments.peer(owner, networkOf(keyspace))?.isLeaving !== false)
       return true;
-    // The tombstone has been reaped here already.
+    // A delete of something that we lack counts as held if its tombstone expires within one reaper period. We have
+    // probably reaped it already.
     return held === undefined && isDeleted && retentionMs <= options.reapPeriodMs;
   }
 }

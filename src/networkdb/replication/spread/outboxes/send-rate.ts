@@ -7,7 +7,10 @@ import { TokenBucket } from '../../../../runtime/index.ts';
  */
 export const SAME_MOMENT_MS = 0.25;
 
-/** Up to this rate a batch would hold only about two writes, which saves too little to be worth their wait. */
+/**
+ * Up to this rate, each write is sent at once. A batch would hold only about two writes, which saves too little to be
+ * worth the wait.
+ */
 const AT_ONCE = { perSecond: 150, burst: 16 };
 
 /**

@@ -7,8 +7,9 @@ import { messageOf } from '../../../replica/write.ts';
 import { WriteQueue } from '../../../replica/write-queue.ts';
 
 /*
- * Feeds one table's writes into a lane of a link. To learn that they have been applied, it puts a barrier
- * behind them: an empty item with a number, which the member answers with an acknowledgement.
+ * Feeds one table's writes into a lane, which is an ordered queue of messages (items) on a link. To learn that they
+ * have been applied, it puts a barrier behind them: an empty item with a number, which the member answers with an
+ * acknowledgement.
  */
 
 type Context = Uses<
@@ -18,7 +19,10 @@ type Context = Uses<
 /** Called with an acknowledgement, or with null if none will come. */
 export type OnAck = (ack: WriteAck | null) => void;
 
-/** What the member does beyond storing the writes: nothing (`store`), relay them along the gossip ring, or forward them. */
+/**
+ * What the member does with the writes besides storing them. With `store` it does nothing more, with `relay` it passes
+ * them along the gossip ring (`spread/gossip-ring.ts`), and with `Recipients` it forwards them to those members.
+ */
 export type DeliveryMode = 'store' | 'relay' | Recipients;
 
 /** Which writes a lane carries. */
@@ -41,7 +45,9 @@ export interface LaneOwner {
 }
 
 interface Barrier {
-  /** The value of `queue.added` when the barrier was placed. The barrier is sent once that many writes have been taken. */
+  /**
+   * The value of `queue.added` when the barrier was placed. The barrier is sent once that many writes have been taken.
+   */
   readonly after: number;
   readonly onAck: OnAck;
 }
@@ -55,18 +61,21 @@ export class TableLane implements LaneSource {
   readonly kind: LaneKind;
   readonly queue: WriteQueue;
   /**
-   * How many of the queue's writes (counted as in `queue.added`) need no further barrier. They are ahead of one that
-   * was sent, and then either answered or given up.
+   * How many of the queue's writes (counted as in `queue.added`) need no further barrier. A barrier was sent behind
+   * them, and has been answered or given up.
    */
   answeredCount = 0;
-  /** When the outbox placed the barrier with which it watches the lane, or null if that has been answered. */
+  /**
+   * When the outbox placed its periodic barrier, which shows whether the member keeps up. Null if no such barrier is
+   * outstanding.
+   */
   watchedSince: number | null = null;
   readonly #state: Context;
   readonly #owner: LaneOwner;
   readonly #barriers: Barrier[] = [];
   /**
-   * In a lane for large writes: the keys whose writes still need a barrier and have not been overtaken by a later small
-   * write, each with the value of `queue.added` after its latest write.
+   * Used only in a lane for large writes. It has the keys whose writes still need a barrier, and have not been
+   * overtaken by a later small write. Each key is mapped to the value of `queue.added` after its latest write.
    */
   readonly #wanted = new Map<string, number>();
 
@@ -108,7 +117,10 @@ export class TableLane implements LaneSource {
     if (this.queue.has(write.key)) this.queue.add(write);
   }
 
-  /** Asks for an acknowledgement behind all writes that are queued now. The lane must be woken. */
+  /**
+   * Asks for an acknowledgement behind all writes that are queued now. The caller must then wake the lane, so that the
+   * link sends the barrier.
+   */
   sendBarrier(onAck: OnAck): void {
     this.#barriers.push({ after: this.queue.added, onAck });
   }

@@ -16,14 +16,16 @@ import type { TableLane } from './table-lane.ts';
 
 type Context = Uses<'clock' | 'life' | 'membership'>;
 
-/** The keys of the unanswered writes, by lane. */
+/** The keys of the unanswered writes, by lane (the queue of one table on the link). */
 export type LaneKeys = Map<TableLane, string[]>;
 
 /**
- * A member counts as silent if it is not heard within these times. In this order, they apply after a dial, after a
- * write that would otherwise have gone in a packet, after the barrier of a flush, and after other writes on an open
- * link. A member that reports a stall of its event loop gets that much longer, up to the longest of these times. A
- * distant member gets its round trips added instead, if that gives it more time.
+ * A member counts as silent if it is not heard within these times. `OPENING_MS` applies after a dial, `PROMPT_MS` after
+ * a write that would otherwise have gone in a packet, `BARRIER_ACK_MS` after a flush has asked for an acknowledgement,
+ * and `ACKNOWLEDGEMENT_MS` after other writes on an open link.
+ *
+ * A member that reports a stall of its event loop gets that much longer, up to the longest of these times. A distant
+ * member gets its round trips added instead, if that gives it more time.
  */
 export const OPENING_MS = 500;
 export const PROMPT_MS = 200;
@@ -31,8 +33,8 @@ export const BARRIER_ACK_MS = 250;
 export const ACKNOWLEDGEMENT_MS: number = LATE_STATUS_MS + BARRIER_ACK_MS;
 
 /**
- * The most keys that are remembered per lane. A lane sends no more writes than this without an answer, because its
- * window is full by then. The later ones are still in its queue.
+ * The most keys that are remembered per lane. A lane sends no more writes than this without an answer, because its flow
+ * control window is full by then. Later writes are still in its queue.
  */
 const MAX_KEYS = 32_768;
 
@@ -54,7 +56,7 @@ export class UnansweredWrites {
   readonly #links: Links;
   readonly #member: string;
   readonly #onSilent: (unanswered: readonly LaneKeys[]) => void;
-  /** The keys written before the last check, and since. */
+  /** `#older` has the keys that were written before the last check, and `#newer` those written since. */
   #older: LaneKeys = new Map();
   #newer: LaneKeys = new Map();
   /** While the member is silent: the keys that have been reported, and those written since. */
@@ -97,7 +99,7 @@ export class UnansweredWrites {
     else if (keys.length < MAX_KEYS) keys.push(key);
   }
 
-  /** Says that something has been sent, and within what time the member should be heard. */
+  /** Notes that something has been sent to the member, which should therefore be heard within `withinMs`. */
   expect(withinMs: number): void {
     if (this.isSilent) return;
     const now = this.#state.clock.now();
@@ -110,8 +112,9 @@ export class UnansweredWrites {
   }
 
   /**
-   * The connection has closed. If an answer is expected, the member counts as silent from now on. It is probed only if
-   * the next connection brings no answer either, because a change of keys closes every link of a healthy cluster.
+   * Call this when the connection has closed. If an answer is expected, the member counts as silent from now on. It is
+   * probed only if the next connection brings no answer either, because a change of keys closes every link of a healthy
+   * cluster.
    */
   interrupted(): void {
     if (this.#check === null) return;
@@ -128,7 +131,7 @@ export class UnansweredWrites {
     return unanswered;
   }
 
-  /** Ends the watch. @returns the keys that it remembered */
+  /** Cancels the scheduled check. @returns the keys that it remembered */
   stop(): readonly LaneKeys[] {
     const keys = [this.#older, this.#newer];
     this.#check?.timer.cancel();
