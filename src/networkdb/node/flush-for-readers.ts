@@ -1,11 +1,12 @@
 import type { Network } from './network.ts';
 
 /**
- * The flush of a driver whose next read may go to any member. A suspect may be alive and serve its old value. So this
- * skips a suspect only if the cluster had accused it before the call, and some other member is healthy. It uses only
- * the public API.
+ * Flushes for a driver whose next read may go to any member. A suspect may still be alive and serve its old value. So
+ * the flush skips a suspect only if the cluster was gossiping the suspicion before the call, and some other member
+ * holds the writes. This function uses only the public API.
  *
- * @param canSpare - whether the caller can also do without these other suspects
+ * @param canSpare - gets the members that the flush would still wait for, and those that hold the writes. If it returns
+ * true, the flush ends without waiting
  * @throws the errors of `flush()`
  */
 export async function flushForReaders(

@@ -14,7 +14,7 @@ export interface NodeWatcher {
   readonly store: StoreWatcher;
 }
 
-/** Looks into one node, and ends its simulated process. */
+/** Lets the simulator read one node's internal state, and end the node's simulated process. */
 export interface Inspector {
   /** False once closing has started or the simulated process has died. */
   isOpen(): boolean;
@@ -28,7 +28,10 @@ export interface Inspector {
   pushPullSums(): Readonly<Record<'records' | 'state', Uint8Array>>;
   /** Counts leaked resources by name. All should be 0 after closing. */
   leftBehind(): Readonly<Record<string, number>>;
-  /** Breaks this node's links and refuses new ones, or allows them again. Earlier releases have none. */
+  /**
+   * With `true`, breaks this node's links (its persistent connections) and refuses new ones. With `false`, allows links
+   * again. The inspectors of earlier releases lack this method.
+   */
   refuseLinks?(isRefusing: boolean): void;
   /** Sets a callback for when closing finishes. */
   hearClosed(onClosed: () => void): void;

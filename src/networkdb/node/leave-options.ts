@@ -13,8 +13,9 @@ export interface LeaveOptions {
 }
 
 /**
- * Whether the argument of `leave()` asks to forget the network. Programs pass `leave` as a listener, so the argument may
- * be any event. It is never refused, and only a field that was meant as the option raises a warning.
+ * Whether the argument of `leave()` asks to forget the network. Programs pass `leave` itself as an event listener, so
+ * the argument may be any event, and must never cause an error. A warning is raised only if the caller seems to have
+ * meant the option: `forget` is not a boolean, or a field's name looks like a misspelling of it.
  */
 export function asksToForget(argument: unknown, warn: UsageWarner): boolean {
   if (typeof argument !== 'object' || argument === null) return false;

@@ -33,9 +33,10 @@ import type {
 import type { Watch } from '../replica/watch/watch.ts';
 
 /*
- * A handle stands for a network's name, as the handles of its tables, channels and services do. While the node is not on
- * the network, writes through it are rejected and reads find no entries. After a new join it works again, so it must also
- * report and end that join, and not the one that created it.
+ * A `Network` handle refers to a network by name, as the handles of its tables, channels and services do. While the
+ * node is not on the network, writes through the handle are rejected and reads find no entries. If the node joins the
+ * network again, the old handle works again. Its getters and `leave()` must then act on the current join, and not on
+ * the join that created the handle.
  */
 
 /** The state that lasts from one join of a network until the leave. */
@@ -81,7 +82,7 @@ export class Network {
     const standing = engine.joinNetwork(name, { done: settle });
     this.#firstJoin = { standing, synced, topics: new Topics(engine, name) };
     joins.set(standing, this.#firstJoin);
-    // An own property, because fakes copy a handle with `{ ...network }`.
+    // Define `synced` as an own property, because tests copy a handle with `{ ...network }` to make a fake.
     Object.defineProperty(this, 'synced', {
       enumerable: true,
       configurable: true,
@@ -89,15 +90,17 @@ export class Network {
     });
   }
 
-  /** The current join, or else one that has ended. */
+  /**
+   * The node's current join of this network. While it is not on the network, the ended join that created this handle.
+   */
   get #join(): Join {
     const standing = this.#engine.standings.of(this.name);
     return (standing && joins.get(standing)) ?? this.#firstJoin;
   }
 
   /**
-   * Whether this member acts for the network. It is `joining` until it has the tables of a ready member, or knows that
-   * it is among the first. Until then it reads, writes and sends, but owns no keys and runs no tasks.
+   * This member's state on the network. It is `joining` until it has the tables of a ready member, or knows that it is
+   * among the first members. Until then it reads, writes and sends, but owns no keys and runs no tasks.
    *
    * Use this for a health check. To wait, use {@link Network.ready}.
    */
@@ -245,8 +248,8 @@ export class Network {
    * Waits until other members hold every write that this node has made on the network so far. A member holds
    * a write if it has applied that write or a later one to its key.
    *
-   * Call it right after `set()`. In a lasting table, a repeated value is a write only if a flush follows in the same
-   * turn of the event loop.
+   * Call it right after `set()`. In a lasting table, setting a key to the value that it already has counts as a write
+   * only if a flush follows in the same turn of the event loop.
    *
    * @param options - default: all members, within 30 s
    * @returns the members that have the writes and those that do not, once enough have them
@@ -277,8 +280,8 @@ export class Network {
 
   /**
    * Ranks the active members for a key, best first. Members that see the same peers get the same
-   * ranking. When one of n members leaves, one key in n gets a new first member. Joining and draining members are
-   * left out, and so is this node after `db.leave()`, unless nobody else remains.
+   * ranking. When one of n members leaves, one key in n gets a new first member. Joining and draining members are left
+   * out, and so is this node after `db.leave()`. They are included only if no other member remains.
    *
    * @throws StateError `ERR_ARGUMENT_INVALID`, `ERR_CLOSED`
    * @remarks Rendezvous hashing. Scores every member, which takes under a millisecond for a thousand.
@@ -290,15 +293,15 @@ export class Network {
   /**
    * Watches which of the keys this member owns, that is, for which it is the first of {@link Network.membersFor}.
    *
-   * The first item has the present share, which may be empty. Each later one has the net change since the last, so a
-   * slow reader misses nothing. When the node leaves or closes, it loses all its keys; `close()` then ends the watch.
+   * The first item has the keys that this member owns now, which may be none. Each later item has the net change since
+   * the previous one, so a slow reader misses nothing. When the node leaves or closes, it loses all its keys; `close()`
+   * then ends the watch.
    *
-   * A joining member owns nothing, and a draining one gains nothing unless all drain.
-   * At the event `rejoin` a member loses all its keys,
-   * and then gains them again.
+   * A joining member owns nothing, and a draining one gains nothing unless all members drain. At the event `rejoin` a
+   * member loses all its keys, and then gains them again.
    *
-   * Members learn of a change at slightly different times, so a key can have two owners or none for a moment, and one
-   * on each side of a partition unless `majorityOf` is set.
+   * Members learn of a change at slightly different times, so a key can have two owners or none for a moment. Unless
+   * `majorityOf` is set, a key also has one owner on each side of a partition.
    *
    * @param keys - at most a million; copied
    * @throws StateError `ERR_ARGUMENT_INVALID`, `ERR_CLOSED`

@@ -77,7 +77,7 @@ export interface NetworkDBStats {
   readonly files: readonly FileTrouble[];
 }
 
-/** What a node keeps track of for operators. */
+/** The failed members and the failed file writes, which a node tracks for operators. */
 interface Health {
   readonly failed: FailedMembers;
   readonly files: FileHealth;
@@ -177,7 +177,7 @@ export class NetworkDB extends NodeEmitter implements AsyncDisposable {
    * @throws TransportError with `ERR_ADDRESS_IN_USE` or `ERR_ADDRESS_UNAVAILABLE`; `ERR_FILE` for `tables.file`
    */
   static create(options?: LooseOptions<PlainNetworkDBOptions>): Promise<NetworkDB>;
-  /** The same, with the keys as a list. */
+  /** Starts a node, as the overload above does. This overload takes the keys only as a list. */
   // eslint-disable-next-line @typescript-eslint/unified-signatures -- `Parameters<>` reads this one, and must not widen
   static create(options?: NetworkDBOptions): Promise<NetworkDB>;
   static async create(plain: LooseOptions<PlainNetworkDBOptions> = {}): Promise<NetworkDB> {
@@ -190,10 +190,10 @@ export class NetworkDB extends NodeEmitter implements AsyncDisposable {
   }
 
   /**
-   * Like `create`.
+   * Starts a node. Both `create()` and `joinCluster()` are built on this.
    *
-   * @param joinSeeds - the last step; if it fails, the node is closed
-   * @param signal - ends the search for the workers on this host, which also closes the node
+   * @param joinSeeds - joins the cluster, as the last step of the start. If it fails, the node is closed
+   * @param signal - aborts the search for other workers on this host. The node is then closed
    * @internal
    */
   static async start(
@@ -332,8 +332,8 @@ export class NetworkDB extends NodeEmitter implements AsyncDisposable {
   }
 
   async #join(targets: readonly JoinTarget[], wait: WaitOptions = {}): Promise<number> {
-    // Do not yet correct what peers hold under our name. It may belong to another running process, and the membership
-    // layer needs this long to notice that.
+    // For a moment, do not correct the entries that peers hold under our name. Another running process may have the
+    // same name and own them, and the membership layer needs `#nameCheckMs` to notice that.
     this.#engine.refuter.hold(this.#nameCheckMs);
     const contacted = await this.#memberlist.join(targets, wait);
     this.#engine.announceJoin();
@@ -383,7 +383,8 @@ export class NetworkDB extends NodeEmitter implements AsyncDisposable {
   async rotateKey(options: RotateKeyOptions = {}): Promise<KeyRotationResult> {
     this.#assertActive();
     const { fingerprint, missing } = await this.#memberlist.rotateKey(options);
-    // The rotation knows only the members that were up while it ran, and not those behind a partition.
+    // The rotation knows only the members that were up while it ran. Also list the failed members, which may be running
+    // behind a partition with the old key.
     const failed = this.#health.failed.list().filter(({ isReplaced }) => !isReplaced);
     const names = new Set([...missing, ...failed.map(({ name }) => name)]);
     return Object.freeze({ fingerprint, missing: Object.freeze([...names].sort()) });
@@ -515,18 +516,19 @@ export class NetworkDB extends NodeEmitter implements AsyncDisposable {
   /**
    * Leaves the cluster, but keeps the sockets open. To end a node, use {@link NetworkDB.stop}, which calls this.
    *
-   * Refuses new calls, and gives the running ones up to half the timeout; their handlers can still write.
-   * Makes sure that a member that stays holds all lasting entries. Sends queued messages until half the timeout has
-   * passed. Then announces that this node is leaving, and waits for that to spread. Messages that are still unsent a
-   * second later are reported as lost. Peers drop this node's other entries. The last member of a network raises
-   * `WARN_LASTING_LOST` unless it has a tables file. That file is brought up to date, or `WARN_TABLES_FILE` says why not.
+   * Refuses new service calls, and gives the running ones up to half the timeout; their handlers can still write. Makes
+   * sure that a member that stays holds all lasting entries. Sends queued messages until half the timeout has passed.
+   * Then announces that this node is leaving, and waits for that to spread. Messages that are still unsent a second
+   * later are reported as lost. Peers drop those of this node's entries that are not lasting. The last member of a
+   * network raises `WARN_LASTING_LOST` unless it has a tables file. That file is brought up to date, or
+   * `WARN_TABLES_FILE` says why not.
    *
    * The node keeps responding until `close()`. A second call waits for the same leave. Leaving is final:
    * create a new instance to rejoin.
    *
    * @param wait - the default timeout is 5 s
-   * @throws TimeoutError with `ERR_TIMEOUT` if no member confirmed the lasting entries in time, or if the message
-   * was not retransmitted often enough
+   * @throws TimeoutError with `ERR_TIMEOUT` if no member confirmed the lasting entries in time, or if the announcement
+   * of the leave was not retransmitted often enough
    */
   async leave(wait: WaitOptions = {}): Promise<void> {
     this.#assertOpen();
@@ -553,8 +555,8 @@ export class NetworkDB extends NodeEmitter implements AsyncDisposable {
    * Jobs get 10 s, and running calls their `graceMs`. The leave waits for lasting entries and queued messages as long as
    * they make progress, up to 20 s.
    *
-   * A second call joins the same stop. Its callback runs too, and the leave waits for it unless it has begun. A call from
-   * inside a callback ends the wait for that callback.
+   * A second call waits for the same stop. Its callback runs too, and the leave waits for that callback unless the
+   * leave has already begun. If a callback itself calls `stop()`, the leave no longer waits for that callback.
    *
    * @param callback - finishes your own work, such as closing a server. The node still reads, writes and answers calls
    * @throws what the callback throws, or else what {@link NetworkDB.leave} throws; the node is closed by then
@@ -570,12 +572,12 @@ export class NetworkDB extends NodeEmitter implements AsyncDisposable {
     return this.#shutdown.hasBegun;
   }
 
-  /** Says which version of which file has called `joinCluster()`, to notice hot reloads. @internal */
+  /** Records which version of which source file has called `joinCluster()`, to detect hot reloads. @internal */
   noteJoinCall(file: string, version: string): void {
     this.#engine.state.reloadLeaks.calledBy(file, version);
   }
 
-  /** Notes a name that `joinCluster()` was called with. @internal */
+  /** Records a network name that `joinCluster()` was called with. @internal */
   addServiceName(name: string): void {
     this.#engine.standings.addServiceName(name);
   }
@@ -640,7 +642,8 @@ function ignore(): void {
 const JOIN_NETWORK_FIELDS = { what: 'joinNetwork', known: ['signal', 'timeoutMs', 'waitForSync'] };
 const DISPOSE_LEAVE_MS = 1000;
 /**
- * After another process has claimed our name, this node does not correct entries and attachments under that name for
- * this long. It exceeds the interval between two reports of one conflict, so the pause lasts while the conflict does.
+ * After another process has claimed our name, this node stops correcting what peers hold under that name (entries, and
+ * which networks it is on) for this long. The time exceeds the interval between two reports of one conflict, so the
+ * pause lasts as long as the conflict does.
  */
 const NAME_CONFLICT_HOLD_MS = 90_000;

@@ -4,7 +4,7 @@ import type { Transport } from '../../runtime/index.ts';
 
 /** What a node says about itself that never changes. */
 interface Constants {
-  /** Its feature bits. */
+  /** The bits that say which protocol features the node supports. */
   readonly features: number;
   /** The Go NetworkDB level to announce, or null if no Go node reads it. */
   readonly goLevel: number | null;
@@ -21,13 +21,13 @@ export class OwnProfile {
     this.#constants = constants;
   }
 
-  /** The node's metadata. */
+  /** Encodes the profile and the constants as the metadata that the membership layer gossips. */
   metadata(): Uint8Array {
     const { features, goLevel, startedAt } = this.#constants;
     return encodeCapabilities(features, encodeProfile(this.#profile, startedAt), goLevel);
   }
 
-  /** Changes the profile. @param announce - tells the cluster; if it throws, nothing has changed */
+  /** Changes the profile. @param announce - tells the cluster. If it throws, the change is undone */
   change(changes: Partial<MemberProfile>, announce: () => void): void {
     const before = this.#profile;
     this.#profile = { ...before, ...changes };
@@ -40,7 +40,10 @@ export class OwnProfile {
   }
 }
 
-/** The default hostname. Only the first 64 printable ASCII characters count, so it always fits. */
+/**
+ * The default hostname: the machine's name, with `?` for each character that is not printable ASCII. It is cut to 64
+ * characters, so that it always fits in the metadata.
+ */
 export function machineName(transport: Transport): string {
   return (transport.hostname?.() ?? '').replace(/[^ -~]/g, '?').slice(0, 64);
 }

@@ -18,24 +18,27 @@ import { checkListener } from './event-map.ts';
 type Name = keyof NetworkDBEventMap;
 type AnyListener = (...args: unknown[]) => void;
 
-/** An event that has listeners. */
+/** What the emitter keeps for one event name while that event has listeners. */
 interface Subscription {
   readonly deliver: AnyListener;
   /** For each listener, a wrapper that catches its errors and keeps its async context. */
   readonly calls: WeakMap<object, AnyListener>;
-  /** For each listener that was only ever added with a signal, those signals and their abort listeners. */
+  /**
+   * For each listener that has only ever been added with a signal: its signals, each with the function that handles the
+   * abort. A listener that was also added without a signal has no entry, because no abort removes it.
+   */
   readonly signals: Map<object, Map<AbortSignal, () => void>>;
 }
 
 /** Where an emitter's events come from. */
 export interface EventSource {
-  /** Called with each listener that is added. @throws StateError `ERR_CLOSED` */
+  /** Throws unless the node is open. Called whenever a listener is added. @throws StateError `ERR_CLOSED` */
   assertOpen(): void;
   /**
    * Starts to pass an event to `deliver`.
    *
-   * @param isHeard - whether the user has a listener for it. The library's own listeners do not count, because a node
-   * prints its warnings unless the user listens to them
+   * @param isHeard - whether the user has a listener for the event. The library's own listeners do not count, because a
+   * node prints its warnings unless the user listens to them
    */
   subscribe(name: Name, deliver: AnyListener, isHeard: () => boolean): void;
   unsubscribe(name: Name, deliver: AnyListener): void;
@@ -44,7 +47,9 @@ export interface EventSource {
   readonly warn: UsageWarner;
 }
 
-/** Connects an emitter to an engine, which checks for convergence only while that event has a listener. */
+/**
+ * Connects an emitter to an engine. The engine checks for convergence only while the event `converged` has a listener.
+ */
 export function eventSource(engine: TableEngine): EventSource {
   const { convergence, listeners, state } = engine;
   return {
@@ -182,7 +187,7 @@ export class NodeEmitter extends EventEmitter {
     return signal;
   }
 
-  /** Removes a listener when this signal and its earlier ones have aborted. */
+  /** Adds a signal to a listener. The listener is removed once all of its signals have aborted. */
   #keepUntil(signal: AbortSignal, name: Name, listener: AnyListener): void {
     const signals = this.#subscriptions.get(name)?.signals;
     const own = signals?.get(listener) ?? new Map<AbortSignal, () => void>();

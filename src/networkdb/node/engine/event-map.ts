@@ -12,8 +12,9 @@ export interface NetworkDBEventMap extends MemberEventMap {
   /** Channel messages to or from this member were lost. Emitted on both sides. */
   messagesLost: [loss: MessagesLost];
   /**
-   * All members of a network that can confirm hold the same entries as this node. Emitted again after the
-   * entries or the members change. The node checks this only while `on` has a listener for it.
+   * All members of a network hold the same entries as this node. Members that cannot confirm their entries are left
+   * out. The event is emitted again after the entries or the members change. The node checks for this only while a
+   * listener has been added with `on`.
    */
   converged: [event: Converged];
   /** `peers()` or `membersFor()` of a network that this node is on, or has just left, may have changed. */
@@ -36,7 +37,9 @@ export const FORWARDED_EVENTS: readonly (keyof MemberEventMap)[] = [
   'warning',
 ];
 const OWN_EVENTS = ['writeConflict', 'messagesLost', 'converged', 'peers', 'rejoin'] as const;
-/** Never emitted, but the helpers of `node:events` listen to it. */
+/**
+ * A node never emits `error`. The name is accepted because `once()` and `on()` of `node:events` add a listener for it.
+ */
 const ERROR_EVENT = 'error';
 
 /** Validates the arguments of `on`. @throws StateError `ERR_ARGUMENT_INVALID` */

@@ -34,7 +34,7 @@ import type { QuorumSize } from '../../replication/flush/quorum-size.ts';
  * Handles calls from the membership layer: node changes, incoming messages and piggybacked data.
  */
 
-/** The parts of the engine that the membership layer reaches. */
+/** The components of the engine that the membership layer's calls are passed to. */
 export interface EngineParts extends HandlerParts {
   readonly state: TableContext;
   readonly inbound: Inbound;
@@ -48,7 +48,10 @@ export interface EngineParts extends HandlerParts {
   readonly quorumSize: QuorumSize;
   readonly ownership: Ownership;
   readonly standings: Standings;
-  /** The living members for which `maxNodes` has left no room, oldest first. The membership layer bounds them. */
+  /**
+   * The live members that the tables have not admitted, because `limits.maxNodes` was reached. Oldest first. This map
+   * needs no limit of its own, because the membership layer limits the number of members.
+   */
   readonly refused: Map<string, ClusterNode>;
   rejoined(witnesses: readonly string[]): void;
 }
@@ -75,7 +78,10 @@ export interface MembershipHandler extends Required<Omit<UserDelegate, 'localMet
   mergeRemoteState(state: Uint8Array): void;
 }
 
-/** Routes each hook to its part. The membership layer may still call them after the engine has stopped. */
+/**
+ * Returns hooks that pass each call to the component which handles it. The membership layer may still call the hooks
+ * after the engine has stopped.
+ */
 export function membershipHandler(parts: EngineParts): MembershipHandler {
   const { state, clusterGossip, repairs, inbound } = parts;
   const isMute = (): boolean => state.life.isClosed || isNameHeld(state.membership);
@@ -109,7 +115,11 @@ export function membershipHandler(parts: EngineParts): MembershipHandler {
   };
 }
 
-/** @param localMetadata - returns what this node announces about itself */
+/**
+ * Builds the delegates through which a `Memberlist` calls the engine.
+ *
+ * @param localMetadata - returns what this node announces about itself
+ */
 export function delegatesOf(
   events: MembershipHandler,
   parts: EngineParts,
@@ -196,7 +206,7 @@ function nodeJoined(parts: EngineParts, node: ClusterNode): void {
   parts.services.memberBack();
 }
 
-/** Admits the members that were refused at `maxNodes`, as far as there is room by now. */
+/** Admits the members that were refused because of `limits.maxNodes`, for as long as there is room. */
 export function admitRefused(parts: EngineParts): void {
   for (const node of parts.refused.values()) {
     if (!parts.state.replica.makeRoomForNode()) return;
@@ -204,7 +214,10 @@ export function admitRefused(parts: EngineParts): void {
   }
 }
 
-/** The same process is active again. We learn its networks, compare its entries, and then the rest of the tables. */
+/**
+ * Handles a node that is active again without having restarted. First we learn which networks it is on. Then we compare
+ * our copy of its own entries with what it holds now. Last we compare the rest of the tables with it.
+ */
 export function nodeReturned(parts: EngineParts, name: string): void {
   const { returning, rounds, state, unknown } = parts;
   unknown.listed(name, 'returned');
@@ -217,7 +230,11 @@ export function nodeReturned(parts: EngineParts, name: string): void {
   });
 }
 
-/** Resumes what has waited to learn a member's networks. @param missed - see `UnknownMembersHooks` */
+/**
+ * Call this once this node has learnt which networks a member is on. Resumes the work that was waiting for that.
+ *
+ * @param missed - the member's networks on which this node has meanwhile published a message without sending it there
+ */
 export function memberKnown(parts: EngineParts, name: string, missed: readonly string[]): void {
   const { channels, joinBarrier, returning } = parts;
   returning.compare(name);

@@ -12,10 +12,13 @@ import type { EngineParts } from './membership-events.ts';
 
 /** Sizes and counters of the tables of one node. */
 export interface TableStats {
-  /** Entries held: live, hidden and tombstones. */
+  /** The number of entries that this node holds, including hidden ones and tombstones. */
   readonly entries: number;
   readonly tombstones: number;
-  /** Entries of failed nodes, and those that `tables.file` keeps for networks that this node is not on. */
+  /**
+   * Entries that readers do not see: those of failed nodes, and those that `tables.file` keeps for networks that this
+   * node is not on.
+   */
   readonly hidden: number;
   /** Bytes in the keys and values of live and hidden entries. `limits.maxBytes` limits this figure. */
   readonly bytes: number;
@@ -27,8 +30,9 @@ export interface TableStats {
   }[];
   /**
    * Usage of each of the `limits` except `maxValueBytes`. Raise a limit before it is reached. `maxBytes` is listed if
-   * it is set. `memoryBytes` compares the estimated memory of the tables with half of what the rest of the process
-   * leaves them. A node whose `tables.file` is in a store given as `runtime.files` also lists `tablesFileBytes`.
+   * it is set. `memoryBytes` compares the estimated memory of the tables with half of the memory that the rest of the
+   * process leaves for them. A node whose `tables.file` is in a store given as `runtime.files` also lists
+   * `tablesFileBytes`.
    */
   readonly limits: Readonly<
     Record<CountedLimit, LimitUse> & Partial<Record<'maxBytes' | 'memoryBytes', LimitUse>>
@@ -44,7 +48,10 @@ export interface TableStats {
     /** Writes that wait for a link or a stream, counted once per recipient. */
     readonly oversize: number;
   };
-  /** Events that wait because this node does not yet know their writer, or that it is on the network. */
+  /**
+   * Events that wait because this node does not yet know their writer, or does not know that the writer is on the
+   * network.
+   */
   readonly earlyEvents: number;
   /** Local entries waiting to be rewritten because Go nodes hold a different write with the same time. */
   readonly waitingRewrites: number;
@@ -56,13 +63,13 @@ export interface TableStats {
   /** Bulk sync results by peer name, for the 1,024 most recent peers. */
   readonly peerSyncs: Readonly<Record<string, PeerSyncStats>>;
   /**
-   * How far each member is behind this node, by name. A member is listed from its first check until it
-   * fails or leaves. Go members are never checked.
+   * How far each member's tables are behind this node's, by name. A member is listed from the first time that this node
+   * checks its tables until it fails or leaves. Go members are never checked.
    */
   readonly lag: Readonly<Record<string, MemberLag>>;
-  /** What waits to be sent on each link, by member. */
+  /** What waits to be sent on the link (the persistent connection) to each member, by name. */
   readonly links: Readonly<Record<string, LinkStats>>;
-  /** Outcomes and durations of calls and flushes, and unreadable values. */
+  /** The outcomes and durations of calls and flushes, and the counts of values that a codec could not read. */
   readonly operations: OperationStats;
   readonly slices: SliceCounts;
   readonly clocks: { readonly table: number; readonly network: number };
@@ -84,15 +91,15 @@ export interface NetworkStats {
   /** Why this node is still joining, or null. */
   readonly joiningReason: string | null;
   /**
-   * The kind of that reason: its name is in use, it waits for tables, a seed refuses it, or its seeds do not yet show
-   * whether a cluster exists.
+   * The kind of `joiningReason`. `name`: another process has this node's name. `tables`: the node waits for tables.
+   * `refused`: a seed refuses it. `seeds`: its seeds do not yet show whether a cluster exists.
    */
   readonly joiningCause: 'name' | 'tables' | 'refused' | 'seeds' | null;
-  /** How long it has been joining; 0 if it is not. */
+  /** How long this node has been joining the network; 0 if it is not joining. */
   readonly joiningMs: number;
   /**
-   * Whether so many failed members still count that `flush({ members: 'majority' })` cannot succeed. It stays false
-   * until this node has made such a call without `majorityOf`.
+   * Whether `flush({ members: 'majority' })` cannot succeed, because too many of the members that count towards the
+   * majority have failed. This stays false until this node has made such a call without `majorityOf`.
    */
   readonly lacksMajority: boolean;
 }

@@ -14,7 +14,10 @@ import { resolveNetworkDBConfig } from '../../config.ts';
 const PORTS_VARIABLE = 'NETWORKDB_PORTS';
 export const ADVERTISE_VARIABLE = 'NETWORKDB_ADVERTISE';
 
-/** The ports of the workers on one host: enough for sixteen, and their successors in a reload. */
+/**
+ * The default ports for the worker processes on one host. The range has room for sixteen workers, and for the sixteen
+ * that replace them during a reload.
+ */
 export const DEFAULT_PORTS: PortRange = { from: 7946, to: 7977 };
 
 /** The value of `NETWORKDB_ADVERTISE`. */
@@ -59,8 +62,8 @@ export function readAdvertised({ advertiseAddress }: NetworkDBOptions): Advertis
 }
 
 /**
- * The options for ports that the caller has left out. A node with an advertised port binds one fixed port, because a
- * mapping leads to only one. Any other takes the first free port of a range.
+ * Returns the port options that the caller has left out. A node with an advertised port binds one fixed port, because a
+ * port mapping leads to a single port. Any other node takes the first free port of a range.
  *
  * @throws ConfigError with `ERR_CONFIG_INVALID` if there is both an advertised port and a range
  */
@@ -89,8 +92,8 @@ export function portOptions(
 }
 
 /**
- * Fills in the option `advertiseAddress`. A host name is looked up once. Of its addresses, one that this machine has
- * comes first, then one of IPv4.
+ * Fills in the option `advertiseAddress`. A host name is looked up once. If it has several addresses, those that belong
+ * to this machine are preferred, and after that IPv4 is preferred to IPv6.
  *
  * @throws ConfigError with `ERR_CONFIG_INVALID`, which names the variable
  */
@@ -113,7 +116,9 @@ export async function withAdvertisedHost(
   return { ...options, advertiseAddress: first };
 }
 
-/** The addresses of a name that this machine has, or else all of them. */
+/**
+ * Looks up a host name. Returns those of its addresses that belong to this machine, or all usable ones if none does.
+ */
 function addressesOfName(name: string, { dns = {}, runtime }: NetworkDBOptions): Promise<string[]> {
   const { memberlist } = resolveNetworkDBConfig({ dns });
   const { resolver, transport } = resolvePorts(runtime ?? {}, memberlist.dns);
@@ -129,7 +134,8 @@ function addressesOfName(name: string, { dns = {}, runtime }: NetworkDBOptions):
 }
 
 function addressIn(text: string): Address | null {
-  // A seed may start with a node's name and a slash. Here a slash is a mistake, such as a URL or a prefix length.
+  // Refuse a slash here, because the parser below would read it as in a seed, which may start with a node's name and a
+  // slash. In this variable a slash is a mistake, such as a URL or a prefix length.
   if (text.includes('/')) return null;
   try {
     const address = parseJoinTarget(text, DEFAULT_PORTS.from);
@@ -141,7 +147,10 @@ function addressIn(text: string): Address | null {
   }
 }
 
-/** The last label must not be a number, because the system would read `8000` or `10.0.5` as an address. */
+/**
+ * Matches a host name. Its last label must not be a number, because the system would read `8000` or `10.0.5` as an IP
+ * address.
+ */
 const HOST_NAME = /^([\w-]+\.)*(?!\d+\.?$)[\w-]+\.?$/;
 
 function isV6(host: string): boolean {

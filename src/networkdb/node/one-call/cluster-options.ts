@@ -45,13 +45,13 @@ export interface ClusterOptions extends NetworkDBOptions {
 export interface ClusterPlan {
   readonly options: NetworkDBOptions;
   readonly seeds: Seeds | null;
-  /** The address in `NETWORKDB_ADVERTISE`. The options lack its host, which may have to be looked up. */
+  /** The address in `NETWORKDB_ADVERTISE`. Its host is not in `options` yet, because it may need a DNS lookup. */
   readonly advertised: Advertised | null;
-  /** What to say about a missing key; null if there is nothing to say. */
+  /** The warning that no key is set, so that only local processes can join. Null if no warning is needed. */
   readonly notice: string | null;
-  /** What to say about key variables that disagree; null if they agree or the options have their own keys. */
+  /** The warning that the key variables disagree. Null if they agree, or if the options have their own keys. */
   readonly keyConflict: string | null;
-  /** What to say about quotes and comments in the label and the paths. */
+  /** The warnings that the label or a path, as read from its variable, contains quotes or a comment. */
   readonly literalValues: readonly string[];
 }
 
@@ -74,7 +74,7 @@ export function planCluster(
   const lacksKey = encryption === undefined && given.allowUnencrypted !== true;
   const advertised = readAdvertised(given);
   const ports = portOptions(given, advertised);
-  // Each of these means that other machines are to reach the node.
+  // Each of these settings shows that other machines are meant to reach the node, so each requires a key.
   const [keyReason] = [
     ...(hasSeeds ? [seeds === undefined ? SEEDS_VARIABLE : 'the option seeds'] : []),
     ...(isProduction ? ['NODE_ENV=production'] : []),
@@ -131,7 +131,10 @@ function seedsOfEnvironment({ seeds }: ClusterEnvironment): Seeds | null {
   return namesSeeds(seeds) ? env(SEEDS_VARIABLE) : null;
 }
 
-/** A list becomes a source, because the first member of a cluster must start although no seed answers. */
+/**
+ * Converts the option `seeds` to a seed source. A list is converted too: joining a plain list fails if no seed answers,
+ * and the first member of a cluster must start anyway.
+ */
 function seedsOfOption(seeds: string | readonly JoinTarget[] | Seeds): Seeds | null {
   if (typeof seeds === 'function') return seeds;
   if (typeof seeds === 'string') return written(seeds, 'seeds');
@@ -168,7 +171,10 @@ function isTarget(target: JoinTarget): boolean {
   }
 }
 
-/** Keys in the options replace all of the environment's. */
+/**
+ * Returns the option `encryption`, with the keys and the key file from the environment filled in. If the option has
+ * keys or a key file of its own, the environment is ignored.
+ */
 function encryptionOf(
   { encryption, wire = 'protobuf' }: NetworkDBOptions,
   { keyFile, keys }: ClusterEnvironment,

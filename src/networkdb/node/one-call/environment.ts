@@ -8,7 +8,7 @@ import { bareVariable, isBlankVariable, nodeEnvironment } from '../../../runtime
  */
 
 /**
- * The variables that may hold the cluster's keys. The first that is set counts. Messages and pages name only
+ * The variables that may hold the cluster's keys. The first that is set is used. Messages and the manual name only
  * `CLUSTER_KEYS`, but the order must not change, because released programs rely on it.
  */
 export const KEY_VARIABLES: readonly string[] = ['CLUSTER_KEY', 'CLUSTER_KEYS', 'NETWORKDB_KEY'];
@@ -56,10 +56,11 @@ export function readClusterEnvironment(): ClusterEnvironment {
 }
 
 /**
- * Warns of each label or path that has quotes or a comment. They stay part of it, because another label would split a
- * running cluster, and another path would lose its file.
+ * Returns a warning for each label or path whose variable contains quotes or a comment. Those characters are not
+ * removed. A changed label would split a running cluster, and a changed path would no longer lead to the existing file.
  *
- * @param inUse - by variable, the value that is in use, which an option may have replaced
+ * @param inUse - for each variable, the value that the node uses. If an option has replaced the variable's value, there
+ * is no warning
  */
 export function literalValueWarnings(inUse: Readonly<Record<string, unknown>>): string[] {
   return Object.entries(inUse).flatMap(([name, value]) => {

@@ -59,18 +59,22 @@ export interface JoinedCluster {
 interface SharedNode {
   readonly options: ReadonlyMap<string, string>;
   readonly started: Promise<NetworkDB>;
-  /** Cuts the start short. A node that another copy of the library has started may lack it. */
+  /** Aborts the start of the node. This field may be missing if another copy of the library started the node. */
   readonly starting?: AbortController;
   db: NetworkDB | null;
-  /** The calls that wait for it or have returned it. When the last one gives up, the node stops. */
+  /** How many calls wait for the node or have returned it. If a failed call brings this to 0, the node is stopped. */
   users: number;
 }
 
 const OWN_OPTIONS = ['seeds', 'signal', 'timeoutMs', 'waitForReady'];
-/** The seeds get this long before the network is joined. They are followed for the node's lifetime. */
+/**
+ * How long the start waits for the seeds before it goes on to join the network. The node keeps following its seed
+ * source afterwards.
+ */
 const FIRST_CONTACT_MS = 2_000;
 
-// The overloads are those of a method, so that a wrapper or mock that takes only `JoinClusterOptions` has this type too.
+// The overloads are declared on a method, because TypeScript compares the parameters of methods loosely. A wrapper or
+// mock that takes only `JoinClusterOptions` can then be assigned to this type.
 /** @function */
 export const joinCluster: {
   /**
@@ -82,7 +86,8 @@ export const joinCluster: {
    * key and seeds it listens on loopback only.
    *
    * Without seeds, it waits for the processes on this machine that called it with the same name, even if they are
-   * paused or refuse its key, and for paused ones that are on that network. Others get two seconds to answer.
+   * paused or refuse its key. It also waits for paused processes that are on that network. Any other process gets two
+   * seconds to answer.
    *
    * Later calls in the process share the node, until it is stopped.
    *
@@ -95,7 +100,7 @@ export const joinCluster: {
    * `NetworkDB.create()`. The node is then stopped, unless another call uses it
    */
   call(name: string, options?: LooseOptions<PlainJoinClusterOptions>): Promise<JoinedCluster>;
-  /** The same, with the keys and seeds as lists. */
+  /** Joins as the overload above does. This overload takes the keys and the seeds only as lists, not as strings. */
   // eslint-disable-next-line @typescript-eslint/unified-signatures -- `Parameters<>` reads this one, and must not widen
   call(name: string, options?: JoinClusterOptions): Promise<JoinedCluster>;
 }['call'] = async function joinCluster(
@@ -137,7 +142,7 @@ export const joinCluster: {
       const network = await enter(db, name);
       const ready = network.ready().then(async () => network.synced);
       if (waitForReady) await ready;
-      // The caller learns of a failure from `network.ready()`.
+      // Nobody awaits this promise. The caller learns of a failure from its own call of `network.ready()`.
       else ready.catch(() => undefined);
       outcome.resolve({ db, network });
     })
@@ -154,7 +159,7 @@ export const joinCluster: {
 /** Returns the process's node, and starts one if there is none that runs. */
 function nodeFor(name: string, given: ClusterOptions): SharedNode {
   const nodes = sharedState('joinCluster 1', () => new WeakMap<object, SharedNode>());
-  // Each simulated process has a transport of its own.
+  // Keep one node per process. Simulated processes share one real process, so tell them apart by their transports.
   const host = given.runtime?.transport ?? nodes;
   const former = nodes.get(host);
   const options = describeOptions(given);
@@ -173,7 +178,7 @@ function nodeFor(name: string, given: ClusterOptions): SharedNode {
   return shared;
 }
 
-/** Reads the environment now. @returns the function that creates the node */
+/** Reads the environment at once. @returns the function that creates the node with those settings */
 function starter(
   name: string,
   given: ClusterOptions,
@@ -202,7 +207,10 @@ function starter(
   };
 }
 
-/** Adds the warnings about quotes to the error of a file. They may be its cause, and there is no node to raise them. */
+/**
+ * Appends the warnings about quotes in variables to an `ERR_FILE` error. Quotes in a path may have caused the error,
+ * and the node that would have raised the warnings has failed to start.
+ */
 function withHints(error: unknown, hints: readonly string[]): unknown {
   if (hints.length === 0 || !(error instanceof GossipError) || error.code !== 'ERR_FILE')
     return error;

@@ -5,9 +5,11 @@ import { toHex } from '../../../codec/index.ts';
 const MAX_DEPTH = 4;
 
 /**
- * Returns each option as text, by its path. It is a copy, so later changes to the options do not show.
+ * Returns each option as text, by its path, so that the options of two calls of `joinCluster()` can be compared. The
+ * result is a copy, so later changes to the options do not affect it.
  *
- * Functions and services such as a logger count as equal, because a module that is loaded again makes new ones.
+ * All functions get the same text, and so do all values of `logger` and `runtime`. A module that is reloaded creates
+ * new ones, and they must not count as different options.
  */
 export function describeOptions(options: object): ReadonlyMap<string, string> {
   const texts = new Map<string, string>();

@@ -26,7 +26,7 @@ import { walk } from './walk.ts';
  * Answers operators' queries about this node's tables. See `memberlist/delegates/query.ts`.
  */
 
-/** What the answers need of the node around the engine. */
+/** What the answers need from the `NetworkDB` that owns the engine. */
 interface Node {
   network(name: string): Network | undefined;
   stats(): {
@@ -156,7 +156,10 @@ function* entryLines(
   }
 }
 
-/** Answers `search` with one page of the entries from `from` on whose keys contain `text`. Long values are cut. */
+/**
+ * Answers `search` with one page of the entries whose keys contain `text`, starting at the key `from`. Long values are
+ * truncated.
+ */
 async function searchLines(
   engine: TableEngine,
   { network, table, text, from }: Query,
@@ -210,7 +213,8 @@ async function* changeLines(
       // A node that leaves a network drops its copy. The operator must not see deletes of entries that the other
       // members still have, so the watch reports the leave instead, or ends.
       if (isJoined(at)) {
-        // Bound the set. Leaving an empty network causes no change, so nothing else would remove its name.
+        // Keep the set bounded by removing the networks that this node has left. Leaving an empty network causes no
+        // change, so nothing else would remove its name.
         if (!reported.has(at) && reported.size >= engine.state.attachments.joinedCount + MAX_LEFT)
           for (const name of reported) if (!isJoined(name)) reported.delete(name);
         reported.add(at);
@@ -232,12 +236,20 @@ const MAX_ENTRIES = 100_000;
 /** The entries on one page of `search`. The answer has one more, whose key starts the next page. */
 const PAGE_ENTRIES = 50;
 const SHOWN_LENGTH = 2_000;
-/** How many networks that this node has left a watch remembers. */
+/**
+ * A watch remembers the networks whose changes it has reported. Once this many of them are networks that this node has
+ * left, it forgets those.
+ */
 const MAX_LEFT = 10_000;
-/** Limits of the lists in a status. */
+/** The most tables that a status lists as the largest, and the most rows in its other lists. */
 const MAX_LARGEST = 5;
 const MAX_ROWS = 100;
-/** Enough for several scheduled tasks on each of thousands of networks. */
+/**
+ * The most rows from add-ons in a status. That is enough for several scheduled tasks on each of thousands of networks.
+ */
 const MAX_REPORTS = 20_000;
-/** Beyond this many on one network, tools hide the keys of all its tables. */
+/**
+ * The most tables with `logKeys: false` that a status lists for one network. If there are more, the tools hide the keys
+ * of all tables on that network.
+ */
 const MAX_SECRET_TABLES = 64;

@@ -18,17 +18,17 @@ import { walk } from './walk.ts';
  *
  *   {"table":"flags","key":"checkout","value":"true"}      a value is text or {"hex":"…"}; null deletes
  *
- * In a table whose entries expire, a value has `expiresAt` too, or `ttlMs` to count by this node's clock. All lines are
- * checked before the first is written, and with `isDryRun` none is written. The answer has one line per change, or a
- * single line that names the first bad one. If a change would exceed `limits.maxBytes`, the earlier changes stay, and
- * the answer ends with a line that names that change.
+ * In a table whose entries expire, a line with a value also has `expiresAt`, or else `ttlMs`, which counts from the
+ * present time on this node's clock. All lines are checked before the first is written, and with `isDryRun` none is
+ * written. The answer has one line per change, or a single line that names the first bad one. If a change would exceed
+ * `limits.maxBytes`, the earlier changes stay, and the answer ends with a line that names that change.
  *
  * A change that alters nothing here is skipped, unless it has `after`. That is the Lamport time of another member's
  * version, and the change is written with a later time so that it wins. A value that has already expired is skipped
  * too, unless the query has `prunes`: then its key is deleted.
  */
 
-/** What changes need of a node. */
+/** The components of the engine that are needed to write an operator's changes. */
 export interface ChangeParts {
   readonly state: Uses<
     | 'attachments'
@@ -147,8 +147,8 @@ function readChange(
   const expiresAt =
     typeof ttlMs === 'number' ? Math.ceil(state.expiry.now() + ttlMs) : line['expiresAt'];
   const expires = expiresAt !== undefined;
-  // Use the lifetime and expiry that the table already has. An entry of another kind would be hidden from the program,
-  // and stop it from opening the table again.
+  // Use the lifetime and expiry that the table already has. The program would not see an entry of another kind, and
+  // that entry would make its next attempt to open the table fail.
   const known = kinds.keyspaceOf(network, table);
   const address = { keyspace: known ?? keyspaceOf(network, 'network', expires), table, key };
   const refuse = (why: string): never => {

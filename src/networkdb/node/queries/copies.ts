@@ -10,8 +10,8 @@ import type { CopyLine, SumLine } from './lines.ts';
 import { walk } from './walk.ts';
 
 /*
- * Gives an operator's tool this member's copy of a lasting table, or of one key. It has versions and deletes,
- * so that the copies of several members can be merged.
+ * Gives an operator's tool this member's copy of a lasting table, or of one key. The copy includes each entry's
+ * version, and the deleted keys, so that the tool can merge the copies of several members.
  */
 
 type Context = Uses<'attachments' | 'clock' | 'store'>;

@@ -11,16 +11,17 @@ import { walk } from './walk.ts';
 
 /*
  * Lets an operator's tool find the keys whose values differ between members, without fetching the tables.
- * Each step is asked only if the one before it differs:
+ * The tool takes each step only if the members' answers to the previous step differ:
  *
  *   the checksum of a network  ─▶  the checksums of its 1,024 buckets  ─▶  the versions in some buckets
  *
- * The first is the checksum that the store keeps anyway. The others cover only what readers see.
+ * The network's checksum is the one that the store maintains anyway. The hashes in the other two steps cover only the
+ * entries that readers see.
  */
 
 type Context = Uses<'clock' | 'store'>;
 
-/** The checksum of all entries of a network. Linear in the number of owners. */
+/** The checksum of all entries of a network. Its cost is linear in the number of owners, not of entries. */
 export function networkChecksum({ store }: Context, network: string): string {
   const checksum = emptyChecksum();
   for (const keyspace of keyspacesOf(network)) addChecksum(checksum, store.checksumOf(keyspace));

@@ -6,13 +6,14 @@ import type { Departure, Run } from './replacements.ts';
 import { mayBeLater, Replacements, SCALE_DOWN_MS } from './replacements.ts';
 
 /*
- * Tells which failed members still need an operator's attention. Each new member (a newcomer) replaces one of them: any
- * that has failed before it arrives, or one that fails soon afterwards (`replacements.ts`).
+ * Tells which failed members still need an operator's attention, because no new member has replaced them. Each new
+ * member (a newcomer) counts as the replacement of at most one member. That can be a member which failed before the
+ * newcomer arrived, or one which fails soon afterwards (`replacements.ts`).
  *
- * A newcomer may instead replace a member that has left, and then replaces no failed one. It replaces the member with
- * the same name, or else address, or else hostname. If none matches, a recent leave comes before a failure, because a
- * needless alert costs less than a hidden failure. But a leave that had found no successor long before the failures
- * was a scale-down, and does not compete with them.
+ * A newcomer may instead replace a member that has left on purpose, and then replaces no failed one. It is matched with
+ * the member that had the same name, or else the same address, or else the same hostname. If none matches, a recent
+ * leave is preferred to a failure, because a needless alert costs less than a hidden failure. But a leave that happened
+ * long before the failures and was never replaced counts as a scale-down, and is not matched.
  *
  * Majorities do not use this list. `replication/flush/quorum-size.ts` counts only newcomers that arrive after the
  * failure, since a mistake there loses writes.
@@ -46,7 +47,10 @@ export class FailedMembers {
     this.#state = state;
   }
 
-  /** Call this for the local member too. */
+  /**
+   * Records that a member has joined, and decides which departed member it replaces. Call this for the local member
+   * too.
+   */
   joined(member: Member): void {
     const own = this.#failures.get(member.name);
     this.#failures.delete(member.name);
@@ -58,7 +62,8 @@ export class FailedMembers {
 
   /**
    * Records that a member has failed or left, and looks for a recent newcomer that has replaced it. A member that
-   * leaves takes such a newcomer too, so that the newcomer cannot also hide a later failure.
+   * leaves is matched with a newcomer too, so that this newcomer cannot also count as the replacement for a later
+   * failure.
    */
   gone(member: Member): void {
     const { clock, nodes } = this.#state;
@@ -80,7 +85,7 @@ export class FailedMembers {
     if (departures.size > MAX_DEPARTURES) departures.delete(oldest);
   }
 
-  /** Those that nobody has replaced first, then the latest first. */
+  /** Lists the failed members: first the unreplaced ones, then the others, each with the latest failure first. */
   list(): readonly FailedMember[] {
     const now = this.#state.clock.now();
     return [...this.#failures]
@@ -102,9 +107,10 @@ export class FailedMembers {
   }
 
   /**
-   * A short-lived member that came after the others and has replaced nobody, such as a job, needs no replacement. While
-   * a failed member is still unreplaced, we do not make that guess: if it were wrong, the short-lived member's
-   * successor would count as replacing the failed one.
+   * Whether a member that has left was only a visitor, such as a job, and so needs no replacement. We guess that it was
+   * if it arrived recently, started after another active member, and has replaced nobody. While a failed member is
+   * still unreplaced, we do not make that guess: if it were wrong, the supposed visitor's successor would count as
+   * replacing the failed member.
    */
   #wasVisitor(departure: Departure): boolean {
     const { nodes } = this.#state;
@@ -148,7 +154,8 @@ function runOf(member: Member): Run {
 }
 
 /**
- * How long a failure usually takes to detect. A member is taken to have run until then, unless we heard from it later.
+ * How long a failure usually takes to detect. We assume that a departed member ran until this long before we learnt
+ * that it was gone, unless we heard from it later than that.
  */
 const DETECTION_MS = 10_000;
 const MAX_DEPARTURES = 1_000;

@@ -9,16 +9,19 @@ export interface FileTrouble {
   readonly sinceMs: number;
 }
 
-/** Notes the outcome of every write. A warning says that a file failed, and this says whether it still does. */
+/**
+ * Records whether the latest write to each file failed. A warning only says that a write failed once, whereas this
+ * class tells whether writes are still failing.
+ */
 export class FileHealth {
-  /** The given store, observed. */
+  /** A wrapper of the given file store that records the outcome of each write. The node must write through it. */
   readonly files: FileStore;
   readonly #clock: Clock;
   readonly #troubles = new Map<string, { error: string | null; since: number }>();
 
   /**
-   * @param keyFile - its writes are not observed here. The key code calls `note` itself, because a failed write to a
-   * read-only secret need not be a fault
+   * @param keyFile - the wrapper does not record writes to this file. The code that writes the key file calls `note`
+   * itself, because a failed write to a read-only secret need not be a fault
    */
   constructor(files: FileStore, clock: Clock, keyFile: string | null = null) {
     this.#clock = clock;
@@ -30,7 +33,7 @@ export class FileHealth {
         });
       };
     };
-    // A proxy, because a store may have optional methods and private fields.
+    // Wrap the store in a proxy instead of copying it, because it may have optional methods and private fields.
     this.files = new Proxy(files, {
       get: (target, name): unknown => {
         if (name === 'append' || name === 'write') return observed(name);

@@ -1,35 +1,41 @@
 /*
- * Finds the replacement of a member among those that arrived before this node knew it was gone. That is the usual
- * order: a failure takes seconds to detect, and many deploys start the new process first.
+ * Finds the replacement of a departed member among the newcomers, the members that have arrived recently. The
+ * replacement usually arrives before this node knows that the member is gone: a failure takes seconds to detect, and
+ * many deploys start the new process first.
  *
  * A recent newcomer can replace a member if it has taken over that member's address, or if it started later and
  *
- * - followed it: it arrived after this node last heard from the member; or
- * - relieved it: the two ran side by side for less time than the member had run before, or that was over a minute.
+ * - followed the member: it arrived after this node last heard from the member; or
+ * - relieved the member: the two ran side by side for less time than the member had run before the newcomer started.
+ *   If the member had run for over a minute by then, any overlap is accepted.
  *
- * Members that started together do neither, so the loss of one of them is reported.
+ * Members that started together meet neither condition, so the loss of one of them is reported.
  *
- * A node that has just joined does not know whom the others replaced, and takes too many for replacements. `status` and
- * the alert therefore report a failure if any member does.
+ * A node that has just joined does not know whom the other members have already replaced, so it counts too many of them
+ * as replacements. `status` and the alert therefore report a failure if any one member reports it.
  *
  * Counting members would be simpler, but cannot tell a deploy that starts new processes first from a cluster that has
  * grown.
  *
- * The result errs both ways. A replaced crash stays reported if the cluster scales down within a minute or two of it,
- * or if the replacement came before `SURGE_MS`. A loss can go unreported within that time after a scale-up or a deploy,
- * when a reloaded worker takes the failed one's port, or once every member that saw it has restarted. If one of several
- * failed members is replaced, the wrong one may be named.
+ * The result can be wrong in both directions. A crash that was replaced stays reported if the cluster scales down
+ * within a minute or two of it, or if the replacement arrived more than `SURGE_MS` earlier. A real loss can go
+ * unreported within `SURGE_MS` of a scale-up or a deploy, when a reloaded worker takes the failed one's port, or once
+ * every member that saw the loss has restarted. If one of several failed members is replaced, the wrong one may be
+ * named.
  */
 
-/** How long before a member is gone its replacement may have arrived. */
+/** A newcomer can replace a member only if it arrived less than this long before the member was gone. */
 const SURGE_MS = 120_000;
 /** Members whose starts are closer than this have started together. */
 const TOGETHER_MS = 5_000;
 /** A member that started this much later than another is of a new generation, however long both have run. */
 const GENERATION_MS = 60_000;
-/** How long a successor may run beside a member that a deploy has just brought, which more probably crashed. */
+/**
+ * The longest overlap between a newcomer and a failed member that it relieves, if a deploy has only just started that
+ * member. After a longer overlap, both more probably belong to the deploy, and the member has crashed.
+ */
 const PROMPT_MS = 3_000;
-/** A leave that finds no successor for this long was a scale-down. */
+/** If no newcomer replaces a member within this time after it has left, the leave counts as a scale-down. */
 export const SCALE_DOWN_MS = 60_000;
 const MAX_NEWCOMERS = 256;
 
@@ -49,7 +55,10 @@ export interface Departure extends Run {
   readonly heardAt: number;
   /** When this node learnt that the member was gone. */
   readonly at: number;
-  /** Whether clearly older members have been replaced lately. Set by `fill`. */
+  /**
+   * Whether this member seems to have been started by a deploy, because members that are clearly older were replaced
+   * recently. Set by `fill`.
+   */
   isOfDeploy?: boolean;
   isReplaced: boolean;
 }
@@ -63,13 +72,14 @@ interface Newcomer extends Run {
 
 /** The members that have arrived lately, and whom each has replaced. */
 export class Replacements {
-  /** The latest start first. */
+  /** The newcomers, sorted by start time with the latest first. */
   #recent: Newcomer[] = [];
-  /** This node. */
+  /** This node's own process, and when it arrived. */
   #local: Omit<Newcomer, 'departure' | 'isGone'> | null = null;
 
   /**
-   * The first run must be that of this node. A member that started before it counts as having arrived at its start.
+   * Records a newcomer. The first call must be for this node itself. A member that started before this node counts as
+   * having arrived when it started, and not when this node learnt of it.
    *
    * @param departure - an unreplaced member, which the new one replaces at once
    */
@@ -103,7 +113,10 @@ export class Replacements {
     this.#fill(open, new Set(successor && [successor]));
   }
 
-  /** Forgets a newcomer that has left before it replaced anybody. @returns whether the member was one */
+  /**
+   * Forgets a newcomer that has left before it replaced anybody. @returns whether there was such a newcomer of this
+   * name
+   */
   dropSpare(name: string, now: number): boolean {
     this.#dropOlder(now);
     const { length } = this.#recent;
@@ -111,7 +124,12 @@ export class Replacements {
     return this.#recent.length < length;
   }
 
-  /** Frees the newcomer that has taken the place of a member which turned out to run. @returns it, if it is recent */
+  /**
+   * Call this when a member that counted as replaced turns out to be running. Removes the newcomer that was matched
+   * with it, so that the caller can match that newcomer again.
+   *
+   * @returns the newcomer, or undefined if it is no longer among the recent ones
+   */
   withdraw(departure: Departure): Run | undefined {
     const newcomer = this.#recent.find((one) => one.departure === departure);
     this.#recent = this.#recent.filter((one) => one !== newcomer);
@@ -119,8 +137,9 @@ export class Replacements {
   }
 
   /**
-   * Failures are detected in any order, so the only newcomer that fits may have been given to another member. It is
-   * reassigned if another newcomer can replace that member, as along an augmenting path in a bipartite matching.
+   * Matches a departure with a newcomer, and returns whether that succeeded. Failures are detected in any order, so the
+   * only newcomer that fits may already be matched with another member. It is reassigned if another newcomer can
+   * replace that member, as along an augmenting path in a bipartite matching.
    */
   #fill(departure: Departure, tried: Set<Newcomer>): boolean {
     const fitting = this.#recent.filter((one) => !tried.has(one) && canReplace(one, departure));
@@ -142,7 +161,7 @@ export class Replacements {
   }
 }
 
-/** Whether a run began clearly after another. One that does not say when it began may have. */
+/** Whether `run` started clearly later than `other`. Also true if either start time is unknown. */
 export function mayBeLater(run: Run, other: Pick<Run, 'startedAt'>): boolean {
   return !(leadOf(other, run) < TOGETHER_MS);
 }
@@ -157,24 +176,31 @@ function canReplace(newcomer: Newcomer, departure: Departure): boolean {
   if (newcomer.address === departure.address) return !(leadOf(newcomer, departure) > 0);
   if (newcomer.arrivedAt > departure.at) return true;
   if (hasFollowed(newcomer, departure)) return true;
-  // Do not count a newcomer that is gone itself. It may have replaced a member that this node never met.
+  // Do not count a newcomer that is gone itself. It may have been the replacement of a member that this node never
+  // knew.
   if (newcomer.isGone) return false;
-  // Match a leave readily. A mistake hides no failure, while an unmatched leave would take the newcomer that replaces a
-  // later failure.
+  // Use a looser test for a leave than for a failure. A wrong match of a leave hides no failure. But a leave that stays
+  // unmatched would later be matched with a newcomer that really replaces a failed member.
   if (!departure.hasFailed) return mayBeLater(newcomer, departure);
   const [leadMs, besideMs] = [leadOf(departure, newcomer), departure.heardAt - newcomer.arrivedAt];
   if (leadMs > GENERATION_MS) return true;
   return leadMs >= TOGETHER_MS && besideMs < (departure.isOfDeploy === true ? PROMPT_MS : leadMs);
 }
 
-/** Whether a newcomer that has replaced a failed member elsewhere arrived nearer to this leave than to that failure. */
+/**
+ * Whether a newcomer should be matched with this leave, instead of the failure that it is matched with now. It should
+ * if it arrived closer in time to the leave, and has not taken over the failed member's address.
+ */
 function isNearer({ address, arrivedAt, departure }: Newcomer, leave: Departure): boolean {
   if (leave.hasFailed || departure?.hasFailed !== true || departure.address === address)
     return false;
   return leave.at - arrivedAt < arrivedAt - departure.at;
 }
 
-/** Whether a newcomer has only taken the place of a scale-down, and arrived nearer to this departure than to that one. */
+/**
+ * Whether a newcomer is free to replace this departure, although it is matched with a leave. It is if that leave was so
+ * much earlier that it counts as a scale-down, and the newcomer arrived closer in time to this departure.
+ */
 function isAfterScaleDown({ arrivedAt, departure }: Newcomer, { at }: Departure): boolean {
   return (
     departure?.hasFailed === false &&
@@ -186,7 +212,7 @@ function hasFollowed(newcomer: Newcomer, departure: Departure): boolean {
   return newcomer.arrivedAt > departure.heardAt && leadOf(departure, newcomer) > 0;
 }
 
-/** How long before the second run the first began. NaN if either does not say. */
+/** How many milliseconds before `second` the process `first` started. NaN if either start time is unknown. */
 function leadOf(first: Pick<Run, 'startedAt'>, second: Pick<Run, 'startedAt'>): number {
   return (second.startedAt ?? NaN) - (first.startedAt ?? NaN);
 }

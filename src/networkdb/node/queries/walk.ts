@@ -1,6 +1,11 @@
 import type { Clock } from '../../../runtime/index.ts';
 
-/** Visits items until `visit` returns false, and lets other work run after every few. @throws the signal's reason */
+/**
+ * Visits items until `visit` returns false. Yields to the event loop at intervals, so that a long walk does not block
+ * other work.
+ *
+ * @throws the signal's reason
+ */
 export async function walk<T>(
   { clock, signal }: { readonly clock: Clock; readonly signal: AbortSignal },
   items: Iterable<T>,

@@ -3,9 +3,10 @@ import { listed } from '../../../memberlist/index.ts';
 import type { SilentSeeds } from '../../config.ts';
 
 /*
- * How long a member without anybody's tables waits for seeds that do not answer. A deploy that stalls is safe, and
- * an empty replica that says ready is not. But a program with a switched-off machine among its seeds must still start,
- * so only `silentSeeds: 'wait'` waits for every seed.
+ * Decides how long a member that has received no tables waits for seeds that do not answer. Waiting is the safer
+ * choice: a stalled deploy loses nothing, whereas an empty replica that reports ready lets the deploy stop the members
+ * that have the data. But a program must still start if one of its seeds is a machine that is switched off, so only
+ * `silentSeeds: 'wait'` waits for every seed.
  */
 
 /**
@@ -42,8 +43,9 @@ const WAITS: Readonly<Record<Kind, Readonly<Record<SilentSeeds | 'unset', Wait>>
 /**
  * Picks the blocker with the longest wait. If that wait has no limit, the text also tells the operator how to end it.
  *
- * @param blockers - refusals are left to the caller
- * @param hasSavedEntries - whether a tables file gave the member entries, so that it would not be ready with nothing
+ * @param blockers - those of the kind `refused` are ignored, because the caller handles them
+ * @param hasSavedEntries - whether a tables file gave the member entries. It would then not start empty, so an unset
+ * `silentSeeds` counts as `ignore`
  */
 export function longestSeedWait(
   blockers: readonly BootstrapBlocker[],

@@ -6,7 +6,7 @@ import { REFUSAL_CURE } from './bootstrap-timeout.ts';
 
 type Context = Uses<'clock' | 'life' | 'membership' | 'options' | 'warn'>;
 
-/** One wait for a network, and the warnings that it may still raise once. */
+/** This node's wait to become ready on one network. The flags say which of the one-time warnings are still to come. */
 interface Wait {
   readonly since: number;
   mayNameLocalProcess: boolean;
@@ -22,7 +22,7 @@ const CALL_AFTER_MS = 10_000;
  *
  * - once after 3 s, if it waits for a process on this host;
  * - once after 10 s, if `joinCluster()` waits for it;
- * - every minute from `dns.cacheMs` on, if its wait for the seeds has no limit.
+ * - every minute, once it has waited for `dns.cacheMs`, if its wait for the seeds has no limit.
  */
 export class JoiningWarnings {
   readonly #context: Context;
@@ -34,7 +34,12 @@ export class JoiningWarnings {
     this.#standingOf = standingOf;
   }
 
-  /** Watches a network until it is ready. The wait of `joinCluster()` begins before the network is joined. */
+  /**
+   * Checks every second whether a warning is due, until this node is ready on the network. `joinCluster()` calls this
+   * before it has joined the network, so there may be no standing yet.
+   *
+   * `isCalledFor` says that a call of `joinCluster()` waits for this network.
+   */
   watch(network: string, { isCalledFor = false }: { isCalledFor?: boolean } = {}): void {
     const since = this.#context.clock.now();
     const wait = this.#waits.get(network) ?? {

@@ -13,19 +13,20 @@ import type { SeedWait } from './bootstrap-timeout.ts';
 import { longestSeedWait, minorityWait } from './bootstrap-timeout.ts';
 
 /*
- * Decides whether this node may act for a network:
+ * Decides this node's standing on a network, which says whether it may own keys and run tasks there:
  *
  *   joining ──▶ ready ◀──▶ draining ──▶ left
  *      ▲──────────┘ it started alone, and now meets an older cluster
  *
- * A node becomes ready when it has the tables of a ready member, or when its seeds are current and lead to no ready
+ * A node becomes ready when it has the tables of a ready member, or when its seeds are up to date and lead to no ready
  * member. If the seeds do not answer, it becomes ready after a wait, where `bootstrap-timeout.ts` allows that.
- * `#obstacle` implements this rule. Other members read the result from the node's attachment.
+ * `#obstacle` implements this rule. Other members read the result from the node's attachment, which is the gossiped
+ * record that says that the node is on the network.
  */
 
 /**
- * Whether a member acts for a network. A `joining` one reads, writes and sends, but owns no keys and runs no tasks.
- * A `draining` one takes no new keys or tasks, unless all members drain.
+ * A member's state on a network. A `joining` member reads, writes and sends, but owns no keys and runs no tasks. A
+ * `draining` member takes no new keys or tasks, unless all members drain.
  */
 export type Standing = 'joining' | 'ready' | 'draining' | 'left';
 
@@ -48,13 +49,13 @@ export type StandingContext = Uses<
   | 'warn'
 >;
 
-/** The parts of the engine that a standing uses. */
+/** The components of the engine that a `NetworkStanding` uses. */
 export interface StandingParts {
   readonly state: StandingContext;
   readonly bulkSync: Pick<BulkSync, 'request'>;
-  /** Whether the network's first sync, or one that catches up, runs or is due. */
+  /** Whether a sync of the network is running or due: either the initial sync, or one that catches up later. */
   isSyncing(network: string): boolean;
-  /** The members that are listed, but have not yet said whether they are on the network. */
+  /** The members that the membership layer lists, but that have not yet said whether they are on the network. */
   mayBeOn(network: string): readonly string[];
   /** Tells the cluster of a changed attachment. */
   announce(own: OwnAttachment): void;
@@ -63,17 +64,23 @@ export interface StandingParts {
 
 /** What keeps a member from being ready. */
 interface Obstacle {
-  /** Only the cause `seeds` can time out. `refused` shows that a cluster exists, so it restarts that wait. */
+  /**
+   * Only an obstacle with the cause `seeds` can time out. The cause `refused` shows that a cluster exists, so it resets
+   * the time that the node has waited for its seeds.
+   */
   readonly cause: JoiningCause;
   readonly text: string;
   /** For the cause `seeds`: how long the member waits before it becomes ready alone. */
   readonly wait?: SeedWait['wait'];
-  /** The tables of any of these members would help. */
+  /** The members to fetch tables from. The tables of any one of them would help to remove the obstacle. */
   readonly sources?: readonly string[];
 }
 
 export const RETRY_MS = 1_000;
-/** The seeds are asked this many more times before a wait of `dns.cacheMs` ends, however long it has lasted. */
+/**
+ * The node asks its seeds at least this many times before it stops waiting for them, even if it had already searched
+ * for longer than `dns.cacheMs`.
+ */
 const MIN_RETRIES = 3;
 const MAX_SEEN = 64;
 const MAX_FAILED = 4_096;
@@ -82,10 +89,13 @@ const MAX_FAILED = 4_096;
 export class NetworkStanding {
   readonly #parts: StandingParts;
   readonly #own: OwnAttachment;
-  /** Whether the tables file had entries of this network. A file that an earlier, waiting process made has none. */
+  /**
+   * Whether the tables file had entries of this network. It is not enough that the file exists: an earlier process that
+   * never got past joining leaves a file without entries.
+   */
   readonly #hasSavedEntries: boolean;
   readonly #waiting = new Set<Waiter<undefined>>();
-  /** The members that have sent their tables since this node began to join, or were asked in vain. */
+  /** The members that this node has asked for their tables since it began to join, whether or not they sent them. */
   #asked = new Set<string>();
   #hasReadyTables = false;
   #wasAskedInVain = false;
@@ -97,13 +107,16 @@ export class NetworkStanding {
   /** The ready members that this node has seen while it joined, and whether each is known to have ended. */
   readonly #seen = new Map<string, boolean>();
   /**
-   * Where members of this network have failed. Kept here, because the node table forgets them after a day, and the wait
-   * may last longer.
+   * The addresses at which members of this network have failed. They are kept here because the node table forgets a
+   * failed member after a day, and the wait may last longer.
    */
   readonly #failedAt = new Map<string, Address>();
   #fetchingFrom: string | null = null;
   #mayFetch = true;
-  /** How long no ready member has been in reach. Counted in retries, so that a frozen process waits too. */
+  /**
+   * How long this node has waited without a ready member in reach. Each retry adds `RETRY_MS`. The clock is not used,
+   * because time during which the process was frozen must not count as waiting.
+   */
   #silentMs: number;
   #joiningSince: number;
   #retry: Timer | null = null;
@@ -127,23 +140,23 @@ export class NetworkStanding {
     return isDraining(state, state.localName) ? 'draining' : 'ready';
   }
 
-  /** Why it is still joining, or null. */
+  /** Why this node is still joining, or null if it is not. */
   get reason(): string | null {
     if (this.value !== 'joining') return null;
     return this.#obstacle()?.text ?? 'it is about to be ready';
   }
 
-  /** The kind of that reason, or null. */
+  /** The kind of `reason`, or null if this node is not joining. */
   get cause(): JoiningCause | null {
     return this.value === 'joining' ? (this.#obstacle()?.cause ?? 'tables') : null;
   }
 
-  /** Whether it waits for silent seeds, however long that takes. */
+  /** Whether this node is waiting for silent seeds with no time limit. */
   get isWaitUnlimited(): boolean {
     return this.value === 'joining' && this.#obstacle()?.wait === 'always';
   }
 
-  /** How long it has been joining; 0 if it is not. */
+  /** How long this node has been joining; 0 if it is not. */
   get joiningMs(): number {
     return this.value === 'joining'
       ? Math.round(this.#parts.state.clock.now() - this.#joiningSince)
@@ -185,9 +198,10 @@ export class NetworkStanding {
   }
 
   /**
-   * Handles a member's report that it has been ready for `readyMs`. If this node bootstrapped later, it joins again.
+   * Handles a member's report that it has been ready for `readyMs`. If this node started a cluster of its own after
+   * that member became ready, it returns to `joining`, to fetch the older cluster's tables.
    *
-   * @param isNew - whether it was unknown until now
+   * @param isNew - whether this node did not know before that the member is on the network
    */
   heardOfReady(member: string, readyMs: number, isNew: boolean): void {
     const { hasMetPeers, readyAt } = this.#own;
@@ -210,7 +224,10 @@ export class NetworkStanding {
     this.#review ??= this.#parts.state.life.after(0, () => this.review());
   }
 
-  /** Decides again. Call when the evidence may have changed, or the node has left. */
+  /**
+   * Decides whether this node can become ready now, and settles the calls that wait for that. Call it when an obstacle
+   * may have gone, or when the node has left.
+   */
   review(): void {
     this.#review?.cancel();
     this.#review = null;
@@ -229,7 +246,10 @@ export class NetworkStanding {
     this.#settle();
   }
 
-  /** The first reason not to be ready. Reasons that waiting cannot override come before seeds that do not answer. */
+  /**
+   * Returns the first reason why this node cannot be ready yet, or null. Silent seeds are checked last: that reason can
+   * time out, so it must not hide one that cannot.
+   */
   #obstacle(): Obstacle | null {
     const { state } = this.#parts;
     const { readinessEvidence } = state.membership;
@@ -245,8 +265,8 @@ export class NetworkStanding {
     if (this.lacksTables) return { cause: 'tables', text: 'no member has sent the tables' };
     if (this.#parts.isSyncing(network)) return { cause: 'tables', text: 'a sync is running' };
     const unasked = this.#others().filter((member) => !this.#asked.has(member));
-    // Ask at most `MAX_OTHERS` members. When many start at once, each would otherwise fetch from every other. Later
-    // comparisons fetch the entries of the rest.
+    // Ask at most `MAX_OTHERS` members. When many start at once, each would otherwise fetch from every other. The
+    // periodic comparison of tables later fetches the entries of the rest.
     if (unasked.length > 0 && this.#asked.size < MAX_OTHERS) return waitingFor(unasked);
     const isAlone = this.#others().length === 0;
     const knowsReadyMember = this.#knowsReadyMember();
@@ -285,7 +305,10 @@ export class NetworkStanding {
     return seedWait && { cause: 'seeds', ...seedWait };
   }
 
-  /** @returns where members of this network have failed. Only `silentSeeds: 'wait'` waits for those */
+  /**
+   * Adds newly reported failures on this network to `#failedAt`, and returns all of its addresses. Returns none unless
+   * `silentSeeds` is `wait`, because only that setting waits for failed members.
+   */
   #noteFailedMembers(): readonly Address[] {
     const { options, replica } = this.#parts.state;
     if (options.silentSeeds !== 'wait') return [];
@@ -294,7 +317,10 @@ export class NetworkStanding {
     return [...this.#failedAt.values()];
   }
 
-  /** A member at a failed one's address whose networks are not known yet. */
+  /**
+   * Finds a member that runs at the address of a failed member, and has not yet said which networks it is on. It may be
+   * that member after a restart, and may have the tables.
+   */
   #returningMember(): string | undefined {
     if (this.#failedAt.size === 0) return undefined;
     return this.#parts.mayBeOn(this.#own.network).find((name) => {
@@ -328,7 +354,10 @@ export class NetworkStanding {
     return this.#others().filter((it) => state.attachments.isReady(network, it));
   }
 
-  /** The members that could send tables. One that is listed at this node's own address was an earlier process there. */
+  /**
+   * The other members of the network, which could send tables. A member that is listed at this node's own address is
+   * left out, because it was an earlier process there.
+   */
   #others(): readonly string[] {
     const { state } = this.#parts;
     const own = state.membership.readinessEvidence?.ownAddress();
@@ -338,7 +367,7 @@ export class NetworkStanding {
     });
   }
 
-  /** Whether another member is ready on another network. */
+  /** Whether any peer is ready on some network other than this one. */
   #knowsReadyMember(): boolean {
     return this.#parts.state.attachments.hasReadyPeerOutside(this.#own.network);
   }
@@ -364,7 +393,8 @@ export class NetworkStanding {
       this.#asked.add(member);
       if (isPortClosed(error)) this.#seen.set(member, true);
       if (hasSent) this.#own.hasMetPeers = true;
-      // Check again that the member is ready. Its answer carries its attachment, which may show that it is joining.
+      // Check again that the member is ready. Its answer includes its attachment, which may show that it is still
+      // joining.
       if (hasSent && wasReady && state.attachments.isReady(network, member))
         this.#gotReadyTables(member);
       this.review();
@@ -386,7 +416,7 @@ export class NetworkStanding {
     if (isAboutSeeds && this.#own.readyAt === null) this.#parts.askSeedsAgain();
   }
 
-  /** @param silence - the obstacle that this node has stopped waiting for, or null if there was none */
+  /** @param seedWait - the obstacle that this node has stopped waiting for, or null if there was none */
   #becomeReady(seedWait: Obstacle | null): void {
     const { clock, warn } = this.#parts.state;
     const afterMs = this.joiningMs;

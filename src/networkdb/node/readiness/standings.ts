@@ -21,8 +21,8 @@ interface Parts extends Pick<StandingParts, 'bulkSync'> {
 
 const MAX_ROUND_TRIPS = 8;
 /**
- * How long `whenHeard` waits for an answer to a ping. It is short because packets may be lost or blocked, and gossip
- * tells the members anyway. A distant member gets the time that the news needs to reach it.
+ * How long `#whenHeard` waits for an answer to a ping. The wait is short because packets may be lost or blocked, and
+ * gossip tells the members anyway. For a distant member, it is extended to the time that a packet needs to get there.
  */
 const ROUND_TRIP_MS = 100;
 
@@ -70,7 +70,7 @@ export class Standings {
     return standing;
   }
 
-  /** Notes a name that `joinCluster()` was called with. */
+  /** Records a network name that `joinCluster()` was called with, and starts the warnings about that call's wait. */
   addServiceName(name: string): void {
     const { life, membership } = this.#parts.state;
     if (life.isClosed) return;
@@ -96,7 +96,10 @@ export class Standings {
     for (const standing of this.#byNetwork.values()) standing.reviewSoon();
   }
 
-  /** Another process has turned out to hold this node's name, or has given it up. */
+  /**
+   * Call when another process turns out to hold this node's name, or has given it up. In both cases the node returns to
+   * `joining` on every network.
+   */
   nameHolderChanged(): void {
     const { rounds, state } = this.#parts;
     const isHeld = isNameHeld(state.membership);
@@ -104,8 +107,8 @@ export class Standings {
       standing.joinAgain();
       const own = state.attachments.joined(network);
       if (isHeld || own === undefined) continue;
-      // The name is free again. While the other process held it, the cluster heard nothing from this node, so announce
-      // the attachment now.
+      // The name is free again. While the other process held it, this node sent nothing, so announce now that it is on
+      // the network.
       this.#announce(own);
       if (own.isSynced) rounds.joinSync(network, () => undefined, 'catch-up');
     }

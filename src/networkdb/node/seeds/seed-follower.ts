@@ -17,9 +17,9 @@ type Join = (targets: readonly JoinTarget[], signal: AbortSignal) => Promise<num
 /**
  * Follows a seed source for the lifetime of the node.
  *
- * Each list replaces the seeds but never removes a member. The first node of a cluster finds no peers,
- * which is not an error. While alone it retries after 1 s, 2 s, 4 s and so on: a polling source has
- * its pause capped at that delay, and for other sources the last list is contacted again.
+ * Each list that the source yields replaces the seeds, but never removes a member. The first node of a cluster finds no
+ * peers, which is not an error. While the node is alone, it retries after 1 s, 2 s, 4 s and so on. If the source polls,
+ * its pause between polls is capped at that delay. If it does not, the node contacts the last list again.
  *
  * A source that fails before its first list is misconfigured, so the join fails. Later failures
  * produce a warning and restart the source.
@@ -39,7 +39,10 @@ export class SeedFollower {
   #isContacting = false;
   #looksByItself = false;
 
-  /** @param isJoining - whether a network waits for the seeds, so that a source is polled every second */
+  /**
+   * @param isJoining - whether this node is still joining a network. While it is, a polling source pauses for a second
+   * at most
+   */
   constructor(
     { clock, random }: { readonly clock: Clock; readonly random: Random },
     memberlist: Memberlist,
@@ -64,7 +67,7 @@ export class SeedFollower {
    * Starts following. Call once per instance.
    *
    * @param first - receives how many seeds of the first list answered, or 0 if no list arrives in time
-   * @param former - must resolve before the source starts
+   * @param former - resolves when the previous source has ended. The new source starts only then
    */
   start(seeds: Seeds, first: Waiter<number>, former?: Promise<void>): void {
     this.#first = first;
@@ -74,15 +77,15 @@ export class SeedFollower {
       await former;
       while (await this.#follow(seeds, first)) await this.#sleep(RESTART_MS);
     };
-    // Each task either finishes or rejects with the abort reason.
+    // Each of these tasks either finishes or rejects with the abort reason, so their rejections can be ignored.
     this.#ended = Promise.allSettled([follow(), this.#contactAgain(), this.#keepDeadlines(first)]);
   }
 
   /**
    * Stops the source.
    *
-   * @param isNodeStopped - whether the node leaves or closes, which the source reads from its signal's reason
-   * @returns once it has cleaned up, or after one second
+   * @param isNodeStopped - whether the node is leaving or closing. The source finds this in the reason of its signal
+   * @returns once the source has cleaned up, or after one second
    */
   async end(isNodeStopped = false): Promise<void> {
     const text = isNodeStopped ? 'the node has stopped' : 'this seed source is no longer in use';
@@ -132,7 +135,8 @@ export class SeedFollower {
     } catch (error) {
       if (!(error instanceof GossipError) || error.code !== 'ERR_JOIN_FAILED') throw error;
       this.#failure = error;
-      // This class has its own backoff, which also asks the source for new seeds.
+      // Cancel the membership layer's retries. This class has its own backoff, which also asks the source for new
+      // seeds.
       this.#memberlist.internals.endJoinRetry();
       return 0;
     } finally {
@@ -141,7 +145,10 @@ export class SeedFollower {
     }
   }
 
-  /** Seeds that are down are normal for the first node. Seeds that refuse it are not. */
+  /**
+   * Warns if seeds have refused this node. Seeds that are merely down get no warning here, because that is normal for
+   * the first node of a cluster.
+   */
   #reportRefusals(): void {
     const { refusedBy } = this.#memberlist.stats();
     const [first] = refusedBy;
@@ -164,8 +171,8 @@ export class SeedFollower {
     await this.#sleep(FIRST_LIST_MS);
     if (this.#latest === null) first.resolve(0);
     await this.#sleep(ALONE_WARNING_MS - FIRST_LIST_MS);
-    // Delay the warning while the node is joining. Its standing already gives the reason, and DNS may be about to list
-    // it as the only replica.
+    // Delay the warning while the node is joining. `WARN_JOINING` and the node's status already say why it waits, and
+    // DNS may be about to list it as the only replica.
     while (this.#isJoining()) await this.#sleep(FIRST_PAUSE_MS);
     // Do not warn if the node knows another member, even one that has since failed or left. Nor if DNS lists only this
     // node, because a service with one replica is meant to be alone.
@@ -246,7 +253,10 @@ function listsOf(seeds: Seeds, ...args: Parameters<Seeds>): AsyncIterable<readon
   throw new StateError('ERR_ARGUMENT_INVALID', text, { returned: lists });
 }
 
-/** Seeds sampled from one list. A registry may hold far more than a node needs. */
+/**
+ * The most seeds that are used from one list. They are chosen at random, because a registry may list far more than a
+ * node needs.
+ */
 const MAX_SEEDS = 64;
 const MAX_SHOWN = 8;
 /** How long a join waits for the first list. The source keeps running afterwards. */

@@ -3,8 +3,9 @@ import type { Uses } from '../../replica/context.ts';
 import { oneWayMs } from '../../replica/peers/distance.ts';
 
 /**
- * Each step ends after this long without an answer. A distant member that has been sending messages or calls gets the
- * time for one direction of its round trip. The others probably have nothing on the way, and must not delay a stop.
+ * Each step of `takeLastItems` waits this long for an answer. For a distant member that has been sending messages or
+ * calls, the wait is extended to the one-way delay. Other members probably have nothing in flight, and must not delay a
+ * stop.
  */
 const STEP_MS = 100;
 
@@ -26,8 +27,8 @@ export async function takeLastItems(
     readinessEvidence.roundTrip(member, stepMs(member), () => answered.resolve(undefined));
     return answered.promise;
   };
-  // Ping each member twice. The first round trip gives it time to hear of the leave. The second gives the items that it
-  // had queued by then time to arrive.
+  // Ping each member twice. The first round trip gives the member time to hear of the leave. The second gives the
+  // messages and calls that it had queued by then time to arrive.
   await Promise.allSettled(members.map(roundTrip));
   await Promise.allSettled(members.map(roundTrip));
   await links.drained({ timeoutMs: STEP_MS });

@@ -2,10 +2,11 @@ import type { Timer, WaitOptions } from '../../../runtime/index.ts';
 import type { Uses } from '../../replica/context.ts';
 
 /**
- * Waits until no listener or loop waits for its turn, because a program usually exits after it has left. It does not wait
- * for a listener's promise, or for a loop that is busy with an item. Never rejects.
+ * Waits until the changes and messages that have arrived are delivered to their readers (listeners, and loops over a
+ * watch). A leave does this because a program usually exits right afterwards. It does not wait for a listener's
+ * promise, or for a loop that is busy with an item. Never rejects.
  *
- * @returns false if the wait ended first
+ * @returns false if the wait timed out or was aborted while readers still had items to get
  */
 export function untilRead(
   { clock, waiters, watches }: Uses<'clock' | 'waiters' | 'watches'>,
@@ -26,8 +27,8 @@ export function untilRead(
 }
 
 /**
- * Like {@link untilRead}. When the time is up, it lifts the readers' shared limit and gives them one more turn of the
- * event loop.
+ * Like {@link untilRead}. If the time runs out, it lifts the limit on how many items the readers together may get in
+ * one turn of the event loop, and gives them one more turn.
  */
 export async function finishReads(
   state: Uses<'clock' | 'waiters' | 'watches'>,

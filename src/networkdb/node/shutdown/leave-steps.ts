@@ -5,8 +5,9 @@ import type { TableEngine } from '../engine/engine.ts';
 import type { LeaveTime, StepLimit } from './leave-time.ts';
 
 /*
- * What a leaving node still sends, most valuable first. Links prefer the lanes of the current step, so that a slow
- * uplink is not spent on a later one.
+ * The steps in which a leaving node sends what it still has, most valuable first. A link (the persistent connection to
+ * a member) has a separate queue, called a lane, for each kind of traffic. During each step the links prefer that
+ * step's lanes, so that a slow uplink is not spent on the data of a later step.
  *
  *   lasting entries ─▶ a backlog of messages and replies ─▶ announce the leave ─▶ notices of lost messages
  */
@@ -19,20 +20,32 @@ type Parts = Pick<
 /** The fractions of the leave's timeout by which these steps end. The rest is kept for announcing the leave. */
 const HAND_OVER_SHARE = 0.8;
 const BACKLOG_SHARE = 0.5;
-/** The first acknowledgements of a burst can take this long on a slow uplink. */
+/**
+ * How long to wait for the backlog even without progress. On a slow uplink, the first acknowledgements of a burst can
+ * take this long.
+ */
 const BACKLOG_MS = 2_500;
 const NOTICES_MS = 250;
-/** Even a slow uplink carries this much while the leave is being announced, so the announcement need not wait. */
+/**
+ * A backlog up to this size does not delay the announcement of the leave, because even a slow uplink sends this much
+ * while the leave is being announced.
+ */
 const SMALL_BACKLOG_BYTES = 32_768;
 
 const carriesWrites: LaneFilter = ({ id }) => id.kind === LANE.writes;
 const carriesMessages: LaneFilter = ({ id }) =>
   id.kind === LANE.channel || id.kind === LANE.replies;
-/** Skips a lane with a half-sent message. That lane has been reported as lost, so only the notice of the loss matters. */
+/**
+ * Selects the lanes of the last step: notices of lost messages, and channels. A channel with a half-sent message is
+ * left out. Its messages have been reported as lost, so only the notice of that loss matters.
+ */
 const carriesLastWords: LaneFilter = ({ id, unfinished }) =>
   id.kind === LANE.notices || (id.kind === LANE.channel && unfinished === null);
 
-/** Until the leave is announced, the flushes of other members wait for this node's acknowledgements. */
+/**
+ * Extends a filter to the lane that acknowledges other members' writes. Until the leave is announced, their flushes
+ * wait for this node's acknowledgements.
+ */
 function orWriteAcks(isPreferred: LaneFilter): LaneFilter {
   return (lane) => lane.id.kind === LANE.confirmations || isPreferred(lane);
 }
@@ -54,8 +67,9 @@ export function handOverLasting(parts: Parts, time: LeaveTime): Promise<void>[] 
 }
 
 /**
- * Sends queued messages and replies before the leave is announced, because members read for only 2 s after they have
- * heard of it, and confirm no more writes for `afterWrites`. Never rejects.
+ * Sends queued messages and replies before the leave is announced. Once members have heard of the leave, they read from
+ * this node for only 2 s more. They also stop confirming its writes, which messages sent with `afterWrites` wait for.
+ * Never rejects.
  *
  * @returns null if there is no need to wait
  */
@@ -69,8 +83,9 @@ export function deliverBacklog(parts: Parts, time: LeaveTime): Promise<void> | n
 }
 
 /**
- * Gives up the messages that stay unsent for another second. Then waits for the notices of that loss, and for the
- * messages in flight, because closing a connection discards what is still in it. Never rejects.
+ * Gives queued messages one more second, and gives up those that are still unsent. Then waits until members have
+ * acknowledged the notices of that loss and the messages in flight, because closing a connection discards what is still
+ * in it. Never rejects.
  */
 export async function finishMessages(parts: Parts, time: LeaveTime): Promise<void> {
   const { channels, links, state } = parts;
@@ -88,6 +103,6 @@ async function untilAcknowledged(
 ): Promise<void> {
   const waiter = time.waiter('members to acknowledge', limit);
   void links.drained({}, isAwaited).then(() => waiter.resolve(undefined));
-  // The links report what they could not deliver.
+  // Ignore a timeout, because the links themselves report what they could not deliver.
   await waiter.promise.catch(() => undefined);
 }

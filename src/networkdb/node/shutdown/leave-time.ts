@@ -4,8 +4,9 @@ import type { Links } from '../../links/links.ts';
 import type { Uses } from '../../replica/context.ts';
 
 /*
- * The time limits of one leave. A step that sends data gets its usual time. It then goes on as long as members keep
- * acknowledging data, up to a deadline. So a slow uplink gets the time that it needs, and a dead one does not.
+ * The time limits of one leave. A step that sends data always gets a minimum time (`usualMs`). It then goes on as long
+ * as members keep acknowledging data, up to a deadline. So a slow uplink gets the time that it needs, and a dead one
+ * does not hold up the leave.
  */
 
 type Context = Uses<'clock' | 'life' | 'waiters'>;
@@ -22,7 +23,7 @@ export interface StepLimit {
 const TIMEOUT_MS = 5_000;
 /** Progress means that members have acknowledged this much more. Less could be mere acknowledgements and pings. */
 const PROGRESS_BYTES = 16_384;
-/** Without progress for this long, the links count as stuck. */
+/** If there is no progress for this long, the connections count as stuck, and the step stops waiting. */
 const STUCK_MS = 4_000;
 const CHECK_MS = 250;
 
@@ -36,7 +37,9 @@ export class LeaveTime {
   #startedAt: number;
   #progress: { readonly bytes: number; readonly at: number };
 
-  /** @param sendingMs - time for sending data that does not count against the timeout. Only `stop()` has some */
+  /**
+   * @param sendingMs - extra time for sending data, in addition to the timeout. It is 0 unless `stop()` makes the leave
+   */
   constructor(
     state: Context,
     links: Pick<Links, 'acknowledgedBytes'>,
@@ -52,14 +55,20 @@ export class LeaveTime {
     this.#progress = { bytes: links.acknowledgedBytes, at: -Infinity };
   }
 
-  /** Limits a wait to a fraction of the timeout, or of the time that is left if that is less. */
+  /**
+   * Returns the options for a wait that may take a fraction of the leave's timeout. If less than the timeout is left,
+   * the wait gets that fraction of what is left.
+   */
   within(share: number): WaitOptions & { readonly timeoutMs: number } {
     const endsAt = this.#startedAt + this.#sendingMs + this.#timeoutMs;
     const leftMs = Math.max(0, Math.ceil(endsAt - this.#state.clock.now()));
     return { signal: this.#signal, timeoutMs: share * Math.min(leftMs, this.#timeoutMs) };
   }
 
-  /** Counts the time so far as no more than a fraction of the timeout, so that the later steps keep theirs. */
+  /**
+   * Counts the time spent so far as at most a fraction of the timeout, so that the later steps still get their full
+   * time.
+   */
   countAtMost(share: number): void {
     this.#startedAt = Math.max(this.#startedAt, this.#state.clock.now() - share * this.#timeoutMs);
   }

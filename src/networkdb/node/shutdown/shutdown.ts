@@ -22,14 +22,17 @@ export interface EndingNode {
 /** `stop()` warns if its callbacks take this long. By default Kubernetes kills a pod after 30 s, so warn earlier. */
 const SLOW_STOP_MS = 20_000;
 /*
- * Users size their grace periods by the longest stop, which `docs/use/starting.md` gives as about 50 s. It is the sum of
- * the next three limits, the leave's timeout (5 s), the wait for a dead process's lock on the tables file (11 s), and
- * about a second each for the last items, the source of seeds and the key file.
+ * Users size their grace periods by the longest stop, which `docs/use/starting.md` gives as about 50 s. It is the sum
+ * of the next three limits, the leave's timeout (5 s), the wait for a dead process's lock on the tables file (11 s),
+ * and about a second each to receive the last messages (`last-items.ts`), end the seed source and write the key file.
  */
 const STOP_READS_MS = 1_000;
 const STOP_JOBS_MS = 10_000;
 const STOP_SENDING_MS = 20_000;
-/** The fraction of the leave's timeout that running calls may use, unless `graceMs` gives them more in a stop. */
+/**
+ * The fraction of the leave's timeout that running service calls may use. In `stop()`, their `graceMs` may give them
+ * more.
+ */
 const CALLS_SHARE = 0.5;
 /**
  * The fraction of the leave's timeout in which `stop()` lets listeners catch up while they can still write. It is
@@ -70,12 +73,12 @@ export class Shutdown {
     return this.#stop !== null || this.isLeaving || !this.#engine.node.isOpen;
   }
 
-  /** Stays true after the leave has ended. */
+  /** Whether a leave has begun. Stays true after the leave has ended. */
   get isLeaving(): boolean {
     return this.#leaving !== null;
   }
 
-  /** Stays true after the node has closed. */
+  /** Whether a close has begun. Stays true after the node has closed. */
   get isClosing(): boolean {
     return this.#closing !== null;
   }
@@ -135,7 +138,8 @@ export class Shutdown {
     if (handedOver.length > 0) await Promise.allSettled(handedOver);
     const delivered = deliverBacklog(this.#engine, time);
     if (delivered !== null) await delivered;
-    // Even after a failed hand-over, the others should not take this node for failed.
+    // Announce the leave even if no member has confirmed the lasting entries. Otherwise the others would count this
+    // node as failed.
     const announced = this.#announceLeave(time);
     await announced.catch(ignore);
     const isRead = state.watches.readers.isEmpty || (await untilRead(state, time.within(1)));

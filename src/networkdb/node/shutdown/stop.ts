@@ -3,7 +3,7 @@ import { CallScope } from '../../../runtime/index.ts';
 
 /** What a stop does to its node. */
 export interface Stoppable {
-  /** Resolves when the watches have reported the keys that the drain took. */
+  /** Drains the node. Resolves when its ownership watches have reported the keys that it gave up. */
   drain(): Promise<void>;
   /** Resolves when listeners have received their backlog, or after a timeout. Null if they have no backlog. */
   finishReads(): Promise<unknown> | null;
@@ -11,22 +11,25 @@ export interface Stoppable {
   warnLater(): Timer;
   /** Resolves when no job of an add-on runs, or after a timeout. */
   finishJobs(): Promise<void>;
-  /** Does nothing if the node is closed. */
+  /** Leaves the cluster. Does nothing if the node is closed. */
   leave(): Promise<void>;
   close(): Promise<void>;
 }
 
 /**
- * An orderly stop: drain, the host's callbacks and the jobs, leave, close. Each step runs even if an earlier one has
- * failed.
+ * An orderly stop. It drains the node, waits for the application's callbacks and the add-ons' jobs, leaves the cluster,
+ * and closes the node. Each step runs even if an earlier one has failed.
  */
 export class Stop {
   /** Resolves when the node is closed, with the error of its leave if that failed. */
   readonly ended: Promise<{ readonly error: unknown } | null>;
-  /** Callbacks wait for this, because they close the servers and subscriptions that the backlog is meant for. */
+  /**
+   * Resolves when listeners have received their backlog; null if they had none. The callbacks wait for this, because
+   * they close the servers and subscriptions that the backlog is meant for.
+   */
   readonly #reads: Promise<unknown> | null;
   readonly #callbacks: Promise<unknown>[] = [];
-  /** Inside a callback, the function that ends the wait for it. */
+  /** While code runs inside a callback, this holds the function that ends the stop's wait for that callback. */
   readonly #inside = new CallScope<() => void>();
 
   constructor(node: Stoppable) {
@@ -34,9 +37,14 @@ export class Stop {
     this.ended = this.#run(node, node.drain());
   }
 
-  /** Runs a callback, for which the leave waits unless it has begun. @throws the callback's error, or else the leave's */
+  /**
+   * Runs a callback, and resolves when the node is closed. The leave waits for the callback, unless the leave has
+   * already begun.
+   *
+   * @throws the callback's error, or else the leave's
+   */
   async after(callback: (() => unknown) | undefined): Promise<void> {
-    // A callback that stops the node would otherwise wait for itself.
+    // If a callback has called `stop()` again, stop waiting for that callback. Otherwise it would wait for itself.
     this.#inside.current?.();
     let endWait: () => void = () => undefined;
     this.#callbacks.push(new Promise<void>((resolve) => (endWait = resolve)));
