@@ -3,17 +3,17 @@ import { TablePacing } from './peers/pacing.ts';
 import type { ReplicaState } from './replica.ts';
 import { Replica } from './replica.ts';
 
-/** Everything that a part of the table layer can ask for. Only the engine holds all of it. */
+/** All the services and state that the components of the table layer share. Only the engine holds the whole context. */
 export interface TableContext extends NodeServices, ReplicaState {
   /** Makes the changes that touch several parts of the replica's state. */
   readonly replica: Replica;
   readonly pacer: TablePacing;
 }
 
-/** The members of the context that a part uses. */
+/** The fields of the context that one component uses. */
 export type Uses<Name extends keyof TableContext> = Pick<TableContext, Name>;
 
-/** Creates an empty replica, and puts it beside the node's services. */
+/** Creates an empty replica, and combines it with the node's services into a context. */
 export function tableContext(services: NodeServices): TableContext {
   const replica = new Replica(services);
   const {

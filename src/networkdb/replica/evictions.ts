@@ -11,11 +11,13 @@ import type { NodeServices } from './node-services.ts';
 import type { Attachments } from './peers/attachments.ts';
 
 /*
- * Keeps tombstones and expired stubs within `limits.maxTombstones`, and within a budget of `limits.maxBytes` that is
- * apart from that of the live entries.
+ * Limits the tombstones and the expired stubs (what remains of expired entries; see `store/expired-stubs.ts`). Their
+ * number stays within `limits.maxTombstones`. Their bytes stay within a budget as large as `limits.maxBytes`, which is
+ * counted separately from the bytes of live entries.
  *
- * A small budget can be used up faster than a delete spreads. A member that had evicted the tombstone would then take
- * the entry back from one that still has it. So the budget spares the latest deletes, unless this node is alone.
+ * A small budget can be used up faster than a delete spreads. A member that had evicted the tombstone would then get
+ * the deleted entry back from a member that still has it. So the tombstones of the latest deletes may exceed the
+ * budget, unless this node is alone on the network.
  */
 
 type Context = Pick<NodeServices, 'clock' | 'limits' | 'options'> & {
@@ -28,7 +30,9 @@ type Context = Pick<NodeServices, 'clock' | 'limits' | 'options'> & {
 /** A delete has reached every healthy member after this time. */
 const SPREAD_MS = 10_000;
 
-/** The most that one write evicts. The reaper takes the rest. */
+/**
+ * The most tombstones that one write evicts to meet the budget. The reaper, which sweeps periodically, evicts the rest.
+ */
 const MAX_AT_ONCE = 128;
 
 /** Evicts the tombstones that exceed a limit. */
@@ -57,7 +61,7 @@ export class Evictions {
     for (let count = 0; count < MAX_AT_ONCE; count += 1) if (!this.#evictForBytes()) return;
   }
 
-  /** Evicts the tombstones that were kept above the budget while they spread, one tombstone per step. */
+  /** Evicts, one per step, the tombstones that were allowed to exceed the budget while their deletes were spreading. */
   *trim(): Generator<number, void> {
     while (this.#evictForBytes()) yield REMOVAL_BYTES;
   }
@@ -66,7 +70,8 @@ export class Evictions {
     const { clock, limits, store } = this.#state;
     const next = store.tombstones.budget?.surplus;
     if (next === undefined) return false;
-    // Once all values of a key have expired, none can return, so its expired stub is no loss.
+    // Warn only if the eviction could let an entry return. Once the deadlines of all of a key's writes have passed,
+    // none of them can return, so its expired stub is no loss.
     if (next.isDeleted || next.outlasts > (clock.wallTime?.() ?? clock.now()))
       limits.tombstoneBytesReached();
     this.#evict(next);
@@ -76,7 +81,8 @@ export class Evictions {
   #evict(tombstone: StoredEntry): void {
     const { versionVectors, store } = this.#state;
     store.remove(tombstone);
-    // An expired stub with `outlasts` has ended an older write before that one's deadline, as a delete does.
+    // An expired stub with `outlasts` replaced an older write that had a later deadline. Like a tombstone, it keeps
+    // that write from returning, so its eviction must be recorded too.
     const hasEndedOthers = tombstone.isDeleted || tombstone.outlasts > 0;
     if (!hasEndedOthers) return;
     if (isLasting(tombstone.keyspace)) versionVectors.forget(tombstone, tombstone.time);
@@ -86,8 +92,8 @@ export class Evictions {
   #isSpreading({ keyspace, time, expiresAt, isDeleted }: Parameters<IsNeeded>[0]): boolean {
     const { attachments, clock, countdown, options } = this.#state;
     if (isDeleted === false || attachments.participantCount(networkOf(keyspace)) < 2) return false;
-    // The Lamport time of a lasting tombstone is the date of the delete. The age of any other is the part of its
-    // retention that has passed.
+    // In a lasting table, the Lamport time of a tombstone is the date of the delete, which gives its age. In other
+    // tables, the age is how much of the tombstone's retention time has passed.
     const ageMs = isLasting(keyspace)
       ? startOfClocks(clock) - time
       : options.reapEntryMs - countdown.leftMs(expiresAt);

@@ -11,24 +11,24 @@ import type { EntryStore } from '../store/store.ts';
 import { REMOVAL_BYTES } from '../store/store.ts';
 
 /*
- * Ends the entries of expiring tables. Each member does so by its own date, and sends nothing:
+ * Expires the entries of tables with `ttlMs`. Each member does so by its own wall clock, and sends nothing:
  *
  *   live ── deadline ──> lapsed: an expired stub, which still beats older writes ── `reapEntryMs` ──> freed
  *
- * A sweep would have to write deletes, and could delete a value that another member has just renewed.
- * An expired stub stays in the checksums almost until it is freed, as a tombstone does, so members whose clocks
- * differ by a few minutes find nothing to repair. It never takes a value from a member whose own date is
- * before the deadline.
+ * The alternative, a sweep that writes deletes, could delete a value that another member has just renewed. An expired
+ * stub (`store/expired-stubs.ts`) stays in the checksums almost until it is freed, as a tombstone does. So members
+ * whose clocks differ by a few minutes find nothing to repair. A stub from a peer never replaces the value on a member
+ * whose own clock has not reached the deadline.
  *
  * A touch is the same write with a later deadline. It keeps the writer and the Lamport time, so whatever
  * beats the write beats its touches. It carries the value, so it needs nothing to have arrived before it.
  *
- * A write or delete that replaces a later deadline names it as `outlasts`. Its expired stub is kept until then,
- * because a member or file that missed it may return with the older write.
+ * If a write or delete replaces a write with a later deadline, it carries that deadline as `outlasts`. Its expired stub
+ * is kept until then, because a member or file that missed it may return with the older write.
  *
- * Reads check the deadline themselves, but `size` can count an expired entry until the next look, for up to a second. A
- * member whose clock was ahead fetches its expired entries again once the clock is right. If a touch arrives after the
- * old deadline, watches report a `delete` and then a `create`.
+ * Reads check the deadline themselves, but `size` can count an expired entry until the next periodic check, for up to a
+ * second. A member whose clock was ahead fetches its expired entries again once the clock is right. If a touch arrives
+ * after the old deadline, watches report a `delete` and then a `create`.
  */
 
 type Context = Pick<NodeServices, 'clock' | 'counters' | 'life' | 'options' | 'slices'> & {
@@ -37,19 +37,23 @@ type Context = Pick<NodeServices, 'clock' | 'counters' | 'life' | 'options' | 's
   readonly tableClock: LamportClock;
 };
 
-/** Timers do not follow the date when it is set, so we look at it at least this often. */
+/** Check the deadlines at least this often, because a timer does not notice when the system clock is set. */
 const LONGEST_WAIT_MS = 1_000;
 
-/** What decides how long a write is remembered. */
+/** The fields of a write that decide how long it is remembered. */
 type Ending = Pick<EntryVersion, 'isDeleted' | 'value' | 'outlasts'>;
 
 /**
- * Distant reap times are rounded up to a multiple of `reapEntryMs / FAR_STEPS`. That is half of the time for which a
- * tombstone is left out of the checksums.
+ * If an expired stub is kept for longer than `reapEntryMs`, the time at which it is freed is rounded up to a multiple
+ * of `reapEntryMs / FAR_STEPS`. That step is half of the final period in which a tombstone is left out of the
+ * checksums.
  */
 const FAR_STEPS = 12;
 
-/** The `outlasts` of a version that replaces an entry of an expiring keyspace. */
+/**
+ * Computes `outlasts` for a new version in an expiring table: the latest deadline of the writes that it replaces.
+ * Returns 0 if none of those is later than the version's own deadline.
+ */
 export function outlastsOf(version: Ending, replaced: Ending | undefined): number {
   const own = version.isDeleted ? 0 : endOf(version.value);
   const latest = Math.max(lastDeadlineOf(version), replaced ? lastDeadlineOf(replaced) : 0);
@@ -68,15 +72,18 @@ export class Expiry {
   #timer: Timer | null = null;
   /** The date of the next check for due entries. -Infinity while a check is running. */
   #looksAt = Infinity;
-  /** The date at the latest check of whether it has been set back, or at which an entry has ended since. */
+  /**
+   * The date at the last call of `checkDate()`, or the date at which an entry has expired since then. If the clock
+   * later shows an earlier date, it has been set back.
+   */
   #latestDate = 0;
   /**
-   * The latest date that the system clock showed before it was set back, and the table clock's time at the last such
-   * correction.
+   * What is known about a system clock that was ahead and has been set back. `date` is the latest date that it showed.
+   * `time` is the Lamport time of the tables when it was last set back.
    */
   #wrong = { date: 0, time: 0 };
 
-  /** @param lapse - ends an entry, which must take it out of the store's deadlines */
+  /** @param lapse - expires an entry. It must remove the entry from the store's index of deadlines */
   constructor(state: Context, lapse: (entry: TimedEntry) => void) {
     this.#state = state;
     this.#lapse = lapse;
@@ -88,7 +95,7 @@ export class Expiry {
     return Math.floor(clock.wallTime?.() ?? clock.now());
   }
 
-  /** Like `EntryStore.get`, but first ends the entry if it is due. The timer may be late. */
+  /** Like `EntryStore.get`, but first expires the entry if its deadline has passed, because the timer may be late. */
   current(keyspace: Keyspace, table: string, key: string): StoredEntry | undefined {
     const { store } = this.#state;
     const entry = store.get(keyspace, table, key);
@@ -97,7 +104,7 @@ export class Expiry {
     return store.get(keyspace, table, key);
   }
 
-  /** Makes sure that an entry with this deadline is ended in time. */
+  /** Sets the timer so that it fires no later than this deadline. */
   expect(deadline: number): void {
     if (deadline >= this.#looksAt) return;
     const { life, slices } = this.#state;
@@ -110,29 +117,33 @@ export class Expiry {
     });
   }
 
-  /** Like `compareVersions`, and orders the touches and the expired stub of one write too. */
+  /** Like `compareVersions`, but also orders the copies of one write, which are its touches and its expired stub. */
   compare(version: EntryVersion, held: StoredEntry): number {
     if (!isSameWrite(held.keyspace, version, held)) return compareVersions(version, held);
     const { value } = version;
     const [end, isWhole] = [endOf(value), !isExpiredStub(value)];
     const later = end - endOf(held.value);
     if (!isLapsed(held)) return isWhole ? compareVersions(version, held) : -Math.abs(later) || 0;
-    // We hold a stub, so the later deadline wins. With equal deadlines, the version wins if it restores a value that
-    // has not expired here, or if the deadline has now passed for a stub that arrived early.
+    // We hold a stub, so the later deadline wins. With equal deadlines, the version wins in two cases. Before the
+    // deadline, it wins if it has the value, which it then restores. After the deadline, it wins if our stub was stored
+    // early, because such a stub lacks the entry's hash.
     return later || Number(end > this.now() ? isWhole : held.isEarly);
   }
 
-  /** Whether a write is to be stored without its value. */
+  /** Whether a write has already expired, so that only its expired stub is stored. */
   hasEnded({ isDeleted, value }: Ending): boolean {
     return !isDeleted && (isExpiredStub(value) || endOf(value) <= this.now());
   }
 
-  /** The reaper time at which the expired stub of a write is freed. Call this for each new expired stub. */
+  /**
+   * When the expired stub of a write is to be freed, on the `ReaperClock`. Call this for each new expired stub, because
+   * it also records the date for `checkDate()`.
+   */
   reapTimeOf(version: Ending): number {
     const { countdown, options } = this.#state;
     this.#latestDate = Math.max(this.#latestDate, this.now());
     const retentionMs = this.#retentionMs(version);
-    // Rounding bounds the buckets of the tombstone index.
+    // The index of tombstones has one bucket for each distinct time, so round the time to limit their number.
     const stepMs = retentionMs > options.reapEntryMs ? options.reapEntryMs / FAR_STEPS : 1_000;
     return stepMs * Math.ceil(countdown.after(retentionMs) / stepMs);
   }
@@ -158,8 +169,8 @@ export class Expiry {
   }
 
   /**
-   * Whether this node may have freed a write as expired, perhaps by a wrong clock. If so, its absence does not prove a
-   * delete.
+   * Whether this node may have freed a write because it had expired, perhaps only by a clock that was ahead. If so, the
+   * absence of the write here does not prove that it was deleted.
    */
   mayHaveFreed(keyspace: Keyspace, version: EntryVersion): boolean {
     if (!isExpiring(keyspace) || version.isDeleted) return false;

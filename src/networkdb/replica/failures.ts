@@ -18,8 +18,9 @@ interface Parts {
 /**
  * Counts and reports the failures of the application's callbacks and codecs. No method throws.
  *
- * A failure that nobody else hears of raises a warning. One that reaches a remote caller is only logged, because the
- * caller gets no stack. Report a callback's failure in the async context in which the callback ran.
+ * A failure that nobody else hears of raises a warning. A failure that is returned to a remote caller raises none, but
+ * is logged, because the caller gets no stack trace. Report a callback's failure in the async context in which the
+ * callback ran.
  */
 export class Failures {
   readonly #parts: Parts;
@@ -38,7 +39,10 @@ export class Failures {
     logInPresentContext(() => this.#parts.warn.listenerThrew(hook, error, resource));
   }
 
-  /** Like `callbackThrew`, for an event's listener or `onUnreadable`. These also log an error, and fail a simulation. */
+  /**
+   * Like `callbackThrew`, for an event's listener or for `onUnreadable`. It also logs the error, and makes a running
+   * simulation fail.
+   */
   listenerThrew(hook: string, error: unknown, resource?: Resource): void {
     const fields = { hook, ...(resource && resourceFields(resource)), error };
     logInPresentContext(() => this.#listenerLog.error(fields, 'a listener threw'));
@@ -65,7 +69,10 @@ export class Failures {
     else this.#parts.warn.unreadableValue(resource, from, error, key);
   }
 
-  /** Counts an unreadable value. Call it directly if the error goes to a local caller or to `onUnreadable`. */
+  /**
+   * Counts an unreadable value without reporting it. Use this instead of `unreadable()` if the error already goes to a
+   * local caller or to `onUnreadable`.
+   */
   countUnreadable(resource: Resource): void {
     const { kind } = resource;
     this.#parts.operations.unreadable(resource);

@@ -4,22 +4,26 @@ import { SIMULATED_MEMORY } from '../../runtime/index.ts';
 import type { Uses } from './context.ts';
 
 /*
- * Every replica holds the same entries, so tables that outgrow memory kill all replicas together. The node warns
- * when its tables take more memory than the process has left, which leaves time until they have doubled.
+ * Every replica holds the same entries, so tables that outgrow memory kill all replicas together. The node warns when
+ * its tables take more memory than the process still has free. The operator then has time to act until the tables have
+ * doubled.
  *
- * It refuses nothing. A node that dropped its peers' writes would serve wrong data, so only the writer may refuse, with
- * `limits.maxBytes`.
+ * This file only warns, and refuses no writes. A node that dropped its peers' writes would serve wrong data. So only
+ * the writer may refuse a write, which it does at `limits.maxBytes`.
  */
 
 type Context = Uses<'store' | 'warn'>;
 
-/** What an entry costs besides its key and value: its object, and its place in both indexes. */
+/** The memory that an entry takes besides its key and value: its object, and its place in the store's two indexes. */
 const ENTRY_OVERHEAD_BYTES = 300;
-/** Tables below this share of the limit are not the reason why a process is short of memory. */
+/**
+ * Tables that take less than this share of the process's memory limit raise no warning. They are not the reason why the
+ * process is short of memory.
+ */
 const HARMLESS_SHARE = 0.1;
 /**
- * Reading the memory takes several system calls. So the next check waits until the tables have grown by this much, or
- * by this share of the room that they had left, whichever is more.
+ * Reading the memory usage takes several system calls. So the next check waits until the tables have grown by
+ * `STEP_BYTES`, or by `STEP_SHARE` of the room that they had left, whichever is more.
  */
 const STEP_BYTES = 262_144;
 const STEP_SHARE = 0.125;
@@ -35,7 +39,10 @@ export class MemoryWatch {
     this.#memory = memory;
   }
 
-  /** The estimated memory of the tables, and half of what the rest of the process leaves them. */
+  /**
+   * `used` is the estimated memory of the tables. `allowed` is the size at which the node warns: half of the memory
+   * that the rest of the process leaves for them.
+   */
   get use(): LimitUse {
     const used = this.#tablesBytes;
     const { limitBytes, usedBytes } = this.#memory.read();
@@ -44,7 +51,10 @@ export class MemoryWatch {
     return { used, allowed: Math.round(allowed) };
   }
 
-  /** Starts checking as the tables grow. A burst of writes can fill the memory between two periodic checks. */
+  /**
+   * Starts checking whenever the tables have grown. Periodic checks alone are not enough, because a burst of writes can
+   * fill the memory between two of them.
+   */
   start(): void {
     this.#state.store.watchers.push({
       stored: () => {

@@ -33,7 +33,7 @@ export type DropReason =
   | 'waiting'
   | 'depth';
 
-/** Ports of the engine. */
+/** What the engine needs from its environment. A simulation passes its own versions. */
 export interface EnginePorts {
   readonly clock: Clock;
   readonly random: Random;
@@ -43,7 +43,7 @@ export interface EnginePorts {
   readonly onListenerThrow?: ((error: unknown) => void) | undefined;
 }
 
-/** What a node offers to the parts of its table layer. None of it is replicated. */
+/** The services that a node offers to the components of its table layer. They hold no replicated state. */
 export interface NodeServices {
   readonly localName: string;
   readonly options: TablesOptions;
@@ -64,7 +64,10 @@ export interface NodeServices {
   readonly reloadLeaks: ReloadLeaks;
   /** Counts a dropped event or message. */
   readonly drop: (reason: DropReason) => void;
-  /** Counts an event or message that could not be decoded, by the fault of its sender or of the decoder. */
+  /**
+   * Counts an event or message that could not be decoded. Malformed input and bugs in the decoder are counted
+   * separately, and a bug is also logged.
+   */
   readonly dropUndecoded: (error: CodecError) => void;
 }
 

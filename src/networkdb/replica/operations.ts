@@ -23,12 +23,15 @@ export interface OperationStats {
   readonly handledByService: ByResource<{ outcomes: Counts<HandlerOutcome> }>;
   readonly flushes: Counts<FlushOutcome>;
   readonly flushDurations: Durations;
-  /** Failures of codecs to decode. */
+  /** How often a codec could not decode a value, by kind of resource. */
   readonly unreadable: Counts<Resource['kind']>;
   readonly unreadableByName: ByResource<{ count: number }>;
 }
 
-/** A resource with its map key. A handle keeps it, so that a call need not build the string. */
+/**
+ * A resource together with the key of its row in the statistics. The handle of a service keeps this object, so that the
+ * key need not be built for each call.
+ */
 export interface KeyedResource extends Resource {
   readonly key: string;
 }
@@ -37,7 +40,11 @@ export function keyed({ kind, network, name }: Resource): KeyedResource {
   return { kind, network, name, key: `${kind} ${network.length} ${network}${name}` };
 }
 
-/** Counts what the application does, in total and by name. The totals include the resources that have no row. */
+/**
+ * Counts the application's calls, flushes and unreadable values. It keeps totals, and a row of figures for each
+ * resource (a service, table, channel or topic). The rows are limited, but the totals also include the resources that
+ * have none.
+ */
 export class Operations {
   readonly #clock: Clock;
   readonly #calls = noCalls();
@@ -64,7 +71,7 @@ export class Operations {
     row.totalMs += now - startedAt;
   }
 
-  /** @param service - null if this node no longer serves it */
+  /** @param service - null if this node no longer serves the service. The call then counts only in the total */
   handled(service: KeyedResource | null, outcome: HandlerOutcome): void {
     this.#handled[outcome] += 1;
     // Pass a constant time, so that these rows never become idle. `serviceEnded` removes them instead.
@@ -88,7 +95,11 @@ export class Operations {
       rows.delete(service);
   }
 
-  /** Also removes the rows of other networks than these. */
+  /**
+   * Returns a copy of all figures. As a side effect, it deletes the rows of every network that is not in `networks`.
+   *
+   * @param networks - the networks that this node is on
+   */
   snapshot(networks: ReadonlySet<string>): OperationStats {
     const copy = <Row extends { outcomes: object }>(row: Row): Row => ({
       ...row,
@@ -108,12 +119,16 @@ export class Operations {
   }
 }
 
-/** Classifies the error of a wait. @returns null unless its time was up, its signal aborted, or the node has gone */
+/**
+ * Tells whether a wait ended by a timeout, or was cancelled because its signal aborted or the node left or closed.
+ *
+ * @returns null for any other error
+ */
 export function interruptionOf(
   error: unknown,
   signal: AbortSignal | undefined,
 ): 'timeout' | 'cancelled' | null {
-  // This is the name of our own error, and of the reason of `AbortSignal.timeout()`.
+  // Both our own timeout error and the abort reason of `AbortSignal.timeout()` have this name.
   if ((error as Error | null | undefined)?.name === 'TimeoutError') return 'timeout';
   if (signal?.aborted === true && error === signal.reason) return 'cancelled';
   const hasGone = error instanceof GossipError && ['ERR_CLOSED', 'ERR_LEFT'].includes(error.code);
@@ -127,15 +142,19 @@ interface Row<Figures> {
 }
 
 /**
- * Figures for a limited number of resources. A counter that starts over hides rare failures. So an idle row is
- * displaced only when another resource needs the room, and it counts on from its former figures if it returns.
+ * Holds a row of figures for each of a limited number of resources. A counter that restarts from zero hides rare
+ * failures. So an idle row is displaced only when another resource needs the room. A displaced row is kept aside, and
+ * continues from its former figures if its resource is used again.
  */
 class Rows<Figures extends object> {
   readonly #create: () => Figures;
   readonly #rows = new Map<string, Row<Figures>>();
   /** The displaced rows, oldest first. */
   readonly #displaced = new Map<string, Row<Figures>>();
-  /** No row is idle before this time. It saves a search at each use of a resource without a row. */
+  /**
+   * No row can be idle before this time. Knowing that saves a search of all rows each time that a resource without a
+   * row is used.
+   */
   #idleAt = -Infinity;
 
   constructor(create: () => Figures) {
@@ -155,7 +174,7 @@ class Rows<Figures extends object> {
     this.#displaced.delete(key);
   }
 
-  /** Keeps only the rows of some networks. @returns those that are not displaced */
+  /** Deletes the rows of all networks that are not in `networks`. @returns the remaining rows, except displaced ones */
   retain(networks: ReadonlySet<string>): (Resource & Figures)[] {
     for (const rows of [this.#rows, this.#displaced])
       for (const [key, { resource }] of rows) if (!networks.has(resource.network)) rows.delete(key);
@@ -178,7 +197,7 @@ class Rows<Figures extends object> {
     return row;
   }
 
-  /** @returns whether a row was idle */
+  /** Displaces the least recently used row, if it has been idle for `IDLE_MS`. @returns whether it did */
   #displaceIdlest(now: number): boolean {
     if (now < this.#idleAt) return false;
     const [key, row] = [...this.#rows].reduce((a, b) => (b[1].usedAt < a[1].usedAt ? b : a));
@@ -199,7 +218,10 @@ function noneHandled(): Record<HandlerOutcome, number> {
   return { ok: 0, failed: 0, refused: 0, cancelled: 0 };
 }
 
-/** Each row is several time series, and a program may have a service for every client. */
+/**
+ * The rows are limited because each becomes several time series in the metrics, and a program may have a service for
+ * every client.
+ */
 const MAX_ROWS = 100;
 const MAX_DISPLACED = 1_000;
 const IDLE_MS = 600_000;

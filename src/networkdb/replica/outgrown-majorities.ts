@@ -2,25 +2,28 @@ import type { Uses } from './context.ts';
 
 /*
  * Notices a `majorityOf` that was not raised when the service was scaled up. Both sides of a partition can then have a
- * majority. Only members that have been ready side by side for long are counted, so the extra replicas of a deploy are
- * not, however many follow each other, and neither is one that never gets ready.
+ * majority. Only members that have been ready for a long time are counted. That leaves out the extra replicas during a
+ * deploy, even if many deploys follow each other, and any replica that never becomes ready.
  */
 
 type Context = Uses<'attachments' | 'clock' | 'warn'>;
 
-/** Longer than an old replica runs beside its successor. */
+/**
+ * A member counts once it has been ready for this long. In a deploy, an old replica and its successor overlap for less
+ * time than this.
+ */
 const SETTLED_MS = 900_000;
-/** As long as `status` shows a note. */
+/** The warning is repeated at this interval, which is how long `networkdb status` shows a note. */
 const REPEAT_MS = 600_000;
 
-/** How a network's majorities are asked for, and by how many members. */
+/** For one network: the `majorityOf` that calls have passed, and since when each member has been ready. */
 interface Usage {
   /**
-   * The least `majorityOf` of the latest calls. Earlier ones do not count, because a program may raise it while it
-   * runs.
+   * The lowest `majorityOf` among the latest calls, which are those between two checks. Earlier calls do not count,
+   * because a program may raise the number while it runs.
    */
   called: number;
-  /** Whether a check has seen that number, so that the next call replaces it. */
+  /** Whether `check()` has seen `called`. If so, the next call replaces that number, even with a higher one. */
   isChecked: boolean;
   readySince: ReadonlyMap<string, number>;
   warnedAt: number;
@@ -45,7 +48,11 @@ export class OutgrownMajorities {
     usage.isChecked = false;
   }
 
-  /** Runs periodically. @param watched - gives the least `majorityOf` of a network's open watches */
+  /**
+   * Warns of each network that has outgrown its `majorityOf`. Runs periodically.
+   *
+   * @param watched - returns the lowest `majorityOf` among a network's open watches
+   */
   check(watched: (network: string) => number): void {
     const { attachments, clock, warn } = this.#state;
     const now = clock.now();

@@ -40,20 +40,23 @@ import type { Origin } from './watch/watch.ts';
 import { WatchHub } from './watch/watch.ts';
 
 /*
- * One node's copy of the cluster's state, and the changes that touch more than one part of it.
- * Each is one atomic step: nodes, attachments, participants,
- * entries and watchers agree before and after.
+ * One node's copy of the cluster's state, and the changes that touch more than one part of it. Each change is one
+ * atomic step: nodes, attachments, participants, entries and watchers agree before and after it. An attachment records
+ * that a node is on a network, and a participant is an active node with an attachment (`peers/attachments.ts`).
+ *
+ * What happens to an owner, the node that wrote some entries:
  *
  *   owner fails     entries hidden, kept for the retention of a tombstone; not a participant
- *   owner returns   participant where it is attached; entries visible again once they are compared
+ *   owner returns   a participant of its networks again; entries visible once compared with what it holds
  *   owner leaves    entries, tombstones and attachments gone
- *   owner leaves a network   the same for that network, without touching the others
+ *   owner leaves a network   its entries and tombstones there are gone; other networks are untouched
  *
- * No step visits individual entries. An entry's visibility follows from its owner's group, which keeps
- * each step short. Per-entry work (notifying watchers, freeing memory) runs in slices.
+ * No step visits individual entries. The entries of one owner in one keyspace form an `OwnerGroup`, and the group's
+ * state decides whether they are visible, which keeps each step short. The work for each entry (notifying watchers,
+ * freeing memory) is spread over several turns of the event loop.
  *
- * Up to version 29, Go drops the state of failed nodes, so a 30-second outage can leave names
- * unresolved for hours.
+ * A failed node's entries are hidden instead of dropped, so that they are back soon after it returns. Docker's Go
+ * implementation drops them up to version 29, and there a 30-second outage can leave names unresolved for hours.
  */
 
 /** How long the entries of a restarted node's previous process are remembered. */
@@ -86,14 +89,17 @@ export class Replica {
   readonly countdown: ReaperClock = new ReaperClock();
   readonly failureReports: FailureReports = new FailureReports(this);
   readonly versionVectors: VersionVectors = new VersionVectors();
-  /** By owner: a snapshot of the entries that its recent restart dropped. */
+  /**
+   * By owner: a snapshot of the entries that were dropped when it restarted a moment ago. Peers may still send those
+   * entries, and the snapshot lets this node recognise and reject them.
+   */
   readonly formerEntries: Map<string, { tables: readonly FrozenTable[]; expiry: Timer }> =
     new Map();
-  /** Writes stored, local and remote, by keyspace, since the periodic log last took them. */
+  /** The number of local and remote writes stored in each keyspace since the periodic log last reset the counts. */
   readonly writeCounts: Map<string, number> = new Map();
-  /** Orders attachments and node events. */
+  /** The Lamport clock that orders joins and leaves, both of networks and of the cluster. */
   readonly networkClock: LamportClock;
-  /** Orders writes to tables. */
+  /** The Lamport clock that orders writes to tables. */
   readonly tableClock: LamportClock;
   readonly watches: WatchHub;
   readonly expiry: Expiry;
@@ -162,14 +168,17 @@ export class Replica {
       this.#services.limits.reached('maxEntries', { entries: this.store.occupied });
     }
     if (lasts && previous !== undefined && isRepeatOf(entry, previous)) return;
-    // Network-owned entries never count as local.
+    // Lasting entries belong to the network and not to their writer, so watches never treat them as local.
     const reported = lasts ? 'remote' : origin;
     if (previous !== undefined && !entry.isLive && !entry.isDeleted)
       this.watches.notifyExpiry(previous, reported);
     else this.watches.notifyWrite(previous, isVisible(entry) ? entry : undefined, reported);
   }
 
-  /** Restores a saved entry unless a newer one exists. It stays hidden while we are not on its network. */
+  /**
+   * Restores an entry from the tables file, unless a newer one exists. The entry stays hidden while we are not on its
+   * network.
+   */
   restore({ address, version }: SavedEntry): void {
     const { keyspace, table, key } = address;
     const held = this.store.get(keyspace, table, key);
@@ -179,7 +188,8 @@ export class Replica {
         : this.expiry.compare(version, held) <= 0;
     if (isKnown) return;
     const isJoined = this.attachments.joined(networkOf(keyspace)) !== undefined;
-    // A running node may have deleted the entry long ago. It then knows better than the file.
+    // Skip the entry if the version vectors show that it was deleted. This node may have been running for a while, and
+    // have seen a delete that the file lacks.
     const isMissed = held === undefined && isJoined && !version.isDeleted;
     if (isMissed && this.versionVectors.judge(address, version) === 'deleted') return;
     this.tableClock.witness(version.time);
@@ -227,7 +237,8 @@ export class Replica {
     this.nodes.add(record);
     this.failureReports.met(record);
     this.watches.notifyNode('nodeJoin', record);
-    this.#dropEntriesOf(name); // as in `activate`
+    // Drop any entries that peers reported before we knew the node. It will send its current entries itself.
+    this.#dropEntriesOf(name);
   }
 
   /** Updates a node's address and metadata. */
@@ -253,11 +264,13 @@ export class Replica {
     }
     for (const group of this.store.groupsOfOwner(record.name)) {
       if (group.state !== 'hidden') continue;
-      // Drop entries that peers reported while it was away (`unknown-owners.ts`). It will send its current ones.
+      // Drop the node's entries on a network that we do not know it to be on. Peers reported those while it was away
+      // (`unknown-owners.ts`), and the node will send its current entries itself.
       const isAttached =
         this.attachments.peer(record.name, networkOf(group.keyspace)) !== undefined;
       if (!isAttached) this.#setGroup(group, 'gone');
-      // The owner's next writes join this group, and must not expire with the failure's retention.
+      // Restart the retention. The owner's next writes are added to this group while it is still hidden, and must not
+      // be dropped at the time that was set when the owner failed.
       else group.hiddenUntil = this.countdown.after(this.#services.options.reapEntryMs);
     }
   }
@@ -348,19 +361,20 @@ export class Replica {
   }
 
   /**
-   * Leaves a network. All its entries disappear immediately. Local entries then gradually become
-   * tombstones, so that after a quick rejoin they delete any copies that peers still hold. Each is only
-   * one tick later than its entry, so that it does not delete what another member has written since.
-   * A key that has an entry by then was written after the rejoin and is skipped.
+   * Leaves a network. All its entries disappear immediately. This node's own entries then gradually become tombstones,
+   * so that after a quick rejoin they delete any copies that peers still hold. A tombstone's Lamport time is only 1
+   * higher than its entry's, so that it does not delete what another member has written since. A key that has an entry
+   * again when its turn comes was written after the rejoin, and is skipped.
    *
-   * @param keepsLasting - whether the lasting entries are only hidden, for the tables file
+   * @param keepsLasting - whether to hide the lasting entries instead of dropping them, so that the tables file keeps
+   * them
    * @returns a job that creates one tombstone per step
    */
   leaveNetwork(network: string, keepsLasting: boolean): Iterator<number, void> {
     this.attachments.removeParticipant(network, this.#services.localName);
     for (const keyspace of keyspacesOf(network)) this.writeCounts.delete(keyspace);
     const owned = this.#groupsFor(network, 'owner');
-    // Copied, since entries leave the group while it is swept.
+    // Copy the entries, because the store's sweep removes them from the group while the job below still needs them.
     const entries = owned.flatMap(({ owner, entries }) =>
       owner === this.#services.localName ? entries.toArray() : [],
     );
@@ -383,8 +397,8 @@ export class Replica {
   }
 
   /**
-   * Drops a network's lasting entries together with their version vectors. Otherwise this node would take the entries
-   * for deleted when it returns.
+   * Drops a network's lasting entries together with their version vectors. If the vectors stayed, they would say that
+   * this node has seen writes which it no longer holds. After a new join, it would conclude that those were deleted.
    */
   #forgetLasting(network: string): void {
     const keyspaces = keyspacesFor(network, 'network');
@@ -431,7 +445,10 @@ export class Replica {
     return entry;
   }
 
-  /** Stores a write to an expiring table. One that has ended is stored too, because it replaces older writes. */
+  /**
+   * Stores a write to an expiring table. A write that has already expired is stored too, as an expired stub, because it
+   * must still replace older writes.
+   */
   #putTimed(
     group: OwnerGroup,
     at: EntryLocation,
@@ -453,13 +470,14 @@ export class Replica {
     return entry;
   }
 
-  /** Ends a live entry whose deadline has passed. */
+  /** Replaces a live entry whose deadline has passed with its expired stub, and tells the watchers. */
   #lapse(entry: TimedEntry): void {
     if (entry.group.state === 'gone') return this.store.remove(entry);
     const wasVisible = entry.group.state === 'present';
     this.store.lapse(entry, this.expiry.reapTimeOf(entry));
     this.evictions.makeRoom();
-    // A watch without `local` has never reported this node's own entry.
+    // Report the expiry of this node's own entry as local. A watch without the option `local` never saw the entry, so
+    // it must not see the delete.
     const isOwn = entry.owner === this.#services.localName && !isLasting(entry.keyspace);
     if (wasVisible) this.watches.notifyExpiry(entry, isOwn ? 'local' : 'remote');
   }
@@ -475,7 +493,8 @@ export class Replica {
     const wasPresent = group.state === 'present';
     group.hiddenUntil = hiddenUntil;
     this.store.setState(group, state);
-    // A dropped group keeps its entries for the watchers, because the sweep runs in a later turn.
+    // Watchers can still be told about the entries of a dropped group, because the store removes them only in a later
+    // turn.
     if (state === 'present') this.watches.notifyGroup(group, 'create');
     else if (wasPresent) this.watches.notifyGroup(group, 'delete');
   }

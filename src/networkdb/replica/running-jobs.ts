@@ -25,7 +25,7 @@ export class RunningJobs {
     };
   }
 
-  /** Resolves when no job runs, or else after `onLate`. */
+  /** Resolves when no job is running. If jobs still run after `withinMs`, it calls `onLate` and resolves anyway. */
   async finish(withinMs: number, onLate: () => void): Promise<void> {
     if (this.#running.size === 0 || this.#life.isClosed) return;
     const timer = this.#life.after(withinMs, () => {
@@ -36,7 +36,7 @@ export class RunningJobs {
     timer.cancel();
   }
 
-  /** Ends the wait, if there is one. */
+  /** Makes a pending `finish()` resolve now. */
   giveUp(): void {
     this.#endWait?.();
   }

@@ -4,16 +4,19 @@ import type { TablesOptions } from '../config.ts';
 import { isExpiring } from '../store/keyspaces.ts';
 
 /**
- * A tombstone of an expiring table is stored without a value, so it must be sent and compared without one. Otherwise it
- * beats its own stored copy, and members relay it for ever. Releases before 1.1 send such tombstones after a restart.
+ * Whether the tombstones of a keyspace may carry the deleted value. A tombstone of an expiring table is stored without
+ * a value, so it must also be sent and compared without one. Otherwise a received tombstone would beat its own stored
+ * copy, and members would pass it on for ever. Releases before 1.1 do send such tombstones with a value after a
+ * restart.
  */
 export function keepsTombstoneValues(keyspace: Keyspace): boolean {
   return !isExpiring(keyspace);
 }
 
 /**
- * The value for the tombstone of an owned entry. Go reports that value to its watchers, so it stays in a cluster that
- * Go can join. Elsewhere a long value is dropped, so that the delete frees its memory at once.
+ * Returns the value to keep in the tombstone of an entry with the lifetime `owner`. Go members report that value to
+ * their watchers, so it is kept in a cluster that Go members can join. In other clusters a long value is dropped, so
+ * that the delete frees its memory at once.
  */
 export function tombstoneValue(
   { allowSlash }: TablesOptions,

@@ -4,16 +4,19 @@ import { isLasting } from '../store/keyspaces.ts';
 import type { Uses } from './context.ts';
 import type { EntryLocation, StoredEntry } from '../store/entry.ts';
 
-/** What it takes to encode a stored entry. */
+/** The state that is needed to encode a stored entry. */
 export type StoreContext = Uses<'countdown' | 'options' | 'store'>;
 
-/** A write on its way to other members. All their queues share it. */
+/** A write on its way to other members. The send queues of all recipients share this one object. */
 export interface Write extends EntryLocation {
   /** The encoded event, including its envelope. */
   readonly message: Uint8Array;
   /** When it was queued. */
   readonly at: number;
-  /** Its number among this node's writes to the network, if it is one of them. See `ack-progress.ts`. */
+  /**
+   * The write's sequence number among this node's own writes to the network. Undefined for another node's write. See
+   * `replication/flush/ack-progress.ts`.
+   */
   readonly number?: number | undefined;
   /** Whether this node forwards it for a writer that cannot reach the recipient directly. */
   readonly isLastLeg?: boolean;
@@ -34,7 +37,10 @@ export function messageOf(events: readonly { readonly message: Uint8Array }[]): 
   return messages.length === 1 ? (messages[0] as Uint8Array) : encodeCompoundMessage(messages);
 }
 
-/** Encodes what is stored for a key now, which is the write to it or one that beats it. Null if nothing is. */
+/**
+ * Encodes the entry that is stored for a key now. That is the write which the caller wanted to send, or a newer one.
+ * Returns null if nothing is stored.
+ */
 export function currentWrite(
   state: StoreContext,
   address: EntryLocation,
@@ -53,8 +59,8 @@ export function eventOf(
 ): KeptTableEvent {
   const { time, owner, keyspace, table, key, value, isDeleted, expiresAt } = entry;
   const hasRetention = (isDeleted || (expiresAt > 0 && entry.isLive)) && !isLasting(keyspace);
-  // Retention shrinks only on reaper ticks, so an entry passed between nodes between ticks would never
-  // expire. Each hop therefore subtracts one tick.
+  // The remaining retention shrinks only when the reaper ticks. An entry that nodes kept passing to each other between
+  // their ticks would never expire, so each hop subtracts one tick.
   const leftMs = countdown.leftMs(expiresAt) - options.reapPeriodMs;
   return {
     kind: isDeleted ? 'delete' : 'create',

@@ -14,7 +14,8 @@ import type { AttachmentObserver } from './nodes.ts';
  * if and only if it is active and has a non-leaving attachment there. A failed node keeps its attachments, unless
  * `maxNetworks` needs the room. A node that left has none.
  *
- * Networks that a peer has left are remembered separately for a while, and do not count towards its total.
+ * The networks that a peer has left are remembered separately for a while. They do not count towards its
+ * `maxNetworksPerNode`.
  */
 
 /** Attachments are divided by node name into this many buckets, each with a checksum. */
@@ -27,29 +28,32 @@ export interface Attachment extends AttachmentStanding {
   /** Lamport time of the newest join or leave. */
   time: number;
   isLeaving: boolean;
-  /** Reaper time at which a leaving attachment is forgotten; 0 otherwise. */
+  /** When the record of a leave is forgotten, on the `ReaperClock`. 0 unless `isLeaving` is true. */
   expiresAt: number;
 }
 
 /** Our own attachment to a network. */
 export interface OwnAttachment extends Attachment {
   readonly network: string;
-  /** The initial sync has ended. Until then, only events that arrive in packets are relayed. */
+  /** Whether the initial sync has ended. Until then, this node passes on only the writes that reached it by gossip. */
   isSynced: boolean;
   /**
-   * The initial sync has fetched the tables. It may still wait to catch up with members whose flushes skipped this node
-   * (`flush/join-barrier/flusher.ts`).
+   * Whether the initial sync has fetched the tables. The sync may not have ended yet, because it must still catch up
+   * with members whose flushes skipped this node (`replication/flush/join-barrier/flusher.ts`).
    */
   hasFetched: boolean;
   /** We have synced with a peer, in either direction, since joining. */
   hasMetPeers: boolean;
-  /** A limit has kept out a peer's write since joining. */
+  /** Set if this node has dropped a peer's write since it joined, because one of its limits was reached. */
   hasRefusedWrites?: true;
   /** Clock time since which we are ready; null while we are joining. Decided in `node/readiness/`. */
   readyAt: number | null;
 }
 
-/** An attachment as it is sent. Our own says how long we have been ready by now. */
+/**
+ * Returns an attachment in the form in which it is sent. For our own attachment, that adds whether we are still
+ * joining, or else how long we have been ready.
+ */
 export function asSent(attachment: Attachment | OwnAttachment, now: number): Attachment {
   if (!('readyAt' in attachment) || attachment.isLeaving) return attachment;
   const { readyAt } = attachment;
@@ -63,7 +67,7 @@ export class Attachments {
   watcher: AttachmentObserver | null = null;
   /** Called when a node joins or leaves a network's participants, or its metadata or standing changes. */
   onChange: ((network: string, node: string | null) => void) | null = null;
-  /** The networks for which `onChange` is called. */
+  /** A log of the networks that have changed. A network is added each time that `onChange` would be called for it. */
   readonly changes: ChangeLog<string> = new ChangeLog();
   readonly #own = new Map<string, OwnAttachment>();
   readonly #ownLeaving = new Map<string, OwnAttachment>();
@@ -76,10 +80,13 @@ export class Attachments {
   /** The networks that only failed peers are on. */
   readonly #deserted = new Set<string>();
   readonly #encoded = new Map<string, Uint8Array>();
-  /** Checksums and number of the attachments of the peers that are participants. */
+  /**
+   * The checksum of each bucket of the peers' attachments, and the number of attachments in all buckets. Only the
+   * attachments of participants are included.
+   */
   readonly #peerChecksums = Array.from({ length: CHECKSUM_BUCKETS }, emptyChecksum);
   #summedCount = 0;
-  /** The checksum of our own attachments, until one changes. */
+  /** The cached checksum of our own attachments. Reset to null when one of them changes. */
   #ownChecksum: Checksum | null = null;
 
   /** Number of networks that we are on. */
@@ -92,7 +99,7 @@ export class Attachments {
     return this.#networkUses.size;
   }
 
-  /** How many of those have only failed peers, and not this node. */
+  /** Number of networks that only failed peers are on. A network that this node is on does not count. */
   get desertedCount(): number {
     return this.#deserted.size;
   }
@@ -156,7 +163,10 @@ export class Attachments {
     return attachment?.isJoining !== true && this.isParticipant(network, node);
   }
 
-  /** Whether a peer is ready on any network but this one. The first attachment nearly always settles it. */
+  /**
+   * Whether any peer is ready on a network other than `network`. The loop is cheap, because the first attachment that
+   * it looks at nearly always gives the answer.
+   */
   hasReadyPeerOutside(network: string): boolean {
     for (const [node, networks] of this.#peers) {
       for (const other of networks.keys())
@@ -216,7 +226,10 @@ export class Attachments {
     if (hasChanged && this.isParticipant(network, node)) this.#changed(network, node);
   }
 
-  /** Corrects a peer's attachment that arrived without saying that the peer is still joining. */
+  /**
+   * Marks a peer as still joining a network. Its attachment may first have arrived without that flag, through a member
+   * of an older release, which drops it.
+   */
   markJoining(node: string, network: string): void {
     const networks = this.#peers.get(node);
     const attachment = networks?.get(network);
@@ -231,9 +244,9 @@ export class Attachments {
   }
 
   /**
-   * Forgets the networks that only failed peers are on. A peer that returns tells its networks again.
+   * Forgets the networks that only failed peers are on. A peer that returns announces its networks again.
    *
-   * @returns whether there was any
+   * @returns whether there were any such networks
    */
   dropDeserted(): boolean {
     if (this.#deserted.size === 0) return false;
@@ -263,7 +276,8 @@ export class Attachments {
     const kept = this.#encoded.get(node);
     if (kept !== undefined) return kept;
     const bytes = encode([...(this.#peers.get(node) ?? NONE), ...this.leftBy(node)]);
-    // A push/pull can name any node, and nothing would remove an unknown one.
+    // Do not cache an empty result. A push/pull can name any node, and nothing would ever remove the cache entry of a
+    // node that we do not know.
     if (bytes.length > 0) this.#encoded.set(node, bytes);
     return bytes;
   }
@@ -283,7 +297,10 @@ export class Attachments {
     return sortedTexts(this.#participants.keys());
   }
 
-  /** Replaces the participant lists of a node's networks after its metadata has changed. */
+  /**
+   * Call this when a node's metadata changes. Reports a change on each of the node's networks, and drops their cached
+   * lists of participants.
+   */
   refresh(node: string): void {
     for (const network of [...this.networksOf(node), ...this.#own.keys()]) {
       if (this.isParticipant(network, node)) this.#changed(network, node);
@@ -298,7 +315,7 @@ export class Attachments {
     return this.#participants.get(network)?.has(node) ?? false;
   }
 
-  /** @returns whether it was new */
+  /** @returns whether the node was not a participant before */
   addParticipant(network: string, node: string): boolean {
     const nodes = this.#participants.get(network) ?? new Set<string>();
     if (nodes.has(node)) return false;
@@ -330,7 +347,7 @@ export class Attachments {
     return { count: this.#summedCount + this.joinedCount, buckets };
   }
 
-  /** @param node - null for this one */
+  /** Reports that a network's participants, or the state of one, have changed. @param node - null for the local node */
   #changed(network: string, node: string | null): void {
     this.#sorted.delete(network);
     this.changes.note(network);
@@ -349,7 +366,10 @@ export class Attachments {
     else this.#deserted.delete(network);
   }
 
-  /** Adds or subtracts a peer's attachment, if the peer is a participant. */
+  /**
+   * Adds a peer's attachment to the checksums and their count, or subtracts it. Does nothing unless the peer is a
+   * participant.
+   */
   #count(node: string, network: string, sign: 1 | -1): void {
     const attachment = this.#peers.get(node)?.get(network);
     if (attachment === undefined || !this.isParticipant(network, node)) return;

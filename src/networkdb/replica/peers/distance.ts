@@ -1,8 +1,9 @@
 import type { Uses } from '../context.ts';
 
 /*
- * The short waits for a member are chosen for a local network. At a greater distance they would end before the answer
- * can arrive, and the member would be taken for silent every time. So they grow with its measured round trip.
+ * The short timeouts for a member's answer were chosen for a local network. With a distant member they would expire
+ * before the answer can arrive, and the member would seem silent every time. So these functions extend the timeouts by
+ * the measured round-trip time to the member.
  */
 
 type Context = Uses<'membership'>;
@@ -10,7 +11,7 @@ type Context = Uses<'membership'>;
 /** The round trip that the fixed waits allow for. */
 const LOCAL_MS = 50;
 
-/** Round trips vary, and the estimate is among the shorter ones. */
+/** A safety factor on the measured round trip. Round trips vary, and the measurement is closer to the shorter ones. */
 const ANSWER_MARGIN = 1.5;
 
 /** One direction takes at most this share of a round trip. */

@@ -8,13 +8,13 @@ import type { Attachments } from './attachments.ts';
 import type { NodeRecord, NodeTable } from './nodes.ts';
 
 /*
- * Knows where members have failed, and which networks they were on. A silent seed there may hold the only copy of those
- * networks' tables (`node/readiness/`).
+ * Records the addresses at which members have failed, and which networks they were on. A joining node needs this,
+ * because a silent seed at such an address may hold the only copy of those networks' tables (`node/readiness/`).
  *
- * The membership never lists a member that was suspect or failed before this node came. So the push/pull of a join
- * reports those members, and a node passes on the reports that it got, because their witnesses may all be replaced. A
- * report ends when its member or a successor at its address appears, or when the witnesses would have forgotten the
- * member.
+ * The membership layer never lists a member that was already suspect or failed when this node joined. So the push/pull
+ * of a join carries a report about each such member. A node also passes on the reports that it has received, because
+ * all members that saw the failure may since have been replaced. A report is dropped when its member, or a successor at
+ * the same address, appears. It also expires when the members that saw the failure would have forgotten it.
  */
 
 interface ReportSources {
@@ -27,19 +27,22 @@ interface Report {
   readonly address: Address;
   readonly networks: ReadonlySet<string>;
   readonly expiresAt: number;
-  /** About the size of its names. */
+  /** The approximate size of the member's name and the names of its networks. */
   readonly bytes: number;
 }
 
 /** The most reports that are kept or sent. */
 const MAX_REPORTS = 1_024;
-/** Each hop shortens a report's life by this much, so that reports cannot keep each other alive. */
+/**
+ * A report's remaining life is shortened by this much each time that it is passed on. Otherwise nodes could keep it
+ * alive for ever by sending it back and forth.
+ */
 const HOP_MS = 60_000;
 
 /** The failed members that this node has seen, and those that it was told of. */
 export class FailureReports {
   readonly #state: ReportSources;
-  /** By member. */
+  /** The reports received from peers, by the name of the failed member. */
   readonly #reports = new Map<string, Report>();
   #bytes = 0;
 
@@ -47,7 +50,10 @@ export class FailureReports {
     this.#state = state;
   }
 
-  /** Takes the reports of a push/pull. Beyond the limits, those of the earliest failures are dropped. */
+  /**
+   * Stores the reports that came in a push/pull. If that exceeds the limits, the reports of the earliest failures are
+   * dropped.
+   */
   merge(entries: readonly FailedMemberEntry[]): void {
     for (const entry of entries.slice(0, MAX_REPORTS)) this.#add(entry);
     const isOver = (): boolean =>
@@ -57,13 +63,13 @@ export class FailureReports {
       if (isOver()) this.#remove(node);
   }
 
-  /** Call when a member has become active. */
+  /** Call when a member has become active. Drops the reports about it, and about earlier members at its address. */
   met({ name, address }: Pick<NodeRecord, 'name' | 'address'>): void {
     for (const [node, report] of this.#reports)
       if (node === name || sameAddress(report.address, address)) this.#remove(node);
   }
 
-  /** The addresses at which members of a network have failed, or else of any network. */
+  /** The addresses at which members of a network have failed. Without an argument, those of all networks. */
   addresses(network?: string): Address[] {
     const { attachments, nodes } = this.#state;
     const wasOn = (name: string): boolean =>
@@ -77,7 +83,7 @@ export class FailureReports {
     return [...seen, ...told].map(({ address }) => address);
   }
 
-  /** What to tell a peer, the latest failures first. */
+  /** Returns the reports to send to a peer, the latest failures first. Suspects are reported too. */
   list(isSuspect: (member: string) => boolean): FailedMemberEntry[] {
     const { attachments, countdown, nodes } = this.#state;
     const entries = new Map<string, FailedMemberEntry>();

@@ -15,10 +15,10 @@ import type { Membership } from './membership.ts';
 
 const UNBATCHED_PER_TURN = 16;
 
-/** What waits for one member. */
+/** The messages and pings that are queued for one member until the end of the turn. */
 interface Batch {
   readonly messages: Uint8Array[];
-  /** The callers that share one ping. */
+  /** The callbacks of `roundTrip()` that wait for this batch. A single ping serves them all. */
   readonly pings: (() => void)[];
   pingTimeoutMs: number;
 }
@@ -59,7 +59,7 @@ export class JoinPackets {
     batch.pingTimeoutMs = Math.max(batch.pingTimeoutMs, timeoutMs);
   }
 
-  /** Sends what waits. */
+  /** Sends all queued messages and pings now. */
   flush(): void {
     const batches = [...this.#batches];
     this.#batches.clear();

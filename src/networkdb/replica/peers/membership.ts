@@ -13,10 +13,12 @@ import { StateError } from '../../../runtime/index.ts';
 export type Membership = Omit<MembershipBridge, 'attach'>;
 
 /**
- * Connects the tables to a `Memberlist`. They must exist first, because it announces the local node during
- * startup. Until it is attached, the bridge behaves as a single-node cluster that cannot send.
+ * Connects the tables to a `Memberlist`. The tables must be created first, because the `Memberlist` already reports the
+ * local node to them while it starts. Until `attach()` is called, the bridge behaves as a single-node cluster that
+ * cannot send.
  *
- * Nothing is sent while another process holds this node's name, because peers would take it for that one's.
+ * Nothing is sent while another process holds this node's name, because peers would think that it came from that
+ * process.
  */
 export class MembershipBridge {
   readonly localName: string;
@@ -81,12 +83,14 @@ export class MembershipBridge {
     return this.#memberlist?.internals.longLived.probeTimeoutMs ?? Infinity;
   }
 
-  /** How long the options let a member be silent. */
+  /**
+   * How long a member's silence must be tolerated, as derived from the probe and suspicion options.
+   */
   get toleratedSilenceMs(): number {
     return this.#memberlist?.internals.longLived.toleratedSilenceMs ?? 0;
   }
 
-  /** Whether the records that are being delivered are the last that their stream has received so far. */
+  /** While a stream's records are being delivered: whether no further bytes of that stream are waiting behind them. */
   get hasReadAll(): boolean {
     return this.#memberlist?.internals.longLived.hasReadAll ?? false;
   }
@@ -130,7 +134,10 @@ export function isNameHeld({ readinessEvidence }: Pick<Membership, 'readinessEvi
   return (readinessEvidence?.nameHolder() ?? null) !== null;
 }
 
-/** Whether this node suspects a member, even without having gossiped that. Routing heeds only gossiped suspicions. */
+/**
+ * Whether this node suspects a member, even if it has not gossiped the suspicion. Routing uses `isSuspect` instead,
+ * which counts only gossiped suspicions.
+ */
 export function isSuspectedHere(membership: Membership, member: string): boolean {
   const reason = membership.readinessEvidence?.suspicionOf(member);
   return reason === undefined ? membership.isSuspect(member) : reason !== null;

@@ -10,7 +10,8 @@ import { sortedTexts } from '../../store/text-order.ts';
  *                           +--left on purpose, or replaced at its address--> left --joined--> active
  *
  * Failed and left nodes are remembered for a day, or until a living node needs their room. This file holds only
- * the records. `replica.ts` applies the transitions to entries and attachments.
+ * the records. `replica.ts` applies the transitions to entries and to attachments, which say what networks a node is
+ * on.
  */
 
 /** Whether a node is active, has failed, or has left on purpose. */
@@ -25,13 +26,19 @@ export interface NodeRecord {
   /** The feature bits in `metadata`, or null for a Go node. */
   features: number | null;
   state: NodeState;
-  /** Start ID of its last process that failed or left. Empty if there was none or the ID is unknown. */
+  /**
+   * The random ID of the node's last process that failed or left. It tells a restart from a return. Empty if there was
+   * no such process, or its ID is unknown.
+   */
   startId: Uint8Array;
   /** Whether the membership layer considers the node alive, regardless of `state`. */
   isMember: boolean;
-  /** Lamport time of the newest node event about it. Starts as null, because V8 would box a 0 in every record. */
+  /**
+   * Lamport time of the newest join or leave event about the node. It starts as null instead of 0, because V8 would
+   * allocate a heap number for the 0 in every record.
+   */
   time: number | null;
-  /** Reaper time at which the record is dropped; 0 while active. */
+  /** When the record is dropped, on the `ReaperClock`. 0 while the node is active. */
   expiresAt: number;
   /** When this node last heard from it, through a probe or a join. Null if it never has. */
   heardAt: number | null;
@@ -62,9 +69,15 @@ export class NodeTable {
   /** Set only in simulations. */
   watcher: AttachmentObserver | null = null;
   readonly #records = new Map<string, NodeRecord>();
-  /** Nearly always a single record. A set per address would be a fifth of a large cluster's memory. */
+  /**
+   * The records by address. An address nearly always has a single record, which is stored without a set. A set for
+   * every address would take a fifth of the memory in a large cluster.
+   */
   readonly #byAddress = new Map<string, NodeRecord | Set<NodeRecord>>();
-  /** Few lookups by address happen before a node fails, so a small table builds that index on demand. */
+  /**
+   * Whether `#byAddress` has been built. Lookups by address are rare until a node fails, so a small table builds the
+   * index only at the first lookup.
+   */
   #isIndexed = false;
   readonly #counts: Record<NodeState, number> = { active: 0, failed: 0, left: 0 };
 
@@ -156,7 +169,10 @@ export class NodeTable {
     for (const record of this.#records.values()) if (record.state !== 'active') yield record;
   }
 
-  /** The node in a state that has been gone for longest. One that the membership layer still lists may be reinstated. */
+  /**
+   * Among the failed nodes, or among those that left, finds the one that has been gone the longest. It skips nodes that
+   * the membership layer still lists as alive, because they may be made active again.
+   */
   longestGone(state: 'failed' | 'left'): NodeRecord | undefined {
     if (this.#counts[state] === 0) return undefined;
     let found: NodeRecord | undefined;
@@ -190,5 +206,8 @@ export class NodeTable {
   }
 }
 
-/** Indexing more records at once would block the event loop. */
+/**
+ * A table with more records than this builds its index by address without waiting for a lookup. Indexing more records
+ * in one go would block the event loop.
+ */
 const MAX_UNINDEXED = 2_048;

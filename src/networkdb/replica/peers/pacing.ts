@@ -2,15 +2,16 @@ import type { Clock } from '../../../runtime/index.ts';
 import { TokenBucket } from '../../../runtime/index.ts';
 
 /*
- * Limits a node's total send rate for table events. Credit accumulates up to 100 ms worth. Any positive
- * credit allows a send, which may overdraw it, so a large stream goes out and is paid for afterwards.
- * Packets per destination are also limited within a short window, so as not to overflow its socket buffer.
+ * Limits a node's total send rate for table events with a token bucket. Its tokens are bytes, and the balance is called
+ * credit. The bucket holds up to 100 ms worth. Any positive credit allows a send, even one that overdraws it, so a
+ * large message goes out at once and later sends wait until it is paid for. The packets to each destination are also
+ * limited within a short window, so as not to overflow its socket buffer.
  */
 
 /** Packets that one destination may get within {@link PACKET_WINDOW_MS}. */
 export const PACKETS_PER_WINDOW = 32;
 
-/** Milliseconds of that window. */
+/** The length of the window in which packets to one destination are counted. */
 export const PACKET_WINDOW_MS = 10;
 
 /** Send budget of a node. */
@@ -26,7 +27,10 @@ export class TablePacing extends TokenBucket {
     this.#windowStartedAt = clock.now();
   }
 
-  /** Whether there is credit for retransmissions. Half is reserved for new events. */
+  /**
+   * Whether retransmissions may be sent now. They need a bucket that is half full, because the rest is reserved for new
+   * events.
+   */
   hasSpareCredit(): boolean {
     return this.hasCredit(0.5);
   }

@@ -26,7 +26,7 @@ export interface TableCodec<T> {
 
 /** The codec of a schema that declares its input type `Input`. Reads return its output type `T`. */
 export type SchemaCodec<T, Input> = TableCodec<T> & {
-  /** Carries the type, and is never set. */
+  /** Exists only so that TypeScript can infer `Input`. It is never set. */
   readonly '~input'?: Input;
 };
 
@@ -46,7 +46,7 @@ const decoder = new TextDecoder('utf-8', { fatal: true, ignoreBOM: true });
 
 const NOT_ASCII = /[^\0-\x7f]/;
 
-/** What a built-in codec of text does before and after UTF-8. */
+/** The conversions between a value and its text, for a built-in codec that stores UTF-8 text. */
 interface TextForm<T> {
   readonly toText: (value: T) => string;
   readonly fromText: (text: string) => T;
@@ -72,7 +72,7 @@ const JSON_CHECKS = new WeakMap<object, ((value: unknown) => unknown) | undefine
 
 const RETURNED_NOTHING = new WeakSet<object>();
 
-// Codecs without parameters are created once, so that `Table.readsLike` can compare them.
+// Codecs without parameters are created once, so that `Table.readsLike` can compare them by identity.
 const PLAIN_JSON = createJson();
 const UTF8 = textCodec<string>(
   (value) => {
@@ -87,7 +87,10 @@ export function utf8(): TableCodec<string> {
   return UTF8;
 }
 
-/** An alias, because the declarations of a program that exports `json` could not name an interface. */
+/**
+ * A schema of Yup. This is a type alias because it is not exported: if it were an interface, TypeScript could not write
+ * the declarations of a program that exports `json`.
+ */
 type YupValidator<T> = {
   readonly __isYupSchema__: boolean;
   validateSync(value: unknown): T;
@@ -100,10 +103,13 @@ type DeclaresTypes<Input, Output> = {
   };
 };
 
-// All overloads have the same type parameters, or TypeScript would infer no parameters for a fake of this function.
-// The second names Ajv's type too, so that a wrapper that takes only that still has this type.
-// The overloads are those of a method, so that a wrapper that takes only a `Schema` has this type too. Ajv's type is
-// written out, because an interface would give a generic argument, as in `json(load())`, no type to infer from.
+// The overloads are shaped so that programs can assign their own fakes and wrappers to the type of `json`:
+// - All have the same type parameters. Otherwise TypeScript would infer no parameter types for a fake.
+// - The second also accepts Ajv's validator, so that a wrapper which takes only that validator fits the type.
+// - They are declared on a method, whose parameters TypeScript compares loosely, so that a wrapper which takes only a
+//   `Schema` fits too.
+// Ajv's type is written out each time. With a named interface, TypeScript would have nothing from which to infer the
+// type of a generic argument, as in `json(load())`.
 /* eslint-disable @typescript-eslint/unified-signatures -- one signature would infer `T` from any type guard, as if it were Ajv's */
 /* eslint-disable @typescript-eslint/no-unnecessary-type-parameters, @typescript-eslint/no-unused-vars -- see above for `_Input` */
 /** @function */
@@ -127,14 +133,17 @@ export const json: {
    * @throws StateError `ERR_ARGUMENT_INVALID` if the schema has an unsupported form
    */
   call<T, _Input = never>(schema?: Schema<T> | YupValidator<T>): TableCodec<T>;
-  /** The same, for a wrapper that passes on any of them. */
+  /** Creates a codec for JSON values. This overload is for a wrapper that passes on any supported kind of schema. */
   call<T, _Input = never>(
     schema?:
       | Schema<T>
       | YupValidator<T>
       | { (value: unknown): value is T; readonly schema: object | boolean },
   ): TableCodec<T>;
-  /** The same as a value. TypeScript infers no `T` in `schemas.map(json)`, so write `json<T>` to have it checked. */
+  /**
+   * Creates a codec for JSON values. This overload applies when `json` is passed as a function, as in
+   * `schemas.map(json)`. TypeScript infers no `T` there, so write `json<T>` to have the type checked.
+   */
   // eslint-disable-next-line @typescript-eslint/no-explicit-any -- programs assign the result to codecs of their own types
   call<T, _Input = never>(schema?: Schema<T>): TableCodec<unknown extends T ? any : T>;
 }['call'] = function json<T>(schema?: object): TableCodec<T> {
@@ -144,13 +153,14 @@ export const json: {
 };
 /* eslint-enable @typescript-eslint/unified-signatures, @typescript-eslint/no-unnecessary-type-parameters, @typescript-eslint/no-unused-vars */
 
-/** Whether a codec runs code of the application: it is the application's own, or has a schema. */
+/** Whether a codec runs code of the application. That is true of a custom codec, and of a JSON codec with a schema. */
 export function runsHostCode(codec: TableCodec<unknown>): boolean {
   return codec !== bytes && codec !== UTF8 && codec !== PLAIN_JSON;
 }
 
 /**
- * Whether a codec's schema is a function that has accepted a written value without returning one, as an assertion does.
+ * Whether a codec's schema is a function that has returned nothing for a written value, as an assertion function does.
+ * Reads return the schema's result, so that value would read as `undefined`.
  */
 export function hasReturnedNothing(codec: TableCodec<unknown>): boolean {
   return RETURNED_NOTHING.has(codec);
@@ -179,12 +189,15 @@ function createJson<T>(check?: (value: unknown) => T, isFunction = false): Table
   return codec;
 }
 
-/** Encodes `undefined`. `JSON.stringify` never writes the trailing blank, and earlier releases read the text as null. */
+/**
+ * The text that encodes `undefined`. It differs from an encoded `null` by the trailing space, which `JSON.stringify`
+ * never writes. Earlier releases read it as `null`.
+ */
 const ABSENT_JSON = 'null ';
 
 /**
- * Lets a built-in codec also encode `undefined`, for a call without a request. JSON reads it back as such, if its schema
- * allows. Bytes and text read as empty.
+ * Extends a built-in codec to encode `undefined`, for a service call without a request. A JSON codec decodes it as
+ * `undefined` again, if its schema allows that. The codecs for bytes and text decode it as an empty value.
  */
 export function orAbsent<T>(codec: TableCodec<T>): TableCodec<T> {
   if (codec === bytes) return { ...codec, encode: (value = NO_BYTES as T) => codec.encode(value) };
@@ -202,7 +215,10 @@ export function orAbsent<T>(codec: TableCodec<T>): TableCodec<T> {
   );
 }
 
-/** Like {@link encodeValue}, for bytes that are copied or sent, and not kept. They may be a view of a larger buffer. */
+/**
+ * Like {@link encodeValue}, for a caller that copies or sends the bytes and does not keep them. The result may be a
+ * view of a larger, shared buffer.
+ */
 export function encodeMessage<T>(codec: TableCodec<T>, value: T): Uint8Array {
   const form = textFormOf(codec);
   if (form === undefined) return encodeValue(codec, value);
@@ -234,16 +250,17 @@ export function decodeValue<T>(codec: TableCodec<T>, value: Uint8Array): T {
 }
 
 /**
- * Like {@link decodeValue}, for a view of a frame that holds other messages too, and that other watches read. A codec
- * may keep, change or transfer its bytes, so it gets a copy, unless it only reads them as text.
+ * Like {@link decodeValue}, for a view into a received buffer that also holds other messages, and that other watches
+ * read too. A codec may keep, change or transfer its bytes, so it gets a copy. The built-in codecs of text only read
+ * the bytes, so they get the view itself.
  */
 export function decodeMessage<T>(codec: TableCodec<T>, view: Uint8Array): T {
   return decodeValue(codec, textFormOf(codec) === undefined ? new Uint8Array(view) : view);
 }
 
 /**
- * Like {@link decodeValue}, for stored bytes. A codec of text needs no copy of them, and a short value in ASCII is
- * stored as the very text that it wants.
+ * Like {@link decodeValue}, for bytes from the store. A built-in codec of text needs no copy of them. The store keeps
+ * short values as strings, so one that is all ASCII needs no UTF-8 decoding either.
  */
 export function decodeKept<T>(codec: TableCodec<T>, kept: KeptBytes): T {
   const form = textFormOf(codec);
@@ -267,9 +284,13 @@ function codecError(what: 'encode' | 'decode', cause: unknown): StateError {
   });
 }
 
-/** Recognises the errors of `refusePromise()` and of Yup's `validateSync()`. */
+/**
+ * Whether an error says that a codec or schema returned a promise. `refusePromise()` and Yup's `validateSync()` throw
+ * such errors.
+ */
 function isAboutPromise(error: unknown): boolean {
-  // A validator may build its message on demand, at a cost for each unreadable value.
+  // Read `message` without calling a getter. A validator may build its message on demand, and that would cost time for
+  // each unreadable value.
   const message: unknown = Object.getOwnPropertyDescriptor(Object(error), 'message')?.value;
   return typeof message === 'string' && / returned a promise\b/i.test(message);
 }

@@ -1,5 +1,6 @@
 /*
- * Finds the field that a validator complains of, as a path such as `items.0.price`. Each library has its own form.
+ * Finds the field that a validator has rejected, as a path such as `items.0.price`. Each validation library reports the
+ * field in a different form.
  */
 
 type Loose = Readonly<Record<string, unknown>>;
@@ -32,7 +33,10 @@ export function fieldOfError(error: unknown): string | undefined {
   }
 }
 
-/** Ajv 8 gives a JSON Pointer, and Ajv 6 a path as in JavaScript. Both name a missing or surplus field separately. */
+/**
+ * Returns the path in an error of Ajv. Ajv 8 gives a JSON Pointer, and Ajv 6 a path in JavaScript's syntax. Both put
+ * the name of a missing or surplus field in `params`, so it is appended to the path.
+ */
 function ajvPath({ instancePath, dataPath, params }: Loose): unknown[] {
   const { missingProperty, additionalProperty } = Object(params) as Loose;
   return [instancePath ?? dataPath, missingProperty ?? additionalProperty]

@@ -39,7 +39,7 @@ export function checkOf<T>(schema: Schema<T> | YupSchema<T>): (value: unknown) =
       ? (value: unknown) =>
           refusePromise('a schema', (schema as { parse(value: unknown): T }).parse(value))
       : null;
-  // Yup's Standard Schema always answers with a promise.
+  // Use Yup's `validateSync()`, because its Standard Schema interface always returns a promise.
   const isYup = typeof given.validateSync === 'function' && '__isYupSchema__' in given;
   if (isYup && hasAsyncTest(given)) return refuseAsync;
   if (isYup)
@@ -81,8 +81,9 @@ function refuseAsync(): never {
 }
 
 /**
- * A function returns the value, which may be a boolean. Ajv's return whether it is valid instead, and are recognised by
- * their property `errors`. It is read after the call, because Ajv's standalone code sets it only then.
+ * Runs a schema that is a function. Such a function normally returns the checked value, which may itself be a boolean.
+ * Ajv's validators instead return whether the value is valid, and are recognised by their property `errors`. That
+ * property is read after the call, because Ajv's standalone code sets it only then.
  */
 function functionResult<T>(schema: (value: unknown) => T, value: unknown): T {
   const result = refusePromise('a schema', schema(value));
@@ -102,7 +103,8 @@ function standardResult<T>(
   const result = standard.validate(value);
   if ('then' in result) {
     result.then(undefined, () => undefined);
-    // zod also answers with a promise if a transform throws. Its `parse` throws that error itself.
+    // zod also returns a promise if a transform throws. Call its `parse`, which throws that error, so that the schema
+    // is not wrongly reported as asynchronous.
     parse?.(value);
     return refuseAsync();
   }
@@ -110,7 +112,10 @@ function standardResult<T>(
   throw mismatch(result.issues);
 }
 
-/** The issues' messages can quote the value, so they stay out of the error's message. */
+/**
+ * Creates the error for a value that fails its schema. The issues' own messages can quote the value, so they are left
+ * out of the error's message.
+ */
 function mismatch(issues: readonly unknown[]): StateError {
   const field = fieldOfIssues(issues);
   const text = 'the value does not match the schema';

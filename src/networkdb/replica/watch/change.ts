@@ -138,7 +138,10 @@ export type Notice = EntryNotice | NodeNotice | Resync;
 /** Stands for a value that is missing or unreadable. A codec may return `undefined` itself. */
 export const ABSENT: unique symbol = Symbol('absent');
 
-/** Decodes an entry's value. `isKnown` marks a previous value, which was already reported if unreadable. */
+/**
+ * Decodes an entry's value. `isKnown` is true for the previous value of a change. If that value is unreadable, it has
+ * been reported before, so it is not reported again.
+ */
 export type ValueReader<T> = (entry: StoredEntry, isKnown?: boolean) => T | typeof ABSENT;
 
 /** Reads values without a codec. */
@@ -162,7 +165,10 @@ export function readWith<T>(
   };
 }
 
-/** Converts a notice for its reader, or returns null if it affects no readable value. */
+/**
+ * Converts a queued notice to the change that its reader gets. Returns null if neither the old nor the new value is
+ * readable.
+ */
 export function toChange<T>(notice: Notice, read: ValueReader<T>): Change<T> | NodeChange | null {
   if (!('entry' in notice)) return notice.kind === 'resync' ? notice : nodeChange(notice);
   const { kind, entry } = notice;

@@ -3,7 +3,8 @@ import { Fifo } from '../../../runtime/index.ts';
 import { Heap } from '../../store/heap.ts';
 
 /*
- * Calls the listeners of one channel or table in the order in which their items arrived. It is a k-way merge:
+ * Calls the listeners of one channel or table in the order in which their items (messages or changes) arrived. Each
+ * subscriber has a feed, which is the queue of its unread items. The dispatcher does a k-way merge of those feeds:
  *
  *   feed ─▶ subscriber holds its next item ─┐
  *   feed ─▶ subscriber holds its next item ─┴─▶ sorted by position ─▶ one call per microtask
@@ -21,14 +22,20 @@ export interface Dispatched {
   /** For the dispatcher: the subscriber's index in the heap. */
   index: number;
   readonly tally: Tally;
-  /** Passes the item to the listener, and charges the budget. Must not throw. */
+  /** Passes the item to the listener, and counts the call against the `ReadBudget`. Must not throw. */
   deliver(): void;
 }
 
-/** Orders the calls of some subscribers, and makes each when the budget allows it. */
+/**
+ * Calls subscribers in order. Each call waits until the `ReadBudget`, which limits the reads in one turn of the event
+ * loop, allows it.
+ */
 export class Dispatcher {
   readonly #budget: ReadBudget;
-  /** Most subscribers are added in the right order, and a queue is much faster than the heap that takes the others. */
+  /**
+   * The waiting subscribers. Most are added in the right order, and go into this queue, which is much faster than a
+   * heap. The others go into `#heap`.
+   */
   readonly #queue = new Fifo<Dispatched>();
   readonly #heap = new Heap<Dispatched>(isBefore, 'index');
   #lastQueued: Dispatched | null = null;
@@ -55,7 +62,9 @@ export class Dispatcher {
     void RESOLVED.then(this.#deliverFirst);
   }
 
-  /** One call of this is pending for each subscriber that holds an item. */
+  /**
+   * Delivers the earliest waiting item. For each subscriber that holds an item, one call of this function is pending.
+   */
   readonly #deliverFirst = (): void => {
     const queued = this.#queue.peek();
     const other = this.#heap.first;

@@ -2,20 +2,28 @@ import type { Clock } from '../../../runtime/index.ts';
 import { ReadBudget } from '../../../runtime/index.ts';
 import { Dispatcher } from './dispatcher.ts';
 
-/** A channel or table. A watch of several tables leaves out what it does not select. */
+/**
+ * Identifies a channel or table. For a watch that covers several tables or networks, `name` or `network` is undefined.
+ */
 interface Source {
   readonly kind: string;
   readonly network?: string | undefined;
   readonly name?: string | undefined;
 }
 
-/** What the readers of one source share. Loops over a watch use only the budget. */
+/**
+ * What the readers of one channel or table share: the budget that limits their reads in each turn of the event loop,
+ * and the dispatcher that orders the calls of listeners. A loop over a watch uses only the budget.
+ */
 export interface ReaderGroup {
   readonly budget: ReadBudget;
   readonly dispatcher: Dispatcher;
 }
 
-/** One group for each channel and table that has readers, so that a backlog of one delays no other. */
+/**
+ * Keeps a separate group for each channel and table that has readers, so that a backlog in one does not delay the
+ * readers of another.
+ */
 export class ReaderGroups {
   readonly #clock: Clock;
   readonly #bySource = new Map<string, ReaderGroup>();
@@ -35,12 +43,15 @@ export class ReaderGroups {
     );
   }
 
-  /** Whether a budget has put a reader off until a later turn. */
+  /** Whether a reader must wait for a later turn of the event loop, because its group's budget is used up. */
   get hasPostponed(): boolean {
     return [...this.#bySource.values()].some(({ budget }) => budget.hasWaiting);
   }
 
-  /** The caller must join the group's budget at once, because the group ends when its last reader leaves. */
+  /**
+   * Returns the group of a source, and creates it if needed. The caller must join the group's budget at once, because a
+   * group is removed only when the last reader leaves its budget.
+   */
   of({ kind, network, name }: Source): ReaderGroup {
     const key = JSON.stringify([kind, network, name]);
     let group = this.#bySource.get(key);
@@ -52,7 +63,10 @@ export class ReaderGroups {
     return group;
   }
 
-  /** Lets no reader wait for the others in this turn, because they are about to be closed, or the program to exit. */
+  /**
+   * Lifts the limit that readers share for this turn of the event loop, so that none waits for the others. Call it when
+   * the readers are about to be closed, or the program is about to exit.
+   */
   hurry(): void {
     for (const { budget } of this.#bySource.values()) budget.hurry();
   }

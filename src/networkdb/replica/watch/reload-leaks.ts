@@ -7,19 +7,26 @@ export interface WatchTarget {
   readonly name: string;
 }
 
-/** A bundler may compile one file twice, so the third version is the first suspicious one. */
+/**
+ * The node warns once this many versions of a file have subscribed. Two prove nothing, because a bundler may compile
+ * one file twice.
+ */
 const SUSPICIOUS_VERSIONS = 3;
 
 /**
  * Notices listeners that a hot reload has left running.
  *
- * A reloaded module calls `joinCluster()` again and subscribes again, while the node and the old listener live on. So the
- * node warns, once, if one channel or table has watches without a signal that followed calls by several versions of one
- * file. A route that subscribes for each client calls from the same version each time.
+ * A reloaded module calls `joinCluster()` again and subscribes again, while the node and the old listener live on. So
+ * each watch without a signal is attributed to the file that last called `joinCluster()`, and to the version of that
+ * file's source. The node warns, once, if one channel or table has open watches from several versions of one file. A
+ * request handler that subscribes for each client raises no warning, because its version is always the same.
  */
 export class ReloadLeaks {
   readonly #warn: TableWarnings;
-  /** For each target and file, the versions that have watches. They are forgotten as soon as one watch is closed. */
+  /**
+   * For each target and file, the versions of the file that have opened watches. As soon as one of those watches is
+   * closed, the whole set is forgotten.
+   */
   readonly #open = new Map<string, Set<string>>();
   #caller: { readonly file: string; readonly version: string } | null = null;
   #hasWarned = false;
@@ -28,12 +35,12 @@ export class ReloadLeaks {
     this.#warn = warn;
   }
 
-  /** Says that `joinCluster()` has been called. */
+  /** Records which version of which file has just called `joinCluster()`. */
   calledBy(file: string, version: string): void {
     this.#caller = { file, version };
   }
 
-  /** Notes a new watch, and follows its feed to its end. */
+  /** Records a new watch, and warns if it looks like a leak. Wraps `feed.onEnd` to learn when the watch is closed. */
   opened(target: WatchTarget, feed: { onEnd: () => void }, signal: AbortSignal | undefined): void {
     if (signal !== undefined || this.#caller === null || this.#hasWarned) return;
     const key = JSON.stringify([target.kind, target.network, target.name, this.#caller.file]);

@@ -32,18 +32,27 @@ export interface Subscription extends Disposable, AsyncDisposable {
   close(): void;
 }
 
-/** What is subscribed to. */
+/**
+ * The channel or table that a listener subscribes to. `open` returns a feed, which is the queue of the listener's
+ * unread items.
+ */
 export interface Subscribed<T> {
   readonly resource: Resource;
   readonly open: () => Feed<T>;
-  /** Called once the feed is open. Without it, `ready` waits for the feed's initial entries. */
+  /**
+   * Provides the promise `Subscription.ready`. It is called once the feed is open. If it is missing, that promise waits
+   * for the feed's initial entries.
+   */
   readonly ready?: () => Promise<void>;
   /**
-   * For a listener that fans an item out to many others, one per call: whether it wants the same item again. Such a
-   * listener must not throw, and sets the async context itself.
+   * Only for a listener that passes each item on to many recipients, one per call. Returns whether the listener wants
+   * to be called with the same item again. Such a listener must not throw, and must set the async context itself.
    */
   readonly hasMore?: () => boolean;
-  /** Whether a new feed can take the place of one that has overflowed. A table's would repeat its entries. */
+  /**
+   * Whether to open a new feed when the feed has overflowed. False for a table, because a new feed would repeat all its
+   * entries.
+   */
   readonly resumes: boolean;
   /** Whether an item says that the feed has overflowed and started over, so that the warning is due. */
   readonly showsOverflow?: ((item: T) => boolean) | undefined;
@@ -89,10 +98,13 @@ class Subscriber<T> implements Dispatched {
   readonly #group: ReaderGroup;
   /** Takes the next item when an idle feed becomes readable. */
   readonly #wake: () => void;
-  /** Delivers the items of a snapshot, which have no position, so that a large snapshot holds up no other subscriber. */
+  /**
+   * Delivers the items of a snapshot, which have no position in the order of arrival. They do not go through the shared
+   * dispatcher, so that a large snapshot holds up no other subscriber.
+   */
   #ownDispatcher: Dispatcher | null = null;
   #feed: Feed<T>;
-  /** Null while it waits for the feed. */
+  /** The item that is to be delivered next. Null while the subscriber waits for the feed to have one. */
   #item: T | typeof SKIPPED | null = null;
   #onInitialized: (() => void) | null = null;
   #hasOverflowed = false;
@@ -162,7 +174,8 @@ class Subscriber<T> implements Dispatched {
   }
 
   #repeat(): void {
-    // The shared limit counts calls, but a reader's own limit counts items.
+    // Undo this call's charge to the reader's own limit, which counts each item once. The limit that all readers share
+    // still counts every call.
     this.tally.count -= 1;
     this.#group.dispatcher.add(this);
   }
@@ -177,7 +190,8 @@ class Subscriber<T> implements Dispatched {
   }
 
   #take(): void {
-    // Set first, because the codec may queue another item, which must not overtake this one.
+    // Set `#item` before reading the feed. Reading runs the codec, which may cause another item to be queued. While
+    // `#item` is null, that would start a nested `#take()`, and the new item would overtake this one.
     this.#item = SKIPPED;
     while (!this.#isClosed) {
       const feed = this.#feed;
@@ -208,7 +222,7 @@ class Subscriber<T> implements Dispatched {
     try {
       if (this.#source.resumes && !this.#isClosed) this.#feed = this.#open();
     } catch {
-      // The node has left meanwhile, so no more messages would come.
+      // Opening fails if the node has left meanwhile. No more messages would come, so the subscription just ends.
     }
   }
 

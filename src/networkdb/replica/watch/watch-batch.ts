@@ -4,7 +4,10 @@ import type { BatchOptions } from './watch-options.ts';
 
 type TimedFeed<T> = Feed<T> & { readonly readableSince: number };
 
-/** Collects another feed's items. A batch is never empty, and is ready when it is full or due or the feed ends. */
+/**
+ * Collects the items of another feed (a reader's queue) into batches. A batch is never empty. It is delivered when it
+ * is full, when its delay has passed, or when the feed ends.
+ */
 export class BatchFeed<T> extends Feed<readonly T[]> {
   readonly #items: TimedFeed<T>;
   readonly #clock: Clock;

@@ -2,18 +2,19 @@ import type { Keyspace } from '../../../codec/index.ts';
 import type { EntryLocation } from '../../store/entry.ts';
 
 /*
- * Finds the watches that a write concerns, so that its cost does not grow with the others:
+ * Finds the watches that a write concerns, so that the cost of a write does not grow with the number of other watches:
  *
  *   keyspace or any ─▶ table or any ─▶ prefix ─▶ watches
  *
- * A key is looked up once for each length of prefix in use. There are few, however many the prefixes are.
+ * A key is looked up once for each length of prefix in use. There are few distinct lengths, even if there are many
+ * prefixes.
  */
 
 /** The entries that a watch wants. */
 export interface Interest {
-  /** Null for all. */
+  /** The keyspaces to watch, or null for all. */
   readonly keyspaces: readonly Keyspace[] | null;
-  /** Null for all. */
+  /** The table to watch, or null for all. */
   readonly table: string | null;
   readonly prefix: string;
 }
@@ -31,7 +32,7 @@ export class WatchIndex<W> {
     return this.#interests.keys();
   }
 
-  /** Does nothing if the watch is there. */
+  /** Adds a watch. Does nothing if it has already been added. */
   add(watch: W, interest: Interest): void {
     if (this.#interests.has(watch)) return;
     this.#interests.set(watch, interest);
@@ -69,7 +70,10 @@ export class WatchIndex<W> {
     return found;
   }
 
-  /** The watches that want all of a table that belongs to no keyspace. */
+  /**
+   * Finds the watches for a table that belongs to no keyspace, such as that of node changes. Only watches of all
+   * keyspaces and without a prefix match.
+   */
   findOutside(table: string): readonly W[] {
     const found: W[] = [];
     collect(this.#byKeyspace.get(null), { table, key: '' }, found);

@@ -83,13 +83,16 @@ export type AnyWatchOptions = FilteredWatchOptions & { readonly batch?: BatchOpt
 /** Default limit on a watch's unread changes. */
 export const DEFAULT_WATCH_BUFFER = 65_536;
 
-/** Limits a watch to the entries of a network or table. The options that it overrides are ignored. */
+/**
+ * Limits a watch to the entries of one network or table. The option `network` is then ignored, and so is the option
+ * `table` if the scope names a table.
+ */
 export interface Scope {
   readonly keyspaces: readonly Keyspace[];
   readonly table?: string;
   /** Whether decoding the table's values runs code of the application. */
   readonly runsHostCode?: boolean;
-  /** Is given the new watch's feed, once the options have passed. */
+  /** Called with the new watch's feed (its queue of unread changes), after the options have been checked. */
   readonly onOpen?: (feed: { onEnd: () => void }) => void;
 }
 
@@ -105,7 +108,8 @@ export function checkWatch(options: AnyWatchOptions, scope?: Scope): void {
     local: FLAG,
     batch: OBJECT,
   };
-  // Report an unknown option first, even `timeoutMs`, which `checkWait` knows.
+  // Check for unknown options first. Otherwise `checkWait` would judge the value of `timeoutMs`, which a watch does not
+  // accept at all.
   const [isObject] = OBJECT;
   if (isObject(options)) checkFields('watch', options, Object.keys(rules));
   checkWait(options);

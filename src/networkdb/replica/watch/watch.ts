@@ -18,8 +18,10 @@ import { checkWatch, DEFAULT_WATCH_BUFFER } from './watch-options.ts';
  *
  *   state ─▶ hub ─▶ one feed per watch ─▶ (batches) ─▶ iterator or subscriber
  *
- * An owner's 60,000 entries appear or disappear in one step, but the hub delivers them in slices.
- * Later changes queue behind them, which preserves the order.
+ * The hub passes each change to the watches that want it. A feed is one watch's queue of unread changes.
+ *
+ * All entries of an owner, perhaps 60,000, appear or disappear in one step, but the hub spreads their delivery over
+ * several turns of the event loop. Later changes queue behind them, which preserves the order.
  *
  * A feed reads its snapshot lazily from frozen tables, and keeps later changes in a bounded buffer. A slow
  * reader can restart from a new snapshot (`overflow: 'resync'`). It finishes the current one first, so each
@@ -62,9 +64,9 @@ interface ChangeSet {
 /** Receives changes from the hub, in order. */
 export interface ChangeSink {
   /**
-   * Takes a change that it is listed for in `WatchHub.feeds`. Must not throw.
+   * Receives a change that matches the filter with which this sink was added to `WatchHub.feeds`. Must not throw.
    *
-   * @param position - rises with each change
+   * @param position - the change's place in the order of delivery, which rises with each change
    */
   offer(notice: Notice, about: Pick<ChangeSet, 'sequence' | 'origin'>, position: number): void;
   /** The node has closed. */
@@ -75,15 +77,21 @@ export interface ChangeSink {
 const MAX_PENDING = 1_048_576;
 /** The cost of one change for one watcher, in the bytes by which the scheduler limits work per event loop turn. */
 const DELIVERY_BYTES = 64;
-/** This many skipped entries of a snapshot count as one read. */
+/** While a snapshot is read, skipping this many entries counts as one read against the reader's budget. */
 const SKIPS_PER_READ = 16;
-/** A reader is behind when this share of its buffer is used. */
+/**
+ * A reader is behind when this share of its buffer is used. The node then slows its background jobs, so that the reader
+ * can catch up.
+ */
 const BEHIND_SHARE = 1 / 16;
-/** With this many unread changes, a reader no longer waits for the others. */
+/**
+ * A reader with this many unread changes is far behind. The limit on reads per turn that it shares with other readers
+ * is then lifted.
+ */
 const FAR_BEHIND = 16_384;
 /**
- * The most changes that may exceed `buffer` while a reader waits for others. It covers what arrives until a reader that
- * is far behind has sped up.
+ * While a reader is held back by other readers, its unread changes may exceed the option `buffer` by up to this many.
+ * That is enough for what arrives until the reader counts as far behind and has sped up.
  */
 const MAX_EXCUSED = 2 * FAR_BEHIND;
 
@@ -131,7 +139,10 @@ export class WatchHub {
     return new Watch(feed, options.signal, this.state.clock);
   }
 
-  /** Like `open`, for a reader that is no iterator. That reader must obey `options.signal` itself. */
+  /**
+   * Like `open`, but returns the feed, for a subscriber that needs no iterator. The caller must handle `options.signal`
+   * itself.
+   */
   openFeed<T>(options: AnyWatchOptions, read: ValueReader<T>, scope?: Scope): Feed<unknown> {
     this.state.life.assertOpen();
     checkWatch(options, scope);
@@ -192,9 +203,10 @@ export class WatchHub {
     this.#pendingCount += length;
     if (this.#pendingCount > MAX_PENDING) this.#deliverAll();
     if (this.#isSending) return;
-    // Set before delivering, because `onUnreadable` may write, and that change must wait for this one.
+    // Set this before delivering. A delivery can run `onUnreadable`, which may write, and that new change must wait for
+    // this one.
     this.#isSending = true;
-    // The usual case, a single change, needs no job.
+    // Deliver a single change directly, without starting a background job. That is the usual case.
     if (length === 1) this.#step();
     if (this.#backlog.length === 0) this.#isSending = false;
     else this.state.slices.start(this.#steps());
@@ -230,7 +242,7 @@ export class WatchHub {
   }
 }
 
-/** No network or table has an empty name. In a filter it matches all, as in Docker's `Watch`. */
+/** Treats an empty name in a filter as no filter, as Docker's `Watch` does. No network or table has an empty name. */
 function nameIn(filter: string | undefined): string | undefined {
   return filter === '' ? undefined : filter;
 }
@@ -251,13 +263,19 @@ export class WatchFeed<T> extends Feed<Change<T> | NodeChange> {
   /** The position of each notice in the buffer. */
   readonly #positions = new Fifo<number>();
   #snapshot: Iterator<Notice | typeof SKIPPED, undefined> | null = null;
-  /** The newest change set that the snapshot reflects. */
+  /** The sequence number of the newest change set that the snapshot includes. Only later ones are buffered. */
   #startsAfter = 0;
-  /** Changes were lost since the snapshot. */
+  /** Whether the buffer has overflowed since the snapshot was taken, so that a new snapshot is needed. */
   #isStale = false;
-  /** Changes that arrived while the reader was held back. They do not count against `buffer`. */
+  /**
+   * How many buffered changes arrived while the reader was waiting for other readers. They do not count against
+   * `buffer`.
+   */
   #excusedCount = 0;
-  /** Set while the reader is behind, so that a busy host does not apply changes faster than it reads them. */
+  /**
+   * While the reader is behind, this feed slows the node's background jobs, so that they do not apply changes faster
+   * than the application reads them. This function ends the slowdown. Null while there is none.
+   */
   #endBrake: (() => void) | null = null;
 
   /** Takes the snapshot and subscribes to the hub. */
