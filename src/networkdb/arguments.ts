@@ -4,7 +4,10 @@ import { checkFields, StateError, withTextHint } from '../runtime/index.ts';
  * Checks the arguments of the table API. Every check throws a StateError with `ERR_ARGUMENT_INVALID`.
  */
 
-/** A test, and the words that follow "must be" when a value fails it. `hint` adds what is wrong with that value. */
+/**
+ * A rule for an argument: a test, and the words that follow "must be" in the error if a value fails the test. `hint`
+ * returns more words for that error, which say what is wrong with this particular value.
+ */
 export type Rule = readonly [
   passes: (value: unknown) => boolean,
   expected: string,
@@ -42,6 +45,8 @@ export function withMethods(...names: string[]): Rule {
 type Fields = Readonly<Record<string, unknown>>;
 
 /**
+ * Throws unless the value passes the rule.
+ *
  * @param call - the name of the call, for the message
  * @param fields - the error's fields, which are public API; by default the invalid value under its name
  */
@@ -58,7 +63,10 @@ export function checkArgument(
   throw new StateError('ERR_ARGUMENT_INVALID', text, fields ?? { [name]: value });
 }
 
-/** Requires that every option has a rule, and passes it or is undefined. `false` counts as no options. */
+/**
+ * Throws if an option has no rule, or if it is defined and fails its rule. Passing `false` in place of the options
+ * counts as passing none.
+ */
 export function checkOptions(
   call: string,
   options: unknown,

@@ -102,7 +102,10 @@ export interface TableLimits {
   readonly maxWaitingAnswers: number;
 }
 
-/** This limit is usually computed from the memory, so it may have a fraction. */
+/**
+ * Checks `limits.maxBytes`. Programs usually compute it from the size of the memory, so a fraction is accepted and
+ * rounded down.
+ */
 const maxBytesRule: rule.Rule<number | null> = (given, path, validator) => {
   if (given === undefined) return null;
   const bytes = typeof given === 'number' ? Math.floor(given) : NaN;
@@ -209,7 +212,7 @@ export interface TableTimings {
   readonly trustVolume?: boolean;
 }
 
-/** The intervals are those of Go's NetworkDB. */
+/** The rule that checks the options under `tables`. The default intervals are those of Go's NetworkDB. */
 function timingsRule({ pushPull }: MemberlistConfig): rule.Rule<Required<TableTimings>> {
   const rules = {
     batchMs: rule.nullable(rule.integer(null, 0, 10_000)),
@@ -256,7 +259,7 @@ const hostnameRule = rule.where<string | null>(
   (given) =>
     typeof given === 'string' && given.isWellFormed() && utf8Length(given) <= MAX_HOSTNAME_BYTES,
 );
-/** Also checks the environment variable. */
+/** The rule for the option `silentSeeds`. The variable `NETWORKDB_SILENT_SEEDS` is checked with it too. */
 export const silentSeedsRule: rule.Rule<SilentSeeds | null> = rule.where<SilentSeeds | null>(
   null,
   "'wait' or 'ignore'",
@@ -325,13 +328,16 @@ export interface TablesOptions extends Required<TableTimings> {
   readonly retransmitMult: number;
   /** Bytes of table events per second, across all peers. */
   readonly maxBytesPerSecond: number;
-  /** Whether the user has set that limit, so that it also holds on links. */
+  /**
+   * Whether the user has set `gossip.maxBytesPerSecond`. Only then does that limit also apply to links, the persistent
+   * connections between members.
+   */
   readonly pacesLinks: boolean;
   /** Whether local names may contain a slash. Go nodes split paths at slashes and would truncate the name. */
   readonly allowSlash: boolean;
-  /** How long a member looks for its cluster before it is ready alone. */
+  /** The option `dns.cacheMs`. It is also how long a member looks for its cluster before it becomes ready alone. */
   readonly dnsCacheMs: number;
-  /** Null if the option is unset. */
+  /** What a new member does if its seeds do not answer. Null if the option is unset. */
   readonly silentSeeds: SilentSeeds | null;
   readonly limits: TableLimits;
 }
@@ -340,7 +346,7 @@ export interface TablesOptions extends Required<TableTimings> {
 export interface NetworkDBConfig {
   readonly memberlist: MemberlistConfig;
   readonly tables: TablesOptions;
-  /** Null for the machine's name. */
+  /** The hostname to announce. Null means that the node uses the machine's name. */
   readonly hostname: string | null;
   readonly tags: Tags;
   readonly logging: LoggingOptions;
@@ -416,7 +422,10 @@ export const NODE_RETENTION_MS = 86_400_000;
 /** Longest tombstone retention that a peer can request, in milliseconds. */
 export const MAX_RESIDUAL_MS = 86_400_000;
 
-/** How long a node's leave of a network is remembered: longer than its entries, which could otherwise return. */
+/**
+ * How long to remember that a node has left a network. This is longer than its entries are kept, because a peer that
+ * still has them could otherwise bring them back.
+ */
 export function attachmentRetentionMs(options: TablesOptions): number {
   return options.reapEntryMs + 5 * options.reapPeriodMs;
 }

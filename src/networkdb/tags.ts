@@ -5,14 +5,17 @@ import type { Rule } from './arguments.ts';
 /** Names and values by which members describe themselves, such as `{ role: 'worker', zone: 'a' }`. */
 export type Tags = Readonly<Record<string, string>>;
 
-/** The check of tags, for the option and for arguments. */
+/** The rule that checks tags, both in the option `tags` and in the arguments of calls. */
 export const TAGS: Rule = [
   areTags,
   `a plain object of texts with non-empty names, at most ${MAX_TAGS_BYTES} bytes in all and ${MAX_TAG_TEXT_BYTES} each`,
   wrongTagHint,
 ];
 
-/** Names a tag that is not text, such as one from an unset environment variable. */
+/**
+ * Returns the words by which an error names a tag that is not text, such as one taken from an unset environment
+ * variable. Returns '' if there is no such tag.
+ */
 function wrongTagHint(tags: unknown): string {
   const pairs = rule.isGroup(tags) ? Object.entries(tags) : [];
   const [name, value] = pairs.find(([, each]) => typeof each !== 'string') ?? [];
@@ -33,7 +36,7 @@ function areTags(value: unknown): boolean {
   );
 }
 
-/** A frozen copy in the order of the names, so that equal tags have equal bytes. */
+/** Returns a frozen copy of the tags, sorted by name, so that equal tags are encoded as equal bytes. */
 export function copyTags(tags: Tags): Tags {
   return Object.freeze(
     Object.fromEntries(Object.entries(tags).sort(([a], [b]) => (a < b ? -1 : 1))),

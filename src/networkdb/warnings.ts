@@ -11,22 +11,28 @@ import {
   TokenBucket,
 } from '../runtime/index.ts';
 
-/** The cure for handlers and listeners that outlive a reload of their module. */
+/** The advice that a warning gives about handlers and listeners which keep running after their module was reloaded. */
 export const HOT_RELOAD_CURE =
   'pass { signal }, and abort the previous one first: globalThis.reload?.abort(); const { signal } = (globalThis.reload = new AbortController()); see docs/start/develop-locally.md';
 
 /** The warnings of the table layer. */
 export class TableWarnings extends Warner {
-  /** Set by the engine. See `Replica.leftNetworks`. */
+  /**
+   * Returns the networks that this node is not on, but whose entries it keeps for the tables file. The engine sets this
+   * to `Replica.leftNetworks`.
+   */
   leftNetworks: () => readonly string[] = () => [];
-  /** Rate limits that allow a short burst of warnings. Each kind has its own, so that neither suppresses the other. */
+  /**
+   * Rate limits that allow a short burst of warnings. `featureLimit()` and `hostileTime()` each have their own limit,
+   * so that neither suppresses the other's warnings.
+   */
   readonly #featureLimits: TokenBucket;
   readonly #hostileTimes: TokenBucket;
   /** The tables that were opened with `logKeys: false`, by network. */
   readonly #secretTables = new Map<string, Set<string>>();
   /**
-   * Some of the tables that were opened without `logKeys: false`. Tools hide the keys of a table that no member lists
-   * here.
+   * The tables that were opened without `logKeys: false`, by network. The map is bounded, so it may lack some of them.
+   * The operator's tools show a table's keys only if some member lists the table here.
    */
   readonly #plainTables = new Map<string, Set<string>>();
 
@@ -49,7 +55,7 @@ export class TableWarnings extends Warner {
     if (this.throttle.isDue('WARN_JOINING', network)) this.stillJoiningNow(network, reason);
   }
 
-  /** Not throttled, because it is raised once for a call of `joinCluster()`. */
+  /** Like `stillJoining`, but not throttled, because it is called at most once for each call of `joinCluster()`. */
   stillJoiningNow(network: string, reason: string): void {
     const text = `this member is still joining ${network}, because ${reason}`;
     this.raise('WARN_JOINING', text, { network });
@@ -63,8 +69,8 @@ export class TableWarnings extends Warner {
   }
 
   /**
-   * Passes on a problem in the words of a seed source. An error that is not the library's comes from the application's
-   * code.
+   * Raises `WARN_SEEDS` with a message that a seed source has worded. If `fields.error` is not one of the library's
+   * errors, the application's code threw it, and it is reported as a failure of that code.
    */
   seeds(message: string, fields: LogFields): void {
     const { error } = { ...fields };
@@ -106,7 +112,8 @@ export class TableWarnings extends Warner {
   /** @param from - the member that wrote the value */
   unreadableValue(resource: Resource, from: string, error: GossipError, key?: string): void {
     const { kind, network, name } = resource;
-    // `status` shows the text, and a field's path can contain the key of a record.
+    // Leave out the field's path if the table's keys are hidden. `networkdb status` shows this text, and the path can
+    // contain the key of a record.
     const isSecret = this.hidesKeysOf(network, name);
     const part = isSecret ? 'it' : partOf(error);
     const fields = unreadableFields(resource, from, error);
@@ -177,8 +184,8 @@ export class TableWarnings extends Warner {
   }
 
   /**
-   * Passes on a limit in the words of a feature built on networks, or with `fields.error` a failure of the
-   * application's code.
+   * Raises `WARN_LIMIT` with a message that a feature built on networks, such as an add-on, has worded. If `fields` has
+   * an `error`, the warning is reported as a failure of the application's code.
    */
   featureLimit(message: string, fields: LogFields): void {
     if ('error' in Object(fields))
@@ -329,7 +336,7 @@ export class TableWarnings extends Warner {
     this.throttled('WARN_TABLES_FILE', text, { path });
   }
 
-  /** @param holder - the name in the lock, if it has one */
+  /** @param holder - the name of the node that holds the file's lock, or null if the lock does not name one */
   tablesFileLocked(path: string, holder: string | null): void {
     const who =
       holder === null
@@ -399,7 +406,10 @@ export class TableWarnings extends Warner {
     this.raise('WARN_TABLES_FILE', text, { path });
   }
 
-  /** Adds to the text of a limit that networks which this node is not on take some of the room. */
+  /**
+   * Extends the text of a warning about a limit. If the tables file keeps entries of networks that this node is not on,
+   * the text names those networks, because their entries count against the limit too.
+   */
   #withLeftNetworks(text: string): string {
     const left = this.leftNetworks();
     if (left.length === 0) return text;
@@ -417,19 +427,21 @@ export class TableWarnings extends Warner {
 /** The fields of a report about a value that a codec could not read. */
 export function unreadableFields(resource: Resource, from: string, error: GossipError): LogFields {
   const { field } = error.fields;
-  // Runs for each unreadable value, and a spread is several times slower.
+  // This runs for each unreadable value, so use `Object.assign`. A spread is several times slower.
   return Object.assign(
     resourceFields(resource),
     field === undefined ? { from, error } : { from, field, error },
   );
 }
 
-/** Adds the entry to the error of a value that a table's codec has refused to write. */
+/**
+ * Takes the error with which a codec has refused to encode a value, and returns one that also names the table and key.
+ */
 export function withEntry(
   { code, message, fields, cause }: GossipError,
   entry: Readonly<Record<'network' | 'table' | 'key', string>>,
 ): StateError {
-  // Programs match the end of the message, which names the field.
+  // Keep the original message last. It ends with the name of the field, and programs match that ending.
   const text = `cannot write the key ${shortKey(entry.key)} in the table ${entry.table}: ${message}`;
   return new StateError(code, text, { ...fields, ...entry, cause });
 }
