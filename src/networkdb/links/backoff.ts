@@ -6,7 +6,7 @@ import { randomBelow } from '../../runtime/index.ts';
  * that opens and breaks at once counts as a failure too.
  */
 export class Backoff {
-  /** The dials since a connection last worked. */
+  /** The number of dials since a connection last made progress. */
   dialCount = 0;
   #dialledAt = -Infinity;
 
@@ -30,5 +30,5 @@ export class Backoff {
 
 const MIN_DISTANCE_MS = 125;
 const MAX_DISTANCE_MS = 5_000;
-/** After this long without a dial, the earlier failures say nothing about the next one. */
+/** After this long without a dial, the backoff starts over, because the earlier failures are too old to matter. */
 const FORGET_MS = 30_000;

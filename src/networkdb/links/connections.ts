@@ -7,9 +7,9 @@ import type { Uses } from '../replica/context.ts';
 import type { Backoff } from './backoff.ts';
 
 /*
- * The connections under one link. Either end dials when it has something to send and no connection. If both
- * dial at once, both connections stay: each end reads both and writes to its newer one. Frames carry their
- * numbers, so the ends need not agree on one.
+ * The TCP connections under one link (`links.ts`). Either end dials when it has something to send and no connection. If
+ * both dial at once, both connections stay: each end reads both and writes to its newer one. The ends need not agree on
+ * one connection, because the data travels in numbered frames, and the receiver skips those that it already has.
  *
  * The dialler writes first. Until then the acceptor ignores the connection, which may be an abandoned dial.
  *
@@ -23,9 +23,18 @@ type Context = Uses<'clock' | 'counters' | 'life' | 'membership' | 'random'>;
 
 /** What the connections tell their link. */
 export interface ConnectionEvents {
-  /** There is a new connection to write to. @param former - the other end until now, if it has changed */
+  /**
+   * There is a new connection to write to.
+   *
+   * @param former - the previous greeting of the other end, if that end has since restarted or begun a new link.
+   * Otherwise null
+   */
   opened(peer: LinkGreeting, former: LinkGreeting | null): void;
-  /** @param isCurrent - whether it came on the connection that this end writes to */
+  /**
+   * A record, which is one encrypted write of the other end, has arrived.
+   *
+   * @param isCurrent - whether it came on the connection that this end writes to
+   */
   record(record: Uint8Array, isCurrent: boolean): void;
   partOfRecord(isCurrent: boolean): void;
   writable(): void;
@@ -55,7 +64,7 @@ export class Connections {
   #retry: Timer | null = null;
   #isSilent = false;
 
-  /** @param past - what an earlier link knew of the other end */
+  /** @param past - what the previous link to this member has left: the other end's greeting, and the dial backoff */
   constructor(
     state: Context,
     own: LinkGreeting,
@@ -69,7 +78,7 @@ export class Connections {
     this.#events = events;
   }
 
-  /** The other end, as of the latest connection. */
+  /** The greeting that identifies the other end: its process and its link. Null if no connection has opened yet. */
   get peer(): LinkGreeting | null {
     return this.#peer;
   }
@@ -141,7 +150,9 @@ export class Connections {
     return { node: peer.from, answer: this.#greeting(), handlers: { ...handlers, onRecord } };
   }
 
-  /** Closes the connections in use. */
+  /**
+   * Closes the connections in use. Leaves alone a running dial, and accepted connections that have had no write yet.
+   */
   disconnect(): void {
     for (const side of SIDES) {
       this.#streams[side]?.close();
@@ -209,8 +220,9 @@ export class Connections {
   /**
    * Makes a stream the connection that this end writes to.
    *
-   * @param known - the other end when this handshake began. If a different end has connected since, that end is the
-   * newer one, so this stream is closed unless it comes from there too
+   * @param known - the other end's greeting as it was known when this handshake began. If a different process or link
+   * of the member has connected since, that one is newer. This stream is then closed, unless it comes from the newer
+   * one too
    * @returns false if the stream was closed
    */
   #adopt(
@@ -265,4 +277,5 @@ const SIDES = ['dialled', 'accepted'] as const;
 type Side = (typeof SIDES)[number];
 /** How many dials in a row the member may accept and close before the link's users hear of a failure. */
 const BUSY_DIALS = 2;
+/** The most accepted connections to keep on which the dialler has not written yet. Beyond it, the oldest is closed. */
 const MAX_UNPROVEN = 2;

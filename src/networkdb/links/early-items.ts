@@ -3,15 +3,15 @@ import type { Uses } from '../replica/context.ts';
 
 /*
  * Members send to a node as soon as they see it on a network, while the application still awaits `joinNetwork()` and
- * can neither watch nor serve yet. The node keeps what arrives meanwhile for the first watch or handler of that channel
- * or service, until a second after the join.
+ * can neither watch nor serve yet. The node keeps the items (batches of messages, or requests) that arrive meanwhile
+ * for the first watch or handler of that channel or service, until a second after the join.
  */
 
 /** The items that are kept during one join. */
 export class KeptItems<T> {
   /** Whether the join itself has ended. */
   isSynced = false;
-  /** By the name of the lane. */
+  /** By the name of the channel or service. */
   readonly #items = new Map<string, T[]>();
   #costBytes = 0;
 
@@ -43,7 +43,10 @@ export class KeptItems<T> {
   }
 }
 
-/** Keeps the items of one kind of lane until the application has had a chance to watch or serve. */
+/**
+ * Keeps early items until the application has had a chance to watch or serve. Channels and services each have an
+ * instance.
+ */
 export class EarlyItems<T> {
   readonly #state: Uses<'life'>;
   readonly #onUntaken: (item: T) => void;
@@ -75,7 +78,10 @@ export class EarlyItems<T> {
     for (const kept of all) this.#release(kept);
   }
 
-  /** The items kept for a network. Undefined from a second after its join has ended. */
+  /**
+   * Returns the items kept for a network. Returns undefined unless its join is running, or ended less than a second
+   * ago.
+   */
   of(network: string): KeptItems<T> | undefined {
     return this.#joining.get(network);
   }
@@ -87,5 +93,8 @@ export class EarlyItems<T> {
 
 /** How long after a join its items are still kept. */
 export const CHANCE_MS = 1_000;
-/** The most that one `KeptItems` should hold. All lanes of one kind on a network share this limit. */
+/**
+ * The most that one `KeptItems` should hold. All channels of a network share one such budget, and all its services
+ * another.
+ */
 const MAX_KEPT_BYTES = 8_388_608;

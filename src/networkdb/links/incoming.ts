@@ -13,7 +13,10 @@ export interface Reception {
   deliver(from: string, lane: string, item: Uint8Array | null, headers: Uint8Array | null): void;
 }
 
-/** An item that arrives in pieces. One that is too large has no `bytes`: its pieces are discarded. */
+/**
+ * An item (a message of a lane, see `lane.ts`) that arrives in pieces. If it is larger than this node accepts, `bytes`
+ * is null and its pieces are discarded.
+ */
 interface Unfinished {
   readonly bytes: GrowingBytes | null;
   readonly hugeBytes: number;
@@ -67,7 +70,9 @@ export class Incoming {
   }
 
   /**
-   * Adds or removes one pause on a lane. @returns whether the lane has paused or resumed, which the sender must learn
+   * Adds or removes one pause on a lane. The lane stays paused as long as it has at least one.
+   *
+   * @returns whether the lane has just paused or resumed. If so, the sender must be told
    */
   changePause(lane: LaneId, change: 1 | -1): boolean {
     const pause = this.#pauses.get(lane.key) ?? { lane, count: 0, lateBytes: 0 };
@@ -109,7 +114,7 @@ export class Incoming {
 
   /**
    * Throws if the sender ignores a pause. Every acknowledgement lists the paused lanes, so a correct sender can start
-   * only about one window of items after the pause begins. The check allows two.
+   * only about one flow-control window (`WINDOW_BYTES`) of items after the pause begins. The check allows two windows.
    */
   #checkCredit({ lane, itemBytes }: IncomingFrame): void {
     const pause = this.#pauses.get(lane);
@@ -165,5 +170,8 @@ function malformed(text: string): CodecError {
   return new CodecError('ERR_CODEC_MALFORMED', text);
 }
 
-/** The node's budget for reassembly, in items of the maximum size. */
+/**
+ * Limits the memory for reassembling items larger than `HUGE_BYTES`. On all links together, they may take this many
+ * times the maximum size of an item.
+ */
 const MAX_HUGE_AT_ONCE = 4;

@@ -3,9 +3,16 @@ import { LANE, laneId, totalBytes } from '../../codec/index.ts';
 import type { Waiter } from '../../runtime/index.ts';
 import { Fifo, StateError } from '../../runtime/index.ts';
 
-/* A lane is one ordered queue of messages (items) in a link, with its own flow control, like a stream of HTTP/2. */
+/*
+ * A lane is one ordered queue in a link, with its own flow control, like a stream of HTTP/2. For example, each channel
+ * has a lane. An item is one message in that queue, such as a request or a batch of channel messages. On the wire, an
+ * item travels as one numbered frame, or as several if it has headers or is cut into pieces.
+ */
 
-/** One item of a lane, in parts. They are not copied, so nobody may modify them. */
+/**
+ * The bytes of one item, as buffers that are sent one after another. The link does not copy the buffers, so nobody may
+ * modify them.
+ */
 export type Item = readonly Uint8Array[];
 
 /**
@@ -20,33 +27,41 @@ export type LinkLoss = 'silent' | 'gone' | 'full' | 'closed';
 
 /** Produces a lane's items only when they can be sent, so that a newer write can still replace one that waits. */
 export interface LaneSource {
-  /** Returns the next item. After null, it is not asked again until the lane is woken. */
+  /** Returns the next item, or null if there is none. After null, the lane does not ask again until `Links.wake`. */
   take(): Item | null;
-  /** What has not been taken yet, and when the oldest of it was queued. */
+  /** The number and size of the items that have not been taken yet, and when the oldest of them was queued. */
   backlog(): { readonly items: number; readonly bytes: number; readonly since: number };
-  /** Called once per item, in order, when the receiver's handler has had it. */
+  /**
+   * Called once per item, in order, when the receiver has acknowledged the item. It has reached its handler by then.
+   */
   acknowledged?(): void;
 }
 
 /** The callbacks of the component that uses one kind of lane, such as channels or services. */
 export interface LaneHandler {
-  /** Gets each item once, in its lane's order, and may keep the bytes. */
+  /** Called once with each item, in its lane's order. The handler may keep the bytes. */
   receive(from: string, lane: LaneId, item: Uint8Array, headers: Uint8Array | null): void;
   /** An item that arrived was larger than this node accepts. */
   refused?(from: string, lane: LaneId): void;
   /**
    * Items of the lane may not have arrived. They are marked `isLost`, and the lane has dropped its source.
    *
-   * @param isFirst - false if this loss has been reported for another lane of the kind
+   * @param isFirst - false if the same loss has already been reported for another lane of this kind
    */
   lost?(member: string, lane: LaneId, reason: LinkLoss, isFirst: boolean): void;
   /** A member has left or failed in the middle of an item of this kind. Called once, however many items there were. */
   cutOff?(from: string): void;
-  /** The connection has broken while the lane waits. The link dials again, and then repeats what is unacknowledged. */
+  /**
+   * The connection has broken while the lane has unsent or unacknowledged items. The link dials again, and then resends
+   * what is unacknowledged.
+   */
   interrupted?(member: string, lane: LaneId): void;
-  /** A dial failed while the lane waits. The link keeps trying until it gives up as `silent`. */
+  /**
+   * A dial has failed while the lane has unsent or unacknowledged items. The link keeps trying until it gives up as
+   * `silent`.
+   */
   unreachable?(member: string, lane: LaneId): void;
-  /** A link has ended for another reason than being idle, or its other end has been replaced. */
+  /** A link has ended for another reason than being idle, or the member has restarted or begun a new link. */
   reset?(member: string, isRestart: boolean): void;
 }
 
@@ -54,12 +69,16 @@ export interface LaneHandler {
 export interface Gate {
   isOpen(): boolean;
   /**
-   * Tells the gate's owner that an item waits. The owner answers later, with `Links.recheckGates` or `Links.dropGated`.
+   * Tells the gate's creator that an item waits at the gate. The creator later calls `Links.recheckGates` if the gate
+   * has opened, or `Links.dropGated` to give up.
    */
   request(): void;
 }
 
-/** Returns the gate for an item that must follow this node's writes to a network, or null if there are none. */
+/**
+ * Returns the gate that holds an item back until the member has confirmed this node's earlier table writes to a
+ * network. Returns null if there are no such writes to wait for.
+ */
 export type GateFor = (network: string, member: string) => Gate | null;
 
 /** An item from the moment it is queued until it is acknowledged. */
@@ -67,7 +86,7 @@ export class QueuedItem {
   /** Whether any of it may have reached the member. */
   isSent = false;
   isLost = false;
-  /** Whether the rest of it is not to be sent. `Links.withdraw` sets this. */
+  /** Whether the sender has taken the item back with `Links.withdraw`, so that its unsent bytes are skipped. */
   isWithdrawn = false;
   /** Whether the link has let go of it, because it was acknowledged, withdrawn or lost. */
   isSettled = false;
@@ -105,7 +124,9 @@ export class QueuedItem {
 export interface Frame extends OutgoingFrame {
   readonly queuedItem: QueuedItem;
   readonly isLast: boolean;
-  /** Where the frame ended when it was last written, in the count of bytes that `Uplink` keeps for all links. */
+  /**
+   * `Uplink` counts the bytes that all links have written. This is that count just after the frame was last written.
+   */
   position: number;
   /** Whether it is a small item that was sent although the node's congestion window was full. */
   isExempt: boolean;
@@ -129,7 +150,10 @@ export function headersFrame(
   };
 }
 
-/** Releases before 1.1 skip this lane, so an item also arrives if such a process has just replaced its receiver. */
+/**
+ * The lane that carries the tracing headers of items. Releases before 1.1 skip its frames. So an item with headers
+ * still arrives if a process of such a release has just replaced the intended receiver.
+ */
 export const HEADERS_LANE: LaneId = laneId(LANE.headers, '');
 
 /** Picks some of a link's lanes. */
@@ -139,11 +163,11 @@ export type LaneFilter = (lane: Lane) => boolean;
 export class Lane {
   readonly id: LaneId;
   readonly queue: Fifo<QueuedItem> = new Fifo();
-  /** The source to ask for more items. Null once it has run out, until the lane is woken again. */
+  /** The source to ask for more items. It is null from when the source runs out until the next `Links.wake`. */
   source: LaneSource | null = null;
   /** The item that is being sent in pieces. */
   unfinished: QueuedItem | null = null;
-  /** Items that are queued or unacknowledged, and their cost in memory. */
+  /** The number of items that are queued or unacknowledged. `costBytes` is their cost in memory. */
   count = 0;
   costBytes = 0;
   /** The size of the unacknowledged frames, plus `ITEM_COST_BYTES` for each. */
@@ -164,7 +188,7 @@ export class Lane {
     return this.unfinished !== null || this.queue.length > 0 || this.source !== null;
   }
 
-  /** Whether a sender should go on without waiting. */
+  /** Whether the queue is short enough that a caller may add more without waiting. */
   get hasRoom(): boolean {
     return this.costBytes < HIGH_WATER_BYTES;
   }

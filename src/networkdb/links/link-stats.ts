@@ -1,7 +1,7 @@
 import { LANE } from '../../codec/index.ts';
 import type { Link } from './link.ts';
 
-/** What waits on one lane of a link. */
+/** What waits on one lane of a link. A lane is one of the ordered queues that share the connection to a member. */
 export interface LaneStats {
   /** What the lane carries. `notices` are about channels, and `confirmations` are for `flush()`. */
   readonly kind: 'channel' | 'notices' | 'calls' | 'replies' | 'writes' | 'confirmations';
@@ -11,9 +11,9 @@ export interface LaneStats {
   readonly name: string;
   /** Items that are unsent or unacknowledged. What was sent together counts as one. */
   readonly queued: number;
-  /** What they cost in memory. */
+  /** The memory that the queued items take. */
   readonly queuedBytes: number;
-  /** Age of the oldest. An acknowledgement usually takes up to 200 ms, and a second for writes. */
+  /** The age of the oldest queued item. An acknowledgement usually takes up to 200 ms, and a second for writes. */
   readonly waitedMs: number;
   /** Whether the member has paused the lane, because it reads too slowly. */
   readonly isHeld: boolean;

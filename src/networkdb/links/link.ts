@@ -16,12 +16,12 @@ import { SLOW_MS } from './stalls.ts';
 import type { Uplink } from './uplink.ts';
 
 /*
- * One end of a link. It outlives its connections, and ends when the member leaves or fails, stays silent for too long,
- * or the link is idle. An ended link is never revived: it gives up what it had to send, and the next link has a higher
- * serial number.
+ * One end of a link (`links.ts`). It outlives its connections, and ends when the member leaves, fails or stays silent
+ * for too long. It also ends after a long idle time. An ended link is never revived: it gives up what it had to send,
+ * and the next link has a higher serial number.
  *
  * Each end writes records, which are encrypted chunks of the stream. A record holds either numbered frames of data, or
- * a status, which acknowledges frames and lists the paused lanes.
+ * a status, which acknowledges frames and lists the lanes (`lane.ts`) on which the receiver wants no new items for now.
  *
  * The other end may not notice for a long time that the link has ended, and go on writing into a dead connection. So an
  * end that gives up leaves a resume point: the number of frames that it has received. The next link continues from that
@@ -38,7 +38,7 @@ export type LinkContext = Uses<'clock' | 'counters' | 'life' | 'membership' | 'r
 export interface ResumePoint {
   /** The serial number of the link on which this node began to count `arrived`. */
   readonly since: number;
-  /** The end whose frames were counted. */
+  /** The greeting of the other end, whose frames `arrived` counts. */
   readonly peer: LinkGreeting | null;
   readonly arrived: number;
   readonly backoff: Backoff;
@@ -52,7 +52,10 @@ export interface LinkOwner {
   readonly stalls: Stalls;
   /** Schedules a call of `link.flush()`. `FlushTimer` decides when. */
   flushSoon(link: Link): void;
-  /** Calls `link.flush()` again when other links next write, if the window has room by then. */
+  /**
+   * Calls `link.flush()` again when other links next write, if the node's congestion window (`uplink.ts`) has room by
+   * then.
+   */
   flushWithRoom(link: Link): void;
   mayDial(): boolean;
   /** Whether a link has lately seemed silent although its data was only delayed, which suggests a slow uplink. */
@@ -84,7 +87,7 @@ export class Link {
   readonly member: string;
   readonly outgoing: Outgoing;
   readonly connections: Connections;
-  /** When a frame was last queued or received. Only the idle check updates it, so it may be a minute off. */
+  /** When the link was last in use. Only the idle check updates it, so it may be a minute off. */
   usedAt: number;
   /** When bytes last arrived. */
   heardAt: number = -Infinity;
@@ -95,23 +98,26 @@ export class Link {
   readonly #drainers = new Map<Waiter<void>, LaneFilter>();
   readonly #watchdog: Watchdog;
   #incoming: Incoming;
-  /** The stall of its event loop that the member last reported, and when the report arrived. */
+  /** For how long the member's event loop was blocked, according to its latest status, and when that status arrived. */
   #memberStall = { ms: 0, at: -Infinity };
   #statusTimer: Timer | null = null;
   #statusDelayMs = 0;
   #statusAt = -Infinity;
   #isStatusDue = false;
   #wantsStatus = false;
-  /** Whether frames were written since the member was last asked for a status. */
+  /** Whether this end has written frames since it last asked the member for a status. */
   #hasUnasked = false;
   #isReceiving = false;
-  /** What the link has written since it last ran out of items, filled its connection or let the event loop run. */
+  /**
+   * The bytes that the link has written without a break. A break is when it runs out of items, fills its connection or
+   * yields to the event loop.
+   */
   #unbrokenBytes = 0;
   #idleTimer: Timer;
   #wasUsed = false;
   #isEnded = false;
 
-  /** @param resumePoint - of the previous link to this member */
+  /** @param resumePoint - what the previous link to this member has left, if anything */
   constructor(state: LinkContext, owner: LinkOwner, own: LinkGreeting, resumePoint?: ResumePoint) {
     const past = resumePoint ?? {
       since: own.serial,
@@ -171,8 +177,9 @@ export class Link {
   }
 
   /**
-   * The stall of its event loop that the member has lately reported. Infinity if its host has accepted a dial but the
-   * member has not answered, because its process may be blocked for any length of time.
+   * For how long the member's event loop was lately blocked, according to its own report, or 0. It is Infinity if the
+   * member's host has accepted a dial but the member has not answered, because its process may then be blocked for any
+   * length of time.
    */
   get memberStallMs(): number {
     return this.#state.clock.now() - this.#memberStall.at < SLOW_MS ? this.#memberStall.ms : 0;
@@ -202,8 +209,8 @@ export class Link {
     if (this.#hasUnasked && connections.isOpen && (isAsking || outgoing.needsAcknowledgement)) {
       this.#hasUnasked = false;
       this.#wantsStatus = true;
-      // Ask even if the frames have filled the connection. Otherwise the acknowledgement that opens the window would
-      // also wait for the connection to drain.
+      // Ask for a status even if the frames have filled the connection. Otherwise the acknowledgement that opens the
+      // window would also wait for the connection to drain.
       this.#writeStatus();
     } else if (this.#isStatusDue) this.#sendStatus();
     if (this.#drainers.size === 0) return;
@@ -226,7 +233,10 @@ export class Link {
     if (this.#statusTimer !== null) this.#sendStatus();
   }
 
-  /** Acknowledges what has arrived, and waits until the items of some lanes are acknowledged or lost. */
+  /**
+   * Acknowledges what has arrived, and waits until all items of the lanes that `isAwaited` picks are acknowledged or
+   * lost.
+   */
   async drained(wait: WaitOptions, isAwaited: LaneFilter): Promise<void> {
     this.acknowledge();
     if (!this.outgoing.has(isAwaited)) return;
@@ -284,9 +294,9 @@ export class Link {
   }
 
   /**
-   * Returns null if the next link cannot resume from here. That is so if an item is half received, because its pieces
-   * are discarded. It is also so if the other end's greeting has no `since`: such an end numbers its frames from 0
-   * again for each new link.
+   * Returns the point from which the next link can resume, or null if it cannot. That is so if an item is half
+   * received, because its pieces are discarded. It is also so if the other end's greeting has no `since`: such an end
+   * numbers its frames from 0 again for each new link.
    */
   #resumePoint(): ResumePoint | null {
     const { peer, backoff } = this.connections;
@@ -344,8 +354,8 @@ export class Link {
   }
 
   /**
-   * Acknowledges at once if this node's event loop has lately stalled. The timer would probably fire so late that the
-   * member would consider the path broken.
+   * Acknowledges at once if this node's event loop has lately stalled, and no status was sent within `STATUS_MS`. The
+   * status timer would probably fire so late that the member would consider the path broken.
    */
   #statusIfSlow(): void {
     if (this.heardAt - this.#statusAt >= STATUS_MS && this.#owner.stalls.isSlow) this.#sendStatus();
@@ -415,12 +425,16 @@ function isReplication({ lane }: IncomingFrame): boolean {
 
 /** The most that one link writes in one turn of the event loop, unless `Clock.hasSpareTime` allows more. */
 const TURN_BYTES = 262_144;
-/** The delay of an acknowledgement. If the link breaks meanwhile, messages that did arrive are reported as lost. */
+/**
+ * How long a receiver may delay an acknowledgement. It is kept short because, if the link ends meanwhile, the sender
+ * reports messages as lost although they did arrive.
+ */
 const STATUS_MS = 200;
 /**
- * The longer delay of a status, used because sending one costs as much as a small table write. It applies to table
- * writes and their confirmations, because a flush has acknowledgements of its own. It also applies when the status only
- * shows that this end is alive: while a record is still arriving, or a lane is paused.
+ * How long a receiver may delay a status that is not urgent. Sending a status costs as much as a small table write, so
+ * it pays to send fewer. This delay applies to table writes and their confirmations, because `flush()` has
+ * acknowledgements of its own and does not wait for a status. It also applies when the status only shows that this end
+ * is alive: while a record is still arriving, or a lane is paused.
  */
 export const LATE_STATUS_MS = 1_000;
 /** A silence is blamed on a slow uplink only if at least this much was queued or unacknowledged. */

@@ -17,8 +17,8 @@ import type { Uplink } from './uplink.ts';
 import { OWN_BYTES } from './uplink.ts';
 
 /*
- * The sending half of a link. Lanes take turns, round-robin, as far as their flow control allows. A turn is one piece
- * of a large item, or as many whole items as would fill a piece:
+ * The sending half of a link. Its lanes (ordered queues of items, see `lane.ts`) take turns, round-robin, as far as
+ * their flow control allows. A turn is one piece of a large item, or as many whole items as would fill a piece:
  *
  *   lanes ─▶ [ frames written to the connection | frames to write ] ─▶ removed when acknowledged
  *
@@ -41,15 +41,15 @@ export class Outgoing {
   readonly #uplink: Uplink;
   readonly #line = new Fifo<Lane>();
   readonly #unfinished = new Set<QueuedItem>();
-  /** The lane that is in the middle of its turn, and what it has sent in it. */
+  /** The lane that is in the middle of its turn. `#turnBytes` is how much it has sent in this turn. */
   #turn: Lane | null = null;
   #turnBytes = 0;
   /** Size of the unacknowledged frames that were exempt from the window. */
   #exemptBytes = 0;
   #frames: Frame[] = [];
-  /** Number of `#frames[0]`. */
+  /** The sequence number of `#frames[0]`, which is the oldest unacknowledged frame. */
   #first = 0;
-  /** The number and size of the unacknowledged frames that have been written to the present connection. */
+  /** How many of the unacknowledged frames have been written to the present connection, and their total size. */
   #writtenCount = 0;
   #writtenBytes = 0;
   #paused: ReadonlySet<string> | 'all' = NONE;
@@ -59,12 +59,18 @@ export class Outgoing {
     this.#uplink = uplink;
   }
 
-  /** Whether this link may soon have to wait for the node's window, unless the member acknowledges. */
+  /**
+   * Whether to ask the member for an acknowledgement at once. Without one, this link may soon have to wait for room in
+   * the node's congestion window.
+   */
   get needsAcknowledgement(): boolean {
     return 2 * this.#writtenBytes >= OWN_BYTES && this.#uplink.isHalfFull;
   }
 
-  /** Whether frames or lanes wait for their turn. After `nextRecord` has returned null, they wait for the window. */
+  /**
+   * Whether frames or lanes wait for their turn. If this is still true after `nextRecord` has returned null, they wait
+   * for room in the congestion window.
+   */
   get hasSendable(): boolean {
     return this.#turn !== null || this.#line.length > 0 || this.#writtenCount < this.#frames.length;
   }
@@ -188,7 +194,7 @@ export class Outgoing {
     return lane;
   }
 
-  /** Drops the unsent items of a kind of lane. @returns the lanes that had some, or a half-sent one */
+  /** Drops the unsent items of a kind of lane. @returns the lanes that had unsent items or a half-sent item */
   dropUnsent(kind: LaneKind): readonly Lane[] {
     const lanes = [...this.lanes.values()].filter(
       ({ id, hasUnsent }) => id.kind === kind && hasUnsent,
@@ -198,7 +204,7 @@ export class Outgoing {
     return lanes;
   }
 
-  /** Drops the items of a network whose gates are closed. @returns the lanes that had some */
+  /** Drops those items of a network that still wait at a closed `Gate`. @returns the lanes that have lost items */
   dropGated(network: string): readonly Lane[] {
     const lanes = [...this.lanes.values()].filter((lane) => {
       if (lane.id.network !== network) return false;
@@ -314,8 +320,8 @@ export class Outgoing {
    * Makes the next frame, from the lane whose turn it is or else from the next lane that may send. Returns null if no
    * lane may. For an item with headers, it queues both frames and returns the one with the headers.
    *
-   * @param roomBytes - the room in the node's window. An item that exceeds both this and `OWN_BYTES` goes in pieces,
-   * unless too many already do
+   * @param roomBytes - the room in the node's window. An item that exceeds both this room and `OWN_BYTES` is cut into
+   * pieces, unless `MAX_UNFINISHED` items are already being sent in pieces
    */
   #cutNext(roomBytes: number): Frame | null {
     for (let lane = this.#turn ?? this.#line.take(); lane !== undefined; lane = this.#line.take()) {
@@ -370,7 +376,10 @@ export class Outgoing {
     else this.#line.push(lane);
   }
 
-  /** Makes the frames that need not wait for the window. Their lanes keep their places in the line. */
+  /**
+   * Makes frames of the small items that may be sent although the congestion window is full. This does not count as a
+   * turn, so their lanes keep their places in the round-robin line.
+   */
   #cutExempt(): void {
     for (const lane of this.lanes.values()) {
       while (lane.unfinished === null && lane.flightBytes < WINDOW_BYTES) {
@@ -429,8 +438,8 @@ export class Outgoing {
 }
 
 /**
- * On these lanes an item makes sense without those before it. So when the other end is replaced and the items in flight
- * are lost, the unsent ones are still sent.
+ * The kinds of lanes on which an item makes sense without those before it. When the member restarts or begins a new
+ * link, and the items in flight are lost, these lanes still send their unsent items.
  */
 const SELF_CONTAINED: readonly number[] = [LANE.channel, LANE.calls, LANE.replies];
 const NONE: ReadonlySet<string> = new Set();

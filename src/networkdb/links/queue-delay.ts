@@ -10,7 +10,7 @@ import { Fifo } from '../../runtime/index.ts';
  */
 
 interface Timed {
-  /** Where the frame ends, in the count of bytes that `Uplink` keeps for all links. */
+  /** `Uplink` counts the bytes that all links have written. This is that count just after the frame was written. */
   readonly position: number;
   readonly writtenAt: number;
 }
@@ -57,9 +57,10 @@ export class QueueDelay {
 }
 
 /**
- * While a busy uplink of 1 Mbit/s or more works, some member acknowledges a frame this often. A longer pause means that
- * the uplink is idle, or that the paths of the frames in flight are broken.
+ * How long a measurement stays valid, and how long the acknowledgement of a timed frame is still expected. While a busy
+ * uplink of 1 Mbit/s or more works, some member acknowledges a frame at least this often. A longer pause means that the
+ * uplink is idle, or that the paths of the frames in flight are broken.
  */
 const ACKNOWLEDGED_WITHIN_MS = 1_250;
-/** Bounds the memory while no member acknowledges anything. */
+/** The most frames that are timed at once. It bounds the memory while no member acknowledges anything. */
 const MAX_TIMED = 4_096;

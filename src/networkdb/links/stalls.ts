@@ -15,12 +15,17 @@ const MIN_STALL_MS = 100;
 const LONG_STALL_MS = 300;
 
 /**
- * Overload is measured as the time in long stalls, less the time between them, and begins at `from`. One stall adds at
- * most `perStall`, so that a single freeze is no overload. The cap `most` lets an overload end within seconds.
+ * The thresholds of overload. The node keeps a score that rises by the time spent in long stalls, and falls by the time
+ * between them. It counts as overloaded once the score reaches `from`. One stall adds at most `perStall`, so that a
+ * single freeze is no overload. The score never exceeds `most`, so that an overload ends within seconds of the last
+ * stall.
  */
 const OVERLOAD_MS = { perStall: 1_000, from: 1_500, most: 5_000 };
 
-/** The latest stalls of this node's event loop. On a clock that reports none, the node never counts as slow. */
+/**
+ * Tracks the latest stalls, which are times in which this node's event loop was blocked. If the clock does not report
+ * stalls, the node never counts as slow.
+ */
 export class Stalls {
   readonly #clock: Clock;
   #endedAt = -Infinity;
@@ -64,7 +69,7 @@ export class Stalls {
   }
 
   #noteLong(beganAt: number, endedAt: number): void {
-    // Each late timer reports the stall, so reports overlap.
+    // Each late timer reports the same stall, so reports overlap. Count only the part that is new.
     const newFrom = Math.max(beganAt, this.#overload.at);
     const ms = this.#overloadMsAt(newFrom) + Math.min(endedAt - newFrom, OVERLOAD_MS.perStall);
     this.#overload = { ms: Math.min(ms, OVERLOAD_MS.most), at: endedAt };

@@ -7,44 +7,49 @@ import { QueueDelay } from './queue-delay.ts';
  * bound they would fill a router's deep queue, and the probes would time out behind their bytes.
  *
  * The window is about what the uplink carries in one probe timeout, so a slow uplink's queue stays about that long. Two
- * measurements give a lower bound for it, and the higher one counts:
+ * measurements each give a lower bound for that amount, and the window is the higher of them:
  *
  * - The bytes that members have acknowledged within the last probe timeout.
  * - The rate at which they have acknowledged the current burst. After a pause, this opens the window of a fast path
  *   within a round trip or two.
  *
- * After a pause, both are zero, so the window has a floor. That is `START_BYTES`, or what the uplink carried when it
- * was last busy if that is less. A short probe timeout lowers the floor and the burst allowance (see below) in
- * proportion, because members then suspect a silent node sooner.
+ * After a pause, both measurements are zero, so the window has a floor. That is `START_BYTES`, or what the uplink
+ * carried when it was last busy if that is less. A short probe timeout lowers the floor and the burst allowance (see
+ * below) in proportion, because members then suspect a silent node sooner.
  *
  * Acknowledgements are read only once in each turn of the event loop. So on a busy host, a burst that exceeds the floor
  * starts a turn or two late, even on a fast uplink.
  *
  * Nothing can be measured in the first round trip of a burst, and on a long path that wait is costly. So links get a
- * burst allowance, which grows with the round trip and replaces the window while it is larger. The uplink may turn out
- * to be slow. Therefore links take turns to use the allowance in small pieces, so that every receiver keeps getting
- * data, and the allowance never exceeds what the uplink carried when it was last busy.
+ * burst allowance, which is an amount that they may send without any measurement. It grows with the round-trip time,
+ * and applies instead of the window whenever it is the larger of the two. The uplink may turn out to be slow. Therefore
+ * links take turns to use the allowance in small pieces, so that every receiver keeps getting data, and the allowance
+ * never exceeds what the uplink carried when it was last busy.
  *
  * No measurement foresees that a fast uplink is about to slow down. The whole window then waits in its queue, and a
  * member hears from this node only when a record (one encrypted write) of its own link arrives. So links that write at
  * the same time always take turns, with records so small that one round of them passes a slow uplink before a member
  * declares this node failed.
  *
- * Bytes count as in flight until they, or any that were written after them on any link, are acknowledged: a queue
- * keeps its order. And each link may always have {@link OWN_BYTES} in flight. So members that have stopped reading
- * cannot hold up the others, and every receiver keeps getting bytes that prove this node alive.
+ * Bytes count as in flight until they are acknowledged, or until later bytes on any link are. The uplink's queue keeps
+ * its order, so the earlier bytes must have left it by then. And each link may always have {@link OWN_BYTES} in flight.
+ * So members that have stopped reading cannot hold up the others, and every receiver keeps getting bytes that prove
+ * this node alive.
  */
 
 /** What the window needs to know of the node's probes. */
 export interface ProbeTimes {
-  /** For how long the window may fill the uplink. It must exceed a round trip. */
+  /** The probe timeout. The uplink should be able to carry a whole window in this time. It must exceed a round trip. */
   readonly probeTimeoutMs: number;
   readonly roundTripMs: number;
 }
 
-/** The window of a node's links. Positions count the bytes that all links have written. */
+/**
+ * The congestion window of a node's links. A position is a value of the running count of bytes that all links have
+ * written.
+ */
 export class Uplink {
-  /** All that members have acknowledged so far. */
+  /** The total of the bytes that members have acknowledged so far. */
   acknowledgedBytes = 0;
   readonly delay: QueueDelay;
   readonly #clock: Clock;
@@ -57,13 +62,19 @@ export class Uplink {
    */
   #carriedBytes = 0;
   #carriedAt = 0;
-  /** `#carriedBytes` when the uplink was last busy, or its highest value since. It does not decay in a pause. */
+  /**
+   * The best estimate of what the uplink can carry: `#carriedBytes` when the uplink was last busy, or its highest value
+   * since. Unlike `#carriedBytes`, it does not decay while the uplink is idle.
+   */
   #rememberedBytes = Infinity;
   /**
-   * The window's floor, and the largest burst allowance. Null until first used, because the probes are set up after the links.
+   * The window's floor, and the largest burst allowance. Null until first used, because the probes are set up after the
+   * links.
    */
   #bounds: Bounds | null = null;
-  /** A burst begins with a large frame, and is measured for one probe timeout. */
+  /**
+   * The current burst. One begins with a frame of at least `OWN_BYTES`, and its rate is measured for one probe timeout.
+   */
   #burst = { position: 0, beganAt: -Infinity, acknowledgedBytes: 0 };
 
   /** The fixed size of the window while `during` runs. */
@@ -80,12 +91,15 @@ export class Uplink {
     return 2 * this.#flightBytes >= this.#windowBytes();
   }
 
-  /** Whether links must take turns with one record each, because the burst allowance stands in for the window. */
+  /** Whether links must take turns with one record each. That is so while the burst allowance exceeds the window. */
   get needsTurns(): boolean {
     return this.#allowanceBytes() > this.#windowBytes();
   }
 
-  /** Whether the window has room for at least `OWN_BYTES`, the amount that a link may write even when it is full. */
+  /**
+   * Whether the window has room for at least `OWN_BYTES`. That much a link may have in flight even if the window is
+   * full.
+   */
   get hasRoom(): boolean {
     return this.#sharedRoomBytes() >= OWN_BYTES;
   }
@@ -95,7 +109,8 @@ export class Uplink {
   }
 
   /**
-   * Calls `write` with the window fixed at its present size, because links would recompute it several times per record.
+   * Calls `write` with the window fixed at its present size. Otherwise links would recompute that size several times
+   * per record.
    */
   during(write: () => void): void {
     this.#fixedBytes = this.#windowBytes();
@@ -111,7 +126,9 @@ export class Uplink {
     return Math.max(this.#sharedRoomBytes(), OWN_BYTES - ownBytes);
   }
 
-  /** The most that a record should carry while so many links take turns. Infinity if full records are small enough. */
+  /**
+   * The most that a record should carry while `linkCount` links take turns. Infinity if full records are small enough.
+   */
   recordBytesFor(linkCount: number): number {
     const roundBytes = probeTimeoutShare(this.#probes.probeTimeoutMs) * ROUND_BYTES;
     const shareBytes = Math.floor(roundBytes / linkCount);
@@ -135,7 +152,8 @@ export class Uplink {
     const [now, burst] = [this.#clock.now(), this.#burst];
     const { probeTimeoutMs } = this.#probes;
     const { floorBytes } = (this.#bounds ??= boundsFor(probeTimeoutMs, Infinity));
-    // The first acknowledgements of a burst cover only part of it, so they would understate a fast uplink.
+    // The uplink counts as busy only once the burst is half a probe timeout old. The first acknowledgements of a burst
+    // cover only part of it, so they would understate a fast uplink.
     const wasBusy =
       this.#flightBytes + OWN_BYTES >= floorBytes && 2 * (now - burst.beganAt) >= probeTimeoutMs;
     let totalBytes = 0;
@@ -227,8 +245,8 @@ const MAX_GROWTH = 4;
  */
 const ASSUMED_BYTES_PER_MS = 25_000;
 /**
- * The largest burst allowance. An uplink of 1 Mbit/s carries it in just under five seconds. By default, that is how long a
- * member which hears nothing from this node meanwhile takes to declare it failed.
+ * The largest burst allowance. An uplink of 1 Mbit/s carries it in just under five seconds. By default, that is how
+ * long a member which hears nothing from this node meanwhile takes to declare it failed.
  */
 const MAX_ALLOWANCE_BYTES = 589_824;
 const ALLOWANCE_PIECE_BYTES = 8_192;

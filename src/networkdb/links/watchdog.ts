@@ -5,8 +5,9 @@ import type { Clock, Timer } from '../../runtime/index.ts';
  *
  *   progress ── 2.5 s without ──▶ dial a second connection ── the timeout without ──▶ give up
  *
- * A firewall may forget an idle connection, so the first use of one counts as silent after only one second. On a slow
- * uplink, a link's bytes may still wait behind those of other links, so it gives up after a minute at the earliest.
+ * A firewall may forget an idle connection, so when a link uses one again, it dials a second connection after only one
+ * second without progress. On a slow uplink, a link's bytes may still wait behind those of other links, so the link
+ * then gives up after a minute at the earliest.
  *
  * Each check adds its planned interval to the silence, not the time that really passed. So a stall of this process is
  * not blamed on the member.
