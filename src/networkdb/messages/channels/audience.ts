@@ -5,11 +5,12 @@ import type { Arrival, ChannelMessage, MessageDecoder } from './channel-feed.ts'
 import type { ChannelTracer, TracedCall } from './channel-tracer.ts';
 
 /*
- * Puts many listeners behind one subscription, so that a message is queued and traced once, however many clients want
- * it.
+ * An audience is a group of listeners, such as the clients of a driver, that share one subscription to a channel. So a
+ * message is queued and traced once, however many clients want it.
  *
- * The subscription passes the same message again until all listeners have had it. So each listener's call counts
- * against the channel's budget for one turn of the event loop, and no later message overtakes it.
+ * The subscription calls the audience once per listener with the same message, until all listeners have had it. So each
+ * listener's call counts against the channel's budget for one turn of the event loop, and no later message overtakes
+ * it.
  */
 
 type Item = Required<ChannelMessage<unknown>>;
@@ -24,10 +25,15 @@ export interface RawMessage {
 /** What an audience uses of its channel. */
 export interface AudienceParts {
   readonly subscribe: (pass: (message: RawMessage) => void, hasMore: () => boolean) => Subscription;
-  /** Returns the position of the first message that a new listener gets. @throws as `Channel.subscribe` */
+  /**
+   * Prepares for a new listener. Returns the position, in this node's order of arrival, of the first message that the
+   * listener gets.
+   *
+   * @throws the errors of `Channel.subscribe`
+   */
   readonly admit: () => { readonly position: number; readonly ready: Promise<void> };
   readonly decode: MessageDecoder<Item>;
-  /** Whether all listeners get the same object. */
+  /** Whether a message is decoded only once, so that all listeners get the same object. */
   readonly decodesOnce: boolean;
   readonly tracer: ChannelTracer | null;
   readonly report: (error: unknown) => void;
@@ -61,7 +67,10 @@ export class Audience {
     this.#subscription = parts.subscribe(this.#callNext, () => this.#round !== null);
   }
 
-  /** An audience ends with its last listener. */
+  /**
+   * Whether no listener is left. The last listener to close also closes the subscription, so an empty audience cannot
+   * be reused.
+   */
   get isEmpty(): boolean {
     return this.#listeners.size === 0;
   }

@@ -8,13 +8,14 @@ import type { Readers } from './readers.ts';
 export type Room = 'all' | 'messages' | 'nothing';
 
 /**
- * Decides what a channel with `onSlow: 'drop'` still queues for a receiver. Headers have a budget of their own, so they
- * take no room from messages: an HTTP client's baggage can be a thousand times the size of each.
+ * Decides what a channel with `onSlow: 'drop'` still queues for a receiver. Tracing headers have a budget of their own,
+ * so that they take no room from messages. That matters because the headers can carry an HTTP client's baggage, which
+ * may be a thousand times the size of a message.
  */
 export class Backlogs {
   readonly #links: Links;
   readonly #readers: Readers;
-  /** By member: the cost of the headers that such channels have queued, if any. */
+  /** By member: the memory cost of the tracing headers that channels with `onSlow: 'drop'` have queued for it. */
   readonly #headerBytes = new Map<string, number>();
 
   constructor(links: Links, readers: Readers) {
@@ -24,7 +25,8 @@ export class Backlogs {
 
   roomAt(member: string, lane: LaneId): Room {
     const room = roomBeside(this.#links.queuedBytes(member), this.#headerBytes.get(member) ?? 0);
-    // A channel that the member keeps up with loses no message, however much waits on the others.
+    // If this channel's own queue is short, the member keeps up with it. So drop none of its messages, however much
+    // other channels have queued.
     return room === 'nothing' && this.#links.hasRoom(member, lane) ? 'messages' : room;
   }
 
@@ -39,8 +41,8 @@ export class Backlogs {
   }
 
   /**
-   * Charges an item's headers to the member's budget until the item is acknowledged or lost. The item's fixed overhead
-   * is charged too, because headers split a burst into many small items.
+   * Charges the headers of a queued batch (an item of the link) to the member's budget until the item is acknowledged
+   * or lost. The item's fixed overhead is charged too, because headers split a burst into many small items.
    */
   chargeHeaders(member: string, queuedItem: QueuedItem): void {
     if (queuedItem.headers === null) return;
@@ -61,6 +63,9 @@ function roomBeside(queuedBytes: number, headerBytes: number): Room {
   return headerBytes < MAX_HEADER_BYTES ? 'all' : 'messages';
 }
 
-/** The budgets for messages and for headers. They leave 24 of a link's 64 MiB to calls, writes and other channels. */
+/**
+ * The budgets for messages and for headers. A link may queue 64 MiB, so together they leave 24 MiB for calls, writes
+ * and other channels.
+ */
 const MAX_MESSAGE_BYTES = 33_554_432;
 const MAX_HEADER_BYTES = 8_388_608;

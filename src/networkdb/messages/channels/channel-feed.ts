@@ -5,8 +5,8 @@ import { ITEM_COST_BYTES } from '../../links/lane.ts';
 import type { ReceivedHeaders } from '../../tracing/headers.ts';
 
 /*
- * A feed is the queue behind one watch or subscription of a channel. Senders pause once it holds a megabyte. If a watch
- * is then not read in time, it fails, so that it cannot block them any longer.
+ * A feed is the queue behind one watch or subscription of a channel. Senders pause once it holds a megabyte. If the
+ * application then does not read the watch in time, the watch fails, so that it cannot block the senders any longer.
  */
 
 /** One message of a channel. */
@@ -31,9 +31,11 @@ export interface Arrival {
   readonly from: string;
   readonly batch: MessageBatch;
   readonly headers: ReceivedHeaders | null;
-  /** How many messages had arrived at this node before its first. */
+  /**
+   * The position of the batch's first message in this node's order of arrival: how many messages had arrived before it.
+   */
   readonly position: number;
-  /** How many feeds got it. */
+  /** How many feeds got the batch. */
   readerCount: number;
   /**
    * For each message of a `send()`: how many feeds could not decode it, or ended before reading it. Created on demand.
@@ -54,13 +56,13 @@ function headerCostOf({ headers }: Arrival): number {
   return headers === null ? 0 : headers.sizeBytes + ITEM_COST_BYTES;
 }
 
-/** What a feed tells the channel's other parts. */
+/** The callbacks through which a feed reaches the rest of the channel. */
 export interface FeedEvents {
   /** The queue is no longer full. */
   resume(): void;
   /** Messages of this member were discarded or could not be decoded, and the member should be told. */
   unread(from: string): void;
-  /** How many calls of this node have found a queue full. */
+  /** How many calls of `publish()` and `send()` on this node have found a queue full so far. */
   waitCount(): number;
 }
 
@@ -69,16 +71,18 @@ export class ChannelFeed<T> extends Feed<T> {
   bufferedCount = 0;
   /** The part of `queuedBytes` that is due to headers. */
   headerBytes = 0;
-  /** Whether it gets what this node publishes. */
+  /** Whether the feed also gets the messages that this node publishes. */
   isLocal = false;
   /**
-   * Whether it feeds a subscription. That is exempt from the read timeout, because only earlier listeners can delay it.
+   * Whether the reader is a subscription. A subscription never fails for not being read, because the library does the
+   * reading, and only earlier listeners can delay that.
    */
   isSubscription = false;
   /** The topics that it reads, or null for all. */
   topics: Set<string> | null = null;
   /**
-   * For `deadlock-breaker.ts`: its `waitCount` when the reader took its latest message, and the bypasses granted since.
+   * State for `deadlock-breaker.ts`. `waitsBeforeRead` is the value of `waitCount()` when the reader took its latest
+   * message. `usedBypasses` counts the calls that have since been allowed to skip their wait because of this feed.
    */
   waitsBeforeRead: number = Infinity;
   usedBypasses = 0;
@@ -201,7 +205,7 @@ export class ChannelFeed<T> extends Feed<T> {
 }
 
 /**
- * Notes that one feed will not read a range of a batch.
+ * Notes that one feed will not read the messages of a batch from index `start` up to `end`.
  *
  * @returns whether the batch came from `send()`, and all feeds have now missed one of those messages
  */
@@ -214,5 +218,8 @@ function miss(arrival: Arrival, start: number, end: number): boolean {
 }
 
 const FULL_BYTES = 1_048_576;
-/** Other members pause long before this, but this node's own messages may keep coming until they are dropped. */
+/**
+ * From this size, the reader counts as far behind, and may read more in each turn of the event loop. Other members
+ * pause long before this, but this node's own messages may keep coming until they are dropped.
+ */
 const FAR_BEHIND_BYTES = 4 * FULL_BYTES;

@@ -27,7 +27,10 @@ export class ChannelTracer {
     this.#subject = { node, network, channel: name };
   }
 
-  /** @param given - the caller's topics, which `send` has yet to check */
+  /**
+   * Runs `send` inside a `publish` trace. @param given - the caller's topics. They may be invalid, because `send`
+   * checks them only later
+   */
   publish(
     member: string | null,
     given: unknown,
@@ -54,8 +57,8 @@ export class ChannelTracer {
   }
 
   /**
-   * Adds tracing to a subscription. It holds one message at a time, so its listener always gets the one that was
-   * decoded last, and the headers can be remembered from decoding.
+   * Adds tracing to a subscription. A subscription holds one message at a time, so its listener always gets the message
+   * that was decoded last. The decoder can therefore remember that message's headers for the listener.
    *
    * @param report - gets the failure of a traced listener, in the async context that the tracer gave it
    */
@@ -75,9 +78,9 @@ export class ChannelTracer {
   }
 
   /**
-   * Traces the first listener of a message. Further listeners run in the context that the tracer has made for the
-   * first. If one of them fails, it gets a trace event of its own, because the first event may have ended already, or
-   * never end.
+   * Returns a function that runs the listeners of one message. The first listener gets a trace event, and further
+   * listeners run in the async context that the tracer has made for that event. If a further listener fails, the
+   * failure gets a trace event of its own, because the first event may have ended already, or may never end.
    */
   delivery<T>(
     item: Item<T>,

@@ -63,7 +63,13 @@ export class ChannelWatch<T> extends Watch<Required<ChannelMessage<T>>> {
     return list.known();
   }
 
-  /** Uses up a step of the channel's budget. Unlike a pause in the loop, `db.stop()` waits for the rest. @internal */
+  /**
+   * Uses up one step of the channel's read budget, which limits how many messages are read in one turn of the event
+   * loop. A reader calls this after costly work, so that the event loop runs sooner. The reader could also pause in its
+   * loop, but then `db.stop()` would not wait for the remaining messages.
+   *
+   * @internal
+   */
   endStep(): void {
     this.#parts.feed.budget?.exhaust();
   }

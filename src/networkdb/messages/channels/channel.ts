@@ -189,10 +189,11 @@ export class Channel<T> {
    * arrived during the join. A message that the codec cannot decode is skipped, raises `WARN_USAGE`, and is counted as
    * `channels.unreadable`.
    *
-   * A slow reader makes the senders of this channel wait. The watch fails if it is not read for 10 s (by default) while a
-   * megabyte is queued.
+   * A slow reader makes the senders of this channel wait. The watch fails if it is not read for 10 s (by default) while
+   * a megabyte is queued.
    *
-   * @throws StateError `ERR_ARGUMENT_INVALID`, `ERR_NETWORK_NOT_JOINED`, `ERR_CLOSED`; from the loop `ERR_WATCH_OVERFLOW`
+   * @throws StateError `ERR_ARGUMENT_INVALID`, `ERR_NETWORK_NOT_JOINED`, `ERR_CLOSED`; from the loop
+   * `ERR_WATCH_OVERFLOW`
    */
   watch(options: ChannelWatchOptions = {}): ChannelWatch<T> {
     checkWait(options);
@@ -211,10 +212,12 @@ export class Channel<T> {
   }
 
   /**
-   * Calls a listener with each message that {@link Channel.watch} would yield. The next call does not wait for a promise
-   * that the listener returns. If it throws or rejects, the node raises `WARN_LISTENER`, and the subscription goes on.
+   * Calls a listener with each message that {@link Channel.watch} would yield. The next call does not wait for a
+   * promise that the listener returns. If it throws or rejects, the node raises `WARN_LISTENER`, and the subscription
+   * goes on.
    *
-   * All listeners of a channel are called in the order in which its messages arrived, whatever their topics and handles.
+   * All listeners of a channel are called in the order in which its messages arrived, whatever their topics and
+   * handles.
    *
    * @throws StateError `ERR_ARGUMENT_INVALID`, `ERR_NETWORK_NOT_JOINED`, `ERR_CLOSED`
    */
@@ -247,7 +250,8 @@ export class Channel<T> {
       subscribe: (pass, hasMore) => subscribe(state, { ...source, hasMore }, pass, undefined),
       admit: () => {
         this.#assertJoined();
-        // Send the open batch now, so that the new listener does not get messages that were published before it.
+        // Send the messages that are still being batched now, so that the new listener does not get messages that were
+        // published before it.
         channels.senders.close(this.#lane);
         return { position: channels.readers.startOf(this.#lane), ready: this.#ownWatches.known() };
       },
@@ -287,7 +291,8 @@ export class Channel<T> {
       count(-1);
       topics?.clear();
     };
-    // Send the open batch now, so that the new watch does not get messages that were published before it.
+    // Send the messages that are still being batched now, so that the new watch does not get messages that were
+    // published before it.
     channels.senders.close(lane);
     count(1);
     const filter = { isLocal: options.local === true, topics };
@@ -375,8 +380,9 @@ const SEND_FIELDS: ToleratedFields = {
   what: 'send',
   known: WAIT_FIELDS,
   decisive: ['topics', 'afterWrites'],
-  // These are the option names with which brokers and socket.io choose a message's receivers. The key '0' shows that an
-  // array was passed in place of the options.
+  // These are the option names with which brokers and socket.io choose a message's receivers. They are refused, because
+  // ignoring one would send the message to the wrong members. The key '0' shows that an array was passed in place of
+  // the options.
   foreign:
     /^(?:to|for|0)$|topic|room|channel|subject|rout|tag|group|member|recipient|receiver|target|only|except|exclude|filter/i,
 };

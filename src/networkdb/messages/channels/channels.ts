@@ -12,7 +12,8 @@ import { LIST_LANE_NAME } from './watch-keys.ts';
 import { WatchLists } from './watch-lists.ts';
 
 /*
- * Channels deliver messages to the current members, without storing them. Each channel is a lane:
+ * Channels deliver messages to the current members, without storing them. Each channel has its own lane, which is an
+ * ordered queue in the link to each receiver (`links/lane.ts`):
  *
  *   publish ─▶ senders ─▶ one batch for all ══ link to each receiver ══▶ readers ─▶ feeds ─▶ watches
  *                 ▲                                                                   │
@@ -72,7 +73,7 @@ export class Channels {
       },
       // The receiver reports this loss itself, because a sender that has crashed or closed cannot tell it.
       cutOff: (from) => losses.missed(from),
-      // One event stands for all channels that lost messages at once.
+      // Emit only one `messagesLost` event, even if several channels have lost messages at once.
       lost: (member, _lane, reason, isFirst) => {
         if (isFirst) losses.notDelivered(member, reason);
       },
@@ -90,9 +91,9 @@ export class Channels {
   }
 
   /**
-   * Acknowledges what has arrived, then waits up to a second until all that was sent is acknowledged or lost. It gives
-   * up what is still unsent by then, while this node can still tell the receivers of the loss. It also discards the
-   * messages that were kept during a join for a watch that has not been opened.
+   * Acknowledges what has arrived, then waits up to a second until all that was sent is acknowledged or lost. It then
+   * drops what is still unsent. It does so now, because this node can still tell the receivers of the loss. It also
+   * discards the messages that were kept during a join for a watch that has not been opened.
    */
   async finish(): Promise<void> {
     this.senders.closeAll();
@@ -115,7 +116,10 @@ export class Channels {
     this.#losses.memberBack(member, isRestart);
   }
 
-  /** Reports that a message was published before a member was known to be on the network. */
+  /**
+   * Reports messages to a member as lost, because this node published them before it knew that the member was on the
+   * network.
+   */
   leftOut(member: string): void {
     this.#losses.notDelivered(member, 'gone');
   }

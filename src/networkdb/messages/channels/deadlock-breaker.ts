@@ -12,20 +12,26 @@ import type { ChannelFeed } from './channel-feed.ts';
  * latest message.
  *
  * Other callers must still wait, or a fast publisher would fill the memory. So each message that is read grants only a
- * few bypasses. A call that gets none began before the next message is taken, so it gets none for that message either.
- * If it came from the reader after all, the reader takes no next message, and a timer releases the call.
+ * few bypasses. A call that finds them used up waits. It cannot use the bypasses of the next message either, because it
+ * began before that message was taken. If the call did come from the reader, the reader is stuck and takes no next
+ * message. A timer notices that, and releases the call.
  */
 
 interface Wait {
   readonly number: number;
-  /** Whether the call's queues are below the hard limit, which applies even to a bypass. */
+  /**
+   * Whether the queues that the call waits for are below the hard limit. Above that limit, no call may bypass its wait.
+   */
   readonly mayBypass: () => boolean;
   readonly release: () => void;
 }
 
 /** Keeps the readers of a node's channels from waiting for each other forever. */
 export class DeadlockBreaker {
-  /** How many calls have found a queue full. */
+  /**
+   * How many calls of `publish()` and `send()` have found a queue full so far. Each wait takes its `number` from this
+   * count.
+   */
   waitCount = 0;
   readonly #state: Uses<'life'>;
   readonly #full = new Set<ChannelFeed<unknown>>();
@@ -47,7 +53,10 @@ export class DeadlockBreaker {
     this.#full.delete(feed);
   }
 
-  /** Waits like `untilRoom`, unless the call may bypass the wait. @returns null in that case */
+  /**
+   * Waits for `untilRoom`, unless the call may bypass the wait. @returns its result, or null if the call has bypassed
+   * it
+   */
   async wait<T>(mayBypass: () => boolean, untilRoom: () => Promise<T>): Promise<T | null> {
     const number = (this.waitCount += 1);
     if (this.#takeBypass({ number, mayBypass })) return null;

@@ -10,7 +10,7 @@ import type { Losses } from './losses.ts';
 export class EarlyMessages extends EarlyItems<Arrival> {
   readonly #state: Uses<'life'>;
   readonly #losses: Losses;
-  /** By join: the members whose published messages did not fit. */
+  /** For each join: the members whose published messages were dropped, because too much had been kept already. */
   readonly #dropped = new WeakMap<KeptItems<Arrival>, Set<string>>();
 
   constructor(state: Uses<'life'>, losses: Losses) {
@@ -26,7 +26,8 @@ export class EarlyMessages extends EarlyItems<Arrival> {
     const kept = this.of(lane.network);
     if (kept === undefined) return false;
     const { isDirect } = arrival.batch;
-    // After the join, published messages are kept only so that earlier ones are not followed by a gap.
+    // Once the join has ended, keep a published message only if earlier messages of its channel are kept. Otherwise the
+    // first watch would get those earlier ones and then see a gap.
     if (kept.isSynced && !isDirect && !kept.has(lane)) return false;
     if (kept.isFull) {
       const dropped = this.#dropped.get(kept) ?? new Set();

@@ -5,8 +5,10 @@ import type { QueuedItem } from '../../links/lane.ts';
 import type { Links } from '../../links/links.ts';
 
 /*
- * Makes sure that both sides hear of a loss. The side that notices it emits the event and owes the other a
- * notice: an empty item on a lane of its own, which is sent again until it arrives or the member's process ends.
+ * Tells the other side when messages are lost. A sender that has lost messages emits `messagesLost`, and owes the
+ * receiver a `missed` notice. A receiver on which no watch has read them owes the sender an `unread` notice. A notice
+ * is an empty message on a lane (a queue of the link) that carries only this kind of notice. It is sent again until it
+ * arrives or the member's process ends. The side that gets a notice emits `messagesLost`.
  */
 
 type Context = Uses<'life' | 'localName' | 'nodes'>;
@@ -19,9 +21,9 @@ export interface MessagesLost {
   readonly to: string;
   /**
    * On the sender: `silent` (no acknowledgement in time, of the messages or of the writes that they must follow),
-   * `gone` (the receiver failed, left or restarted), `full`
-   * (64 MiB were queued for it, or 32 MiB with `onSlow: 'drop'`), `closed` (this node closed first) or `unread` (they arrived, but no watch read
-   * or could decode them). On the receiver: `missed`.
+   * `gone` (the receiver failed, left or restarted), `full` (64 MiB were queued for it, or 32 MiB with
+   * `onSlow: 'drop'`), `closed` (this node closed first) or `unread` (they arrived, but no watch read or could decode
+   * them). On the receiver: `missed`.
    */
   readonly reason: 'silent' | 'gone' | 'full' | 'closed' | 'unread' | 'missed';
 }
@@ -36,7 +38,7 @@ export class Losses {
    * Failed members that have missed a published message. Most never return, so the loss is reported only if they do.
    */
   readonly #absent = new Set<string>();
-  /** Receivers with a drop reported in the last second, and whether more was dropped since. */
+  /** The receivers for which a drop was reported in the last second. The value says whether more was dropped since. */
   readonly #dropping = new Map<string, boolean>();
 
   constructor(state: Context, links: Links, emit: (loss: MessagesLost) => void) {
@@ -53,8 +55,8 @@ export class Losses {
   }
 
   /**
-   * Reports that a receiver was left out because it is far behind. That is reported at most once a second, and always
-   * once after the last drop, so that a receiver which repairs its state on the event misses nothing.
+   * Reports that a receiver was left out because it is far behind. Reports are limited to one a second, but one always
+   * follows the last drop. So a receiver that reloads its state on each event ends up missing nothing.
    */
   dropped(to: string): void {
     const isReported = this.#dropping.has(to);
@@ -124,12 +126,12 @@ export class Losses {
   }
 }
 
-/** Sends one kind of loss notice to members, and keeps it for a failed member until that returns. */
+/** Sends one kind of loss notice to members. A notice for a failed member is kept until the member returns. */
 class Notices {
   readonly #state: Context;
   readonly #links: Links;
   readonly #lane: LaneId;
-  /** By member: its latest notice, or null if that waits for the member's return. */
+  /** By member: the latest notice that was queued for it, or null if a notice waits for the member to return. */
   readonly #latest = new Map<string, QueuedItem | null>();
 
   constructor(state: Context, links: Links, lane: LaneId) {

@@ -5,9 +5,9 @@ import type { Links } from '../../links/links.ts';
 import { listLane } from './watch-keys.ts';
 
 /*
- * This node's copies of what the other members watch in one network. It subscribes to a member's list when it first
- * publishes with `route: 'watchers'`. Invariant: a member is left out only if this node has its complete list, received
- * since the member last joined the network. Otherwise the member gets every message.
+ * This node's copies of what the other members watch in one network. This node subscribes to a member's list of watches
+ * when it first publishes with `route: 'watchers'`. Invariant: a message skips a member only if this node has its
+ * complete list, received since the member last joined the network. Otherwise the member gets every message.
  */
 
 type Context = Uses<'attachments'>;
@@ -64,7 +64,12 @@ export class MemberWatches {
     return false;
   }
 
-  /** Applies and confirms a member's changes. @returns whether it missed messages because the changes came late */
+  /**
+   * Applies and confirms changes to a member's list.
+   *
+   * @returns whether the member may have missed messages, because this node left it out while its copy of the list was
+   * out of date
+   */
   apply(member: string, changes: WatchListChanges): boolean {
     const { version } = changes;
     if (version > 0) {

@@ -8,8 +8,9 @@ import { tally } from '../../store/map-keys.ts';
 import { listLane } from './watch-keys.ts';
 
 /*
- * The list of what this node watches in one network. Members that route to watchers subscribe to it, and get
- * the whole list and then each change. Where nobody routes that way, watching sends nothing.
+ * The list of what this node watches in one network. Its keys name channels and topics (`watch-keys.ts`). Members that
+ * publish with `route: 'watchers'` subscribe to the list, and get all of it and then each change. If no member
+ * publishes that way, opening a watch sends nothing.
  *
  * A watch is ready when all subscribers have applied the version that lists it. It does not wait for a subscriber that
  * has failed or is silent. Such a subscriber is told later that its copy was out of date, and then reports the messages
@@ -22,8 +23,9 @@ interface Subscriber {
   /** The newest version that it has confirmed. */
   applied: number;
   /**
-   * A `recovering` subscriber has been sent the whole list again after a loss. One that is `away` gets it when it
-   * returns.
+   * A `current` subscriber gets each change, and new watches wait for it to confirm. A `recovering` subscriber may have
+   * missed changes, so it has been sent the whole list again, and has yet to confirm. A subscriber that is `away` has
+   * failed or left, and gets the whole list when it returns.
    */
   state: 'current' | 'recovering' | 'away';
 }
@@ -38,7 +40,7 @@ export class OwnWatches {
   /** Keys that were added or removed since `#version`. */
   readonly #changed = new Set<string>();
   readonly #subscribers = new Map<string, Subscriber>();
-  /** By the version that they wait for, lowest first. */
+  /** The callers of `known()`, by the version of the list that they wait for, lowest first. */
   readonly #waiters = new Map<number, Waiter<void>>();
   #version = 1;
   /** The newest version that adds a key. */
@@ -80,7 +82,8 @@ export class OwnWatches {
   }
 
   subscribe(member: string): void {
-    // No watch needs to wait for a new subscriber, because that sends every message until it has the list.
+    // Count a new subscriber as up to date. No watch needs to wait for it, because it sends this node every message
+    // until it has the list.
     const subscriber = this.#subscribers.get(member) ?? {
       applied: this.#version,
       state: 'current',
@@ -134,7 +137,7 @@ export class OwnWatches {
     }
   };
 
-  /** @param changed - null for the whole list */
+  /** @param changed - the keys that were added or removed, or null to send the whole list */
   #send(member: string, { applied, state }: Subscriber, changed: readonly string[] | null): void {
     const keys = changed ?? [...this.#counts.keys()];
     for (let at = 0; at === 0 || at < keys.length; at += KEYS_PER_ITEM) {

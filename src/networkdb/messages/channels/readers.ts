@@ -29,7 +29,11 @@ export class Readers {
     this.deadlockBreaker = new DeadlockBreaker(state);
   }
 
-  /** Creates a feed of a channel's messages. @param onEnd - called once when it ends */
+  /**
+   * Creates a feed, which is the queue behind one watch or subscription of a channel.
+   *
+   * @param onEnd - called once when the feed ends
+   */
   subscribe<T>(
     lane: LaneId,
     decode: MessageDecoder<T>,
@@ -67,12 +71,18 @@ export class Readers {
     return this.#watched.get(key);
   }
 
-  /** The position of the first message that a feed would get if it were opened now. */
+  /**
+   * The position, in this node's order of arrival, of the first message that a feed would get if it were opened now.
+   */
   startOf({ key }: LaneId): number {
     return this.#watched.get(key)?.early?.[0]?.position ?? this.#arrivedCount;
   }
 
-  /** @param pause - pauses the sender, and returns the function that ends the pause */
+  /**
+   * Passes a batch of messages to the channel's watches.
+   *
+   * @param pause - pauses the sender, and returns the function that ends the pause. Absent for this node's own messages
+   */
   deliver(
     from: string,
     lane: LaneId,

@@ -22,14 +22,19 @@ export interface Route {
 /** Chooses the receivers of messages. */
 export class Routes {
   readonly #state: Context;
-  /** Cached routes. The key is a network's list of members, which is replaced whenever a member changes. */
+  /**
+   * Cached results of `everyone`. The key is a network's array of members. That array is replaced whenever a member
+   * changes, so an outdated route is never found.
+   */
   readonly #toAll = new WeakMap<readonly string[], Route>();
 
   constructor(state: Context) {
     this.#state = state;
   }
 
-  /** Returns the same object until a member of the network changes. */
+  /**
+   * Returns the route to all other members of a network. It is the same object until a member of the network changes.
+   */
   everyone(network: string): Route {
     const { attachments, localName, nodes } = this.#state;
     const participants = attachments.participants(network);
@@ -105,5 +110,7 @@ function checkReceivers(count: number): void {
   throw new StateError('ERR_CHANNEL_LIMIT', text, { limit: MAX_RECEIVERS });
 }
 
-/** Each receiver costs the sender a connection and a copy. */
+/**
+ * The most receivers of one message. There is a limit because each receiver costs the sender a connection and a copy.
+ */
 const MAX_RECEIVERS = 1_024;

@@ -23,12 +23,13 @@ import { Routes } from './routes.ts';
 import type { WatchLists } from './watch-lists.ts';
 
 /*
- * Each channel has one open batch, which is encoded once for all its receivers. It closes just before links
- * write, when it is full, or when the channel's next message goes another way. Either all its messages have headers, or
- * none.
+ * Each channel collects its outgoing messages in one open batch, which is encoded once for all its receivers. The batch
+ * is closed and queued on the links just before they write. It closes earlier if it is full, or if the channel's next
+ * message has another destination. Either all messages of a batch have tracing headers, or none has.
  *
- * One loss can raise `messagesLost` twice. If a sender crashes, its receiver is told only if it has part of a message.
- * If a sender stops on an uplink below about 1 Mbit/s, only the sender may be told.
+ * Reports of losses have limits. One loss can raise `messagesLost` twice. If a sender crashes, a receiver emits the
+ * event only if it has received part of a message. If a sender stops while its uplink is slower than about 1 Mbit/s, it
+ * may be that only the sender emits the event.
  */
 
 type Context = Uses<'attachments' | 'clock' | 'counters' | 'localName' | 'membership' | 'nodes'>;
@@ -59,14 +60,17 @@ export interface Destination {
 /** The result of `send`: where the message went, and which receivers the caller may have to wait for. */
 export interface Sent {
   readonly route: Route;
-  /** Receivers whose queues are full, this node included. */
+  /** The receivers whose queues are full. This node can be one of them. */
   readonly crowded: readonly string[];
 }
 
 interface Batch extends Sent {
   readonly lane: LaneId;
   readonly destination: Destination;
-  /** The inputs of the route. If either has changed, the next message begins a new batch. */
+  /**
+   * `everyone` and `listVersion` are what the route was computed from: the network's members, and the version of their
+   * lists of watches. If either has changed, the next message begins a new batch.
+   */
   readonly everyone: Route;
   readonly listVersion: number;
   readonly isLocal: boolean;
@@ -155,8 +159,10 @@ export class Senders {
   }
 
   /**
-   * Counts a message whose caller waits for no receiver. A loop of such calls would never let the links write, and
-   * healthy receivers would lose messages. @returns whether the caller should yield to the event loop
+   * Counts a message that is sent with `onSlow: 'drop'`. Such calls never wait for a receiver, so a loop of them would
+   * never let the links write, and healthy receivers would lose messages.
+   *
+   * @returns whether the caller has sent so much that it should yield to the event loop
    */
   isTurnOver(sizeBytes: number): boolean {
     this.#turnBytes += sizeBytes + MAX_LENGTH_BYTES;
@@ -261,7 +267,12 @@ export class Senders {
     return crowded;
   }
 
-  /** @param large - the batch's only message, which has not been copied into it */
+  /**
+   * Closes a batch, and queues it for each receiver.
+   *
+   * @param large - a message that exceeds the size of a batch. It is then the batch's only message, and its bytes are
+   * sent from this buffer, after the batch's own
+   */
   #close(batch: Batch, large: Uint8Array | null): void {
     const { lane, destination, route, isLocal, out, headBytes, sizeBytes } = batch;
     const { gateFor, links, losses, older, readers } = this.#parts;
@@ -326,7 +337,8 @@ function isSameDestination(a: Destination, b: Destination): boolean {
  */
 const MAX_BYPASS_BYTES = 33_554_432;
 /**
- * What `onSlow: 'drop'` sends before it yields. It is a quarter of a lane's window, so that acknowledgements keep up.
+ * How much callers with `onSlow: 'drop'` may send before one yields to the event loop. It is a quarter of a lane's
+ * flow-control window (`links/lane.ts`), so that acknowledgements keep up.
  */
 const TURN_BYTES = 262_144;
 const MAX_LENGTH_BYTES = 5;

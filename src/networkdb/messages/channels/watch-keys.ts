@@ -4,12 +4,14 @@ import { tupleKey } from '../../store/map-keys.ts';
 
 /* The keys in a member's list of what it watches in a network, and the lane that carries such lists. */
 
-/** Listed by every watch of the channel. */
+/**
+ * The key that every watch of the channel adds to the list. A message without topics goes to the members that list it.
+ */
 export function channelKey(channel: string): string {
   return tupleKey(channel, '');
 }
 
-/** Listed by a watch that names no topics. */
+/** The key that a watch adds if it names no topics, and so reads all of them. */
 export function allTopicsKey(channel: string): string {
   return tupleKey(channel, '*');
 }

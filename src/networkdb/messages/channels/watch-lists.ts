@@ -51,7 +51,10 @@ export class WatchLists {
     } else if (lists.members.apply(from, message)) this.#losses.notDelivered(from, 'gone');
   }
 
-  /** Resynchronises both lists with a member, after messages about them may have been lost. */
+  /**
+   * Sends this node's list to a member again, and asks again for the member's list. Call this when messages about the
+   * lists may have been lost.
+   */
   lost(member: string, network: string): void {
     const { life, nodes } = this.#state;
     const lists = this.#networks.get(network);
@@ -70,7 +73,8 @@ export class WatchLists {
     for (const [network, { own, members }] of this.#networks) {
       own.resync(member);
       members.invalidate(member);
-      // Keep an unknown subscriber that was never seen to go. It may be a new member that this node has yet to hear of.
+      // Forget a subscriber that is not in the membership only if this node has seen it go. Otherwise it may be a new
+      // member that this node has yet to hear of.
       own.forget((name, isAway) => isAway && isOver(name));
       members.forget(isOver);
       const isLeft = attachments.joined(network) === undefined;

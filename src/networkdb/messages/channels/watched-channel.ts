@@ -4,7 +4,10 @@ import type { Arrival, ChannelFeed } from './channel-feed.ts';
 
 type AnyFeed = ChannelFeed<unknown>;
 
-/** The watches of one channel. A message with topics costs the same however many watch other topics. */
+/**
+ * The watches of one channel, each with its feed (its queue of unread messages). They are indexed by topic, so the cost
+ * of delivering a message does not grow with the watches of other topics.
+ */
 export class WatchedChannel {
   readonly feeds: Set<AnyFeed> = new Set();
   /** The feeds for which senders must pause. */
@@ -13,7 +16,7 @@ export class WatchedChannel {
   readonly paused: Map<string, () => void> = new Map();
   /** This node's own calls that wait for room. */
   readonly waiters: Set<Waiter<boolean>> = new Set();
-  /** What arrived during the join, for as long as new watches still get it. */
+  /** The batches that arrived during the join. It is set only while newly opened watches still get them. */
   early: readonly Arrival[] | null = null;
   readonly #ofAllTopics = new Set<AnyFeed>();
   readonly #byTopic = new Map<string, Set<AnyFeed>>();
@@ -78,7 +81,7 @@ export class WatchedChannel {
     return true;
   }
 
-  /** Lets the senders go on, unless another feed is full. */
+  /** Notes that a feed is no longer full. Resumes the paused senders, unless another feed is still full. */
   hasRoomAgain(feed: AnyFeed): void {
     this.full.delete(feed);
     if (this.full.size > 0) return;

@@ -10,12 +10,13 @@ import type { PoolContext, PoolParts } from './server-pool.ts';
 import { ServerPool } from './server-pool.ts';
 
 /*
- * Runs `callAny()`: asks one member after another, until one does not refuse. Only a refusal proves that the request has
- * not run, so every other outcome ends the call.
+ * Runs `callAny()`: asks one member after another, until one does not refuse. Only a refusal proves that the request
+ * has not run, so every other outcome ends the call.
  *
- * A request that is still unsent after a while, because the member does not answer a dial for example, is taken back
- * if there is another member to ask. The call returns to the skipped member if all others refuse. It waits longer after
- * each skip, because on busy hosts every dial is slow, and a call that kept skipping would reach nobody.
+ * A request may stay unsent, for example because the member does not answer a dial. After a while, the call then takes
+ * the request back and skips that member, if there is another member to ask. The call returns to the skipped member if
+ * all others refuse. It waits longer after each skip, because on busy hosts every dial is slow, and a call that kept
+ * skipping would reach nobody.
  */
 
 type Context = PoolContext & Uses<'life' | 'waiters'>;
@@ -24,7 +25,10 @@ type Context = PoolContext & Uses<'life' | 'waiters'>;
 export class Balancer {
   readonly #state: Context;
   readonly #parts: PoolParts;
-  /** By the key of the lane of calls, oldest first. */
+  /**
+   * What this node knows about the servers of each service, oldest first. The key is that of the service's `calls`
+   * lane.
+   */
   readonly #pools = new Map<string, ServerPool>();
   readonly #knownAsReady = new WeakSet<Attachment>();
 
@@ -51,8 +55,8 @@ export class Balancer {
     const [asked, skipped] = [new Set<string>(), [] as string[]];
     let refusal: StateError | undefined;
     let first = pool.takeRecheck();
-    // This member has refused before, so ping it first. If it is frozen, a request to it could not be retried
-    // elsewhere.
+    // This member has said before that it does not serve, and is now due to be asked again. Ping it first: if it is
+    // frozen, the request would get no refusal, and so could not be retried elsewhere.
     if (first !== undefined && !(await this.#answersPing(first, timeoutMs / 4, signal)))
       first = undefined;
     for (; ; first = undefined) {
@@ -108,7 +112,8 @@ export class Balancer {
     const { membership, waiters } = this.#state;
     const timeoutMs = Math.min(withinMs, membership.probeTimeoutMs);
     const answered = waiters.create<boolean>('a ping', { signal, timeoutMs });
-    // The ping also calls back when it times out. Give it the longer timeout, so that this is not taken for an answer.
+    // The ping also calls back when it times out. So give it a longer timeout than the waiter, or that call would be
+    // taken for an answer.
     membership.readinessEvidence?.roundTrip(member, 2 * timeoutMs + 1, () =>
       answered.resolve(true),
     );

@@ -5,13 +5,19 @@ import type { Uses } from '../../replica/context.ts';
 import type { CallOutcome } from '../../replica/operations.ts';
 import { interruptionOf } from '../../replica/operations.ts';
 
-/* The errors of a call, and how a handler's error crosses the link. Each says in `mayHaveRun` if a retry is safe. */
+/*
+ * The errors of a call, and how a handler's error crosses the link. Each error has the field `mayHaveRun`. If that is
+ * false, a retry is safe.
+ */
 
 /** What a call was addressed to. */
 export interface CallTarget {
   readonly member: string;
   readonly service: string;
-  /** Names the service in an error's text. The fields keep its real name, on which programs match. */
+  /**
+   * The service's name in an error's text, which the option `reportAs` can change. The error's fields keep the real
+   * name, because programs match on it.
+   */
   readonly label: string;
 }
 
@@ -79,7 +85,9 @@ export function outcomeOf(error: unknown, signal: AbortSignal | undefined): Call
   return code === 'ERR_CALL_LOST' ? 'lost' : 'refused';
 }
 
-/** Encodes an error's name, message and code, and the invalid field of a request. Its stack stays here. Never throws. */
+/**
+ * Encodes an error's name, message and code, and the invalid field of a request. The stack is not sent. Never throws.
+ */
 export function encodeError(error: unknown, field?: unknown): Uint8Array {
   try {
     const { name, message = error, code } = Object(error) as Record<string, unknown>;

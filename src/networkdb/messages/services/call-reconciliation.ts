@@ -8,17 +8,23 @@ import type { Uses } from '../../replica/context.ts';
  *   caller        waiting ───▶  `lost`, unless the handler will still answer
  *   server        running ───▶  `cancel`, unless the caller still waits
  *
- * `waiting` follows the request on its lane, and `lost` follows the reply, so no call that is on its way is given up.
- * Losing any of these messages starts another reconciliation. Neither side keeps any state for a call that has ended.
+ * `waiting` is sent on the same lane (ordered queue of the link) as the request, and `lost` on the same lane as the
+ * reply. So neither can overtake, and no call is given up while its request or reply is still on its way. Losing any of
+ * these messages starts another reconciliation. Neither side keeps any state for a call that has ended.
  */
 
 type Context = Uses<'life' | 'nodes'>;
 
-/** Decides when to reconcile the calls with a member: shortly after a loss, or after its return if it has failed. */
+/**
+ * Decides when to reconcile the calls with a member: shortly after a loss. If the member has failed, the reconciliation
+ * waits until it returns.
+ */
 export class CallReconciliation {
   readonly #state: Context;
   readonly #reconcile: (member: string, mustTell: boolean) => void;
-  /** The members that are due, and whether each must be asked to reconcile its side too. */
+  /**
+   * The members with which a reconciliation is due. The value says whether to ask the member to reconcile its side too.
+   */
   readonly #due = new Map<string, boolean>();
   #timer: Timer | null = null;
 
@@ -39,7 +45,10 @@ export class CallReconciliation {
     this.wake();
   }
 
-  /** Must be called when a member goes or returns. */
+  /**
+   * Starts the timer if a reconciliation is due. Call this when a member goes or returns, because a reconciliation with
+   * a failed member is postponed without a timer.
+   */
   wake(): void {
     if (this.#due.size > 0) this.#timer ??= this.#state.life.after(DELAY_MS, () => this.#run());
   }

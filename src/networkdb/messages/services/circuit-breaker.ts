@@ -7,9 +7,9 @@
  * spread when all servers fail, and a handler that throws on purpose does not drive them to a server that hangs.
  *
  * A server can recover only by getting a call. So after a pause its failures are ignored for one trial call (the
- * half-open state). Pauses are counted in calls, so that a broken server gets the same small share at any rate. Each
- * failure restarts the pause. Otherwise the pause could run out while a call hangs, and that call's retry would go to
- * the same server as the trial.
+ * half-open state). A pause is measured in calls of the service and not in time, so that a broken server gets the same
+ * small share of the calls however frequent they are. Each failure restarts the pause. Otherwise the pause could run
+ * out while a call hangs, and that call's retry would go to the same server as the trial.
  */
 
 /** How the calls of one service to one server have ended. */
@@ -17,7 +17,10 @@ export class CircuitBreaker {
   readonly #callCount: () => number;
   #failedCount = 0;
   #forgivenCount = 0;
-  /** The length of the pause in rounds, of one call for each server. It is 0 after a success. */
+  /**
+   * The length of the pause before the next trial call, in rounds. A round is as many calls as there are servers. A
+   * success resets it to 0.
+   */
   #pauseRounds = 0;
   /** The service's count of calls when this server last got a call or failed one. The pause runs from there. */
   #pausedAt = 0;
@@ -32,7 +35,7 @@ export class CircuitBreaker {
     return this.#failedCount - this.#forgivenCount;
   }
 
-  /** Whether the server has paused for long enough. */
+  /** Whether the pause is over, so that the server's failures are ignored for one trial call. */
   deservesTrial(serverCount: number): boolean {
     return this.#callCount() - this.#pausedAt >= Math.max(1, this.#pauseRounds) * serverCount;
   }

@@ -5,9 +5,10 @@ import type { CallPort } from './callers.ts';
 
 /*
  * Replies need no order, so a reply should not wait behind a much larger one. Each size class therefore has its own
- * lane. Callers of every release match a reply to its call by ID, on whichever lane of replies it comes.
+ * lane, which is a separate queue in the link. That works with callers of every release, because they match a reply to
+ * its call by ID, whichever lane it comes on.
  *
- * Requests cannot do the same, because `serve()` promises that calls begin in each caller's order.
+ * Requests cannot be spread over lanes in this way, because `serve()` promises that calls begin in each caller's order.
  */
 
 /** Replies up to this size use the service's usual lane of replies. */
@@ -43,7 +44,7 @@ export class LargeReplies {
     if (queuedItem !== undefined) this.#port.withdraw(caller, queuedItem);
   }
 
-  /** The lane on which the reply to a call is on its way, if it is. */
+  /** Returns the lane that carries the large reply to a call, or undefined if no such reply is on its way. */
   laneOf(caller: string, id: number): LaneId | undefined {
     return this.#queuedItems.get(keyOf(caller, id))?.lane.id;
   }
@@ -53,7 +54,10 @@ function keyOf(caller: string, id: number): string {
   return `${id} ${caller}`;
 }
 
-/** The class of size is only in the lane's key, so that the stats show the service's own name. */
+/**
+ * Returns the lane for a reply of this size. The size class appears only in the lane's key and not in its `name`, so
+ * that the stats show the service's own name.
+ */
 function laneFor({ network, name }: LaneId, sizeBytes: number): LaneId {
   const sizeClass = CLASS_BOUNDS_BYTES.filter((boundBytes) => sizeBytes > boundBytes).length;
   return { ...laneId(LANE.replies, network, `${name}\0${sizeClass}`), name };

@@ -5,8 +5,8 @@ import { RunningCall } from './running-call.ts';
 type Context = Uses<'clock' | 'life' | 'waiters'>;
 
 /**
- * Makes a leaving node wait for its running calls: for each until it ends, its caller gives up, or its grace period is
- * over.
+ * Makes a leaving node wait for the calls that its handlers are running. It waits for each call until the call ends,
+ * the caller gives up, or the call's grace period is over.
  */
 export class LastCalls {
   readonly #state: Context;
@@ -17,7 +17,7 @@ export class LastCalls {
   #mostMs = Infinity;
   #timer: Timer | null = null;
 
-  /** @param wait - its timeout is the grace of the calls that have none of their own */
+  /** @param wait - its timeout is the default grace period, for calls whose handler was served without `graceMs` */
   constructor(
     state: Context,
     calls: RunningCall[],
@@ -31,12 +31,12 @@ export class LastCalls {
     this.recheck();
   }
 
-  /** Never rejects. */
+  /** Resolves when no call is left to wait for, or when the wait is aborted. Never rejects. */
   ended(): Promise<void> {
     return this.#waiter.promise.catch(() => undefined);
   }
 
-  /** From now on, no call gets more than the usual grace. */
+  /** Shortens the wait: from now on, no call gets more than the default grace period. */
   hurry(): void {
     this.#mostMs = this.#usualMs;
     this.recheck();

@@ -14,7 +14,7 @@ type Context = Uses<'clock' | 'life' | 'membership'>;
 /** The requests of one caller that have arrived and not yet begun. */
 interface CallerQueue<Request> {
   readonly requests: Request[];
-  /** Whether a microtask is about to begin them. */
+  /** Whether a microtask is already scheduled to begin these requests. */
   isDue: boolean;
   timer: Timer | null;
 }

@@ -79,7 +79,7 @@ export class RunningCall implements CallContext {
     return call.#isFinished;
   }
 
-  /** The `graceMs` of the handler that runs it. */
+  /** The option `graceMs` of the call's handler, which is how long a stopping node waits for the call. */
   static graceOf(call: RunningCall): number | undefined {
     return call.#graceMs;
   }

@@ -13,14 +13,15 @@ import { CircuitBreaker } from './circuit-breaker.ts';
  * Chooses the members that `callAny()` asks. Members do not announce their services, so a caller learns from their
  * refusals who does not serve. That works with every release that has services.
  *
- * So a member that begins to serve late gets its share up to `MAX_RECHECK_MS` late, unless no other member serves.
+ * A member that has refused is asked again from time to time. So if it begins to serve later, it may take up to
+ * `MAX_RECHECK_MS` to get its share of the calls. If no other member serves, it is asked at once.
  */
 
 export type PoolContext = Uses<
   'attachments' | 'clock' | 'localName' | 'membership' | 'nodes' | 'random'
 >;
 
-/** What a pool reads of the node's other parts. */
+/** The other components of the node that a pool consults. */
 export interface PoolParts {
   readonly links: Links;
   readonly callers: Callers;
@@ -28,12 +29,12 @@ export interface PoolParts {
 }
 
 /**
- * Members are asked in this order. A joining member comes late, because it delays a call until it knows whether it
- * serves.
+ * Members are asked in this order. A joining member comes late, because it neither answers nor refuses a call until its
+ * application has had time to call `serve()`.
  */
 const RANK = { ready: 0, draining: 1, suspect: 2, notServing: 3, joining: 4, unlikely: 5 } as const;
 
-/** A member has said that it does not serve. */
+/** Records that a member has said that it does not serve, and when to ask it again. */
 interface Refusal {
   recheckAt: number;
   backoffMs: number;
@@ -45,19 +46,21 @@ export class ServerPool {
   readonly #state: PoolContext;
   readonly #parts: PoolParts;
   /**
-   * The key is the member's attachment to the network. A restart or becoming ready replaces that, so the member is
-   * asked again.
+   * The members that have said that they do not serve. The key is the member's `Attachment`, which is the record of its
+   * join to the network. That record is replaced when the member restarts or becomes ready, so the refusal is forgotten
+   * and the member is asked again.
    */
   readonly #refusals = new WeakMap<Attachment, Refusal>();
   /** When each member was first sent a request since this node last heard from it. */
   readonly #askedAt = new WeakMap<Attachment, number>();
   /**
-   * The key is the member's name. An attachment would not do, because any node's join can make a member announce a new
-   * one.
+   * The circuit breaker of each member, by name. With an `Attachment` as the key, failures would be forgotten too
+   * often, because any node's join can make a member announce its own join again.
    */
   readonly #breakers = new Map<string, CircuitBreaker>();
   /**
-   * The members that have just become ready, with the time until which they may delay calls while awaiting `serve()`.
+   * The members that have just become ready. Each has the time until which it may still hold back calls, in case its
+   * application is about to call `serve()`.
    */
   readonly #newcomers = new Map<string, number>();
   /** Where the search for the next member begins. It starts at random, so that callers do not move in step. */
@@ -76,7 +79,8 @@ export class ServerPool {
   }
 
   /**
-   * Chooses among the members that a call has not asked yet: by rank, then by unanswered and failed calls, then in turn.
+   * Chooses among the members that a call has not asked yet: by rank, then by unanswered and failed calls, then in
+   * turn.
    *
    * @param listed - if given, all other members come last
    */
@@ -136,7 +140,12 @@ export class ServerPool {
     if (readyMs < CHANCE_MS) this.#newcomers.set(member, now + CHANCE_MS - readyMs);
   }
 
-  /** Counts a call. @returns occasionally a member to ask again, which has refused but may have begun to serve since */
+  /**
+   * Counts a call, and now and then picks a member to ask first. That member has refused earlier, but may have begun to
+   * serve since.
+   *
+   * @returns the member, or undefined for most calls
+   */
   takeRecheck(): string | undefined {
     if ((this.#callCount += 1) % CALLS_PER_RECHECK !== 0) return undefined;
     const now = this.#state.clock.now();
@@ -180,8 +189,8 @@ export class ServerPool {
   }
 
   /**
-   * When the oldest request was sent after which nothing has arrived from the member. Infinity if there is none, or no
-   * link.
+   * Returns since when a member owes a sign of life: the time of the first request that it was sent after anything last
+   * arrived from it. Returns Infinity if there is no such request, or if nothing has ever arrived on its link.
    */
   #silentSince(member: string): number {
     const attachment = this.#state.attachments.peer(member, this.lane.network);
@@ -209,7 +218,10 @@ export class ServerPool {
   }
 }
 
-/** A healthy member acknowledges a request within 0.2 s and a round trip. */
+/**
+ * A member counts as unresponsive only after a silence of at least this long. A healthy member acknowledges a request
+ * within 0.2 s plus a round trip.
+ */
 const MIN_SILENCE_MS = 500;
 const CALLS_PER_RECHECK = 10;
 const MIN_RECHECK_MS = 1_000;

@@ -74,7 +74,10 @@ const OPTIONS = { afterWrites: FLAG, reportAs: TEXT, failureOf: FUNCTION };
 const OPTION_FIELDS = { what: 'service', known: Object.keys(OPTIONS), decisive: ['afterWrites'] };
 const DURATION: Rule = [(value) => typeof value === 'number' && value >= 0, 'milliseconds from 0'];
 
-/** In place of a member's name, for `callAny()`. No wrong argument of `call()` can equal it. */
+/**
+ * Stands in place of a member's name for `callAny()`. It is a symbol, so that no invalid argument of `call()` can be
+ * mistaken for it.
+ */
 const ANY_MEMBER = Symbol('any member');
 type Target = string | typeof ANY_MEMBER;
 
@@ -161,7 +164,8 @@ export class Service<Request, Reply> {
   ) {
     checkName('service', name);
     checkArgument('service', 'codec', codec, OBJECT);
-    // Up to 1.0, `service()` ignored its third argument, whatever that was.
+    // Only warn of most unknown options. Up to 1.0, `service()` ignored its third argument, so existing programs may
+    // pass anything.
     tolerateFields(OPTION_FIELDS, options, parts.state.warn);
     const { afterWrites, reportAs, failureOf } = options ?? {};
     checkOptions('service', { afterWrites, reportAs, failureOf }, OPTIONS);
@@ -221,9 +225,10 @@ export class Service<Request, Reply> {
     addAbortListener(options.signal, stop);
   }
 
-  // The parameters of a user's mock of `call` get the union of all overloads. So no overload may have an optional
-  // request, or a type parameter, which would leave them untyped. The rest parameters let a mock take three arguments,
-  // and a wrapper spread them.
+  // These overloads are shaped so that users can mock and wrap `call`. The compiler types the parameters of a mock as
+  // the union of all overloads. So no overload may have an optional request or a type parameter, because either would
+  // leave the mock's parameters untyped. The rest parameters let a mock take three arguments, and let a wrapper spread
+  // its own.
   /**
    * Calls the handler of a member, which may be this node. The first five errors below have `fields.mayHaveRun`:
    * if it is false, a retry cannot run the request twice.
@@ -243,7 +248,9 @@ export class Service<Request, Reply> {
   call(member: string, request: Request, wait?: WaitOptions, ...ignored: unknown[]): Promise<Reply>;
   /** Calls a member without a request, if the request's type allows `undefined`. */
   call(member: MemberIfOptional<Request>, ...none: never[]): Promise<Reply>;
-  /** The same as the first form. `Parameters<>` reads this one. */
+  /**
+   * Calls the handler of a member, like the first overload. It is repeated because `Parameters<>` reads the last one.
+   */
   call(member: string, request: Request, wait?: WaitOptions): Promise<Reply>;
   call(member: string, request?: Request, wait: WaitOptions = {}): Promise<Reply> {
     return TRACING.call.hasSubscribers
@@ -274,7 +281,8 @@ export class Service<Request, Reply> {
   }
 
   /**
-   * For a driver that keeps a list of its servers: `callAny()` of this handle then asks all other members last.
+   * Makes `callAny()` of this handle ask these members before all others. It is for drivers that keep their own list of
+   * servers.
    *
    * @internal
    */

@@ -18,8 +18,8 @@ import type { Request } from './servers.ts';
 import { Servers } from './servers.ts';
 
 /*
- * Request and reply over links. A request is handled at most once, because a link never repeats an item to
- * another process, and only a request that was refused is tried again.
+ * Request and reply over links. A request is handled at most once, for two reasons. A link never resends a message to a
+ * different process than the one that it was first sent to. And only a request that was refused is tried again.
  */
 
 type Context = Uses<
@@ -78,8 +78,8 @@ export class Services {
   }
 
   /**
-   * Fails the calls with a member. If it has left, they first wait a moment for its last answers, which say for certain
-   * whether a call has run.
+   * Fails the calls to a member that has gone, and aborts the calls from it. If it has left gracefully, the calls to it
+   * first wait a moment for its last answers, which say for certain whether a call has run.
    */
   memberGone(member: string, hasLeft: boolean): void {
     const hasCalled = this.callers.failAll(member, hasLeft ? LAST_ANSWERS_MS : 0);
