@@ -1,15 +1,20 @@
 import type { Table, WriteOptions } from './table.ts';
 
-/** Any value. As a constraint, it makes the compiler keep the literal types that `Hint` has. */
+/**
+ * A constraint that accepts any value. Unlike `unknown`, it makes the compiler infer literal types where `Hint` has
+ * them, instead of widening them to `string` or `number`.
+ */
 type Hinted<Hint> = Hint | object | string | number | bigint | boolean | symbol | null | undefined;
 
 type KeysOf<Union> = Union extends unknown ? keyof Union : never;
 
 /**
- * A value `V` that is a schema's input without unknown fields, or else its output `T`.
+ * The type that a written value `V` must have. `V` is accepted if it is a valid input of the schema and has no unknown
+ * fields. Otherwise it must be of the schema's output type `T`.
  *
- * A plain `Input | T`, or an overload, would break the fakes and wrappers that pass a written value on as a `T`. They see
- * this type while `V` is open, and the compiler then ignores the branch with `any`, so for them it is a `T`.
+ * A plain `Input | T`, or an overload, would break the fakes and wrappers that pass a written value on as a `T`. In
+ * such code `V` is still an unresolved type parameter. The compiler then ignores the branch with `any`, so that code
+ * sees a `T`.
  */
 type Written<V, T, Input> = V &
   // eslint-disable-next-line @typescript-eslint/no-explicit-any -- see above
@@ -43,9 +48,12 @@ export interface SchemaTable<T, Input> extends Table<T> {
 }
 
 /**
- * `string` if a schema's input adds something to its output, and otherwise `never`, so that the compiler takes the next
- * overload. An input of `unknown` says nothing, and would turn off the check of every write. The condition is on the
- * name, because on the codec it would keep `json()` from inferring its type from the table's.
+ * The type of the table's name in the overload that returns a `SchemaTable`. It is `string` if the schema accepts
+ * inputs that are not of its output type. Otherwise it is `never`, so that the compiler takes the next overload. It is
+ * also `never` for an input of `unknown`, which would turn off the check of every write.
+ *
+ * The condition is on the name parameter, because on the codec parameter it would keep `json()` from inferring its type
+ * from the table's.
  */
 export type NameIfInputDiffers<T, Input> = unknown extends Input
   ? never

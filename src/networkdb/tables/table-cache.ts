@@ -5,12 +5,16 @@ import { ABSENT } from '../replica/watch/change.ts';
 
 /*
  * Entries are immutable and every write makes a new one. So a decoded value is kept beside its entry, needs no
- * invalidation, and is freed with it. The cache belongs to the codec, because handles are made freely.
+ * invalidation, and is freed with it. The cache belongs to the codec and not to the table handle, because an
+ * application may open a new handle for each read.
  */
 
 const caches = new WeakMap<TableCodec<unknown>, WeakMap<StoredEntry, unknown>>();
 
-/** Wraps a codec's reader, so that it decodes each entry once. Unreadable values are tried and reported again. */
+/**
+ * Wraps a codec's reader, so that it decodes each entry once. A value that cannot be decoded is not cached, so each
+ * read tries and reports it again.
+ */
 export function cached<T>(codec: TableCodec<T>, read: ValueReader<T>): ValueReader<T> {
   const values = caches.get(codec) ?? new WeakMap<StoredEntry, unknown>();
   caches.set(codec, values);
@@ -23,7 +27,9 @@ export function cached<T>(codec: TableCodec<T>, read: ValueReader<T>): ValueRead
   };
 }
 
-/** Freezes a value and all that it contains. It uses no recursion, because a peer chooses how deep a value is nested. */
+/**
+ * Freezes a value and all that it contains. It uses no recursion, because a peer chooses how deep a value is nested.
+ */
 function freezeDeeply(root: unknown): unknown {
   const objects = new Set([root]);
   for (const value of objects) {

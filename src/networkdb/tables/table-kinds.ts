@@ -4,15 +4,18 @@ import type { Uses } from '../replica/context.ts';
 import { isExpiring, isLasting, networkOf, keyspacesOf } from '../store/keyspaces.ts';
 
 /*
- * A table has one kind: a lifetime, and whether its entries expire. Each kind is stored in a keyspace of its own, so a
- * handle of one kind never sees the entries of another. A member refuses to open a table if it has entries of another
- * kind for it. Two members that open an empty table differently cannot know, so each warns once it has the other's
- * entries.
+ * A table has one kind: a lifetime, and whether its entries expire. Each kind is stored in a keyspace of its own
+ * (`store/keyspaces.ts`), so a handle of one kind never sees the entries of another. A member refuses to open a table
+ * if it has entries of another kind for it. If two members open an empty table with different kinds, neither can notice
+ * at that time. So each warns later, once it has received the other's entries.
  */
 
 type Context = Uses<'slices' | 'store' | 'warn'>;
 
-/** The cost of checking one table, in the bytes by which the scheduler limits work per event loop turn. */
+/**
+ * The cost of checking one table. The scheduler limits the work in one turn of the event loop, and measures it in
+ * bytes.
+ */
 const LOOK_BYTES = 128;
 
 /** The kind of each table that this process has opened. */
@@ -21,7 +24,10 @@ export class TableKinds {
   /** By network, the keyspace of each table. */
   readonly #opened = new Map<string, Map<string, Keyspace>>();
   readonly #changedKeyspaces: () => readonly Keyspace[];
-  /** The networks in which the last check found a clash. Its warning is repeated while it lasts. */
+  /**
+   * The networks in which the last check found an opened table with entries of another kind. They are checked again
+   * even without a change, so that the warning is repeated while the clash lasts.
+   */
   readonly #clashing = new Set<string>();
 
   constructor(state: Context) {
@@ -45,14 +51,17 @@ export class TableKinds {
     throw new StateError('ERR_TABLE_LIFETIME', text, fields);
   }
 
-  /** Warns of each opened table that has entries of another kind. Only a change of its entries can cause that. */
+  /**
+   * Warns of each opened table that has entries of another kind. Only a change of entries can cause such a clash, so it
+   * checks just the networks that have changed or already had one.
+   */
   check(): void {
     const networks = new Set([...this.#clashing, ...this.#changedKeyspaces().map(networkOf)]);
     this.#clashing.clear();
     if (networks.size > 0) this.#state.slices.start(this.#findClashes(networks));
   }
 
-  /** This node has left a network. */
+  /** Forgets which tables were opened in a network. Call this when the node has left that network. */
   forget(network: string): void {
     this.#opened.delete(network);
   }
@@ -79,13 +88,16 @@ export class TableKinds {
   }
 }
 
-/** Describes the kind of a keyspace, as far as it matters beside another. */
+/**
+ * Describes the kind of `keyspace` for a message that contrasts it with `other`. It mentions `ttlMs` only if one of the
+ * two has expiring entries.
+ */
 function kindText(keyspace: Keyspace, other: Keyspace): string {
   const ttl = isExpiring(keyspace) ? ' and ttlMs' : isExpiring(other) ? ' and no ttlMs' : '';
   return `the lifetime '${isLasting(keyspace) ? 'network' : 'owner'}'${ttl}`;
 }
 
-/** Says how a handle's options must change to open a keyspace instead of another. */
+/** Describes the options that open a table in `keyspace`, for a user whose options have asked for `other`. */
 function optionsText(keyspace: Keyspace, other: Keyspace): string {
   const lifetime = `lifetime: '${isLasting(keyspace) ? 'network' : 'owner'}'`;
   if (isExpiring(keyspace)) return `with { ${lifetime}, ttlMs }`;

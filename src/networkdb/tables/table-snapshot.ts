@@ -8,7 +8,7 @@ import { ABSENT } from '../replica/watch/change.ts';
 import type { ToleratedFields, UsageWarner } from '../../runtime/index.ts';
 import { tolerateFields } from '../../runtime/index.ts';
 
-/** The published declaration of the constructor has this name for a keyspace. */
+/** An alias that keeps the constructor's published type declaration unchanged. That calls a keyspace `Space`. */
 type Space = Keyspace;
 
 /** An entry with its value. */
@@ -41,7 +41,10 @@ export class TableSnapshot<T> {
   readonly #takenAt: number;
   readonly #warn: UsageWarner | undefined;
 
-  /** @param takenAt - the date. Entries that are due by then are left out, even if they have not been ended yet */
+  /**
+   * @param takenAt - when the snapshot is taken, in milliseconds since 1970. Entries whose deadline has passed by then
+   * are left out, even if the store has not expired them yet
+   */
   constructor(
     store: EntryStore,
     space: Space,

@@ -128,14 +128,20 @@ export interface TableWatchOptions extends WatchOptions {
 /** How to watch a table in batches. */
 export interface BatchTableWatchOptions extends TableWatchOptions, BatchWatchOptions {}
 
-/** March 1973 in milliseconds, and the year 5138 in seconds. */
+/**
+ * An `expiresAt` below this is probably not in milliseconds since 1970. Read as milliseconds, this is March 1973. Read
+ * as seconds, it is the year 5138.
+ */
 const EARLIEST_DATE = 1e11;
-/** September 2001 in seconds. */
+/**
+ * An `expiresAt` from here up to `EARLIEST_DATE` is refused as a date in seconds. A smaller one is probably a duration,
+ * and raises a warning. Read as seconds, this is September 2001.
+ */
 const EARLIEST_SECONDS = 1e9;
 
 const OPTION_RULES = {
   writers: either('any', 'owner'),
-  // Checked separately, because its errors have other fields.
+  // The constructor checks `lifetime` separately, because that error has other `fields` than the errors of these rules.
   lifetime: ANY,
   ttlMs: TTL,
   cache: FLAG,
@@ -230,7 +236,8 @@ export class Table<T> {
 
   /**
    * Writes a key, whether or not it exists. If this node already owns it with this value and deadline, the call sends
-   * nothing, unless the table has `lifetime: 'network'` and you call `Network.flush` in the same turn of the event loop.
+   * nothing, unless the table has `lifetime: 'network'` and you call `Network.flush` in the same turn of the event
+   * loop.
    *
    * @throws StateError `ERR_NETWORK_NOT_JOINED`, `ERR_NAME_INVALID`, `ERR_VALUE_TOO_LARGE`, `ERR_TABLES_FULL`,
    * `ERR_ENTRY_NOT_OWNED` (only with `writers: 'owner'`), `ERR_TABLE_CODEC`, `ERR_ARGUMENT_INVALID`,
@@ -264,7 +271,7 @@ export class Table<T> {
    * `ERR_ENTRY_NOT_OWNED`, `ERR_ARGUMENT_INVALID`, `ERR_CLOSED`
    */
   delete(key: string, options?: DeleteOptions): boolean {
-    // `forEach` passes an index here.
+    // Check only objects, because `forEach` passes an index as the second argument when this method is its callback.
     if (typeof options === 'object') checkOptions('delete', options, { ifPresent: FLAG });
     return this.#parts.writer.delete(this.#at(key), this.#writers, options?.ifPresent);
   }
@@ -409,8 +416,8 @@ export class Table<T> {
    * All listeners of a table are called in the order of its changes. Existing entries, resyncs and batches come at each
    * subscription's own pace.
    *
-   * `overflow` is `'resync'` by default: after a burst that exceeds `buffer`, the listener gets `{ kind: 'resync' }` and
-   * then the current entries. The node also raises `WARN_LIMIT`, unless you have passed that value yourself.
+   * `overflow` is `'resync'` by default: after a burst that exceeds `buffer`, the listener gets `{ kind: 'resync' }`
+   * and then the current entries. The node also raises `WARN_LIMIT`, unless you have passed that value yourself.
    *
    * @throws StateError `ERR_ARGUMENT_INVALID`, `ERR_CLOSED`
    */
@@ -461,7 +468,9 @@ export class Table<T> {
     );
   }
 
-  /** Encodes a value as it is stored. */
+  /**
+   * Checks the options of a write, and returns the bytes to store: the encoded value, with its deadline if it expires.
+   */
   #encode(key: string, value: T, options: WriteOptions | undefined): Uint8Array {
     const bytes = this.#bytesOf(key, value);
     if (hasReturnedNothing(this.#codec))
@@ -484,7 +493,7 @@ export class Table<T> {
     }
   }
 
-  /** The deadline that checked options ask for. */
+  /** Returns when an entry expires, in milliseconds since 1970. The caller must have checked the options' types. */
   #deadline(call: string, { ttlMs, expiresAt }: WriteOptions = {}): number {
     const { expiry, warn } = this.#parts.state;
     const refuse = (text: string): never => {

@@ -4,7 +4,7 @@ import { checkArgument, OBJECT } from '../arguments.ts';
 import type { Rule } from '../arguments.ts';
 import { MAX_DEADLINE } from '../store/deadlines.ts';
 
-/** A hundred years. */
+/** The longest time to live, which is a hundred years. A `ttlMs` of `Infinity` stands for this. */
 const MAX_TTL_MS = 3_155_760_000_000;
 
 export const TTL: Rule = [
@@ -29,7 +29,8 @@ const WRITE: ToleratedFields = {
   what: 'write',
   known: ['ttlMs', 'expiresAt'],
   decisive: ['ttlMs', 'expiresAt'],
-  // How Redis, etcd, Consul and caches ask for an expiry or a condition.
+  // The option names with which Redis, etcd, Consul and caches ask for an expiry or a conditional write. They are
+  // refused, because ignoring one would silently do something else than the caller wants.
   foreign:
     /^(?:[ep]x(?:at)?|[nx]x|exp|get|cas|mode)$|^if|ttl|expir|maxage|life|lease|until|deadline|duration|seconds|^timeout$|only|exist|absent|overwrite|replace|condition|version|prev/i,
 };
@@ -41,14 +42,14 @@ const WRITE: ToleratedFields = {
  */
 export function checkPlainWrite(options: unknown, warn: UsageWarner): void {
   if (options === undefined || options === null) return;
-  // As in `set(key, value, 'EX', 60)`.
+  // Refuse options that are not an object, as in the Redis-style call `set(key, value, 'EX', 60)`.
   checkArgument('write', 'options', options, OBJECT);
   tolerateFields(WRITE, options, warn);
 }
 
 /**
- * Catches `set(key, value, 60_000)`, as caches take it. A number or a date has no fields, so it would pass for no
- * options.
+ * Refuses a number or a date in place of the options, as in `set(key, value, 60_000)`, which many caches accept. Such a
+ * value has no fields, so it would otherwise pass for empty options and be ignored.
  *
  * @throws StateError `ERR_ARGUMENT_INVALID`
  */

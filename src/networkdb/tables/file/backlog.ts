@@ -1,9 +1,10 @@
 import type { Clock, Timer } from '../../../runtime/index.ts';
 
 /*
- * Saving shares the event loop with the application, and waits for the disk. If either is too busy, nothing fails, but
- * a crash would lose more than the last second. The age of the oldest unsaved change is counted in ticks, so that a
- * process that was frozen gets time to save before it warns.
+ * Saving shares the event loop with the application, and waits for the disk. If the event loop or the disk is too busy,
+ * nothing fails, but a crash would lose more than the last second of changes. So the node warns. The age of the oldest
+ * unsaved change is counted in ticks of a timer and not by the clock, so that a process that was frozen gets time to
+ * save before it warns.
  */
 
 const TICK_MS = 1_000;
@@ -14,7 +15,10 @@ export class Backlog {
   readonly #clock: Clock;
   readonly #onLate: () => void;
   #ticks = 0;
-  /** The ticks of the oldest change that a write has taken on, and of the oldest that none has. */
+  /**
+   * The tick of the oldest change that the running write is saving. `#waitingSince` is the tick of the oldest change
+   * that still waits for a write.
+   */
   #writingSince: number | null = null;
   #waitingSince: number | null = null;
   #timer: Timer | null = null;
@@ -31,7 +35,10 @@ export class Backlog {
     if (!this.#isStopped) this.#timer ??= this.#clock.schedule(TICK_MS, () => this.#tick());
   }
 
-  /** Runs a write that saves all changes so far. One that fails is reported by its caller, and not as late. */
+  /**
+   * Runs a write that saves all changes so far. If the write fails, its changes no longer count as late, because the
+   * caller reports the failure instead.
+   */
   async saving(write: () => Promise<void>): Promise<void> {
     this.#writingSince = this.#waitingSince;
     this.#waitingSince = null;
@@ -42,7 +49,7 @@ export class Backlog {
     }
   }
 
-  /** Another process saves the changes so far. */
+  /** Stops tracking the changes so far. Call this when another process has the lock, and so saves them. */
   forget(): void {
     this.#waitingSince = null;
   }

@@ -1,13 +1,19 @@
 import type { StoredEntry } from '../../store/entry.ts';
 import { locationKey } from '../../store/map-keys.ts';
 
-/** One map of a million keys would block the event loop whenever it grows or shrinks. */
+/**
+ * The most keys in one map. Changes are spread over many maps, because one map of a million keys would block the event
+ * loop whenever it grows or shrinks.
+ */
 const MAP_SIZE = 16_384;
 
 /** A change that is on its way to the file. */
 export interface Change {
   readonly entry: StoredEntry;
-  /** Forgets the change, unless its key has been written again. */
+  /**
+   * Call this once the change is saved. It removes the change from the unsaved ones, unless its key has been written
+   * again.
+   */
   readonly settle?: () => void;
 }
 

@@ -9,16 +9,20 @@ import { NeededSize } from './needed-size.ts';
  * The needed size is an estimate, and a compaction can fail. Neither may lead to one rewrite after another. So the next
  * attempt also waits until the file has doubled, or until half of it has become outdated since the last one.
  *
- * A node that stops gives up a compaction, unless the file has three times the needed size. A service never gets that
- * far, but a job whose runs are shorter than a compaction would otherwise never finish one.
+ * A node that stops gives up a running compaction, unless the file has three times the needed size. A long-running
+ * service compacts well before that. The exception is for a job whose runs are shorter than a compaction, which would
+ * otherwise never finish one.
  *
- * A compaction also removes the networks that the node has forgotten. A worker may forget one every second, so the
- * pause before such a compaction grows with the file.
+ * A compaction also removes the networks that the node has forgotten. A worker may forget a network every second, and
+ * rewriting a large file that often would cost too much. So the pause between such compactions grows with the file.
  */
 
 /** The file may exceed twice the size of its entries by this much. */
 const SPARE_BYTES = 65_536;
-/** A smaller file may take years to double, and is cheap to rewrite. So a start removes its deleted values. */
+/**
+ * A file below this size is compacted at startup if it holds any outdated values. It is cheap to rewrite, and might
+ * take years to double, so deleted values would otherwise stay on the disk for that long.
+ */
 const SMALL_BYTES = 1_048_576;
 
 /** The bytes that compactions for forgotten networks may write per millisecond, on average. */
@@ -78,7 +82,7 @@ export class Compaction {
     return true;
   }
 
-  /** Counts a lasting entry that enters or leaves the store. */
+  /** Counts a lasting entry (one with `lifetime: 'network'`) that enters or leaves the store. */
   count(entry: StoredEntry, change: 1 | -1): void {
     this.needed.count(entry, change);
     if (change < 0 && entry.isLive) this.#outdatedBytes += entry.valueBytes;
@@ -96,7 +100,8 @@ export class Compaction {
 
   rewriteEnded(isDone: boolean): void {
     if (isDone) this.#isRequested = false;
-    // A failure is reported, and not repeated. The next compaction that works leaves the networks out anyway.
+    // Count the forgotten networks as removed even if the rewrite has failed. The failure is reported, but is not
+    // retried for their sake, because the next successful compaction leaves them out anyway.
     this.#forgets.done = this.#forgets.atBegin;
     this.#retriesAbove = this.#doubled(this.#file.bytes);
   }

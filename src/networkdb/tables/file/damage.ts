@@ -12,7 +12,7 @@ export class DamagedCopy {
   readonly #file: LogFile;
   readonly #report: (warning: (warn: TableWarnings) => void) => void;
 
-  /** @param report - raises a warning as soon as somebody can hear it */
+  /** @param report - queues a warning, which is raised once the application can listen for it */
   constructor(file: LogFile, report: (warning: (warn: TableWarnings) => void) => void) {
     this.#file = file;
     this.#report = report;
@@ -22,7 +22,7 @@ export class DamagedCopy {
   async setAside(): Promise<void> {
     const [damage, { path }] = [this.found, this.#file];
     if (damage === null) return;
-    // The new file keeps every whole line of one whose last line is cut, so a copy would add nothing.
+    // If only the last line is cut short, the new file keeps all the other lines. So a copy would add nothing.
     const copy = damage === 'cut line' ? null : await this.#copy();
     this.found = null;
     this.#report((warn) => {
@@ -30,11 +30,14 @@ export class DamagedCopy {
       else if (typeof damage === 'string') warn.tablesFileCut(path, damage === 'cut head', copy);
       else warn.tablesFileDamaged(path, damage, copy);
     });
-    // The zeros may fill the volume, and an empty file needs no room.
+    // Empty a file of zeros now. It may fill the volume and leave no room for a rewrite, whereas an empty file needs
+    // none.
     if (damage === 'zeros') await this.#file.replace([]);
   }
 
-  /** Removes the copy to make room, also one from an earlier process. @returns whether there was one */
+  /**
+   * Removes the copy to make room on the volume, even if an earlier process made it. @returns whether there was a copy
+   */
   async giveWay(): Promise<boolean> {
     const { path } = this.#file;
     const wasThere = await this.#file.removeCopy(path + COPY);

@@ -9,9 +9,12 @@ export class DiskSpace {
   readonly #contents: LogContents;
   readonly #copy: DamagedCopy;
   readonly #confirmLock: () => Promise<void>;
-  /** Shrinking reads the whole file, so it is repeated only if the file is larger than this, or entries have ended. */
+  /**
+   * The file's size at the last attempt to shrink it. Shrinking reads the whole file, so it is repeated only once the
+   * file is larger. This is reset to 0 when more lines may have become removable.
+   */
   #shrinksAbove = 0;
-  /** Whether entries may have ended since the tombstones were last given up. */
+  /** Whether there may be new tombstones since the file last left out its tombstones to make room. */
   #mayHaveTombstones = false;
 
   /** @param confirmLock - throws if this process may no longer write */
@@ -27,15 +30,18 @@ export class DiskSpace {
     this.#confirmLock = confirmLock;
   }
 
-  /** Notes that an entry has ended, or that somebody else has written the file. */
+  /**
+   * Notes that shrinking may be worth another try, because an entry was replaced or deleted or has expired, or because
+   * another process has written the file.
+   */
   mayHaveSpareLines(): void {
     this.#shrinksAbove = 0;
     this.#mayHaveTombstones = true;
   }
 
   /**
-   * Runs a write. If the volume is too full, shrinks the file and tries again, then also without a damaged copy, and at
-   * last without tombstones.
+   * Runs a write. If the volume is too full, makes room in up to three steps, and retries after each. It first shrinks
+   * the file in place, then removes the copy of a damaged file, and finally leaves the tombstones out of the file.
    */
   async retryIfFull<T>(write: () => Promise<T>): Promise<T> {
     const shrinkAndWrite = async (error: unknown): Promise<T> => {
@@ -57,7 +63,11 @@ export class DiskSpace {
       });
   }
 
-  /** Shrinks the file in place. Never rejects. @returns whether that was worth a try, and has been completed */
+  /**
+   * Shrinks the file in place. Never rejects.
+   *
+   * @returns false if shrinking has failed, or was skipped because nothing has changed since the last attempt
+   */
   async shrink(isWanted = (): boolean => true): Promise<boolean> {
     const bytes = await this.#file.measure();
     if (bytes <= this.#shrinksAbove) return false;

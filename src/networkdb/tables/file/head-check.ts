@@ -1,8 +1,8 @@
 import { logHead } from './tables-file-text.ts';
 
 /**
- * Buffers the start of a tables file until it exceeds the header, because a truncated header looks like another
- * cluster's.
+ * Detects a tables file that was cut off inside its header. It holds back the start of the file until there is more
+ * than a header, because the parser would take a truncated header for that of another cluster.
  */
 export class HeadCheck {
   /** Whether the file is more than a header, and begins exactly as this release writes it. */
@@ -36,7 +36,7 @@ export class HeadCheck {
   }
 
   #startOfHead(text: string): string | null {
-    // A cut inside a character leaves a replacement character.
+    // Ignore a final replacement character, which appears if the file was cut in the middle of a UTF-8 sequence.
     const plain = text.replace(/\r\n?/g, '\n').replace(/\uFFFD$/, '');
     return this.#heads.some((head) => head.startsWith(plain)) ? plain : null;
   }

@@ -16,6 +16,10 @@ import { roleOf } from './tables-file-text.ts';
 type Context = Uses<'store'>;
 
 interface Line extends Span {
+  /**
+   * A `dropped` line may simply be overwritten when the file shrinks. A `struck` line goes too, but must be turned into
+   * a comment before any line moves (`shrink.ts`).
+   */
   fate: 'kept' | 'struck' | 'dropped';
 }
 
@@ -29,7 +33,10 @@ interface Newest {
 
 /** Sorts the lines of a file whose entries have been merged into the store. */
 export class LineSorter {
-  /** Tombstones and expired stubs that the file needs in place of the entries that it loses. */
+  /**
+   * The tombstones and expired stubs (`store/expired-stubs.ts`) that must be appended, because the lines with the
+   * values of their keys are dropped.
+   */
   readonly endings: StoredEntry[] = [];
   readonly #state: Context;
   readonly #givenUp: WeakSet<StoredEntry>;
@@ -52,7 +59,7 @@ export class LineSorter {
     return [...this.#smaller.values()];
   }
 
-  /** Whether the newest line of an entry's key is that version. */
+  /** Whether the file's newest line for an entry's key holds exactly this version of the entry. */
   has(entry: StoredEntry): boolean {
     const { keyspace, time, owner, isDeleted, value } = entry;
     const newest = this.#entries.get(locationKey(entry));
@@ -83,7 +90,10 @@ export class LineSorter {
     this.#notes.set(role.subject, line);
   }
 
-  /** Null if this is not the text of a tables file, as in another encoding. */
+  /**
+   * Returns which lines to keep and which to turn into comments. Returns null if no line gave the format's version, as
+   * happens if the file is in another text encoding.
+   */
   result(): Sorting | null {
     if (this.#versions.size === 0) return null;
     return {

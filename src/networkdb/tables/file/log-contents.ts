@@ -29,7 +29,10 @@ type Context = Uses<'clock' | 'expiry' | 'versionVectors' | 'options' | 'replica
 /** Asked between two pieces of a new file: whether to go on, to append the latest changes first, or to give up. */
 export type Pace = () => 'write' | 'append' | 'stop';
 
-/** The numbers of a file's first damaged lines, or that it has only zero bytes, or where it was cut off. */
+/**
+ * How a file is damaged: the numbers of its first unreadable lines, `zeros` if it has only zero bytes, or `cut head` or
+ * `cut line` if it ends inside its header or inside a line.
+ */
 export type Damage = readonly number[] | 'zeros' | 'cut head' | 'cut line';
 
 /** Ends a rewrite that `Pace` has given up. */
@@ -42,13 +45,17 @@ export class LogContents {
   readonly #label: string;
   readonly #backlog: Backlog;
   readonly #needed: NeededSize;
-  /** A scheduler apart from the node's, because the last write comes after the tables have stopped. */
+  /**
+   * Splits long jobs into slices, between which the event loop runs. The node's own scheduler would not do, because the
+   * last write comes after the tables have stopped.
+   */
   readonly #slices: SliceScheduler;
-  /** Tombstones that the file goes without, for lack of room. */
+  /** The tombstones that are left out of the file, because the volume has no room for them. */
   readonly #givenUp = new WeakSet<StoredEntry>();
   /**
-   * The networks that the node has forgotten since the latest read, append or rewrite began. That one may have handled
-   * only some of their entries, so it must leave out their serial numbers, or the others would count as deleted.
+   * The networks that the node has forgotten since the latest read, append or rewrite began. That operation may have
+   * handled only some of their entries, so it must leave out their serial numbers (`store/version-vectors.ts`). An
+   * entry whose number is recorded as seen, but which is missing, would count as deleted.
    */
   readonly #forgottenMeanwhile = new Set<string>();
   #changed = new Changes();
@@ -74,7 +81,7 @@ export class LogContents {
     this.#backlog.changed();
   }
 
-  /** After this, an append alone no longer makes the file whole. */
+  /** Discards the noted changes. The file still lacks them, so an append alone can no longer bring it up to date. */
   forgetChanges(): void {
     this.#backlog.forget();
     this.#changed = new Changes();
@@ -140,9 +147,10 @@ export class LogContents {
   /**
    * Replaces the file with the entries of the store.
    *
-   * @param pace - given if the old file can be appended to. Without it, the new file saves the noted changes too
+   * @param pace - given for a compaction, during which changes are still appended to the old file. If it is null, the
+   * noted changes are saved only by the new file
    * @param confirm - runs before each write to the file in place, and throws if that is no longer allowed
-   * @returns false if `pace` has given up. The old file then stays, and so it does if this rejects
+   * @returns false if `pace` has given up. The old file then stays in place. It also stays if this method rejects
    */
   async rewrite(pace: Pace | null, confirm: () => Promise<void>): Promise<boolean> {
     const covered = this.#changed;
@@ -173,11 +181,12 @@ export class LogContents {
   }
 
   /**
-   * Lets the next shrink or rewrite leave out the present tombstones. The store keeps them. In the file, the serial
-   * numbers of the writes that were seen stand in for them, as they do for evicted ones.
+   * Lets the next shrink or rewrite leave out the present tombstones. The store keeps them. The file still records the
+   * serial numbers of the writes that this node has seen. A write that was seen but is missing counts as deleted, so
+   * the deletes survive, just as they do after a tombstone is evicted from the store.
    *
-   * The serial numbers can only be saved after all changes. So tombstones stay if they are too few to make room for
-   * those.
+   * The serial numbers can only be saved after all changes. So the tombstones stay if leaving them out would not make
+   * enough room for those changes.
    *
    * @returns whether any were given up
    */
@@ -227,7 +236,10 @@ export class LogContents {
     return vectors.filter(({ keyspace }) => !this.#forgottenMeanwhile.has(networkOf(keyspace)));
   }
 
-  /** A large file takes seconds. Changes of that time go to the old file, and to the end of the new one. */
+  /**
+   * Yields the pieces of a new file. Writing a large file takes seconds. In a compaction, the changes that are made
+   * meanwhile are appended to the old file, and are also added to the end of the new one.
+   */
   async *#newFile(
     entries: Iterable<StoredEntry>,
     vectors: readonly TableVector[],
@@ -252,7 +264,7 @@ export class LogContents {
     await confirm();
   }
 
-  /** @param saved - gets the changes of each append */
+  /** @param saved - if given, each group of changes is added to this list once it has been appended */
   async #appendChanges(
     pending: Iterable<Change>,
     vectors: readonly TableVector[],
@@ -274,7 +286,10 @@ export class LogContents {
     }
   }
 
-  /** Formats entries, piece by piece. There is at least one, and each is valid until the next. */
+  /**
+   * Formats entries, piece by piece. It yields at least one piece. All pieces share one buffer, so each is valid only
+   * until the next is requested.
+   */
   async *#pieces(changes: Iterable<Change>): AsyncGenerator<Piece, void> {
     const all = changes[Symbol.iterator]();
     const writer = new LogWriter();
@@ -287,7 +302,9 @@ export class LogContents {
     }
   }
 
-  /** @param tombstones - gets those that are given up */
+  /**
+   * @param tombstones - an empty list, which this fills with the tombstones that are left out of the file from now on
+   */
   *#giveUp(tombstones: StoredEntry[]): Generator<number, void> {
     const { versionVectors, store } = this.#state;
     let spareBytes = 0;
@@ -415,7 +432,7 @@ function* without(
   for (const entry of entries) if (!left.has(entry)) yield entry;
 }
 
-/** @param later - may still grow while the entries are read */
+/** Yields the entries, and then the changes in `later`. @param later - may still grow while the entries are yielded */
 function* followed(
   entries: Iterable<StoredEntry>,
   later: readonly Change[][],

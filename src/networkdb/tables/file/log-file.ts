@@ -13,7 +13,7 @@ import { FileFullError, MAX_WHOLE_BYTES, sizeOf, wholeTexts } from './whole-text
 /** A file of text that one process at a time appends to and replaces. It knows nothing of tables. */
 export class LogFile {
   readonly path: string;
-  /** The largest size that the store can read back. */
+  /** The largest file that the `FileStore` can read back. */
   readonly maxBytes: number;
   /** Whether the user accepts a volume that cannot keep the file private. */
   readonly isTrusted: boolean;
@@ -24,11 +24,14 @@ export class LogFile {
   readonly #files: FileStore;
   readonly #streams: FileStreams;
   readonly #lock: FileLock | undefined;
-  /** The file as we last read or wrote it. Null without the lock, and after a write that failed. */
+  /**
+   * The file's size and time of change after our last read or write. It is null while we lack the lock, and after a
+   * write that failed.
+   */
   #left: FileState | null = null;
   #mayBeExposed: boolean;
 
-  /** @param name - of this node, for others that find the file locked */
+  /** @param name - this node's name. The lock records it, so that other processes can tell who has the file */
   constructor(files: FileStore, path: string, name: string, isTrusted = false) {
     const streams = files[FILE_STREAMS];
     this.path = path;
@@ -58,7 +61,7 @@ export class LogFile {
     if (lock !== undefined) await new Promise<void>((done) => lock.release(done)).catch(() => null);
   }
 
-  /** Whether the file is not as we left it. Never rejects. */
+  /** Whether somebody else has changed or replaced the file since our last read or write. Never rejects. */
   async wasReplaced(): Promise<boolean> {
     const left = this.#left;
     if (left === null) return false;
@@ -103,7 +106,7 @@ export class LogFile {
     await this.#streams.replace(path, this.#streams.read(this.path, this.#mayBeExposed));
   }
 
-  /** Removes a copy, if the store can. @returns whether there was one */
+  /** Removes a copy, if the `FileStore` supports that. @returns whether there was one */
   async removeCopy(path: string): Promise<boolean> {
     return (await this.#streams.volume?.remove(path)) ?? false;
   }
@@ -113,7 +116,7 @@ export class LogFile {
     await this.removeCopy(`${this.path}.new`);
   }
 
-  /** Changes the file in place, if the store can. */
+  /** Changes the file in place. Does nothing if the `FileStore` does not support that. */
   async edit(work: (file: EditedFile) => Promise<void>): Promise<void> {
     const { volume } = this.#streams;
     if (volume === undefined) return;
@@ -123,8 +126,8 @@ export class LogFile {
   }
 
   /**
-   * Runs a read, and repeats it if the holder of the lock may have shrunk the file in place meanwhile. That moves
-   * lines to where the reader has already been.
+   * Runs a read, and repeats it if the holder of the lock may have shrunk the file in place meanwhile. Shrinking moves
+   * lines into the part that the reader has already passed, so the reader would miss them.
    */
   async undisturbed(read: () => Promise<void>): Promise<void> {
     for (let tries = 0; tries < MAX_READS; tries += 1) {
@@ -138,10 +141,10 @@ export class LogFile {
   }
 
   /**
-   * Call this for a file that we have just created. If even that is not private, no file on its volume is, and
-   * appending exposes nothing more than a rewrite does.
+   * Checks whether a file that we have just created is private to our user. If even a new file is not, no file on its
+   * volume is. Appending then exposes nothing more than a rewrite does, so this allows appends and reads from now on.
    *
-   * @returns why the file is not private, the first time that this is found
+   * @returns why the file is not private. Null if it is private, or if that was already accepted
    */
   async acceptExposure(): Promise<Exposure | null> {
     if (this.#mayBeExposed) return null;

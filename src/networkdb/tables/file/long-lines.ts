@@ -6,12 +6,16 @@ import { claimedChecksum } from './tables-file-text.ts';
 /*
  * Damage can make a line of any length: a power cut leaves zeros, and erased flash has no line feeds either. A valid
  * line has no useful limit, because the file may be from a time when `maxValueBytes` was higher. So a reader keeps only
- * the start of a long line, and computes its checksum on the way. Only if that is right does it read the line again.
+ * the start of a long line, and computes its checksum on the way. Only if the checksum is right does it read the line a
+ * second time, in full.
  */
 
-/** Fits a value of the default `maxValueBytes` with all of its characters escaped. */
+/**
+ * The most characters of a line that are kept on the first read. That fits a value of the default `maxValueBytes` with
+ * all of its characters escaped.
+ */
 const HELD_LENGTH = 8 * 2 ** 20;
-/** Half of the longest string. A longer line counts as damaged. */
+/** A longer line than this counts as damaged. It is half of the longest string that V8 allows. */
 const MAX_LINE_LENGTH = 2 ** 28;
 
 /** Collects one line after another, in bounded memory. */
@@ -25,7 +29,12 @@ export class LineBuffer {
     if (this.#text.length > HELD_LENGTH) this.#long = new LongLine(this.#text);
   }
 
-  /** @returns the line, or the start of a long one that is no entry. Null if it is long and must be read again */
+  /**
+   * Ends the current line.
+   *
+   * @returns the line, or only its start if it is long and invalid. Null if it is long and valid, so that the caller
+   * must read it again
+   */
   end(): string | null {
     const line = this.#long === null ? this.#text : this.#long.end();
     this.#text = '';
@@ -58,7 +67,7 @@ class LongLine {
   add(part: string): void {
     this.#length += part.length;
     if (!this.#hasContent && part !== ZEROS && CONTENT.test(part)) {
-      // The start alone would pass for a blank line, or for a file of zeros.
+      // Mark the kept start as having content. Otherwise it would pass for a blank line, or for a file of zeros.
       this.#hasContent = true;
       this.#start += '?';
     }
@@ -112,7 +121,10 @@ export async function* linesOfLog(
   }
 }
 
-/** Follows the first reader, so that the file is read at most twice, however many long lines it has. */
+/**
+ * Reads the long lines again in full. It only moves forward through the file, so the file is read at most twice,
+ * however many long lines it has.
+ */
 class SecondReader {
   readonly #pieces: AsyncGenerator<LineParts, void>;
   #current: LineParts = { ended: [], rest: '' };

@@ -3,9 +3,10 @@ import type { TableLocation } from '../../store/map-keys.ts';
 import { TableMap } from '../../store/map-keys.ts';
 
 /*
- * Estimates how large a new tables file would be, without formatting the entries. An entry's weight is the size of
- * its key and value, plus a constant. Its line can be far longer, because binary values take two digits per byte and
- * JSON escapes characters. So each table's weight is scaled by what its lines have really taken.
+ * Estimates how large a new tables file would be, without formatting the entries. An entry's weight is the size of its
+ * key and value, plus a constant. Its line can be far longer, because binary values take two digits per byte and JSON
+ * escapes characters. So each table's weight is multiplied by the ratio of real size to weight in the lines that were
+ * read or written for it.
  */
 
 /** About what a line takes besides its key and value. */
@@ -19,7 +20,7 @@ interface Tally {
   lineBytes: number;
 }
 
-/** The size that the store's lasting entries and tombstones need in the file. */
+/** The size that the store's lasting entries (those with `lifetime: 'network'`) and tombstones need in the file. */
 export class NeededSize {
   bytes = 0;
   /** The total weight of those entries. */
@@ -62,7 +63,9 @@ export class NeededSize {
   }
 }
 
-/** A tombstone may keep its last value in memory, but not in the file. */
+/**
+ * Returns an entry's weight. A tombstone's value does not count, because it may be kept in memory but is never saved.
+ */
 function weightOf({ isDeleted, key, valueBytes }: StoredEntry): number {
   return LINE_BYTES + key.length + (isDeleted ? 0 : valueBytes);
 }

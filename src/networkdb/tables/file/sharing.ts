@@ -2,29 +2,33 @@ import type { Uses } from '../../replica/context.ts';
 import { keyspacesFor } from '../../store/keyspaces.ts';
 
 /*
- * Replicas may share one file, as workers on a host or pods on a volume do. The one with the lock saves it. That
- * serves the others too, as long as it is a member of every network in which they have lasting entries.
+ * Replicas may share one file, as workers on a host or pods on a volume do. The one with the lock saves it. That saves
+ * the entries of the others too, as long as the holder of the lock is a member of every network in which they have
+ * lasting entries (those with `lifetime: 'network'`).
  */
 
 type Context = Uses<'attachments' | 'clock' | 'localName' | 'store'>;
 
 /** How long a member needs to receive a change and to save it. */
 const SAVING_MS = 2_000;
-/** A node that has just started gets this long to meet the holder of the lock. */
+/**
+ * How long the lock's holder may be outside this node's networks before that counts as a problem. Replicas that start
+ * together need some time to find each other.
+ */
 const MEETING_MS = 4_000;
 
 /** Tells a node without the lock whether the holder saves its entries. */
 export class Sharing {
   readonly #state: Context;
-  /** When each network last changed, until the holder has had time to save that. */
+  /** When each network last changed. A network is removed once the lock's holder has had time to save that change. */
   readonly #unsaved = new Map<string, number>();
   #unservedSince: number | null = null;
   /** The latest holder that was a member of our networks. */
   #saver: string | null = null;
   #isOrphaned = false;
   /**
-   * Whether this node's leave has handed its entries over. It writes nothing afterwards, and other members see to it
-   * that their own later changes are saved.
+   * Whether this node is leaving, and other members have confirmed that they hold its entries. It writes nothing
+   * afterwards, and other members see to it that their own later changes are saved.
    */
   #isHandedOver = false;
 
@@ -32,17 +36,23 @@ export class Sharing {
     this.#state = state;
   }
 
-  /** Whether the lock's holder has been outside our networks for too long to be a replica that is starting with us. */
+  /**
+   * Whether the lock's holder does not save this node's entries. That is assumed once it has been outside our networks
+   * for `MEETING_MS`, because by then it is not just a replica that is starting with us.
+   */
   get isUnserved(): boolean {
     return this.#state.clock.now() - (this.#unservedSince ?? Infinity) >= MEETING_MS;
   }
 
-  /** Whether the holder has gone from our networks, but its lock has not. Nobody knows what it saved last. */
+  /**
+   * Whether the holder has gone from our networks but still has the lock, as after a crash. This node then cannot know
+   * which changes the holder has saved.
+   */
   get isOrphaned(): boolean {
     return this.#isOrphaned;
   }
 
-  /** Whether the holder was there to save every change. */
+  /** Whether every change can be taken as saved, because the holder was in our networks for long enough after it. */
   get isSaved(): boolean {
     return !this.#isOrphaned && this.#unsaved.size === 0;
   }

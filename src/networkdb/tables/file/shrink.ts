@@ -26,7 +26,10 @@ export interface Span {
 /** What to do with the lines of a file. Both lists are in the order of the file. */
 export interface Sorting {
   readonly kept: readonly Span[];
-  /** Lines that must be comments before anything moves, because they would mislead if they outlasted another. */
+  /**
+   * The lines to turn into comments before any line moves. A crash could otherwise leave such a line without the line
+   * that replaces it, and an old value would return.
+   */
   readonly struck: readonly Span[];
 }
 
@@ -37,7 +40,10 @@ interface Move {
 }
 
 const PIECE_BYTES = 1_048_576;
-/** Each move waits for the disk. A gap is left open if it takes more moves than this without growing to `PIECE_BYTES`. */
+/**
+ * Limits the moves into a gap that is smaller than `PIECE_BYTES`, because each move waits for the disk. After this
+ * many, the gap stays in the file, and shrinking starts over behind it.
+ */
 const MAX_SMALL_MOVES = 256;
 const LINE_FEED = 0x0a;
 const MARK = new TextEncoder().encode(SPARE_MARK);
@@ -90,7 +96,7 @@ export async function shrink(
   if (size >= file.size) return;
   await strike(file, struck, confirm);
   for (const { to, sources, bytes } of moves) {
-    // Line feeds, because the last line may lack its own.
+    // Fill the buffer with line feeds, because the file's last line may lack its own.
     const buffer = new Uint8Array(bytes + MARK.length).fill(LINE_FEED);
     let filled = 0;
     for (const { start, end } of sources)
@@ -131,7 +137,7 @@ function plan(kept: readonly Span[]): { moves: readonly Move[]; size: number } {
   return { moves, size };
 }
 
-/** Writes the mark over the start of each line. All other bytes are written back as they were. */
+/** Turns lines into comments by writing `##` over the start of each. All other bytes are written back as they were. */
 async function strike(
   file: EditedFile,
   lines: readonly Span[],

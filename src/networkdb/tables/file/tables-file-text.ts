@@ -34,21 +34,25 @@ import { isExpiring, networkOf, keyspaceOf } from '../../store/keyspaces.ts';
  * A line that was cut short does not make the file count as damaged. It is the last line, without a line feed, or the
  * next append has put the comment `##cut` below it. Other lines that start with `##` are left over from `shrink.ts`.
  *
- * The `#seen` lines add up to the version vectors (`version-vectors.ts`). A restarted node deletes everywhere
- * what it has seen and lacks. So each line follows the entries that it covers, and its ranges are ignored in a
- * damaged file. Releases before 0.5 take these lines for comments. They wrote two others, which hold for all tables
- * of a keyspace. Of each, the last counts:
+ * The `#seen` lines together give the version vectors (`store/version-vectors.ts`): the serial numbers of all writes
+ * that the node has seen. A table's cutoff is the Lamport time of its newest evicted tombstone. If a restarted node has
+ * seen a write but lacks its entry, it concludes that the entry was deleted, and deletes it on all members. So each
+ * `#seen` line is written after the entries that it covers, and its ranges are ignored in a damaged file.
+ *
+ * Releases before 0.5 take `#seen` lines for comments. They wrote two other kinds of lines, which apply to all tables
+ * of a keyspace. Only the last line of each kind counts:
  *
  *   0c5e77d2 ["prod",1500000]                   a record: any entry up to this time that the file lacks was deleted
  *   #cutoff 41d0c3aa ["prod",1700000,1600000]   the newest evicted tombstone, and a time that may become the record
  *
- * An entry may end with the item [seenBefore, blindSince, serial]. 0.2 ignores that, and 0.3 and 0.4 the serial.
+ * An entry's list may end with the element [seenBefore, blindSince, serial] (see `store/entry.ts`). Release 0.2 ignores
+ * that element, and 0.3 and 0.4 ignore the serial number in it.
  *
- * Version 2 adds one item to the lines of expiring tables: the entry's deadline in milliseconds since 1970,
- * or 0 for a delete or a record, or the date in a `#seen` line. Only text with such lines is marked as version 2,
- * so a service that uses no expiry can return to 0.2. An expired entry has its expired stub for a value
- * (`expired-stubs.ts`), and so the deadline 0. Two further items are the entry's `outlasts`, which 0.3 ignores, and its
- * serial number, which 0.4 ignores too.
+ * Version 2 adds one element to the lines of expiring tables. For an entry, it is the deadline in milliseconds since
+ * 1970. For a delete or a record, it is 0. In a `#seen` line, it is the latest date that was used to expire entries.
+ * Only text with such lines is marked as version 2, so a service that uses no expiry can return to 0.2. An expired
+ * entry has its expired stub for a value (`store/expired-stubs.ts`), and so the deadline 0. Two further elements are
+ * the entry's `outlasts`, which 0.3 ignores, and its serial number, which 0.4 ignores too.
  */
 
 /** Starts a line that readers skip, and that the next shrinking removes. */
@@ -86,7 +90,7 @@ function lastItemsOf(entry: EntryLocation & EntryVersion): readonly unknown[] {
   return outlasts > 0 ? [deadline, outlasts] : [deadline];
 }
 
-/** Formats a record, without a newline. */
+/** Formats a record line (see the header), without a newline. */
 export function recordLine(keyspace: Keyspace, record: number): string {
   return lineOf([networkOf(keyspace), record, ...(isExpiring(keyspace) ? [0] : [])]);
 }
@@ -137,18 +141,18 @@ export class LogWriter {
     this.#endLine(keyspace);
   }
 
-  /** Ends the first write of a new file. */
+  /** Returns the collected lines as the first piece of a new file, with the header before them. */
   asFile(label: string): Uint8Array {
     return this.#after(logHead(label, this.#version));
   }
 
-  /** Ends a later write of a new file. */
+  /** Returns the collected lines as a later piece of a new file. */
   asLines(): Uint8Array {
     return this.#after(this.#versionLine);
   }
 
   /**
-   * Ends an append.
+   * Returns the collected lines as a piece to append to an existing file.
    *
    * @param head - the header, if the file lacks one
    * @param mayFollowCut - whether the file may end in a line that was cut short. The leading newline ends that line
@@ -166,7 +170,10 @@ export class LogWriter {
     this.#out.byte(LINE_FEED);
   }
 
-  /** Puts a text before the lines. It names their version, so it cannot be written first. */
+  /**
+   * Inserts a text before the collected lines, and returns both. The text names the format version that the lines need,
+   * so it is known only after them.
+   */
   #after(text: string): Uint8Array {
     const [start, length] = [encoded(text), this.bytes];
     const { bytes, at } = this.#out.put(start);
@@ -294,7 +301,8 @@ export class LogReader {
   /**
    * Finishes reading, like `end`.
    *
-   * @param ripeTime - the Lamport time of one retention ago. 0.3 and 0.4 let a cutoff count up to that
+   * @param ripeTime - the Lamport time of `reapEntryMs` ago. Releases 0.3 and 0.4 trusted a `#cutoff` line only up to
+   * that time, so this reader does the same
    * @returns the file's version vectors, which are valid only together with all its entries
    */
   vectors(ripeTime: number): TableVector[] {
@@ -354,7 +362,10 @@ export function claimedChecksum(start: string): { checksum: number; from: number
   return digits === undefined ? null : { checksum: parseInt(digits, 16), from: head?.length ?? 0 };
 }
 
-/** What a line is for. Of the notes with one subject, the last counts. */
+/**
+ * What a line is for. A `note` is a record or a `#cutoff` line. Of the notes with the same `subject`, only the last
+ * counts.
+ */
 export type LineRole =
   | { readonly kind: 'entry'; readonly entry: SavedEntry }
   | { readonly kind: 'note'; readonly subject: string }
@@ -375,7 +386,8 @@ export function roleOf(written: string): LineRole {
   const list = parseList(text);
   const entry = mark === '' ? parseEntry(list) : null;
   if (entry !== null) return { kind: 'entry', entry };
-  // The length tells the lists of a network's two lasting keyspaces apart.
+  // The subject includes the list's length, because that is what tells a network's expiring keyspace from its other
+  // one.
   return { kind: 'note', subject: JSON.stringify([mark, list[0], list.length]) };
 }
 
@@ -390,7 +402,7 @@ function isCutMark(line: string): boolean {
   return CUT_MARK.startsWith(line);
 }
 
-/** The list that follows a checksum. Empty if that is wrong. */
+/** Parses the JSON list that follows a line's checksum. Returns an empty list if the checksum is wrong. */
 function checkedList(line: string): readonly unknown[] {
   const [checksum, text] = splitWord(line);
   return checksumOf(text) === checksum ? parseList(text) : [];
@@ -446,13 +458,19 @@ export function valueText(bytes: Uint8Array): string | { readonly hex: string } 
   }
 }
 
-/** A short value is stored as one character per byte. If those are ASCII, it is its own text. */
+/**
+ * Like `valueText`, for a value as the store keeps it. The store keeps a short value as a string with one character per
+ * byte. If all are ASCII, that string needs no decoding.
+ */
 function keptValueText(value: KeptBytes): ReturnType<typeof valueText> {
   const isAscii = typeof value === 'string' && !/[\x80-\xff]/.test(value);
   return isAscii ? value : valueText(arrayOf(value));
 }
 
-/** The result is valid until the next checksum or value. */
+/**
+ * Converts a value from its JSON form to bytes, or returns null if it is malformed. The result may be in a shared
+ * buffer, so it is valid only until the next call of `encoded`.
+ */
 function readValue(shown: unknown): Uint8Array | null {
   if (typeof shown === 'string') return encoded(shown);
   const { hex } = (shown ?? {}) as { hex?: unknown };
@@ -480,7 +498,10 @@ const CUTOFF_MARK = '#cutoff ';
 const CUT_MARK = `${SPARE_MARK}cut`;
 const SEEN_MARK = '#seen ';
 const MAX_DAMAGED = 16;
-/** A file may start with this much other text. Even a line with the largest value of the default limits is shorter. */
+/**
+ * A file with more readable text than this before its version or first entry is refused as the wrong file. Even a line
+ * with the largest value that the default limits allow is shorter.
+ */
 const MAX_FOREIGN_LENGTH = 8 * 2 ** 20;
 const MAX_FOREIGN_LINES = 100_000;
 /** Fits the longest label with all of its characters escaped. */
@@ -488,7 +509,7 @@ const MAX_LABEL_LENGTH = 2_048;
 const BLANK = 0x20;
 const LINE_FEED = 0x0a;
 const encoder = new TextEncoder();
-/** Saves an allocation for each line. */
+/** The buffer that `encoded` reuses, to save an allocation for each line. */
 const scratch = new Uint8Array(8_192);
 const checksumBytes = new Uint8Array(4);
 const decoder = new TextDecoder('utf-8', { fatal: true, ignoreBOM: true });

@@ -17,22 +17,24 @@ import { VolumeTrial } from './volume.ts';
 import { FileFullError } from './whole-texts.ts';
 
 /*
- * Persists network-owned entries in case all members stop. Changes are appended within a second. When half
- * of the file is outdated (`compaction.ts`), a new file is written and replaces the old one once complete.
- * A power cut therefore loses only the latest changes. A start also rewrites a file that is damaged, or whose
- * encoding or permissions were changed.
+ * Saves lasting entries (those of tables with `lifetime: 'network'`) in case all members stop. Changes are appended
+ * within a second. When half of the file is outdated (`compaction.ts`), a new file is written and replaces the old one
+ * once complete. A power cut therefore loses only the latest changes. A start also rewrites a file that is damaged, or
+ * whose encoding or permissions were changed.
  *
- * The newest tombstones are saved too, so files of different ages can return in any order. Each key's
- * newest write or delete wins, and no file can revive an entry that another has deleted. The serial numbers
- * of the writes that were seen cover older deletes (`version-vectors.ts`).
+ * The newest tombstones are saved too, so files of different ages can return in any order. Each key's newest write or
+ * delete wins, and no file can revive an entry that another has deleted. For older deletes, whose tombstones are gone,
+ * the file has the serial numbers of the writes that this node has seen: an entry that was seen but is missing has been
+ * deleted (`store/version-vectors.ts`).
  *
  * Every write is one pass of `#save`:
  *
  *   confirm the lock ─▶ read the file, if somebody else has had it ─▶ append the changes ─▶ compact, if due
  *                                                                     or else rewrite it
  *
- * So during a deploy the second process waits, then takes over with everything that the first has saved.
- * A file that was removed, replaced or edited shows by its size or time. Appending to it would lose entries.
+ * So during a deploy the second process waits, then takes over with everything that the first has saved. A pass notices
+ * by the file's size or time of change that it was removed, replaced or edited. Appending to such a file would lose
+ * entries, so the pass reads and rewrites it.
  *
  * If the volume is full, the pass makes room (`disk-space.ts`) and tries again.
  *
@@ -55,9 +57,12 @@ type Context = Uses<
 /** Why a pass left changes unsaved. */
 type Obstacle = 'locked' | Error;
 
-/** An append-only log of network-owned entries, with compaction. */
+/** An append-only log of lasting entries, with compaction. */
 export class TablesFile {
-  /** Hears after each pass why nobody saves this node's entries, or null if somebody does. */
+  /**
+   * Called after each pass. `problem` says why this node's entries are not being saved. It is null if this process or
+   * the lock's holder saves them.
+   */
   onOutcome: ((path: string, problem: string | null) => void) | null = null;
   readonly #state: Context;
   readonly #file: LogFile;
@@ -77,7 +82,10 @@ export class TablesFile {
   #obstacle: Obstacle | null = null;
   #hasWarnedOfLock = false;
   #phase: 'opening' | 'running' | 'closing' = 'opening';
-  /** Whether `flush` is waiting, so that a compaction must make way. */
+  /**
+   * Whether `flush` is waiting. A running compaction then gives up, unless it is overdue or removes a forgotten
+   * network.
+   */
   #isFlushing = false;
   #isCompacting = false;
   /**
@@ -126,7 +134,8 @@ export class TablesFile {
    */
   async open(): Promise<void> {
     const { watchers } = this.#state.store;
-    // The entries that are read count for the file's size, but are no changes to save.
+    // Before the read, watch only the counts. The entries that are read add to the size that the file needs, but they
+    // are not changes to save.
     watchers.push({
       stored: () => undefined,
       counted: (entry, change) => this.#count(entry, change),
@@ -152,8 +161,8 @@ export class TablesFile {
   }
 
   /**
-   * Writes pending changes now, or warns that it cannot, or has not in time. Call it once, after the hand-over of a
-   * leave.
+   * Writes pending changes now. Warns if that fails or does not finish in time. Call it once during a leave, after
+   * other members have confirmed that they hold this node's entries.
    *
    * @throws the signal's reason
    */
@@ -175,7 +184,7 @@ export class TablesFile {
     });
     await waiter.promise.catch((error: unknown) => {
       if (!(error instanceof TimeoutError)) throw error;
-      // Only an overdue compaction is left, and `close` waits for that.
+      // Do not warn if all changes are saved and only an overdue compaction is still running. `close` waits for that.
       if (this.#isCompacting && !this.#hasUnsaved && !this.#compaction.hasForgotten) return;
       this.#state.warn.tablesFileUnsaved(this.#file.path, 'the write has not finished');
     });
@@ -206,7 +215,8 @@ export class TablesFile {
     if (await this.#file.wasReplaced()) this.#isIncomplete = true;
     const hasNewSerials = this.#obstacle === null && this.#state.versionVectors.hasNews;
     const mustForget = this.#obstacle !== 'locked' && this.#compaction.hasForgotten;
-    // Only a pass reports damage, and a job that just reads may stop before the first.
+    // Run a pass if damage is still unreported. Only a pass reports it, and a job that just reads may stop before its
+    // first pass.
     const mustReport = this.#obstacle === null && !this.#isUnread && this.#damage.found !== null;
     const isNeeded = this.#hasUnsaved || hasNewSerials || mustForget || mustReport;
     const obstacle = isNeeded ? await this.#saveOrTakeOver() : null;
@@ -215,7 +225,10 @@ export class TablesFile {
     this.#state.warn.tablesFileUnsaved(this.#file.path, reasonOf(obstacle));
   }
 
-  /** A pass that waits for a dead process's lock to expire, because nobody may be left to save after this node. */
+  /**
+   * Runs a pass. If the lock's holder seems dead, retries until its lock expires, because no other process may be left
+   * to save the entries after this node has stopped.
+   */
   async #saveOrTakeOver(): Promise<Obstacle | null> {
     const { clock } = this.#state;
     for (;;) {
@@ -354,7 +367,8 @@ export class TablesFile {
   }
 
   /**
-   * A rewrite needs the folder and an append needs the file, so one may work where the other fails.
+   * Runs an append, and rewrites the file if that fails. An append needs access to the file and a rewrite to its
+   * folder, so one may work where the other fails.
    *
    * @returns whether it appended
    */
@@ -372,7 +386,11 @@ export class TablesFile {
     }
   }
 
-  /** Rewrites a file that lacks unknown changes. Without room for a second one, finds them and appends them. */
+  /**
+   * Brings the file up to date when the noted changes are not all that it lacks. Usually that is a rewrite. If the
+   * volume has no room for a second file, it instead shrinks the file in place, finds the missing entries and appends
+   * them.
+   */
   async #complete(): Promise<void> {
     await this.#rewrite().catch(async (error: unknown) => {
       if (!isOutOfSpace(error)) throw error;
@@ -385,7 +403,7 @@ export class TablesFile {
     });
   }
 
-  /** A process that froze in the middle of a pass may have lost the lock. */
+  /** Throws if this process has lost the lock, which can happen if it froze in the middle of a pass. */
   async #confirmLock(): Promise<void> {
     if (!(await this.#acquire()) || this.#isUnread) throw new Error(reasonOf('locked'));
   }
@@ -439,9 +457,11 @@ function reasonOf(obstacle: Obstacle | null): string {
 
 /** How long changes are batched. */
 const DELAY_MS = 500;
-/** Pauses before the next pass, by obstacle. */
+/**
+ * The pauses before the next pass: while the file is locked, after an error, and when the file is at its size limit.
+ */
 const LOCKED_MS = 500;
 const RETRY_MS = 5_000;
 const FULL_MS = 60_000;
-/** A little longer than the lock of a dead process lasts. */
+/** How long a stopping node waits for the lock of a dead process. It is a little longer than such a lock lasts. */
 const ORPHANED_MS = 11_000;

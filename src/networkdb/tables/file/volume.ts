@@ -14,7 +14,7 @@ export class VolumeTrial {
   /** Appends in a row that failed although a new file could be written. */
   #refusals = 0;
 
-  /** @param report - raises a warning as soon as somebody can hear it */
+  /** @param report - queues a warning, which is raised once the application can listen for it */
   constructor(file: LogFile, report: (warning: (warn: TableWarnings) => void) => void) {
     this.#file = file;
     this.#report = report;

@@ -3,11 +3,11 @@ import type { FileStore, FileStreams, TextPiece } from '../../../runtime/index.t
 import { TransportError } from '../../../runtime/index.ts';
 
 /*
- * The file system reads and replaces a file piece by piece. A store from the user or the simulator takes a file as
- * one string, so the file can be no longer than a string.
+ * The file system reads and replaces a file piece by piece. A `FileStore` from the user or the simulator takes a file
+ * as one string, so the file can be no longer than a string.
  */
 
-/** Nearly the longest string there can be. */
+/** The largest file for a store that takes it as one string. It is nearly the longest string that V8 allows. */
 export const MAX_WHOLE_BYTES: number = 480 * 2 ** 20;
 
 /** The file would not fit into one string. */
@@ -18,7 +18,7 @@ export class FileFullError extends TransportError {
   }
 }
 
-/** Streams on top of a store that has none. */
+/** Provides the streaming interface on top of a `FileStore` that only reads and writes whole strings. */
 export function wholeTexts(files: FileStore): FileStreams {
   return {
     async *read(path) {
@@ -50,7 +50,7 @@ export function textOf(piece: TextPiece): string {
   return typeof piece === 'string' ? piece : decoder.decode(piece);
 }
 
-/** Waits for a call of a store. */
+/** Turns a call of a `FileStore` method, which takes a callback, into a promise. */
 export async function settled(begin: (done: (error: Error | null) => void) => void): Promise<void> {
   return new Promise((resolve, reject) => begin((error) => (error ? reject(error) : resolve())));
 }

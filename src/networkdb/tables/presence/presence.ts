@@ -37,7 +37,8 @@ export interface PresenceChanges<T> {
 }
 
 /**
- * Users, devices or processes that are connected to any member. Each member tracks its own, and all members see them all.
+ * Users, devices or processes that are connected to any member. Each member tracks its own, and all members see them
+ * all.
  *
  * Eventually consistent, like every table: no leader is needed, and in a partition each side keeps what it sees.
  */
@@ -126,12 +127,18 @@ export class Presence<T> {
   }
 }
 
-/** One reader's unread slots, and the entries last reported to it. */
+/**
+ * The queue behind one presence watch. It holds the slots (`roster.ts`) that have changed since the reader last saw
+ * them, and the entry that was last reported for each slot.
+ */
 class PresenceFeed<T> extends Feed<PresenceChanges<T>> {
   readonly #read: (slot: Slot) => PresenceEntry<T> | null;
   readonly #reported = new Map<Slot, PresenceEntry<T>>();
   readonly #changed: Set<Slot>;
-  /** Kept between calls: a new iterator would step over every slot that was deleted from the set. */
+  /**
+   * The iterator over `#changed`. It is kept between calls, because a new one would have to step over every slot that
+   * was deleted from the set.
+   */
   #cursor: Iterator<Slot, undefined> | null = null;
   #next = noChanges<T>();
 
@@ -206,7 +213,10 @@ function noChanges<T>(): Record<keyof PresenceChanges<T>, PresenceEntry<T>[]> {
 
 const MAX_CHANGES = 100;
 
-/** The work of one `take`: about eight small states, or one large one. A reader must keep up with a burst of joins. */
+/**
+ * Limits the work of one `take` to about eight small states, or one large one. With much less, a reader could not keep
+ * up with a burst of joins.
+ */
 const TAKE_BYTES = 1_024;
 const SLOT_BYTES = 112;
 

@@ -9,7 +9,8 @@ import type { StoredEntry } from '../../store/entry.ts';
  *                └──> its process ended ──> unknown ──> grace period over ──> gone
  *                                              └──> same id tracked again, or the process is back ──> up
  *
- * An entry that is tracked again elsewhere keeps its slot, so readers see an update, not a leave and a join.
+ * A slot is the object that stands for one entry from its join to its leave. An entry that is tracked again on another
+ * member keeps its slot, so readers see an update, not a leave and a join.
  */
 
 /** One user, device or process that is present. */
@@ -45,7 +46,10 @@ export interface RosterReader {
 /** This member's view of the entries of one topic. */
 export class Roster {
   readonly readers: Set<RosterReader> = new Set();
-  /** Most ids have one slot, and a map by key would be larger than it. */
+  /**
+   * The slots of each id. A single slot is stored directly, and several in a map by table key. Most ids have only one,
+   * and a map would take more memory than the slot itself.
+   */
   readonly #byId = new Map<string, Slot | Map<string, Slot>>();
   readonly #unknown: ExpiringSet<Slot>;
   #count = 0;

@@ -44,12 +44,15 @@ export interface TopicOptions {
 /** Keeps the roster of one topic in sync with its table. */
 export class Topic {
   readonly roster: Roster;
-  /** The number of the last change that the table had when the roster was built from it. */
+  /**
+   * The sequence number of the node's latest change when the roster was built from the table. The roster already
+   * reflects all changes up to this one.
+   */
   readonly builtAfter: number;
   readonly #parts: TopicParts;
   readonly #keyspace: Keyspace;
   readonly #options: TopicOptions;
-  /** Ended keys that wait to be deleted. */
+  /** The keys of entries that this node has ended by writing an empty value. Each is deleted after the grace period. */
   readonly #ended: ExpiringSet<string>;
   #trackedCount = 0;
   #isStopped = false;
@@ -73,7 +76,10 @@ export class Topic {
     }
   }
 
-  /** Once the node has left or closed, its entries are already gone. */
+  /**
+   * Whether this node may still write the topic. Once it has left or closed, its entries are gone anyway, so there is
+   * nothing to end or delete.
+   */
   get #isWritable(): boolean {
     const { death, hasLeft, isClosed } = this.#parts.state.life;
     return !this.#isStopped && !hasLeft && !isClosed && death === null;
@@ -105,7 +111,10 @@ export class Topic {
     return { update, end };
   }
 
-  /** Reads a key's current entry, so reordered or merged changes do not matter. */
+  /**
+   * Updates the roster from the entry that the store now has for a key. So it does not matter if notices of changes
+   * were reordered or merged.
+   */
   refresh(key: string): void {
     const entry = this.#parts.state.store.visible(this.#keyspace, this.#options.table, key);
     if (entry !== undefined) return this.apply(entry);
@@ -153,12 +162,13 @@ export class Topic {
 
   #write(key: string, value: Uint8Array): void {
     this.#parts.writer.set({ keyspace: this.#keyspace, table: this.#options.table, key }, value);
-    // The change has reached the roster, unless it is queued behind another.
+    // The write normally reaches the roster at once, through the node's watches. If they have a backlog, update the
+    // roster here, so that the caller sees its own write.
     if (this.#parts.state.watches.hasBacklog) this.refresh(key);
   }
 }
 
-/** The state in an entry that is on a roster. */
+/** Returns the encoded state in an entry's value, without the leading format byte. */
 export function stateOf({ value }: StoredEntry): KeptBytes {
   return typeof value === 'string' ? value.slice(1) : value.subarray(1);
 }
@@ -182,7 +192,7 @@ function idOf(key: string): string | null {
   }
 }
 
-/** Most ids need no escapes, and so no JSON parser. */
+/** Finds the id in a key if the id has no escaped characters. Most have none, so this saves parsing the JSON. */
 const PLAIN_ID = /^\["([^"\\]*)",/;
 
 /** First byte of a value; the state follows. */

@@ -32,8 +32,8 @@ export class Topics implements ChangeSink {
   /** Grace periods by table name, least recently opened first. */
   readonly #graces = new Map<string, number>();
   /**
-   * The grace period of a topic that is not in `#graces`. A service with that many topics probably uses one value for
-   * all.
+   * The grace period for a topic that is not in `#graces`. It is the one that was last evicted from there, because a
+   * service with that many topics probably uses one value for all.
    */
   #otherGraceMs = DEFAULT_GRACE_MS;
   #hasLeft = false;
@@ -76,7 +76,8 @@ export class Topics implements ChangeSink {
   offer(notice: Notice, { sequence }: { readonly sequence: number }): void {
     if (!('entry' in notice)) return;
     const { kind, entry } = notice;
-    // Build an unused topic only for an entry that vanished with its process. Any other can be read from the table later.
+    // If the topic is not in use, build it only for an entry that has vanished with its process, because the table no
+    // longer shows that entry. Any other change can be read from the table later.
     const isLost = kind === 'delete' && entry.value.length > 0;
     let topic = this.#inUse.get(entry.table);
     if (topic === undefined) {
