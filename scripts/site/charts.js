@@ -1,8 +1,10 @@
 // Draws the charts of docs/reference/performance.md from the page's own tables. An image `charts/NAME.svg` shows the column
-// "ratio" of the table after it. `npm run docs:charts` writes them.
+// "ratio" of the table after it, or of several such columns the one that is worst for us. A cell is a ratio, or a median
+// with its range, such as `0.79 (0.70–0.91)`. `npm run docs:charts` writes them.
 import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 
 const CHART_AND_TABLE = /^!\[(.+)\]\((charts\/\w+\.svg)\)\n\n((?:\|.*\n)+)/gm;
+const RATIO = /^([\d.]+)(?: \(([\d.]+)–([\d.]+)\))?/;
 const WIDTH = 860;
 const ROW = 24;
 const LABELS_END = 400;
@@ -16,17 +18,28 @@ const escape = (text) => text.replaceAll('&', '&amp;').replaceAll('<', '&lt;');
 function rowsOf(table) {
   const cellsOf = (line) => line.split('|').map((cell) => cell.replace(/[`*]/g, '').trim());
   const [head, , ...lines] = table.trim().split('\n').map(cellsOf);
-  return lines
-    .map((cells) => ({ label: cells[1], ratio: Number.parseFloat(cells[head.indexOf('ratio')]) }))
-    .filter(({ ratio }) => Number.isFinite(ratio));
+  return lines.flatMap((cells) => {
+    const ratios = cells.flatMap((cell, at) => (head[at] === 'ratio' ? ratioOf(cell) : []));
+    const [worst] = ratios.sort((a, b) => b.ratio - a.ratio);
+    return worst === undefined ? [] : { label: cells[1], ...worst };
+  });
 }
 
-function bar({ label, ratio }, at) {
-  const [y, end, one] = [52 + at * ROW, xOf(ratio), xOf(1)];
-  const [fill, anchor, gap] = ratio <= 1 ? ['#1f6fb2', 'end', -6] : ['#c8551b', 'start', 6];
+function ratioOf(cell) {
+  const [, ratio, low = ratio, high = ratio] = RATIO.exec(cell) ?? [];
+  return ratio === undefined ? [] : { ratio: Number(ratio), low: Number(low), high: Number(high) };
+}
+
+/** A bar from 1 to the median, and a line with two ticks from the lowest ratio to the highest. */
+function bar({ label, ratio, low, high }, at) {
+  const [y, end, one, left, right] = [52 + at * ROW, xOf(ratio), xOf(1), xOf(low), xOf(high)];
+  const [fill, anchor, textX] =
+    ratio <= 1 ? ['#1f6fb2', 'end', left - 6] : ['#c8551b', 'start', right + 6];
+  const path = `M${left} ${y + 4}v8m0 -4H${right}m0 -4v8`;
+  const range = low === high ? '' : `<path d="${path}" stroke="#111" fill="none"/>\n`;
   return `<text x="${LABELS_END}" y="${y + 12}" text-anchor="end">${escape(label)}</text>
 <rect x="${Math.min(end, one)}" y="${y}" width="${Math.max(1, Math.abs(end - one))}" height="16" fill="${fill}"/>
-<text x="${end + gap}" y="${y + 12}" text-anchor="${anchor}">${ratio}</text>`;
+${range}<text x="${textX}" y="${y + 12}" text-anchor="${anchor}">${ratio}</text>`;
 }
 
 function draw(title, rows) {
