@@ -14,8 +14,8 @@ export interface Row {
   readonly target: number | null;
   /** An absolute limit, for rows with no peer. */
   readonly limit?: number;
-  /** Default number of runs per side. Short benchmarks get more. */
-  readonly runs: number;
+  /** Whether the figure comes from the simulator. Every run would give the same, so there is only one. */
+  readonly isSimulated?: boolean;
 }
 
 /** The unit of a figure. */
@@ -34,17 +34,14 @@ export type Unit =
 
 type Figure = readonly [name: string, figure: string, target: number | null, unit?: Unit];
 
-function rowsOf(
-  about: Pick<Row, 'bench' | 'size' | 'runs' | 'unit'>,
-  figures: readonly Figure[],
-): Row[] {
+function rowsOf(about: Pick<Row, 'bench' | 'size' | 'unit'>, figures: readonly Figure[]): Row[] {
   return figures.map(([name, figure, target, unit = about.unit]) => {
     return { ...about, name, figure, target, unit };
   });
 }
 
 const swim = (wire: string, bench: string): Row[] =>
-  rowsOf({ bench, size: 0, runs: 5, unit: 'ns' }, [
+  rowsOf({ bench, size: 0, unit: 'ns' }, [
     [`encode alive, ${wire} wire`, 'alive-encode', 0.5],
     [`decode alive, ${wire} wire`, 'alive-decode', 0.5],
     [`encode suspect, ${wire} wire`, 'suspect-encode', 0.5],
@@ -56,33 +53,33 @@ const swim = (wire: string, bench: string): Row[] =>
 const codec: readonly Row[] = [
   ...swim('memberlist', 'swim-memberlist'),
   ...swim('protobuf', 'swim-protobuf'),
-  ...rowsOf({ bench: 'swim-protobuf', size: 0, runs: 5, unit: 'bytes' }, [
+  ...rowsOf({ bench: 'swim-protobuf', size: 0, unit: 'bytes' }, [
     ['bytes of an alive with 32 bytes of metadata, protobuf wire', 'alive-bytes', 0.7],
     ['bytes of an alive without metadata, protobuf wire', 'bare-alive-bytes', 0.55],
   ]),
-  ...rowsOf({ bench: 'compound', size: 12, runs: 5, unit: 'ns' }, [
+  ...rowsOf({ bench: 'compound', size: 12, unit: 'ns' }, [
     ['split a compound of 12 alives and decode them', 'split-decode', 0.5],
   ]),
-  ...rowsOf({ bench: 'compound', size: 120, runs: 3, unit: 'ns' }, [
+  ...rowsOf({ bench: 'compound', size: 120, unit: 'ns' }, [
     ['split a compound of 120 alives and decode them', 'split-decode', null],
   ]),
-  ...rowsOf({ bench: 'table-event', size: 0, runs: 5, unit: 'ns' }, [
+  ...rowsOf({ bench: 'table-event', size: 0, unit: 'ns' }, [
     ['encode TableEvent with header', 'encode', 4],
     ['decode TableEvent with header', 'decode', 2],
   ]),
-  ...rowsOf({ bench: 'aes-gcm', size: 1400, runs: 5, unit: 'ns' }, [
+  ...rowsOf({ bench: 'aes-gcm', size: 1400, unit: 'ns' }, [
     ['seal 1400 bytes, AES-256-GCM', 'seal', 3],
     ['open 1400 bytes, AES-256-GCM', 'open', 4],
   ]),
-  ...rowsOf({ bench: 'secretbox', size: 1400, runs: 5, unit: 'ns' }, [
+  ...rowsOf({ bench: 'secretbox', size: 1400, unit: 'ns' }, [
     ["seal 1400 bytes, secretbox beside Go's AES", 'seal', null],
     ["open 1400 bytes, secretbox beside Go's AES", 'open', null],
   ]),
-  ...rowsOf({ bench: 'lzw', size: 12, runs: 5, unit: 'ns' }, [
+  ...rowsOf({ bench: 'lzw', size: 12, unit: 'ns' }, [
     ['LZW of a compound of 1358 bytes, compress', 'compress', 0.7],
     ['LZW of a compound of 1358 bytes, expand', 'expand', 0.7],
   ]),
-  ...rowsOf({ bench: 'guards', size: 60, runs: 5, unit: 'ns' }, [
+  ...rowsOf({ bench: 'guards', size: 60, unit: 'ns' }, [
     ['date the nonce of a packet', 'date', null],
     ['remember a packet, so that it counts once', 'admit', null],
     ['refuse 60 bytes that no key opens', 'refuse-sealed', null],
@@ -90,38 +87,34 @@ const codec: readonly Row[] = [
     ['refuse 60 bytes that are not sealed', 'refuse-plain', null],
     ['look through a name for control characters', 'escape', null],
   ]),
-  ...rowsOf({ bench: 'guards', size: 1400, runs: 5, unit: 'ns' }, [
+  ...rowsOf({ bench: 'guards', size: 1400, unit: 'ns' }, [
     ['refuse 1400 bytes that no key opens', 'refuse-sealed', null],
   ]),
 ];
 
-const sizes = (bench: string, runs: number, rows: readonly (readonly [number, Figure])[]): Row[] =>
-  rows.flatMap(([size, figure]) => rowsOf({ bench, size, runs, unit: 'ms cpu' }, [figure]));
+const sizes = (bench: string, rows: readonly (readonly [number, Figure])[]): Row[] =>
+  rows.flatMap(([size, figure]) => rowsOf({ bench, size, unit: 'ms cpu' }, [figure]));
 
 const tables: readonly Row[] = [
-  ...sizes('creates', 5, [
+  ...sizes('creates', [
     [1_000, ['1,000 creates in a row', 'ms', null]],
     [10_000, ['10,000 creates in a row', 'ms', 0.1]],
+    [30_000, ['30,000 creates in a row', 'ms', null]],
   ]),
-  ...sizes('creates', 1, [[30_000, ['30,000 creates in a row', 'ms', null]]]),
-  ...sizes('gossip-events', 5, [
+  ...sizes('gossip-events', [
     [1_000, ['1,000 events by gossip, queued again', 'ms', null]],
     [10_000, ['10,000 events by gossip, queued again', 'ms', 0.15]],
   ]),
-  ...sizes('bulk-events', 5, [
+  ...sizes('bulk-events', [
     [10_000, ['10,000 events by bulk sync', 'ms', null]],
     [100_000, ['100,000 events by bulk sync', 'ms', 1]],
   ]),
-  ...rowsOf({ bench: 'get', size: 10_000, runs: 5, unit: 'ns' }, [
-    ['get, one of 10,000', 'get', null],
-  ]),
-  ...rowsOf({ bench: 'get', size: 100_000, runs: 3, unit: 'ns' }, [
-    ['get, one of 100,000', 'get', null],
-  ]),
-  ...rowsOf({ bench: 'memory', size: 10_000, runs: 3, unit: 'bytes' }, [
+  ...rowsOf({ bench: 'get', size: 10_000, unit: 'ns' }, [['get, one of 10,000', 'get', null]]),
+  ...rowsOf({ bench: 'get', size: 100_000, unit: 'ns' }, [['get, one of 100,000', 'get', null]]),
+  ...rowsOf({ bench: 'memory', size: 10_000, unit: 'bytes' }, [
     ['memory of an entry at 10,000', 'bytes-per-entry', null],
   ]),
-  ...rowsOf({ bench: 'memory', size: 100_000, runs: 3, unit: 'bytes' }, [
+  ...rowsOf({ bench: 'memory', size: 100_000, unit: 'bytes' }, [
     ['memory of an entry at 100,000', 'bytes-per-entry', 0.8],
   ]),
 ];
@@ -150,39 +143,38 @@ const loopRows = (entries: string, size: number): Row[] =>
     unit: 'ms',
     target: null,
     ...(limit !== undefined && { limit }),
-    runs: 3,
   }));
 
 const syncRows = (entries: string, size: number): Row[] => [
-  ...rowsOf({ bench: 'sync', size, runs: 3, unit: 'ms' }, [
+  ...rowsOf({ bench: 'sync', size, unit: 'ms' }, [
     [`bulk sync of ${entries} between processes, until all are there`, 'ms', 1],
     [`bulk sync of ${entries}, processor time of the joiner`, 'cpu-ms', null, 'ms cpu'],
     [`bulk sync of ${entries}, bytes sent by both`, 'bytes', 1.1, 'bytes'],
   ]),
-  ...rowsOf({ bench: 'sync-go-wire', size, runs: 3, unit: 'ms' }, [
+  ...rowsOf({ bench: 'sync-go-wire', size, unit: 'ms' }, [
     [`bulk sync of ${entries}, memberlist wire, until all are there`, 'ms', null],
     [`bulk sync of ${entries}, memberlist wire, bytes sent by both`, 'bytes', null, 'bytes'],
   ]),
 ];
 
 const coldRow = (entries: string, size: number): Row[] =>
-  rowsOf({ bench: 'sync-cold', size, runs: 3, unit: 'ms' }, [
+  rowsOf({ bench: 'sync-cold', size, unit: 'ms' }, [
     [`bulk sync of ${entries}, the first of both processes`, 'ms', null],
   ]);
 
 const clusterRows = (size: number): Row[] => [
-  ...rowsOf({ bench: 'one-create', size, runs: 3, unit: 'ms' }, [
+  ...rowsOf({ bench: 'one-create', size, unit: 'ms' }, [
     [`one create until all of ${size}, median of 10`, 'ms', 0.5],
     [`one create until all of ${size}, longest of 10`, 'most-ms', null],
   ]),
-  ...rowsOf({ bench: 'many-creates', size, runs: 2, unit: 'ms' }, [
+  ...rowsOf({ bench: 'many-creates', size, unit: 'ms' }, [
     [`1,000 creates until all of ${size}`, 'ms', 0.05],
     [`1,000 creates until all of ${size}, processor time`, 'cpu-ms', null, 'ms cpu'],
   ]),
-  ...rowsOf({ bench: 'killed', size, runs: 3, unit: 'ms' }, [
+  ...rowsOf({ bench: 'killed', size, unit: 'ms' }, [
     [`killed process known to all of ${size}`, 'ms', 0.3],
   ]),
-  ...rowsOf({ bench: 'idle', size, runs: 3, unit: 'ms cpu/s' }, [
+  ...rowsOf({ bench: 'idle', size, unit: 'ms cpu/s' }, [
     [`idle member of ${size}, processor time`, 'cpu-ms-per-s', size === 20 ? 2.5 : null],
     [`idle member of ${size}, bytes sent`, 'bytes-per-s', size === 20 ? 1 : null, 'bytes/s'],
     [`idle member of ${size}, packets sent`, 'packets-per-s', null, '1/s'],
@@ -190,16 +182,16 @@ const clusterRows = (size: number): Row[] => [
 ];
 
 const joinRows = (how: string, bench: string): Row[] =>
-  rowsOf({ bench, size: 1_000, runs: 1, unit: 'ms' }, [
+  rowsOf({ bench, size: 1_000, unit: 'ms' }, [
     [`join 1,000 networks ${how}`, 'ms', 1],
     [`join 1,000 networks ${how}, processor time of both members`, 'cpu-ms', null, 'ms cpu'],
   ]);
 
 const networkRows: readonly Row[] = [
-  ...rowsOf({ bench: 'idle-networks', size: 1, runs: 1, unit: 'ms cpu/s' }, [
+  ...rowsOf({ bench: 'idle-networks', size: 1, unit: 'ms cpu/s' }, [
     ['idle member on 1 network, processor time', 'cpu-ms-per-s', null],
   ]),
-  ...rowsOf({ bench: 'idle-networks', size: 1_000, runs: 1, unit: 'ms cpu/s' }, [
+  ...rowsOf({ bench: 'idle-networks', size: 1_000, unit: 'ms cpu/s' }, [
     ['idle member on 1,000 networks, processor time', 'cpu-ms-per-s', 1],
     ['idle member on 1,000 networks, bytes sent', 'bytes-per-s', 1, 'bytes/s'],
   ]),
@@ -212,23 +204,23 @@ const clusters: readonly Row[] = [
   ...coldRow('10,000', 10_000),
   ...syncRows('100,000', 100_000),
   ...loopRows('100,000', 100_000),
-  ...rowsOf({ bench: 'large-values', size: 24, runs: 1, unit: 'ms' }, [
+  ...rowsOf({ bench: 'large-values', size: 24, unit: 'ms' }, [
     ['24 MB in 24 entries', 'ms', null],
     ['24 MB in 24 entries, bytes sent by both', 'bytes', null, 'bytes'],
   ]),
   ...clusterRows(5),
   ...clusterRows(20),
-  ...rowsOf({ bench: 'one-create', size: 50, runs: 1, unit: 'ms' }, [
+  ...rowsOf({ bench: 'one-create', size: 50, unit: 'ms' }, [
     ['one create until all of 50, median of 10', 'ms', null],
   ]),
-  ...rowsOf({ bench: 'many-creates', size: 50, runs: 1, unit: 'ms' }, [
+  ...rowsOf({ bench: 'many-creates', size: 50, unit: 'ms' }, [
     ['1,000 creates until all of 50', 'ms', null],
     ['1,000 creates until all of 50, processor time', 'cpu-ms', null, 'ms cpu'],
   ]),
-  ...rowsOf({ bench: 'killed', size: 50, runs: 1, unit: 'ms' }, [
+  ...rowsOf({ bench: 'killed', size: 50, unit: 'ms' }, [
     ['killed process known to all of 50', 'ms', null],
   ]),
-  ...rowsOf({ bench: 'idle', size: 50, runs: 1, unit: 'ms cpu/s' }, [
+  ...rowsOf({ bench: 'idle', size: 50, unit: 'ms cpu/s' }, [
     ['idle member of 50, processor time', 'cpu-ms-per-s', null],
     ['idle member of 50, bytes sent', 'bytes-per-s', null, 'bytes/s'],
   ]),
@@ -238,7 +230,7 @@ const clusters: readonly Row[] = [
 /** All rows, in run order. */
 export const ROWS: readonly Row[] = [...codec, ...tables, ...clusters];
 
-const writes = rowsOf({ bench: 'writes', size: 10_000, runs: 5, unit: 'ns' }, [
+const writes = rowsOf({ bench: 'writes', size: 10_000, unit: 'ns' }, [
   ['create, one of 10,000', 'create', null],
   ['overwrite, one of 10,000', 'overwrite', null],
   ['delete, one of 10,000', 'delete', null],
@@ -250,4 +242,4 @@ const writes = rowsOf({ bench: 'writes', size: 10_000, runs: 5, unit: 'ns' }, [
 /** The rows that are compared with 0.1, which has no guards. No time may be longer than its. */
 export const RELEASED_ROWS: readonly Row[] = [...codec, ...tables, ...writes]
   .filter(({ bench }) => bench !== 'guards')
-  .map((row) => ({ ...row, target: row.unit === 'bytes' ? null : 1, runs: 5 }));
+  .map((row) => ({ ...row, target: row.unit === 'bytes' ? null : 1 }));

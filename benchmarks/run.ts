@@ -6,32 +6,20 @@ import { numberOf, readValues, UsageError } from '../testkit/report/command.ts';
 import { Progress } from '../testkit/report/progress.ts';
 import { tableText } from '../testkit/report/report.ts';
 import { commitHere } from '../testkit/report/save.ts';
-import type { Extent, Figures } from './framework/bench.ts';
+import type { Figures } from './framework/bench.ts';
 import { compareText } from './framework/compare.ts';
-import type { Side } from './framework/programs.ts';
-import {
-  buildGo,
-  buildReleased,
-  fetchSwim,
-  findBroker,
-  FLOOR,
-  OURS,
-  play,
-  playInTurns,
-} from './framework/programs.ts';
-import { brokerRows } from './brokers/rows.ts';
+import type { Peers } from './framework/peers.ts';
+import { peersOf } from './framework/peers.ts';
 import type { BenchReport } from './framework/report.ts';
-import { failuresText, growthTable, rowsTable } from './framework/report.ts';
-import type { Failure, PairOfRuns } from './framework/results.ts';
+import { failuresText, growthTable, rowsTable, targetsTable } from './framework/report.ts';
+import type { Failure } from './framework/results.ts';
 import { growthOf, resultOf } from './framework/results.ts';
+import { RUNS, runsOf } from './framework/runs.ts';
 import type { Row } from './rows.ts';
-import { RELEASED_ROWS, ROWS } from './rows.ts';
-import { SITUATION_ROWS } from './situations/rows.ts';
-import { SWIM_ROWS } from './swim/rows.ts';
 
 /**
- * `npm run bench`: measures this library, optionally against another program or 0.1. Every benchmark runs
- * in its own process. The two sides alternate, so that other load on the machine affects both.
+ * `npm run bench`: measures this library, optionally against another program or 0.1. Every run of a benchmark
+ * has its own processes. The sides take turns, so that other load on the machine affects all of them.
  */
 
 const BENCH: Command = {
@@ -43,13 +31,13 @@ const BENCH: Command = {
                   compare an HTTP service, tables, presence, channels and socket.io under load;
                   starts a server with TLS on loopback, and downloads its client
   --against floor
-                  compare the same loads with the thinnest mesh that Node allows
+                  compare the same loads with the thinnest mesh that Node allows.
+                  These three can share a run, as in --against redis,nats
   --against released
                   compare the codec and tables with 0.1, which it builds from git
   --rows WORDS    comma-separated rows to run: part of a row name, a benchmark (lzw),
                   or a benchmark and its size or part (creates:10000, load-tables:flood)
-  --runs N        runs per benchmark and side (default 1 to 5, fewer for slow benchmarks).
-                  A run of a load is a warm-up and several passes, which the sides take in turns
+  --runs N        runs of each benchmark, each in new processes (default ${RUNS}). Simulations run once
   --budget MS     measuring time for each microbenchmark figure (default 150); loads last in proportion
   --quick         one run and one pass, with a third of that budget: a rough look
   --json          print one line of JSON instead of tables
@@ -67,7 +55,8 @@ const BENCH: Command = {
     list: { type: 'boolean' },
   },
   async run(values) {
-    const rows = chosenRows(values);
+    const peers = peersOf(values['against'] as string | undefined);
+    const rows = chosenRows(peers.rows, values);
     if (values['list'] === true) {
       process.stdout.write(rows.map(({ name, bench }) => `${bench.padEnd(16)} ${name}\n`).join(''));
       return 0;
@@ -76,22 +65,19 @@ const BENCH: Command = {
     const isLine = values['json'] === true;
     const jsonOf = (report: BenchReport): string => JSON.stringify(report, null, isLine ? 0 : 1);
     // Write after every benchmark, so that an interrupted run keeps its results.
-    const report = await measure(rows, values, (soFar) => {
+    const report = await measure(peers, rows, values, (soFar) => {
       if (typeof values['out'] === 'string') writeFileSync(values['out'], `${jsonOf(soFar)}\n`);
     });
-    process.stdout.write(
-      isLine
-        ? `${jsonOf(report)}\n`
-        : `${headText(report)}\n${tableText(rowsTable(report))}\n${tableText(growthTable(report))}`,
-    );
+    const tables = [rowsTable(report), targetsTable(report), growthTable(report)];
+    const texts = tables.filter((table) => table.rows.length > 0).map(tableText);
+    process.stdout.write(isLine ? `${jsonOf(report)}\n` : [headText(report), ...texts].join('\n'));
     process.stderr.write(failuresText(report));
     return report.failures.length === 0 ? 0 : 1;
   },
 };
 
-function chosenRows(values: CommandValues): readonly Row[] {
+function chosenRows(all: readonly Row[], values: CommandValues): readonly Row[] {
   const words = typeof values['rows'] === 'string' ? values['rows'].split(',') : [''];
-  const { rows: all } = peerOf(values);
   const isMeant = ({ name, bench, size, part }: Row, word: string): boolean =>
     name.includes(word) ||
     bench === word ||
@@ -100,31 +86,6 @@ function chosenRows(values: CommandValues): readonly Row[] {
   const unknown = words.filter((word) => !all.some((row) => isMeant(row, word)));
   if (unknown.length > 0) throw new UsageError(`no row matches ${unknown.join(' or ')}`);
   return all.filter((row) => words.some((word) => isMeant(row, word)));
-}
-
-interface Peer {
-  readonly rows: readonly Row[];
-  /** @throws Error if the peer is unavailable */
-  readonly prepare: () => Promise<{ readonly side: Side; readonly version: string } | null>;
-}
-
-const NO_PEER: Peer = {
-  rows: [...ROWS, ...SITUATION_ROWS],
-  prepare: async () => Promise.resolve(null),
-};
-const PEERS: ReadonlyMap<unknown, Peer> = new Map([
-  ['go', { rows: ROWS, prepare: buildGo }],
-  ['swim', { rows: SWIM_ROWS, prepare: fetchSwim }],
-  ['redis', { rows: brokerRows('redis'), prepare: () => findBroker('redis') }],
-  ['nats', { rows: brokerRows('nats'), prepare: () => findBroker('nats') }],
-  ['floor', { rows: brokerRows('floor'), prepare: async () => Promise.resolve(FLOOR) }],
-  ['released', { rows: RELEASED_ROWS, prepare: async () => Promise.resolve(buildReleased()) }],
-]);
-
-function peerOf({ against }: CommandValues): Peer {
-  const peer = against === undefined ? NO_PEER : PEERS.get(against);
-  if (peer !== undefined) return peer;
-  throw new UsageError('--against must be go, swim, redis, nats, floor or released');
 }
 
 /** Checks the output file before the long run starts. @throws UsageError if it cannot be written */
@@ -137,28 +98,27 @@ function checkWritable(path: string): void {
 }
 
 async function measure(
+  peers: Peers,
   rows: readonly Row[],
   values: CommandValues,
   onReport: (soFar: BenchReport) => void,
 ): Promise<BenchReport> {
   const isQuick = values['quick'] === true;
-  const usualRuns = isQuick ? 1 : null;
-  const runs =
-    values['runs'] === undefined ? usualRuns : numberOf(values, 'runs', 1, { min: 1, max: 1000 });
+  const runs = runsOf(values, isQuick ? 1 : RUNS);
   const budgetMs = numberOf(values, 'budget', isQuick ? 50 : 150, { min: 1, max: 60_000 });
   const load = [loadavg()[0] ?? 0, cpus().length] as const;
-  const peer = await peerOf(values).prepare();
+  const prepared = await peers.prepare();
   const plays = new Map<string, Row>();
   for (const row of rows) plays.set(`${row.bench} ${row.size}`, row);
-  const countOf = (row: Row): number => runs ?? row.runs;
+  const countOf = (row: Row): number => (row.isSimulated === true ? 1 : runs);
   const total = [...plays.values()].reduce((sum, row) => sum + countOf(row), 0);
   const progress = new Progress(process.stderr, total);
-  const found = new Map<string, PairOfRuns[]>();
+  const found = new Map<string, Figures[][]>();
   const failures: Failure[] = [];
   const reportSoFar = (): BenchReport => {
     const results = rows.flatMap((row) => {
-      const pairs = found.get(`${row.bench} ${row.size}`);
-      return pairs === undefined ? [] : [resultOf(row, pairs)];
+      const done = found.get(`${row.bench} ${row.size}`);
+      return done === undefined ? [] : [resultOf(row, done)];
     });
     return {
       command: commandLine(values),
@@ -167,57 +127,31 @@ async function measure(
       node: process.versions.node,
       cpu: cpus()[0]?.model ?? 'unknown',
       load,
-      peer: peer?.version ?? null,
+      peer: prepared.version,
+      sides: ['networkdb', ...peers.names],
       rows: results,
       growth: growthOf(results),
       failures,
     };
   };
   for (const [key, row] of plays) {
-    const pairs: PairOfRuns[] = [];
     const { bench, size } = row;
     const played = rows.filter((each) => each.bench === bench && each.size === size);
-    const parts = new Set(played.flatMap(({ part }) => part ?? []));
-    const extent = { size, budgetMs, parts: [...parts] };
-    for (let at = 0; at < countOf(row); at += 1) {
-      const isPeerFirst = at % 2 === 1;
-      pairs.push(...(await playBoth(bench, extent, peer?.side ?? null, { isPeerFirst, failures })));
+    // A failed run has no figures, and the remaining benchmarks still run.
+    const fail = (side: string, error: unknown): Figures => {
+      failures.push({ side, bench, size, reason: (error as Error).message.trim() });
+      return {};
+    };
+    const done: Figures[][] = [];
+    for (let run = 0; run < countOf(row); run += 1) {
+      done.push(await prepared.play({ bench, size, budgetMs, rows: played, run, fail }));
       progress.add(1, key);
     }
-    found.set(key, pairs);
+    found.set(key, done);
     onReport(reportSoFar());
   }
   progress.clear();
   return reportSoFar();
-}
-
-/**
- * Runs each side once, in alternating order, or both in turns. A failed run is recorded and returns no figures, so that
- * the remaining benchmarks still run.
- */
-async function playBoth(
-  bench: string,
-  extent: Extent,
-  peer: Side | null,
-  o: { readonly isPeerFirst: boolean; readonly failures: Failure[] },
-): Promise<PairOfRuns[]> {
-  const failed = (side: string, error: unknown): Figures => {
-    o.failures.push({ side, bench, size: extent.size, reason: (error as Error).message.trim() });
-    return {};
-  };
-  const playOne = (side: Side): Promise<Figures> =>
-    play(side, bench, extent).catch((error: unknown) => failed(side.name, error));
-  if (peer === null) return [{ ours: await playOne(OURS), peer: null }];
-  if (peer.takesTurns) {
-    return playInTurns(peer, bench, extent).catch((error: unknown) => [
-      { ours: failed(`ours or ${peer.name}`, error), peer: {} },
-    ]);
-  }
-  if (o.isPeerFirst) {
-    const theirs = await playOne(peer);
-    return [{ ours: await playOne(OURS), peer: theirs }];
-  }
-  return [{ ours: await playOne(OURS), peer: await playOne(peer) }];
 }
 
 function headText({ command, date, commit, node, cpu, load, peer }: BenchReport): string {

@@ -12,8 +12,13 @@ export interface Workload {
   readonly warmUp: Part | null;
   /** Whether the server has a replica for each process but the first, and so as many copies as we have. */
   readonly isReplicated?: true;
-  /** How many passes of each part count. By default three. */
-  readonly passes?: number;
+  /**
+   * Whether the warm-up covers every part, and no part leaves anything behind. Then a part needs no warm-up of its own,
+   * and each run begins with another part.
+   */
+  readonly isSteady?: true;
+  /** The parts whose figures in one run are the median of several passes, and how many. */
+  readonly passes?: Readonly<Record<string, number>>;
   readonly parts: Readonly<Record<string, Part>>;
 }
 

@@ -1,10 +1,7 @@
-import { readExtent } from '../framework/bench.ts';
-import type { System } from './worker.ts';
+import type { LoadRun } from './workloads.ts';
 import { playWorkload } from './workloads.ts';
 
-/* Runs a workload on our side and a peer, in turns: `player.js SYSTEM PACKAGES NAME SIZE BUDGET_MS [PARTS]`. */
+/* Runs a workload once on several systems, and prints the figures of each. The argument is a `LoadRun` as JSON. */
 
-const [system, packages, name = '', ...extent] = process.argv.slice(2);
-const passes = await playWorkload(name, readExtent(extent), ['ours', system as System], packages);
-const pairs = passes.map(([ours, peer]) => ({ ours, peer }));
-process.stdout.write(`${JSON.stringify({ pairs })}\n`, () => process.exit());
+const figures = await playWorkload(JSON.parse(process.argv[2] ?? '') as LoadRun);
+process.stdout.write(`${JSON.stringify({ figures })}\n`, () => process.exit());

@@ -74,8 +74,10 @@ export class Processes {
     { system, size, replicas, packages }: Setup,
     use: (processes: Processes) => Promise<T>,
   ): Promise<T> {
-    const server =
-      system === 'ours' || system === 'floor' ? null : await startWithTls(system, replicas);
+    const isMesh = system === 'ours' || system === 'floor';
+    const server = isMesh
+      ? null
+      : await startWithTls(system === 'nats' ? 'nats' : 'redis', replicas);
     const processes = new Processes(system, size, server);
     try {
       const place = { size, replicas, packages, certificate: server?.certificate ?? '' };
@@ -99,10 +101,10 @@ export class Processes {
   }
 
   /** Like `use`, for several systems that are up at the same time. */
-  static async useAll(
+  static async useAll<T>(
     [setup, ...rest]: readonly Setup[],
-    use: (sides: readonly Processes[]) => Promise<void>,
-  ): Promise<void> {
+    use: (sides: readonly Processes[]) => Promise<T>,
+  ): Promise<T> {
     if (setup === undefined) return use([]);
     return Processes.use(setup, (side) =>
       Processes.useAll(rest, (others) => use([side, ...others])),

@@ -39,7 +39,6 @@ const LINES: readonly (readonly [bench: string, size: number, lines: readonly Li
       ...service('50 % writes', 'writes-50'),
       ...service('1 % writes at full speed', 'flood'),
       ...service('50 % writes at full speed', 'flood-50'),
-      ...service('1 % writes, Redis with disableTouch', 'no-touch'),
     ],
   ],
   [
@@ -168,6 +167,8 @@ const OF_FLOOR = ['load-tables', 'load-lasting', 'load-presence', 'load-channels
 
 /** The rows for one peer, in run order. The floor has those of NATS, without targets. */
 export function brokerRows(peer: Peer): readonly Row[] {
+  if (peer === 'redis-no-touch')
+    return brokerRows('redis').filter(({ bench }) => bench === 'load-service');
   if (peer === 'floor') {
     const rows = brokerRows('nats').filter(({ bench }) => OF_FLOOR.includes(bench));
     return rows.map((row) => ({ ...row, target: null }));
@@ -175,9 +176,7 @@ export function brokerRows(peer: Peer): readonly Row[] {
   return LINES.flatMap(([bench, size, lines]) =>
     lines.flatMap(([name, figure, unit, { target = null, limit, only = peer } = {}]): Row[] => {
       const part = figure.slice(0, figure.indexOf('.'));
-      // A fault ends its processes, so it is repeated in runs instead of passes.
-      const runs = bench === 'load-faults' ? 3 : 1;
-      const row = { name, bench, size, part, figure, unit, target, runs };
+      const row = { name, bench, size, part, figure, unit, target };
       return only === peer ? [{ ...row, ...(limit !== undefined && { limit }) }] : [];
     }),
   );

@@ -24,8 +24,7 @@ const WARM_UP_ROUNDS = 10;
 
 interface Service {
   readonly visitors: Visitors;
-  /** The `plain` servers use Redis with `disableTouch`. Our store is the same in both. */
-  readonly ports: Readonly<Record<'extending' | 'plain', readonly number[]>>;
+  readonly ports: readonly number[];
 }
 
 const services = new WeakMap<Processes, Service>();
@@ -53,28 +52,27 @@ const warmUp: Part = async (processes) => {
   const { first, others, workers } = processes;
   const [settings, load] = [await followedTable(processes), { bytes: 100, count: 50 }];
   await processes.round(others, load.count, () => first.call('write', settings, load));
-  const start = (mustExtend: boolean): Promise<number[]> =>
-    Promise.all(workers.map((worker) => worker.call('startShop', settings, mustExtend)));
-  const ports = { plain: await start(false), extending: await start(true) };
+  const ports = await Promise.all(workers.map((worker) => worker.call('startShop', settings)));
   const visitors = new Visitors();
   services.set(processes, { visitors, ports });
   for (let round = 0; round < WARM_UP_ROUNDS; round += 1) {
     const reading = { count: VISITORS, writeEvery: 100 };
-    await visitors.send(ports.extending, { count: VISITORS, writeEvery: 1 });
+    await visitors.send(ports, { count: VISITORS, writeEvery: 1 });
     await ageSessions(processes, visitors, reading);
-    await visitors.send(ports.extending, reading);
+    await visitors.send(ports, reading);
   }
-  return {};
+  // At a steady rate, fewer saves share a message than at full speed, so other code runs.
+  return visits({ perSecond: 1_000, writeEvery: 2 })(processes, 1);
 };
 
-function visits(kind: Omit<Traffic, 'count'>, shops: keyof Service['ports'] = 'extending'): Part {
+function visits(kind: Omit<Traffic, 'count'>): Part {
   const traffic = { ...kind, count: VISITORS };
   return async (processes) => {
     const { visitors, ports } = services.get(processes) as Service;
     await ageSessions(processes, visitors, traffic);
     let durations: number[] = [];
     const cpuMicros = await processes.cpuMicrosOf(async () => {
-      durations = await visitors.send(ports[shops], traffic);
+      durations = await visitors.send(ports, traffic);
     }, TAIL_MS);
     const cpu = cpuMicros / durations.length;
     return { cpu, p50: median(durations), p99: quantile(durations, 0.99) };
@@ -84,10 +82,11 @@ function visits(kind: Omit<Traffic, 'count'>, shops: keyof Service['ports'] = 'e
 /** The workload `load-service`. */
 export const HTTP_SERVICE: Workload = {
   warmUp,
-  passes: 7,
+  isSteady: true,
+  // The sides are closest here, and one garbage collection can decide a single pass.
+  passes: { 'writes-1': 3 },
   parts: {
     'writes-1': visits({ perSecond: 1_000, writeEvery: 100 }),
-    'no-touch': visits({ perSecond: 1_000, writeEvery: 100 }, 'plain'),
     'writes-10': visits({ perSecond: 1_000, writeEvery: 10 }),
     'writes-50': visits({ perSecond: 1_000, writeEvery: 2 }),
     flood: visits({ writeEvery: 100 }),

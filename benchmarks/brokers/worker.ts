@@ -17,8 +17,8 @@ import type { SessionAge } from './shop.ts';
 
 /* One process of a service. It does what its parent asks through `processes.ts`, with the same code for every system. */
 
-/** Ours, a bare mesh, or a server. */
-export type System = 'ours' | 'floor' | Broker;
+/** Ours, a bare mesh, or a server. `redis-no-touch` is Redis with connect-redis's option `disableTouch`. */
+export type System = 'ours' | 'floor' | Broker | 'redis-no-touch';
 
 /** What a receiver has heard in a round. */
 export interface Heard {
@@ -77,7 +77,10 @@ const COMMANDS = {
     else if (system === 'floor')
       client = await (await import('./clients/floor.ts')).openFloor(place);
     else if (system === 'nats') client = await (await import('./clients/nats.ts')).openNats(place);
-    else client = await (await import('./clients/redis.ts')).openRedis(place);
+    else
+      client = await (
+        await import('./clients/redis.ts')
+      ).openRedis(place, system === 'redis-no-touch');
     return client.port;
   },
   ready: (ports: readonly number[]): Promise<void> => client.ready(ports),
@@ -140,9 +143,9 @@ const COMMANDS = {
   untilOnline: (count: number): Promise<void> => untilProgress(() => online.count() === count),
 
   /** Starts an HTTP server. @param settings - a table that this process writes or follows. @returns its port */
-  async startShop(settings: string, mustExtend: boolean): Promise<number> {
+  async startShop(settings: string): Promise<number> {
     const { startShop } = await import('./shop.ts');
-    store = await offered(client.sessionStore?.(mustExtend));
+    store = await offered(client.sessionStore?.());
     return startShop(store, offered(client.copyOf?.(settings)));
   },
   async ageSessions(ages: readonly SessionAge[]): Promise<void> {
@@ -150,7 +153,7 @@ const COMMANDS = {
   },
 
   async openSessions(): Promise<void> {
-    store = await offered(client.sessionStore?.(true));
+    store = await offered(client.sessionStore?.());
   },
   useSessions: (kind: 'save' | 'read', load: SessionLoad): Promise<void> =>
     useSessions(store, kind, load),

@@ -3,6 +3,7 @@ import { pause } from '../clusters/cluster.ts';
 import type { AnyBench, Extent, Figures } from '../framework/bench.ts';
 import { benchOf, check } from '../framework/bench.ts';
 import { FULL_BUDGET_MS, medianOf } from '../framework/passes.ts';
+import { rotated, runOnce } from '../framework/runs.ts';
 import type { Routing } from './clients/client.ts';
 import type { Load } from './pacing.ts';
 import type { Part, Workload } from './parts.ts';
@@ -13,9 +14,9 @@ import { HTTP_SERVICE } from './service.ts';
 import type { System } from './worker.ts';
 
 /*
- * What services do with sessions, tables, presence, channels and socket.io. A workload starts its processes once, warms
- * them up, and runs its parts one after the other, each in several passes. The systems take turns with each pass, so that
- * a change in the machine's speed affects both. A part's figures are named `PART.FIGURE`.
+ * What services do with sessions, tables, presence, channels and socket.io. One run of a workload starts the processes of
+ * all systems, warms them up, and plays its parts one after the other. The systems take turns with each part, so that a
+ * change in the machine's speed affects all of them. A part's figures are named `PART.FIGURE`.
  */
 
 /** A load of `seconds` at a steady rate. */
@@ -90,11 +91,11 @@ const smallBehindLarge: Part = async (processes, scale) => {
   return figuresOf(await processes.round(processes.others, load.count, send));
 };
 
-/** We delete the entry of a user 10 s after the leave, in a second write. That belongs to the leave's cost. */
+/** We delete the entry of a user 10 s after the leave, in a second write. That belongs to the leave's cost. The peers defer nothing. */
 const AFTER_LEAVES_MS = 12_000;
 
 /** Users connect to all processes at once, and then disconnect. Every process watches them all. */
-async function comeAndGo(processes: Processes, users: number): Promise<Figures> {
+async function comeAndGo(processes: Processes, users: number, afterMs: number): Promise<Figures> {
   const { workers } = processes;
   const each = Math.ceil(users / workers.length);
   const total = each * workers.length;
@@ -114,9 +115,7 @@ async function comeAndGo(processes: Processes, users: number): Promise<Figures> 
     return [cpuMicros / total, tookMs];
   };
   const [joinCpu, joinMs] = await measure(total, 0, (worker) => worker.call('bringOnline', each));
-  const [leaveCpu, leaveMs] = await measure(0, AFTER_LEAVES_MS, (worker) =>
-    worker.call('takeOffline'),
-  );
+  const [leaveCpu, leaveMs] = await measure(0, afterMs, (worker) => worker.call('takeOffline'));
   return { joinCpu, joinMs, leaveCpu, leaveMs };
 }
 
@@ -214,9 +213,12 @@ const WORKLOADS: Readonly<Record<string, Workload>> = {
   'load-presence': {
     warmUp: async (processes) => {
       for (const worker of processes.workers) await worker.call('watchOnline');
-      return comeAndGo(processes, 1_000);
+      return comeAndGo(processes, 1_000, 0);
     },
-    parts: { users: (processes, scale) => comeAndGo(processes, 50_000 * scale) },
+    parts: {
+      users: (processes, scale) =>
+        comeAndGo(processes, 50_000 * scale, processes.system === 'ours' ? AFTER_LEAVES_MS : 0),
+    },
   },
   'load-channels': {
     warmUp: messages(steady(100, 20_000, 1), { channels: 2 }),
@@ -247,53 +249,65 @@ const WORKLOADS: Readonly<Record<string, Workload>> = {
   'load-faults': { warmUp: null, parts: { killed: fault('SIGKILL'), frozen: fault('SIGSTOP') } },
 };
 
-/**
- * Runs a workload on some systems.
- *
- * @param packages - the folder with the peers' clients
- * @returns for each pass, the figures of each system
- */
-export async function playWorkload(
-  name: string,
-  { size, budgetMs, parts: chosen }: Extent,
-  systems: readonly System[],
-  packages = '',
-): Promise<Figures[][]> {
-  const workload = WORKLOADS[name];
-  if (workload === undefined) throw new Error(`unknown benchmark ${name}`);
-  const { warmUp, passes: fullPasses = 3 } = workload;
+/** The length of the pass that warms a part up, to that of the measured pass. */
+const WARM_UP_SCALE = 0.5;
+
+/** One run of a workload. */
+export interface LoadRun extends Pick<Extent, 'size' | 'budgetMs'> {
+  readonly bench: string;
+  /** The systems, each with the parts that it plays. */
+  readonly sides: readonly { readonly system: System; readonly parts?: Extent['parts'] }[];
+  /** The folder with the peers' clients. */
+  readonly packages: string;
+  /** Counted from 0. It decides which system begins. */
+  readonly run: number;
+}
+
+/** Runs a workload once, on new processes. @returns the figures of each system */
+export async function playWorkload(load: LoadRun): Promise<Figures[]> {
+  const { bench, size, budgetMs, sides, packages, run } = load;
+  const workload = WORKLOADS[bench];
+  if (workload === undefined) throw new Error(`unknown benchmark ${bench}`);
+  const { warmUp, isSteady = false } = workload;
   const replicas = workload.isReplicated ? size - 1 : 0;
-  const setups = systems.map((system) => ({ system, size, replicas, packages }));
-  const parts = Object.entries(workload.parts).filter(([part]) => chosen?.includes(part) ?? true);
+  const setups = sides.map(({ system }) => ({ system, size, replicas, packages }));
+  const parts = rotated(Object.entries(workload.parts), isSteady ? run : 0);
   const scale = budgetMs / FULL_BUDGET_MS;
-  const passes: Record<string, number>[][] = [];
-  const note = (pass: number, system: System, part: string, found: Figures): void => {
-    const figures = ((passes[pass] ??= [])[systems.indexOf(system)] ??= {});
-    for (const [figure, value] of Object.entries(found)) figures[`${part}.${figure}`] = value;
+  const figures = sides.map((): Record<string, number> => ({}));
+  const playersOf = (part: string): number[] =>
+    [...sides.keys()].filter((at) => sides[at]!.parts?.includes(part) ?? true);
+  const note = (at: number, part: string, found: Figures): void => {
+    for (const [name, value] of Object.entries(found)) figures[at]![`${part}.${name}`] = value;
   };
   if (warmUp === null) {
     for (const [part, play] of parts) {
-      for (const setup of setups)
-        note(0, setup.system, part, await Processes.use(setup, (fresh) => play(fresh, scale)));
+      for (const at of rotated(playersOf(part), run))
+        note(at, part, await Processes.use(setups[at]!, (fresh) => play(fresh, scale)));
     }
-    return passes;
+    return figures;
   }
-  await Processes.useAll(setups, async (sides) => {
-    for (const side of sides) await warmUp(side, 1);
+  await Processes.useAll(setups, async (running) => {
+    await runOnce(running, run, (side) => warmUp(side, 1));
     for (const [part, play] of parts) {
-      // A first pass measures mostly the compiler.
-      for (const side of sides) await play(side, scale);
-      for (let pass = 0; pass < (scale < 1 ? 1 : fullPasses); pass += 1) {
-        for (const side of sides) note(pass, side.system, part, await play(side, scale));
-      }
+      const players = playersOf(part);
+      const pass = (turn: number, length: number): Promise<Figures[]> =>
+        runOnce(players, run + turn, (at) => play(running[at]!, length));
+      if (!isSteady) await pass(0, WARM_UP_SCALE * scale);
+      const count = scale < 1 ? 1 : (workload.passes?.[part] ?? 1);
+      const passes: Figures[][] = [];
+      while (passes.length < count) passes.push(await pass(passes.length, scale));
+      for (const [place, at] of players.entries())
+        note(at, part, medianOf(passes.map((found) => found[place]!)));
     }
   });
-  return passes;
+  return figures;
 }
 
 /** Our side of the workloads by itself, for profiles. */
-export const LOAD_BENCHES: readonly AnyBench[] = Object.keys(WORKLOADS).map((name) => {
-  const play = async (_: unknown, extent: Extent): Promise<Figures> =>
-    medianOf((await playWorkload(name, extent, ['ours'])).flat());
-  return benchOf({ name, subject: {}, play });
+export const LOAD_BENCHES: readonly AnyBench[] = Object.keys(WORKLOADS).map((bench) => {
+  const play = async (_: unknown, { size, budgetMs, parts }: Extent): Promise<Figures> => {
+    const sides = [{ system: 'ours', parts }] as const;
+    return (await playWorkload({ bench, size, budgetMs, sides, packages: '', run: 0 }))[0]!;
+  };
+  return benchOf({ name: bench, subject: {}, play });
 });

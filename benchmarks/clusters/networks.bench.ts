@@ -11,8 +11,8 @@ const IDLE_MEMBERS = 3;
 const IDLE_ENTRIES = 10;
 /** Long enough for the gossip about all joins to end. */
 const SETTLE_MS = 30_000;
-/** Covers two of each periodic exchange. */
-const IDLE_MS = 60_000;
+/** The interval of the rarest periodic exchange, on both sides. */
+const IDLE_MS = 30_000;
 
 const networkNames = (size: number): string[] =>
   Array.from({ length: size }, (_, at) => `tenant-${`${at}`.padStart(4, '0')}`);

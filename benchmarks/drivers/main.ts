@@ -3,22 +3,23 @@ import { readdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
 
+import type { App } from '../../test/apps/app.ts';
 import { installDrivers, TSC } from '../../test/apps/drivers/install.ts';
+import type { CommandValues } from '../../testkit/report/command.ts';
+import { tableText } from '../../testkit/report/report.ts';
 import { median, quantile } from '../../testkit/report/statistics.ts';
 import { startWithTls } from '../brokers/server.ts';
+import { chosen, main } from '../framework/command.ts';
 import { temporaryFolder } from '../framework/output.ts';
+import { RUNS, runsOf, takeTurns } from '../framework/runs.ts';
+import type { Comparison } from '../framework/summary.ts';
+import { comparisonTable } from '../framework/summary.ts';
 import type { Order, Told, Work } from './orders.ts';
 
-/*
- * Each of our drivers beside the Redis driver that it replaces: the real framework in three processes,
- * encrypted on both sides, in turns.
- *
- *   npm run bench:drivers [-- WORK...]
- *
- * Processor time counts the three processes, their pacing timer and the server. Each figure is the median of three runs.
- */
+/* Processor time counts the three processes, their pacing timer and the server. */
 
-const RUNS = 3;
+const SIDES = ['networkdb', 'Redis'];
+const FIGURES = ['median latency', 'p99 latency', 'CPU time'];
 const PER_SECOND = 500;
 const COUNT = 1_000;
 const WARM_UP = { count: 5_000, perSecond: 2_000 };
@@ -40,32 +41,16 @@ const ROWS: readonly { work: Work; name: string; timedAt: string; slowerBy?: num
 ];
 const ROLES = ['a', 'b', 'c'];
 
-const works: readonly string[] = ROWS.map(({ work }) => work);
-const chosen = process.argv.length > 2 ? process.argv.slice(2) : works;
-if (!chosen.every((work) => works.includes(work)))
-  throw new Error(`choose from ${works.join(', ')}`);
-
-const redis = await startWithTls('redis');
-const packed = temporaryFolder('networkdb-packed-');
-execFileSync('npm', ['pack', '--silent', '--pack-destination', packed], { stdio: 'ignore' });
-const cleanUps: (() => unknown)[] = [];
-const after = (cleanUp: unknown): void => void cleanUps.push(cleanUp as () => unknown);
-const app = await installDrivers({ after }, join(packed, readdirSync(packed)[0]!));
-
-/** Starts three workers. @returns them, and a function that measures one run */
-async function startSide(
-  { work, timedAt, slowerBy = 1 }: (typeof ROWS)[number],
-  isOnRedis: boolean,
-) {
-  const env = { REDIS_PORT: `${redis.port}`, REDIS_CERTIFICATE: redis.certificate ?? '' };
+/** Starts three workers, warms them up, and measures them. @returns the `FIGURES`, in microseconds */
+async function measure(app: App, row: (typeof ROWS)[number], side: string): Promise<number[]> {
+  const { work, timedAt, slowerBy = 1 } = row;
+  const redis = side === 'Redis' ? await startWithTls('redis') : null;
+  const env = redis && { REDIS_PORT: `${redis.port}`, REDIS_CERTIFICATE: redis.certificate ?? '' };
   const command = [process.execPath, 'dist/worker.js', work];
   const workers = ROLES.map((ROLE) =>
-    app.startWithMessages<Order, Told>(command, { ROLE, ...(isOnRedis ? env : {}) }),
+    app.startWithMessages<Order, Told>(command, { ROLE, ...env }),
   );
-  await Promise.all(workers.map((worker) => worker.next(undefined, LIMIT_MS)));
-  // BentoCache does not say when it has subscribed, and Redis drops what is published before that.
-  await delay(SUBSCRIBE_MS);
-  const play = async (count: number, perSecond: number) => {
+  const play = (count: number, perSecond: number): Promise<Told[]> => {
     const asked = ROLES.map((role, at) => {
       const order = {
         count: at === 0 ? count : 0,
@@ -78,38 +63,56 @@ async function startSide(
   };
   const cpuMicros = async (): Promise<number> =>
     (await play(0, 1)).reduce((sum, told) => sum + told.cpuMicros, 0) +
-    (isOnRedis ? await redis.cpuMicros() : 0);
-  const measure = async (): Promise<number[]> => {
+    ((await redis?.cpuMicros()) ?? 0);
+  try {
+    await Promise.all(workers.map((worker) => worker.next(undefined, LIMIT_MS)));
+    // BentoCache does not say when it has subscribed, and Redis drops what is published before that.
+    await delay(SUBSCRIBE_MS);
+    await play(WARM_UP.count / slowerBy, WARM_UP.perSecond / slowerBy);
     const before = await cpuMicros();
-    const latencies = (await play(COUNT / slowerBy, PER_SECOND / slowerBy)).flatMap(
-      (told) => told.latencies,
-    );
+    const answers = await play(COUNT / slowerBy, PER_SECOND / slowerBy);
     const spent = (await cpuMicros()) - before;
+    const latencies = answers.flatMap((told) => told.latencies);
     if (!latencies.every(Number.isFinite)) throw new Error(`an operation of ${work} has failed`);
     return [median(latencies), quantile(latencies, 0.99), spent / (COUNT / slowerBy)];
-  };
-  await play(WARM_UP.count / slowerBy, WARM_UP.perSecond / slowerBy);
-  return { workers, measure };
+  } finally {
+    await Promise.all(workers.map((worker) => worker.stop('SIGKILL')));
+    redis?.stop();
+  }
 }
 
-try {
-  await app.run(TSC);
-  console.log('| work | figure | networkdb | Redis | ratio |\n| --- | --- | --- | --- | --- |');
-  for (const row of ROWS.filter(({ work }) => chosen.includes(work))) {
-    const sides = [await startSide(row, false), await startSide(row, true)];
-    const runs: number[][][] = [];
-    while (runs.length < RUNS) runs.push([await sides[0]!.measure(), await sides[1]!.measure()]);
-    for (const [at, figure] of ['median latency', 'p99 latency', 'processor time'].entries()) {
-      const [ours = 0, theirs = 0] = [0, 1].map((side) =>
-        median(runs.map((run) => run[side]![at]!)),
-      );
-      const micros = (value: number): string => `${Math.round(value).toLocaleString('en')} µs`;
-      const cells = [row.name, figure, micros(ours), micros(theirs), (ours / theirs).toFixed(2)];
-      console.log(`| ${cells.join(' | ')} |`);
+async function run(values: CommandValues): Promise<number> {
+  const rows = chosen(values, 'rows', ROWS, ({ work }) => work) ?? ROWS;
+  const runs = runsOf(values);
+  const packed = temporaryFolder('networkdb-packed-');
+  execFileSync('npm', ['pack', '--silent', '--pack-destination', packed], { stdio: 'ignore' });
+  const cleanUps: (() => unknown)[] = [];
+  const after = (cleanUp: unknown): void => void cleanUps.push(cleanUp as () => unknown);
+  const comparisons: Comparison[] = [];
+  try {
+    const app = await installDrivers({ after }, join(packed, readdirSync(packed)[0]!));
+    await app.run(TSC);
+    for (const row of rows) {
+      console.error(`measuring ${row.work}`);
+      const results = await takeTurns(SIDES, runs, (side) => measure(app, row, side));
+      for (const [at, figure] of FIGURES.entries()) {
+        const samples = results.map((ofSide) => ofSide.map((figures) => figures[at]!));
+        comparisons.push({ name: `${row.name}: ${figure}`, unit: 'µs', samples });
+      }
     }
-    await Promise.all(sides.flatMap(({ workers }) => workers.map((each) => each.stop('SIGKILL'))));
+  } finally {
+    for (const cleanUp of cleanUps) await cleanUp();
   }
-} finally {
-  redis.stop();
-  for (const cleanUp of cleanUps) await cleanUp();
+  console.log(tableText(comparisonTable('Drivers', SIDES, comparisons)));
+  return 0;
 }
+
+await main({
+  name: 'npm run bench:drivers',
+  summary: `Each driver beside the Redis driver that it replaces, in the real framework on three encrypted processes.
+Needs redis-server and openssl.`,
+  help: `  --rows A,B   of ${ROWS.map(({ work }) => work).join(', ')} (default: all)
+  --runs N     runs of each row and side, each in new processes (default: ${RUNS})`,
+  options: { rows: { type: 'string' }, runs: { type: 'string' } },
+  run,
+});

@@ -6,10 +6,7 @@ import { UsageError } from '../../testkit/report/command.ts';
 import { hasRelease, releasedBenchmarks } from '../../testkit/released.ts';
 import type { Extent, Figures } from './bench.ts';
 import { outputOf, temporaryFolder } from './output.ts';
-import { installPackages } from './install.ts';
-import type { PairOfRuns } from './results.ts';
-import type { Broker } from '../brokers/server.ts';
-import { brokerVersion } from '../brokers/server.ts';
+import type { LoadRun } from '../brokers/workloads.ts';
 import { installSwim } from '../swim/install.ts';
 
 /** Each side runs a benchmark in its own process, which prints one line of JSON. */
@@ -21,8 +18,6 @@ export interface Side {
   readonly args: readonly string[];
   /** Replaces `args` for some benchmarks, by name. */
   readonly argsOf?: Readonly<Record<string, readonly string[]>>;
-  /** Whether the program runs our side too, in turns with its own. */
-  readonly takesTurns?: true;
 }
 
 /** The longest run is `scale:1000`, with a quarter of an hour on an idle machine. */
@@ -35,17 +30,6 @@ export const OURS: Side = {
   program: process.execPath,
   args: [fileURLToPath(new URL('./player.js', import.meta.url))],
 };
-
-/** The bare mesh, which needs no packages. */
-export const FLOOR = {
-  side: {
-    name: 'floor',
-    program: process.execPath,
-    args: [LOAD_PLAYER, 'floor', ''],
-    takesTurns: true,
-  },
-  version: 'floor',
-} as const;
 
 /**
  * Builds the Go program.
@@ -78,31 +62,6 @@ export async function fetchSwim(): Promise<{ readonly side: Side; readonly versi
 }
 
 /**
- * Looks for a Redis or NATS server, and fetches the clients.
- *
- * @returns the command that benchmarks it, and its version
- * @throws Error that says how to install one
- */
-export async function findBroker(
-  broker: Broker,
-): Promise<{ readonly side: Side; readonly version: string }> {
-  const version = await brokerVersion(broker);
-  const packages = await installPackages(
-    'ioredis or nats.js',
-    resolve('benchmarks/brokers/package'),
-  );
-  return {
-    side: {
-      name: broker,
-      program: process.execPath,
-      args: [LOAD_PLAYER, broker, packages],
-      takesTurns: true,
-    },
-    version,
-  };
-}
-
-/**
  * Builds 0.1 from git history. It runs its own benchmarks, except that it has no `writes` and its `get`
  * bypasses the table handle.
  *
@@ -125,22 +84,18 @@ export function buildReleased(): { readonly side: Side; readonly version: string
 
 /** Runs a benchmark on one side. @throws Error when its check failed */
 export async function play(side: Side, bench: string, extent: Extent): Promise<Figures> {
-  return ((await lastLineOf(side, bench, extent)) as { readonly figures: Figures }).figures;
-}
-
-/** Runs a benchmark on a side that `takesTurns`. @returns one pair for each pass. @throws Error when a check failed */
-export async function playInTurns(
-  side: Side,
-  bench: string,
-  extent: Extent,
-): Promise<PairOfRuns[]> {
-  return ((await lastLineOf(side, bench, extent)) as { readonly pairs: PairOfRuns[] }).pairs;
-}
-
-async function lastLineOf(side: Side, bench: string, extent: Extent): Promise<unknown> {
   const { size, budgetMs, parts = [] } = extent;
   const args = [...(side.argsOf?.[bench] ?? side.args), bench, `${size}`, `${budgetMs}`];
   if (parts.length > 0) args.push(parts.join(','));
-  const text = await outputOf(side.program, args, { timeout: PLAY_LIMIT_MS });
-  return JSON.parse(text.trim().split('\n').at(-1) ?? '');
+  return (await figuresOf(side.program, args)) as Figures;
+}
+
+/** Runs a load on all its systems. @returns the figures of each. @throws Error when a check failed */
+export async function playLoad(load: LoadRun): Promise<Figures[]> {
+  return (await figuresOf(process.execPath, [LOAD_PLAYER, JSON.stringify(load)])) as Figures[];
+}
+
+async function figuresOf(program: string, args: readonly string[]): Promise<unknown> {
+  const text = await outputOf(program, args, { timeout: PLAY_LIMIT_MS });
+  return (JSON.parse(text.trim().split('\n').at(-1) ?? '') as { figures: unknown }).figures;
 }

@@ -1,25 +1,26 @@
-import { median } from '../../testkit/report/statistics.ts';
 import type { Figures } from './bench.ts';
 import type { Row, Unit } from '../rows.ts';
+import type { Samples } from './summary.ts';
+import { medianOrNull, ratiosOf } from './summary.ts';
 
-/** Aggregates the runs of a row. It shows the pair of runs with the median ratio, so that its cells agree. */
+/* Aggregates the runs of a row, and checks its target. */
 
 /** One row of a result. */
 export interface RowResult {
   readonly name: string;
   readonly unit: Unit;
-  /** Without a pair, the median over the runs. Null when it was never measured. */
+  /** For each side, beginning with ours. */
+  readonly samples: readonly Samples[];
+  /** The median over the runs. Null when it was never measured. */
   readonly ours: number | null;
+  /** The same for the first peer that has the figure. */
   readonly peer: number | null;
-  /** `ours` divided by `peer`; null without a peer. */
+  /** The median ratio of ours to that peer's; null without a peer. */
   readonly ratio: number | null;
-  /** The smallest and largest ratio. */
-  readonly ratioSpread: readonly [number, number] | null;
   readonly target: number | null;
   readonly limit: number | null;
   /** Whether the target or limit is met. False if one of our runs failed, null if there is nothing to check. */
   readonly isMet: boolean | null;
-  readonly runs: number;
   /** The source of the row. */
   readonly bench: string;
   readonly size: number;
@@ -34,41 +35,24 @@ export interface Failure {
   readonly reason: string;
 }
 
-/** The figures of one run per side, empty if it failed. `peer` is null without `--against`. */
-export interface PairOfRuns {
-  readonly ours: Figures;
-  readonly peer: Figures | null;
-}
-
-/** Computes a row's result from its benchmark's runs. */
-export function resultOf(row: Row, pairs: readonly PairOfRuns[]): RowResult {
+/** Computes a row's result. @param runs - for each run, the figures of each side, which are empty if it failed */
+export function resultOf(row: Row, runs: readonly (readonly Figures[])[]): RowResult {
   const { name, unit, target, limit = null, bench, size, figure } = row;
-  const ours = pairs.flatMap((pair) => pair.ours[figure] ?? []);
-  const peer = pairs.flatMap((pair) => pair.peer?.[figure] ?? []);
-  const compared = pairs.flatMap((pair) => {
-    const [a, b] = [pair.ours[figure], pair.peer?.[figure]];
-    return a === undefined || b === undefined || b === 0
-      ? []
-      : [{ ours: a, peer: b, ratio: a / b }];
-  });
-  const ratios = compared.map(({ ratio }) => ratio);
-  const shown = compared.toSorted((a, b) => a.ratio - b.ratio)[compared.length >> 1];
-  const middle = (values: readonly number[]): number | null =>
-    values.length === 0 ? null : median(values);
-  const ratio = shown?.ratio ?? null;
-  const own = shown?.ours ?? middle(ours);
-  const hasFailed = ours.length < pairs.length && (target ?? limit) !== null;
+  const samples = (runs[0] ?? []).map((_, at) => runs.map((sides) => sides[at]?.[figure] ?? NaN));
+  const [own = [], ...peers] = samples;
+  const theirs = peers.find((peer) => peer.some(Number.isFinite)) ?? [];
+  const [ours, ratio] = [medianOrNull(own), medianOrNull(ratiosOf(own, theirs))];
+  const hasFailed = own.some(Number.isNaN) && (target ?? limit) !== null;
   return {
     name,
     unit,
-    ours: own,
-    peer: shown?.peer ?? middle(peer),
+    samples,
+    ours,
+    peer: medianOrNull(theirs),
     ratio,
-    ratioSpread: ratios.length === 0 ? null : [Math.min(...ratios), Math.max(...ratios)],
     target,
     limit,
-    isMet: hasFailed ? false : (isMet(ratio, target) ?? isMet(own, limit)),
-    runs: pairs.length,
+    isMet: hasFailed ? false : (isMet(ratio, target) ?? isMet(ours, limit)),
     bench,
     size,
     figure,

@@ -10,7 +10,7 @@ const (
 	idleMembers       = 3
 	idleEntries       = 10
 	networksSettleFor = 30 * time.Second
-	networksIdleFor   = 60 * time.Second
+	networksIdleFor   = 30 * time.Second
 )
 
 // tenant gives names of one length, because a bulk sync of NetworkDB also sends the networks whose names begin with its own.

@@ -1,50 +1,76 @@
 import { Child } from '../../testkit/child.ts';
+import type { CommandValues } from '../../testkit/report/command.ts';
+import { tableText } from '../../testkit/report/report.ts';
+import type { Server } from '../brokers/server.ts';
 import { startWithTls } from '../brokers/server.ts';
+import { main } from '../framework/command.ts';
 import { installPackages } from '../framework/install.ts';
+import { RUNS, runsOf, takeTurns } from '../framework/runs.ts';
+import { comparisonTable } from '../framework/summary.ts';
 import type { Order, Told } from './messages.ts';
 
-/*
- * networkdb/rate-limit beside rate-limit-redis: four replicas each, encrypted, in turns.
- *
- *   npm run bench:rate-limit
- *
- * Processor time counts all replicas, their pacing timers and the server. Each figure is the median of three runs.
- */
+/* Processor time counts all replicas, their pacing timers and the server. */
 
+const SIDES = ['networkdb', 'Redis'];
 const REPLICAS = 4;
-const RUNS = 3;
 const LIMIT = 100;
-const WORKLOADS = [
-  { name: '1,000 clients, 2,000 requests/s', keyCount: 1_000, rate: 2_000, durationMs: 4_000 },
-  { name: 'one client, 200 requests/s', keyCount: 1, rate: 200, durationMs: 1_500 },
-  { name: 'one client, 2,000 requests/s', keyCount: 1, rate: 2_000, durationMs: 1_000 },
-];
 
-const packages = await installPackages('rate-limit-redis', 'benchmarks/rate-limit/package');
-const redis = await startWithTls('redis');
-
-async function startReplicas(side: 'ours' | 'redis'): Promise<Child<Order, Told>[]> {
-  const replicas: Child<Order, Told>[] = [];
-  let port = side === 'ours' ? 0 : redis.port;
-  while (replicas.length < REPLICAS) {
-    const args = [side, `${port}`, packages, redis.certificate ?? ''];
-    const replica = Child.node<Order, Told>(new URL('./replica.js', import.meta.url), args);
-    const told = await replica.next();
-    if (port === 0 && 'port' in told) port = told.port;
-    replicas.push(replica);
-  }
-  return replicas;
+interface Load {
+  readonly clients: number;
+  readonly rate: number;
+  readonly durationMs: number;
 }
 
-const sides = { ours: await startReplicas('ours'), redis: await startReplicas('redis') };
+const MANY_CLIENTS: Load = { clients: 1_000, rate: 2_000, durationMs: 4_000 };
+const SLOW_BURST: Load = { clients: 1, rate: 200, durationMs: 1_000 };
+const FAST_BURST: Load = { clients: 1, rate: 2_000, durationMs: 500 };
+
+const ROWS = [
+  ['cpuMicros', 'CPU time of a request, at 2,000 a second', 'µs'],
+  ['waitMicros', 'wait for the decision', 'µs'],
+  ['passedSlowly', `passed of a limit of ${LIMIT}, at 200 a second`, ''],
+  ['passedFast', `passed of a limit of ${LIMIT}, at 2,000 a second`, ''],
+] as const;
+
+type Replica = Child<Order, Told>;
+
+/** Starts the replicas of one side, warms them up, and plays each load. */
+async function measure(
+  side: string,
+  packages: string,
+): Promise<Record<(typeof ROWS)[number][0], number>> {
+  const redis = side === 'Redis' ? await startWithTls('redis') : null;
+  const replicas: Replica[] = [];
+  try {
+    let port = redis?.port ?? 0;
+    while (replicas.length < REPLICAS) {
+      const args = [redis ? 'redis' : 'ours', `${port}`, packages, redis?.certificate ?? ''];
+      const replica = Child.node<Order, Told>(new URL('./replica.js', import.meta.url), args);
+      replicas.push(replica);
+      const told = await replica.next();
+      if (port === 0 && 'port' in told) port = told.port;
+    }
+    await play(replicas, redis, MANY_CLIENTS);
+    return {
+      ...(await play(replicas, redis, MANY_CLIENTS)),
+      passedSlowly: (await play(replicas, redis, SLOW_BURST)).passed,
+      passedFast: (await play(replicas, redis, FAST_BURST)).passed,
+    };
+  } finally {
+    for (const replica of replicas) replica.kill();
+    redis?.stop();
+  }
+}
+
 let played = 0;
 
 async function play(
-  side: keyof typeof sides,
-  { keyCount, rate, durationMs }: (typeof WORKLOADS)[number],
-) {
+  replicas: readonly Replica[],
+  redis: Server | null,
+  { clients, rate, durationMs }: Load,
+): Promise<{ passed: number; cpuMicros: number; waitMicros: number }> {
   played += 1;
-  const keys = Array.from({ length: keyCount }, (_, at) => `${played}:10.0.${at >> 8}.${at & 255}`);
+  const keys = Array.from({ length: clients }, (_, at) => `${played}:10.0.${at >> 8}.${at & 255}`);
   const order = {
     startAt: Date.now() + 300,
     durationMs,
@@ -52,37 +78,37 @@ async function play(
     keys,
     limit: LIMIT,
   };
-  const before = await redis.cpuMicros();
-  const answers = await Promise.all(sides[side].map((replica) => replica.ask(order)));
-  const server = side === 'redis' ? (await redis.cpuMicros()) - before : 0;
+  const serverMicros = async (): Promise<number> => (await redis?.cpuMicros()) ?? 0;
+  const before = await serverMicros();
+  const answers = await Promise.all(replicas.map((replica) => replica.ask(order)));
+  const server = (await serverMicros()) - before;
   const sum = (name: 'hits' | 'passed' | 'cpuMicros' | 'waitMs'): number =>
     answers.reduce((total, told) => total + ('hits' in told ? told[name] : 0), 0);
-  if (sum('passed') < Math.min(sum('hits'), LIMIT * keyCount))
-    throw new Error(`${side} refused too many requests`);
-  if (keyCount === 1) return { [`passed, of a limit of ${LIMIT}`]: sum('passed') };
+  if (sum('passed') < Math.min(sum('hits'), LIMIT * clients))
+    throw new Error(`${redis ? 'Redis' : 'networkdb'} refused too many requests`);
   return {
-    'processor time per request, µs': (sum('cpuMicros') + server) / sum('hits'),
-    'wait for a decision, µs': (1_000 * sum('waitMs')) / sum('hits'),
+    passed: sum('passed'),
+    cpuMicros: (sum('cpuMicros') + server) / sum('hits'),
+    waitMicros: (1_000 * sum('waitMs')) / sum('hits'),
   };
 }
 
-await play('ours', WORKLOADS[0]!);
-await play('redis', WORKLOADS[0]!);
-console.log(
-  '| workload | figure | networkdb | rate-limit-redis | ratio |\n| --- | --- | --- | --- | --- |',
-);
-for (const workload of WORKLOADS) {
-  const runs: Record<keyof typeof sides, Partial<Record<string, number>>>[] = [];
-  while (runs.length < RUNS)
-    runs.push({ ours: await play('ours', workload), redis: await play('redis', workload) });
-  for (const figure of Object.keys(runs[0]!.ours)) {
-    const median = (side: keyof typeof sides): number =>
-      runs.map((run) => run[side][figure]!).sort((a, b) => a - b)[RUNS >> 1]!;
-    const [ours, theirs] = [median('ours'), median('redis')];
-    console.log(
-      `| ${workload.name} | ${figure} | ${ours.toFixed(0)} | ${theirs.toFixed(0)} | ${(ours / theirs).toFixed(2)} |`,
-    );
-  }
+async function run(values: CommandValues): Promise<number> {
+  const runs = runsOf(values);
+  const packages = await installPackages('rate-limit-redis', 'benchmarks/rate-limit/package');
+  const results = await takeTurns(SIDES, runs, (side) => measure(side, packages));
+  const rows = ROWS.map(([figure, name, unit]) => {
+    return { name, unit, samples: results.map((ofSide) => ofSide.map((each) => each[figure])) };
+  });
+  console.log(tableText(comparisonTable('Rate limits', SIDES, rows)));
+  return 0;
 }
-redis.stop();
-for (const replica of Object.values(sides).flat()) replica.kill();
+
+await main({
+  name: 'npm run bench:rate-limit',
+  summary:
+    'The rate limiter beside rate-limit-redis, on four encrypted replicas each. Needs redis-server and openssl.',
+  help: `  --runs N   runs of each side, each in new processes (default: ${RUNS})`,
+  options: { runs: { type: 'string' } },
+  run,
+});

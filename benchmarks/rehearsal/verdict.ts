@@ -32,28 +32,50 @@ const ALLOWANCE: Readonly<Record<Fault, number>> = {
 /** One slow moment can make each of the five members warn. */
 const TIMING_WARNINGS = 5;
 
+/** One count that the verdict compares. */
+export interface Check {
+  /** A fault, or the code of a warning. */
+  readonly subject: string;
+  /** An event, or all of them. A warning can come long after its cause, so it has no scope. */
+  readonly scope: string | null;
+  readonly allowance: number;
+  readonly countIn: (result: Result) => number;
+}
+
+/** The checks for some results with the same events. */
+export function checksOf(results: readonly Result[]): Check[] {
+  const faults = [...WRONG, ...FAILED].flatMap((subject) => {
+    const check = (scope: string, pick: (all: readonly Tally[]) => readonly Tally[]): Check => {
+      const countIn = ({ tallies }: Result): number => faultCount(pick(tallies), [subject]);
+      return { subject, scope, allowance: ALLOWANCE[subject], countIn };
+    };
+    return [
+      ...results[0]!.tallies.map(({ event }, at) => check(event, (all) => [all[at]!])),
+      check('all events', (all) => all),
+    ];
+  });
+  const warnings = warningCodes(results.flatMap(({ tallies }) => tallies)).map((subject): Check => {
+    const allowance = DEPEND_ON_TIMING.includes(subject) ? TIMING_WARNINGS : 0;
+    const countIn = ({ tallies }: Result): number => warningCount(tallies, subject);
+    return { subject, scope: null, allowance, countIn };
+  });
+  return [...faults, ...warnings];
+}
+
+/** The highest count that passes, if the release has the count `before`. */
+export function limitOf(before: number, allowance: number): number {
+  return FACTOR * before + allowance;
+}
+
 /** @returns a line for each way in which `ours` is worse than `release`; none if it passes */
 export function regressions(ours: Result, release: Result): string[] {
   const lines: string[] = [];
-  const compare = (
-    what: string,
-    allowance: number,
-    count: (tallies: readonly Tally[]) => number,
-  ): void => {
-    const [found, before] = [count(ours.tallies), count(release.tallies)];
-    const limit = FACTOR * before + allowance;
+  for (const { subject, scope, allowance, countIn } of checksOf([ours, release])) {
+    const [found, before] = [countIn(ours), countIn(release)];
+    const limit = limitOf(before, allowance);
+    const what = scope === null ? subject : `${subject} (${scope})`;
     if (found > limit)
       lines.push(`${what}: ${found}, and ${before} on ${release.side}. The limit is ${limit}.`);
-  };
-  for (const kind of [...WRONG, ...FAILED]) {
-    for (const [at, { event }] of ours.tallies.entries())
-      compare(`${kind} (${event})`, ALLOWANCE[kind], (all) => faultCount([all[at]!], [kind]));
-    compare(`${kind} (all events)`, ALLOWANCE[kind], (all) => faultCount(all, [kind]));
-  }
-  // A warning can come long after its cause, so its event says little.
-  for (const code of warningCodes(ours.tallies)) {
-    const allowance = DEPEND_ON_TIMING.includes(code) ? TIMING_WARNINGS : 0;
-    compare(code, allowance, (all) => warningCount(all, code));
   }
   for (const { side, tallies } of [ours, release]) {
     if (tallies.every(({ visits }) => visits === 0))

@@ -4,12 +4,15 @@ import { setTimeout as delay } from 'node:timers/promises';
 import { RELEASES } from '../../testkit/released.ts';
 import type { Command, CommandValues } from '../../testkit/report/command.ts';
 import { numberOf } from '../../testkit/report/command.ts';
-import type { Cell } from '../../testkit/report/report.ts';
 import { tableText } from '../../testkit/report/report.ts';
 import { quantile } from '../../testkit/report/statistics.ts';
-import { chosen, main, prepare, shown } from '../service/command.ts';
+import { chosen, main } from '../framework/command.ts';
+import { RUNS, runsOf, takeTurns } from '../framework/runs.ts';
+import type { Comparison } from '../framework/summary.ts';
+import { comparisonTable } from '../framework/summary.ts';
 import { Fleet } from '../service/fleet.ts';
 import type { Side } from '../service/messages.ts';
+import { prepare } from '../service/prepare.ts';
 import { SLOW_MS } from '../service/request.ts';
 import { canThrottle } from '../service/throttle.ts';
 import type { Event } from './events.ts';
@@ -25,19 +28,32 @@ const WARM_UP_MS = 3_000;
 /** An event that takes longer is cut short, as when overloaded replicas never let a new one in. */
 const LIMIT_MS = 120_000;
 
+const FIGURES: Readonly<Record<string, (outcomes: readonly Outcome[]) => number>> = {
+  requests: (all) => all.length,
+  failed: (all) => all.filter(({ failure }) => failure !== null).length,
+  slow: (all) => all.filter(({ tookMs }) => tookMs > SLOW_MS).length,
+  p99: (all) =>
+    quantile(
+      all.map(({ tookMs }) => tookMs),
+      0.99,
+    ),
+};
+
 const COMMAND: Command = {
   name: 'npm run bench:sick-replica',
   summary:
     'What one sick replica costs the requests to the healthy ones. Needs Linux, root, ip and redis-server.',
-  help: `  --rows A,B    of ${EVENTS.map(({ name }) => name).join(', ')} (default: all, in about 25 minutes)
+  help: `  --rows A,B    of ${EVENTS.map(({ name }) => name).join(', ')} (default: all, in about 25 minutes a run)
   --sides A,B   of ${SIDES.join(', ')} (default: the first two).
                 ${FLUSHES}
   --rate N      requests a second (default: 30, and 15 for scale-starved)
+  --runs N      runs of each row and side, each in new processes (default: ${RUNS})
   --out FILE    writes the outcome of each request as JSON`,
   options: {
     rows: { type: 'string' },
     sides: { type: 'string' },
     rate: { type: 'string' },
+    runs: { type: 'string' },
     out: { type: 'string' },
   },
   run,
@@ -46,9 +62,10 @@ const COMMAND: Command = {
 async function run(values: CommandValues): Promise<number> {
   const events = chosen(values, 'rows', EVENTS, ({ name }) => name) ?? EVENTS;
   const sides = chosen(values, 'sides', SIDES, String) ?? SIDES.slice(0, 2);
+  const runs = runsOf(values);
   const packages = await prepare(sides);
   const notes = [FLUSHES];
-  const rows: Cell[][] = [];
+  const rows: Comparison[] = [];
   const requests: Record<string, Outcome[]> = {};
   for (const event of events) {
     if (event.cores !== undefined && !canThrottle()) {
@@ -56,18 +73,20 @@ async function run(values: CommandValues): Promise<number> {
       continue;
     }
     const rate = numberOf(values, 'rate', event.rate ?? 30, { min: 1, max: 1_000 });
-    const row: Cell[] = [event.title];
-    for (const side of sides) {
+    const results = await takeTurns(sides, runs, async (side, done) => {
+      const what = `${event.name}, ${side}, run ${done + 1}`;
+      console.error(what);
       const { outcomes, hasEnded } = await play(new Fleet(side, packages, event), event, rate);
-      if (!hasEnded) notes.push(`${event.name}, ${side}: cut short after ${LIMIT_MS / 1_000} s`);
-      requests[`${event.name}, ${side}`] = outcomes;
-      row.push(...figuresOf(outcomes));
-      console.error(`${event.name}, ${side}: ${figuresOf(outcomes).join('; ')}`);
+      if (!hasEnded) notes.push(`${what}: cut short after ${LIMIT_MS / 1_000} s`);
+      return (requests[what] = outcomes);
+    });
+    for (const [name, figure] of Object.entries(FIGURES)) {
+      const [isCount, samples] = [name !== 'p99', results.map((ofSide) => ofSide.map(figure))];
+      rows.push({ name: `${event.title}: ${name}`, unit: isCount ? '' : 'ms', isCount, samples });
     }
-    rows.push(row);
   }
-  const columns = ['event', ...sides.flatMap((side) => [`${side}: failed`, 'slow', 'p99'])];
-  console.log(tableText({ title: 'One sick replica', columns, rows, notes }));
+  const table = comparisonTable('One sick replica', sides, rows);
+  console.log(tableText({ ...table, notes: [...(table.notes ?? []), ...notes] }));
   if (typeof values['out'] === 'string') writeFileSync(values['out'], JSON.stringify(requests));
   return 0;
 }
@@ -88,16 +107,6 @@ function play(
     ]);
     return { outcomes: await visitors.until(ended), hasEnded: await ended };
   });
-}
-
-function figuresOf(outcomes: readonly Outcome[]): string[] {
-  const failed = outcomes.filter(({ failure }) => failure !== null);
-  const times = outcomes.map(({ tookMs }) => tookMs);
-  return [
-    `${shown(failed.length)} of ${shown(outcomes.length)}`,
-    shown(times.filter((ms) => ms > SLOW_MS).length),
-    `${shown(quantile(times, 0.99))} ms`,
-  ];
 }
 
 await main(COMMAND);

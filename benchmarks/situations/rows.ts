@@ -4,9 +4,11 @@ import type { Row, Unit } from '../rows.ts';
 
 type Line = readonly [name: string, figure: string, unit: Unit, limit?: number];
 
+const SIMULATED = ['loss', 'copies', 'scale'];
+
 function rowsOf(bench: string, size: number, lines: readonly Line[]): Row[] {
   return lines.map(([name, figure, unit, limit]) => ({
-    ...{ name, bench, size, figure, unit, target: null, runs: 1 },
+    ...{ name, bench, size, figure, unit, target: null, isSimulated: SIMULATED.includes(bench) },
     ...(figure.includes('.') && { part: figure.slice(0, figure.indexOf('.')) }),
     ...(limit !== undefined && { limit }),
   }));

@@ -1,6 +1,7 @@
 import type { ReportTable } from '../../testkit/report/report.ts';
-import { median } from '../../testkit/report/statistics.ts';
 import { check } from '../framework/bench.ts';
+import { takeTurns } from '../framework/runs.ts';
+import { rangeText, ratiosOf, runsNote } from '../framework/summary.ts';
 import { Member } from './our-starts.ts';
 import type { Usage } from './usage.ts';
 
@@ -18,28 +19,37 @@ export async function busyHostTable(
   counts: readonly number[],
   { bytes, heapLimits, runs }: Settings,
 ): Promise<ReportTable> {
-  const rows: (number | string)[][] = [];
+  const rows: string[][] = [];
   for (const entries of counts) {
     const holder = new Member();
     const port = await holder.call('start', null, null);
     await holder.call('fill', { entries, bytes });
     const digest = await holder.call('digest');
-    for (const limit of heapLimits) {
-      const usages: Usage[] = [];
-      while (usages.length < runs) usages.push(await measure(port, digest, limit));
+    const usages = await takeTurns(heapLimits, runs, (limit) => measure(port, digest, limit));
+    const seconds = usages.map((ofLimit) => ofLimit.map(({ cpuMs }) => cpuMs / 1e3));
+    for (const [at, limit] of heapLimits.entries()) {
+      const peaks = usages[at]!.map(({ peakBytes }) => peakBytes / 1e6);
       rows.push([
-        entries,
-        limit === 0 ? 'default' : limit,
-        median(usages.map(({ peakBytes }) => peakBytes / 1e6)),
-        median(usages.map(({ cpuMs }) => cpuMs / 1e3)),
+        `${entries}`,
+        limit === 0 ? 'default' : `${limit}`,
+        rangeText(peaks, 'MB'),
+        rangeText(seconds[at]!, 's'),
+        rangeText(ratiosOf(seconds[at]!, seconds[0]!)),
       ]);
     }
     await holder.child.stop();
   }
   return {
     title: `A busy application beside sessions of ${bytes} B`,
-    columns: ['sessions', 'heap limit, MiB', 'peak memory, MB', 'CPU time of the requests, s'],
+    columns: [
+      'sessions',
+      'heap limit, MiB',
+      'peak memory',
+      'CPU time of the requests',
+      'to the first limit',
+    ],
     rows,
+    notes: [runsNote(runs)],
   };
 }
 

@@ -15,7 +15,7 @@ const benchFor = (name: string, kind: Kind): AnyBench =>
   benchOf({
     name,
     subject: {},
-    play: async (_, { size }) => playClusters(memberlistsOf(kind, size), PACE),
+    play: async (_, { size, parts }) => playClusters(memberlistsOf(kind, size), PACE, parts),
   });
 
 /** Compares our cluster with swim's: first with each side's defaults, then with ours set to swim's intervals. */

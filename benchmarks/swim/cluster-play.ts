@@ -37,19 +37,31 @@ const METADATA_CHANGES = 5;
 /** Makes the processes of a cluster; they have not joined yet. */
 export type MakeCluster = () => Promise<readonly MemberNode[]>;
 
-/** Runs all measurements, with a fresh cluster for each stall. */
-export async function playClusters(make: MakeCluster, pace: Pace): Promise<Figures> {
-  let figures: Figures = await withCluster(make, pace, async (cluster, startMs) => {
-    const rest = await idle(cluster, pace);
-    const metadataMs = await metadata(cluster, pace);
-    const killedMs = await killed(cluster, pace);
-    return {
-      ...{ 'start-ms': startMs, ...rest },
-      ...(metadataMs !== null && { 'metadata-ms': metadataMs }),
-      ...(killedMs !== null && { 'killed-ms': killedMs }),
-    };
-  });
-  for (const durationMs of pace.stallsMs) {
+/**
+ * Runs the measurements, with a fresh cluster for each part.
+ *
+ * @param parts - of `calm` and `stall-MS`. Without it, all of them.
+ */
+export async function playClusters(
+  make: MakeCluster,
+  pace: Pace,
+  parts?: readonly string[],
+): Promise<Figures> {
+  const isChosen = (part: string): boolean => parts?.includes(part) ?? true;
+  let figures: Figures = {};
+  if (isChosen('calm')) {
+    figures = await withCluster(make, pace, async (cluster, startMs) => {
+      const rest = await idle(cluster, pace);
+      const metadataMs = await metadata(cluster, pace);
+      const killedMs = await killed(cluster, pace);
+      return {
+        ...{ 'start-ms': startMs, ...rest },
+        ...(metadataMs !== null && { 'metadata-ms': metadataMs }),
+        ...(killedMs !== null && { 'killed-ms': killedMs }),
+      };
+    });
+  }
+  for (const durationMs of pace.stallsMs.filter((ms) => isChosen(`stall-${ms}`))) {
     const blame = await withCluster(make, pace, async (cluster) =>
       stall(cluster, durationMs, pace),
     );

@@ -1,8 +1,10 @@
+import { readExtent } from '../framework/bench.ts';
 import { memberlistsOf } from './beside-swim.bench.ts';
 import { PACE, playClusters } from './cluster-play.ts';
 
-/* Runs swim's side of the rows in this process: `player.js FOLDER NAME SIZE BUDGET_MS`. */
+/* Runs swim's side of the rows in this process: `player.js FOLDER NAME SIZE BUDGET_MS [PARTS]`. */
 
-const [folder = '', , size] = process.argv.slice(2);
-const figures = await playClusters(memberlistsOf('swim', Number(size), folder), PACE);
+const [folder = '', , ...extent] = process.argv.slice(2);
+const { size, parts } = readExtent(extent);
+const figures = await playClusters(memberlistsOf('swim', size, folder), PACE, parts);
 process.stdout.write(`${JSON.stringify({ figures })}\n`, () => process.exit());

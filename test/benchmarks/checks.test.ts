@@ -7,7 +7,12 @@ import type { AnyBench, Subject } from '../../benchmarks/framework/bench.ts';
 import { CODEC_BENCHES, TABLE_BENCHES } from '../../benchmarks/benches.ts';
 import { compareReports } from '../../benchmarks/framework/compare.ts';
 import type { BenchReport } from '../../benchmarks/framework/report.ts';
-import { failuresText, growthTable, rowsTable } from '../../benchmarks/framework/report.ts';
+import {
+  failuresText,
+  growthTable,
+  rowsTable,
+  targetsTable,
+} from '../../benchmarks/framework/report.ts';
 import { growthOf, resultOf } from '../../benchmarks/framework/results.ts';
 import type { Row } from '../../benchmarks/rows.ts';
 import { RELEASED_ROWS, ROWS } from '../../benchmarks/rows.ts';
@@ -63,7 +68,6 @@ const ROW: Row = {
   figure: 'ms',
   unit: 'ms',
   target: 0.5,
-  runs: 3,
 };
 
 /** An empty report. */
@@ -75,32 +79,43 @@ const REPORT: BenchReport = {
   cpu: 'x',
   load: [0, 2],
   peer: null,
+  sides: ['networkdb', 'Go'],
   rows: [],
   growth: [],
   failures: [],
 };
 
-test('a row shows the pair of runs with the median ratio, and growth is the slope between sizes', () => {
-  const pairs = [
-    { ours: { ms: 2 }, peer: { ms: 10 } },
-    { ours: { ms: 9 }, peer: { ms: 10 } },
-    { ours: { ms: 30 }, peer: { ms: 100 } },
-    { ours: { ms: 3 }, peer: {} },
+test("a row shows each side's median and the median ratio, and growth is the slope between sizes", () => {
+  const runs = [
+    [{ ms: 2 }, { ms: 10 }],
+    [{ ms: 9 }, { ms: 10 }],
+    [{ ms: 30 }, { ms: 100 }],
+    [{ ms: 3 }, {}],
   ];
-  const result = resultOf(ROW, pairs);
-  assert.deepEqual([result.ours, result.peer, result.ratio], [30, 100, 0.3]);
-  assert.deepEqual(result.ratioSpread, [0.2, 0.9]);
+  const result = resultOf(ROW, runs);
+  assert.deepEqual([result.ours, result.peer, result.ratio], [6, 10, 0.3]);
   assert.equal(result.isMet, true);
-  assert.equal(resultOf({ ...ROW, target: 0.25 }, pairs).isMet, false);
-  assert.equal(resultOf(ROW, [{ ours: { ms: 2 }, peer: null }]).isMet, null);
-  const limited = resultOf({ ...ROW, target: null, limit: 5 }, [{ ours: { ms: 6 }, peer: null }]);
+  assert.equal(resultOf({ ...ROW, target: 0.25 }, runs).isMet, false);
+  assert.equal(resultOf(ROW, [[{ ms: 2 }]]).isMet, null);
+  const limited = resultOf({ ...ROW, target: null, limit: 5 }, [[{ ms: 6 }]]);
   assert.equal(limited.isMet, false);
   const large = { ...ROW, name: 'sync of 1000', size: 1000 };
-  const results = [result, resultOf(large, [{ ours: { ms: 3_000 }, peer: { ms: 10 } }])];
+  const results = [result, resultOf(large, [[{ ms: 600 }, { ms: 10 }]])];
   const [growth] = growthOf(results);
   assert.ok(growth?.ours !== null && growth !== undefined && Math.abs(growth.ours - 1) < 1e-9);
   const report = { ...REPORT, rows: results, growth: growthOf(results) };
-  assert.deepEqual(rowsTable(report).rows[0]?.slice(4), [0.3, '0.2 to 0.9', 0.5, 'yes']);
+  assert.deepEqual(rowsTable(report).rows[0], [
+    'sync of 10 (only 3 of the runs)',
+    '6 ms',
+    '10 ms',
+    '0.30 (0.20–0.90)',
+  ]);
+  assert.deepEqual(targetsTable(report).rows[0]?.slice(1), [
+    '6 ms (2–30)',
+    '10 ms (10–100)',
+    0.5,
+    'yes',
+  ]);
   assert.equal(growthTable(report).rows.length, 1);
   assert.match(compareReports(report, { ...report, commit: 'b' }), /sync of 1000 .*\| 1 +\|/);
 });
@@ -110,16 +125,16 @@ test('a failed run is reported, and the row misses its target if our side failed
     ...REPORT,
     peer: 'go1',
     rows: [
-      resultOf(ROW, [{ ours: { ms: 1 }, peer: {} }]),
+      resultOf(ROW, [[{ ms: 1 }, {}]]),
       resultOf(ROW, [
-        { ours: {}, peer: { ms: 10 } },
-        { ours: { ms: 1 }, peer: { ms: 10 } },
+        [{}, { ms: 10 }],
+        [{ ms: 1 }, { ms: 10 }],
       ]),
     ],
     failures: [{ side: 'go', bench: 'sync', size: 10, reason: 'never came: all\nafter 3 min' }],
   };
   assert.deepEqual(
-    rowsTable(report).rows.map((cells) => cells.at(-1)),
+    targetsTable(report).rows.map((cells) => cells.at(-1)),
     ['', 'NO'],
   );
   assert.equal(failuresText(report), 'failed: sync:10, go: never came: all\n  after 3 min\n');

@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
+import { calibration } from '../../benchmarks/rehearsal/calibration.ts';
 import type { Fault, Result } from '../../benchmarks/rehearsal/tally.ts';
 import { Tally } from '../../benchmarks/rehearsal/tally.ts';
 import { regressions } from '../../benchmarks/rehearsal/verdict.ts';
@@ -90,4 +91,18 @@ test('a run fails if no visit got to its end, on either side', () => {
   for (const tally of empty.tallies) tally.visits = 0;
   assert.match(regressions(empty, result()).join(), /shows nothing/);
   assert.match(regressions(result(), empty).join(), /shows nothing/);
+});
+
+test('the calibration shows the largest difference among equal sides, and the allowance that it needs', () => {
+  const { rows, notes } = calibration([
+    result({ 'overtaken save': 3 }, { 'old setting': 4 }),
+    result({ 'overtaken save': 10, 'old setting': 1 }, { 'old setting': 1 }),
+    result({ 'overtaken save': 5, 'old setting': 3, WARN_MEMBER_BEHIND: 2 }, { 'old setting': 1 }),
+  ]);
+  const row = (name: string): unknown => rows.find(([subject]) => subject === name)?.slice(1);
+  assert.deepEqual(row('overtaken save'), [7, '3 and 10, in calm', 4, 10, 'yes']);
+  assert.deepEqual(row('old setting'), [3, '0 and 3, in calm', 3, 2, 'NO']);
+  assert.deepEqual(row('WARN_MEMBER_BEHIND'), [2, '0 and 2, in all events', 2, 5, 'yes']);
+  assert.deepEqual(row('crash'), [0, null, 0, 0, 'yes']);
+  assert.match(notes?.at(-1) ?? '', /1 of 6 pairs fail/);
 });

@@ -14,7 +14,7 @@ slow(
   async () => {
     const args = '--sides networkdb --rows start --entries 1000 --runs 1'.split(' ');
     const { stdout } = await promisify(execFile)(process.execPath, [MAIN, ...args]);
-    assert.match(stdout, /1000 sessions of 1000 B: a start from the file/);
-    assert.match(stdout, /file, MB +\| 1\.\d+ /);
+    assert.match(stdout, /1000 sessions of 1000 B, on networkdb\n\n.* a start from the file /);
+    assert.match(stdout, /\| file +\| 1\.\d+ MB /);
   },
 );

@@ -90,12 +90,16 @@ class FakeNode implements MemberNode {
   }
 }
 
-async function play(fault: Fault | null): Promise<Figures> {
-  return playClusters(async () => {
-    const cluster: FakeNode[] = [];
-    for (const name of ['a', 'b', 'c', 'd']) cluster.push(new FakeNode(name, cluster, fault));
-    return Promise.resolve(cluster);
-  }, PACE);
+async function play(fault: Fault | null, parts?: readonly string[]): Promise<Figures> {
+  return playClusters(
+    async () => {
+      const cluster: FakeNode[] = [];
+      for (const name of ['a', 'b', 'c', 'd']) cluster.push(new FakeNode(name, cluster, fault));
+      return Promise.resolve(cluster);
+    },
+    PACE,
+    parts,
+  );
 }
 
 test('a healthy cluster gives figures for all rows and no false positives', async () => {
@@ -106,6 +110,15 @@ test('a healthy cluster gives figures for all rows and no false positives', asyn
     assert.equal(figures[name], 0, name);
   }
   assert.ok(Math.abs((figures['bytes-per-s'] ?? 0) / (figures['packets-per-s'] ?? 0) - 2) < 1e-9);
+});
+
+test('only the chosen parts run', async () => {
+  assert.deepEqual(Object.keys(await play(null, ['stall-2'])), [
+    'stall-2-blamed',
+    'stall-2-blames',
+    'stall-2-missing',
+  ]);
+  assert.equal((await play(null, ['calm']))['stall-2-blamed'], undefined);
 });
 
 test('wrong results fail the run instead of being reported', async () => {

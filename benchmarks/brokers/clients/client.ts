@@ -66,8 +66,7 @@ export interface Client {
   /** Calls the process that serves. */
   call?(payload: Payload): Promise<unknown>;
   adapter?(routing: Routing): Promise<(namespace: Namespace) => Adapter>;
-  /** @param mustExtend - whether requests must extend their session. Our store always does that */
-  sessionStore?(mustExtend: boolean): Promise<Store>;
+  sessionStore?(): Promise<Store>;
   /** The copies of table writes that this process has sent. */
   copiesSent?(): number;
 }

@@ -27,7 +27,7 @@ type MakeAdapter = (publisher: Redis, subscriber: Redis) => (namespace: Namespac
  * Two connections of ioredis. A write to a table is a `SET` and a `PUBLISH` in one pipeline. The message carries the
  * value, so no reader has to fetch it. Presence is a hash per process and a channel.
  */
-export async function openRedis(place: Place): Promise<Client> {
+export async function openRedis(place: Place, disableTouch: boolean): Promise<Client> {
   const { index, port, certificate, replicas, packages } = place;
   const load = createRequire(join(packages, 'package.json'));
   const ioredis = load('ioredis') as { Redis: new (options: object) => Redis };
@@ -105,11 +105,11 @@ export async function openRedis(place: Place): Promise<Client> {
       const make = routing === 'all' ? adapters.createAdapter : adapters.createShardedAdapter;
       return Promise.resolve(make(commands, events));
     },
-    sessionStore: async (mustExtend) => {
+    sessionStore: async () => {
       const { RedisStore } = load('connect-redis') as {
         RedisStore: new (options: object) => Store;
       };
-      return new RedisStore({ client: await connect(false), disableTouch: !mustExtend });
+      return new RedisStore({ client: await connect(false), disableTouch });
     },
   };
 }

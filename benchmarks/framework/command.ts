@@ -1,30 +1,7 @@
 import type { Command, CommandValues } from '../../testkit/report/command.ts';
 import { readValues, UsageError } from '../../testkit/report/command.ts';
-import { hasRelease, releaseFolder } from '../../testkit/released.ts';
-import { brokerVersion } from '../brokers/server.ts';
-import { installPackages } from '../framework/install.ts';
-import type { Side } from './messages.ts';
-import { isRelease } from './messages.ts';
 
-/* What the commands that run the service have in common. */
-
-/** Builds and installs what the sides need. @returns the folder with the packages @throws UsageError */
-export async function prepare(sides: readonly Side[]): Promise<string> {
-  if (process.platform !== 'linux' || process.getuid?.() !== 0)
-    throw new UsageError('each replica gets a network namespace, which needs Linux and root');
-  if (sides.includes('Redis')) console.log(await brokerVersion('redis'));
-  for (const release of sides.filter(isRelease)) {
-    if (!hasRelease(release))
-      throw new UsageError(`the git history lacks release ${release}: run git fetch --unshallow`);
-    releaseFolder(release);
-  }
-  return installPackages('express', 'benchmarks/service/package');
-}
-
-/** A figure for a table, rounded and with separators. */
-export function shown(value: number): string {
-  return Math.round(value).toLocaleString('en');
-}
+/* What the commands `bench:*` have in common. */
 
 /** The items that an option names, or undefined if it was not given. @throws UsageError */
 export function chosen<T>(
