@@ -33,7 +33,11 @@ export const asExchange: PathOf = () => 'exchange';
 /** The origin of any claim. For a packet, this is the sender's address. */
 export type ClaimPath = Address | ExchangePath;
 
-/** Queues claims for random gossip or for the gossip ring. A claim replaces any older one about the same node. */
+/**
+ * Queues claims (messages which say that a node is alive, suspect or dead) for sending. Most go to random members. The
+ * announcement of a newcomer may instead go around the gossip ring, in which the members are sorted by name and each
+ * passes it to its two neighbours (`join-announcements.ts`). A claim replaces any older one about the same node.
+ */
 export class ClaimBroadcaster {
   /** Clock time at which the last claim about the local node was queued. */
   announcedAt: number = -Infinity;
@@ -60,7 +64,10 @@ export class ClaimBroadcaster {
     gossip.nudge();
   }
 
-  /** Announces a newcomer. Only a claim from gossip or from the newcomer itself goes around the gossip ring. */
+  /**
+   * Announces a newcomer. The claim goes around the gossip ring only if it came in a packet or from the newcomer
+   * itself.
+   */
   spreadNewcomer(claim: AliveMessage, path: ClaimPath): void {
     const { config, gossip, local, newcomers, ports, queue } = this.#context;
     const { node } = claim;
@@ -82,8 +89,9 @@ export class ClaimBroadcaster {
   }
 
   /**
-   * Handles a duplicate of our current claim. The sender no longer needs it from us, but others may. A neighbour
-   * repeats a newcomer announcement until it receives the same one from us, so we echo a recent one once.
+   * Handles an alive claim that repeats what our record already says. The sender no longer needs the claim from us, but
+   * other members may, so we relay it if we have not done so yet. A neighbour repeats a newcomer's announcement until
+   * we send the same announcement back (an echo). So if the join is recent and has left our queue, we queue one echo.
    */
   onDuplicate(record: MemberRecord, claim: AliveMessage, from: ClaimPath): void {
     const { config, gossip, newcomers, ports } = this.#context;
@@ -99,8 +107,8 @@ export class ClaimBroadcaster {
   }
 
   /**
-   * Returns null if the claim does not fit in a packet. Such a claim would stay queued forever, so only push/pull
-   * carries it.
+   * Encodes a claim for gossip. Returns null if the claim does not fit in a packet. Such a claim would stay queued
+   * forever, so only push/pull carries it.
    */
   #encode(claim: Claim): Uint8Array | null {
     const context = this.#context;
@@ -112,7 +120,10 @@ export class ClaimBroadcaster {
     return null;
   }
 
-  /** Both queues share one cap. Newcomer announcements are dropped first, since other nodes relay them too. */
+  /**
+   * Keeps the gossip queue and the queue of newcomer announcements together within `maxQueuedBroadcasts`. Newcomer
+   * announcements are dropped first, since other nodes relay them too.
+   */
   #keepWithinCap(alreadyDropped = 0): void {
     const { config, counters, newcomers, queue } = this.#context;
     const excess = Math.max(0, newcomers.length + queue.length - config.limits.maxQueuedBroadcasts);

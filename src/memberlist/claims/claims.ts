@@ -78,7 +78,7 @@ export class ClaimHandler {
   readonly #context: Context;
   readonly #broadcasts: ClaimBroadcaster;
   readonly #suspicions = new Map<string, Suspicion>();
-  /** Names whose old endpoint is being pinged. Bounded by the table's size. */
+  /** The names that a second process has claimed, while one of the two is being pinged. Bounded by the table's size. */
   readonly #verifying = new Set<string>();
   readonly #falsePositives: FalsePositiveGuard;
   readonly #rejoinNotices: RejoinNotices;
@@ -115,7 +115,10 @@ export class ClaimHandler {
     else if (hasChanged) events.updated(local);
   }
 
-  /** Announces the local node with a new start id, because members ignore an id that another process has replaced. */
+  /**
+   * Announces the local node as if it were a new process, with a new start id. That is the random id which tells apart
+   * the processes that use one name. Members ignore claims with an id that another process has replaced.
+   */
   announceNewStart(): void {
     const { local, ports } = this.#context;
     const startId = new Uint8Array(local.startId.length);
@@ -150,7 +153,8 @@ export class ClaimHandler {
     }
     if (record === undefined) return this.#aliveUnknown(claim, facts, path);
     if (record === local) return this.#aliveOurselves(claim, endpoint, path);
-    // Without start ids, a dead node's name can move to another address only after a timeout.
+    // A dead node's name may move to another address at once if a start id (a random id of each process) shows a
+    // restart. On a wire without start ids, it can move only after a timeout.
     const isOld = ports.clock.now() - record.stateChangedAt > RECLAIM_MS;
     switch (judgeAlive(record, claim, endpoint, isOld && !hasStartIds(config))) {
       case 'stale':
@@ -407,7 +411,8 @@ export class ClaimHandler {
       if (!isEcho && claim.incarnation >= local.incarnation) this.#refute(claim.incarnation);
       return;
     }
-    // Either another process uses our name or the claim is from our previous run. Only a live process answers.
+    // Either another process uses our name or the claim is from our previous run. A ping tells the two apart, because
+    // only a live process answers.
     this.#pingHolder(local.name, endpoint, (answers) => {
       if (!answers) return;
       this.#reportConflict(local, claim, endpoint);
@@ -448,7 +453,10 @@ export class ClaimHandler {
     this.reviewSuspicions();
   }
 
-  /** Handles a duplicate that the fast path missed, because of an admission hook or the form of its address. */
+  /**
+   * Handles a duplicate claim that `#isStale` did not recognise. That happens if there is an admission hook, or if the
+   * claim encodes the same address in other bytes.
+   */
   #aliveStale(record: MemberRecord, claim: AliveMessage, endpoint: Address, path: ClaimPath): void {
     if (claim.incarnation !== record.incarnation || !sameAddress(record.address, endpoint)) return;
     if (hasSameContent(record, claim)) this.#broadcasts.onDuplicate(record, claim, path);
@@ -486,7 +494,7 @@ export class ClaimHandler {
     };
     const { timeoutMs } = config.probe;
     const cancels = [pinger.check({ name, address }, { timeoutMs }, end)];
-    // One lost packet must not give a live process's name away.
+    // One lost packet must not give a live process's name away, so a `NetworkDB` also pings over a stream.
     if (this.#context.delegates.readiness === undefined) return;
     const byStream = pinger.streamPing({ name, address }, timeoutMs, (outcome) => {
       if (outcome === 'answered') end(true);
@@ -540,7 +548,10 @@ export class ClaimHandler {
   }
 }
 
-/** Fraction of the probe timeout in which a suspect can still refute, if it refuses connections or a peer declares it dead. */
+/**
+ * The time that a suspect has left to refute if it refuses connections or a peer declares it dead, as a fraction of the
+ * probe timeout.
+ */
 const REFUTATION_SHARE = 0.5;
-/** Milliseconds after which the name of a dead node may appear elsewhere on the memberlist wire. */
+/** On the memberlist wire, a node must have been dead for this long before another address may take its name. */
 const RECLAIM_MS = 30_000;

@@ -11,8 +11,8 @@ const LOOP_INTERVALS = 30;
 
 /**
  * Detects crash loops, so that no suspicion waits for a confirmation from a process that is about to die. After a young
- * process has died, every recent arrival counts as short-lived until it answers a probe at a greater age. In a deploy
- * or a first start no young process dies, so no timeout changes.
+ * process has died, every recent arrival counts as short-lived until it answers a probe when it is no longer young. In
+ * a deploy or a first start no young process dies, so no timeout changes.
  */
 export class CrashLoops {
   readonly #context: Context;
@@ -39,7 +39,9 @@ export class CrashLoops {
     if (!this.#isYoung(record)) this.#arrivals.delete(record);
   }
 
-  /** A process has ended. Call it before its record changes. */
+  /**
+   * Records that a process has ended. If it died young, a crash loop is assumed. Call this before the record changes.
+   */
   ended(record: MemberRecord, hasLeft: boolean): void {
     if (!hasLeft && this.#isYoung(record))
       this.#loopsUntil = this.#context.ports.clock.now() + this.#ms(LOOP_INTERVALS);
@@ -61,7 +63,10 @@ export class CrashLoops {
     return this.#arrivals.size;
   }
 
-  /** A suspect has probably died, so its age is counted only up to the start of the suspicion. */
+  /**
+   * Whether a process arrived only recently. A suspect has probably died, so its age is counted only up to the start of
+   * the suspicion.
+   */
   #isYoung(record: MemberRecord): boolean {
     const livedUntil =
       record.state === 'suspect' ? record.stateChangedAt : this.#context.ports.clock.now();

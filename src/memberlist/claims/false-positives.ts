@@ -63,7 +63,10 @@ export class FalsePositiveGuard {
     return (2 + randomFraction(ports.random)) * probe.timeoutMs;
   }
 
-  /** Called before a record takes an alive claim. Counts a false death, or starts over for a new process. */
+  /**
+   * Called before a record takes an alive claim. If the same process had been declared dead, that counts as a false
+   * death. A new process starts with a count of zero.
+   */
   beforeAlive(record: MemberRecord, startId: Uint8Array): void {
     if (!equalBytes(record.startId, startId)) return void this.#falseDeaths.delete(record);
     if (record.state !== 'dead' || record.incarnation === 0 || startId.length === 0) return;
@@ -87,9 +90,10 @@ export class FalsePositiveGuard {
 /** A false death is remembered for half an hour. */
 const FORGET_MS = 1_800_000;
 /**
- * Large enough that a member is rarely declared dead twice. With default timers, the minimum timeout
- * becomes 12 s in a small cluster, 20 s with 50 members and 27 s with 200. False deaths must be rare: a
- * node that receives the refutation first does not count the death, and will declare the next one for everyone.
+ * What each false death adds to the multiplier of the suspicion timeout. It is large enough that a member is rarely
+ * declared dead twice. With default timers, the minimum timeout becomes 12 s in a small cluster, 20 s with 50 members
+ * and 27 s with 200. False deaths must be rare: a node that receives the refutation first does not count the death, and
+ * will declare the next one for everyone.
  */
 const MULTIPLIER_STEP = 3;
 /** Caps the multiplier, so that a real crash is still detected within minutes. */

@@ -17,7 +17,7 @@ import type { PingContext } from '../packets/pinger.ts';
 
 type Context = Uses<'config' | 'delegates' | 'local' | 'ports' | 'table'> & PingContext;
 
-/** All members together send at least this many packets, since some may be lost. */
+/** All members together send a returning member at least this many notices, since some may be lost. */
 const MIN_NOTICES = 4;
 /** The most senders of dead claims that are pinged at a time. */
 const MAX_SENDER_PINGS = 8;
@@ -40,7 +40,7 @@ export class RejoinNotices {
     this.#context = context;
   }
 
-  /** Another member was declared dead. */
+  /** Remembers that another member was declared dead, so that it can be told if it returns. */
   failed({ name, incarnation, startId, metadata }: MemberRecord): void {
     const { config, delegates } = this.#context;
     if (delegates.readiness?.hearsOfFailure(metadata) !== true) return;
@@ -49,7 +49,9 @@ export class RejoinNotices {
     if (this.#failed.size > config.limits.maxMembers) this.#failed.delete(oldest);
   }
 
-  /** Another node has become a member. */
+  /**
+   * Called when another node becomes a member. If that same process had been declared dead, sends it the dead claim.
+   */
   joined(record: MemberRecord): void {
     const { local, sender, table } = this.#context;
     const failed = this.#failed.get(record.name);
@@ -57,7 +59,7 @@ export class RejoinNotices {
     if (failed === undefined) return;
     this.#failed.delete(record.name);
     const { incarnation, startId } = failed;
-    // Without start ids, only a refutation shows that it is the same process.
+    // A start id identifies a process. Without one, only a refutation shows that the process has not been restarted.
     const isSame =
       startId.length > 0 ? equalBytes(startId, record.startId) : record.incarnation > incarnation;
     if (!isSame) return;
@@ -68,8 +70,9 @@ export class RejoinNotices {
   }
 
   /**
-   * Returns a function that checks whether a peer's record lists this node as dead. Get it before a merge, which
-   * changes whether we have met a member, and call it once that record is merged.
+   * Returns a function that takes a peer's record of this node, and tells the layer above if the record says dead. Call
+   * `beforeMerge` before merging a push/pull, because the merge changes whether this node has ever known another
+   * member. Call the returned function once the record of this node has been merged.
    */
   beforeMerge(nodes: readonly PushPullNode[]): (record: PushPullNode) => void {
     const isFirstContact = !this.#hasMetMember;

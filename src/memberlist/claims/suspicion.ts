@@ -63,7 +63,10 @@ export class Suspicion {
   #refusalEndsAt = Infinity;
   /** When the suspicion times out, given its confirmations so far. */
   #timeoutAt: number;
-  /** Applies a peer's claim that the suspect is dead, if that came before the suspect had time to refute. */
+  /**
+   * Set while a peer's claim that the suspect is dead is held back, to give the suspect time to refute. Calling it
+   * applies the claim.
+   */
   #applyDeadClaim: (() => void) | null = null;
 
   constructor(clock: Clock, init: SuspicionInit) {
@@ -82,7 +85,7 @@ export class Suspicion {
     return Math.min(this.accusers.length - 1, this.#expected);
   }
 
-  /** Whether it has all the confirmations that it expects. */
+  /** Whether the suspicion has all the confirmations that it expects. */
   get isConfirmed(): boolean {
     return this.confirmations === this.#expected;
   }
@@ -234,5 +237,8 @@ export class Suspicion {
   }
 }
 
-/** A suspect that acks but never refutes is declared dead after three minimum timeouts. */
+/**
+ * Limits how often an ack can extend a suspicion. A suspect that acks but never refutes is declared dead after three
+ * minimum timeouts.
+ */
 const MAX_FINAL_PROBES = 2;
