@@ -47,7 +47,7 @@ type AnyListener = (...args: unknown[]) => void;
 export class Listeners<Events extends { [Name in keyof Events]: unknown[] }> {
   /** For each event, maps each listener to a wrapper that catches its errors. */
   readonly #byName = new Map<keyof Events, Map<object, AnyListener>>();
-  /** The library's own listeners, and whether each passes the event on to a user. */
+  /** The library's own listeners, each with a function that says whether it currently passes the event on to a user. */
   readonly #observers = new WeakMap<object, () => boolean>();
   readonly #taps = new Set<EventTap>();
   readonly #onThrow: (event: keyof Events, error: unknown) => void;
@@ -134,7 +134,10 @@ interface Context {
 /** Reports each change after it takes effect: first to the observer, then to listeners. */
 export class MemberEvents {
   readonly listeners: Listeners<MemberEventMap>;
-  /** Called when a new process takes a member's place before that member has failed or left, which raises no `join`. */
+  /**
+   * Called when a new process takes a member's place before that member has failed or left. No `join` event is raised
+   * for such a restart.
+   */
   onRestart: (record: MemberRecord) => void = () => undefined;
   /** Called when a member has failed, before a delegate or a listener hears of it. */
   beforeFail: () => void = () => undefined;

@@ -9,7 +9,10 @@ interface Context {
   readonly throttle: WarningThrottle;
 }
 
-/** Prints the warnings of a node that has no logger, unless it has listeners for them and none of those has failed. */
+/**
+ * Prints the warnings that nobody would otherwise see. Nothing is printed if the node has a logger. Nor is anything
+ * printed while the node has listeners for warnings, unless one of them has failed.
+ */
 export class WarningPrinter {
   readonly #context: Context;
   readonly #isHeard: () => boolean;
