@@ -13,10 +13,10 @@ type Context = Uses<'config' | 'loopHealth' | 'newcomers' | 'ports' | 'table'> &
 /**
  * Decides when gossip is sent, and to whom.
  *
- * New updates are batched for {@link PROMPT_MS}, so that a burst shares packets, and go to random members.
- * The ticker then repeats them up to the retransmit limit. Newcomer announcements go to our neighbours first
- * (`join-announcements.ts` has the rules). Both share one rate limit: excess updates wait for
- * the next slot or round and are never dropped here.
+ * New updates are batched for {@link PROMPT_MS}, so that a burst shares packets, and go to random members. The ticker
+ * then repeats them up to the retransmit limit. Newcomer announcements first go to our two neighbours in the list of
+ * members sorted by name (`join-announcements.ts` has the rules). Updates and announcements share one rate limit. Those
+ * that exceed it wait for a later send, and are never dropped here.
  *
  * @remarks memberlist gossip, plus an immediate first send (Go waits for the next tick)
  */
@@ -107,7 +107,10 @@ export class Gossip {
     return () => ticker.stop();
   }
 
-  /** Sends new updates to several members, within the slot's packet limit and the byte budget. */
+  /**
+   * Sends new updates to several members. Time is divided into slots of {@link PROMPT_SLOT_MS}. If the current slot's
+   * packets or the byte budget are used up, the rest waits for the next slot.
+   */
   #sendFresh(): void {
     const { ports, sender } = this.#context;
     const now = ports.clock.now();
@@ -141,7 +144,7 @@ export class Gossip {
     this.nudgeNewcomers();
   }
 
-  /** Resends announcements that were not echoed back. */
+  /** Resends the announcements that a neighbour has not acknowledged by sending them back (an echo). */
   #repeatNewcomers(intervalMs: number): void {
     const { newcomers, ports, sender } = this.#context;
     const now = ports.clock.now();
@@ -210,7 +213,10 @@ const MAX_PROMPT_PACKETS = 32;
 const PROMPT_SLOT_MS = 10;
 /** Minimum time between announcements, so that a mass start does not cost every member one packet per newcomer. */
 const NEWCOMER_PAUSE_MS = 50;
-/** Gossip intervals after which announcements in flight when we joined have reached every member. */
+/**
+ * For this many gossip intervals, we remember the newcomers that we learned of by push/pull and have not relayed. After
+ * that, their announcements have reached every member.
+ */
 const UNRELAYED_INTERVALS = 8;
 /** Maximum packets of repeated announcements per round. */
 const MAX_REPEATED_PACKETS = 8;
