@@ -5,8 +5,9 @@ import type { Clock, Timer } from '../../runtime/index.ts';
  * on this clock.
  *
  * A blocked event loop looks like a silent network, so the clock stands still during a stall. But the loop reads its
- * input after each stall, so each one counts for up to a tenth of a probe interval. Stalls therefore lengthen a wait,
- * and never make it endless: if every turn of the loop is a long stall, a probe interval lasts ten turns.
+ * input after each stall, so each stall still counts as listening time, for up to a tenth of a probe interval. Stalls
+ * therefore lengthen a wait, and never make it endless: if every turn of the loop is a long stall, a probe interval
+ * lasts ten turns.
  */
 export class ListeningClock implements Clock {
   readonly #clock: Clock;

@@ -41,5 +41,8 @@ export class MissingNacks {
   }
 }
 
-/** No more probes than this can fail during one quorum probe. */
+/**
+ * How many failed probes are remembered for `review`. It runs after each quorum probe (`quorum-probe.ts`), and no more
+ * probes than this can fail during one.
+ */
 const MAX_CHARGES = 2;

@@ -78,7 +78,7 @@ export class Reachability {
     for (const way of CHANNELS) this.reached(way);
   }
 
-  /** Whether such a packet has come from a member since this clock time. */
+  /** Whether a member has sent a packet under a key that we lack, at or after the clock time `since`. */
   wasUndecryptable(member: MemberRecord, since: number): boolean {
     return (this.#undecryptableAt.get(member) ?? -Infinity) >= since;
   }
@@ -100,5 +100,5 @@ function maxSilenceMs({ config, local, table }: Context, way: Channel): number |
 /** Warn after this many probe intervals without an inbound probe, or push/pull intervals without a stream. */
 const SILENT_PROBES = 60;
 const SILENT_EXCHANGES = 30;
-/** Maximum credit for one reply, in probe intervals. */
+/** The most that one reply adds to a channel's measured silence (the credit described above), in probe intervals. */
 const CREDIT_INTERVALS = 3;

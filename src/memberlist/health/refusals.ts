@@ -9,14 +9,15 @@ export interface SeedRefusal {
 }
 
 /**
- * Records the seeds that refuse a node which has never met a member. If its seeds are down, a node may be the first of
- * a new cluster. If they refuse it, the cluster exists, and the node lacks its tables.
+ * Records the seeds that refuse this node, as long as it has never known another member. If its seeds are down, a node
+ * may be the first of a new cluster. But if they refuse it, the cluster already exists, and the node must not act as if
+ * it had that cluster's tables.
  */
 export class Refusals {
   #latest: readonly SeedRefusal[] = [];
   #hasMet = false;
 
-  /** The refusals in the latest round of attempts; none once another member has been met. */
+  /** The refusals in the latest round of join attempts. Empty once this node has known another member. */
   get latest(): readonly SeedRefusal[] {
     return this.#hasMet ? [] : this.#latest;
   }

@@ -1,9 +1,10 @@
 /*
  * Estimates how far away each host is, from the answers to probes and from TCP handshakes. A new process has only the
- * handshakes. A stall or a retransmission makes a single round trip look long, so the shorter of the last two counts.
+ * handshakes. A stall or a retransmission makes a single round trip look long, so the estimate is the shorter of the
+ * last two.
  */
 
-/** The hosts that were measured longest ago are forgotten beyond this number. */
+/** The most hosts to remember. Beyond this, the host that was measured longest ago is forgotten. */
 const MAX_HOSTS = 256;
 
 /** The recent round trips to other hosts. */
@@ -19,7 +20,7 @@ export class RoundTrips {
     this.#byHost.delete(oldest);
   }
 
-  /** Undefined if the host has not been measured lately. */
+  /** Returns the estimated round trip to a host, or undefined if it was never measured or has been forgotten. */
   msTo(host: string): number | undefined {
     return this.#byHost.get(host)?.estimateMs;
   }
