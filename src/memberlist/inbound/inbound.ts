@@ -96,7 +96,10 @@ export class Inbound {
       this.#context.keyManager.check.acknowledged(from, opened.keyFingerprint);
   }
 
-  /** Skips a corrupt part and continues. Errors are expensive, so many corrupt parts end the packet. */
+  /**
+   * Handles one message, which may be a part of a compound message. A corrupt part is skipped. Errors are expensive, so
+   * after many corrupt parts the rest of the packet is dropped.
+   */
   #dispatch(message: Uint8Array, from: Address, depth: number): void {
     const { counters, ports, wire } = this.#context;
     const type = message[0];
@@ -162,7 +165,10 @@ export class Inbound {
     }
   }
 
-  /** All compressed parts of a packet share one size budget, even when nested. A failed part exhausts it. */
+  /**
+   * Decompresses a message and handles it. All compressed parts of a packet share one size budget, even when nested. A
+   * part that fails to decompress uses up the whole budget.
+   */
   #dispatchInflated(compressed: Uint8Array, from: Address, depth: number): void {
     const { counters, wire } = this.#context;
     const leftBytes = this.#inflatedBytesLeft;
@@ -184,7 +190,13 @@ export class Inbound {
 const REPLAYED = new Refusal('ERR_REPLAYED', () => {
   return new CryptoError('ERR_REPLAYED', 'the packet is a duplicate or is minutes old');
 });
-/** Extra cost of a ping, in parts. Each ping triggers a packet, and real members send only one per packet. */
+/**
+ * A ping counts as this many extra parts against `MAX_PARTS_PER_PACKET`. Each ping makes us send a packet, and real
+ * members send only one per packet.
+ */
 const PING_COST = 64;
-/** Extra cost of a corrupt part, in parts. Thirty of them exhaust a packet's budget. */
+/**
+ * A corrupt part counts as this many extra parts against `MAX_PARTS_PER_PACKET`. Thirty of them exhaust a packet's
+ * budget.
+ */
 const DAMAGED_PART_COST = 16;

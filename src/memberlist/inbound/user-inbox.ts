@@ -16,8 +16,9 @@ interface Waiting {
  * user messages beyond {@link TURN_MESSAGES} wait for later turns. The socket is read in between, which
  * lets probes and claims overtake a flood.
  *
- * Most turns bring one message. So the end of a turn is awaited, and the batch counted, only after
- * {@link UNCOUNTED_MESSAGES} have arrived in any number of turns.
+ * Most turns bring only one message, and a callback at the end of each turn would be wasted on them. So counting a
+ * batch, and waiting for the end of its turn, begins only after {@link UNCOUNTED_MESSAGES} messages have arrived in any
+ * number of turns.
  *
  * Node reads no more packets between batches than a batch holds (32 per turn, for at most four turns). So
  * messages sent one per packet are never queued or dropped here, however busy the machine is. That is
@@ -34,7 +35,10 @@ export class UserInbox {
   readonly #waiting: Waiting[] = [];
   #waitingBytes = 0;
   #turn: Timer | null = null;
-  /** The size of the present batch. It starts below 0 if nothing was left waiting. */
+  /**
+   * The number of messages delivered in the current batch. If the previous batch left nothing waiting, it starts below
+   * 0, so that the first {@link UNCOUNTED_MESSAGES} are not counted.
+   */
   #delivered = -UNCOUNTED_MESSAGES;
 
   constructor(context: Context) {
