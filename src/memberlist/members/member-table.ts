@@ -69,8 +69,9 @@ export class MemberTable {
   }
 
   /**
-   * Returns our successor and predecessor in the ring of members sorted by name, or fewer if there are fewer
-   * than two peers. Nodes with the same member list see the same gossip ring. Only `join-announcements.ts` needs it.
+   * Returns our successor and predecessor in the gossip ring, which is the members sorted by name into a circle. With
+   * fewer than two peers, the result is shorter. Nodes with the same member list see the same ring. It is used only to
+   * announce newcomers (`join-announcements.ts`).
    */
   neighbours(): readonly MemberRecord[] {
     if (this.#local === null) return [];
@@ -154,7 +155,7 @@ export class MemberTable {
    * Removes the dead and left nodes that have been gone for longest. It takes a share of the table at once, so that
    * a large merge does not scan the table for every new node.
    *
-   * @returns whether there was any
+   * @returns whether any node was removed
    */
   makeRoom(): boolean {
     if (this.#members.length === this.size) return false;
@@ -193,7 +194,10 @@ const SMALL = 16;
 /** Maximum random draws per requested node. */
 const DRAWS = 32;
 
-/** Whether a name lies on the arc from the predecessor to the successor, both included. */
+/**
+ * Whether the arrival or departure of this name can change our neighbours. That is so if the name sorts between our
+ * predecessor and our successor, both included.
+ */
 function affects(name: string, neighbours: readonly MemberRecord[]): boolean {
   const next = neighbours[0]?.name;
   const previous = neighbours[1]?.name;

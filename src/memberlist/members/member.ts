@@ -41,7 +41,10 @@ export interface MemberFacts {
   readonly metadata: Uint8Array;
   readonly versions: Uint8Array;
   readonly startId: Uint8Array;
-  /** Start id of the previous process with this name. Claims that carry it are stale. */
+  /**
+   * The start id (a random id that each process picks) of the previous process with this name. Claims that carry it are
+   * stale.
+   */
   readonly retiredStartId: Uint8Array;
 }
 

@@ -84,5 +84,7 @@ export function refutingIncarnation(own: number, accused: number): number | null
 
 /** Largest incarnation the wire can carry. */
 export const MAX_INCARNATION = 0xffff_ffff;
-/** Only forged or corrupt claims have an incarnation above this. */
+/**
+ * Claims above this incarnation are counted in `claims.highIncarnation`, because only forged or corrupt ones get there.
+ */
 export const HIGH_INCARNATION: number = MAX_INCARNATION - 65_536;
