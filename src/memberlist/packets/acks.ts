@@ -8,9 +8,12 @@ export interface AckWaiter {
   onNack?(): void;
   /** The timeout expired. The wait ends. */
   onExpire?(): void;
-  /** The clock of the timeout and the steps, if it is not the table's. */
+  /** The clock on which the timeout and the `late` steps run. It defaults to the clock of the `AckTable`. */
   readonly clock?: Clock;
-  /** Steps in ascending order. Each runs if no ack has arrived after `afterMs`. The wait continues. */
+  /**
+   * What to do while the ack is late, in ascending order of `afterMs`. Each step runs if no ack has arrived by then.
+   * The wait continues.
+   */
   readonly late?: readonly { readonly afterMs: number; readonly run: () => void }[];
 }
 
@@ -52,7 +55,10 @@ export class AckTable {
     return seq;
   }
 
-  /** Each step runs only after pending input, because the ack may be among it. */
+  /**
+   * Schedules the next late step, or the expiry. Either runs only after pending input has been read, because the ack
+   * may be in that input.
+   */
   #await(seq: number, waiter: AckWaiter, timeoutMs: number, startedAt: number, step: number): void {
     const clock = waiter.clock ?? this.#clock;
     const late = waiter.late?.[step];

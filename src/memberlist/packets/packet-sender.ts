@@ -57,10 +57,16 @@ export class PacketSender {
   gossipRoomBytes = 0;
   /** Addresses whose pings and acks stay small until `path-size.ts` has measured the path. */
   readonly unverifiedPaths: WeakSet<Address> = new WeakSet();
-  /** Bytes beyond the safe size in the packets sent since the last measurement. Infinite before the first. */
+  /**
+   * The bytes beyond {@link SAFE_PACKET_BYTES} in each packet, added up since a path was last measured. `path-size.ts`
+   * measures more often if this is large. It is infinite before the first measurement.
+   */
   bytesAtRisk: number = Infinity;
   readonly #context: Context;
-  /** At 1 or more, user broadcasts get priority in the next packet. */
+  /**
+   * Grows by `gossip.userBroadcastShare` with each packet. At 1 or more, user broadcasts get priority in the next
+   * packet, which costs 1.
+   */
   #userCredit = 0;
   /** The queues were empty at the last check, and nothing has been queued since. */
   #isQuiet = false;
@@ -98,7 +104,10 @@ export class PacketSender {
     this.#sendPacket(to, asUserMessage(message));
   }
 
-  /** A user message may exceed the path's packet size, up to `maxDirectPacketBytes`. */
+  /**
+   * Throws if the packet would exceed `maxDirectPacketBytes`. Up to that limit, a user message may exceed the path's
+   * packet size.
+   */
   #requireRoom(to: readonly Address[], message: Uint8Array): void {
     const limitBytes = this.#context.config.maxDirectPacketBytes;
     for (const address of to) {
@@ -258,7 +267,7 @@ export class PacketSender {
     return [...claims, ...this.#takeUserBroadcasts(left, freshOnly)];
   }
 
-  /** Adds one packet's share to the user broadcast credit and deducts `spent`. */
+  /** Updates `#userCredit` for one packet. `spent` is 1 if user broadcasts used their priority in that packet. */
   #giveCredit(spent: number): void {
     const share = this.#context.config.gossip.userBroadcastShare;
     this.#userCredit = Math.min(1 + share, this.#userCredit + share - spent);

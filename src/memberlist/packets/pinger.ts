@@ -29,7 +29,7 @@ export interface Peer {
 /** Whether the expected node answered, did not answer, or its host refused the connection. */
 export type StreamOutcome = 'answered' | 'silent' | 'refused';
 
-/** How long a check waits in all, how many pings it sends, and how far apart. */
+/** The timing of `Pinger.check`: how long it waits in all, how many pings it sends, and how far apart. */
 interface CheckTimes {
   readonly timeoutMs: number;
   readonly tries?: number;
@@ -49,8 +49,8 @@ export class Pinger {
   }
 
   /**
-   * Builds a ping. It always carries our endpoint, because the peer's record of us may be outdated, and the
-   * packet's source may be a stranger that replays it.
+   * Builds a ping. It always carries our endpoint as the address for the ack. The peer's record of us may be outdated,
+   * and the packet's source address may be that of a stranger who replays the packet.
    */
   message(seq: number, node: string): PingMessage {
     const { addressBytes: sourceAddress, address, name: sourceNode } = this.#context.local.facts;
