@@ -20,12 +20,13 @@ type Context = Uses<'config' | 'counters' | 'delegates' | 'local' | 'ports' | 't
  * Declares a member dead when another process answers at the address where it used to answer.
  *
  * After a restart under a new name, the port no longer refuses connections, so with probes alone the former process
- * would stay a member for a whole suspicion timeout. The evidence here is two acks: a ping names its target, and only
- * that node answers it, in every release and in Go. An announcement is no evidence, because a live member may advertise
- * an address that is not its own. Such a member has never answered there, so it neither replaces another nor is
- * replaced.
+ * would stay a member for a whole suspicion timeout. The evidence here is two acks from one address, first from the
+ * former process and then from the new one. An ack proves who is there, because a ping names its target and only that
+ * node answers, in every release and in Go. An announcement is no evidence, because a live member may advertise an
+ * address that is not its own. Such a member has never answered there, so it neither replaces another nor is replaced.
  *
- * A load balancer can put two live members behind one address, so the former one is pinged once more.
+ * A load balancer can put two live members behind one address, so the former process is pinged once more before it is
+ * declared dead.
  */
 export class AddressReuse {
   readonly #context: Context;
@@ -48,7 +49,10 @@ export class AddressReuse {
     });
   }
 
-  /** A member has answered a direct ping at its address. */
+  /**
+   * Records that a member has answered a direct ping. If another member answered at that address before, checks whether
+   * that earlier member is dead.
+   */
   answered(record: MemberRecord): void {
     const former = this.#lastResponderAt(record.address);
     if (former === record || !isMember(record)) return;
@@ -63,9 +67,9 @@ export class AddressReuse {
   }
 
   /**
-   * A process has announced itself. It is pinged if another has answered at its address. A `NetworkDB` also pings every
-   * process that joins through it, so that one member has seen the process answer even if it crashes before its first
-   * probe.
+   * Called when a process has announced itself. The process is pinged if another one has answered at its address. A
+   * `NetworkDB` also pings every process that joins through it. That way one member has seen the process answer, even
+   * if the process crashes before its first probe.
    */
   announced(record: MemberRecord, isOwnJoiner: boolean): void {
     const former = this.#lastResponderAt(record.address);
@@ -89,8 +93,9 @@ export class AddressReuse {
   }
 
   /**
-   * A stream with a ping for this member was closed without an answer. A proxy does that, and so does a node of another
-   * name, which may not have announced itself for lack of a seed. So this asks who is there.
+   * Called when a stream with a ping for this member was closed without an answer. A proxy does that. So does a node
+   * with another name, which may not have announced itself because it has no seed. To tell them apart, this sends a
+   * ping without a name, which any node answers.
    */
   declined(record: MemberRecord): void {
     const { config, pinger } = this.#context;
@@ -168,8 +173,8 @@ export class AddressReuse {
 /** A process that has just started may be too busy to answer at once. */
 const NEW_PROCESS_CHECK = { timeoutMs: 5_000, tries: 6, retryMs: 150 };
 /**
- * The pings to the former process. The timeout is short with every profile, because the evidence of its death is the
- * successor's answer, and not this silence.
+ * The timing of the last pings to a process whose address another has taken. The timeout is short with every profile,
+ * because the evidence of death is the successor's answer, and not the silence after these pings.
  */
 const FORMER_PROCESS_CHECK = { timeoutMs: 300, tries: 6, retryMs: 30 };
 /** Maximum concurrent checks of each kind. Further members are left to the probes. */

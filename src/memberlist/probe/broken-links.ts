@@ -13,7 +13,8 @@ import type { EarlySuspicions } from './early-suspicions.ts';
  *   dial ──▶ at once, because a container's address goes soon after its process
  *   no ack within a twentieth of the probe timeout, and the port is closed ──▶ an early suspicion
  *
- * The member runs the same check on this node. So until the ack comes, this node may be a suspect without knowing it.
+ * An early suspicion is one that is not gossiped (`early-suspicions.ts`). The member at the other end runs the same
+ * check on this node. So until the ack comes, this node may be a suspect without knowing it.
  */
 
 type Context = Uses<'config' | 'listening' | 'table'> &
@@ -28,8 +29,8 @@ type Context = Uses<'config' | 'listening' | 'table'> &
 /** The share of the probe timeout in which an ack prevents the suspicion. */
 const ACK_SHARE = 0.05;
 /**
- * In a cluster larger than this, the dial waits briefly for the ack. Otherwise all members would dial one that only
- * closes its links for a new key.
+ * In a cluster larger than this, the dial waits briefly for the ack. Otherwise a member that closes its links only to
+ * change its key would be dialled by all the others at once.
  */
 const MAX_MEMBERS_AT_ONCE = 16;
 const HEAD_START_MS = 5;
@@ -63,7 +64,7 @@ export class BrokenLinks {
   }
 
   /**
-   * A link has closed, and this node did not close it.
+   * Starts a probe and a check of a member whose link has closed, although this node did not close it.
    *
    * @param wasDialled - whether this node had opened the link. Only that end accuses a silent member, as in all
    * releases, because a second accuser would shorten the suspicion timeout
@@ -110,7 +111,8 @@ export class BrokenLinks {
       onExpire: () => {
         if (!isRunning()) return;
         this.#checks.delete(record);
-        // The member lives, but packets were lost. One of them may have said that it suspects this node.
+        // The member lives, but packets were lost. A lost packet may have said that the member suspects this node, so
+        // assume that it does.
         if (check.port !== undefined && early.reasonFor(record.name) === null) early.heardOfOwn();
       },
       late: [

@@ -6,9 +6,9 @@ import { isMember, suspectClaim } from '../members/member.ts';
 import type { PingContext } from '../packets/pinger.ts';
 
 /*
- * An early suspicion is one that this node keeps to itself. It begins outside the periodic probes, after a link has
- * broken or an acknowledgement of writes is overdue. It lets callers stop waiting for a member that has probably
- * crashed.
+ * An early suspicion is one that this node keeps to itself. It begins outside the periodic probes, after a link (a
+ * long-lived TCP stream to a member) has broken or an acknowledgement of writes is overdue. It lets callers stop
+ * waiting for a member that has probably crashed.
  *
  * Invariant: an early suspicion never makes a member be declared dead sooner. It has no timeout, leaves the member's
  * record as it is, and is not gossiped, because every member that heard it would start a timeout. Only the suspect is
@@ -29,7 +29,10 @@ export class EarlySuspicions {
   suspectedAt: number = -Infinity;
   readonly #context: Context;
   readonly #entries = new Map<MemberRecord, Entry>();
-  /** The members whose host has held the connection of an unanswered probe open, with their incarnation then. */
+  /**
+   * The members whose host accepted a probe's connection and kept it open, although the process did not answer. The
+   * value is the member's incarnation at that time.
+   */
   readonly #reachedHosts = new WeakMap<MemberRecord, number>();
 
   constructor(context: Context) {
@@ -56,8 +59,8 @@ export class EarlySuspicions {
   }
 
   /**
-   * A probe's connection has ended. Only one that was held open without an answer shows a frozen process. A firewall or
-   * a sidecar also refuses or closes connections for a process that runs.
+   * Records how a probe's connection has ended. Only a connection that was held open without an answer shows a frozen
+   * process. A refused or closed one does not, because a firewall or a sidecar also does that for a running process.
    */
   dialled(record: MemberRecord, wasHeld: boolean): void {
     if (wasHeld) this.#reachedHosts.set(record, record.incarnation);
@@ -73,7 +76,10 @@ export class EarlySuspicions {
     return this.#entries.get(record)?.reason === 'silent';
   }
 
-  /** A member's link has broken, and its port is closed. That raises no event: the news of its leave may be on its way. */
+  /**
+   * Suspects a member whose link has broken and whose port is closed. No `suspect` event is raised, because the member
+   * may have left on purpose, and that news may still be on its way.
+   */
   closedPort(record: MemberRecord, reason: 'closed' | 'refused'): void {
     if (!this.#entries.has(record)) this.#enter(record, reason);
   }
@@ -85,7 +91,10 @@ export class EarlySuspicions {
     if (record.state === 'alive') this.#context.events.suspected(record);
   }
 
-  /** A member has answered. If it has not refuted its suspicion, it may not have heard of it, so it is told again. */
+  /**
+   * Ends the early suspicion of a member that has answered. If the member has not refuted the suspicion, it may not
+   * have heard of it, so it is told again.
+   */
   answered(record: MemberRecord): void {
     this.#reachedHosts.delete(record);
     if (this.#entries.delete(record)) this.#tell(record);

@@ -23,14 +23,14 @@ type Context = Uses<'config' | 'newcomers' | 'ports' | 'queue' | 'userQueue' | '
  *   ping, padded ───────╳               not answered: is it the size, or the member?
  *   ping ───────────────────▶│          answered: it may be the size
  *
- * If ten padded pings are lost while ten small ones pass, the next smaller size is tried. At any loss rate,
- * the odds of that happening by chance are below one in a million. All packets use the size of the narrowest
- * path, since gossip is sealed once for all recipients. Going from 1400 to 1232 bytes costs an eighth.
+ * If ten padded pings are lost while ten small ones pass, the next smaller size is tried. At any loss rate, the odds of
+ * that happening by chance are below one in a million. All packets use the size of the narrowest path, since gossip is
+ * sealed once for all recipients. Going from 1400 to 1232 bytes costs an eighth of each packet's capacity.
  *
- * A member measures after it starts. Padding every minute would add half to an idle member's traffic, so it then
- * waits ten minutes. It waits only one if it knows a narrow path or has sent a packet's worth of bytes
- * beyond the safe size. A peer is also measured after it pads to less than our packet size, or misses a probe
- * that gossip had made large. Pings and acks to that peer then stay small until the measurement ends. A member
+ * A member measures after it starts. Padding every minute would add half to an idle member's traffic, so it then waits
+ * ten minutes. It waits only one minute if it knows a narrow path, or if its packets have exceeded `SAFE_PACKET_BYTES`
+ * by a packet's worth of bytes in total. A peer is also measured after it pads to less than our packet size, or misses
+ * a probe that gossip had made large. Pings and acks to that peer then stay small until the measurement ends. A member
  * that finds a narrow path sends each peer one padded ping, which prompts the peer to measure the return path.
  *
  * The padding is an unsolicited ack, which Go nodes and members of every version ignore. Go nodes and

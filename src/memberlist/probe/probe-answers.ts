@@ -145,6 +145,8 @@ export class ProbeAnswers {
   }
 }
 
-/** A larger payload would crowd out piggybacked gossip. */
+/**
+ * The limit on the delegate's payload in an ack. A larger payload would crowd out piggybacked gossip, and is left out.
+ */
 const MAX_ACK_PAYLOAD_BYTES = 256;
 const NACK_FRACTION = 0.8;

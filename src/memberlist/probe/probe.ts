@@ -67,9 +67,15 @@ interface Probe {
   sentBytes: number;
   hasExpired: boolean;
   isIndirect: boolean;
-  /** If set, a silent target is suspected only locally (an early suspect), and this node's health score is unchanged. */
+  /**
+   * If set, a silent target is suspected without gossip (`early-suspicions.ts`), and this node's health score does not
+   * change.
+   */
   readonly isQuiet: boolean;
-  /** Whether the host refused a dial when the link broke, and has accepted none since. */
+  /**
+   * Whether the target's host refused a connection right after our long-lived stream to it broke (`broken-links.ts`),
+   * and has accepted none since.
+   */
   wasRefused: boolean;
 }
 
@@ -88,8 +94,8 @@ interface Probe {
  *
  * A host refuses connections to a dead process's port, but not to a slow, paused or unreachable member. A helper that
  * is also refused accuses X at once, and two such accusers leave X little time to refute (`suspicion.ts`). A dead
- * container's address disappears before a helper can dial, so a node that was refused right after its link broke
- * (`broken-links.ts`) accuses X by itself.
+ * container's address disappears before a helper can dial, so a node that was refused right after its long-lived stream
+ * (link) to X broke (`broken-links.ts`) accuses X by itself.
  *
  * @remarks SWIM section 4.1 and 4.3; Lifeguard section IV-A: the interval is stretched by local health, and missing
  * nacks count against this node. A ping to a suspect includes the suspicion, so that it refutes at once (the Buddy
@@ -177,8 +183,8 @@ export class Prober {
   }
 
   /**
-   * Call it when a quorum probe has ended. Helpers that have proved unreachable no longer count against this node's
-   * health for their missing nacks.
+   * Takes back the health penalty for the missing nacks of helpers that have proved unreachable. Call it when a quorum
+   * probe (a ping to all members, see `quorum-probe.ts`) has ended.
    */
   excuseHelpers(): void {
     this.#missingNacks.review();
@@ -190,7 +196,7 @@ export class Prober {
     if (this.#hasMissedTick || config.probe.intervalMs === false) return;
     const record = table.nextProbeTarget(() => this.#reap());
     if (record !== null) this.#current = this.#begin(record, config.probe.intervalMs);
-    // Only answers lower the score, so a node that is alone would keep it for ever.
+    // Otherwise only answers lower the health score, so a node that is alone would keep a bad score for ever.
     else awareness.apply(-1);
   }
 
@@ -461,9 +467,15 @@ const MAX_RUNNING = 32;
  * The most probes from `probeQuietly()` at once. It is below `MAX_RUNNING`, to leave room for probes that can accuse.
  */
 const MAX_QUIET = 16;
-/** After this share of the probe timeout, a helper would have reported an answer or a refusal. */
+/**
+ * When `#upholdRefusal` runs, as a share of the probe timeout. By then a helper would have reported an answer or a
+ * refusal.
+ */
 const REFUSAL_SHARE = 0.75;
-/** Direct timeouts above this share of the interval leave a stream too little time, so it gets more. */
+/**
+ * If `probe.timeoutMs` exceeds this share of the probe interval, too little of the interval is left for the ping over a
+ * stream. That ping then gets at least a whole `probe.timeoutMs`.
+ */
 const MAX_TIMEOUT_SHARE = 0.8;
 
 /** A shorter `probe.intervalMs` was probably meant in seconds. */

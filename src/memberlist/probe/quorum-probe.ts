@@ -10,12 +10,13 @@ import type { PingContext } from '../packets/pinger.ts';
  * declares the others failed one by one, ever more slowly.
  *
  * When a probe is overdue, the node pings all members for one and a half probe intervals. That is a quorum probe, and
- * the counter `rollCalls` counts them. Those that never answer, and send nothing on an open stream, are silent until
- * they answer or are declared failed. A healthy cluster sends nothing for this.
+ * the counter `rollCalls` counts them. A member that answers none of the pings, and sends nothing on an open stream, is
+ * called silent until it answers or is declared failed. A healthy cluster sends nothing for this.
  *
- * While some member answers, the silence of the others is not this node's fault. They then do not count against its
- * health. Those that stay silent for the shortest suspicion timeout are missing: each is probed out of turn, and no
- * suspicion waits for their confirmations. A node that hears nobody is probably cut off, and concludes none of this.
+ * While some member answers, the silence of the others is not this node's fault. The silent members then do not count
+ * against this node's health. Those that stay silent for the shortest suspicion timeout are called missing: each is
+ * probed out of turn, and no suspicion waits for their confirmations. A node that hears nobody is probably cut off, and
+ * concludes none of this.
  */
 
 type Context = Uses<'config' | 'counters' | 'delegates' | 'listening' | 'ports' | 'table'> &
@@ -28,9 +29,9 @@ type Context = Uses<'config' | 'counters' | 'delegates' | 'listening' | 'ports' 
 /** Pings per member in one quorum probe. At 10 % packet loss, one member in 20,000 misses them all. */
 const TRIES = 6;
 const TRIES_PER_INTERVAL = 4;
-/** Silent members that are pinged again in each probe interval, in turn. */
+/** How many silent members are pinged again in each probe interval. They take turns. */
 const RECHECKS = 4;
-/** In a larger cluster, quorum probes begin only once somebody has asked for their result. */
+/** In a larger cluster, quorum probes begin only once `silentMembers()` has been called. */
 const MAX_MEMBERS_UNASKED = 200;
 /** For this many probe intervals after a member answered only by stream, quorum probes use streams too. */
 const STREAM_INTERVALS = 600;
@@ -60,7 +61,7 @@ export class QuorumProbe {
     this.#context = context;
   }
 
-  /** See `ReadinessEvidence.silentMembers`. */
+  /** Returns the names of the silent members. From the first call on, every suspicion starts a quorum probe. */
   silentMembers(): ReadonlySet<string> {
     if (this.#isAskedFor) return this.#silent;
     this.#isAskedFor = true;
@@ -105,7 +106,10 @@ export class QuorumProbe {
     this.#usesStreamsUntil = ports.clock.now() + STREAM_INTERVALS * probeIntervalMs(config);
   }
 
-  /** A member has failed or left, so it no longer counts in any way. */
+  /**
+   * Forgets a member that has failed or left. It is no longer silent or missing, and a running round stops waiting for
+   * it.
+   */
   gone(record: MemberRecord): void {
     this.#endSilence(record.name);
     this.#round?.unanswered.delete(record);

@@ -20,7 +20,7 @@ export function checkUdpBlocked(
   const times = { timeoutMs: PINGS * timeoutMs, tries: PINGS, retryMs: timeoutMs };
   pinger.check(peer, times, (hasAnswered) => {
     if (hasAnswered || !isMember(peer)) return done();
-    // Its answers do arrive, under a key that we lack.
+    // UDP is not blocked if the peer's packets arrive but are encrypted with a key that we lack.
     if (reachability.wasUndecryptable(peer, begunAt)) return done();
     pinger.streamPing(peer, timeoutMs, (outcome) => {
       done();
