@@ -5,7 +5,9 @@ import { isMember, toNode } from '../members/member.ts';
 import type { MemberTable } from '../members/member-table.ts';
 import { bucketOf, differingBuckets, RecordChecksums } from './record-checksums.ts';
 
-/** Larger tables take too long to scan in one turn of the event loop. */
+/**
+ * A table with more records than this is indexed, because scanning it takes too long for one turn of the event loop.
+ */
 export const MAX_SCANNED_RECORDS = 4_096;
 
 /** The member table as a push/pull needs it. Small tables are scanned, and large ones are indexed. */
@@ -45,17 +47,20 @@ export class LocalRecords {
     return { sums, nodes };
   }
 
-  /** Returns nodes that together cover every version vector in use. */
+  /** Returns nodes that together cover every combination of supported protocol versions that is in use. */
   versions(): readonly VersionedNode[] {
     return this.#index === null ? this.#table.all() : [...this.#index.versions.values()];
   }
 }
 
-/** A table's records, checksums and version vectors, updated at each change. */
+/** A table's records, checksums and protocol versions, updated at each change. */
 class RecordIndex {
   readonly sums = new RecordChecksums(MAX_RECORD_BUCKETS);
   readonly #buckets = Array.from({ length: MAX_RECORD_BUCKETS }, (): Bucket => new Map());
-  /** A nameless node that counts the members of each version vector, keyed by the vector packed into a number. */
+  /**
+   * For each combination of protocol versions, a nameless stand-in node with the number of members that announce it.
+   * The key is the version bytes packed into a number.
+   */
   readonly versions = new Map<number, VersionedNode & { count: number }>();
 
   constructor(table: MemberTable) {

@@ -8,17 +8,19 @@ import type { PingContext } from '../packets/pinger.ts';
 
 /*
  * Resolves conflicts over a node name. A name belongs to the process that the cluster lists (its holder). A node learns
- * at its first contact whether that is another one. It then watches that process, and asks the cluster again when it
- * stops answering. Usually it is the node's own previous run, and all is settled within a probe timeout.
+ * at its first contact with the cluster whether another process holds its name. If so, the node keeps pinging the
+ * holder, and asks the cluster again when the holder stops answering. Usually the holder is the node's own previous
+ * run, and the conflict ends within a probe timeout.
  *
- * A member list that shows this node under the name does not always free it: the node may be among its own seeds, and
- * so may other newcomers that have heard only of it. The name is free only if a member that we asked for that purpose
- * lists us, or if the holder has gone.
+ * A peer's member list that shows this node under the name does not prove that the name is free. The node may be among
+ * its own seeds, and so may other newcomers that have heard of this node but not of the holder. The name is free only
+ * if a member that we asked for that purpose lists us, or if the holder has gone.
  *
- * A node that waits for its name answers no ping, so a peer that has met it first moves the name to the holder.
+ * A node that waits for its name answers no ping, so a peer that learned of it before learning of the holder moves the
+ * name to the holder.
  *
- * A node can also lose its name, while it is frozen or cut off. The members that it pings then tell it whom they list.
- * If that process answers, the node asks a member for its records, as at a first contact.
+ * A node can also lose its name, while it is frozen or cut off. The members that it pings then tell it which process
+ * they list under that name. If that process answers, the node asks a member for its records, as at a first contact.
  */
 
 type Context = Uses<'config' | 'delegates' | 'local' | 'ports' | 'table' | 'throttle'> &
@@ -27,7 +29,10 @@ type Context = Uses<'config' | 'delegates' | 'local' | 'ports' | 'table' | 'thro
     readonly pushPull: { exchange(to: Address, isJoin: boolean, done: () => void): () => void };
   };
 
-/** The holder is asked for its records at every so many checks, because a process that has left still answers. */
+/**
+ * The holder is asked for its records once in this many checks. Pings are not enough, because a process that has left
+ * the cluster still answers them.
+ */
 const ASK_EVERY = 20;
 /**
  * The check at which the holder is first asked for its records. It comes early, because those records correct the lists
@@ -46,12 +51,14 @@ export class NameConflictResolver {
   #junior: Address | null = null;
   /** Whom the latest check asked for its records. */
   #asked: Address | null = null;
-  /** The callbacks that wait for the first result; null once it is known. */
+  /**
+   * The callbacks that wait to learn whether the holder still runs. Null if there is no holder, or once that is known.
+   */
   #waiting: (() => void)[] | null = null;
   #cancel: (() => void) | null = null;
   /**
-   * Whether the holder has answered. Members may then ignore our start id as a replaced one, so we need a new id when
-   * the name is free.
+   * Whether the holder has answered. Members may then take our start id (the random id of this process) for one that
+   * the holder has replaced, and ignore our claims. So we need a new id when the name is free.
    */
   #hasHolderAnswered = false;
   #isStopped = false;
@@ -60,14 +67,22 @@ export class NameConflictResolver {
     this.#context = context;
   }
 
-  /** Whether the records of an exchange that begins now decide who holds the name. @param dialled - as for `heard` */
+  /**
+   * Whether the records of a push/pull that begins now decide who holds the name.
+   *
+   * @param dialled - the peer, if this node begins the push/pull
+   */
   isDecidedBy(dialled: Address | null): boolean {
     const { delegates, table } = this.#context;
     if (delegates.readiness === undefined || this.#isStopped) return false;
     return this.holder !== null || table.size <= 1 || this.#isAsked(dialled);
   }
 
-  /** Reads all records of a peer. @param dialled - the peer, if this node began the exchange */
+  /**
+   * Learns from a peer's full member list who holds this node's name.
+   *
+   * @param dialled - the peer, if this node began the push/pull
+   */
   heard(nodes: readonly PushPullNode[], dialled: Address | null): void {
     const { local } = this.#context;
     const listed = nodes.find(({ name }) => name === local.name);
@@ -118,8 +133,9 @@ export class NameConflictResolver {
   }
 
   /**
-   * Handles another running process that claims this node's name. If that one does not answer to the name, it is
-   * waiting for it. Otherwise we ask a member which of the two it lists.
+   * Handles another running process that claims this node's name. If that process does not answer a ping for the name,
+   * it is itself waiting for the name, and we do nothing. Otherwise we ask a member which of the two processes it
+   * lists.
    */
   claimedBy(address: Address): void {
     const { config, delegates, local, pinger, pushPull, table } = this.#context;
@@ -136,7 +152,7 @@ export class NameConflictResolver {
     });
   }
 
-  /** See `ReadinessEvidence.afterNameCheck`. */
+  /** Calls back once it is known whether the holder still runs. If there is no holder, calls back at once. */
   afterCheck(done: () => void): void {
     if (this.#waiting === null) done();
     else this.#waiting.push(done);

@@ -64,8 +64,8 @@ type Context = Uses<'config' | 'counters' | 'delegates' | 'local' | 'ports' | 't
  * The delegate's state travels in the request and the reply. If the delegate has a `stateSum`, the state
  * travels in the reply and the push instead, and only if the checksums differ.
  *
- * Merging starts only after the whole message has been read and found compatible. It runs in slices,
- * so that thousands of records do not block the event loop.
+ * Merging starts only after the whole message has been read and found compatible. It is spread over several turns of
+ * the event loop, so that thousands of records do not block the event loop.
  *
  * @remarks memberlist pushPullNode; SWIM leaves anti-entropy out
  */
@@ -136,8 +136,8 @@ export class PushPull {
   }
 
   /**
-   * Serves a peer's request. The request holds its slot until the stream has closed and the merge has
-   * finished, which also bounds the number of pending merges.
+   * Serves a peer's request. The request counts against `maxConcurrentPushPulls` until the stream has closed and the
+   * merge has finished, which also bounds the number of pending merges.
    *
    * @returns the reply: our state as it was before theirs is merged
    */
@@ -205,7 +205,10 @@ export class PushPull {
     });
   }
 
-  /** Runs an extra round with a member, unless one is running or the member cannot compare cheaply. */
+  /**
+   * Runs an extra push/pull with a member. Does nothing if a round is running, or if the member cannot compare
+   * checksums and would need the full state.
+   */
   compareWith(member: MemberRecord): void {
     if (this.#ticker !== null && this.#comparing.mayInclude(member.facts)) this.#round(member);
   }

@@ -18,7 +18,8 @@ export function watchStateSize(
 ): void {
   const { nodes, userState } = message;
   const { config, table, warn } = context;
-  // A comparison sends few records, but the next join will need them all.
+  // A push/pull that compares checksums sends few records. But the next join will need them all, so count the whole
+  // table.
   const size = way === 'sent' ? table.size : nodes.length;
   const records = { way, size, limit: config.limits.maxMembers };
   if (isNearLimit(records)) warn.manyRecords(records);

@@ -9,7 +9,8 @@ import type { PushPull } from './push-pull.ts';
  * with that member follows it. News then moves in both directions once per probe interval, and costs nothing while
  * packets arrive. A node that leaves cannot wait for its next probe, and tells a few members at once.
  *
- * This runs only under a layer that has a `ReadinessDelegate`. A plain `Memberlist` does not make these exchanges.
+ * This runs only under a layer that has a `ReadinessDelegate`, which means in a `NetworkDB`. A plain `Memberlist` does
+ * not make these exchanges.
  */
 
 type Context = Uses<'config' | 'delegates' | 'ports' | 'table'> & {
