@@ -5,8 +5,8 @@ import { guarded } from '../../runtime/index.ts';
  * Queued messages are piggybacked on outgoing packets a limited number of times: enough to reach every
  * node with high probability, while leaving room for newer messages.
  *
- * Order: fewest transmits first, then the longest message, then the newest. Taking long messages first
- * packs a packet well, because short ones of the same tier fill the remaining space.
+ * Order: fewest transmits first, then the longest message, then the newest. Taking long messages first packs a packet
+ * well, because short ones with the same number of transmits (the same tier) fill the remaining space.
  *
  * Invariants: a message is sent at most once per call and max(1, limit) times in total. Each key has one
  * entry, the latest. `finished` runs once per message after it leaves the queue, and only when the queue

@@ -4,26 +4,27 @@ import type { MemberRecord } from '../members/member.ts';
 import { COMPOUND_PART_BYTES } from '../../codec/index.ts';
 
 /*
- * Newcomer announcements travel around the gossip ring (`MemberTable.neighbours`) instead of by random gossip.
+ * The announcement of a newcomer (a new member's alive claim) travels around the gossip ring instead of by random
+ * gossip. The ring is the members sorted by name into a circle, so each has two neighbours (`MemberTable.neighbours`).
  *
- * Random gossip needs about 16 copies per member to miss only one member in a million. This needs three:
- * one to each neighbour, and one to a random member so that the announcement also jumps across the gossip ring.
- * A member misses it only if both neighbours fail to reach it. A neighbour's own copy serves as its ack.
- * If that echo does not arrive, because of loss or a dead neighbour, the announcement is resent up to
- * the usual retransmit limit.
+ * Random gossip needs about 16 copies per member to miss only one member in a million. This needs three: one to each
+ * neighbour, and one to a random member so that the announcement also jumps across the ring. A member misses it only if
+ * both neighbours fail to reach it. A neighbour relays the announcement to us too, and that copy (its echo) serves as
+ * an ack. If the echo does not arrive, because of loss or a dead neighbour, the announcement is resent up to the usual
+ * retransmit limit.
  *
  *   first    to both neighbours and random members, batched so that a mass start shares packets
  *   repeats  on each gossip tick, to current neighbours that have not echoed, and to a random member
  *   echoes   to a neighbour that sends an announcement we already discarded, since it repeats until we echo
  *
- * The gossip ring works only if every member relays every announcement. A member that learned of a newcomer
- * by push/pull has not relayed it yet, so it treats the announcement as new when it arrives.
+ * The ring works only if every member relays every announcement. A member that learned of a newcomer by push/pull has
+ * not relayed it yet, so it treats the announcement as new when it arrives.
  *
  * Invariants: at most one claim per name is queued, here or in the broadcast queue, and it matches our
  * record. It is kept for a while after sending, to reach a new neighbour or answer a repeat. It is sent
  * no more often than a claim in the broadcast queue. Claims dropped at the queue cap are left to push/pull.
  *
- * Correctness does not need the gossip ring. It saves most of the traffic when many nodes start together.
+ * Correctness does not need the ring. It only saves most of the traffic when many nodes start together.
  *
  * Only newcomers are announced this way. Accusations and refutations race a timer, so they use random gossip.
  *
@@ -60,7 +61,10 @@ export class JoinAnnouncements {
   readonly #fresh = new Map<string, Announcement>();
   /** Sent, ordered by last send. */
   readonly #sent = new Map<string, Announcement>();
-  /** Needing no repeat but kept for a while, ordered by last send. */
+  /**
+   * Claims that both neighbours have, ordered by last send. They need no repeat, but are kept for a while in case a
+   * neighbour repeats one or a new neighbour appears.
+   */
   readonly #settled = new Map<string, Announcement>();
   /** Names learned by push/pull that we have not relayed around the gossip ring. */
   readonly #unrelayed = new Set<string>();
@@ -254,7 +258,7 @@ function isSame(a: readonly MemberRecord[], b: readonly MemberRecord[]): boolean
 }
 
 const NONE: readonly MemberRecord[] = [];
-/** How many pauses a settled claim is kept, in case a neighbour repeats it or a new neighbour appears. */
+/** How long a claim stays in `#settled`, in multiples of the `pauseMs` of `takeRepeat`. */
 const KEPT_PAUSES = 10;
 /** Maximum claims examined per packet. */
 const LOOKAHEAD = 512;
