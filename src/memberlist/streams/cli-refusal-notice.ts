@@ -34,7 +34,10 @@ export async function sendRefusalNotice({ ports }: Uses<'ports'>, to: Address): 
   });
 }
 
-/** Sends the refusal notice to each member that has refused a command's key, unless that was routine. */
+/**
+ * Sends the refusal notice to each member that has refused a command's key. No notice is needed if the command then
+ * fetched a rotated key from that member.
+ */
 export class RefusalNotices {
   readonly #context: Uses<'ports'>;
   readonly #owed = new Map<string, Address>();
@@ -49,7 +52,8 @@ export class RefusalNotices {
   }
 
   /**
-   * Call it when the request for the member's key has ended.
+   * Sends a member the notice that it is owed, if any. Call it when the command has finished asking that member for its
+   * key.
    *
    * @param isRoutine - whether the command only had to fetch a rotated key. The member then raised no warning, and
    * needs no notice

@@ -32,10 +32,13 @@ import type { StreamClient } from './stream-client.ts';
  *     <----------------------------- standing: secret, answer
  *     records <---------------------------------------> records
  *
- * After a keyring change, or when its session key has encrypted too many records, a stream closes instead of carrying
- * its next record. The layer above then reopens it under the current key. So no stream outlives the key that opened it.
- * A query cannot be reopened, so it outlives a rotation, which shuts nobody out, and closes when any key stops
- * admitting.
+ * `standing` is the type of both handshake messages. A record is one length-delimited unit of data on the open stream.
+ * The streams of the layer above are called links.
+ *
+ * After a keyring change, or when its session key has encrypted too many records, a stream is outdated, and closes
+ * instead of carrying its next record. The layer above then reopens it under the current key. So no link outlives the
+ * key that opened it. A query's stream cannot be reopened. It therefore stays open during a key rotation, which shuts
+ * nobody out, and closes only when a key is withdrawn, so that its holders are no longer admitted.
  *
  * A record on an open stream proves that its member is alive, even if probes are queued behind its data. A packet is
  * weaker evidence: a member that receives nothing still sends packets, whereas TCP sends only while it gets
@@ -63,7 +66,10 @@ interface Origin {
 
 /** Manages a member's long-lived streams. */
 export class LongLivedStreams {
-  /** While records are being delivered: whether their stream has no further bytes waiting behind them. */
+  /**
+   * Whether no further bytes are waiting on the stream whose records are being delivered. It is valid only during that
+   * delivery.
+   */
   hasReadAll = false;
   readonly #context: Context;
   readonly #open = new Map<LongLivedStream, Origin>();
@@ -189,7 +195,10 @@ export class LongLivedStreams {
     this.#reopenings.clear();
   }
 
-  /** A member closes an outdated stream when it wants to use it, and then opens another. If it does not, it may be dead. */
+  /**
+   * Waits for a member to replace an outdated stream that it has closed. A live member closes such a stream only when
+   * it has something to send, and so opens another at once. If none is opened, the member may be dead, and is checked.
+   */
   #awaitReopening(node: string, wasDialled: boolean): void {
     const { brokenLinks, ports, prober } = this.#context;
     if (this.#reopenings.has(node) && !wasDialled) return;
@@ -216,7 +225,10 @@ export class LongLivedStreams {
     return true;
   }
 
-  /** Returns our end of the stream, and a function that makes the connection's handlers from those for records. */
+  /**
+   * Sets up the encryption of a stream's records. Returns our end of the stream, and `attach`, which takes handlers for
+   * records and returns the handlers for the underlying connection.
+   */
   #seal(
     connection: StreamConnection,
     sealKey: RecordKey,
@@ -314,7 +326,7 @@ export class LongLivedStreams {
 
 /** How long a member may take to reopen an outdated stream, beyond the round trips of the handshake. */
 const REOPEN_MS = 50;
-/** Covers connecting and the handshake: two small round trips. */
+/** The timeout for opening a stream. It covers connecting and the handshake, which are two small round trips. */
 const DIAL_TIMEOUT_MS = 5_000;
 /**
  * The limit on streams of queries. It is far above the number that are answered at once, because a refused query stays

@@ -34,7 +34,7 @@ export interface MessageStreamEvents {
  */
 export class MessageStream {
   readonly reader: StreamReader;
-  /** Give these to the transport. */
+  /** The handlers to give to the transport for this stream's connection. */
   readonly handlers: StreamHandlers;
   receivedBytes = 0;
   readonly #context: Context;
@@ -211,6 +211,9 @@ function* sealInSteps(
 const MS_PER_BYTE = 1000 / 2 ** 20;
 const MS_PER_USER_BYTE = 60_000 / 2 ** 20;
 const MAX_USER_MS = 300_000;
-/** A few hundred records, or about two milliseconds of work. Other bytes are only copied. */
+/**
+ * The bytes of a push/pull that are parsed in one turn: a few hundred records, or about two milliseconds of work. Other
+ * messages are only copied, so they use the larger {@link TURN_BYTES}.
+ */
 const RECORDS_PIECE_BYTES = 16_384;
 const TURN_BYTES = 65_536;

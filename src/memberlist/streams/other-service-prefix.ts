@@ -1,9 +1,10 @@
 import { utf8 } from '../../runtime/index.ts';
 
 /*
- * Services on one host look for members on each other's ports. A refusal between two of them is no fault, but the side that
- * refuses cannot tell who has dialled. So a stream to another service begins with these bytes, which need no key or label.
- * They only keep a refusal of that stream from raising a warning. The command line sends them to every service on its host.
+ * Services on one host look for members on each other's ports. If one service refuses another, nothing is wrong, but
+ * the side that refuses cannot tell who has dialled. So a stream to another service begins with these bytes, which need
+ * no key or label. Their only effect is that refusing the stream raises no warning. The command line sends them to
+ * every service on its host.
  */
 
 export const OTHER_SERVICE_PREFIX: Uint8Array = utf8(

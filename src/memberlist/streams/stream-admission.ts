@@ -12,9 +12,9 @@ export interface StreamAdmissionLimits {
 /**
  * Admission control for inbound streams.
  *
- * A peer proves that it has a key with its first frame. Near the stream limit, the oldest stream without
- * that proof is evicted. An outsider that holds streams open therefore evicts only its own, and
- * members can still connect.
+ * A peer proves that it has a key with its first frame (the first encrypted chunk of its stream). Near the stream
+ * limit, the oldest stream without that proof is evicted. An outsider that holds streams open therefore evicts only its
+ * own, and members can still connect.
  */
 export class StreamAdmission<Stream> {
   readonly #limits: StreamAdmissionLimits;
@@ -54,11 +54,11 @@ export class StreamAdmission<Stream> {
   }
 
   /**
-   * Charges a stream the largest size reported. The first {@link ADMITTED_BYTES} are always allowed. On the
-   * memberlist wire a stream is authenticated only once it is complete, so a few large unfinished
-   * streams could otherwise block every join.
+   * Counts a stream's request against the shared byte limit, at the largest size reported for it so far. The first
+   * {@link ADMITTED_BYTES} are always allowed. On the memberlist wire a stream is authenticated only once it is
+   * complete, so a few large unfinished streams could otherwise block every join.
    *
-   * @returns whether there is room for them
+   * @returns whether there is room for the request
    */
   hold(stream: Stream, sizeBytes: number): boolean {
     const growth = sizeBytes - ADMITTED_BYTES - (this.#usage.get(stream) ?? Infinity);

@@ -83,7 +83,8 @@ export class StreamClient {
   ): () => void {
     const { keyManager } = this.#context;
     let isCancelled = false;
-    // Our key and our clock may both be wrong. The key may change again while we fetch it.
+    // Our key and our clock may both be wrong, so each has retries of its own. The key gets several, because it may
+    // change again while we fetch it.
     let [asksLeft, hasRetimed] = [MAX_KEY_REQUESTS, false];
     const current = (): StreamMessage =>
       request.type === 'pushPull' && options.listsKeys === true
@@ -255,7 +256,10 @@ function refusal(reason: RefusalReason, text: string, address: string): GossipEr
   }
 }
 
-/** An unsealed refusal of a sealed request is only a hint, but the best explanation there is. */
+/**
+ * Turns an unencrypted refusal of our encrypted request into a typed error. Such a refusal is not authenticated, so it
+ * is only a hint, but it is the best explanation there is.
+ */
 function explain(error: GossipError, address: string): GossipError {
   const hint = error.fields['hint'] as { reason?: unknown; text?: unknown } | undefined;
   const reason = REFUSAL_REASONS.find((known) => known === hint?.reason);

@@ -14,7 +14,11 @@ export class Task {
   #turn: Timer | null = null;
   #isWaiting = true;
 
-  /** The first `resume` starts it. @param done - called when the steps end or throw, but not after `stop` */
+  /**
+   * The task starts at the first call of `resume`.
+   *
+   * @param done - called when the steps end or throw, but not after `stop`
+   */
   constructor(clock: Clock, steps: Steps, done: (error: GossipError | null) => void) {
     this.#clock = clock;
     this.#steps = steps;
