@@ -50,8 +50,8 @@ import { leastStreamBytes } from './older/index.ts';
  *            └─▶ stream-server ─▶ push-pull ─▶ claims        prober ──────────▶┘
  * ```
  *
- * Each component gets this object as its context. Its constructor may use only the shared state, because other
- * components may not exist yet.
+ * Each component gets this object as its context. A component's constructor may use only the shared state, because
+ * other components may not exist yet.
  */
 export class MemberComponents extends MemberContext {
   readonly sender: PacketSender = new PacketSender(this);

@@ -86,7 +86,7 @@ export class MemberInternals {
     this.#parts.rejoin.afterFirstSearch(done);
   }
 
-  /** Says where the seeds come from. */
+  /** Records where the list of seeds comes from (`join/seed-source.ts`). */
   setSeedOrigin(origin: ListOrigin): void {
     this.#parts.seeds.setOrigin(origin);
   }
@@ -96,7 +96,7 @@ export class MemberInternals {
     this.#parts.rejoin.joinRetry.end();
   }
 
-  /** Stops waiting for a name that another process holds. */
+  /** If another process holds this node's name, stops waiting for the name to become free. */
   giveUpName(): void {
     this.#parts.nameConflicts.stop();
   }

@@ -44,7 +44,7 @@ export class MemberContext {
   readonly endpoints: EndpointIndex;
   /** Membership claims queued for gossip. */
   readonly queue: BroadcastQueue;
-  /** Announcements of new members, queued to be passed around the gossip ring. */
+  /** Queued announcements of new members, which are passed from neighbour to neighbour (`join-announcements.ts`). */
   readonly newcomers: JoinAnnouncements;
   /** User broadcasts queued for gossip. */
   readonly userQueue: BroadcastQueue;
@@ -171,7 +171,10 @@ export function commonPort({ config, local }: Uses<'config' | 'local'>): number 
   return config.bindPort === 0 ? local.address.port : config.bindPort;
 }
 
-/** Whether newcomer announcements go around the gossip ring, and not by random gossip. */
+/**
+ * Whether announcements of new members are passed from neighbour to neighbour (`join-announcements.ts`). If not, they
+ * spread by random gossip.
+ */
 export function usesRingRelay(config: MemberlistConfig): boolean {
   return knowsGossipRing(config) && config.gossip.intervalMs !== false && config.gossip.prompt;
 }
@@ -214,7 +217,8 @@ export function requireBytes(value: unknown, what: string): Uint8Array {
 }
 
 /**
- * A start id is compared only with the name's current and previous ids, so 32 bits collide once in two
- * billion restarts. A node that moved is then treated as a name conflict until its old record is reaped.
+ * The size of a start id, the random id that tells apart the processes that use one name. An id is compared only with
+ * the name's current and previous ids, so 32 bits collide once in two billion restarts. After a collision, a node that
+ * restarted at another address is treated as a name conflict until its old record is reaped.
  */
 const START_ID_BYTES = 4;

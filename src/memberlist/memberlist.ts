@@ -71,7 +71,7 @@ export class Memberlist implements AsyncDisposable {
     options?: LooseOptions<MemberlistOptions>,
     delegates?: MemberlistDelegates,
   ): Promise<Memberlist>;
-  /** The same, with the exact type of the options. */
+  /** Starts a member and binds its sockets. This overload takes the exact type of the options. */
   // eslint-disable-next-line @typescript-eslint/unified-signatures -- `Parameters<>` reads this one, and must not widen
   static create(options?: MemberlistOptions, delegates?: MemberlistDelegates): Promise<Memberlist>;
   static async create(
@@ -350,7 +350,7 @@ export class Memberlist implements AsyncDisposable {
     const { address } = resolveTarget(this.#parts, to);
     assertStreamSize(this.#parts, message);
     await this.#openState.await(`a message to be sent to ${formatAddress(address)}`, wait, (done) =>
-      // A copy, because it is encoded only once the stream is open.
+      // Copy the message, because it is encoded later, and the caller may reuse its buffer meanwhile.
       this.internals.sendStream(address, new Uint8Array(message), done),
     );
   }
@@ -494,7 +494,7 @@ export class Memberlist implements AsyncDisposable {
       void this.#parts.rejoin.savePeers().then(() => done(null));
       return null;
     });
-    // A slow disk does not fail the leave, and `close` waits for it.
+    // A slow disk does not fail the leave. If the wait times out, `close` still waits for the peers file to be saved.
     await Promise.all([gossiped, saved.catch(() => undefined)]);
   }
 

@@ -1,7 +1,9 @@
 import type { Clock, GossipError, WaitOptions } from '../runtime/index.ts';
 import { closedError, StateError, Waiters } from '../runtime/index.ts';
 
-/** Whether a member still takes calls, and the calls that are waiting. */
+/**
+ * Tracks whether a member is open, has left or is closed, and holds the API calls that are still waiting for a result.
+ */
 export class OpenState {
   readonly waiters: Waiters;
   phase: 'open' | 'left' | 'closed' = 'open';

@@ -24,8 +24,8 @@ interface Context extends Uses<'config' | 'keyring' | 'local' | 'ports' | 'warn'
  * Peers see the node as a new process at the new address. As after a restart, they ping the old address
  * and move the name when it does not answer. This works with members of every version.
  *
- * A configured or explicitly bound address cannot change, so a warning asks the operator to restart.
- * There is no warning if the machine never had the address, which means that traffic is forwarded from it.
+ * A configured or explicitly bound address cannot change, so a warning asks the operator to restart. There is no
+ * warning if the machine never had the address, because traffic to that address must then be forwarded to the machine.
  */
 export class OwnAddress {
   readonly #context: Context;
@@ -63,8 +63,8 @@ export class OwnAddress {
   }
 
   /**
-   * Checks that the machine still has the address, and after a move to an address without a default route, that it has
-   * no better one.
+   * Checks that the machine still has the advertised address, and moves to another if it does not. If an earlier move
+   * chose an address without a default route, this also looks for a better one.
    */
   review(): void {
     const { local, ports } = this.#context;

@@ -3,8 +3,9 @@ import { FILE_STREAMS } from '../runtime/index.ts';
 import type { Uses } from './member-context.ts';
 
 /*
- * The member writes the key file and the peers file itself, for its owner only. A volume with fixed modes, such as SMB,
- * ignores that, and the next start would refuse a file that every user can write to.
+ * The member writes the key file and the peers file itself, with a mode that gives only their owner access. A volume
+ * with fixed modes, such as SMB, ignores that mode. The next start would then refuse the file, because every user can
+ * write to it. So the member warns after writing, unless the user has said that the volume is trusted.
  */
 
 /** How to read the key file or the peers file. */
@@ -24,7 +25,7 @@ export function checkVolume(
     (exposure) => {
       if (exposure !== null) warn.volumeExposes(kind, shownPath, exposure);
     },
-    // The file has been removed since. The next write or read reports a lasting fault.
+    // The file has been removed since it was written. If the fault persists, the next write or read reports it.
     () => undefined,
   );
 }

@@ -14,7 +14,7 @@ import { presenceAt } from './queries/presence-at.ts';
 import { RefusalNotices, sendRefusalNotice } from './streams/cli-refusal-notice.ts';
 import type { AnswerLine, Query } from './delegates/query.ts';
 
-/** An empty name matches any node at the address. */
+/** The target of a ping. An empty name matches any node at the address. */
 type Peer = { readonly name: string; readonly address: Address };
 
 /**
@@ -36,7 +36,10 @@ export type MemberQueries = Pick<
 export class QueryClient {
   readonly #parts: MemberComponents;
 
-  /** The address of the member whose parts it uses; null if it has parts of its own. */
+  /**
+   * If this client shares the sockets and keys of a running member, returns that member's address. A standalone client,
+   * such as the command line's, gets null.
+   */
   readonly #here: () => Address | null;
 
   private constructor(parts: MemberComponents, here: () => Address | null = () => null) {
@@ -140,7 +143,7 @@ export class QueryClient {
     this.#parts.keyManager.store.apply({ type: 'startOver', keys: keys.map(ringKeyOf) });
   }
 
-  /** Closes its port and every stream. */
+  /** Closes the client's port and every stream. */
   async close(): Promise<void> {
     await this.#parts.client.refusalNotices?.finish();
     await this.#parts.stop();
@@ -179,8 +182,9 @@ export class QueryClient {
 }
 
 /**
- * Hides this machine's date. Members adopt the latest time that they hear, so an operator's fast clock would move
- * theirs. The first member refuses a request from 1970 and sends its own time, which the client then keeps.
+ * Returns a clock whose date is 1970. Encrypted messages carry a timestamp, and members adopt the latest time that they
+ * hear, so an operator's fast clock would move their time forward. With this clock, the first member that is asked
+ * refuses the request as too old and sends its own time, which the client then uses.
  */
 function undated(clock: Clock): Clock {
   return {

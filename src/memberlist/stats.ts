@@ -12,7 +12,7 @@ export interface MemberlistStats {
   readonly states: Readonly<Record<NodeState, number>>;
   /** The current suspects, each with its accusers. */
   readonly suspects: Readonly<Record<string, readonly string[]>>;
-  /** Seeds that refused this node at its latest attempt. Empty once it has met another member. */
+  /** Seeds that refused this node at its latest attempt. Empty once this node has known another member. */
   readonly refusedBy: readonly SeedRefusal[];
   /** 0 is healthy. */
   readonly healthScore: number;

@@ -65,7 +65,7 @@ export function resourceFields({ kind, network, name }: Resource): LogFields {
   return { network, [kind]: name };
 }
 
-/** How a warning differs from an ordinary one. */
+/** Flags that change how a warning is shown. */
 export interface WarningTraits {
   /** The command `status` shows it as a note, which does not count as a problem. */
   readonly isNote?: boolean;
@@ -114,10 +114,11 @@ export class Warner {
 
   /**
    * @param hook - what the user's function listens to
-   * @param place - its table or channel, if it has one
+   * @param resource - the table, channel, service or topic that the function listens to, if any
    */
   listenerThrew(hook: string, error: unknown, resource?: Resource): void {
-    // Such a listener also hears of its own failure, and may then fail with another message.
+    // A listener for warnings also gets the warning about its own failure, and may then fail with another message. The
+    // throttle ends that loop.
     if (hook === 'on warning' && !this.throttle.isDue(hook)) return;
     const where = resource && hook === 'subscribe' ? ` (${resource.kind} ${resource.name})` : '';
     const text = `a listener (${hook}) threw: ${readThrown(error).message}${where}`;
@@ -125,7 +126,10 @@ export class Warner {
     this.failure(kind, text, { hook, ...(resource && resourceFields(resource)), error });
   }
 
-  /** Passes on a likely mistake in how something is called, or with `fields.error` a failure of the application's code. */
+  /**
+   * Warns of a likely mistake in how the library is called. If `fields.error` is set, reports a failure of the
+   * application's code instead.
+   */
   usage(message: string, fields: LogFields, traits?: Pick<WarningTraits, 'isNote'>): void {
     if ('error' in Object(fields)) {
       const group = traits?.isNote === true ? 'notes' : 'usage';
@@ -139,8 +143,9 @@ export class Warner {
   }
 
   /**
-   * Raises each distinct failure once a minute. Only a minute's first failure of each `what` counts for `status`, so
-   * that many failures cannot push other warnings out of the journal.
+   * Raises each distinct failure once a minute. For each callback or codec (`what`), only the first failure in a minute
+   * counts as a problem, and the rest are notes. That way many failures cannot push other warnings out of the journal
+   * that the command `status` reads.
    */
   protected failure(
     { code, group, what, isNote = false }: FailureKind,

@@ -17,7 +17,10 @@ export class Warnings extends Warner {
     this.usage(text, { option: 'probe.intervalMs', intervalMs }, { isNote: true });
   }
 
-  /** A note, because the other seeds may work. Each kind of mistake is raised once a minute. */
+  /**
+   * Warns of a seed that looks mistyped. It is only a note, which `status` does not count as a problem, because the
+   * other seeds may work. Each kind of mistake is raised once a minute.
+   */
   mistakenSeed(seed: string, mistake: string): void {
     if (!this.throttle.isDue('WARN_SEEDS', mistake)) return;
     // What stands before an `@` may be a password.
@@ -259,7 +262,10 @@ export class Warnings extends Warner {
     this.raise('WARN_KEY_ROTATION', text, { fingerprint });
   }
 
-  /** The text names no peer, so that `doctor` shows one finding however many refuse. */
+  /**
+   * Warns that other members lack our key. The text names no peer, so that the command `doctor` shows one finding
+   * however many peers refuse the key.
+   */
   keyLackingThere(address: Address, fingerprint: string): void {
     const text =
       `this member encrypts with key ${fingerprint}, which other members lack, so its traffic is refused there: ` +
