@@ -42,9 +42,15 @@ import { extendLineage } from './on-rotation.ts';
 /** A peer's keys, as one of its messages shows them. */
 export interface PeerView {
   readonly message: KeyView;
-  /** The key that sealed the message. It is the only proof that the peer has a secret key. */
+  /**
+   * The key that encrypted (sealed) the message. Secret keys are never sent, so a peer can prove that it has one only
+   * by sealing a message with it.
+   */
   readonly seal: RingKey;
-  /** Whether every key in the message came from a rotation. `older/` says for which releases that is not so. */
+  /**
+   * Whether every key in the message came from a rotation. It is false for a message in the format of release 0.2,
+   * which can hold the operator's keys too (`older/keys.ts`).
+   */
   readonly hasOnlyRotatedKeys: boolean;
 }
 
@@ -66,8 +72,8 @@ export function merge(before: KeyState, peer: PeerView, moment: Moment): KeyStat
 }
 
 /**
- * Moves to a peer's step of the rotation. Returns null if we lack its key, if that key is revoked, or if the step would
- * undo the operator's choice.
+ * Moves to a peer's step of the rotation. Returns null if we lack the key for that step, if the peer's primary key is
+ * revoked, or if the step would undo the operator's choice of primary key.
  */
 export function adopt(before: KeyState, peer: PeerView, moment: Moment): KeyState | null {
   const { message, seal } = peer;
@@ -103,7 +109,10 @@ export function adopt(before: KeyState, peer: PeerView, moment: Moment): KeyStat
   return settle(before, takeAge({ ...keys, state: { ...state }, members }, message, moment));
 }
 
-/** Does what the last step of our own rotation would have done, if the peer shows that the others have taken it. */
+/**
+ * Catches up on the last step of our own rotation, if the peer's message shows that the other members have finished
+ * that rotation without us.
+ */
 function finishOurRotation(
   before: KeyState,
   { message, seal }: PeerView,
@@ -147,7 +156,10 @@ function ringInRotationByFile(keys: KeyState, { message, seal }: PeerView): Next
   return { ring, sent: unknownOf(keys, leaving) };
 }
 
-/** Our keyring at the peer's step. We switch to a key that the message only names if that key sealed the message. */
+/**
+ * Returns our keyring at the peer's step, or null if we lack a key for it. If the message gives only the fingerprint of
+ * the peer's primary key, we switch to that key only if it sealed the message or is a narrow key that we have.
+ */
 function ringOf(keys: KeyState, { message, seal }: PeerView, moment: Moment): NextRing | null {
   const { other, primary: named, state } = message;
   const namedSeal = named.bytes === null && named.fingerprint === seal.fingerprint;
@@ -165,7 +177,11 @@ function ringOf(keys: KeyState, { message, seal }: PeerView, moment: Moment): Ne
   return { ring: ringAround(keys, message, primary, second), sent };
 }
 
-/** The keys that decrypt beside `primary`. @param second - the other key of the peer's rotation, if it was sent */
+/**
+ * Returns the whole keyring at the peer's step: `primary`, and the keys that must still decrypt.
+ *
+ * @param second - the other key of the peer's rotation, if it was sent
+ */
 function ringAround(
   keys: KeyState,
   { other, state }: KeyView,
@@ -206,14 +222,16 @@ function keepsPrimary(
   if (isSendable(keys, ours))
     return isNewKeyUnused && includesKey(operatorKeys(keys).slice(1), theirs);
   const hasOurKey = inventory?.operatorKeys.includes(ours.fingerprint);
-  // An aborted rotation is over, so a process that is joining must take a key that the peer can read.
+  // After an aborted rotation, no further step will bring us to a common key. So a process that is joining gives up its
+  // primary key if the peer says that it lacks that key.
   if (state.step === 'stopped' && memberCount <= 1) return hasOurKey !== false;
   return isNewKeyUnused || hasOurKey === true;
 }
 
 /**
- * Whether following the peer would take us to one of the operator's keys that is not the first. That may be the old
- * key, and the peer may be a process that is being shut out. A member without other peers has no choice but to follow.
+ * Whether following the peer would make us encrypt with one of the operator's keys other than the first. That may be
+ * the old key, and the peer may be a process that the operator is shutting out, so we do not follow. The exception is a
+ * member that knows no other members, which has no other way to join.
  */
 function goesAgainstOperator(
   keys: KeyState,
@@ -258,7 +276,10 @@ export function takeExposure(keys: KeyState, inventory: Inventory | undefined): 
   return markNarrow(expose(keys, inventory?.exposedTo ?? []), inventory?.narrow);
 }
 
-/** The age of a key belongs to the cluster, so of two members with the same primary key, the earlier start counts. */
+/**
+ * If the peer has our primary key and has used it for longer, takes the peer's age for it. The age counts from the
+ * key's first use anywhere in the cluster.
+ */
 function takeAge(keys: KeyState, { ageMs, primary }: KeyView, { now }: Moment): KeyState {
   if (primary.fingerprint !== primaryKey(keys).fingerprint) return keys;
   return { ...keys, usedSince: Math.min(keys.usedSince, now - ageMs) };

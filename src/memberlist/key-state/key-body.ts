@@ -11,9 +11,10 @@ import {
 
 /*
  * The body of a key datagram, version 2. Every field has a fixed offset, and unused bytes are zero. `key-message.ts`
- * describes the fields:
+ * describes the fields. The inventory describes the keys that the sender has from its operator, and the lineage is the
+ * history of the keys that rotations put into use. Offsets and sizes are in bytes:
  *
- *     0  82              members of 0.2 drop a body that starts like this
+ *     0  82              the version, in hex; members of release 0.2 drop a body that starts with this byte
  *     1  kind, step, flags
  *     4  rotation(6) age(6) token(4) new key(4) members(2)
  *    26  counts of admitting keys, revocations and lineage entries
@@ -27,7 +28,7 @@ import {
  *        and a bit for each that was added at run time or relisted
  */
 
-/** Whether a body has this version. */
+/** Whether a body is in version 2 of the format. `older/keys.ts` reads version 1. */
 export function isKeyBody(body: Uint8Array): boolean {
   return body[0] === VERSION;
 }
@@ -161,7 +162,7 @@ export function uint48(view: DataView, at: number): number {
   return view.getUint16(at) * 2 ** 32 + view.getUint32(at + 2);
 }
 
-/** A bit for each name that is among `some`, from the lowest bit up. */
+/** Returns a bit mask in which bit `i` is set if `names[i]` is in `some`. */
 function bitsOf(names: readonly string[], some: readonly string[]): number {
   return names.reduce((bits, name, i) => (some.includes(name) ? bits | (1 << i) : bits), 0);
 }
@@ -188,7 +189,7 @@ const NARROW_AT = REVOKED_AT - 1;
 const INVENTORY_SHAPE_AT = LINEAGE_AT + MAX_LINEAGE * 2;
 const INVENTORY_NAMES = 8;
 /**
- * The most operator's keys in an inventory. That leaves two of its eight slots for keys that the operator has removed.
- * A peer must hear of only one of those to see that a retirement (`key-table.ts`) is due.
+ * An inventory lists at most this many of the operator's keys. That leaves two of its eight slots for keys that the
+ * operator has removed. One removed key is enough to show a peer that a retirement (`key-table.ts`) is due.
  */
 const MAX_SENT_OWN = 6;

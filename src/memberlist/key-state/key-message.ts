@@ -38,7 +38,7 @@ export interface RotationState {
   readonly isGiven: boolean;
 }
 
-/** Before the first rotation. */
+/** The state of a cluster that has never rotated its key. */
 export const NO_ROTATION: RotationState = Object.freeze({
   rotation: 0,
   step: 'removed',
@@ -48,7 +48,7 @@ export const NO_ROTATION: RotationState = Object.freeze({
   isGiven: false,
 });
 
-/** A key in a message. Without `bytes`, the sender may not send it. */
+/** A key in a message. `bytes` is null if the sender may not send the key, and gives only its fingerprint. */
 export interface NamedKey {
   readonly fingerprint: string;
   readonly bytes: Uint8Array | null;
@@ -81,8 +81,8 @@ export interface Inventory {
   /** The keys that could have fetched the member's sendable keys. */
   readonly exposedTo: readonly string[];
   /**
-   * The keys in the message that were made outside a change of key (`key-table.ts` calls them narrow). Members of 0.4
-   * name none.
+   * The rotated keys in the message that were made while no change of key by the operator was under way (`key-table.ts`
+   * calls them narrow). Members of release 0.4 leave this list empty.
    */
   readonly narrow: readonly string[];
 }
@@ -130,7 +130,10 @@ export function isUnderWay({ step }: Pick<RotationState, 'step'>): boolean {
   return step === 'added' || step === 'used';
 }
 
-/** Whether members are going back to their operator's key, to be rid of keys that a removed one could have fetched. */
+/**
+ * Whether a retirement is under way: the members are going back to the operator's first key, in order to give up the
+ * rotated keys that a holder of a removed key could have fetched.
+ */
 export function isRetiring(state: RotationState): boolean {
   return isUnderWay(state) && state.isByFile && !state.isRevoking;
 }
@@ -147,9 +150,9 @@ export function compareRotations(a: RotationState, b: RotationState): number {
 }
 
 /**
- * Orders two sides that share no current key. A side that only missed rotations is behind, whatever its size, because a
- * single member that was paused still counts all the others as its side. If both have rotated since they parted, the
- * larger one prevails.
+ * Decides whose keys prevail when two sides of a partition share no current key. A side that has only missed rotations
+ * loses, whatever its size. Size would mislead there, because a single member that was paused still counts all the
+ * others as its side. If both sides have rotated since they parted, the larger one prevails.
  *
  * @returns a positive number if the keys of `a` prevail
  */
@@ -158,7 +161,8 @@ export function compareSides(a: Side, b: Side): number {
   if (a.lineage === null || b.lineage === null) return byNumber;
   const [aFollows, bFollows] = [follows(a.lineage, b.lineage), follows(b.lineage, a.lineage)];
   if (aFollows !== bFollows) return aFollows ? 1 : -1;
-  // A lineage is bounded, so after many rotations it no longer holds the last key of a side that is far behind.
+  // The history of keys is bounded, so after many rotations it no longer holds the last key of a side that is far
+  // behind. If both histories begin with the same key, the rotation numbers decide in that case.
   const isForgotten = Math.abs(a.state.rotation - b.state.rotation) >= MAX_LINEAGE - 1;
   if (aFollows || (isForgotten && a.lineage[0] === b.lineage[0])) return byNumber;
   return a.members - b.members || compareText(a.lineage.at(-1) ?? '', b.lineage.at(-1) ?? '');
@@ -169,12 +173,18 @@ export function lineageName(fingerprint: string): string {
   return fingerprint.slice(0, 4);
 }
 
-/** Shortens a list to its first item and its newest ones. The first stays because configurations often still hold that key. */
+/**
+ * Shortens a list to `limit` items by keeping the first item and the newest ones. The first stays because it stands for
+ * the oldest key, which configurations often still hold.
+ */
 export function newest<Item>(items: readonly Item[], limit: number): readonly Item[] {
   return items.length <= limit ? items : [...items.slice(0, 1), ...items.slice(1 - limit)];
 }
 
-/** Whether `later` has gone through the last key of `earlier`, so that `earlier` has only missed rotations. */
+/**
+ * Whether the history `later` contains the last key of `earlier`. If so, the side with `earlier` has only missed
+ * rotations, and has made none of its own.
+ */
 function follows(later: readonly string[], earlier: readonly string[]): boolean {
   const last = earlier.at(-1);
   return last === undefined || later.includes(last);

@@ -24,6 +24,9 @@
  *                            removing it is a rollback if it is secret: this member drops it, and nobody revokes it.
  *   revoked  no              The member remembers the key's fingerprint, refuses the key, and tells the other members.
  *
+ * A message is *sealed with* a key, or sent *under* it, if that key encrypts it. A key *could have fetched* another if
+ * a process that held the first could have got the second from a member.
+ *
  * Own and added keys are together the *operator's keys*. Four facts about a key are independent of its role:
  *
  *   keyring   The first key of the keyring encrypts, and all of its keys decrypt and admit.
@@ -31,8 +34,9 @@
  *             key is *secret*.
  *   exposed   A sendable key is exposed to each secret key that could have fetched it.
  *   narrow    A sendable key is narrow if the member that made it knew of no change of key: that member had one operator's
- *             key, and was exposed to no other. Messages say which keys are narrow. Any other sendable key is
- *             exposed to the old and the new key from its start, so all of its holders know that step 3 ends it.
+ *             key, and its sendable keys were exposed to at most one. Messages say which keys are narrow. Any
+ *             other sendable key is exposed to the old and the new key from its start, so all of its holders know that
+ *             step 3 ends it.
  *
  * Four rules reach beyond the one member or the one key that a row changes:
  *

@@ -31,8 +31,8 @@ import {
 export function move(keys: KeyState, cause: KeyCause, moved: readonly RingKey[]): KeyState {
   const role = nextRole('absent', cause, false);
   if (role !== 'own' && role !== 'added') return moveEach(keys, cause, moved);
-  // Each single move copies the held keys. Once the operator has a key, further new ones are only appended, so a long
-  // list needs one copy.
+  // This is a shortcut for long lists, because `moveEach()` copies `held` for every key. Once the operator has a key,
+  // each further unknown key is simply appended. So the unknown keys at the end of the list are appended in one copy.
   const known = new KeySet([...keys.held.map(({ key }) => key), ...keys.sendable]);
   const isNew = moved.map((key) => known.add(key) && !isRevoked(keys, key.fingerprint));
   const firstNew = isNew.lastIndexOf(false) + 1;
@@ -66,7 +66,10 @@ export function takeRevocations(keys: KeyState, theirs: Revocations): KeyState {
   }, keys);
 }
 
-/** Applies the row `markAdded`, unless that would mark all of the operator's keys: one of them was there first. */
+/**
+ * Applies the row `markAdded` to the own keys with these fingerprints. It does nothing if no own key would be left,
+ * because one of the operator's keys must have been there before the others were added.
+ */
 export function markAdded(keys: KeyState, fingerprints: readonly string[]): KeyState {
   const own = keysWith(keys, 'own');
   const marked = own.filter(({ fingerprint }) => fingerprints.includes(fingerprint));
@@ -128,7 +131,10 @@ export function markNarrow(keys: KeyState, fingerprints: readonly string[] = [])
   return { ...keys, narrow: namesOf(keys.sendable).filter((name) => marked.includes(name)) };
 }
 
-/** Gives up the fallback file and its spare keys, because the configured keys have proved right. */
+/**
+ * Forgets the key file that a member keeps as a fallback when it starts on its configured keys, and the spare keys from
+ * that file. Call it once the configured keys have proved right.
+ */
 export function leaveFile(keys: KeyState): KeyState {
   if (keys.fallbackFile === null) return keys;
   return { ...move(keys, 'dropSpare', keysWith(keys, 'spare')), fallbackFile: null };
@@ -166,7 +172,10 @@ function keepOperatorKey(keys: KeyState): KeyState {
   return move(keys, 'confirm', keysWith(keys, 'learnt').slice(-1));
 }
 
-/** Takes revoked keys out of the keyring, forgets sendable keys that are gone, and notes who can fetch new ones. */
+/**
+ * Takes revoked keys out of the keyring, and forgets the sendable keys that are no longer in use. If there are new
+ * sendable keys, it records that the operator's secret keys could fetch them.
+ */
 export function tidy(before: KeyState, changed: KeyState): KeyState {
   const target = targetKey(changed);
   // The primary key stays even if it is revoked, because a member must encrypt with something.
@@ -181,7 +190,10 @@ export function tidy(before: KeyState, changed: KeyState): KeyState {
   return expose(keys, namesOf(without(operatorKeys(keys), sendable)));
 }
 
-/** An operator's key keeps its place when it changes between own and added. Any other key goes to the end. */
+/**
+ * Returns `held` with a key in its new role. An operator's key keeps its place when it changes between own and added.
+ * Any other key goes to the end.
+ */
 function placed(
   held: readonly HeldKey[],
   key: RingKey,

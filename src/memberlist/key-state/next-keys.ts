@@ -26,9 +26,9 @@ import type { KeyMessage } from './key-message.ts';
 export type KeyEvent =
   /** The process starts, with its configuration and its key file. */
   | ({ readonly type: 'start' } & Start)
-  /** A command's key file has changed, so the command forgets all other keys. */
+  /** The key file of the command-line tool has changed, so the tool forgets all keys but these. */
   | { readonly type: 'startOver'; readonly keys: readonly RingKey[] }
-  /** The member has met another one. */
+  /** Another member has appeared in this member's list, so the keys with which it started work. */
   | { readonly type: 'joined' }
   /** The application calls a method of `keyring`. */
   | KeyringCall
@@ -41,11 +41,11 @@ export type KeyEvent =
   /** The rotation that this member coordinates takes its next step, or is aborted. */
   | { readonly type: 'advance' | 'stop' }
   /**
-   * The members must give up the rotated keys that a removed key could have fetched (a retirement), and none still has
-   * that key.
+   * A retirement begins: the members give up the rotated keys that a removed key could have fetched. This event comes
+   * once a survey has found no member that still has the removed key.
    */
   | { readonly type: 'retire' }
-  /** A peer's request, step or news arrives. */
+  /** A key message arrives that is not the answer to one of our requests for the current key. */
   | ({ readonly type: 'message' } & Heard)
   /** The answer to one of our open requests for the current key arrives. */
   | ({ readonly type: 'answer' } & Heard)

@@ -47,9 +47,11 @@ function use(before: KeyState, ring: readonly RingKey[], moment: Moment): KeySta
 }
 
 /**
- * While a rotated key encrypts, this removes only the named key, because new members need the other keys to fetch the
- * rotated one. If the named key could have fetched that, a retirement gives it up later (`retirementKey()`).
- * While a secret key encrypts, this also revokes the sendable keys and every key outside the keyring at once.
+ * Applies `keyring.remove()`. While a rotated key encrypts, it removes only the given key, because new members need the
+ * other keys to fetch the rotated one. If the removed key could have fetched the rotated key, a retirement replaces the
+ * rotated key later (`retirementKey()`).
+ *
+ * While a secret key encrypts, it also revokes the sendable keys and every key outside the keyring at once.
  */
 function remove(before: KeyState, key: RingKey, moment: Moment): KeyState {
   if (!includesKey(usableKeys(before), key) || isSameKey(key, before.ring[0])) return before;

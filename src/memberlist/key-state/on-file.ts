@@ -19,8 +19,9 @@ import { loadFile } from './on-start.ts';
 import type { StoredKeys } from './stored-keys.ts';
 
 /*
- * What a change of the key file means. The file need not show our keys: it may be a read-only secret while the cluster
- * rotates. So an edit means its difference from what the file held before. `key-table.ts` defines steps 1 to 3.
+ * Decides what a change of the key file means. The file need not show our current keys: it may be a read-only secret
+ * while the cluster rotates. So the member acts on the difference between the new text and the previous one.
+ * `key-table.ts` defines the roles of keys, and the operator's steps 1 to 3.
  *
  *   the file has                              the member
  *   a later step of a rotation                takes the whole file, which another member has written
@@ -54,7 +55,10 @@ interface Edit {
    * that a member wrote.
    */
   readonly earlier: readonly string[];
-  /** The operator's keys that this edit takes away as step 3: they are gone, and the first key was there already. */
+  /**
+   * The operator's keys that this edit takes away, if it is step 3 of a change of key. It counts as step 3 if its first
+   * key was in the earlier version too. Otherwise this list is empty.
+   */
   readonly dropped: readonly RingKey[];
 }
 
@@ -125,8 +129,9 @@ export function reinstate(keys: KeyState, agreed: readonly RingKey[]): KeyState 
 }
 
 /**
- * Runs after every key message. A member that starts with a hand-written `new,old` cannot tell step 2 from step 1. When
- * a peer tells it that its first key is the added one, it begins the rotation that the edit begins on a running member.
+ * Takes step 2 late, if a key message has just shown that we missed it. A member that starts with a hand-written
+ * `new,old` cannot tell step 2 from step 1. When a peer tells it that its first key is the added one, it begins the
+ * rotation that the same edit would have begun on a running member.
  */
 export function takeMissedStep(before: KeyState, keys: KeyState): KeyState {
   const [key] = operatorKeys(keys);
@@ -163,6 +168,7 @@ function rotationTarget(keys: KeyState): RingKey | undefined {
   return isUnderWay(keys.state) && keys.state.isByFile ? targetKey(keys) : undefined;
 }
 
+/** Whether the edit puts a new key first, and so asks for a rotation to that key. */
 function hasNewFirst(keys: KeyState, edit: Edit): boolean {
   const { before, dropped, earlier, first, isPlain, ring } = edit;
   const [primary, target] = [primaryKey(keys), rotationTarget(keys)];
@@ -175,7 +181,10 @@ function hasNewFirst(keys: KeyState, edit: Edit): boolean {
   return ![before[0], primary, target].some((key) => isSameKey(first, key));
 }
 
-/** Whether the edit takes out, or moves back, the key for which a rotation by file still waits. */
+/**
+ * Whether the edit aborts a rotation that an earlier edit began: it removes the new key, or moves it out of first
+ * place, before that key encrypts.
+ */
 function callsOff(keys: KeyState, { earlier, first, isPlain, ring }: Edit): boolean {
   const target = rotationTarget(keys);
   if (target === undefined || keys.state.step !== 'added' || !keys.state.isRevoking) return false;

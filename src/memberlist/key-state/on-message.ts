@@ -41,7 +41,7 @@ import { returnToFile } from './on-start.ts';
  * and only the target key changes our keys.
  */
 
-/** A message that has been opened. */
+/** A key message that has been decrypted, with the key that decrypted it. */
 export interface Heard extends PeerView {
   readonly message: KeyMessage;
 }
@@ -50,7 +50,7 @@ export interface Heard extends PeerView {
 export interface Reaction {
   /** Send an answer, encrypted with the same key as the message. */
   readonly answers?: boolean;
-  /** Ask the sender for its key, because its side prevails over ours. */
+  /** Ask the sender for its key, because the keys of its side of a partition prevail over ours. */
   readonly asks?: boolean;
   /**
    * The sender lacks our primary key, and we may not send it under the key that the sender used. Rotate to a key that
@@ -70,9 +70,9 @@ export interface Reaction {
 type Result = Reaction & { readonly keys: KeyState };
 
 /**
- * Runs before every key message. A member that joins during a retirement can end up encrypting with the operator's
- * second key. It goes to the first as soon as a peer encrypts with that one, because the peer may no longer read the
- * second.
+ * Goes back to the operator's first key if a peer's message shows that the peer encrypts with it. It runs before every
+ * key message. A member that joins during a retirement can end up encrypting with the operator's second key, which the
+ * peer may no longer be able to read.
  */
 export function returnToFirstKey(
   keys: KeyState,
@@ -127,9 +127,10 @@ export function onAnswer(before: KeyState, heard: Heard, moment: Moment): Result
 }
 
 /**
- * Handles an answer that we do not follow. After `keyring.use()`, we may have missed a rotation of members on which the
- * operator has yet to make that call. A thief of the old key may have chosen their key, so we only decrypt with it, as
- * we still do with the old key. `keyring.remove()` ends both.
+ * Handles an answer whose keys we do not adopt. After `keyring.use()`, we may have missed a rotation among the members
+ * on which the operator has yet to make that call. A thief of the old key may have chosen their rotated key, so we
+ * decrypt with it but never encrypt with it. We treat the old key in the same way, and `keyring.remove()` of the old
+ * key drops both.
  */
 function decryptForPeer(before: KeyState, { message, seal }: Heard): Result {
   const { inventory, primary } = message;
@@ -144,9 +145,9 @@ function decryptForPeer(before: KeyState, { message, seal }: Heard): Result {
 }
 
 /**
- * Handles a request for the current key. A request holds no key, so we learn none from it. It can show that we are the
- * side that must ask: we lack the sender's key, or the sender will never take ours. A process that is joining has no
- * other way to tell us that.
+ * Handles a request for the current key. A request holds no key, so we learn none from it. But it can show that we must
+ * ask the sender in turn, because we lack the sender's key, or because our key is revoked and the sender will never
+ * take it. A process that is joining has no other way to tell us that.
  */
 function onRequest(keys: KeyState, heard: Heard, moment: Moment): Result {
   const { message } = heard;
@@ -161,7 +162,10 @@ function onRequest(keys: KeyState, heard: Heard, moment: Moment): Result {
   };
 }
 
-/** Whether our primary key is revoked, and the sender's is not. If both are, the two would ask each other for ever. */
+/**
+ * Whether our primary key is revoked, and the sender's is not. If both are revoked we must not ask, or the two members
+ * would ask each other for ever.
+ */
 function isOnlyOursRevoked(keys: KeyState, { primary, revocations }: KeyMessage): boolean {
   return (
     isRevoked(keys, primaryKey(keys).fingerprint, revocations) &&
@@ -203,18 +207,19 @@ function heeds(keys: KeyState, { message, seal }: Heard): boolean {
   // The sender has finished our rotation by file, and rotated again since.
   if (isRotating && keys.state.isByFile)
     return lineage?.includes(lineageName(target.fingerprint)) === true;
-  // From here on, `keyring.use()` has chosen the target key, and the sender encrypts with another key.
-  // We take no news from such a sender, and follow no rotation that would revoke our key.
+  // We ignore a `tell` from such a sender, and follow no rotation that would revoke our key.
   if (kind === 'tell' || state.isRevoking) return false;
-  // We take part in any other rotation as it happens. Steps and their answers have the low tokens.
+  // We take part in any other rotation while it runs. Its steps and their answers have tokens below
+  // `FIRST_REQUEST_TOKEN`.
   const isPartOfRotation = token < FIRST_REQUEST_TOKEN;
   // We catch up with a rotation that we missed only if the operator has made the same call on the sender.
   return isPartOfRotation || inventory?.operatorKeys[0] === target.fingerprint;
 }
 
 /**
- * Whether a member has finished the change, or has started without the old key, while step 2 in our key file still waits
- * for somebody. That member cannot read us and cannot go back, so we must go on to step 3 too.
+ * Whether the sender has finished the change of key, or has started without the old key, while the rotation that step 2
+ * in our key file began still waits for some member. The sender cannot read us and cannot go back, so our rotation must
+ * stop waiting.
  */
 function showsLastStep(keys: KeyState, { message, seal }: Heard): boolean {
   if (!isSameKey(seal, targetKey(keys)) || !includesKey(operatorKeys(keys), seal)) return false;

@@ -90,12 +90,16 @@ export function stop(keys: KeyState, moment: Moment): KeyState {
   return settle(keys, abandon(setRing(keys, ring, moment)));
 }
 
-/** Lets a rotation by file go on without the members that lack its key. */
+/**
+ * Marks a rotation by file as urgent, so that it goes on without the members that lack its key. A rotation by file is
+ * one whose new key is never sent, so that each member must get it from the operator.
+ */
 export function hurry(before: KeyState, moment: Moment): KeyState {
   const { isUrgent, state } = before;
   if (!isUnderWay(state) || !state.isByFile || isUrgent) return before;
   const keys = { ...before, isUrgent: true };
-  // If the operator added the key in a step of its own, the members decrypt with it already.
+  // If the operator added the key in a step of its own, all members decrypt with it already, so we can begin to encrypt
+  // with it at once.
   const fromOperator = namesOf(operatorKeys(keys));
   const isEverywhere = fromOperator.length > 1 && fromOperator.includes(state.newKey);
   return isEverywhere && state.step === 'added' ? advance(keys, moment) : keys;
@@ -126,11 +130,17 @@ export function retirementKey(keys: KeyState): RingKey | undefined {
   if (fromOperator.some((key) => isSendable(keys, key))) return undefined;
   const target = targetKey(keys);
   if (target === undefined || !isUnderWay(keys.state)) return first;
-  // A rotation by file to the same key does the job, once it is told to stop waiting.
+  // A rotation by file to the same key gives up the sendable keys too. `retire()` then only has to make it urgent,
+  // unless it is so already.
   return isSameKey(first, target) && !keys.isUrgent && !isRetiring(keys.state) ? first : undefined;
 }
 
-/** Whether a peer with these operator's keys has yet to take our step, so that a retirement must wait for it. */
+/**
+ * Whether a retirement must wait for a peer, because the operator has yet to take the latest step there: the peer has
+ * another first key, or a key that we no longer have.
+ *
+ * @param theirs - fingerprints of the peer's operator's keys, in order
+ */
 export function holdsUpRetirement(keys: KeyState, theirs: readonly string[]): boolean {
   const ours = namesOf(operatorKeys(keys));
   const [first = ours[0], ...others] = theirs;

@@ -28,9 +28,9 @@ import { enter } from './on-rotation.ts';
 import type { StoredKeys } from './stored-keys.ts';
 
 /*
- * Which keys a process starts with. Without a key file, it remembers nothing, not even revocations. Where the file and
- * the configuration disagree, the keys that lose are kept as spare keys: the member may still ask a peer for the
- * current key under them.
+ * Decides which keys a process starts with. Without a key file, it remembers nothing, not even revocations. Where the
+ * file and the configuration disagree, the keys that lose are kept as spare keys: the member may still encrypt a
+ * request for the current key with them. `key-table.ts` defines the other terms.
  *
  *   key file                      the member starts with                     spare keys
  *   none                          the configured keys                        none
@@ -69,7 +69,10 @@ export function onStart({ configured, saved }: Start, moment: Moment): KeyState 
   return tidy(NO_KEYS, { ...keys, lastEdit, hasHandWrittenStart });
 }
 
-/** Goes back to the fallback file, because a seed has its keys and not the configured ones. */
+/**
+ * Switches from the configured keys to those of the key file, which the member has kept as a fallback. It is called
+ * when a peer has answered under one of the file's keys.
+ */
 export function returnToFile(before: KeyState, moment: Moment): KeyState {
   const { fallbackFile: saved } = before;
   if (saved === null) return before;
@@ -117,7 +120,7 @@ function startFromFile(before: KeyState, saved: StoredKeys, moment: Moment): Key
   return admitRing(keys, ring);
 }
 
-/** Takes the secret keys of the keyring for the operator's, with the primary key as the first of them. */
+/** Makes the secret keys in `ring` the operator's keys. If the primary key is secret, it becomes the first of them. */
 function admitRing(before: KeyState, ring: readonly RingKey[] = before.ring): KeyState {
   const keys = move(before, 'makeAdmitting', without(ring, before.sendable));
   const [primary] = keys.ring;
@@ -139,8 +142,9 @@ function replacesFile(configured: readonly RingKey[], saved: StoredKeys): boolea
 }
 
 /**
- * Repeats on the keys of a key file what the operator has changed in `encryption.keys` since the member wrote it.
- * Every step of the procedure keeps one key. A list that keeps none is outdated, and is ignored.
+ * Applies to the keys from a key file the changes that the operator has made to `encryption.keys` since the member
+ * wrote that file. Each step of a change of key keeps at least one key of the previous list. So a list that keeps none
+ * is outdated, and is ignored.
  *
  * @param before - fingerprints of the keys that were configured then; empty if the file does not say
  */

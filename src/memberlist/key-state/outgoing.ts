@@ -69,8 +69,9 @@ export function messageOf(
 }
 
 /**
- * The admitting keys that fit into a message. If the seal is one of them, it stays. A process that joins with that key
- * would otherwise take it for a secret one, and the members would take that for a removed key and begin a retirement.
+ * Returns as many of the admitting keys as fit into a message, and always includes the seal if it is one of them.
+ * Otherwise a process that joins with that key would take it for a secret key. The members would then see a secret key
+ * that they do not have, conclude that the operator has removed it, and begin a retirement.
  */
 function shortList(admitting: readonly RingKey[], seal: RingKey): readonly RingKey[] {
   const kept = newest(admitting, MAX_SENT_KEYS - 1);
@@ -87,8 +88,8 @@ export function openingKeys(keys: KeyState): readonly RingKey[] {
 /**
  * The keys under which we ask a peer for the current key.
  *
- * @param trustsPeer - whether the peer is a seed, or we have no other. A spare key may be one that has leaked, so we
- * never try it on a lost member, which may be the thief.
+ * @param trustsPeer - whether the peer is a seed, or we know no other member. Only then do we try the spare keys. A
+ * spare key may have leaked, and a failed member to which we reconnect may be the thief.
  */
 export function requestSeals(keys: KeyState, trustsPeer: boolean): readonly RingKey[] {
   const target = targetKey(keys);
@@ -97,7 +98,8 @@ export function requestSeals(keys: KeyState, trustsPeer: boolean): readonly Ring
 }
 
 /**
- * The key under which the coordinator sends a step: the old key, which late members have.
+ * The key under which the coordinator sends a step. It is the target key if there is one. Otherwise it is the old key,
+ * which the members that lag behind still have.
  *
  * @param triesNewKey - picks the new key instead, for members that are ahead
  */
@@ -135,7 +137,8 @@ export function reportOf(keys: KeyState): Record<
   readonly isRetiring: boolean;
 } {
   const { exposedTo, revocations, ring, sendable, state } = keys;
-  // After step 2 in a key file, the operator's first key is the one for which the rotation still waits.
+  // After step 2 in a key file, the operator has put the new key first, although the rotation to it may still be
+  // waiting. So the report lists that key first.
   const target = isUnderWay(state) && state.isByFile && state.isRevoking ? [state.newKey] : [];
   return {
     admits: [...new Set(namesOf([...admittingKeys(keys), ...without(ring, sendable)]))],

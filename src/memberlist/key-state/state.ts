@@ -23,7 +23,10 @@ export interface KeyState {
   /** The keys with a role other than absent or revoked. The operator's keys stand in the operator's order. */
   readonly held: readonly HeldKey[];
   readonly revocations: Revocations;
-  /** The revoked keys that an edit of the key file has brought again. `key-table.ts` says when they return. */
+  /**
+   * The revoked keys that an edit of the key file lists again. They stay revoked until the files of all live members
+   * list them (see "relisting" in `key-table.ts`).
+   */
   readonly relisted: readonly RingKey[];
   /** The keys that may be sent. They are compared by their bytes, so nobody who lacks a key can make it sendable. */
   readonly sendable: readonly RingKey[];
@@ -32,7 +35,10 @@ export interface KeyState {
    * because each of them was sent under an earlier one.
    */
   readonly exposedTo: readonly string[];
-  /** Fingerprints of the sendable keys that were made outside a change of key. `key-table.ts` calls them narrow. */
+  /**
+   * Fingerprints of the sendable keys that were made while no change of key by the operator was under way.
+   * `key-table.ts` calls them narrow.
+   */
   readonly narrow: readonly string[];
 
   /** The latest rotation. */
@@ -50,7 +56,10 @@ export interface KeyState {
 
   /** Whether a call has made a secret key the primary one, and the operator has yet to remove the other keys. */
   readonly isByHand: boolean;
-  /** Whether a call or an edit has chosen or removed a key since the start, which outdates the configuration. */
+  /**
+   * Whether a call or an edit has chosen or removed a key since the start. If so, `encryption.keys` no longer shows
+   * what the operator wants.
+   */
   readonly isChosenAtRunTime: boolean;
   /** Fingerprints of `encryption.keys`. The key file keeps them, so that the next start can tell what has changed. */
   readonly configured: readonly string[];
@@ -62,8 +71,9 @@ export interface KeyState {
   /** Whether the member has started from a hand-written key file, which does not say which of its keys is new. */
   readonly hasHandWrittenStart: boolean;
   /**
-   * The key file, if the member has started on its configuration instead. The member goes back to it if a seed accepts
-   * only its keys. It is null if the member runs on the file, although the configured keys may then be spare.
+   * The contents of the key file, kept as a fallback if the member has started on its configured keys instead. The
+   * member goes back to the file if a seed accepts only the file's keys. It is null if the member runs on the file's
+   * keys.
    */
   readonly fallbackFile: StoredKeys | null;
 }
@@ -143,7 +153,8 @@ export function primaryKey({ ring }: KeyState): RingKey {
 /**
  * The key to which an operator is moving this member; undefined if there is none. In a rotation by file it is the new
  * key, whether or not that encrypts yet. After `keyring.use()` it is the primary key, until the other keys are removed.
- * Those may have leaked, so until the move is complete no message that they seal changes our keys.
+ * The other keys may have leaked, so until the move is complete, no message that is encrypted with one of them changes
+ * our keys.
  */
 export function targetKey(keys: KeyState): RingKey | undefined {
   const { isByHand, ring, state } = keys;
@@ -196,12 +207,15 @@ export function isRevoked(keys: KeyState, fingerprint: string, theirs?: Revocati
   return Math.max(ours, credibleCount(theirs?.get(fingerprint))) % 2 === 1;
 }
 
-/** Ignores a peer's revocation with the highest count, because no operator could lift it again. */
+/**
+ * Returns a peer's revocation count, or 0 if it is the highest possible one. Lifting a revocation raises the count, so
+ * no operator could ever lift that one.
+ */
 export function credibleCount(count = 0): number {
   return count < MAX_COUNT ? count : 0;
 }
 
-/** A revocation's count has one byte in a datagram. */
+/** The highest revocation count, which has to fit into one byte of a datagram. */
 export const MAX_COUNT = 255;
 
 /** Whether two keys have the same bytes. */

@@ -9,6 +9,7 @@ export interface StoredKeys {
   readonly state: RotationState;
   /** One or more keys, primary first. */
   readonly ring: readonly RingKey[];
+  /** The keys with which a process can fetch the current key, and so join. */
   readonly admitting: readonly RingKey[];
   /** Fingerprints of the keys that may be sent. */
   readonly sendable: readonly string[];
@@ -25,10 +26,16 @@ export interface StoredKeys {
   readonly added: readonly string[];
   /** Fingerprints of the keys that could have fetched the sendable ones. */
   readonly exposedTo: readonly string[];
-  /** Fingerprints of the sendable keys that were made outside a change of key. `key-table.ts` calls them narrow. */
+  /**
+   * Fingerprints of the sendable keys that were made while no change of key by the operator was under way.
+   * `key-table.ts` calls them narrow.
+   */
   readonly narrow: readonly string[];
   /** Fingerprints of `encryption.keys` of the member that wrote the file. */
   readonly configured: readonly string[];
-  /** The revoked keys among `KeyState.lastEdit`. If the operator's next list has them too, they stay revoked. */
+  /**
+   * Fingerprints of the revoked keys that were in the operator's last version of the file (`KeyState.lastEdit`). If the
+   * next version still has them, that does not count as adding them again, so they stay revoked.
+   */
   readonly listed: readonly string[];
 }
