@@ -74,8 +74,9 @@ export class ForeignTraffic {
   }
 
   /**
-   * A peer asks for the current key, as it does right after its stream was refused. On a host with several addresses, that
-   * stream may have come from another one than the packet. The latest refused stream then counts as the peer's.
+   * Drops the pending warning about a peer that now asks for the current key, as a peer does right after its stream was
+   * refused. On a host with several addresses, the stream and the request may come from different ones. So if no
+   * warning is pending for this address, the one about the latest refused stream is dropped.
    */
   askedBy(host: string): void {
     const streams = [...this.#pending].filter(([, { what }]) => what === 'streams');
@@ -83,8 +84,8 @@ export class ForeignTraffic {
   }
 
   /**
-   * Withdraws the warnings about senders that we refused before we joined. The cluster has rotated its key, so they
-   * were probably its members.
+   * Called at each step of a rotation. Withdraws the warnings about senders that we refused before we joined: the
+   * cluster rotates its key, so they were probably members that used a key which we did not have yet.
    */
   rotated(): void {
     for (const host of this.#refusedAlone) {

@@ -12,13 +12,17 @@ type Context = Uses<'config' | 'endpoints' | 'keyring'>;
 /**
  * Turns away a peer that could not read our packets.
  *
- * A stream is answered under the key of its request, so a push/pull succeeds with any key that we decrypt. The
- * request therefore lists its sender's keys. A peer that is refused asks for the current key, and tries again if it got it.
+ * A stream is answered with the key that encrypted its request, so a push/pull succeeds with any key that we can
+ * decrypt. That does not show that the peer has our primary key, which encrypts our packets. The request therefore
+ * lists its sender's keys. A peer that is refused asks for the current key, and tries again once it has it.
  */
 export class KeyCheck {
   readonly #context: Context;
   readonly #store: KeyStore;
-  /** By fingerprint, the last member that answered our probe with that key. It read `primary`, so it has both keys. */
+  /**
+   * For each key other than our primary one, by fingerprint: the last member that answered our probe with that key.
+   * `primary` is the key that we encrypted with at the time. The member could read the probe, so it has both keys.
+   */
   readonly #users = new Map<string, { readonly facts: MemberFacts; readonly primary: string }>();
 
   constructor(context: Context, store: KeyStore) {
@@ -26,7 +30,7 @@ export class KeyCheck {
     this.#store = store;
   }
 
-  /** Adds our keys to a request. */
+  /** Adds the fingerprints of the keys that we can decrypt with to a push/pull request. */
   offer(request: PushPullMessage): PushPullMessage {
     const names = namesOf(this.#context.keyring.openers()).slice(0, MAX_OFFERED);
     const bytes = (names.join('').match(/../g) ?? []).map((pair) => Number.parseInt(pair, 16));
@@ -43,15 +47,22 @@ export class KeyCheck {
     this.#users.set(key, { facts, primary });
   }
 
-  /** @param seal - the key of the request @returns the refusal, or null if the sender can read us */
+  /**
+   * Checks whether the sender of a push/pull request has the keys that it needs to read our packets.
+   *
+   * @param seal - the fingerprint of the key that encrypted the request
+   *
+   * @returns the refusal, or null if the sender can read us
+   */
   refusalOf({ join, keys }: PushPullMessage, seal: string | null): ErrorMessage | null {
     const { config, keyring } = this.#context;
     if (seal === null || !config.encryption.verifyOutgoing) return null;
     const { primary } = keyring;
     if (keys === undefined) {
-      // Commands and earlier releases list no keys. If the request is sealed with a key from before a rotation, its
-      // sender has yet to fetch the rotated key. On a wire where no member lists its keys, the sender may also be a
-      // member that has gone back to one of the operator's keys, so every key that decrypts is accepted there.
+      // The command-line tool and earlier releases list no keys. If the request is encrypted with a key from before a
+      // rotation, its sender has yet to fetch the rotated key, so we refuse it. On the memberlist wire no member lists
+      // its keys, and the sender may also be a member that has gone back to one of the operator's keys. So there we
+      // accept every key that decrypts.
       const inUse = listsKeys(config) ? keyring.entries() : keyring.openers();
       const isBehind = isSendable(this.#store.keys, primary) && !namesOf(inUse).includes(seal);
       return isBehind ? refusal(primary.fingerprint) : null;

@@ -11,7 +11,8 @@ import type { StoredKeys } from '../key-state/stored-keys.ts';
 
 /*
  * The key file format. A hand-written file has one key per line, primary first; `#` starts a comment, and the line
- * `now` makes the rotation to the first key urgent. The library adds the state that it needs after a restart:
+ * `now` lets the rotation to the first key go on without the members that lack it. The library adds the state that it
+ * needs after a restart, in terms that `key-state/key-table.ts` defines:
  *
  *   networkdb-keys 2                              version of the format
  *   cluster "prod"                                label of the cluster, if it has one
@@ -133,7 +134,10 @@ function readNote(line: string): Partial<StoredKeys> {
     : { [word === 'exposed' ? 'exposedTo' : word]: rest.trim().split(' ') };
 }
 
-/** The date counts only for the key that the line names, because an operator may have put another key first. */
+/**
+ * Reads from the line `#: since` when the first key became primary. The date counts only if the line names the key that
+ * is first now, because an operator may have put another key there.
+ */
 function readSince(line: string, { ring }: StoredKeys): Partial<StoredKeys> {
   const [, name, usedAt] = /^#: since ([0-9a-f]{8}) (\d{1,15})$/.exec(line) ?? [];
   return name !== undefined && name === ring[0]?.fingerprint ? { usedAt: Number(usedAt) } : {};
@@ -169,7 +173,10 @@ function readLine(line: string, found: StoredKeys, rules: KeyFileRules): Partial
   }
 }
 
-/** Version 1 does not say where its keys came from. Only the rotation's own key is known not to be an operator's. */
+/**
+ * Fills in the fields that a file of version 1 lacks. Such a file does not say where its keys came from, so only the
+ * new key of its rotation counts as sendable, and only if that rotation sent it.
+ */
 function completeVersion1(found: StoredKeys): StoredKeys {
   const { admitting, ring, state } = found;
   if (state === NO_ROTATION) return found;

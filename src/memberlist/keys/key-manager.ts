@@ -103,7 +103,7 @@ export class KeyManager {
         this.retirement.review();
         this.#reinstatement.review();
       },
-      // Tell at once, because this member may be the only one that knows, and may be about to stop.
+      // Tell some peers at once, because this member may be the only one that knows, and may be about to stop.
       onNews: () => this.#tellSome(TELLERS),
       onReturn: ({ fingerprint }) => context.warn.keyReturned(fingerprint),
       onOlder: () => this.#file?.saveAge(),
@@ -174,7 +174,7 @@ export class KeyManager {
     else this.#file.trySave(done);
   }
 
-  /** Handles a key datagram. @param carry - takes the answer, if the datagram came over a stream */
+  /** Handles a key datagram. @param carry - sends the answer back, if the datagram came over a stream */
   receive(datagram: Uint8Array, from: Address, carry?: Envelope['carry']): void {
     const opened = this.transport.open(datagram);
     if (opened === null) return this.#context.counters.add('keys.dropped');
@@ -228,8 +228,8 @@ export class KeyManager {
   }
 
   /**
-   * Warns if the members have revoked the key that the configuration puts first, so that we run on a later one. The
-   * next step of a change would remove that one, and shut us out.
+   * Warns if the members have revoked the key that the configuration puts first, so that we run on a later key of that
+   * list. The operator's next step would remove the later key as the old one, and shut this member out.
    */
   #checkFirstKey(): void {
     const { config, warn } = this.#context;
@@ -256,7 +256,8 @@ export class KeyManager {
   #tell({ address, metadata }: MemberRecord): void {
     const { isRotating, keys } = this.store;
     const { config, delegates } = this.#context;
-    // Without a delegate that knows the peer, only a rotation or a schedule shows that all members read key messages.
+    // Only members that take part in rotations understand key messages. If no delegate can tell that from the peer's
+    // metadata, we assume it only after a rotation, or if `rotateEveryMs` is set.
     const isRotated = keys.state.rotation > 0 || config.encryption.rotateEveryMs !== false;
     const follows = delegates.user?.followsKeyRotation?.(metadata) ?? isRotated;
     if (!this.#isRunning || keys.ring.length === 0 || isRotating || !follows) return;
@@ -268,7 +269,8 @@ export class KeyManager {
     const { warn } = this.#context;
     if (isRotating || ageMs < everyMs) return;
     const target = targetKey(keys);
-    // If processes can join with no other key, the operator has nothing to remove, and the wait would never end.
+    // During a change of key, the scheduled rotation waits until the operator has removed the old keys. It does not
+    // wait if only one key is left to join with, because there is then nothing to remove, and the wait would never end.
     if (target !== undefined && admittingKeys(keys).length > 1) {
       const text = `the scheduled rotation waits until the keys other than ${target.fingerprint} are removed (keyring.remove)`;
       return warn.rotationFailed(new StateError('ERR_ROTATION_BLOCKED', text, { members: [] }));
@@ -282,7 +284,10 @@ export class KeyManager {
 
 /** Interval at which a member tells another about its keys. */
 const TELL_MS = 30_000;
-/** About this many members send a `tell` to a new process. It is also the number of members that get urgent news. */
+/**
+ * About this many members tell a new process about their keys. A member also tells this many peers at once when it has
+ * news about its keys (`KeysObserver.onNews`).
+ */
 const TELLERS = 4;
 /** Maximum interval between checks of the key's age. */
 const MAX_CHECK_MS = 60_000;

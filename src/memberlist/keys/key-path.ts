@@ -4,8 +4,9 @@ import { TransportError } from '../../runtime/index.ts';
 import type { GossipError } from '../../runtime/index.ts';
 
 /*
- * People give the key itself where the path of a key file belongs, and then paste the error into a ticket. A real path
- * can look like base64 too, so such a path is still used, and only kept out of messages.
+ * Keeps keys out of error messages. People give the key itself where the path of a key file belongs, and then paste the
+ * error into a ticket. A real path can look like base64 too, so a path that looks like a key is still used. It is only
+ * hidden in messages.
  */
 
 /** The path of a key file as messages may show it. */
@@ -35,7 +36,8 @@ export function hidingKeyPaths(files: FileStore): Pick<FileStore, 'read' | 'writ
 
 function hide(error: GossipError, verb: 'read' | 'write', path: string): GossipError {
   if (shownKeyPath(path) === path) return error;
-  // The system quotes paths of its own, such as the folder, which is the key up to its last slash.
+  // The system's message may quote other paths, such as that of the folder, which would reveal the key up to its last
+  // slash. So everything from the first quote on is cut off.
   const reason = error.message
     .replace(`cannot ${verb} ${path}: `, '')
     .replaceAll(path, HIDDEN)
@@ -46,7 +48,8 @@ function hide(error: GossipError, verb: 'read' | 'write', path: string): GossipE
 function looksLikeKey(word: string): boolean {
   if (/^([\da-f]{32,}|[\w+/-]{22,}={1,2})$/i.test(word)) return true;
   if (!/^[\w+/-]+$/.test(word) || !UNPADDED_LENGTHS.includes(word.length)) return false;
-  // Two in five characters of random base64 are capitals. An absolute path may have a few, as in /opt/MyShop.
+  // The word has the length of a key in unpadded base64, so its capitals decide. Two in five characters of random
+  // base64 are capitals. An absolute path may have a few too, as in /opt/MyShop, so it needs more than one in five.
   const capitals = word.replace(/[^A-Z]/g, '').length;
   return capitals > (word.startsWith('/') ? word.length / 5 : 0);
 }

@@ -9,9 +9,9 @@ type Context = Uses<'ports' | 'warn'>;
  * Rotates the key for a joining process to which we may not send the current one (see "withholding" in `key-table.ts`).
  * The process can then join with the next key.
  *
- * A process asks under all of its keys, and most get the key under another of them. So we rotate only when a request is
- * repeated. The next key may be sent under the old key too, so one rotation serves all requests until the change of key
- * is over.
+ * A process sends its request once under each of its keys, all with one token, and usually one of those keys gets it
+ * the current key. So we rotate only when we have withheld the key twice for the same token. The next key may be sent
+ * under the old key too, so one rotation serves all requests until the operator's change of key is over.
  */
 export class KeyRenewal {
   readonly #context: Context;

@@ -24,7 +24,7 @@ interface KeyRequest extends AskedPeer {
   readonly waiting: ((isShared: boolean) => void)[];
   /** Whether we are joining the peer, as a seed. */
   isJoin: boolean;
-  /** Whether the peer has answered in version 2. */
+  /** Whether the peer has answered in version 2 of the key datagram, so that it needs no copies in version 1. */
   isCurrent: boolean;
   timer?: Timer;
   /** For each stream that carries the request, the function that ends it. */
@@ -34,15 +34,15 @@ interface KeyRequest extends AskedPeer {
 /**
  * Requests the current key from peers, for a member that missed a rotation or joins with a former key.
  *
- * We do not know which of our keys the peer has, so the request is sent under each. It is repeated
- * until we share a current key with the peer or 1.6 s have passed.
+ * We do not know which of our keys the peer has, so we send one copy of the request encrypted with each. The request is
+ * repeated until we share a current key with the peer or 1.6 s have passed.
  */
 export class KeyRequests {
   readonly #context: Context;
   readonly #store: KeyStore;
   readonly #transport: KeyTransport;
   readonly #onFailed: (peer: AskedPeer) => void;
-  /** By token. */
+  /** The open requests, by token. */
   readonly #open = new Map<number, KeyRequest>();
   #streamAttempts: readonly number[];
 
@@ -143,7 +143,10 @@ function cancel({ streams, timer }: KeyRequest): void {
   for (const end of streams) end();
 }
 
-/** Tokens are random, so that the recorded answer to an earlier request is not taken for this one's. */
+/**
+ * Returns an unused token for a request. It is random, so that an attacker cannot replay the answer to an earlier
+ * request.
+ */
 export function newToken(entropy: Entropy, taken: ReadonlyMap<number, unknown>): number {
   const bytes = new Uint8Array(4);
   entropy.fill(bytes);
@@ -156,10 +159,13 @@ export function newToken(entropy: Entropy, taken: ReadonlyMap<number, unknown>):
 const MAX_OPEN = 64;
 const MAX_ATTEMPTS = 8;
 /**
- * The attempts that also use a stream. One stream would usually be enough, but the peer may be between two keys at that
- * moment.
+ * The attempts, counted from 0, in which the command-line tool also sends its request over a stream. One such attempt
+ * would usually be enough, but the peer may be switching keys at that moment.
  */
 const COMMAND_STREAM_ATTEMPTS = [1, 4];
-/** Members use one stream, because they repeat the request later. It comes late, because peers before 0.4 warn of it. */
+/**
+ * The attempt in which a member also uses a stream. One is enough, because a member repeats a failed request later. It
+ * is a late attempt, because peers before release 0.4 log a warning about such a stream.
+ */
 const MEMBER_STREAM_ATTEMPTS = [4];
 const RETRY_MS = 200;

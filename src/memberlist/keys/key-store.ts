@@ -70,7 +70,10 @@ export class KeyStore {
     return ring.length === 0 ? 0 : this.#context.ports.clock.now() - usedSince;
   }
 
-  /** Grows whenever the holders of some key lose their access. A rotation alone does not do that. */
+  /**
+   * Counts the changes by which the holders of some key lose their access. A rotation alone is no such change. The
+   * streams of operator queries end when this number changes.
+   */
   get withdrawals(): number {
     return this.#withdrawals;
   }
@@ -91,7 +94,10 @@ export class KeyStore {
     return outcome;
   }
 
-  /** Returns a message to send under `seal`, and notes that the holders of that key can read it. */
+  /**
+   * Returns a message that the caller will encrypt with `seal`, and records that the holders of that key can read the
+   * keys in it.
+   */
   message(kind: KeyMessage['kind'], token: number, seal: RingKey): KeyMessage {
     this.apply({ type: 'send', kind, seal });
     return messageOf(this.#keys, { kind, seal, token }, this.#moment());
@@ -140,7 +146,10 @@ function withdrawsAccess(before: KeyState, keys: KeyState): boolean {
   );
 }
 
-/** A text that changes when the key file must be written, apart from a step of the rotation and the key's age. */
+/**
+ * Returns a text that is compared before and after an event, to see whether the key file must be written. It leaves out
+ * the rotation's step and the key's age, which `#report()` compares itself.
+ */
 function summaryOf(keys: KeyState): string {
   const { exposedTo, held, isByHand, isUrgent, revocations, ring, sendable, fallbackFile } = keys;
   const roles = held.map(({ key, role }) => `${key.fingerprint} ${role}`);

@@ -13,7 +13,7 @@ import type { KeyStore } from './key-store.ts';
 
 type Context = Uses<'config' | 'datedNonces' | 'ports' | 'replays'>;
 
-/** How a datagram is sealed and written. Version 1 is in `older/`. */
+/** The key that encrypts a datagram, and the version of its format. Version 1 is in `older/`. */
 export interface Envelope {
   readonly key: RingKey;
   readonly version: 1 | 2;
@@ -21,7 +21,10 @@ export interface Envelope {
   readonly carry?: ((datagram: Uint8Array) => void) | undefined;
 }
 
-/** Sends and opens key datagrams. It sends only what `messageOf()` returns. */
+/**
+ * Sends and decrypts key datagrams. All that it sends comes from `messageOf()` in `key-state/outgoing.ts`, which leaves
+ * out the keys that must not be sent.
+ */
 export class KeyTransport {
   readonly #context: Context;
   readonly #store: KeyStore;
@@ -61,8 +64,9 @@ export class KeyTransport {
   /**
    * Whether an opened datagram is a duplicate, or minutes old.
    *
-   * A request for the current key and its answer always pass, because a process without that key cannot learn the
-   * cluster's time. The request holds no key, and the answer counts only with the random token of an open request.
+   * The age is measured in the time on which the members agree. A request for the current key and its answer always
+   * pass, because a process without that key cannot learn this time. Replaying them does no harm: the request holds no
+   * key, and the answer counts only with the random token of an open request.
    */
   isReplay(datagram: Uint8Array, message: KeyMessage, key: RingKey, from: Address): boolean {
     if (message.kind === 'ask' || answersRequest(message)) return false;

@@ -142,7 +142,10 @@ export class RingKeys {
     if (before.ring.length === 0 && table.memberCount() > 1) warn.firstKeyBesidePeers();
   }
 
-  /** After a rotation the operator's key no longer encrypts, but every start still needs it. */
+  /**
+   * Refuses to remove the last key with which a process can join, unless a key file keeps the current key. After a
+   * rotation the operator's key no longer encrypts, but every process that starts still needs it.
+   */
   #assertNotLast(key: RingKey): void {
     const { keyManager, config } = this.#context;
     const { ring } = keyManager.store.keys;

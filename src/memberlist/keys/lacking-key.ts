@@ -4,8 +4,9 @@ import type { Uses } from '../member-context.ts';
 import type { AskedPeer } from './key-requests.ts';
 
 /*
- * A member that encrypts with an operator's key before all have it is cut off, and members cannot repair that, because
- * they never send such a key. Both sides notice when a request for the current key fails:
+ * A member that begins to encrypt with an operator's key before all members have that key is cut off. The members
+ * cannot repair that, because they never send an operator's key. Both sides notice when a request for the current key
+ * fails:
  *
  *   the early member   still decrypts the peer's packets, but gets no answer under its own key
  *   the others         get an answer under the old key, which names a key that they lack

@@ -13,11 +13,11 @@ type Context = Uses<'ports' | 'table'> & {
   readonly rejoin: { readonly lost: { readonly size: number } };
 };
 
-/** One attempt to hear from all live members. */
+/** One attempt to ask all live members which revoked keys their key files list. */
 interface Poll {
   /** The keys that every answer so far has listed. */
   keys: readonly RingKey[];
-  /** By the token of the request. */
+  /** The member to which each request went, by the request's token. */
   readonly asked: Map<number, MemberRecord>;
   readonly answered: Set<MemberRecord>;
   rounds: number;
@@ -26,15 +26,15 @@ interface Poll {
 /**
  * Lifts the revocation of a key once the key files of all live members have listed it again (`key-table.ts`).
  *
- * A member asks the others once, when its own file gains the key, so the member whose file is edited last finds that all
- * agree. It lifts nothing while it remembers a failed member, because that one may only be cut off, and may have the
- * only file that is not outdated.
+ * A member asks the others once, when its own file gains the key, so the member whose file is edited last finds that
+ * all agree. It lifts nothing while it remembers a failed member. That member may only be cut off, and its file may be
+ * the only current one, while all the others have received an outdated text.
  */
 export class Reinstatement {
   readonly #context: Context;
   readonly #store: KeyStore;
   readonly #transport: KeyTransport;
-  /** The revoked keys that our key file listed at the last call of `review()`. */
+  /** The revoked keys that our key file listed at the last call of `review()`, which compares them to find new ones. */
   #relisted: readonly RingKey[] = [];
   #poll: Poll | null = null;
   #timer: Timer | null = null;

@@ -20,7 +20,7 @@ interface Parts {
   readonly transport: KeyTransport;
 }
 
-/** One poll of the members, to find any on which the operator has not yet removed the old key. */
+/** One survey of the members, to find any on which the operator has not yet removed the old key. */
 interface Search {
   readonly key: RingKey;
   readonly asked: Map<number, MemberRecord>;
@@ -32,18 +32,23 @@ interface Search {
 /**
  * Gives up the rotated keys that a removed key could have fetched.
  *
- * A member sees that this is due when a key that it no longer has could have fetched its rotated keys. It waits while
- * another member still has that key, because that one would hand out the next rotated key as well. Then it takes the
- * cluster back to the operator's first key, which is never sent.
+ * This is called a retirement. A member sees that one is due when a key that it no longer has could have fetched its
+ * rotated keys. It waits while another member still has the removed key, because that member would hand the next
+ * rotated key to the removed key's holders as well. Then it takes the cluster back to the operator's first key, which
+ * is never sent.
  *
- * It asks the members under that key. So a process with only the old key can neither answer nor hold it up.
+ * The member encrypts its questions to the others with the operator's first key. So a process that has only the removed
+ * key cannot answer, and cannot hold up the retirement.
  */
 export class Retirement {
   readonly #context: Context;
   readonly #parts: Parts;
   #timer: Timer | null = null;
   #search: Search | null = null;
-  /** The member that ended the last search. It is asked first, so waiting costs one datagram per search. */
+  /**
+   * The member on which the last survey found that the operator's step was still missing. It is asked first, so while
+   * it lags, each survey costs only one datagram.
+   */
   #behind: MemberRecord | null = null;
 
   constructor(context: Context, parts: Parts) {
@@ -128,6 +133,9 @@ export class Retirement {
 /** Minimum time between searches. The maximum is twice that. */
 const PAUSE_MS = 750;
 const ROUND_MS = 200;
-/** A member that stays silent this often lacks the key, or runs a release that cannot tell. */
+/**
+ * How often each member is asked. One that never answers probably lacks the key, or runs a release that does not
+ * answer, so the retirement does not wait for it.
+ */
 const TRIES = 8;
 const MAX_BATCH = 64;

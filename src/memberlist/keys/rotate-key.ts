@@ -75,7 +75,10 @@ export async function rotateKey(
   return waiter.promise;
 }
 
-/** Rejects if the key file is not writable. Processes could then join only with a random key that is stored nowhere. */
+/**
+ * Rejects if the key file is not writable. A rotation to a random key that revokes all others would then leave the only
+ * key to join with stored nowhere.
+ */
 async function requireWritableKeyFile(
   { keyManager }: KeysContext,
   waiters: Waiters,
@@ -114,5 +117,8 @@ export function newRotation(
   throw new CryptoError('ERR_KEY_INVALID', `the key must be ${rule}`);
 }
 
-/** Allows for a dead member, which delays a rotation by several seconds until it is detected. */
+/**
+ * The default timeout of `rotateKey()`. It allows for a dead member, which holds up a rotation for the several seconds
+ * until its failure is detected.
+ */
 const DEFAULT_TIMEOUT_MS = 60_000;

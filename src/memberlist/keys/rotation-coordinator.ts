@@ -40,9 +40,9 @@ interface Order extends NewRotation {
  * Takes the cluster through the steps of a rotation (`key-state/key-message.ts` lists them).
  *
  * Invariant: no member takes a step until all have taken the previous one, so members can always decrypt each other's
- * traffic. Only the rotations that `#stepTimeoutMs()` names go on without a silent member. A process that joins or
- * restarts in the middle of a long step is told of it, but not waited for, or a crash loop would hold the step for
- * ever.
+ * traffic. Only the rotations for which `#stepTimeoutMs()` sets a limit go on without a silent member. A process that
+ * joins or restarts in the middle of a long step is told of the step, but is not waited for. Otherwise a process in a
+ * crash loop would hold up the step for ever.
  *
  * One member coordinates. It sends its state to each member until that member echoes it, then takes the next step.
  * There is no election: any member takes over if the coordinator is silent for a few seconds. Two coordinators are
@@ -58,7 +58,10 @@ export class RotationCoordinator {
   readonly #tokens = new Map<MemberRecord, number>();
   /** Tokens of the members that have reached our state. */
   readonly #followed = new Set<number>();
-  /** The members for which the step waits, each with its start id, so that a restarted process is not waited for. */
+  /**
+   * The members for which the step waits. Each is stored with its start id, which changes at a restart, so that the
+   * step does not wait for a restarted process.
+   */
   #awaited: ReadonlyMap<MemberRecord, Uint8Array> | null = null;
   /** Members still to contact in this round. */
   #round: MemberRecord[] = [];
@@ -69,7 +72,10 @@ export class RotationCoordinator {
   readonly #streams = new Map<MemberRecord, { readonly at: number; readonly end: () => void }>();
   #rounds = 0;
   #hasTakenOver = false;
-  /** Clock times of the last change, message from another coordinator, round, and round to all members. */
+  /**
+   * The next four fields are the clock times of the last change of the rotation's state, the last message from another
+   * coordinator, our last round of sends, and our last round that went to all members.
+   */
   #changedAt = 0;
   #coordinatorSeenAt = 0;
   #sentAt = 0;
@@ -103,8 +109,8 @@ export class RotationCoordinator {
   }
 
   /**
-   * Returns the result so far. While another member's rotation has taken the place of ours, nobody confirms to us, so
-   * only a member that fails its probes counts as missing.
+   * Returns the result so far. If another member's rotation has taken the place of ours, the confirmations go to that
+   * member, so we cannot tell who lags. Only a member that fails its probes then counts as missing.
    */
   resultOf(order: Order): KeyRotationResult {
     const getsConfirmations = this.#isOurs(order) || (this.#hasTakenOver && !order.isUsed);
@@ -163,7 +169,7 @@ export class RotationCoordinator {
     this.#hasTakenOver = false;
   }
 
-  /** Schedules a turn if there is work to do. */
+  /** Schedules the next call of `#turn()`, which begins or drives a rotation, if there is work to do. */
   #scheduleTurn(delayMs: number): void {
     this.#timer?.cancel();
     if (this.#orders.size === 0 && !this.#store.isRotating && !this.#hasTakenOver)
@@ -276,8 +282,9 @@ export class RotationCoordinator {
   }
 
   /**
-   * Sealing a step with the operator's new key vouches for the rotation, which a thief of the old key may have begun.
-   * So we do that only if a rotation was requested here.
+   * Returns the operator's other keys, under which we also send a step to a silent member. Encrypting a step with the
+   * operator's new key vouches for the rotation, which a thief of the old key may have begun. So the list is empty
+   * unless a rotation was requested on this member.
    */
   #otherSeals(used: RingKey): readonly RingKey[] {
     return this.#orders.size === 0 ? [] : otherStepSeals(this.#store.keys, used);
@@ -358,7 +365,10 @@ export class RotationCoordinator {
     return order.rotation === rotation && order.newKey === newKey;
   }
 
-  /** Backs off as a step takes longer. Distributing a key by file can take days. */
+  /**
+   * Returns an interval that grows with the age of the step: a tenth of that age, within the given bounds. A step can
+   * take days if the operator distributes the key by file.
+   */
   #scaled([minMs, maxMs]: readonly [number, number]): number {
     return Math.min(maxMs, Math.max(minMs, this.#stepAgeMs() / 10));
   }
@@ -376,7 +386,10 @@ function namesOf(records: readonly MemberRecord[]): readonly string[] {
 const TURN_MS = [20, 1000] as const;
 const ROUND_MS = [50, 5000] as const;
 const FULL_ROUND_MS = [1000, 30_000] as const;
-/** A step does not wait for a member that joins this long after its start. That one asks for the key if it misses it. */
+/**
+ * A step does not wait for a member that joins more than this long after the step began. If such a member misses the
+ * new key, it asks for it.
+ */
 const LATECOMER_MS = 500;
 /**
  * When a step first tries a stream to a silent member, and the minimum and maximum milliseconds between such streams.
@@ -385,7 +398,10 @@ const STREAM_AFTER_MS = 1000;
 const STREAM_MS = [2000, 30_000] as const;
 /** A step that takes this long raises a warning. A dead member is detected sooner. */
 const LATE_MS = 30_000;
-/** How long an urgent rotation waits for the members at each step. */
+/**
+ * How long each step waits for silent members if the rotation is urgent, that is, if it may go on without the members
+ * that lack its key (`hurry()` in `key-state/on-rotation.ts`).
+ */
 const URGENT_MS = 10_000;
 /**
  * How long a retirement (`retirement.ts`) waits at each step. It is short, because the retirement has just polled all
