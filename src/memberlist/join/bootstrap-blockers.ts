@@ -9,9 +9,9 @@ import type { Rejoin } from './rejoin.ts';
 import type { SeedSurvey } from './seed-survey.ts';
 
 /*
- * Decides which silent or refusing processes keep this node from becoming ready alone on a network. If the node has
- * seeds, every such process does. If it has none, a process of another service on this host (a stranger) does so only
- * if it is silent and on this network.
+ * Decides which silent or refusing processes keep this node from becoming ready alone on a network. Each such reason is
+ * a blocker. If the node has seeds, every such process is one. If it has none, a process of another service on this
+ * host (a stranger) is one only if it is silent and on this network. `local-processes.ts` tells the services apart.
  *
  * A member that is ready on another network shows that this node has found the cluster. It does not show that this network's
  * tables are gone, so the silence of the network's own failed members still counts.
@@ -46,8 +46,8 @@ function clusterBlockers(context: Context, joining?: Joining): BootstrapBlocker[
         .filter((it) => networkMarkers.isOn(it, joining.network) !== false)
         .map(unheardOnNetwork)
     : [];
-  // A member that is ready on another network has asked the same seeds. But it may have ignored this service's
-  // replicas.
+  // A member that is ready on another network has asked the same seeds, so we need not wait for them. The exception is
+  // the network of our own service, because that member may have skipped our replicas as strangers.
   const isOwnService = skipsStrangers && localProcesses.hasName(joining.network);
   if (joining?.knowsReadyMember === true && !isOwnService) return ofStrangers;
   const guesses = rejoin.guesses();
@@ -68,7 +68,8 @@ export function awaitedLocalProcess(context: Context, network: string): string |
   const { localProcesses, networkMarkers, seeds } = context;
   if (!localProcesses.skipsStrangers) return null;
   const awaited = localProcesses.hasName(network) ? localProcesses.awaited : [];
-  // The warning advises to end the process, so it must not name one that only has to answer once more.
+  // The warning advises the operator to end the process. So skip a process that has answered before, and is only being
+  // asked again because a member has failed since.
   for (const address of awaited.filter((it) => !seeds.hasOutdatedAnswer(it))) {
     const blocker = localProcessBlocker(context, address, {
       network,
@@ -117,7 +118,8 @@ function localProcessBlocker(
     : 'does not say which service it belongs to';
   const who = `the process at ${formatAddress(address)}, which ${why},`;
   if (refusal === null) return { kind: 'unheard', text: `${who} has not answered` };
-  // Another service that accepts this node's key does not show that the key is right for this one.
+  // A refusal is only `disputed` if some other member accepts our key. If a replica refuses us, that member must be on
+  // this network, because acceptance by another service does not show that the key is right for ours.
   const hasCompany = isReplica ? !isAlone : table.memberCount() > 1;
   return {
     kind: hasCompany ? 'disputed' : 'refused',

@@ -26,7 +26,7 @@ export class JoinRetry {
   readonly #rounds = new Set<Joiner>();
   /** The latest join. Only its failure starts retries. */
   #latest: Joiner | null = null;
-  /** The seeds that the backoff is for. */
+  /** The seeds of the latest join, as one string. The backoff starts again when they change. */
   #seeds = '';
   #retryCount = 0;
   #timer: Timer | null = null;
@@ -48,7 +48,11 @@ export class JoinRetry {
     this.#seeds = seeds;
   }
 
-  /** @param hasFailed - false if it has succeeded, or its caller has aborted it */
+  /**
+   * Starts the retries if the latest join has failed, and otherwise ends them.
+   *
+   * @param hasFailed - false if the join has succeeded, or its caller has aborted it
+   */
   joinEnded(join: Joiner, hasFailed: boolean): void {
     if (join !== this.#latest) return;
     if (hasFailed) this.#schedule();

@@ -81,7 +81,10 @@ function checked(host: unknown, port: number, target: JoinTarget): Address {
 }
 
 const ANY_PORT = 1;
-/** No resolver takes a longer name, or one with a zero byte. Damaged files have both. */
+/**
+ * Matches a plausible host name. It rejects names of over 255 characters and those with a zero byte, which no resolver
+ * takes and a damaged file can contain.
+ */
 const HOST_NAME = /^[^\0\s:[\]/]{1,255}$/;
 
 function invalid(target: JoinTarget, why?: string): StateError {

@@ -43,9 +43,15 @@ interface JoinerHooks {
   readonly choose?: (endpoints: readonly Address[]) => readonly Address[];
   /** Asked just before each contact, which is skipped if this returns false. */
   readonly isWanted?: (to: Address) => boolean;
-  /** Whether the targets leave out some seeds, whose refusals must then stay on record. */
+  /**
+   * Whether the targets leave out some seeds. If so, the end of this round must not erase the refusals that are
+   * remembered for those seeds.
+   */
   readonly isPartial?: boolean;
-  /** Called once: how many answered, why the others did not, and the targets with an address that answered. */
+  /**
+   * Called once, with the number of addresses that answered, the failures of the others, and the targets of which at
+   * least one address answered.
+   */
   readonly done?: (
     contacted: number,
     failures: readonly JoinFailure[],
@@ -70,11 +76,17 @@ interface Step {
   cancel?: () => void;
 }
 
-/** The contacts with all ports of `bindPorts` on one host. They fail as one, and only if no port answers. */
+/**
+ * The contacts with all ports of `bindPorts` on one host. They are reported as a single failure, and only if no port
+ * answers.
+ */
 interface Search {
   open: number;
   isFound: boolean;
-  /** Whether another member has answered. It knows the workers of its host, so the remaining ports are skipped. */
+  /**
+   * Whether another member has answered at one of the ports. That member knows the other workers on its host, so the
+   * remaining ports are skipped.
+   */
   hasPeer: boolean;
   /** The error to report. Any other error is preferred to that of a closed port. */
   error: GossipError | null;
@@ -96,8 +108,9 @@ export class Joiner {
   readonly #context: JoinContext;
   readonly #hooks: JoinerHooks;
   /**
-   * The steps that wait for a slot. Lookups and named ports come first. Workers take the low ports of a range first, so
-   * each port is tried on all hosts before the next higher one.
+   * The steps that wait for a slot. Lookups come first, together with the addresses that have a single port to try.
+   * Workers take the low ports of `bindPorts` first, so each port of that range is tried on all hosts before the next
+   * higher one.
    */
   readonly #waiting = new RankedQueue<Step>();
   readonly #running = new Set<Step>();
@@ -274,7 +287,8 @@ export function createJoin(
     done: (contacted, failures, reached) => {
       if (contacted === 0) return done(failures.length === 0 ? null : joinError(failures), 0);
       context.pushPull.followUp();
-      // Seeds that list all replicas include those that are still starting, so do not warn of their closed ports.
+      // If the seeds list this node, or another address of the same name has answered, they probably list all replicas,
+      // including those that are still starting. So a closed port is no reason to warn.
       const isStarting = ({ error, target }: JoinFailure): boolean =>
         (joiner.listsUs || reached.has(target)) && isClosedPort(error);
       const attempts = failures.filter((it) => !it.isOurs && !isStarting(it)).map(asAttempt);
@@ -285,7 +299,7 @@ export function createJoin(
   return joiner;
 }
 
-/** Notes how one contact of a search ended. @returns its error, once all have failed */
+/** Notes how the contact with one port of a host ended. @returns the error to report, once all ports have failed */
 function endOfSearch(search: Search, error: GossipError | null): GossipError | null {
   search.open -= 1;
   search.isFound ||= error === null;

@@ -9,11 +9,12 @@ import { bindingOf, bindingsAt } from './network-marker-sockets.ts';
  * Finds out which service each other process on this host's range of ports belongs to, even if that process is paused
  * or has another key.
  *
- * A marker socket is a local socket whose existence shows a fact about the process at a port. Each caller of
- * `joinCluster()` holds one for its port and each of its names, and one for the port alone. The latter distinguishes
- * another service from an unidentified process: an earlier release, a node from `create()`, or an unrelated program.
- * Marker sockets decide only which processes a start waits for. Every local process is still contacted, and keys and
- * labels decide which ones are members.
+ * A marker socket is a local socket that carries no data: its name states a fact about the process at a port, and other
+ * processes test whether it exists. Each caller of `joinCluster()` holds one marker for its port together with each of
+ * its service names, and one for the port alone. The marker for the port alone distinguishes another service from an
+ * unidentified process: an earlier release, a node from `create()`, or an unrelated program. Marker sockets decide only
+ * which processes a start waits for. Every local process is still contacted, and keys and labels decide which ones are
+ * members.
  */
 
 type Context = Uses<'config' | 'delegates' | 'endpoints' | 'ports'> & {
@@ -58,8 +59,8 @@ export class LocalProcesses {
   }
 
   /**
-   * The local processes that must answer a start without seeds themselves, even if gossip has already made them
-   * members.
+   * The local processes from which a node without seeds needs an answer of their own before it becomes ready, even if
+   * gossip has already made them members. It leaves out the processes of other services that share no network with us.
    */
   get awaited(): Address[] {
     const { networkMarkers } = this.#context;
@@ -74,14 +75,15 @@ export class LocalProcesses {
     return [...this.#identities.keys()].map((port) => ({ host, port }));
   }
 
-  /** Takes the marker sockets. Call as soon as the port is bound. */
+  /** Creates this process's marker sockets. Call it as soon as the port is bound. */
   start(bound: Address): void {
     const { delegates, ports } = this.#context;
     const { markerSockets } = ports.transport;
     if (delegates.service === undefined || markerSockets === undefined) return;
     this.#markerSockets = markerSockets;
     this.#binding = bindingOf(bound);
-    // The name comes first, so that a replica never looks like another service.
+    // The marker of the name is created before that of the port. A process with only the port's marker would look like
+    // another service to its replicas.
     this.addName(delegates.service.name);
     this.#releasePort = markerSockets.hold(this.#binding, () => this.#doWithoutMarkers());
     // A sandbox may let us create a marker socket and still hide it, so check that it is visible.
@@ -112,7 +114,10 @@ export class LocalProcesses {
     return this.#names.has(name);
   }
 
-  /** Whether a connection to this address should begin with `identify`. */
+  /**
+   * Whether an address may belong to another process on this host, whose marker sockets `identify()` should read before
+   * we send it a request.
+   */
   isLocalProcess(address: Address): boolean {
     const { config, endpoints } = this.#context;
     if (this.#markerSockets === null) return false;
@@ -124,7 +129,10 @@ export class LocalProcesses {
     return endpoints.find(address) === undefined;
   }
 
-  /** Whether a connection from this host may come from a local process that has read this process's marker sockets. */
+  /**
+   * Whether a connection from `host` may come from a local process that has read our marker sockets. Only such a
+   * process may begin its stream with the prefix that says that it belongs to another service.
+   */
   mayBeLocalProcess(host: string): boolean {
     return this.#context.delegates.service !== undefined && this.#isThisHost(host);
   }
@@ -158,8 +166,10 @@ export class LocalProcesses {
   }
 
   /**
-   * @param name - if this is one of our service names, only a process with that name is a replica. Otherwise a process
-   * with any of our names is
+   * Says whether the process at an address belongs to our service.
+   *
+   * @param name - if this is one of our service names, only a process with that name is a replica. Otherwise any
+   * process that shares one of our names is a replica.
    */
   kindOf({ host, port }: Address, name = ''): ProcessKind {
     const { config, delegates } = this.#context;
@@ -198,8 +208,8 @@ export class LocalProcesses {
   }
 
   /**
-   * Gives up the marker socket of the port, and stops reading those of others. Without the marker socket of one of its
-   * names, this process would look like another service to its own replicas.
+   * Stops using marker sockets after one of ours has failed. It closes the marker of the port too, because with that
+   * marker and without the marker of a name, this process would look like another service to its own replicas.
    */
   #doWithoutMarkers(): void {
     if (this.#markerSockets === null) return;

@@ -23,16 +23,19 @@ interface Entry extends Peer {
  * partition, so members share the work: a cluster that lost m members makes m attempts per interval in
  * total, at most one per member. The most overdue target goes first, so none is skipped for long.
  *
- * A packet from a lost member's address skips the backoff. A node that misses the gossip about a healed
- * partition still gets packets from the other side, and would otherwise wait up to 20 ticks. Each member
- * may skip once per pause, because one that we refuse to admit keeps sending.
+ * A packet from a lost member's address triggers an attempt ahead of the backoff. A node that misses the gossip about a
+ * healed partition still gets packets from the other side, and would otherwise wait up to 20 ticks. Each lost member
+ * can trigger only one such attempt per backoff interval, because a member that we refuse to admit keeps sending.
  */
 export class LostMembers {
   readonly #random: Random;
   readonly #tickMs: number;
   /** In the order of their failure. */
   readonly #byName = new Map<string, Entry>();
-  /** Accumulated fraction of an attempt. It starts at a random value, so that members take turns. */
+  /**
+   * This member's share of the cluster's attempts, added up over the ticks. An attempt is made whenever it reaches 1.
+   * It starts at a random value, so that members take turns.
+   */
   #due = 0;
   /** The last lost member whose address sent a packet in this tick. */
   #heard: Entry | null = null;

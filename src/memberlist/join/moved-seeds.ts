@@ -11,8 +11,8 @@ type Context = Uses<'config' | 'local' | 'ports' | 'table' | 'warn'>;
 const MAX_HOSTS = 8;
 
 /**
- * Warns if nothing listens at a seed's port, but something does at another port of `bindPorts` on that host. A member
- * moves there when its successor starts before it has stopped, as in a reload.
+ * Warns if nothing listens at a seed's port, but something does at another port of `bindPorts` on that host. That
+ * happens in a reload: the new process starts while the old one still holds the port, and so takes another.
  *
  * The node only opens a connection and closes it again. It does not join there, because the port may have been named to
  * keep two clusters apart, and it sends nothing that another cluster would warn about.
@@ -26,7 +26,10 @@ export class MovedSeeds {
     this.#context = context;
   }
 
-  /** Searches the hosts at which every seed names a closed port and no member is known, each host once. */
+  /**
+   * Tries the other ports of a seed's host, if all the ports that the seeds name there are closed and no member is
+   * known on that host. Each host is searched only once.
+   */
   check(seeds: readonly SeedHost[]): void {
     const { config, table } = this.#context;
     if (config.bindPorts === null) return;

@@ -4,7 +4,7 @@ import type { Uses } from '../member-context.ts';
 
 /** Stands for the host of a process that listens on all addresses. */
 const ANY_HOST = '*';
-/** Each marker socket takes a file descriptor. */
+/** The most networks that get a marker socket. There is a limit because each socket takes a file descriptor. */
 const MAX_MARKERS = 64;
 
 /** Returns a bound address as it appears in the names of marker sockets. */
@@ -21,8 +21,9 @@ export function bindingsAt(address: Address): string[] {
  * Holds a marker socket (`local-processes.ts`) for each network that this node is on. The other processes on this host
  * can read them even while this one is paused.
  *
- * These marker sockets differ from those of a service's names (`local-processes.ts`). Two projects with different keys
- * may each have a network of one name, so such a local process is waited for only until it answers or refuses.
+ * These markers prove less than those of a service's names. Two projects with different keys may each have a network of
+ * the same name. So a process that shares only a network with us is waited for until it answers or refuses, and its
+ * refusal does not keep this node from becoming ready.
  */
 export class NetworkMarkerSockets {
   readonly #context: Uses<'config' | 'delegates' | 'ports'>;
@@ -38,7 +39,10 @@ export class NetworkMarkerSockets {
     this.#context = context;
   }
 
-  /** Nobody looks for a node at a port that the system has chosen, so that node takes no marker sockets. */
+  /**
+   * Notes the bound address, which is part of each marker's name. If the system has chosen the port, no other process
+   * will look for this node there, so it creates no marker sockets.
+   */
   start(bound: Address): void {
     const { bindPort, bindPorts } = this.#context.config;
     if (bindPorts !== null || bindPort !== 0) this.#binding = bindingOf(bound);
@@ -57,7 +61,8 @@ export class NetworkMarkerSockets {
   }
 
   /**
-   * Whether a local process is on a network. The first call begins to find out, and the result is null until `onSeeds`.
+   * Whether a local process is on a network. The first call starts to read its marker sockets. The result is null until
+   * that read ends, which `ReadinessDelegate.onSeeds()` reports.
    */
   isOn(address: Address, network: string): boolean | null {
     const found = this.#found.get(address.port) ?? new Map<string, boolean | null>();

@@ -9,7 +9,7 @@ import { checkVolume, ownFileRules } from '../own-files.ts';
 export interface PeersFile {
   /** Writes a pending change now. Resolves once all writes have ended, and never rejects. */
   flush(): Promise<void>;
-  /** Like `flush`, and saves nothing afterwards. */
+  /** Writes a pending change as `flush()` does, and saves nothing afterwards. */
   close(): Promise<void>;
 }
 
@@ -32,7 +32,7 @@ export function keepPeersFile(
   let isOpen = true;
   let isVolumeChecked = false;
   let saved = '';
-  /** The last list that had a peer. */
+  /** The file's text for the latest member list that had at least one peer. */
   let latest: string | null = null;
   /** The queued texts, of which the first is being written. Two writes at once would share a temporary file. */
   const writes: string[] = [];
@@ -102,7 +102,7 @@ export function keepPeersFile(
   return { flush, close };
 }
 
-/** Skips an invalid entry, so that one typo does not lose the other peers. */
+/** Parses the peers file. It skips an invalid entry with a warning, so that one typo does not lose the other peers. */
 function parsePeers(
   { local, warn }: Uses<'local' | 'warn'>,
   path: string,

@@ -129,7 +129,10 @@ export class Rejoin {
     return this.#file?.flush();
   }
 
-  /** Calls back once a member has answered, or the saved peers have not. At once without a peers file. */
+  /**
+   * Calls back once a member has answered, or the first attempt to reach the saved peers has failed or timed out.
+   * Without a peers file, it calls back at once.
+   */
   afterFirstSearch(done: () => void): void {
     if (this.#firstSearch === null) done();
     else this.#firstSearch.waiting.push(done);
@@ -188,7 +191,10 @@ export class Rejoin {
     return ticker;
   }
 
-  /** An unanswered dial stays open until the next attempt, so TCP's own retries cover the pause between them. */
+  /**
+   * Pings the failed member that is due, and exchanges member lists if it answers. An unanswered dial stays open until
+   * the next attempt, so TCP's own retransmissions keep trying during the pause between attempts.
+   */
   #pingLost(): void {
     const { config, counters, ownAddress, pinger, ports, table } = this.#context;
     const now = ports.clock.now();
@@ -209,7 +215,10 @@ export class Rejoin {
     this.#ping = { startedAt: now, cancel };
   }
 
-  /** The seeds, the empty ports of `bindPorts` on this host and, if this node is alone, the saved peers. */
+  /**
+   * Returns the seeds, and the ports of `bindPorts` on this host at which no member is known. While this node is alone,
+   * it adds the saved peers.
+   */
   #searchTargets(): JoinTarget[] {
     const { savedPeers, localPorts } = this.guesses();
     return [...savedPeers, ...this.#context.seeds.targets, ...localPorts];
@@ -247,7 +256,10 @@ export class Rejoin {
 /** Saved peers that neither answer nor refuse hold up the first sync of a network for this long. */
 const FIRST_SEARCH_MS = 3_000;
 
-/** At one retry a second, this is enough for the oldest dial to time out before the limit is reached. */
+/**
+ * The most rounds of `askAgain()` that run at once. At one round a second, the dials of the oldest round time out
+ * before this limit is reached.
+ */
 const MAX_RETRIES_AT_ONCE = 32;
 
 /** Maximum members to contact when rejoining. One answer is enough. */

@@ -79,7 +79,8 @@ export class SameHost {
     );
     let left = ports.length;
     for (const address of ports) {
-      // Only a node with this name answers.
+      // The ping carries our own name. Only a node with that name answers it, so an answer shows that the name is
+      // taken.
       const peer = { name: local.name, address };
       const cancel = pinger.streamPing(peer, 2 * config.probe.timeoutMs, (outcome, error) => {
         const isEmpty = outcome === 'refused' || error?.fields['isConnected'] === false;
@@ -118,9 +119,10 @@ export class SameHost {
   }
 
   /**
-   * Ends the scan or the contact early if a second has passed, and only processes of other services have yet to answer.
+   * Ends the scan of the ports, or the joins that follow it, early if a second has passed and only processes of other
+   * services have yet to answer.
    *
-   * @returns the function that ends the step in the ordinary way. `done` is called only once
+   * @returns the function to call when all processes have answered. Either way, `done` is called only once.
    */
   #endsWithoutStrangers(unanswered: () => readonly Address[], done: () => void): () => void {
     const { localProcesses, ports } = this.#context;

@@ -9,8 +9,8 @@ type Context = Uses<'config' | 'local' | 'ports' | 'table' | 'warn'> & {
 };
 
 /**
- * A member is probed about once a second, so a node that others can reach has almost surely been probed after this
- * time.
+ * The delay between a change of the seeds and the checks. A member is probed about once a second, so if others can
+ * reach this node, a probe has almost surely arrived by then and has made the checks unnecessary.
  */
 const CHECK_AFTER_MS = 3_000;
 
@@ -19,13 +19,16 @@ const CHECK_AFTER_MS = 3_000;
  * another network than its seeds, or a seed names a port at which its member no longer listens.
  *
  * The checks run a moment after the seeds have changed. They end for good once another machine has probed this node,
- * because that shows that it is found and reached. They only warn, and each cause once.
+ * because that shows that others have found it and can reach it. The checks change nothing, and warn of each cause only
+ * once.
  */
 export class SeedChecks {
   readonly #context: Context;
   readonly #moved: MovedSeeds;
   #timer: Timer | null = null;
-  /** The seeds and the own address at the latest check of the routes. */
+  /**
+   * This node's address and the seeds' hosts at the latest check of the routes, so that the same check is not repeated.
+   */
   #checked = '';
   #hasNamedAddress = false;
   #isOver: boolean;

@@ -3,7 +3,7 @@
  * them parse as host names, so the only other sign would be that DNS does not know them.
  */
 
-/** The first match counts. */
+/** The pattern of each mistake, with the advice for it. The first match counts. */
 const MISTAKES: readonly (readonly [RegExp, string])[] = [
   [
     /\$[{(\w]|\{\{|%\w+%/,
@@ -17,7 +17,10 @@ const MISTAKES: readonly (readonly [RegExp, string])[] = [
   [/[,;]/, 'is a list: give each seed by itself'],
 ];
 
-/** Says what is wrong with a seed and names the right form, worded to follow the seed. Null if no mistake is known. */
+/**
+ * Says what is wrong with a seed and how to write it, or returns null if no mistake is known. The text continues a
+ * sentence whose subject is the seed.
+ */
 export function seedMistake(text: string): string | null {
   return MISTAKES.find(([pattern]) => pattern.test(text))?.[1] ?? null;
 }

@@ -16,9 +16,11 @@ const MAX_SEEDS = 16;
  * Finds out whether this machine reaches its seeds only from another network than that of the advertised address: over the
  * other address family, or through another interface such as a tunnel. Members there probably cannot dial that address.
  *
- * An advertised address that the machine does not have is taken on trust, because traffic is forwarded from it.
+ * If none of the machine's interfaces has the advertised address, nothing is checked, because traffic is presumably
+ * forwarded from that address to this machine.
  *
- * @param found - called only if so, with the address to advertise instead
+ * @param found - called only if the advertised address looks wrong, with a route whose `source` is the address to
+ * advertise instead
  */
 export function findBetterHost(
   transport: Transport,
@@ -39,7 +41,7 @@ export function findBetterHost(
     return network.allows(source) || (isBridged && isV6(source) === isV6(advertised));
   };
   const remote = seeds.filter((host) => !isLocalScope(host));
-  // This machine's own entry in the seeds counts only while it is the only one.
+  // The route to one of this machine's own addresses says little, so such a seed is checked only if there is no other.
   const others = remote.filter((host) => interfaceOf(host) === undefined);
   const isOtherFamily = (host: string): number => Number(isV6(host) !== isV6(advertised));
   const asked = (others.length > 0 ? others : remote)

@@ -29,15 +29,21 @@ export interface Seeker {
  */
 export type Seeds = (node: Seeker, signal: AbortSignal) => AsyncIterable<readonly JoinTarget[]>;
 
-/** What a source knows about one of its lists. A list without an origin counts as complete and current. */
+/**
+ * What a seed source knows about how complete one of its lists is. A list that has no such record counts as complete
+ * and current.
+ */
 export interface ListOrigin {
   /** Why the list may lack seeds, such as a source that has not answered. */
   readonly missing?: string | undefined;
-  /** Whether they are missing because a server is known to be down or out of reach. */
+  /** Whether the seeds are missing because a server is known to be down or out of reach. */
   readonly isOutage?: boolean;
-  /** For the list of a registry: why running members may be unregistered at this moment, if they may. */
+  /**
+   * Set if the list comes from a registry in which members enter themselves. It returns the reason why running members
+   * may be missing from the registry right now, or undefined if there is no such doubt.
+   */
   readonly unregistered?: () => string | undefined;
-  /** The parts of the list that are answers of DNS. */
+  /** The parts of the list that come from DNS SRV answers, each with the name that was looked up. */
   readonly services?: readonly { readonly name: string; readonly targets: readonly JoinTarget[] }[];
 }
 

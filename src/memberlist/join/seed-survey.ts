@@ -23,8 +23,9 @@ import type { ListOrigin } from './seed-source.ts';
  * Records how the seeds have responded, and decides whether this node may conclude that no cluster exists yet.
  *
  * A seed that is an IP address cannot be out of date, so it is enough to have tried it. A DNS answer may come from a
- * cache. It is current once it lists this node, because it is then newer than the node. Every host in it must also have
- * replied in some way.
+ * cache, and so lack members. It counts as current once it lists this node, because it is then newer than the node.
+ * Every host in the answer must also have replied in some way. Each reason why a cluster may still exist is called a
+ * blocker. A worker is one of several processes that share the ports of `bindPorts` on a host.
  */
 
 type Context = Uses<'config' | 'delegates' | 'local' | 'ports' | 'table' | 'warn'> & {
@@ -174,7 +175,8 @@ export class SeedSurvey {
     const lost = records.filter((it) => !isMember(it) || isTwin(it));
     const isAstray = others.length > 0 && lost.length === others.length;
     this.#contacting.set(formatAddress(address), isAstray);
-    // If the sender lists no other member, the one with this node's address is the sender, and no earlier process.
+    // A record with this node's address could stem from an earlier process at that address. But if it is the only
+    // member that the seed lists, it is the seed itself, which therefore advertises the same address as we do.
     if (records.some(isTwin) && nodes.filter(isMember).length === 1)
       warn.sharedAddress(address, local.address);
   }
@@ -240,7 +242,7 @@ export class SeedSurvey {
       .filter(({ host, port }) => host === local.address.host && range.includes(port))
       .map(({ port }) => ({ host: workersHost(config), port }))
       .filter((it) => this.mayHideWorker(it));
-    // Without an answer to a lookup, nobody knows whether those hosts are still seeds.
+    // A failed lookup is a blocker too, because we then cannot tell whether the failed members' hosts are still seeds.
     return [...this.#failedLookups(), ...ofSeeds, ...workers.map(unheardWorker)];
   }
 
@@ -250,7 +252,10 @@ export class SeedSurvey {
     return typeof outcome === 'object' ? outcome.refusal : null;
   }
 
-  /** Whether the search for local workers has yet to rule out a frozen one at an address. */
+  /**
+   * Whether a paused (frozen) worker may be at an address: no contact with it has ended yet, it accepted a connection
+   * and stayed silent, or its answer is outdated.
+   */
   mayHideWorker(address: Address): boolean {
     const outcome = this.#outcomes.get(formatAddress(address));
     return outcome === undefined || outcome === 'frozen' || outcome === 'outdated';
@@ -291,7 +296,8 @@ export class SeedSurvey {
       // A member that wakes from a pause answers before it has refuted its failure.
       if (outcome === 'answered' || outcome === 'astray')
         return [{ kind: 'unheard', text: `the seed ${seed} answers, but is no member again yet` }];
-      // A frozen process accepts connections only until its backlog is full, and then drops them.
+      // A connection that times out counts too, because a paused process accepts connections only until its backlog is
+      // full.
       if (outcome !== 'silent' && !this.mayHideWorker(dialled)) return [];
       return [{ kind: 'silent', text: `the seed ${seed} has not answered${FAILED_THERE}` }];
     });
@@ -319,8 +325,9 @@ export class SeedSurvey {
   }
 
   /**
-   * A worker that wakes from a pause answers before it has refuted its failure. Until then we do not know which
-   * networks it is on, so its answer counts as outdated.
+   * Whether an address belongs to a worker on this host that counts as failed. A worker that wakes from a pause answers
+   * before it has refuted its failure. Until then we do not know which networks it is on, so its answer counts as
+   * outdated.
    */
   #isFailedWorker({ host, port }: Address): boolean {
     const { config, local, table } = this.#context;
@@ -383,8 +390,9 @@ export class SeedSurvey {
     const unheard = isOwnRange ? localPorts.find((it) => this.mayHideWorker(it)) : undefined;
     if (unheard !== undefined)
       return { kind: 'silent', text: `the seed ${formatAddress(unheard)} has not answered` };
-    // A worker that answers searches the other ports of its host itself. From here, a firewall or a sidecar would make
-    // the empty ones look silent. The price is that a frozen worker beside it is overlooked.
+    // One answer is enough for a host, because the worker that gave it searches the other ports of its host itself. We
+    // cannot judge those ports from here: a firewall or a sidecar proxy would make the unused ones look silent. The
+    // price is that we overlook a paused worker beside the one that answered.
     if (hasAnswered) return null;
     if (outcomes.includes('astray')) {
       const text = `the seed ${host} answers, but advertises an address at which this member does not reach it (NETWORKDB_ADVERTISE sets that address)`;
@@ -403,15 +411,16 @@ export class SeedSurvey {
   }
 
   /**
-   * If this node listens on IPv4 alone, its replicas do too, so a closed port at another machine's IPv6 address shows nothing.
-   * That is harmless if the seeds also have the machines' IPv4 addresses.
+   * Returns a blocker if a closed port proves nothing because of its IP version. If this node listens on IPv4 alone,
+   * its replicas do too, so one may be running on a machine whose IPv6 address refuses connections. There is no blocker
+   * if the seeds also have the machines' IPv4 addresses.
    */
   #ipFamilyBlocker(target: JoinTarget, host: string): BootstrapBlocker | null {
     const { config, local } = this.#context;
     const isOurs = (it: string): boolean => isLocalScope(it) || isOwnHost(this.#context, it);
     if (!isV6(host) || isV6(config.bindAddress ?? local.address.host) || isOurs(host)) return null;
     const all = this.#targets.flatMap((each) => this.#hostsOf(each));
-    // Seeds that list this machine with both versions do the same for the others.
+    // If the seeds list this machine with both an IPv4 and an IPv6 address, we assume that they list the others so too.
     const hasBoth = all.includes(local.address.host) && all.some((it) => isV6(it) && isOurs(it));
     const aliases = hasBoth ? all : this.#hostsOf(target);
     if (aliases.some((it) => !isV6(it) && !isOurs(it))) return null;
@@ -423,8 +432,9 @@ export class SeedSurvey {
   #outcomeAt(address: Address, isOwnRange: boolean): Outcome | undefined {
     if (isOwnAddress(this.#context, address)) return 'closed';
     const outcome = this.#outcomes.get(formatAddress(address));
-    // A sidecar accepts connections to empty ports too, but it leaves loopback alone. So on this node's own host, only the
-    // search for local workers can show a frozen one.
+    // A sidecar proxy accepts connections to unused ports too, which makes them look like paused workers. It does not
+    // intercept loopback. So on this node's own host we ignore such outcomes, and rely on the search for local workers,
+    // which uses loopback.
     return isOwnRange && (outcome === 'frozen' || outcome === 'unclear') ? 'closed' : outcome;
   }
 
@@ -455,7 +465,10 @@ export function isOwnAddress(context: Uses<'local' | 'ports'>, { host, port }: A
   return port === context.local.address.port && isOwnHost(context, host);
 }
 
-/** Includes loopback, to which `/etc/hosts` often maps the host name. */
+/**
+ * Whether a host is one of this machine's addresses. That includes loopback, to which `/etc/hosts` often maps the
+ * machine's name.
+ */
 export function isOwnHost({ local, ports }: Uses<'local' | 'ports'>, host: string): boolean {
   if (host === local.address.host) return true;
   // If this node advertises a loopback address, such as 127.0.0.2, any other loopback address belongs to another
