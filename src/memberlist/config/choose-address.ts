@@ -47,8 +47,8 @@ export function chooseAdvertiseHost(bound: Address, interfaces: Interfaces): str
 }
 
 /**
- * Returns the other addresses at which peers might reach this machine. There are none if the system names its default
- * route, because the choice is then no guess.
+ * Returns the other addresses at which peers might reach this machine, for the warning that the advertised address is a
+ * guess. The list is empty if an interface is known to have the default route, because the choice is then no guess.
  */
 export function rivalsOf(chosen: string, interfaces: Interfaces): string[] {
   if (interfaces.some(({ hasDefaultRoute }) => hasDefaultRoute === true)) return [];

@@ -54,8 +54,8 @@ export interface VersionedNode {
 /**
  * Returns the first incompatible node, or null if there is none.
  *
- * The range that every alive node understands is computed over both sides; every node's current
- * protocol and delegate version must lie in it.
+ * It computes the range of versions that all live nodes in both lists understand. Every node's current protocol version
+ * and delegate version must lie in that range.
  *
  * @param theirs - the peer's records; only alive nodes count
  * @param ours - the local records; alive and suspect nodes count

@@ -203,7 +203,10 @@ export interface MemberlistOptions {
   readonly runtime?: RuntimeOptions;
 }
 
-/** The options whose resolved form differs from the given one. Null means that none was given. */
+/**
+ * The options whose type in the resolved config differs from the type that the user gives. Null means that the option
+ * was left out.
+ */
 interface Converted {
   readonly nodeName: string | null;
   readonly bindAddress: string | null;
@@ -245,7 +248,8 @@ export function readMemberlistOptions(
   { hasTables }: { readonly hasTables: boolean } = { hasTables: false },
 ): MemberlistConfig {
   rule.requireGroup(options, validator);
-  // Other defaults and checks depend on these. If one is invalid, its own rule reports that.
+  // Other defaults and checks depend on the next three options, so they are read first. If one is invalid, its own rule
+  // below reports that.
   const profile = PROFILES.find((name) => name === options.profile) ?? 'lan';
   const wire = WIRE_NAMES.find((name) => name === options.wire) ?? 'protobuf';
   const packetBytes = options.maxPacketBytes ?? 1400;
@@ -462,7 +466,10 @@ export interface RuntimeOptions {
   readonly onListenerThrow?: ((error: unknown) => void) | undefined;
 }
 
-/** Checks only the kind of each port. `resolvePorts` fills in the defaults, so the config keeps none of them. */
+/**
+ * Checks only the type of each system service in `runtime`. The config keeps none of them: `resolvePorts()` in
+ * `ports.ts` takes them from the options and fills in the defaults.
+ */
 function checkRuntime(given: unknown, path: string, validator: Validator): void {
   const port = rule.where(null, 'an object', rule.isGroup);
   const rules: Record<keyof RuntimeOptions, Rule<null>> = {
@@ -479,7 +486,10 @@ function checkRuntime(given: unknown, path: string, validator: Validator): void 
   rule.group(rules)(given, path, validator);
 }
 
-/** Checks the logger and returns null, because the logger is kept with the ports and not in the config. */
+/**
+ * Checks the logger and returns null, because the logger is kept with the system services (`ports.ts`) and not in the
+ * config.
+ */
 function checkLogger(given: unknown, path: string, validator: Validator): null {
   rule.where(null, 'an object with debug, info, warn, error', isLogger)(given, path, validator);
   return null;

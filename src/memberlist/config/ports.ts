@@ -34,7 +34,7 @@ export function runtimeOf({
 }
 
 /**
- * Fills in the Node implementation of each port that was not supplied.
+ * Fills in the Node implementation of each system service that the user did not supply.
  *
  * @param dns - configures the default resolver, or a custom resolver's timeout; omit it for the defaults
  */
