@@ -29,8 +29,8 @@ export interface UserDelegate {
    */
   getBroadcasts?(overheadBytes: number, limitBytes: number, freshOnly: boolean): Uint8Array[];
   /**
-   * Whether `getBroadcasts` has messages. Without this hook, `getBroadcasts` is polled at every gossip tick.
-   * After it returns false, it is not called again until the next `nudge`.
+   * Whether `getBroadcasts` has messages. Without this hook, `getBroadcasts` is polled at every gossip tick. After the
+   * hook has returned false, it is not called again until the layer above announces new messages with `nudge`.
    *
    * @internal
    */
@@ -46,7 +46,12 @@ export interface UserDelegate {
    * @internal
    */
   stateSum?(): Uint8Array;
-  /** Replaces `localState` for a peer whose `stateSum` differs, and may omit what it has. @internal */
+  /**
+   * Called in place of `localState` for a peer whose `stateSum` differs from ours. It may leave out the parts that the
+   * peer's checksum shows it to have.
+   *
+   * @internal
+   */
   differingState?(peerChecksum: Uint8Array): Uint8Array;
   /** Receives a peer's state, after its member records were merged. The state is never empty. */
   mergeRemoteState?(state: Uint8Array, join: boolean): void;
@@ -66,7 +71,10 @@ export interface MemberObserver {
   onUpdate?(member: Member): void;
 }
 
-/** One argument that the library always passes. A program that calls a hook itself may omit it. */
+/**
+ * Declares one argument as a rest parameter. The library always passes it, but a program that calls a hook itself may
+ * omit it.
+ */
 type Passed<T> = T[];
 
 /** Decides which nodes may be members. Hooks are called inline, and throwing counts as a rejection. */
@@ -124,7 +132,7 @@ export interface MemberlistDelegates {
   readonly longLived?: LongLivedAcceptor;
   /** Tells the layer above of changes that may affect whether this node is ready. @internal */
   readonly readiness?: ReadinessDelegate;
-  /** Given if `joinCluster()` starts the node. @internal */
+  /** Describes the service that this process belongs to. Set only if `joinCluster()` starts the node. @internal */
   readonly service?: LocalService | undefined;
   /** Answers operator queries. @internal */
   readonly above?: AnswersAbove;

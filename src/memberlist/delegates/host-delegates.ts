@@ -42,11 +42,16 @@ export function hostDelegates(
   return { ...given, ...Object.fromEntries(groups) } as MemberlistDelegates;
 }
 
-/** @throws StateError with `ERR_ARGUMENT_INVALID` for a misspelling of `admission` or its hooks, which would admit everybody */
+/**
+ * Checks the application's delegates for misspelt names.
+ *
+ * @throws StateError with `ERR_ARGUMENT_INVALID` for a misspelling of `admission` or its hooks, because ignoring it
+ * would admit every node
+ */
 export function checkDelegates(given: MemberlistDelegates, warn: UsageWarner): void {
   tolerateFields({ what: 'delegates', known: GROUPS, decisive: ['admission'] }, given, warn);
   const known = ['admitMember', 'admitMerge'];
-  // A delegate may have other fields for its own use.
+  // Unknown fields raise no warning here, because a delegate may have fields for its own use.
   tolerateFields({ what: 'admission', known, decisive: known }, given.admission, {
     usage: () => undefined,
   });

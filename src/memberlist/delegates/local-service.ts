@@ -1,4 +1,7 @@
-/** What `joinCluster()` knows of its process. */
+/**
+ * What `joinCluster()` tells the membership layer about the service that this process is a replica of.
+ * `join/local-processes.ts` uses it to decide which other processes on this host a start waits for.
+ */
 export interface LocalService {
   readonly name: string;
   readonly hasSeeds: boolean;

@@ -40,7 +40,10 @@ export type LongLivedAcceptor = (
 
 /** Callbacks for the result of a dial. */
 export interface LongLivedDialler {
-  /** Called when the peer's host has accepted the connection, which it does however busy the peer is. */
+  /**
+   * Called when the peer's operating system has accepted the connection. It does that even if the peer's process is
+   * busy or paused.
+   */
   onConnected?(): void;
   /** Called when the peer accepts the stream. */
   onAnswer(answer: Uint8Array, stream: LongLivedStream): LongLivedHandlers;

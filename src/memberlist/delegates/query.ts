@@ -1,9 +1,9 @@
 import { CodecError } from '../../runtime/index.ts';
 
 /*
- * Operator queries to one member, over a long-lived stream (`streams/long-lived-streams.ts`). The query is the
- * stream's greeting, in JSON; a channel greeting never starts with a brace. The answer is JSON lines,
- * split into records without regard to line breaks:
+ * An operator's tool sends a query to one member over a long-lived stream (`streams/long-lived-streams.ts`). The query
+ * is the stream's first message (its greeting), in JSON. The opening brace marks it as a query, because no other
+ * greeting starts with one. The answer is JSON lines, split into the stream's records without regard to line breaks:
  *
  *   client                                  member
  *     {"ask":"status"} ----------------------->
@@ -107,7 +107,7 @@ export function readLine(text: string): AnswerLine {
 export const BODY_RECORD = 1;
 export const RECORD_BYTES = 65_536;
 const OPENING_BRACE = 0x7b;
-/** Fits the names of a network, a table and a key, or of 50 members. */
+/** The size limit of a query. It leaves room for the names of a network, a table and a key, or of 50 members. */
 const MAX_QUESTION_BYTES = 32_768;
-/** Fits a 1 MiB value, with each byte escaped as up to six characters. */
+/** The length limit of a line. It leaves room for a 1 MiB value with each byte escaped as up to six characters. */
 const MAX_LINE_LENGTH = 8 * 1024 * 1024;

@@ -12,8 +12,8 @@ import type { Address } from '../../runtime/index.ts';
 export interface BootstrapBlocker {
   /**
    * - `refused`: a seed has refused this node, so there is a cluster, and waiting does not help.
-   * - `disputed`: one worker refuses this node, and another accepts it. Either the key of both is wrong, or two clusters
-   *   share a range of ports.
+   * - `disputed`: one process refuses this node, and another accepts it. Either this node and the accepting process
+   *   both have the wrong key, or two clusters share a range of ports.
    * - `outage`: every lookup has failed, so this node has nobody to ask.
    * - `silent`: a host or a seed source has not answered, or some of the lookups have failed.
    * - `unheard`: a process in this host's range of ports has not answered. It need not be a seed, or even a member.
@@ -42,9 +42,12 @@ export interface BootstrapBlocker {
 /** What the layer above knows of a network that this node is joining. */
 export interface Joining {
   readonly network: string;
-  /** Whether no other member is on it. */
+  /** Whether no other member is on the network. */
   readonly isAlone: boolean;
-  /** Whether another member is ready on another network. That one has found the cluster, so a silent seed hides no other cluster. */
+  /**
+   * Whether another member is ready on another network. That member has already found the cluster, so we need not wait
+   * for a silent seed.
+   */
   readonly knowsReadyMember: boolean;
   /**
    * The addresses at which members of this network have failed. Silence there is a blocker even if another member is
@@ -55,8 +58,9 @@ export interface Joining {
 
 /**
  * Why a member is suspected. `silent`: it missed a probe, although its host accepted the connection. `unreachable`: it
- * missed a probe, with no such sign of its host. `refused` and `closed`: its link broke, and a new connection was then
- * refused, or accepted and closed.
+ * missed a probe, and its host accepted no connection. `refused`: its link (the long-lived stream between it and this
+ * node) broke, and a new connection was refused. `closed`: its link broke, and a new connection was accepted and then
+ * closed.
  */
 export type SuspicionReason = 'silent' | 'unreachable' | 'refused' | 'closed';
 
@@ -92,28 +96,34 @@ export interface ReadinessEvidence {
   ownAddress(): Address;
   /** The other process that the cluster lists under this node's name, or null. */
   nameHolder(): Address | null;
-  /** Calls back once it is known whether that process still runs; at once if there is none. */
+  /**
+   * Calls back once it is known whether the process that `nameHolder()` returns still runs. If there is no such
+   * process, it calls back at once.
+   */
   afterNameCheck(done: () => void): void;
   /** Pings a member. `done` is called when it has answered or the time is up. */
   roundTrip(member: string, timeoutMs: number, done: (isAnswered: boolean) => void): void;
-  /** The estimated round trip to a member. It is at most `probe.timeoutMs`, which bounds the waits that grow with it. */
+  /**
+   * The estimated round trip to a member, in milliseconds. It is capped at `probe.timeoutMs`, so that timeouts which
+   * are derived from it stay bounded.
+   */
   roundTripMsTo(member: string): number;
   /** Runs a push/pull with a member now. `done` is told whether the member's state has been merged. */
   pushPull(member: string, done: (hasSucceeded: boolean) => void): void;
   /**
-   * The members that missed the latest quorum probe (`quorum-probe.ts`). Once this has been called, every suspicion
-   * starts a quorum probe.
+   * The members that missed the latest quorum probe, in which this node pings all members to count those that it can
+   * reach (`quorum-probe.ts`). Once this method has been called, every suspicion starts a quorum probe.
    */
   silentMembers(): ReadonlySet<string>;
   /** Probes a member out of turn, because it is late in acknowledging writes. */
   overdue(member: string): void;
   /** Why this node suspects a member, even if it has not gossiped that. Null if it does not. */
   suspicionOf(member: string): SuspicionReason | null;
-  /** Since when a member has been gossiped as suspect, or Infinity. */
+  /** The clock time since which the member table lists a member as suspect, or Infinity if it does not. */
   accusedSince(member: string): number;
   /** Whether the given member, or any member if none is given, has not answered since its link broke. */
   hasBrokenLink(member?: string): boolean;
-  /** When this node last learnt that another may have suspected it. */
+  /** The clock time at which this node last learnt that another member may have suspected it; -Infinity if never. */
   suspectedAt(): number;
   /** The probe interval, or Infinity without probes. */
   suspectAfterMs(): number;
@@ -132,10 +142,10 @@ export interface ReadinessDelegate {
   /** This node has begun to suspect a member, even if it has not gossiped that. */
   onSuspect(): void;
   /**
-   * Others had counted this node as failed.
+   * This node has learnt that other members had counted it as failed.
    *
-   * @param witnesses - the member that declared this node dead or, after a push/pull, all members that the peer lists
-   * as alive
+   * @param witnesses - the members that are taken to have seen it fail: the one that declared this node dead or, if a
+   * push/pull brought the news, all members that the peer lists as alive
    */
   onRejoin(witnesses: readonly string[]): void;
   /** Whether a member with this metadata wants to be told that it counted as failed. */
