@@ -12,7 +12,7 @@ import { maxVersionOf } from './peers.ts';
 
 type Config = Pick<MemberlistConfig, 'wire'>;
 
-/** Size of a record without its name and metadata: field names and numbers. */
+/** The encoded size of a member's record in a push/pull, without the member's name and metadata. */
 const RECORD_BYTES = 60;
 
 /** The largest push/pull that a Go node accepts. */
@@ -40,7 +40,10 @@ export function meansCommonPort(config: MemberlistConfig, port: number): boolean
   return isGoWire(config) && (config.protocolVersion <= 1 || port === 0);
 }
 
-/** Whether members pass a newcomer's announcement around the ring of members. Go nodes only gossip at random. */
+/**
+ * Whether the news of a new member can be passed along a fixed circular order of the members (the gossip ring). Go
+ * nodes only gossip to random members.
+ */
 export function knowsGossipRing(config: Config): boolean {
   return !isGoWire(config);
 }
@@ -70,12 +73,18 @@ export function envelopeFor(
   return peerMaxVersion === undefined ? NO_OPTIONS : { peerMaxVersion };
 }
 
-/** What an inbound stream must have room for, however low the limit for user messages is. */
+/**
+ * The bytes that an inbound stream must be allowed to carry, however low the limit for user messages is. On the
+ * memberlist wire, the largest push/pull must still fit.
+ */
 export function leastStreamBytes(config: Config): number {
   return isGoWire(config) ? wireStreamLimits(config.wire).maxMessageBytes : 0;
 }
 
-/** Estimates how much of Go's limit a push/pull takes. Null if no Go node can get it. */
+/**
+ * Estimates the size of a push/pull, and returns it with the largest size that a Go node accepts. Returns null on the
+ * other wire, where there are no Go nodes.
+ */
 export function sizeForGo(
   config: Config,
   { nodes, userState }: PushPullMessage,
@@ -86,7 +95,10 @@ export function sizeForGo(
   return { size, limit: GO_STATE_BYTES };
 }
 
-/** The callback for each encrypted message. Null unless the wire's cipher limits how often a key may be used. */
+/**
+ * Returns the function to call for each encrypted message, which warns when a key has been used too often. Returns null
+ * if the wire's cipher has no such limit.
+ */
 export function nonceBudgetWatcher(
   config: Config,
   ...parts: Parameters<typeof watchNonceBudget>

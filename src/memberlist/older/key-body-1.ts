@@ -15,12 +15,15 @@ import {
 /*
  * The body of a key datagram as members of 0.2 write it, and its translation to and from a `KeyMessage`.
  *
- * Such a member replaces all its keys with those in a newer message, and cannot be told of a key without
- * being sent it. So a key that we may not send is written only into a datagram that the key itself seals,
- * where it tells the reader nothing new.
+ * Such a member replaces all its keys with those in a newer message, and the format cannot name a key by its
+ * fingerprint alone. So a key that we may not send is written only into a datagram that this same key encrypts (seals).
+ * Whoever can read that datagram has the key already.
  */
 
-/** The fields of a body. Null stands for a new key that is distributed by file. */
+/**
+ * The fields of a body. In the lists of keys, null stands for a new key that is not sent, because the operator
+ * distributes it by key file.
+ */
 export interface Body1 {
   readonly state: Omit<RotationState, 'isGiven'>;
   /** Primary first. */
@@ -33,7 +36,9 @@ export interface Body1 {
   readonly isCopy?: boolean;
 }
 
-/** Translates a body. Returns null for a copy. */
+/**
+ * Translates a body into a message. Returns null if the body only repeats a request that was also sent in version 2.
+ */
 export function fromBody1(body: Body1): KeyMessage | null {
   const { ageMs, token, wantsAnswer } = body;
   if (body.isCopy === true) return null;

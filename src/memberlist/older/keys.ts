@@ -5,7 +5,8 @@ import { admittingKeys, includesKey, isSendable } from '../key-state/state.ts';
 import { decodeKeys, encodeKeys, fromBody1, toBody1 } from './key-body-1.ts';
 
 /*
- * What only members of 0.2 need: version 1 of the key datagram. Members of 0.3 read version 2, and skip its inventory.
+ * Reads and writes version 1 of the key datagram, which only members of release 0.2 need. Members of 0.3 read version
+ * 2, although they skip the part that lists the operator's keys (the inventory).
  */
 
 /**
@@ -39,8 +40,9 @@ export function sendsOnlyRotatedKeys({ lineage }: KeyView): boolean {
 }
 
 /**
- * A member of 0.2 keeps only the keys that a step lists, and we list an operator's key only if it seals the
- * step. So this picks the one that such a member needs most: the old key, or else the operator's first one.
+ * Picks the key with which to encrypt a rotation's step for a member of 0.2. Such a member keeps only the keys that the
+ * step lists, and we list an operator's key only if that key encrypts the step. So this picks the operator's key that
+ * the member needs most: the rotation's old key if that is one, or else the first one with which processes can join.
  *
  * @returns undefined if any key will do
  */
@@ -53,5 +55,8 @@ export function sealForVersion1(keys: KeyState, stepAgeMs: number): RingKey | un
     : undefined;
 }
 
-/** How long members of 0.2 are addressed only under a former key. */
+/**
+ * For this long after a step begins, it is sent to members of 0.2 only under an operator's key, so that they keep that
+ * key. After that, the coordinator's usual key is used.
+ */
 const FORMER_KEY_MS = 1500;

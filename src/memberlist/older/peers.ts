@@ -2,7 +2,7 @@ import type { MemberlistConfig } from '../config/config.ts';
 import type { MemberFacts } from '../members/member.ts';
 
 /*
- * What a peer can do. A member of this release can do everything.
+ * Tells which features of the protocol a peer supports. Only Go nodes and earlier releases lack any of them.
  */
 
 type Peer = Pick<MemberFacts, 'versions'>;
@@ -22,10 +22,16 @@ export function sendsNacks(peer: Peer): boolean {
   return (maxVersionOf(peer) ?? 0) >= 4;
 }
 
-/** The peers that can compare checksums in a push/pull. Nothing announces that, so each is tried once. */
+/**
+ * Tracks which peers can compare checksums in a push/pull, in place of exchanging their whole state. Peers do not
+ * announce that ability, so we assume it until a peer replies without checksums.
+ */
 export class ComparingPeers {
   readonly #wireHasChecksums: boolean;
-  /** A restart replaces a member's facts, so we notice an upgrade. */
+  /**
+   * The peers that have replied without checksums. A restarted member gets a new `MemberFacts` object, so it is tried
+   * again after an upgrade.
+   */
   readonly #withoutChecksums = new WeakSet<MemberFacts>();
 
   constructor({ wire }: Pick<MemberlistConfig, 'wire'>) {
