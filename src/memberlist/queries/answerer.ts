@@ -62,8 +62,8 @@ async function* forget(
 }
 
 /**
- * Rotates the cluster to a random key. The stream may break off during the rotation, so the new fingerprint
- * is sent before it starts. Any error follows it.
+ * Rotates the cluster to a random key. The stream may break off during the rotation, so the new key's fingerprint is
+ * sent before the rotation starts. If the rotation fails, the error follows in a later line.
  */
 async function* rotate(
   context: Uses<'config' | 'ports'> & KeysContext,

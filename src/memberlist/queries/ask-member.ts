@@ -30,7 +30,7 @@ export async function* askMember(
   queries.stopped.throwIfAborted();
   const address = formatAddress(at);
   const fault = (what: string) => new StateError('ERR_REMOTE', `${address} ${what}`, { address });
-  // An error waits behind the lines that arrived before it.
+  // Errors share a queue with the lines, so that the caller gets all earlier lines before an error is thrown.
   const arrived: (AnswerLine | GossipError)[] = [];
   let waitingBytes = 0;
   let wake: (() => void) | undefined;

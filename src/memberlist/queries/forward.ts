@@ -18,8 +18,8 @@ export type ForwardContext = Uses<'table'> &
   };
 
 /**
- * Makes one call for a client that reaches only this member, as through a port forward. It contacts only nodes that
- * this member lists or remembers as failed, so a client cannot make it dial other addresses.
+ * Pings or queries another node on behalf of a client that can reach only this member, as through a port forward. It
+ * contacts only nodes that this member lists or remembers as failed, so a client cannot make it dial other addresses.
  */
 export async function* forward(
   context: ForwardContext,

@@ -4,7 +4,7 @@ import type { Uses } from '../member-context.ts';
 import type { EventLine, NoteLine, WarningLine } from './lines.ts';
 
 interface Entry {
-  /** Counts from 1 in this process. */
+  /** The entry's sequence number, which starts at 1 in each process and orders the entries of all three lists. */
   readonly number: number;
   readonly at: number;
   /** The name of the event, or the code of a warning. */
@@ -25,7 +25,9 @@ export class Journal {
   #warnings: Entry[] = [];
   readonly #notes: Entry[] = [];
   #count = 0;
-  /** The count of entries when another member last joined. */
+  /**
+   * The number of the latest entry when another member last joined. A `WARN_ALONE` up to that number no longer applies.
+   */
   #metAt = 0;
 
   constructor({ events, ports }: Uses<'events' | 'ports'>) {
@@ -70,7 +72,11 @@ export class Journal {
     }));
   }
 
-  /** Drops the warnings about traffic that a command on this host has just sent with a wrong key, label or wire. */
+  /**
+   * Drops the recent warnings about traffic from a host with a wrong key, label or wire, once that traffic has proved
+   * harmless. Either the command-line tool has said that the traffic was its own, or the sender was probably a member
+   * whose rotated key we did not have yet.
+   */
   excuse(host: string): void {
     const since = this.#clock.now() - EXCUSED_MS;
     this.#warnings = this.#warnings.filter(({ at, kind, about }) => {
@@ -78,7 +84,7 @@ export class Journal {
     });
   }
 
-  /** Events and warnings, oldest first. */
+  /** Events, warnings and notes, oldest first. */
   all(): EventLine[] {
     const now = this.#clock.now();
     return [...this.#events, ...this.#warnings, ...this.#notes]

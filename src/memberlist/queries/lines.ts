@@ -3,8 +3,9 @@ import type { StreamOutcome } from '../packets/pinger.ts';
 import type { ListedNode } from './member-list.ts';
 
 /*
- * The lines of the answers about membership. The member that writes a line and the tools that read it share these
- * types. Released tools read them too, so only add fields.
+ * The JSON lines with which a member answers operator queries about membership. The member that writes a line and the
+ * tools that read it share these types. Released tools read them too, so fields may be added, but never changed or
+ * removed.
  */
 
 /** The first line of `status`. */
@@ -13,8 +14,9 @@ export type StatusHead = Readonly<{
   version: string;
   uptimeMs: number;
   loopDelayMs: number;
-  /** The longest stall of the event loop since the start, and the age of the latest. */
+  /** The longest stall of the event loop since the start, and the time since the latest stall ended. */
   stalls: Readonly<{ longestMs: number; agoMs: number }>;
+  /** The fraction of the last minute that was lost in stalls, and the longest of those stalls. */
   lastMinute: Readonly<{ share: number; longestMs: number }>;
   /** The latest stall of half a second or more; null if there was none. */
   lastLong: Readonly<{ stallMs: number; agoMs: number }> | null;
@@ -35,13 +37,13 @@ export type StatusHead = Readonly<{
   added: readonly string[];
   /** Those of `given` that were revoked once, and have been added again. */
   returned: readonly string[];
-  /** The keys that could have fetched the member's rotated keys. */
+  /** The keys whose holders could have fetched the member's rotated keys. */
   exposedTo: readonly string[];
   /** Whether the member is about to give up its rotated keys, because a removed key could have fetched them. */
   isRetiring: boolean;
   /** The revoked keys that the member's key file still lists. They work again once all members have restarted. */
   revokedInFile: readonly string[];
-  /** The other keys in that file. */
+  /** The keys in the member's key file that are not revoked. */
   validInFile: readonly string[];
 }>;
 
@@ -68,7 +70,7 @@ export type SuspectLine = Readonly<{ suspect: string; by: readonly string[] }>;
 /** A line of `events`. */
 export type EventLine = Readonly<{ number: number; kind: string; text: string; agoMs: number }>;
 
-/** A line of `probe`: how the path to one member works. */
+/** A line of `probe`: the results of testing the network path to one member. */
 export type PathLine = Readonly<{
   to: string;
   /** Round trip over UDP; null when no packet was answered. */

@@ -30,7 +30,7 @@ export async function fetchMemberList(
   });
 }
 
-/** Adds what a node's metadata says about it. */
+/** Returns the node together with the fields that are decoded from its metadata. */
 export function listedNode(
   node: Pick<ListedNode, 'name' | 'host' | 'port' | 'state' | 'metadata'>,
 ): ListedNode {

@@ -55,7 +55,10 @@ async function probePath(
   return { to: record.name, udpMs, tcp: await stream, packetBytes, maxPacketBytes };
 }
 
-/** All members test at once, so a peer may drop a connection because it has too many. That one is tried again. */
+/**
+ * Pings a peer over a stream. All members run their tests at once, so the peer may drop a connection because it has too
+ * many. A ping that ends early without an answer is therefore tried again.
+ */
 async function tryStream(
   context: Uses<'config' | 'ports'> & PingContext,
   record: Peer,
@@ -77,5 +80,5 @@ async function tryStream(
 /** Maximum members probed per query. */
 const MAX_PROBED_MEMBERS = 50;
 const CONCURRENCY = 8;
-/** A working path is unlikely to lose this many packets in a row. */
+/** How often a ping is tried. A working path is unlikely to lose this many packets in a row. */
 const TRIES = 4;

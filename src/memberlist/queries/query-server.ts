@@ -11,9 +11,9 @@ type Context = Uses<'counters' | 'keyring' | 'ports' | 'warn'>;
 /**
  * Answers operator queries.
  *
- * The client must have a cluster key or, if there are no keys, connect over loopback. A sidecar or
- * proxy on this machine makes every client look like that, so only a key keeps others out. An answer is
- * written one chunk per turn of the event loop and respects backpressure.
+ * The client must have a cluster key or, if there are no keys, connect over loopback. A sidecar or proxy on this
+ * machine makes every client appear to come from loopback, so only a key keeps others out. An answer is written one
+ * chunk per turn of the event loop and respects backpressure.
  */
 export class QueryServer {
   readonly #context: Context;
@@ -22,7 +22,7 @@ export class QueryServer {
   readonly #open = new Map<() => void, boolean>();
 
   readonly #stop = new AbortController();
-  /** Aborts when the member stops, and so ends the queries that it has asked. */
+  /** Aborts when the member stops. That ends the queries which this member has sent to others. */
   readonly stopped: AbortSignal = this.#stop.signal;
 
   constructor(context: Context, answer: Answerer) {
@@ -40,7 +40,8 @@ export class QueryServer {
     const answer = callHook(this.#context, 'answer', ask, null);
     this.#context.counters.add(answer === null ? 'questions.refused' : 'questions.answered');
     const reply = answer === null ? { refused: refusal ?? UNKNOWN } : {};
-    // The client may go away before it reads the answer.
+    // If the client goes away before it reads the answer, nothing awaits this promise, so its rejection is handled
+    // here.
     if (answer instanceof Promise) answer.catch(() => undefined);
     const handlers = this.#serve(stream, answer, over, body);
     return { answer: utf8(JSON.stringify(reply)), handlers };
@@ -73,7 +74,10 @@ export class QueryServer {
     return answered.length < MAX_OPEN_QUESTIONS ? null : 'too many queries are in progress';
   }
 
-  /** After the body, each record from the client is a keepalive. The first keepalive starts the answer. */
+  /**
+   * Returns the handlers for a query's stream. The client first sends the query's body, if it has one, and then only
+   * keepalives. The first keepalive starts the answer.
+   */
   #serve(stream: LongLivedStream, answer: ReturnType<Answerer>, over: AbortController, body: Body) {
     const { clock } = this.#context.ports;
     let drained: (() => void) | undefined;
@@ -157,7 +161,7 @@ const UNKNOWN = 'this member does not support the query';
 const MAX_OPEN_QUESTIONS = 16;
 /** Characters to batch before sending: a few hundred lines. */
 const PIECE_LENGTH = 32_768;
-/** Fits the longest line. */
+/** The size limit of a query's body. It leaves room for the longest line that `LineReader` accepts. */
 const MAX_BODY_BYTES = 8 * 1024 * 1024;
 const MAX_BODY_LINES = 10_000;
 /** Idle timeout. Clients send a keepalive every 10 s. */
