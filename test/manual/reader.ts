@@ -12,7 +12,7 @@ const COMMAND_LIMIT_MS = 300_000;
 const NETWORK = `ip link set lo up && ip link add eth0 type veth peer name wall &&
   ip address add 192.168.77.2/24 dev eth0 && ip link set wall up && ip link set eth0 up`;
 const STRICT = '--strict --module nodenext --target es2022 --types node'.split(' ');
-const COMPILER = resolve('node_modules', 'typescript', 'bin', 'tsc');
+const COMPILER = resolve('node_modules', 'typescript-native', 'bin', 'tsc');
 const UNCOPIED = /^(\.git|dist|\.test-dist|site)$|(^|\/)node_modules$|\.tgz$/;
 
 export type Language = 'JavaScript' | 'strict TypeScript';

@@ -22,7 +22,7 @@ test('each listed threshold has the value of its constant in the source', () => 
 
 test('the seeds of a release lie beyond every threshold', () => {
   const exceeded = Array.from({ length: ENOUGH_RUNS }, (_, at) => {
-    const { large, nodes } = planOf(at + 1).settings;
+    const { large, nodes } = planOf(at + 101).settings;
     return large === undefined ? [] : exceededBy({ ...large, members: nodes });
   });
   assert.deepEqual(new Set(exceeded.flat()), new Set(THRESHOLDS.map(([, , name]) => name)));
