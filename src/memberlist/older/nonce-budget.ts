@@ -21,11 +21,11 @@ export function watchNonceBudget(
   const reported = new WeakSet<RingKey>();
   return (key, sealedMessages) => {
     const members = table.memberCount();
-    if (sealedMessages * Math.max(1, members) < WARN_AT_MESSAGES || reported.has(key)) return;
+    if (sealedMessages * Math.max(1, members) < MESSAGE_BUDGET || reported.has(key)) return;
     reported.add(key);
     warn.nonceBudgetLow(key.fingerprint, sealedMessages, members);
   };
 }
 
 /** The cluster-wide message count at which a key should be replaced: half of 2^32. */
-const WARN_AT_MESSAGES = 2 ** 31;
+const MESSAGE_BUDGET = 2 ** 31;
