@@ -7,8 +7,8 @@ import { requireName } from '../field-checks.ts';
 import { malformedError, requireWithin } from '../errors.ts';
 import { MAX_BULK_SYNC_NETWORKS, MAX_COMPARED_IDS, MAX_COMPARED_RANGES } from '../limits.ts';
 import { networkdb as schema } from '../generated/networkdb.js';
-import type { KeyspaceVectors } from './memory.ts';
-import { vectorsOf, vectorFields } from './memory.ts';
+import type { KeyspaceVectors } from './version-vectors.ts';
+import { vectorsOf, vectorFields } from './version-vectors.ts';
 
 /** The most owners that a request may list in `arriving` for one keyspace. */
 export const MAX_ARRIVING = 64;
