@@ -245,7 +245,7 @@ function mergeOwn(parts: HandlerParts, write: Write, source: Source): void {
   const { keyspace, table, key } = write;
   const held = store.get(keyspace, table, key);
   const order = held === undefined ? 1 : expiry.compare(write, held);
-  if (held !== undefined && order < 0 && source.path === 'repair') parts.repairs.standsAbove(held);
+  if (held !== undefined && order < 0 && source.path === 'repair') parts.repairs.noteNewerLocal(held);
   if (order === 0 && source.from !== undefined) return acknowledge(parts, write, source);
   const isOurs =
     held === undefined ? expiry.mayHaveFreed(keyspace, write) : isSameWrite(keyspace, write, held);
@@ -277,7 +277,7 @@ function mergeOwned(parts: HandlerParts, write: Write, source: Source, network: 
   if (held !== undefined && order <= 0) {
     if (order === 0) acknowledge(parts, write, source);
     else if (!isDeleted) parts.notices.writeLost(owner, held);
-    if (order < 0 && source.path === 'repair') parts.repairs.standsAbove(held);
+    if (order < 0 && source.path === 'repair') parts.repairs.noteNewerLocal(held);
     return refuse(state, 'stale');
   }
   if (held === undefined && state.expiry.isOver(keyspace, write)) return refuse(state, 'stale');
@@ -323,7 +323,7 @@ function mergeLasting(parts: HandlerParts, write: Write, source: Source): boolea
   else if (held !== undefined && order > 0) reportIfBlind(state, write, version, held);
   else if (held !== undefined) reportIfBlind(state, write, held, version);
   if (held !== undefined && order < 0 && source.path === 'repair' && isExpiring(keyspace))
-    parts.repairs.standsAbove(held);
+    parts.repairs.noteNewerLocal(held);
   if (order <= 0) {
     noteSeen(parts, write, source);
     return refuse(state, 'stale');

@@ -294,7 +294,7 @@ export class RepairScheduler {
    * Records that a stored entry beat a fetched one. If the checksums exclude the stored entry, the peer would never
    * fetch it, so it is queued to be sent back.
    */
-  standsAbove(held: StoredEntry): void {
+  noteNewerLocal(held: StoredEntry): void {
     if (!held.isCounted || held.group.state === 'hidden') this.#winners.push(held);
   }
 

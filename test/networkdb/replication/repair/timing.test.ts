@@ -218,7 +218,7 @@ test('an entry that the checksums exclude is sent back when it beats a fetched o
   const node = nodeWith(['a', 'failed']);
   const entries = [node.put('counted'), node.put('hidden', { owner: 'failed' })];
   node.remove('failed');
-  for (const entry of entries) node.repairs.standsAbove(entry);
+  for (const entry of entries) node.repairs.noteNewerLocal(entry);
   node.repairs.applied('a', true);
   assert.deepEqual(contentOf(only(node.syncs())), ['@failed', 'hidden']);
 });
