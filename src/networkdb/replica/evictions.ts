@@ -85,7 +85,7 @@ export class Evictions {
     // that write from returning, so its eviction must be recorded too.
     const hasEndedOthers = tombstone.isDeleted || tombstone.outlasts > 0;
     if (!hasEndedOthers) return;
-    if (isLasting(tombstone.keyspace)) versionVectors.forget(tombstone, tombstone.time);
+    if (isLasting(tombstone.keyspace)) versionVectors.noteEvicted(tombstone, tombstone.time);
     this.#onEvicted(tombstone);
   }
 

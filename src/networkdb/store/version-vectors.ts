@@ -143,7 +143,7 @@ export class VersionVectors {
   }
 
   /** Records that a tombstone was evicted, or found no room. */
-  forget(location: TableLocation, time: number): void {
+  noteEvicted(location: TableLocation, time: number): void {
     this.#raiseCutoff(this.#open(location), time);
     this.#limit();
   }
@@ -230,7 +230,7 @@ export class VersionVectors {
   #raiseCutoff(remembered: Remembered, time: number): void {
     if (time <= remembered.cutoff) return;
     remembered.cutoff = time;
-    this.#news?.forget(remembered, time);
+    this.#news?.noteEvicted(remembered, time);
   }
 
   #addRange(remembered: Remembered, first: number, last: number): boolean {

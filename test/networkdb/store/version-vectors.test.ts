@@ -72,7 +72,7 @@ test('a memory that does not fit is no reason to ask for it again', () => {
 test('ever new table names do not grow the memory past its limit', () => {
   const versionVectors = new VersionVectors();
   for (let at = 0; at < 2 * MAX_SERIAL_RANGES; at += 1)
-    versionVectors.forget({ keyspace, table: `t${at}` }, 1);
+    versionVectors.noteEvicted({ keyspace, table: `t${at}` }, 1);
   assert.ok(rangesIn(versionVectors) <= MAX_SERIAL_RANGES);
 });
 
@@ -84,7 +84,7 @@ test('what is handed to the tables file adds up to the whole memory, and nothing
   versionVectors.collectNews(() => (wakeUps += 1));
   for (const learn of [
     () => versionVectors.see(location, 7),
-    () => versionVectors.forget(location, 9),
+    () => versionVectors.noteEvicted(location, 9),
     () => versionVectors.adopt(ofPeer),
     () => {
       versionVectors.noteDate(2_000);
@@ -107,7 +107,7 @@ test('own writes and replaced entries, also of earlier releases, count as delete
   const hash = hashOf({ ...location, ...version }, version.value);
   const own = versionVectors.nextSerial(location, () => ({ hashA: 0, hashB: 500 }));
   for (const serial of [7, 0]) versionVectors.seeReplaced({ ...location, ...hash, serial });
-  versionVectors.forget(location, 9);
+  versionVectors.noteEvicted(location, 9);
   assert.deepEqual(
     [own, 7, 0, 8].map((serial) => versionVectors.judge(location, { ...version, serial })),
     ['deleted', 'deleted', 'deleted', 'doubtful'],

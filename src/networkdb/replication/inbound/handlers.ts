@@ -353,7 +353,7 @@ function isOutdated(parts: HandlerParts, write: Write, version: EntryVersion): b
   if (version.isDeleted) {
     const tombstone = { keyspace, table, key, time, expiresAt: NEVER, valueBytes: 0 };
     if (store.tombstones.hasRoomFor(tombstone, options.limits.maxTombstones)) return false;
-    versionVectors.forget(write, time);
+    versionVectors.noteEvicted(write, time);
     return true;
   }
   if (isExpiring(keyspace) && expiry.hasEnded(version)) return expiry.isOver(keyspace, version);

@@ -321,7 +321,7 @@ export class LogContents {
     }
     if (spareBytes < 0) tombstones.length = 0;
     for (const entry of tombstones) {
-      if (entry.isDeleted || entry.outlasts > 0) versionVectors.forget(entry, entry.time);
+      if (entry.isDeleted || entry.outlasts > 0) versionVectors.noteEvicted(entry, entry.time);
       this.#givenUp.add(entry);
       yield LINE_BYTES;
     }

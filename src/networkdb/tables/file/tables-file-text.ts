@@ -310,7 +310,7 @@ export class LogReader {
     for (const [keyspace, { forgotten, sure }] of this.cutoffs)
       records.push([keyspace, Math.min(forgotten, sure, ripeTime)]);
     for (const [keyspace, record] of records)
-      if (record > 0) this.#vectors.forget({ keyspace, table: ALL_TABLES }, record);
+      if (record > 0) this.#vectors.noteEvicted({ keyspace, table: ALL_TABLES }, record);
     const tables = this.#vectors.list();
     return this.damaged.length === 0 ? tables : tables.map((table) => ({ ...table, seen: [] }));
   }
