@@ -53,7 +53,7 @@ export function comparisonBytes(state: Context, fields: Partial<Comparison>): Ui
 }
 
 /** The table events that precede a comparison in the same message, and the callbacks for sending that message. */
-export interface Load {
+export interface Piggyback {
   readonly events: readonly Uint8Array[];
   /** Called when the message has been sent, or has failed. */
   readonly done: (error: Error | null, route: Route) => void;
@@ -61,7 +61,7 @@ export interface Load {
   readonly sendStream?: (bytes: Uint8Array, done: (error: Error | null) => void) => void;
 }
 
-export const NO_LOAD: Load = { events: [], done: () => undefined };
+export const NO_PIGGYBACK: Piggyback = { events: [], done: () => undefined };
 
 /** A peer counts as busy while streams carry this many bytes of events to it. */
 const BUSY_BYTES = 65_536;
@@ -72,7 +72,7 @@ export function sendComparison(
   peer: string | Address,
   route: Route,
   fields: Partial<Comparison>,
-  { events, done, sendStream }: Load = NO_LOAD,
+  { events, done, sendStream }: Piggyback = NO_PIGGYBACK,
 ): boolean {
   const { counters, membership } = state;
   const own = comparisonBytes(state, fields);

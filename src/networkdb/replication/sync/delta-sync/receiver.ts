@@ -2,7 +2,7 @@ import type { ComparedRange, Comparison, Keyspace } from '../../../../codec/inde
 import { OFFERED_CHECKSUM } from '../../../../codec/index.ts';
 import type { Uses } from '../../../replica/context.ts';
 import type { Route } from '../../repair/client.ts';
-import { NO_LOAD, sendComparison } from '../../repair/client.ts';
+import { NO_PIGGYBACK, sendComparison } from '../../repair/client.ts';
 import type { Range } from '../../repair/ranges.ts';
 import { boundsOf, entriesIn, hasChecksum, measure, RANGE_BYTES } from '../../repair/ranges.ts';
 import { addressOf, recipientOf } from '../peers.ts';
@@ -61,7 +61,7 @@ export class DeltaSyncReceiver {
       this.#running.delete(id);
       const answer = { isAnswer: true, number, lacks, storeId };
       sendComparison(state, recipientOf(state, node), route, answer, {
-        ...NO_LOAD,
+        ...NO_PIGGYBACK,
         sendStream: (bytes, sent) => this.#streams.send(node, bytes, sent),
       });
     });
