@@ -91,7 +91,7 @@ export class Incoming {
     if (first > this.arrived) throw malformed('frames of a link are missing');
     for (let at = this.arrived - first; at < frames.length && !this.#isDiscarded; at += 1) {
       const frame = frames[at] as IncomingFrame;
-      if (this.#pauses.size > 0) this.#checkCredit(frame);
+      if (this.#pauses.size > 0) this.#checkPause(frame);
       const isWhole = frame.bytes.length === frame.itemBytes;
       const begun = isWhole ? undefined : this.#unfinished.get(frame.lane);
       const headers = begun === undefined ? this.#headers : begun.headers;
@@ -116,7 +116,7 @@ export class Incoming {
    * Throws if the sender ignores a pause. Every acknowledgement lists the paused lanes, so a correct sender can start
    * only about one flow-control window (`WINDOW_BYTES`) of items after the pause begins. The check allows two windows.
    */
-  #checkCredit({ lane, itemBytes }: IncomingFrame): void {
+  #checkPause({ lane, itemBytes }: IncomingFrame): void {
     const pause = this.#pauses.get(lane);
     if (pause === undefined || this.#unfinished.has(lane)) return;
     if (pause.lateBytes > 2 * WINDOW_BYTES) throw malformed('a member sends without credit');
