@@ -134,7 +134,7 @@ export class Channels {
     // Copy a small item that will wait in a queue. As a view, it would keep its whole receive buffer alive, and the
     // reader's limit does not count that memory.
     const mustCopy =
-      this.readers.of(lane)?.keepUp() !== true && 4 * item.length < item.buffer.byteLength;
+      this.readers.of(lane)?.hasReadAll() !== true && 4 * item.length < item.buffer.byteLength;
     const own = mustCopy ? slabCopy(item, 0, item.length) : item;
     this.readers.deliver(from, lane, decodeMessageBatch(own), headers, () =>
       this.#links.pause(from, lane),

@@ -72,7 +72,7 @@ export class WatchedChannel {
   }
 
   /** Whether the watches have read everything. */
-  keepUp(): boolean {
+  hasReadAll(): boolean {
     if (this.#behind.size === 0) return true;
     for (const feed of this.#behind) {
       if (feed.bufferedCount > 0) return false;
