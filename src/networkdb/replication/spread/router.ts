@@ -314,7 +314,7 @@ export class Router {
     if (this.#isSmall(write)) {
       const isBusy = this.#busy.count(write.keyspace);
       const wantsLinks = options.route === 'auto' ? isBusy : options.route === 'links';
-      if ((wantsLinks && this.#linksReachAll(ring)) || this.#savesCopies(write, ring))
+      if ((wantsLinks && this.#linksReachAll(ring)) || this.#avoidsRetransmits(write, ring))
         this.#byLinks(write, ring);
       else if (expectsFlush && this.#linksReplacePackets(ring)) this.#inPlaceOfPackets(write, ring);
       else this.#byPackets(write, ring);
@@ -381,7 +381,7 @@ export class Router {
   /** Sends a write to a member by way of a third one. A write that is already on such a detour gets no second one. */
   #detour(member: string, write: Write, ring: GossipRing): void {
     if (write.isLastLeg === true || !this.#links.supports(member)) return;
-    if (this.#savesCopies(write, ring)) return this.gossip.direct.sendOnce(member, write.message);
+    if (this.#avoidsRetransmits(write, ring)) return this.gossip.direct.sendOnce(member, write.message);
     const third = this.#thirdFor(member, ring);
     // Skip the detour for a suspect: a third member probably cannot reach it either.
     if (third === undefined || this.#state.membership.isSuspect(member)) return;
@@ -507,7 +507,7 @@ export class Router {
     this.#resend(locations, (write, ring) => {
       const hasThird = this.#thirdFor(member, ring) !== undefined;
       const mayGossip =
-        !this.#savesCopies(write, ring) &&
+        !this.#avoidsRetransmits(write, ring) &&
         this.#isSmall(write) &&
         locations.length <= MAX_GOSSIPED_INSTEAD;
       if (mayGossip && !hasThird) return this.#byPackets(write, ring);
@@ -655,7 +655,7 @@ export class Router {
    * Whether to avoid retransmitted packets for a write. That is so if this node is overloaded, and the write would
    * otherwise go in packets that are repeated until they are acknowledged.
    */
-  #savesCopies(write: Write, ring: GossipRing): boolean {
+  #avoidsRetransmits(write: Write, ring: GossipRing): boolean {
     return (
       this.#links.isOverloaded &&
       this.#state.options.route === 'auto' &&
