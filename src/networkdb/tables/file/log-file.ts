@@ -28,7 +28,7 @@ export class LogFile {
    * The file's size and time of change after our last read or write. It is null while we lack the lock, and after a
    * write that failed.
    */
-  #left: FileState | null = null;
+  #lastState: FileState | null = null;
   #mayBeExposed: boolean;
 
   /** @param name - this node's name. The lock records it, so that other processes can tell who has the file */
@@ -48,7 +48,7 @@ export class LogFile {
     if (lock === undefined) return 'kept';
     return new Promise((done) => {
       lock.acquire((outcome, holder) => {
-        if (outcome !== 'kept') this.#left = null;
+        if (outcome !== 'kept') this.#lastState = null;
         this.holder = holder === undefined || holder === '' ? null : holder;
         done(outcome);
       });
@@ -63,7 +63,7 @@ export class LogFile {
 
   /** Whether somebody else has changed or replaced the file since our last read or write. Never rejects. */
   async wasReplaced(): Promise<boolean> {
-    const left = this.#left;
+    const left = this.#lastState;
     if (left === null) return false;
     const { bytes, changedAt } = (await this.#stat()) ?? left;
     return bytes !== left.bytes || changedAt !== left.changedAt;
@@ -81,16 +81,16 @@ export class LogFile {
     const pieces = this.#streams.read(this.path, this.#mayBeExposed);
     yield* found === null ? measured(pieces, size) : pieces;
     this.bytes = (found ?? size).bytes;
-    this.#left = this.bytes > 0 ? found : null;
+    this.#lastState = this.bytes > 0 ? found : null;
   }
 
   async append(piece: TextPiece): Promise<void> {
-    const [before, bytes] = [this.#left, sizeOf(piece)];
+    const [before, bytes] = [this.#lastState, sizeOf(piece)];
     if (this.bytes + bytes > this.maxBytes) throw new FileFullError(this.path);
-    this.#left = null;
+    this.#lastState = null;
     await this.#streams.append(this.path, piece, this.#mayBeExposed);
     this.bytes += bytes;
-    if (bytes === 0) this.#left = before;
+    if (bytes === 0) this.#lastState = before;
     else await this.#noteState(before === null ? undefined : before.bytes + bytes);
   }
 
@@ -120,7 +120,7 @@ export class LogFile {
   async edit(work: (file: EditedFile) => Promise<void>): Promise<void> {
     const { volume } = this.#streams;
     if (volume === undefined) return;
-    this.#left = null;
+    this.#lastState = null;
     await volume.edit(this.path, work);
     await this.#noteState(undefined);
   }
@@ -133,7 +133,7 @@ export class LogFile {
     for (let tries = 0; tries < MAX_READS; tries += 1) {
       const before = await this.#stat();
       await read();
-      this.#left = null;
+      this.#lastState = null;
       const after = await this.#stat();
       if (before === null || after === null) return;
       if (after.changedAt === before.changedAt || after.bytes > before.bytes) return;
@@ -163,8 +163,8 @@ export class LogFile {
   /** @param bytes - the size that our write should have left, if known */
   async #noteState(bytes: number | undefined): Promise<void> {
     const found = await this.#stat();
-    this.#left = found && { bytes: bytes ?? found.bytes, changedAt: found.changedAt };
-    this.bytes = this.#left?.bytes ?? this.bytes;
+    this.#lastState = found && { bytes: bytes ?? found.bytes, changedAt: found.changedAt };
+    this.bytes = this.#lastState?.bytes ?? this.bytes;
   }
 }
 
