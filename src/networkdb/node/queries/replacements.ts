@@ -105,7 +105,7 @@ export class Replacements {
     // If this member's successor was matched with a failure, match it with this leave instead. Otherwise a deploy that
     // starts new processes first would hide the failure.
     const successor = this.#recent.find(
-      (one) => isNearer(one, departure) && canReplace(one, departure),
+      (one) => matchesLeaveBetter(one, departure) && canReplace(one, departure),
     );
     const open = successor?.departure ?? departure;
     if (successor !== undefined) take(successor, departure);
@@ -191,7 +191,7 @@ function canReplace(newcomer: Newcomer, departure: Departure): boolean {
  * Whether a newcomer should be matched with this leave, instead of the failure that it is matched with now. It should
  * if it arrived closer in time to the leave, and has not taken over the failed member's address.
  */
-function isNearer({ address, arrivedAt, departure }: Newcomer, leave: Departure): boolean {
+function matchesLeaveBetter({ address, arrivedAt, departure }: Newcomer, leave: Departure): boolean {
   if (leave.hasFailed || departure?.hasFailed !== true || departure.address === address)
     return false;
   return leave.at - arrivedAt < arrivedAt - departure.at;
