@@ -160,7 +160,7 @@ export class TableLane implements LaneSource {
     const due = this.#barriers.splice(0, count < 0 ? this.#barriers.length : count);
     const number = this.#owner.expect((ack) => {
       this.answeredCount = Math.max(this.answeredCount, taken);
-      for (const [key, location] of this.#wanted) if (location <= taken) this.#wanted.delete(key);
+      for (const [key, position] of this.#wanted) if (position <= taken) this.#wanted.delete(key);
       for (const { onAck } of due) onAck(ack);
     });
     return encodeWritesItem({ kind: WRITES_KIND.direct, number, body: NO_BYTES });
