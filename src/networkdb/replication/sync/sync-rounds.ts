@@ -155,11 +155,11 @@ export class SyncRounds {
    * @returns the members of `asked` that have failed or are still on the network, or none if this
    * node has left the network
    */
-  #noteMissed(network: string, asked: readonly string[]): readonly string[] {
+  #noteMissed(network: string, unreached: readonly string[]): readonly string[] {
     const { attachments, nodes, warn } = this.#parts.state;
     const own = attachments.joined(network);
     // Ignore members that have left. Each has handed its entries over, or warned of their loss.
-    const missed = asked.filter(
+    const missed = unreached.filter(
       (name) => nodes.isFailed(name) || attachments.isParticipant(network, name),
     );
     if (own === undefined || missed.length === 0) return [];
