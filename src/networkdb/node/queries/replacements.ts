@@ -191,7 +191,10 @@ function canReplace(newcomer: Newcomer, departure: Departure): boolean {
  * Whether a newcomer should be matched with this leave, instead of the failure that it is matched with now. It should
  * if it arrived closer in time to the leave, and has not taken over the failed member's address.
  */
-function matchesLeaveBetter({ address, arrivedAt, departure }: Newcomer, leave: Departure): boolean {
+function matchesLeaveBetter(
+  { address, arrivedAt, departure }: Newcomer,
+  leave: Departure,
+): boolean {
   if (leave.hasFailed || departure?.hasFailed !== true || departure.address === address)
     return false;
   return leave.at - arrivedAt < arrivedAt - departure.at;

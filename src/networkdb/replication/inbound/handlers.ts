@@ -245,7 +245,8 @@ function mergeOwn(parts: HandlerParts, write: Write, source: Source): void {
   const { keyspace, table, key } = write;
   const held = store.get(keyspace, table, key);
   const order = held === undefined ? 1 : expiry.compare(write, held);
-  if (held !== undefined && order < 0 && source.path === 'repair') parts.repairs.noteNewerLocal(held);
+  if (held !== undefined && order < 0 && source.path === 'repair')
+    parts.repairs.noteNewerLocal(held);
   if (order === 0 && source.from !== undefined) return acknowledge(parts, write, source);
   const isOurs =
     held === undefined ? expiry.mayHaveFreed(keyspace, write) : isSameWrite(keyspace, write, held);

@@ -381,7 +381,8 @@ export class Router {
   /** Sends a write to a member by way of a third one. A write that is already on such a detour gets no second one. */
   #detour(member: string, write: Write, ring: GossipRing): void {
     if (write.isLastLeg === true || !this.#links.supports(member)) return;
-    if (this.#avoidsRetransmits(write, ring)) return this.gossip.direct.sendOnce(member, write.message);
+    if (this.#avoidsRetransmits(write, ring))
+      return this.gossip.direct.sendOnce(member, write.message);
     const third = this.#thirdFor(member, ring);
     // Skip the detour for a suspect: a third member probably cannot reach it either.
     if (third === undefined || this.#state.membership.isSuspect(member)) return;
