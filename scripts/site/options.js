@@ -1,5 +1,6 @@
 // Writes docs/reference/options.md from the doc comments of the options. Groups such as `probe` are flattened, which TypeDoc's
 // page for a type does not do. `npm run docs:options` writes the page, and `npm run docs` checks it.
+// The page leaves out `@remarks`, so put there what only the editor and the API reference should show.
 import { existsSync, readFileSync, writeFileSync } from 'node:fs';
 
 import { format, resolveConfig } from 'prettier';

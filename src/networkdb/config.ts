@@ -30,30 +30,31 @@ export interface TableLimits {
    * `ERR_TABLES_FULL`. Deletes, logouts and writes that do not grow an entry always pass. Peers' writes are never
    * rejected, so give every member the same value.
    *
-   * Tombstones and what remains of expired entries may take as many bytes again. Beyond that, the table in which they
-   * take the most drops its oldest, with `WARN_LIMIT`. The deletes of the last ten seconds stay, so that they reach
-   * every member.
-   *
+   * @remarks Tombstones and what remains of expired entries may take as many bytes again. Beyond that, the table in
+   * which they take the most drops its oldest, with `WARN_LIMIT`. The deletes of the last ten seconds stay, so that
+   * they reach every member.
    * @defaultValue null: no limit
    */
   readonly maxBytes?: number | null;
   /**
-   * The most tombstones that this node stores, including those of its own deletes. At the limit, the table with the
-   * most tombstones drops its oldest one. Set it to at least the number of deletes in the whole cluster within
-   * `tables.reapEntryMs`, or deleted entries may come back.
+   * The most tombstones that this node stores, including those of its own deletes. Set it to at least the number of
+   * deletes in the whole cluster within `tables.reapEntryMs`, or deleted entries may come back.
    *
+   * @remarks At the limit, the table with the most tombstones drops its oldest one.
    * @defaultValue 1000000
    */
   readonly maxTombstones: number;
   /**
-   * Distinct networks across all peers. At the limit, networks with only failed members are forgotten to make room.
+   * Distinct networks across all peers.
    *
+   * @remarks At the limit, networks with only failed members are forgotten to make room.
    * @defaultValue 16384
    */
   readonly maxNetworks: number;
   /**
-   * Networks that one peer can be on. The same number of recently left networks is also remembered.
+   * Networks that one peer can be on.
    *
+   * @remarks The same number of recently left networks is also remembered.
    * @defaultValue 4096
    */
   readonly maxNetworksPerNode: number;
@@ -70,9 +71,10 @@ export interface TableLimits {
    */
   readonly maxValueBytes: number;
   /**
-   * Writes that wait in one send queue. At the limit, those that have been sent most often are dropped, and a later
-   * comparison of tables delivers them.
+   * Writes that wait in one send queue.
    *
+   * @remarks At the limit, those that have been sent most often are dropped, and a later comparison of tables delivers
+   * them.
    * @defaultValue 65536
    */
   readonly maxQueuedEvents: number;
@@ -141,41 +143,41 @@ export interface TableTimings {
    * value saves traffic and delays writes. Each member that passes a write on by gossip waits as long again. `flush()`
    * sends at once.
    *
-   * With `null`, writes go at once until a member sends about 150 times a second. Beyond that they wait up to 15 ms for a
-   * link, or until 16 KiB have collected. Writes that are less than 4 ms apart wait that long for a packet.
-   *
+   * @remarks With `null`, writes go at once until a member sends about 150 times a second. Beyond that they wait up to
+   * 15 ms for a link, or until 16 KiB have collected. Writes that are less than 4 ms apart wait that long for a packet.
    * @defaultValue null
    */
   readonly batchMs?: number | null;
   /**
-   * How writes that fit in a packet travel. `auto` gossips occasional ones, and uses links above 20 writes a second
-   * or for a burst. `gossip` sends them all in packets, and `links` uses links whenever they open. Whatever you choose,
-   * a member that cannot be reached one way gets the write the other way, and `flush()` always uses links.
+   * How writes that fit in a packet travel. `auto` gossips occasional ones, and uses links above 20 writes a second or
+   * for a burst. `gossip` sends them all in packets, and `links` uses links whenever they open.
    *
+   * @remarks Whatever you choose, a member that cannot be reached one way gets the write the other way, and `flush()`
+   * always uses links.
    * @defaultValue 'auto'
    */
   readonly route?: TableRoute;
   /**
-   * Milliseconds between the repairs of tables that do not depend on probes. Healthy members compare their tables on
-   * every probe, so this changes nothing among them. At this interval, a node compares them with a peer if UDP is
-   * blocked or probes are off, and exchanges whole tables with a random peer that cannot compare, such as a Go member.
-   * `false` turns off only these repairs.
+   * Milliseconds between the repairs of tables that do not depend on probes.
    *
+   * @remarks Healthy members compare their tables on every probe, so this changes nothing among them. At this interval,
+   * a node compares them with a peer if UDP is blocked or probes are off, and exchanges whole tables with a random peer
+   * that cannot compare, such as a Go member. `false` turns off only these repairs.
    * @defaultValue the value of `pushPull.intervalMs`, even if that is `false`
    */
   readonly bulkSyncIntervalMs: number | false;
   /**
-   * Milliseconds to wait for a peer's half of a bulk sync before trying the next peer. The wait begins once the peer
-   * has taken the request, so a frozen peer costs `limits.streamTimeoutMs` instead. Each further chunk (32 KiB to 4
-   * MiB) restarts the timeout.
+   * Milliseconds to wait for a peer's half of a bulk sync before trying the next peer.
    *
+   * @remarks The wait begins once the peer has taken the request, so a frozen peer costs `limits.streamTimeoutMs`
+   * instead. Each further chunk (32 KiB to 4 MiB) restarts the timeout.
    * @defaultValue 30000
    */
   readonly bulkSyncTimeoutMs: number;
   /**
-   * Milliseconds between two sweeps that free tombstones and failed members' entries. Their age is counted in sweeps,
-   * so they can be freed about one period before or after `reapEntryMs`.
+   * Milliseconds between two sweeps that free tombstones and failed members' entries.
    *
+   * @remarks Their age is counted in sweeps, so they can be freed about one period before or after `reapEntryMs`.
    * @defaultValue 5000
    */
   readonly reapPeriodMs: number;
@@ -195,10 +197,11 @@ export interface TableTimings {
    */
   readonly oversize: OversizePolicy;
   /**
-   * Path of a file that preserves tables with the lifetime `network` when the whole cluster stops. It is
-   * created if missing, and changes are written within a second. If another process is using it, as during a
-   * deploy, this one reads it, and takes it over when the other has gone.
+   * Path of a file that preserves tables with the lifetime `network` when the whole cluster stops. It is created if
+   * missing, and changes are written within a second.
    *
+   * @remarks If another process is using it, as during a deploy, this one reads it, and takes it over when the other
+   * has gone.
    * @defaultValue null: the entries last as long as any member of the network runs
    */
   readonly file?: string | null;
@@ -288,15 +291,13 @@ export interface NetworkDBOptions extends Omit<MemberlistOptions, 'limits'> {
   readonly tags?: Tags;
   /**
    * What a new member does if its seeds do not answer. With `wait`, a deploy stalls instead of losing the tables: the
-   * member stays joining while a seed is silent and no ready member has sent it the tables. It also waits while more
-   * of its seeds' hosts are silent than have a ready member, as on the smaller side of a partition. With
-   * seeds from etcd, it starts no cluster while it cannot register there.
-   * `joinCluster()` refuses `wait` if there are no seeds.
+   * member stays joining while a seed is silent and no ready member has sent it the tables. With `ignore`, it is ready
+   * alone after `dns.cacheMs` at the latest, as an offline laptop may need. If the option is unset, it becomes ready
+   * alone too, except while every lookup of its seeds fails and no tables file has given it entries.
    *
-   * With `ignore`, it is ready alone after `dns.cacheMs` at the latest, as an offline laptop may need. If the option
-   * is unset, it becomes ready alone too, except while every lookup of its seeds fails and no tables file has given
-   * it entries.
-   *
+   * @remarks It also waits while more of its seeds' hosts are silent than have a ready member, as on the smaller side
+   * of a partition. With seeds from etcd, it starts no cluster while it cannot register there. `joinCluster()` refuses
+   * `wait` if there are no seeds.
    * @defaultValue `NETWORKDB_SILENT_SEEDS`, or else unset
    */
   readonly silentSeeds?: 'wait' | 'ignore';

@@ -80,9 +80,9 @@ export interface MemberlistOptions {
    */
   readonly wire?: WireName;
   /**
-   * Protocol version that this node speaks, 1 to 5; relevant on the memberlist wire. Below 2, peers' advertised
-   * ports are ignored and encrypted payloads are padded, as old Go nodes expect.
+   * Protocol version that this node speaks, 1 to 5; relevant on the memberlist wire.
    *
+   * @remarks Below 2, peers' advertised ports are ignored and encrypted payloads are padded, as old Go nodes expect.
    * @defaultValue 2
    */
   readonly protocolVersion?: number;
@@ -94,10 +94,10 @@ export interface MemberlistOptions {
    */
   readonly delegateVersion?: DelegateVersion;
   /**
-   * Compress streams, and on the memberlist wire also packets, when that makes them smaller. This saves bandwidth
-   * with many members or large tables, but costs CPU time, and sizes can leak information about the content.
-   * Compressed input is always accepted.
+   * Compress streams, and on the memberlist wire also packets, when that makes them smaller. This saves bandwidth with
+   * many members or large tables, but costs CPU time, and sizes can leak information about the content.
    *
+   * @remarks Compressed input is always accepted.
    * @defaultValue true
    */
   readonly compression?: boolean;
@@ -108,17 +108,18 @@ export interface MemberlistOptions {
    */
   readonly label?: string;
   /**
-   * Set this if a proxy strips the label from incoming traffic. Unlabelled packets and streams are then accepted,
-   * and labelled ones are rejected. Outgoing traffic still carries the label.
+   * Set this if a proxy strips the label from incoming traffic.
    *
+   * @remarks Unlabelled packets and streams are then accepted, and labelled ones are rejected. Outgoing traffic still
+   * carries the label.
    * @defaultValue false
    */
   readonly skipInboundLabelCheck?: boolean;
   /**
-   * Require a node name with every destination: `name/host:port` in `join`, `name` with `host` and `port` in
-   * messages, and a name in every ping. Without one, a call fails with `ERR_NODE_NAME_REQUIRED` and a peer's request
-   * is silently dropped.
+   * Require a node name with every destination: `name/host:port` in `join`, `name` with `host` and `port` in messages,
+   * and a name in every ping.
    *
+   * @remarks Without one, a call fails with `ERR_NODE_NAME_REQUIRED` and a peer's request is silently dropped.
    * @defaultValue false
    */
   readonly requireNodeNames?: boolean;
@@ -133,24 +134,25 @@ export interface MemberlistOptions {
   readonly allowUnencrypted?: boolean;
   /**
    * The first incarnation is this number plus one; 0 to 4294901758. If you pass the Unix time in seconds, a restarted
-   * process outranks all claims about its previous run and need not refute them. If the clock was set back, the only
-   * cost is a refutation.
+   * process outranks all claims about its previous run and need not refute them.
    *
+   * @remarks If the clock was set back, the only cost is a refutation.
    * @defaultValue 0
    */
   readonly initialIncarnation?: number;
   /**
-   * CIDR blocks (`10.0.0.0/8`) from which members are accepted. Alive claims about or from other addresses are
-   * ignored. IPv4 addresses match only IPv4 blocks. A list that is too narrow hides members that peers can see. This
-   * does not replace encryption, since source addresses can be forged.
+   * CIDR blocks (`10.0.0.0/8`) from which members are accepted. This does not replace encryption, since source
+   * addresses can be forged.
    *
+   * @remarks Alive claims about or from other addresses are ignored. IPv4 addresses match only IPv4 blocks. A list that
+   * is too narrow hides members that peers can see.
    * @defaultValue all
    */
   readonly allowedNetworks?: readonly string[];
   /**
-   * Maximum UDP payload, 512 to 65507 bytes. Larger packets carry more gossip, but one lost fragment loses the whole
-   * packet. Packets shrink automatically if the path to a member has a smaller MTU.
+   * Maximum UDP payload, 512 to 65507 bytes. Packets shrink automatically if the path to a member has a smaller MTU.
    *
+   * @remarks Larger packets carry more gossip, but one lost fragment loses the whole packet.
    * @defaultValue 1400: fits any Ethernet path
    */
   readonly maxPacketBytes?: number;
@@ -163,8 +165,8 @@ export interface MemberlistOptions {
   readonly maxDirectPacketBytes?: number;
   /**
    * Delivery order of queued user messages from packets: oldest first (`fifo`) or newest first (`lifo`, as in Go).
-   * Messages queue only when more arrive than one turn of the event loop delivers.
    *
+   * @remarks Messages queue only when more arrive than one turn of the event loop delivers.
    * @defaultValue `fifo`
    */
   readonly userMessageOrder?: 'fifo' | 'lifo';
@@ -351,27 +353,27 @@ export interface EncryptionOptions extends EncryptionInput {
 /** Encryption of all traffic. */
 export interface EncryptionInput {
   /**
-   * The cluster's keys, of 32 bytes each. The first encrypts; all of them decrypt. A string is `hex:…` or `base64:…`;
-   * the prefix is optional if only one encoding gives a key. The memberlist wire also takes 16 or 24 bytes. In place of
-   * the list, one string is read as `CLUSTER_KEYS` is.
+   * The cluster's keys, of 32 bytes each. The first encrypts; all of them decrypt.
    *
+   * @remarks A string is `hex:…` or `base64:…`; the prefix is optional if only one encoding gives a key. The memberlist
+   * wire also takes 16 or 24 bytes. In place of the list, one string is read as `CLUSTER_KEYS` is.
    * @defaultValue none; required unless `keyFile` exists
    */
   readonly keys?: readonly (Uint8Array | string)[];
   /**
-   * File that stores the cluster's keys, one per line, primary key first. The member creates it from `keys` if it
-   * is missing, rewrites it after each change, and follows your edits within 2 s. If the file exists, the member starts
-   * with its keys. If the member wrote it and you have since added, moved or removed a key in `keys`, the member makes
-   * the same change to the file's keys. `null` for none.
+   * File that stores the cluster's keys, one per line, primary key first. The member creates it from `keys` if it is
+   * missing, rewrites it after each change, and follows your edits within 2 s. `null` for none.
    *
+   * @remarks If the file exists, the member starts with its keys. If the member wrote it and you have since added,
+   * moved or removed a key in `keys`, the member makes the same change to the file's keys.
    * @defaultValue null
    */
   readonly keyFile?: string | null;
   /**
    * The key's age in milliseconds at which the cluster rotates it (see `rotateKey()`), from a minute to 30 days.
-   * Members pass the age on, so a deploy does not reset it. Any member with this option may start a rotation.
    * `false` for never.
    *
+   * @remarks Members pass the age on, so a deploy does not reset it. Any member with this option may start a rotation.
    * @defaultValue false
    */
   readonly rotateEveryMs?: number | false;
@@ -388,9 +390,10 @@ export interface EncryptionInput {
    */
   readonly verifyOutgoing?: boolean;
   /**
-   * File that logs each key as a line of hex, at startup and when it is added, for decrypting captured
-   * traffic. A file that other users can read is rejected, since it would expose all traffic. `null` for none.
+   * File that logs each key as a line of hex, at startup and when it is added, for decrypting captured traffic. `null`
+   * for none.
    *
+   * @remarks A file that other users can read is rejected, since it would expose all traffic.
    * @defaultValue null
    */
   readonly keyLogFile?: string | null;

@@ -20,10 +20,10 @@ export interface ProbeOptions {
    */
   readonly intervalMs: number | false;
   /**
-   * Milliseconds to wait for a direct ack. Must be below `intervalMs`; aim for the 99th percentile round-trip
-   * time. Too short a timeout causes needless indirect probes. If you lower `intervalMs` to this option's default or
-   * below, the default becomes half of `intervalMs`.
+   * Milliseconds to wait for a direct ack. Must be below `intervalMs`; aim for the 99th percentile round-trip time.
    *
+   * @remarks Too short a timeout causes needless indirect probes. If you lower `intervalMs` to this option's default or
+   * below, the default becomes half of `intervalMs`.
    * @defaultValue lan 500, wan 3000, local 200
    */
   readonly timeoutMs: number;
@@ -43,9 +43,9 @@ export interface ProbeOptions {
   readonly streamFallback: boolean | ((nodeName: string) => boolean);
   /**
    * Ask the members that probe on this node's behalf to report back (a nack) if the target does not answer them either.
-   * This node then takes itself for unhealthy only if those reports are missing too. When this is off, each failed
-   * probe adds 1 to its health score.
    *
+   * @remarks This node then takes itself for unhealthy only if those reports are missing too. When this is off, each
+   * failed probe adds 1 to its health score.
    * @defaultValue true
    */
   readonly nacks: boolean;
@@ -90,19 +90,20 @@ export interface SuspicionOptions {
    */
   readonly maxTimeoutMult: number;
   /**
-   * Include the suspicion in pings to a suspect, so that it refutes at once (Lifeguard section IV-C). When
-   * this is off, suspects rely on gossip, and more slow members are declared dead.
+   * Include the suspicion in pings to a suspect, so that it refutes at once (Lifeguard section IV-C).
    *
+   * @remarks When this is off, suspects rely on gossip, and more slow members are declared dead.
    * @defaultValue true
    */
   readonly buddySystem: boolean;
   /**
-   * Protect live members on bad paths. Missed refutations and accusations are repeated, and a suspect is pinged before
-   * it is declared dead. If a peer declares a member dead, this node believes it only once it has itself suspected that
-   * member for half of `probe.timeoutMs`. A member wrongly declared dead gets up to nine times the timeout next time
-   * (except on the memberlist wire, which cannot tell that from a restart). When this is off, a member on a bad path
-   * keeps failing and returning, and one that returns from a partition can make healthy members fail.
+   * Protect live members on bad paths. When this is off, a member on a bad path keeps failing and returning, and one
+   * that returns from a partition can make healthy members fail.
    *
+   * @remarks Missed refutations and accusations are repeated, and a suspect is pinged before it is declared dead. If a
+   * peer declares a member dead, this node believes it only once it has itself suspected that member for half of
+   * `probe.timeoutMs`. A member wrongly declared dead gets up to nine times the timeout next time (except on the
+   * memberlist wire, which cannot tell that from a restart).
    * @defaultValue true
    */
   readonly secondChance: boolean;
@@ -126,9 +127,9 @@ export interface AwarenessOptions {
    */
   readonly maxMult: number;
   /**
-   * Monitor the event loop. A stall extends the probes and suspicions that are running. A stall
-   * of at least one probe timeout also counts against this node's health.
+   * Monitor the event loop. A stall extends the probes and suspicions that are running.
    *
+   * @remarks A stall of at least one probe timeout also counts against this node's health.
    * @defaultValue true
    */
   readonly loopHealth: boolean;
@@ -143,18 +144,20 @@ export const awarenessRule: Rule<AwarenessOptions> = rule.group({
 export interface GossipOptions {
   /**
    * Milliseconds between gossip rounds. New updates and writes do not wait for a round, so this sets how soon a lost
-   * one is sent again. Tables need the rounds, so `NetworkDB` and `joinCluster()` refuse `false`. Only a `Memberlist`
-   * takes it, and then sends each update once.
+   * one is sent again.
    *
+   * @remarks Tables need the rounds, so `NetworkDB` and `joinCluster()` refuse `false`. Only a `Memberlist` takes it,
+   * and then sends each update once.
    * @defaultValue lan 200, wan 500, local 100
    */
   readonly intervalMs: number | false;
   /**
    * Send news about members after a 2 ms batching delay. When this is off, joins, failures and changed tags wait for
-   * the next round, as in Go. Members then learn of a failure hundreds of milliseconds later, and a thousand nodes
-   * starting together need five times the gossip. Use the same setting on all members. It does not delay table writes;
-   * `tables.batchMs` does.
+   * the next round, as in Go. Use the same setting on all members. It does not delay table writes; `tables.batchMs`
+   * does.
    *
+   * @remarks Members then learn of a failure hundreds of milliseconds later, and a thousand nodes starting together
+   * need five times the gossip.
    * @defaultValue true
    */
   readonly prompt: boolean;
@@ -165,32 +168,33 @@ export interface GossipOptions {
    */
   readonly nodes: number;
   /**
-   * Milliseconds for which dead members still receive gossip, so that they can refute. Their records are
-   * kept for the same time.
+   * Milliseconds for which dead members still receive gossip, so that they can refute.
    *
+   * @remarks Their records are kept for the same time.
    * @defaultValue lan 30000, wan 60000, local 15000
    */
   readonly toTheDeadMs: number;
   /**
    * A message is sent mult x ceil(log10(members + 1)) times. Higher values tolerate more loss but send more packets.
-   * Table writes are sent less often while their network is stable.
    *
+   * @remarks Table writes are sent less often while their network is stable.
    * @defaultValue lan 4, wan 4, local 2
    */
   readonly retransmitMult: number;
   /**
-   * Limit on outgoing gossip in bytes per second. Membership updates and table events have separate
-   * budgets, so that a flood of writes cannot delay a failure report. Writes that travel over links are limited
-   * only if you set this option. Otherwise each receiver sets the pace.
+   * Limit on outgoing gossip in bytes per second. Writes that travel over links are limited only if you set this
+   * option. Otherwise each receiver sets the pace.
    *
+   * @remarks Membership updates and table events have separate budgets, so that a flood of writes cannot delay a
+   * failure report.
    * @defaultValue 4000000
    */
   readonly maxBytesPerSecond: number;
   /**
-   * Fraction of gossip packets, 0 to 0.9, in which application broadcasts take priority over queued membership
-   * claims. A higher share keeps broadcasts flowing while thousands of nodes join or fail, but slows the
-   * claims by a factor of up to 1 / (1 - share). At 0, claims can starve broadcasts.
+   * Fraction of gossip packets, 0 to 0.9, in which application broadcasts take priority over queued membership claims.
    *
+   * @remarks A higher share keeps broadcasts flowing while thousands of nodes join or fail, but slows the claims by a
+   * factor of up to 1 / (1 - share). At 0, claims can starve broadcasts.
    * @defaultValue 0.25
    */
   readonly userBroadcastShare: number;
@@ -235,19 +239,19 @@ export function pushPullRule(profile: Profile): Rule<PushPullOptions> {
 /** Reconnecting to lost members. */
 export interface RejoinOptions {
   /**
-   * Milliseconds between attempts to reconnect to failed members, backing off to 20 times this value. After an attempt
-   * that gets no answer, the next waits at least twice `probe.timeoutMs`. `false` turns reconnecting off, so the sides
-   * of a partition find each other again only through their seeds.
+   * Milliseconds between attempts to reconnect to failed members, backing off to 20 times this value. `false` turns
+   * reconnecting off, so the sides of a partition find each other again only through their seeds.
    *
+   * @remarks After an attempt that gets no answer, the next waits at least twice `probe.timeoutMs`.
    * @defaultValue 1000
    */
   readonly reconnectIntervalMs: number | false;
   /**
    * Milliseconds between checks of the seeds that the last `join` was given. Seeds that are not members are contacted
-   * again. Each check ends the one before it, so leave time for a lookup and a connection. A `join` that has failed is
-   * retried sooner: after a second, and then with backoff up to this interval. `false` turns off the checks and those
-   * retries.
+   * again. `false` turns off the checks and those retries.
    *
+   * @remarks Each check ends the one before it, so leave time for a lookup and a connection. A `join` that has failed
+   * is retried sooner: after a second, and then with backoff up to this interval.
    * @defaultValue 60000
    */
   readonly bootstrapIntervalMs: number | false;
@@ -297,10 +301,11 @@ export interface DnsOptions {
    */
   readonly tcpTimeoutMs: number;
   /**
-   * Milliseconds for a lookup, of which the last `tcpTimeoutMs` are for TCP queries. If the system resolver is still
-   * silent and TCP finds nothing, the system gets 3 s more, because it may ask a second name server only after 5 s. The
-   * lookup then fails with `ERR_NAME_LOOKUP`. A value below the default gets no extra time.
+   * Milliseconds for a lookup, of which the last `tcpTimeoutMs` are for TCP queries.
    *
+   * @remarks If the system resolver is still silent and TCP finds nothing, the system gets 3 s more, because it may ask
+   * a second name server only after 5 s. The lookup then fails with `ERR_NAME_LOOKUP`. A value below the default gets
+   * no extra time.
    * @defaultValue 5000
    */
   readonly timeoutMs: number;
@@ -340,8 +345,9 @@ function renameTcpFirst(dns: unknown): unknown {
 /** Limits on the memory and work that peers can demand. `docs/reference/limits.md` says what happens at each. */
 export interface MemberlistLimits {
   /**
-   * The most members that this node knows. At the limit, those that have failed or left are forgotten to make room.
+   * The most members that this node knows.
    *
+   * @remarks At the limit, those that have failed or left are forgotten to make room.
    * @defaultValue 65536
    */
   readonly maxMembers: number;
@@ -358,9 +364,9 @@ export interface MemberlistLimits {
    */
   readonly maxQueuedBroadcasts: number;
   /**
-   * Streams that peers may hold open at once, for joins, syncs and handshakes. Established links and queries do
-   * not count.
+   * Streams that peers may hold open at once, for joins, syncs and handshakes.
    *
+   * @remarks Established links and queries do not count.
    * @defaultValue 512
    */
   readonly maxInboundStreams: number;
