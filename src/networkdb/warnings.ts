@@ -313,7 +313,11 @@ export class TableWarnings extends Warner {
     this.throttled('WARN_NO_LINK', text, { from, node }, node);
   }
 
-  /** @param isForgotten - whether this node has a tables file, but was told to forget the network */
+  /**
+   * This is not raised for deletes alone, although a failed member then never gets them.
+   *
+   * @param isForgotten - whether this node has a tables file, but was told to forget the network
+   */
   lastingEntriesLost(network: string, entries: number, isForgotten = false): void {
     const cure = isForgotten
       ? 'the tables file forgets them: to keep them, leave without { forget: true }'

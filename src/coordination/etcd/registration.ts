@@ -6,6 +6,9 @@ import { LONGEST_RETRY_MS } from './follow.ts';
  * A full etcd answers reads and refuses writes, so its list lacks the members that have started since. A node can tell
  * that only from its own attempt to register. To be listed is not enough: the record may be that of an earlier process
  * with its name.
+ *
+ * After a full etcd is repaired, the running members need up to ten seconds to register again. A member that starts in
+ * that time can get an incomplete list.
  */
 
 /** After a repair, the others need a pause and a few requests to register. */

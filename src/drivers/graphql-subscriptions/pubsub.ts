@@ -6,6 +6,11 @@ import type { Clock } from '../../runtime/index.ts';
 import { checkFields, checkNetwork, StateError, waitAtMost } from '../../runtime/index.ts';
 import { PayloadIterator } from './payload-iterator.ts';
 
+/*
+ * For tracers, one delivery serves all listeners of a trigger. A store that is bound with `bindStore()` reaches only
+ * the first of them, so a tracer should replace the event's `run` instead.
+ */
+
 /** A member of an enum may be a number. */
 type Trigger = string | number;
 type Triggers = Trigger | readonly Trigger[];

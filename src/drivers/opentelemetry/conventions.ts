@@ -4,7 +4,12 @@ import { SpanKind, SpanStatusCode } from '@opentelemetry/api';
 import type { FlushResult, TraceEvents } from '../../networkdb/index.ts';
 import { GossipError, readThrown, stackText, withoutValues } from '../../runtime/index.ts';
 
-/* The names, kinds and attributes of spans, by OpenTelemetry's semantic conventions for RPC and messaging. */
+/*
+ * The names, kinds and attributes of spans, by OpenTelemetry's semantic conventions for RPC and messaging.
+ *
+ * A handler or listener gets its context from the headers alone, so it begins a new trace if they were dropped. A
+ * `traceparent` adds about 75 bytes to a message, also if the trace is not sampled.
+ */
 
 interface SpanStart {
   readonly name: string;

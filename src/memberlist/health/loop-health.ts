@@ -3,6 +3,8 @@ import type { Clock } from '../../runtime/index.ts';
 /**
  * Measures the time this process has lost to event loop stalls.
  *
+ * A freeze of an idle process shows only if it delays a timer, which can take a second.
+ *
  * The clock reports stalls if it can. Otherwise a timer that runs {@link STALL_MS} late indicates one, and the
  * gossip ticker keeps running for that purpose. These figures are for operators. Timeouts use `listening-clock.ts`.
  *

@@ -5,6 +5,11 @@ import type { MemberRecord } from '../members/member.ts';
 import type { Ports } from '../config/ports.ts';
 import type { Warnings } from '../warnings.ts';
 
+/*
+ * `WARN_UNREACHED` also appears with an open port if the peers ignore this member, because of `allowedNetworks` or a
+ * name that is in use, or if their probe intervals are far longer than ours.
+ */
+
 interface Context {
   readonly config: MemberlistConfig;
   readonly ports: Ports;

@@ -15,6 +15,10 @@ import { bindingOf, bindingsAt } from './network-marker-sockets.ts';
  * unidentified process: an earlier release, a node from `create()`, or an unrelated program. Marker sockets decide only
  * which processes a start waits for. Every local process is still contacted, and keys and labels decide which ones are
  * members.
+ *
+ * Some replicas count as unidentified too: another user's process on macOS, and on Linux a process under Bun for one
+ * under Node.js, and the reverse. A process that has only entered our network with `joinNetwork()` is a stranger, so it
+ * is skipped without a warning if it refuses our key.
  */
 
 type Context = Uses<'config' | 'delegates' | 'endpoints' | 'ports'> & {

@@ -15,6 +15,12 @@ import type { KeyRotationResult } from './rotation-coordinator.ts';
 import { randomKey } from './random-key.ts';
 import { listed } from '../warner.ts';
 
+/*
+ * With `revoke` and no `key`, only the caller's key file is checked. A member that cannot save the random key needs a
+ * copy of that file for its next start. If such a call times out, members behind a partition may still finish the
+ * rotation, which shuts the caller out until it restarts with the new key.
+ */
+
 /** Options for rotating the cluster's key. */
 export interface RotateKeyOptions extends WaitOptions {
   /**

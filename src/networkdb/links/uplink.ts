@@ -35,6 +35,9 @@ import { QueueDelay } from './queue-delay.ts';
  * its order, so the earlier bytes must have left it by then. And each link may always have {@link OWN_BYTES} in flight.
  * So members that have stopped reading cannot hold up the others, and every receiver keeps getting bytes that prove
  * this node alive.
+ *
+ * The window cannot prevent every false alarm. A sender may briefly be suspected during a burst, and can count as
+ * failed if its uplink suddenly slows down.
  */
 
 /** What the window needs to know of the node's probes. */

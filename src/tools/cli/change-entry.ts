@@ -7,7 +7,12 @@ import { EXIT, Failure } from './failure.ts';
 import { valueShown } from './holders.ts';
 import { printResult, tellNotes } from './output.ts';
 
-/** Makes one change, and prints the old and new value and how many members hold it. @returns the exit code */
+/**
+ * Makes one change, and prints the old and new value and how many members hold it.
+ * A change supersedes the version of every member that answers, even one that has not spread yet.
+ *
+ * @returns the exit code
+ */
 export async function changeEntry(
   context: CommandContext,
   actor: Actor,

@@ -69,7 +69,8 @@ export function longestSeedWait(
 /**
  * With `silentSeeds: 'wait'`, a node does not become ready while more hosts are silent than ready, even if a ready
  * member has sent it the tables. The node may be on the smaller side of a partition. If it reported ready there, a
- * rolling deploy would go on, and would stop the members that have the latest writes.
+ * rolling deploy would go on, and would stop the members that have the latest writes. If both sides are equally large,
+ * the deploy does go on, and writes that only the other side has are lost with `WARN_LASTING_LOST`.
  *
  * @param readyHosts - the hosts of the ready members that this node lists. It may list some that it cannot reach
  * @returns the reason to wait, or null if there is none

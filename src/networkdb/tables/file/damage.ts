@@ -2,6 +2,11 @@ import type { TableWarnings } from '../../warnings.ts';
 import type { Damage } from './log-contents.ts';
 import type { LogFile } from './log-file.ts';
 
+/*
+ * Damage is reported only if the file shows it. A file that is empty, or that was cut exactly at the end of a line,
+ * looks whole and raises no warning.
+ */
+
 /** Suffix for the copy of a damaged file. */
 const COPY = '.damaged';
 

@@ -7,6 +7,8 @@ import { TableMap } from '../../store/map-keys.ts';
  * key and value, plus a constant. Its line can be far longer, because binary values take two digits per byte and JSON
  * escapes characters. So each table's weight is multiplied by the ratio of real size to weight in the lines that were
  * read or written for it.
+ *
+ * In practice, a line takes 80 to 110 bytes besides its key and value.
  */
 
 /** About what a line takes besides its key and value. */

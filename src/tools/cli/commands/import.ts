@@ -15,6 +15,9 @@ import { compareNames, Cursor, paired, Spool } from '../spool.ts';
 /*
  * An import has two passes. In the first, the members check every line and change nothing, so a bad line
  * leaves the cluster as it was. The second writes what differs on any member, so it can be repeated if it breaks off.
+ *
+ * `--prune` deletes the entries that the backup lacks or that have expired in it. It misses those that only silent
+ * members hold.
  */
 
 /** `networkdb import`: restores a backup into a running cluster. */
