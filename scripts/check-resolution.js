@@ -7,16 +7,6 @@ import { readFileSync } from 'node:fs';
 
 import { checkPackage, createPackageFromTarballData } from '@arethetypeswrong/core';
 
-// The tool makes a program for each subpath and kind, and does not pass its cache on to the compiler. The compiler would
-// then find and parse package.json again for every file of every program, which takes most of the time.
-const tool = import.meta.resolve('@arethetypeswrong/core');
-const { CompilerHostWrapper } = await import(new URL('internal/multiCompilerHost.js', tool));
-const { createCompilerHost } = CompilerHostWrapper.prototype;
-CompilerHostWrapper.prototype.createCompilerHost = function (...args) {
-  const host = createCompilerHost.apply(this, args);
-  return { ...host, getModuleResolutionCache: () => this.normalModuleResolutionCache };
-};
-
 const packed = createPackageFromTarballData(new Uint8Array(readFileSync(process.argv[2])));
 const { types, entrypoints, problems } = await checkPackage(packed);
 assert.ok(types, 'the package has no types');
