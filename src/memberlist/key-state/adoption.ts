@@ -169,7 +169,7 @@ function ringOf(keys: KeyState, { message, seal }: PeerView, moment: Moment): Ne
   if (primary === undefined || (!keepsOurs && namedSeal && !isSameKey(primary, seal))) return null;
   const second = sentKey(keys, other);
 
-  // A rotation that is under way must have sent its key, which thereby becomes sendable.
+  // We join a rotation that is under way only if the peer has sent the new key itself. We may then pass that key on.
   const [newKey, shown] = state.step === 'added' ? [second[0], other] : [primary, named];
   const isSent = newKey?.fingerprint === state.newKey && shown?.bytes !== null && !state.isByFile;
   if (!isSent && isUnderWay(state)) return null;

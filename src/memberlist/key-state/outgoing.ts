@@ -160,7 +160,8 @@ export function storedOf(keys: KeyState, { date, now }: Moment): StoredKeys {
     state,
     ring,
     admitting: admittingKeys(keys),
-    // The file lists fingerprints. If a secret key shares one with a sendable key, neither may be sent after a restart.
+    // The file lists by fingerprint which keys may be sent to peers. If such a key shares its fingerprint with one
+    // that must never be sent, it is left out, so that neither is sent after a restart.
     sendable: namesOf(usable).filter((name) => !secret.includes(name)),
     revocations,
     lineage,

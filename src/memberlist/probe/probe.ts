@@ -51,7 +51,7 @@ interface Probe {
   readonly record: MemberRecord;
   /** The target's incarnation at the start, used in the accusation if the probe fails. */
   readonly incarnation: number;
-  /** The target's facts at the start. The probe is void if its start id or its address changes. */
+  /** What we knew of the target when the probe began. The probe is void if the target restarts or moves meanwhile. */
   readonly facts: MemberFacts;
   readonly seq: number;
   readonly startedAt: number;
@@ -196,7 +196,7 @@ export class Prober {
     if (this.#hasMissedTick || config.probe.intervalMs === false) return;
     const record = table.nextProbeTarget(() => this.#reap());
     if (record !== null) this.#current = this.#begin(record, config.probe.intervalMs);
-    // Otherwise only answers lower the health score, so a node that is alone would keep a bad score for ever.
+    // A node that is alone gets no acks, which are what improves its health. So an idle round improves it too.
     else awareness.apply(-1);
   }
 

@@ -1,7 +1,9 @@
 import type { Network } from './network.ts';
 
 /**
- * Flushes for a driver whose next read may go to any member. A suspect may still be alive and serve its old value. So
+ * Flushes for a framework's store, such as that of sessions, whose next read may go to any member.
+ *
+ * A suspect may still be alive and serve its old value. So
  * the flush skips a suspect only if the cluster was gossiping the suspicion before the call, and some other member
  * holds the writes. This function uses only the public API.
  *

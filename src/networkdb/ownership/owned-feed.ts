@@ -9,7 +9,7 @@ export interface OwnedChange {
   readonly lost: readonly string[];
 }
 
-/** Scores computed in one step of a scan. The reader yields to the event loop after 128 steps. */
+/** Rendezvous hashes, one for each key and member, in one step of a scan. The reader yields after 128 steps. */
 const SCORES_PER_STEP = 512;
 
 /** Who may own keys now, and whether this member may gain any. */

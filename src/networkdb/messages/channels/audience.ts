@@ -55,7 +55,10 @@ interface Round {
   traced: TracedCall | null;
 }
 
-/** Gives each listener the messages that a subscription of its own would, in its own async context. */
+/**
+ * Delivers to each listener the same messages as if it had subscribed separately. A listener runs in the async context
+ * in which it was added.
+ */
 export class Audience {
   readonly #parts: AudienceParts;
   readonly #listeners = new Set<Listener>();

@@ -41,8 +41,8 @@ export class Backlogs {
   }
 
   /**
-   * Charges the headers of a queued batch (an item of the link) to the member's budget until the item is acknowledged
-   * or lost. The item's fixed overhead is charged too, because headers split a burst into many small items.
+   * Charges the headers of a queued batch of messages to the member's budget, until the batch is acknowledged or
+   * lost. The batch's fixed overhead is charged too, because headers split a burst into many small batches.
    */
   chargeHeaders(member: string, queuedItem: QueuedItem): void {
     if (queuedItem.headers === null) return;

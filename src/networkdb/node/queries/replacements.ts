@@ -51,7 +51,7 @@ export interface Run {
 export interface Departure extends Run {
   readonly hostname: string;
   readonly hasFailed: boolean;
-  /** The latest time at which the member is taken to have run. */
+  /** The latest time at which this node believes that the member was still alive. */
   readonly heardAt: number;
   /** When this node learnt that the member was gone. */
   readonly at: number;

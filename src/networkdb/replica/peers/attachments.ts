@@ -28,7 +28,7 @@ export interface Attachment extends AttachmentStanding {
   /** Lamport time of the newest join or leave. */
   time: number;
   isLeaving: boolean;
-  /** When the record of a leave is forgotten, on the `ReaperClock`. 0 unless `isLeaving` is true. */
+  /** When the record of a leave is forgotten, in the time that the periodic clean-up counts. 0 unless `isLeaving`. */
   expiresAt: number;
 }
 

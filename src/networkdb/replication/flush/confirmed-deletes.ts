@@ -14,11 +14,11 @@ import { FIRST_ASKED, inTurn } from './hand-over-order.ts';
  *
  * A full store evicts tombstones all the time, and a search would add several round trips to every stop. So while
  * lasting tombstones are being evicted, this node gets its writes confirmed in advance, as a flush would. It asks the
- * members that a hand-over would ask first. It asks them roughly twice between the writing of a tombstone and its
+ * members with which a hand-over begins. It asks them roughly twice between the writing of a tombstone and its
  * eviction, and never while the store is below its limit. The timing affects only the cost: the hand-over still
  * searches a member that has not answered.
  *
- * A process that joins gets its tables from the members, so it counts as having confirmed whatever any of them has.
+ * A process that joins gets its tables from the members, so it inherits the latest confirmation that any of them gave.
  */
 
 type Context = Uses<'attachments' | 'life' | 'localName' | 'nodes' | 'store' | 'tableClock'>;

@@ -40,8 +40,8 @@ import { errorOfNotice, rateCheck, reportUnfinished, slowRateOf } from './unfini
  *
  * The last chunk of an answer repeats the numbers of the requests that had arrived when the answer began. No other
  * message counts as the answer, unless the peer is too old for numbers (`unnumbered.ts`). A missing answer is a failure
- * and another peer is tried, whereas Go counts it as done. The timeout is per chunk: large tables on a slow path can
- * outlast any fixed timeout, and a retry would send them twice.
+ * and another peer is tried, whereas Docker's NetworkDB counts it as done. The timeout is per chunk: large tables on a
+ * slow path can outlast any fixed timeout, and a retry would send them twice.
  *
  * Each side sends all entries of the networks, or only its own if the request says so. That flag is our extension, and
  * is sent only to peers that announce support for it. If the entries are many, each side runs a delta sync, which

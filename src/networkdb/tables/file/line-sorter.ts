@@ -31,7 +31,7 @@ interface Newest {
   readonly deadline: number;
 }
 
-/** Sorts the lines of a file whose entries have been merged into the store. */
+/** Decides which lines of a file are still needed, once its entries have been merged into the store. */
 export class LineSorter {
   /**
    * The tombstones and expired stubs (`store/expired-stubs.ts`) that must be appended, because the lines with the
