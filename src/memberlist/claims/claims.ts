@@ -2,7 +2,7 @@ import type { AliveMessage, DeadMessage, PushPullNode, SuspectMessage } from '..
 import { equalBytes } from '../../codec/index.ts';
 import type { Address } from '../../runtime/index.ts';
 import { isReachableHost, sameAddress } from '../../runtime/index.ts';
-import { isSaneVersionVector } from '../config/compatibility.ts';
+import { areSaneProtocolVersions } from '../config/compatibility.ts';
 import type { Uses } from '../member-context.ts';
 import { callHook, peerPort } from '../member-context.ts';
 import { expectedConfirmations, probeIntervalMs, suspicionMinMs } from '../members/formulas.ts';
@@ -139,7 +139,7 @@ export class ClaimHandler {
     const isUsable =
       facts !== null &&
       isReachableHost(facts.address.host) &&
-      isSaneVersionVector(claim.versions) &&
+      areSaneProtocolVersions(claim.versions) &&
       claim.metadata.length <= config.limits.maxMetadataBytes;
     if (!isUsable) {
       counters.add('claims.refused.malformed');

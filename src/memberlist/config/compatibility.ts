@@ -39,7 +39,7 @@ export function localVersions(config: {
  * @remarks memberlist's alive sanity check; a vector of another length would crash older Go peers
  * when relayed.
  */
-export function isSaneVersionVector(versions: VersionVector): boolean {
+export function areSaneProtocolVersions(versions: VersionVector): boolean {
   const [min = 0, max = 0] = versions;
   return versions.length === 6 && min > 0 && max > 0 && min <= max;
 }

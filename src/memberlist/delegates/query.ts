@@ -64,7 +64,7 @@ export function isQuery(greeting: Uint8Array): boolean {
 
 /** Parses a greeting. Returns null if it is too long or not a query. */
 export function readQuery(greeting: Uint8Array): Query | null {
-  if (greeting.length > MAX_QUESTION_BYTES) return null;
+  if (greeting.length > MAX_QUERY_BYTES) return null;
   try {
     const query = readLine(new TextDecoder().decode(greeting));
     return typeof query['ask'] === 'string' ? (query as Query) : null;
@@ -108,6 +108,6 @@ export const BODY_RECORD = 1;
 export const RECORD_BYTES = 65_536;
 const OPENING_BRACE = 0x7b;
 /** The size limit of a query. It leaves room for the names of a network, a table and a key, or of 50 members. */
-const MAX_QUESTION_BYTES = 32_768;
+const MAX_QUERY_BYTES = 32_768;
 /** The length limit of a line. It leaves room for a 1 MiB value with each byte escaped as up to six characters. */
 const MAX_LINE_LENGTH = 8 * 1024 * 1024;

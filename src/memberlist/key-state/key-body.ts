@@ -66,7 +66,7 @@ export function encodeKeyBody(message: KeyMessage): Uint8Array {
     setName(PAIR_AT + i * NAMED_BYTES, key?.fingerprint ?? '');
     setKey(PAIR_AT + i * NAMED_BYTES + 4, key?.bytes ?? null);
   }
-  for (const [i, { bytes }] of admitting.entries()) setKey(FORMER_AT + i * KEY_BYTES, bytes);
+  for (const [i, { bytes }] of admitting.entries()) setKey(ADMITTING_AT + i * KEY_BYTES, bytes);
   for (const [i, [fingerprint, count]] of [...revocations].entries()) {
     setName(REVOKED_AT + i * 5, fingerprint);
     body[REVOKED_AT + i * 5 + 4] = count;
@@ -112,7 +112,7 @@ export function decodeKeyBody(body: Uint8Array, lengths: readonly number[]): Key
     body[at + 4] === 0 ? { fingerprint: nameAt(at), bytes: null } : keyAt(at + 4);
   const primary = namedAt(PAIR_AT);
   const other = has(FLAG.hasOther) ? namedAt(PAIR_AT + NAMED_BYTES) : null;
-  const admitting = offsets(FORMER_AT, KEY_BYTES, former).flatMap((at) => keyAt(at) ?? []);
+  const admitting = offsets(ADMITTING_AT, KEY_BYTES, former).flatMap((at) => keyAt(at) ?? []);
   if (primary === undefined || other === undefined || admitting.length < former) return null;
   const rotation = uint48(view, 4);
   const revocations = offsets(REVOKED_AT, 5, revoked).map((at): [string, number] => {
@@ -181,8 +181,8 @@ const KEY_BYTES = 33;
 const NAMED_BYTES = 4 + KEY_BYTES;
 const COUNTS_AT = 26;
 const PAIR_AT = 29;
-const FORMER_AT = PAIR_AT + 2 * NAMED_BYTES;
-const REVOKED_AT = FORMER_AT + MAX_SENT_KEYS * KEY_BYTES;
+const ADMITTING_AT = PAIR_AT + 2 * NAMED_BYTES;
+const REVOKED_AT = ADMITTING_AT + MAX_SENT_KEYS * KEY_BYTES;
 const LINEAGE_AT = REVOKED_AT + MAX_SENT_REVOCATIONS * 5;
 const INVENTORY_AT = REVOKED_AT - KEY_BYTES;
 const NARROW_AT = REVOKED_AT - 1;

@@ -115,7 +115,7 @@ export class Pinger {
    */
   pingSuspect(record: MemberRecord, answered: () => void): () => void {
     const { config, counters, listening, local, sender } = this.#context;
-    if (this.#finalProbes.size >= MAX_FINAL_PROBES) {
+    if (this.#finalProbes.size >= MAX_RUNNING_FINAL_PROBES) {
       counters.add('suspicions.askLimit');
       return () => undefined;
     }
@@ -173,4 +173,4 @@ export class Pinger {
 /** Fraction of the probe timeout to wait before trying a stream. */
 export const STREAM_PING_SHARE = 0.25;
 /** Maximum concurrent pings to suspects. If half of a large cluster fails, the suspicions expire together. */
-const MAX_FINAL_PROBES = 32;
+const MAX_RUNNING_FINAL_PROBES = 32;
