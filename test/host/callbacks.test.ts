@@ -21,7 +21,7 @@ import { expressStore } from '../../src/add-ons/rate-limit/index.ts';
 import { createAdapter } from '../../src/drivers/socket.io/index.ts';
 import { TestSocket } from '../add-ons/gateway/test-socket.ts';
 import { slow, slowAfterFirst } from '../support/slow.ts';
-import { assertComplete } from './public-api.ts';
+import { assertComplete } from './assert-complete.ts';
 import { addressOf, NO_API, Stage } from './stage.ts';
 
 /*
@@ -526,8 +526,8 @@ for (const [name, row] of Object.entries(ROWS)) {
   });
 }
 
-slow('every callback of the public API has a row', () => {
-  assertComplete('callbacks', ROWS, EXCEPTIONS);
+slow('every callback of the public API has a row', async () => {
+  await assertComplete('callbacks', ROWS, EXCEPTIONS);
 });
 
 test('a store that one call of a handler enters is not seen by the next', (t) =>

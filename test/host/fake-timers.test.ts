@@ -6,7 +6,7 @@ import { NetworkDB, utf8 } from '../../src/index.ts';
 import { realNow } from '../../src/runtime/node/timers.ts';
 import { Child } from '../../testkit/child.ts';
 import { slow } from '../support/slow.ts';
-import { assertComplete } from './public-api.ts';
+import { assertComplete } from './assert-complete.ts';
 import { REAL_CALLS } from './real-calls.ts';
 import { KEY } from './stage.ts';
 
@@ -26,8 +26,8 @@ for (const [name, call] of Object.entries(REAL_CALLS)) {
   });
 }
 
-slow('every call that returns a promise has a row', () => {
-  assertComplete('promises', REAL_CALLS, EXCEPTIONS);
+slow('every call that returns a promise has a row', async () => {
+  await assertComplete('promises', REAL_CALLS, EXCEPTIONS);
 });
 
 slow('timers may be fake before the package is loaded', async () => {

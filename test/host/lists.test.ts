@@ -13,7 +13,7 @@ import { NetworkPubSub } from '../../src/drivers/graphql-subscriptions/index.ts'
 import { joinCluster, NetworkDB, utf8 } from '../../src/index.ts';
 import { NetworkStore } from '../../src/drivers/keyv/index.ts';
 import { slow } from '../support/slow.ts';
-import { assertComplete } from './public-api.ts';
+import { assertComplete } from './assert-complete.ts';
 import { KEY, Stage } from './stage.ts';
 
 /*
@@ -149,6 +149,6 @@ test(`an empty list does not mean all in ${ORIGINS}`, async (t) => {
   assert.match(String(errors), /403/);
 });
 
-slow('every list of the public API has a row', () => {
-  assertComplete('lists', { ...ROWS, [ORIGINS]: true }, EXCEPTIONS);
+slow('every list of the public API has a row', async () => {
+  await assertComplete('lists', { ...ROWS, [ORIGINS]: true }, EXCEPTIONS);
 });

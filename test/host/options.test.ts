@@ -15,7 +15,7 @@ import { expressStore, rateLimiter } from '../../src/add-ons/rate-limit/index.ts
 import { createMemoryRuntime, simulate, VirtualClock } from '../../src/simulator/index.ts';
 import { createAdapter } from '../../src/drivers/socket.io/index.ts';
 import { slow } from '../support/slow.ts';
-import { assertComplete } from './public-api.ts';
+import { assertComplete } from './assert-complete.ts';
 import { addressOf, NO_API, Stage } from './stage.ts';
 
 /*
@@ -188,8 +188,8 @@ for (const [name, call] of Object.entries(WARNING)) {
   );
 }
 
-slow('every call that takes options has a row', () => {
-  assertComplete('options', { ...REFUSING, ...WARNING }, EXCEPTIONS);
+slow('every call that takes options has a row', async () => {
+  await assertComplete('options', { ...REFUSING, ...WARNING }, EXCEPTIONS);
 });
 
 const WRITES =

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { cpSync, mkdtempSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
-import { after, test } from 'node:test';
+import { after } from 'node:test';
 import { fileURLToPath, pathToFileURL } from 'node:url';
 
 import { sessionStore } from '../../src/drivers/express-session/index.ts';
@@ -10,7 +10,6 @@ import * as ours from '../../src/index.ts';
 import { rateLimiter } from '../../src/add-ons/rate-limit/index.ts';
 import { createAdapter } from '../../src/drivers/socket.io/index.ts';
 import { TestSocket } from '../add-ons/gateway/test-socket.ts';
-import { readFiles } from '../support/repo/source-files.ts';
 import { slow } from '../support/slow.ts';
 import { KEY, Stage } from './stage.ts';
 
@@ -151,7 +150,9 @@ const PRIVATE_STATE = {
   'the simulator looks only into nodes of its own copy': ['networkdb/node/inspector.ts'],
 };
 
-test('every module that keeps state is shared between copies, or listed as harmless', () => {
+slow('every module that keeps state is shared between copies, or listed as harmless', async () => {
+  // This loads the compiler, which a quick run does not need.
+  const { readFiles } = await import('../support/repo/source-files.ts');
   const state = /^(?:export )?(?:let |const \w+(?::.*)? = new (?:Weak)?(?:Map|Set)(?:<.*>)?\(\))/m;
   const files = readFiles(['src'], ['.ts']).filter(({ text }) =>
     state.test(text.replace(/: Readonly(Map|Set)<.*/g, '')),

@@ -5,6 +5,7 @@ import fc from 'fast-check';
 import { RadixTree } from '../../src/networkdb/store/radix.ts';
 import type { Pair, Reader } from '../networkdb/store/radix-map.ts';
 import { pairsOf, put } from '../networkdb/store/radix-map.ts';
+import { anyCharacter } from '../support/characters.ts';
 import { slow } from '../support/slow.ts';
 
 /*
@@ -28,7 +29,7 @@ const piece = fc.constantFrom(
 );
 const key = fc.oneof(
   fc.array(piece, { maxLength: 5 }).map((pieces) => pieces.join('')),
-  fc.string({ unit: 'binary', maxLength: 4 }),
+  fc.string({ unit: anyCharacter, maxLength: 4 }),
 );
 const SCRIPTS = [0x30, 0x430, 0x4e00, 0xff21, 0x1f600];
 const step = fc.record({

@@ -10,6 +10,7 @@ import {
   decodeGoPacketMessage,
   encodeGoPacketMessage,
 } from '../../../src/codec/memberlist-wire/messages.ts';
+import { anyCharacter } from '../../support/characters.ts';
 import { decodesOrRefuses, fromHex, noSource, toHexText, usualVersions } from '../support.ts';
 import { slow } from '../../support/slow.ts';
 
@@ -20,7 +21,7 @@ const bytesOf = (...lengths: number[]) =>
 /** Mostly typical values, plus unusual and boundary ones. */
 const name = fc.oneof(
   { weight: 4, arbitrary: fc.string({ unit: 'grapheme-ascii', minLength: 1, maxLength: 40 }) },
-  { weight: 1, arbitrary: fc.string({ unit: 'binary', maxLength: 12 }) },
+  { weight: 1, arbitrary: fc.string({ unit: anyCharacter, maxLength: 12 }) },
   { weight: 1, arbitrary: fc.constantFrom('', 'a'.repeat(31), 'a'.repeat(32), '\ud800', 'ä') },
   { weight: 1, arbitrary: fc.constantFrom(126, 127, 128, 300).map((count) => 'n'.repeat(count)) },
 );

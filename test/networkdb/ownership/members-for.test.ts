@@ -5,13 +5,14 @@ import fc from 'fast-check';
 
 import { membersFor } from '../../../src/networkdb/ownership/members-for.ts';
 import { simulate } from '../../../src/simulator/index.ts';
+import { anyCharacter } from '../../support/characters.ts';
 import { slow } from '../../support/slow.ts';
 
 /*
  * Assigning members to a key: first on plain lists of names, then in a cluster.
  */
 
-const names = fc.uniqueArray(fc.string({ unit: 'binary', minLength: 1 }), { minLength: 1 });
+const names = fc.uniqueArray(fc.string({ unit: anyCharacter, minLength: 1 }), { minLength: 1 });
 
 test('the member order for a key is stable across releases', () => {
   const members = ['api-0', 'api-1', 'api-2', 'db', 'größe-😀'];

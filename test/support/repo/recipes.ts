@@ -1,9 +1,5 @@
 import { readFileSync } from 'node:fs';
 
-import ts from 'typescript';
-
-import { tsBlocks } from './doc-blocks.ts';
-
 /**
  * Runs the block of a page that imports a package. `scope` stands in for its imports and for the names that it assumes.
  *
@@ -15,6 +11,9 @@ export async function runRecipe(
   scope: Readonly<Record<string, unknown>>,
   result = 'undefined',
 ): Promise<unknown> {
+  // The compiler takes a second to load, and a quick run does not need it.
+  const { default: ts } = await import('typescript');
+  const { tsBlocks } = await import('./doc-blocks.ts');
   const blocks = tsBlocks({ path, text: readFileSync(path, 'utf8') });
   const { code } = blocks.find((block) => block.code.includes(`from '${library}'`))!;
   const body = ts.transpile(code.replace(/^(import .*|export {};|export )/gm, ''), {

@@ -12,8 +12,6 @@ import { COUNTERS } from '../../../src/tools/diagnostics/metrics.ts';
 import type { NetworkDB } from '../../../src/index.ts';
 import { json } from '../../../src/index.ts';
 import { simulate } from '../../../src/simulator/index.ts';
-import { counterNames } from '../../support/repo/counter-names.ts';
-import { readFiles } from '../../support/repo/source-files.ts';
 import { slow } from '../../support/slow.ts';
 
 interface Answered {
@@ -216,7 +214,10 @@ test('every metric exists from the start, including those that the dashboard and
   });
 });
 
-slow('the counters behind the metrics exist', () => {
+slow('the counters behind the metrics exist', async () => {
+  // These load the compiler, which a quick run does not need.
+  const { counterNames } = await import('../../support/repo/counter-names.ts');
+  const { readFiles } = await import('../../support/repo/source-files.ts');
   const counted = counterNames(readFiles(['src/memberlist', 'src/networkdb'], ['.ts']));
   const isCounted = (name: string): boolean =>
     name.endsWith('.') ? counted.some((each) => each.startsWith(name)) : counted.includes(name);
