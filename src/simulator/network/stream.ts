@@ -6,10 +6,11 @@ import type {
   StreamLimits,
   Timer,
 } from '../../runtime/index.ts';
-import { dialFailed, dialRefused, streamClosed, streamTooLong } from '../../runtime/index.ts';
+import { streamTooLong } from '../../runtime/index.ts';
 import type { Fabric } from './fabric.ts';
 import type { Transmission } from './retransmission.ts';
 import { handshakeTimeoutMs, Retransmitter } from './retransmission.ts';
+import { closedStream, failedDial, refusedDial } from './stream-errors.ts';
 
 /*
  * One end of a stream in memory. Each end sends segments to the other in order:
@@ -110,7 +111,7 @@ export class MemoryStream implements StreamConnection {
     const stream = new MemoryStream(fabric, owner, to, handlers);
     const { dialTimeoutMs } = owner.limits;
     stream.#limitTimer = fabric.clock.schedule(dialTimeoutMs, () => {
-      stream.#fail(dialFailed(stream.remote, `no answer within ${dialTimeoutMs} ms`));
+      stream.#fail(failedDial(stream.remote, `no answer within ${dialTimeoutMs} ms`));
     });
     fabric.clock.schedule(stream.#delayTo(0), () => stream.#sendSyn(find, 0));
     return stream;
@@ -125,7 +126,7 @@ export class MemoryStream implements StreamConnection {
     why: string,
   ): MemoryStream {
     const stream = new MemoryStream(fabric, owner, to, handlers);
-    stream.#fail(dialFailed(stream.remote, why));
+    stream.#fail(failedDial(stream.remote, why));
     return stream;
   }
 
@@ -151,7 +152,7 @@ export class MemoryStream implements StreamConnection {
     this.#fabric.clock.schedule(this.#delayFrom(), () => {
       if (this.#phase !== 'connecting' || this.#isCutFromPeer()) return;
       this.#receive({ kind: 'open' });
-      this.#fail(streamClosed(this.remote, 'reset'));
+      this.#fail(closedStream(this.remote, 'reset'));
     });
   }
 
@@ -181,17 +182,17 @@ export class MemoryStream implements StreamConnection {
     this.#limitTimer?.cancel();
     if (!this.#fabric.refusesLinks) return;
     this.#fabric.counters.add('streams.linksRefused');
-    this.#fail(streamClosed(this.remote, 'reset'));
+    this.#fail(closedStream(this.remote, 'reset'));
   }
 
   destroy(): void {
     this.#isDropped = true;
-    this.#fail(streamClosed(this.remote, 'destroyed'));
+    this.#fail(closedStream(this.remote, 'destroyed'));
   }
 
   /** Breaks the stream for both ends, as a proxy between them does. */
   reset(): void {
-    this.#fail(streamClosed(this.remote, 'reset'));
+    this.#fail(closedStream(this.remote, 'reset'));
   }
 
   /** Whether its owner has destroyed it. */
@@ -202,7 +203,7 @@ export class MemoryStream implements StreamConnection {
   /** Closes the stream for a crashed process: resets the peer without calling the handler. */
   abandon(): void {
     this.#isSilent = true;
-    this.#fail(streamClosed(this.remote, 'destroyed'));
+    this.#fail(closedStream(this.remote, 'destroyed'));
   }
 
   /** @param timeouts - how many earlier attempts were lost */
@@ -226,7 +227,7 @@ export class MemoryStream implements StreamConnection {
       return;
     }
     this.#fabric.clock.schedule(this.#delayFrom(), () => {
-      if (!this.#isCutFromPeer()) this.#fail(dialRefused(this.remote));
+      if (!this.#isCutFromPeer()) this.#fail(refusedDial(this.remote));
     });
   }
 
@@ -336,7 +337,7 @@ export class MemoryStream implements StreamConnection {
     if (this.#isKeptOpen) return;
     const dueAt = this.#lastActivityAt + this.#owner.limits.streamIdleMs;
     const leftMs = dueAt - this.#fabric.clock.now();
-    if (leftMs <= 0) this.#fail(streamClosed(this.remote, 'idle'));
+    if (leftMs <= 0) this.#fail(closedStream(this.remote, 'idle'));
     else this.#limitTimer = this.#fabric.clock.schedule(leftMs, () => this.#watchIdle());
   }
 
@@ -359,7 +360,7 @@ export class MemoryStream implements StreamConnection {
   }
 
   #wasReset(): void {
-    this.#close(streamClosed(this.remote, 'reset'));
+    this.#close(closedStream(this.remote, 'reset'));
   }
 
   #close(error: GossipError | null): void {

@@ -15,7 +15,12 @@ export type EventPhase = 0 | 1;
 /** An event for an {@link EventQueue}. It can be queued only once at a time. */
 export abstract class QueuedEvent {
   /** Its tie-break key while queued. Private to the queue. */
-  rank: number = NOT_QUEUED;
+  declare rank: number;
+
+  constructor() {
+    // A field initializer that serves many subclasses takes V8's slow path, and this assignment does not.
+    this.rank = NOT_QUEUED;
+  }
 
   /** Called when the event is due. */
   abstract fire(): void;
