@@ -6,6 +6,7 @@ import type { NetworkDBOptions, Table } from '../../src/index.ts';
 import { json } from '../../src/index.ts';
 import type { World } from '../../src/simulator/index.ts';
 import { simulate } from '../../src/simulator/index.ts';
+import { quickOr } from '../support/slow.ts';
 
 type Scene = (world: World, own: Table<unknown>, other: Table<unknown>) => Promise<number>;
 
@@ -64,7 +65,7 @@ test('gossip.intervalMs delays only a lost write, even without gossip.prompt', a
 
 test('bulk syncs run only if probes cannot compare, by default at the interval of push/pulls', async () => {
   const counter = 'tables.comparisons.begun';
-  for (const intervalMs of [3_000, 10_000]) {
+  for (const intervalMs of quickOr([10_000], [3_000, 10_000])) {
     for (const config of [
       { tables: { bulkSyncIntervalMs: intervalMs } },
       { pushPull: { intervalMs } },

@@ -6,7 +6,7 @@ import { test } from 'node:test';
 type Run = (t: TestContext) => Promise<void> | void;
 type Declare = (name: string, ...rest: [run: Run] | [options: TestOptions, run: Run]) => void;
 
-/** Set by `npm test` without arguments, so that it finishes within two minutes. */
+/** Set by `npm test` without arguments, so that it finishes soon. */
 const isQuickRun = process.env['NETWORKDB_TESTS'] === 'quick';
 
 function declarer(isSlow: () => boolean): Declare {
@@ -28,7 +28,12 @@ export function slowAfterFirst(): Declare {
   return declarer(() => (declared += 1) > 1);
 }
 
+/** Returns a size, count or duration: the first in a quick run, and the second otherwise. */
+export function quickOr<Size>(quick: Size, full: Size): Size {
+  return isQuickRun ? quick : full;
+}
+
 /** The seeds from 1 to `count`. A quick run has only the first. */
 export function seedsUpTo(count: number): number[] {
-  return Array.from({ length: isQuickRun ? 1 : count }, (_, at) => at + 1);
+  return Array.from({ length: quickOr(1, count) }, (_, at) => at + 1);
 }

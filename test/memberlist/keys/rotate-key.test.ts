@@ -6,7 +6,7 @@ import type { KeyRotationResult, RotateKeyOptions } from '../../../src/memberlis
 import type { GossipError } from '../../../src/runtime/index.ts';
 import type { MemberNode } from '../../../testkit/memberlists.ts';
 import { MemberCluster } from '../../../testkit/memberlists.ts';
-import { slow } from '../../support/slow.ts';
+import { quickOr, slow } from '../../support/slow.ts';
 
 /*
  * One member rotates the key of the whole cluster. All tests run in virtual time.
@@ -116,7 +116,7 @@ test('two concurrent rotations converge on one key', async () => {
 });
 
 test('another member finishes a rotation if its initiator dies', async () => {
-  for (const afterMs of [2, 10, 30, 60, 120, 200]) {
+  for (const afterMs of quickOr([10, 60], [2, 10, 30, 60, 120, 200])) {
     const cluster = new MemberCluster({ lossRate: 0.1, seed: afterMs });
     const nodes = await cluster.spawnJoined(5, SEALED);
     const [first, ...others] = nodes as [MemberNode, ...MemberNode[]];

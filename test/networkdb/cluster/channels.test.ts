@@ -7,10 +7,10 @@ import type { SimNode, World } from '../../../src/simulator/index.ts';
 import { simulate } from '../../../src/simulator/index.ts';
 import type { Talker } from '../../support/channels.ts';
 import { talker, talkers } from '../../support/channels.ts';
-import { slow } from '../../support/slow.ts';
+import { quickOr, slow } from '../../support/slow.ts';
 
 const NODES = 4;
-const SEND_EVERY_MS = 40;
+const SEND_EVERY_MS = quickOr(250, 40);
 const CHAOS_MS = 40_000;
 const SEEDS = 3;
 

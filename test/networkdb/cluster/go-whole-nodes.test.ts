@@ -17,9 +17,9 @@ import {
   view,
 } from '../../../testkit/peers/fake-membership.ts';
 import { RawPeer } from '../../../testkit/peers/raw-peer.ts';
-import { slow } from '../../support/slow.ts';
+import { quickOr, slow } from '../../support/slow.ts';
 
-/** Writes on both sides of a partition, heals it, and returns each node's keys ten minutes later. */
+/** Writes on both sides of a partition, heals it, and returns each node's keys some minutes later. */
 async function afterPartition(options: NetworkDBOptions): Promise<readonly (readonly string[])[]> {
   const cluster = new Cluster();
   const nodes = await cluster.spawnJoinedDbs(6, options);
@@ -29,11 +29,11 @@ async function afterPartition(options: NetworkDBOptions): Promise<readonly (read
   }
   const hosts = nodes.map(({ host }) => host);
   cluster.network.partition([hosts.slice(0, 3), hosts.slice(3)]);
-  cluster.runFor(300_000);
+  cluster.runFor(quickOr(100_000, 300_000));
   for (const [i, table] of tables.entries()) table.set(`by ${i}`, 'while apart');
   cluster.runFor(10_000);
   cluster.network.heal();
-  cluster.runFor(600_000);
+  cluster.runFor(quickOr(90_000, 600_000));
   const seen = tables.map((table) => [...table.entries()].map(({ key }) => key));
   await cluster.close();
   return seen;
