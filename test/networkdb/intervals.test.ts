@@ -6,7 +6,7 @@ import type { NetworkDBOptions, Table } from '../../src/index.ts';
 import { json } from '../../src/index.ts';
 import type { World } from '../../src/simulator/index.ts';
 import { simulate } from '../../src/simulator/index.ts';
-import { quickOr } from '../support/slow.ts';
+import { firstOrAll, quickOr } from '../support/slow.ts';
 
 type Scene = (world: World, own: Table<unknown>, other: Table<unknown>) => Promise<number>;
 
@@ -87,7 +87,7 @@ test('reconnects to a silent member are at least two probe timeouts apart', asyn
 });
 
 test('a tombstone is freed within a reap period of tables.reapEntryMs', async () => {
-  for (const reapPeriodMs of [1_000, 20_000]) {
+  for (const reapPeriodMs of firstOrAll([1_000, 20_000])) {
     const keptMs = await measure(
       { tables: { reapEntryMs: 60_000, reapPeriodMs } },
       (world, own) => {

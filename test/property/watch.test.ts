@@ -12,6 +12,7 @@ import { WatchFeed } from '../../src/networkdb/replica/watch/watch.ts';
 import { SKIPPED } from '../../src/runtime/index.ts';
 import { VirtualClock } from '../../src/simulator/index.ts';
 import { idleEngine } from '../../testkit/peers/fake-membership.ts';
+import { quickOr } from '../support/slow.ts';
 
 /*
  * A watch reader must end up with the table's contents, even if it starts late, reads slowly or is
@@ -136,6 +137,6 @@ test('a watch reader always ends up with the contents of the table', () => {
         assert.deepEqual([...follower.seen].sort(), held.sort());
       }
     }),
-    { numRuns: 200 },
+    { numRuns: quickOr(40, 200) },
   );
 });

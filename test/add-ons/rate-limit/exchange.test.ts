@@ -4,7 +4,7 @@ import { test } from 'node:test';
 
 import { MAX_SHARES } from '../../../src/add-ons/rate-limit/counts.ts';
 import { simulate } from '../../../src/simulator/index.ts';
-import { slow } from '../../support/slow.ts';
+import { firstOrAll, slow } from '../../support/slow.ts';
 import { HOUR, limiterOn } from './limiters.ts';
 import { keysIn, kindsOf, limiterAndPeer, scriptedPeer } from './scripted-peer.ts';
 
@@ -63,7 +63,7 @@ test('a limiter answers every question, even without counts, but a burst of them
 });
 
 test('a limiter passes on the hits of a member that has just left, also if it leaves itself', async () => {
-  for (const isLeaving of [false, true]) {
+  for (const isLeaving of firstOrAll([false, true])) {
     await simulate({ nodes: 3 }, async (world) => {
       (await limiterOn(world.node('n3').db)).hit('ann');
       const { peer } = await limiterAndPeer(world);

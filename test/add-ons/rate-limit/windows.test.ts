@@ -8,7 +8,7 @@ import type { SimNode } from '../../../src/simulator/index.ts';
 import { simulate } from '../../../src/simulator/index.ts';
 import { loadRelease } from '../../../testkit/released.ts';
 import { needs } from '../../support/releases.ts';
-import { slow } from '../../support/slow.ts';
+import { firstOrAll, slow } from '../../support/slow.ts';
 import { HOUR, limiterOn, limitersOf } from './limiters.ts';
 
 const WRONG_MS = 5.3 * HOUR.windowMs;
@@ -35,7 +35,7 @@ test('the window has ended after the machine has slept', async () => {
 });
 
 test('one clock that jumps moves no window and loses no hit', async () => {
-  for (const offsetMs of [WRONG_MS, -WRONG_MS]) {
+  for (const offsetMs of firstOrAll([WRONG_MS, -WRONG_MS])) {
     await simulate({ seed: 2, nodes: 3 }, async (world) => {
       const limiters = await limitersOf(world);
       for (const limiter of limiters) limiter.hit('ann');

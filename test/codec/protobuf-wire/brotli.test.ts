@@ -9,7 +9,7 @@ import {
 } from '../../../src/codec/index.ts';
 import type { WireSide } from '../../fuzz/wires.ts';
 import { wireOf } from '../../fuzz/wires.ts';
-import { slow } from '../../support/slow.ts';
+import { firstOrAll, slow } from '../../support/slow.ts';
 import { joinBytes, noise, openAll, utf8 } from '../support.ts';
 
 const [RAW, LZW, BROTLI] = [0, 1, 2];
@@ -47,7 +47,7 @@ function streamOf(...bodies: Uint8Array[]): Uint8Array[] {
 }
 
 test('a stream for a reader of Brotli arrives whole, wherever its last frame ends', () => {
-  for (const side of [{}, { keys: [1] }]) {
+  for (const side of firstOrAll([{}, { keys: [1] }])) {
     for (const length of [0, MAX_FRAME_BYTES, MAX_FRAME_BYTES + 1, 2 * MAX_FRAME_BYTES, Infinity]) {
       const data = TEXT.slice(0, length);
       assert.deepEqual(open(seal(data, side), side), data);

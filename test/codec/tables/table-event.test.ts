@@ -21,7 +21,7 @@ import {
   wrapGossip,
 } from '../../../src/codec/index.ts';
 import { TableEventReader } from '../../../src/codec/tables/table-event.ts';
-import { slow } from '../../support/slow.ts';
+import { quickOr, slow } from '../../support/slow.ts';
 
 const KINDS = ['invalid', 'create', 'update', 'delete'] as const;
 const text = new TextEncoder();
@@ -126,7 +126,7 @@ test('any bytes decode or fail exactly as with the generated code', () => {
         assert.deepEqual(readByHand(each), readGenerated(each));
       }
     }),
-    { numRuns: 600 },
+    { numRuns: quickOr(150, 600) },
   );
 });
 

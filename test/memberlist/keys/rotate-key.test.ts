@@ -6,7 +6,7 @@ import type { KeyRotationResult, RotateKeyOptions } from '../../../src/memberlis
 import type { GossipError } from '../../../src/runtime/index.ts';
 import type { MemberNode } from '../../../testkit/memberlists.ts';
 import { MemberCluster } from '../../../testkit/memberlists.ts';
-import { quickOr, slow } from '../../support/slow.ts';
+import { firstOrAll, quickOr, slow } from '../../support/slow.ts';
 
 /*
  * One member rotates the key of the whole cluster. All tests run in virtual time.
@@ -83,7 +83,7 @@ test('where UDP is blocked, a rotation reaches every member, and a new one gets 
 });
 
 test('where UDP is blocked, a rotation ends whichever members have begun to use a key that was added by hand', async () => {
-  for (const ahead of [[2], [0], [0, 1], [1, 2]]) {
+  for (const ahead of firstOrAll([[2], [0], [0, 1], [1, 2]])) {
     const cluster = new MemberCluster();
     const nodes = await cluster.spawnJoined(3, SEALED);
     const [caller] = nodes as [MemberNode];

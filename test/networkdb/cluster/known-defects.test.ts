@@ -3,6 +3,7 @@ import { test } from 'node:test';
 
 import { utf8 } from '../../../src/index.ts';
 import { simulate } from '../../../src/simulator/index.ts';
+import { quickOr } from '../../support/slow.ts';
 import { joinAll } from '../node/readiness/replicas.ts';
 import { counted, fill, memberOf } from '../replication/spread/outboxes/members.ts';
 
@@ -78,7 +79,7 @@ test('a member without TCP that missed the gossip of a join never lists the new 
     await world.sleep(1_500);
     for (const name of ['n1', 'n3']) world.mend(name, blocked, 'oneWay', 'packets');
     const network = await db.joinNetwork('prod');
-    await world.sleep(120_000);
+    await world.sleep(quickOr(45_000, 120_000));
 
     assert.equal(db.member('n2')?.state, 'alive');
     assert.equal(blocked.db.member('n3'), undefined);
@@ -93,7 +94,7 @@ test('a member without TCP gets no value that exceeds a packet, so flushes time 
     const table = writer!.table('t', utf8());
     world.partition([['n2']], 'streams');
     table.set('large', 'v'.repeat(2_000));
-    await world.sleep(120_000);
+    await world.sleep(quickOr(45_000, 120_000));
     table.set('small', 'v');
     await assert.rejects(writer!.flush(), { code: 'ERR_TIMEOUT', message: /n2/ });
     const copy = blocked!.table('t', utf8());
@@ -122,7 +123,7 @@ test('a member without TCP gets no repair whose request exceeds a packet', async
       await world.sleep(2_000);
       world.heal();
       world.partition([['n3']], 'streams');
-      await world.sleep(120_000);
+      await world.sleep(quickOr(45_000, 120_000));
       assert.deepEqual([networks[2]!.peers(), copy!.get('k0')], [['n2', 'n3'], expected]);
     });
   }

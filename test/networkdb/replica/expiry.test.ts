@@ -8,7 +8,7 @@ import fc from 'fast-check';
 import { utf8 } from '../../../src/index.ts';
 import { DeadlineQueue } from '../../../src/networkdb/store/deadlines.ts';
 import { MemoryFiles, simulate } from '../../../src/simulator/index.ts';
-import { slow } from '../../support/slow.ts';
+import { firstOrAll, slow } from '../../support/slow.ts';
 import { LIFETIMES, open, openAll, PATH, tables, total } from './expiring-tables.ts';
 
 for (const lifetime of LIFETIMES) {
@@ -79,7 +79,7 @@ for (const lifetime of LIFETIMES) {
 }
 
 test("an owner's expiring entries go with it, and lasting ones end on time without their writer", async () => {
-  for (const end of ['crash', 'stop', 'leave'] as const) {
+  for (const end of firstOrAll(['crash', 'stop', 'leave'])) {
     await simulate({ nodes: 2, checks: true }, async (world) => {
       const [lasting, seen] = await openAll(world, { ttlMs: 60_000 });
       const [owned, seenOwned] = world.nodes.map(({ db }) =>

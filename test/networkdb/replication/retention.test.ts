@@ -6,6 +6,7 @@ import { DEFAULT_TABLES_OPTIONS } from '../../../src/networkdb/index.ts';
 import type { TableContext } from '../../../src/networkdb/replica/context.ts';
 import { VirtualClock } from '../../../src/simulator/index.ts';
 import { idleEngine } from '../../../testkit/peers/fake-membership.ts';
+import { firstOrAll } from '../../support/slow.ts';
 
 /*
  * Retention of departed nodes and networks, measured in reaper ticks.
@@ -28,7 +29,7 @@ function setUp(): { state: TableContext; tickFor: (ms: number) => void } {
 }
 
 test('a failed or left node and its attachments are reaped after a day', () => {
-  for (const how of ['fail', 'depart'] as const) {
+  for (const how of firstOrAll(['fail', 'depart'])) {
     const { state, tickFor } = setUp();
     state.replica.attach('a', 'n', 1);
     const record = state.nodes.get('a');

@@ -6,7 +6,7 @@ import type { NetworkDB } from '../../../../src/index.ts';
 import { utf8 } from '../../../../src/index.ts';
 import { MAX_OTHERS } from '../../../../src/networkdb/replication/sync/join-sync.ts';
 import { Cluster } from '../../../../testkit/cluster.ts';
-import { slow } from '../../../support/slow.ts';
+import { quickOr, slow } from '../../../support/slow.ts';
 
 void test('after joinNetwork times out, the network stays joined and its initial sync continues', async () => {
   const cluster = new Cluster();
@@ -72,7 +72,7 @@ async function joinInTurn(cluster: Cluster, dbs: readonly NetworkDB[]): Promise<
 }
 
 test('a joiner gets the writes of a member that joined the network just before', async () => {
-  for (const count of [2, 5, 12]) {
+  for (const count of quickOr([2, 5], [2, 5, 12])) {
     const cluster = new Cluster({ seed: count, lossRate: 0.1 });
     const dbs = (await cluster.spawnJoinedDbs(count)).map(({ db }) => db);
     assert.deepEqual(await joinInTurn(cluster, dbs), []);

@@ -5,7 +5,7 @@ import { test } from 'node:test';
 import type { NetworkDB, Table } from '../../../../src/networkdb/index.ts';
 import { utf8 } from '../../../../src/networkdb/index.ts';
 import { simulate } from '../../../../src/simulator/index.ts';
-import { slow } from '../../../support/slow.ts';
+import { quickOr, slow } from '../../../support/slow.ts';
 
 const LASTS = { lifetime: 'network' } as const;
 
@@ -27,7 +27,7 @@ test('lasting entries outlive their writer, whether it leaves or is killed', asy
       await world.sleep(1_000);
       await admin[end]();
       // Long enough for ordinary entries to be reaped.
-      await world.sleep(60_000);
+      await world.sleep(quickOr(35_000, 60_000));
       const { db } = await world.spawn({ name: 'late' });
       const late = await flagsOf(db);
       for (const table of [...flags.slice(1), late]) {
@@ -79,13 +79,13 @@ test('a deleted lasting entry stays deleted when a long-partitioned member still
     const [lonely, ...others] = world.nodes;
     assert.ok(lonely);
     world.partition([[lonely], others]);
-    await world.sleep(60_000);
+    await world.sleep(quickOr(35_000, 60_000));
     tables[3]?.delete('old');
     tables[0]?.set('new', 'y');
-    await world.sleep(60_000);
+    await world.sleep(quickOr(35_000, 60_000));
     world.heal();
     await world.until(() => tables.every((table) => table.get('new') === 'y'));
-    await world.sleep(60_000);
+    await world.sleep(quickOr(35_000, 60_000));
     assert.deepEqual(
       tables.map((table) => table.has('old')),
       [false, false, false, false],

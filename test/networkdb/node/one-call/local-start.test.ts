@@ -9,7 +9,7 @@ import { loadRelease } from '../../../../testkit/released.ts';
 import type { Launch } from '../../../../testkit/shared-host.ts';
 import { HOST, readyWorker, silentProgram, Worker } from '../../../../testkit/shared-host.ts';
 import { needs } from '../../../support/releases.ts';
-import { slow } from '../../../support/slow.ts';
+import { quickOr, slow } from '../../../support/slow.ts';
 
 const PRODUCTION = { env: { NODE_ENV: 'production' } };
 const PROMPT_MS = 2_500;
@@ -159,7 +159,7 @@ test('a third service that accepts a wrong key does not end the wait for a repli
     const old = await readyWorker(world, 'shop');
     await readyWorker(world, 'blog', { key: 'b' });
     const fresh = new Worker(world, 'shop', { key: 'b' });
-    await world.sleep(120_000);
+    await world.sleep(quickOr(60_000, 120_000));
     assert.equal(fresh.joined, null);
     assertToldEarly(fresh, /7946, which also called.*refuses.*CLUSTER_KEYS.*another name.*_PORTS/);
     assert.match(old.log, /streams from .* are refused/);

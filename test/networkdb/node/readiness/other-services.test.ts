@@ -8,7 +8,7 @@ import type { SimProcess, World } from '../../../../src/simulator/index.ts';
 import { simulate } from '../../../../src/simulator/index.ts';
 import { loadRelease } from '../../../../testkit/released.ts';
 import { needs } from '../../../support/releases.ts';
-import { slow } from '../../../support/slow.ts';
+import { firstOrAll, slow } from '../../../support/slow.ts';
 import { hostOf } from './replicas.ts';
 
 const OPTIONS: NetworkDBOptions = {
@@ -148,7 +148,7 @@ test('the wait for a cut-off replica outlasts a deploy of the other service and 
 });
 
 test('a crashed replica delays nobody if its port is closed or its host is no seed, and never another network', async () => {
-  for (const isHostOff of [false, true]) {
+  for (const isHostOff of firstOrAll([false, true])) {
     await simulate({ seed: 1 }, async (world) => {
       const [old, shop] = await startBoth(world);
       await (await start(world, 'shop', 4, [1, 2, 4])).network.ready();

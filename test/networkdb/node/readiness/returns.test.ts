@@ -5,7 +5,7 @@ import type { Network } from '../../../../src/index.ts';
 import { utf8 } from '../../../../src/index.ts';
 import type { SimNode, World } from '../../../../src/simulator/index.ts';
 import { simulate } from '../../../../src/simulator/index.ts';
-import { seedsUpTo, slow } from '../../../support/slow.ts';
+import { firstOrAll, seedsUpTo, slow } from '../../../support/slow.ts';
 import { joinAll } from './replicas.ts';
 
 const flagsOf = (network: Network) => network.table('flags', utf8(), { lifetime: 'network' });
@@ -224,7 +224,7 @@ test('a write that a returning owner has flushed can be read on its holders', as
 });
 
 test('a member that wakes to join requests that were given up makes itself known to their senders', async () => {
-  for (const seed of [2, 4]) {
+  for (const seed of firstOrAll([2, 4])) {
     await simulate({ seed, nodes: 2 }, async (world) => {
       const [first, frozen] = world.nodes as [SimNode, SimNode];
       const [, network] = await joinAll(world);

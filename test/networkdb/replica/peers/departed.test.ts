@@ -3,7 +3,7 @@ import { test } from 'node:test';
 
 import type { SimNode, World } from '../../../../src/simulator/index.ts';
 import { simulate } from '../../../../src/simulator/index.ts';
-import { slow } from '../../../support/slow.ts';
+import { quickOr, slow } from '../../../support/slow.ts';
 import { joinAll } from '../../node/readiness/replicas.ts';
 
 const config = { limits: { maxNodes: 4 }, tables: { reapEntryMs: 60_000 } };
@@ -81,7 +81,7 @@ test('a member that takes the place of one that left hides no failure', async ()
     [['fail', 'newcomer'], []],
     [['newcomer', 'fail'], []],
   ];
-  for (const [steps, expected] of cases) {
+  for (const [steps, expected] of quickOr(cases.slice(1, 4), cases)) {
     const { value } = await simulate({ nodes: 3, config: { hostname: 'box' } }, (world) =>
       unreplacedAfter(world, steps),
     );

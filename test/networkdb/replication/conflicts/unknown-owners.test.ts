@@ -12,7 +12,7 @@ import {
   view,
 } from '../../../../testkit/peers/fake-membership.ts';
 import { MixedCluster } from '../../../../testkit/peers/go-node.ts';
-import { slow } from '../../../support/slow.ts';
+import { firstOrAll, slow } from '../../../support/slow.ts';
 import { at, count } from './two-members.ts';
 
 const views = (nodes: readonly FakeNode[]) => nodes.map((node) => view(node));
@@ -151,7 +151,7 @@ slow('an entry overwritten by a failed node is not restored if its owner knew th
 });
 
 test('an entry that its owner has since replaced or deleted is not rewritten', () => {
-  for (const isDeleted of [false, true]) {
+  for (const isDeleted of firstOrAll([false, true])) {
     const { cluster, witnesses, newcomer } = scene('sets');
     cluster.join(newcomer);
     cluster.clock.runFor(10_000);

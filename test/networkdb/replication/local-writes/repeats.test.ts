@@ -8,7 +8,7 @@ import { utf8 } from '../../../../src/index.ts';
 import type { SimNode, World } from '../../../../src/simulator/index.ts';
 import { MemoryFiles, simulate } from '../../../../src/simulator/index.ts';
 import { needs } from '../../../support/releases.ts';
-import { slow } from '../../../support/slow.ts';
+import { firstOrAll, slow } from '../../../support/slow.ts';
 
 interface Replica {
   readonly network: Network;
@@ -94,7 +94,7 @@ test('a repeat survives a touch before the flush, and undoes no write or delete'
 });
 
 test('no watch reports a flushed repeat, even if anti-entropy brings the last of several', async () => {
-  for (const options of [LASTING, EXPIRING]) {
+  for (const options of firstOrAll([LASTING, EXPIRING])) {
     await simulate({ nodes: 2 }, async (world) => {
       const [a, b] = await pair(world, options);
       const repeat = async (): Promise<void> => {

@@ -19,7 +19,7 @@ import { DEFAULT_TABLES_OPTIONS } from '../../../../src/networkdb/index.ts';
 import { randomBelow, SeededRandom, StateError } from '../../../../src/runtime/index.ts';
 import type { FakeNode } from '../../../../testkit/peers/fake-membership.ts';
 import { encode, FakeCluster, FIRST_FEATURES } from '../../../../testkit/peers/fake-membership.ts';
-import { seedsUpTo, slow } from '../../../support/slow.ts';
+import { quickOr, seedsUpTo, slow } from '../../../support/slow.ts';
 
 /* The initial sync on joining a network: peer selection, completeness and chunking. */
 
@@ -501,8 +501,8 @@ test('a lone node with many entries waits for the newcomer to request the sync',
   killAll(cluster);
 });
 
-test('tables of 100,000 entries on either side are exchanged in slices', () => {
-  const count = 100_000;
+test('large tables on either side are exchanged in slices', () => {
+  const count = quickOr(5_000, 100_000);
   const cluster = new FakeCluster({ tables: OFF });
   const a = cluster.start('a');
   const b = cluster.start('b');

@@ -5,7 +5,7 @@ import type { Network, Presence, PresenceEntry } from '../../../../src/index.ts'
 import { json, utf8 } from '../../../../src/index.ts';
 import type { World } from '../../../../src/simulator/index.ts';
 import { simulate } from '../../../../src/simulator/index.ts';
-import { slow } from '../../../support/slow.ts';
+import { firstOrAll, slow } from '../../../support/slow.ts';
 
 /*
  * Presence in a cluster whose members join and leave.
@@ -79,7 +79,7 @@ test('all members see tracked entries, including several per id', async () => {
 });
 
 test('entries of a dead process are unknown until tracked again or the grace period ends', async () => {
-  for (const end of ['crash', 'stop'] as const) {
+  for (const end of firstOrAll(['crash', 'stop'])) {
     await simulate({ nodes: 3, checks: true }, async (world) => {
       const [a, b, c] = online(await joined(world));
       a!.track('ann', { tab: 'home' });

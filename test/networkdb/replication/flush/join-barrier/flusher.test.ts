@@ -5,7 +5,7 @@ import type { Network } from '../../../../../src/index.ts';
 import { bytes } from '../../../../../src/index.ts';
 import type { SimNode, World } from '../../../../../src/simulator/index.ts';
 import { simulate } from '../../../../../src/simulator/index.ts';
-import { seedsUpTo, slowAfterFirst } from '../../../../support/slow.ts';
+import { firstOrAll, seedsUpTo, slowAfterFirst } from '../../../../support/slow.ts';
 
 const tableOf = (network: Network) => network.table('sessions', bytes, { lifetime: 'network' });
 
@@ -166,7 +166,7 @@ for (const firewall of ['refuses', 'drops'] as const) {
 }
 
 test('a join ends if the flusher crashes, and if the joiner leaves or closes meanwhile', async () => {
-  for (const end of ['crash', 'leave', 'close'] as const) {
+  for (const end of firstOrAll(['crash', 'leave', 'close'])) {
     await simulate({ nodes: 2, checks: true }, async (world) => {
       const { network, joiner } = await crowd(world);
       const joining = joiner.db.joinNetwork('n');
@@ -182,7 +182,7 @@ test('a join ends if the flusher crashes, and if the joiner leaves or closes mea
 });
 
 test('a flush waits for a member whose joinNetwork() did not wait, or has timed out', async () => {
-  for (const wait of [{ waitForSync: false }, { timeoutMs: 300 }]) {
+  for (const wait of firstOrAll([{ waitForSync: false }, { timeoutMs: 300 }])) {
     await simulate({ nodes: 2 }, async (world) => {
       const { network, joiner } = await crowd(world);
       const joining = joiner.db.joinNetwork('n', wait).catch(() => null);
