@@ -6,6 +6,7 @@ import { decodeBulkSync, FieldReader } from '../../src/codec/index.ts';
 import { utf8 } from '../../src/index.ts';
 import type { SimNode } from '../../src/simulator/index.ts';
 import { simulate } from '../../src/simulator/index.ts';
+import { slow } from '../support/slow.ts';
 
 function refusalsOf({ db }: SimNode): string[] {
   const { membership, tables } = db.stats();
@@ -18,7 +19,7 @@ function fault(): never {
   throw new TypeError('this.size is not a function');
 }
 
-test('a fault in the decoder of writes is not counted as malformed traffic', async (t) => {
+slow('a fault in the decoder of writes is not counted as malformed traffic', async (t) => {
   await simulate({}, async (world) => {
     const [writer, reader] = [await world.spawn(), await world.spawn()];
     const network = await writer.db.joinNetwork('shop');

@@ -2,7 +2,6 @@ import assert from 'node:assert/strict';
 import { appendFileSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { test } from 'node:test';
 
 import { endpointRecords, peerRecords } from '../../examples/docker-swarm-watch/records.ts';
 import { NetworkDB } from '../../src/index.ts';
@@ -86,7 +85,7 @@ slow(
   },
 );
 
-test('without a manager or a key the program prints its usage', async (t) => {
+slow('without a manager or a key the program prints its usage', async (t) => {
   const program = startProgram([process.execPath, EXAMPLE]);
   t.after(async () => program.stop('SIGKILL'));
   assert.equal(await program.ended(LIMIT_MS), 2);

@@ -1,6 +1,5 @@
 import assert from 'node:assert/strict';
 import { execFile } from 'node:child_process';
-import { test } from 'node:test';
 import { promisify } from 'node:util';
 
 import { LRUCache } from 'lru-cache';
@@ -30,7 +29,7 @@ async function cachesOf(world: World) {
   return { database, a: a!, b: b! };
 }
 
-test('the local cache loads a key once, and keeps neither a failure nor a load that was invalidated', async () => {
+slow('the local cache loads a key once, and keeps neither a failure nor a load that was invalidated', async () => {
   await simulate({ nodes: 2 }, async (world) => {
     const { database, a, b } = await cachesOf(world);
     database.loadMs = 1_000;

@@ -63,7 +63,7 @@ test('the service returns a stored script as plain text, which a browser does no
   });
 });
 
-test('the service confirms a write only when a distant replica has it too', async () => {
+slow('the service confirms a write only when a distant replica has it too', async () => {
   await withService(3, async (service, world) => {
     const distant = service.replicas[2]!;
     for (const { host } of service.replicas.slice(0, 2))
@@ -119,7 +119,7 @@ slow('the smaller side of a partition confirms nothing, although it has two repl
   });
 });
 
-test('with REPLICAS, an old replica that is killed after its successor has started blocks no write', async () => {
+slow('with REPLICAS, an old replica that is killed after its successor has started blocks no write', async () => {
   const play = async (service: Service, world: World): Promise<void> => {
     await service.scaleTo(2);
     service.killOldest();

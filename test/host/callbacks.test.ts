@@ -587,7 +587,7 @@ test('a listener of socket.io keeps its context, and may throw', async (t) => {
   });
 });
 
-test('a hung handler fills only its own service, and only until its callers have given up', () =>
+slow('a hung handler fills only its own service, and only until its callers have given up', () =>
   Stage.run(async ({ db, here, told, world }) => {
     here.service('hung').serve((body) => (body.length > 1 ? new Promise(() => undefined) : body));
     here.service('other').serve((body) => body);

@@ -8,6 +8,7 @@ import { Gateway } from '../../src/add-ons/gateway/index.ts';
 import type { LogFields, Network, NetworkDB, Warning } from '../../src/index.ts';
 import { json, utf8 } from '../../src/index.ts';
 import { TestSocket } from '../add-ons/gateway/test-socket.ts';
+import { slow } from '../support/slow.ts';
 import { Stage } from './stage.ts';
 
 /* Where the author of a callback or schema sees its failures. */
@@ -247,7 +248,7 @@ test('a scan of unreadable values formats no stack for a repeat, and still finds
     assert.ok(formatted <= 2, `${formatted} stacks`);
   }));
 
-test('unreadable states in many topics hide neither a table nor a channel', () =>
+slow('unreadable states in many topics hide neither a table nor a channel', () =>
   withLogger(async ({ network, sleep, warnings }) => {
     const strict = json(checkCard);
     for (let room = 0; room < 70; room += 1) {
@@ -342,7 +343,7 @@ test('the caller learns which field of its request was unreadable', () =>
     );
   }));
 
-test('each distinct failure of a source of seeds is reported, whatever it throws, and repeats are counted', () =>
+slow('each distinct failure of a source of seeds is reported, whatever it throws, and repeats are counted', () =>
   withLogger(async ({ db, sleep, warnings }) => {
     const errors = [new Error('down'), new Error('down'), Object.create(null) as Error];
     let round = 0;

@@ -8,6 +8,7 @@ import type { GossipError, Warning } from '../../src/index.ts';
 import { json, NetworkDB } from '../../src/index.ts';
 import type { SimNode } from '../../src/simulator/index.ts';
 import { simulate } from '../../src/simulator/index.ts';
+import { slow } from '../support/slow.ts';
 
 function warningsOf({ db }: SimNode, wanted: string): Warning[] {
   const warnings: Warning[] = [];
@@ -17,7 +18,7 @@ function warningsOf({ db }: SimNode, wanted: string): Warning[] {
 
 const keyOf = (fill: number): Uint8Array => new Uint8Array(32).fill(fill);
 
-test('the first key of a member with peers raises a note on how to turn on encryption', async () => {
+slow('the first key of a member with peers raises a note on how to turn on encryption', async () => {
   await simulate({}, async (world) => {
     const nodes = [await world.spawn(), await world.spawn(), await world.spawn({ join: false })];
     const warnings = nodes.map((node) => warningsOf(node, 'WARN_USAGE'));
@@ -67,7 +68,7 @@ test('a value that a codec refuses is reported with its key, unless the keys are
   }
 });
 
-test('a seed in the form of another program, or with a variable, gets a warning that names the right form', async () => {
+slow('a seed in the form of another program, or with a variable, gets a warning that names the right form', async () => {
   for (const [seed, expected] of [
     ['dns+shop.internal:7946', /"dns\+shop.internal" .* write NAME or NAME:PORT/],
     ['dns:shop.internal', /write NAME or NAME:PORT/],

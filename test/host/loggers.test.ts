@@ -6,6 +6,7 @@ import { runInNewContext } from 'node:vm';
 
 import type { Logger } from '../../src/index.ts';
 import { StateError } from '../../src/index.ts';
+import { slow } from '../support/slow.ts';
 import { Stage } from './stage.ts';
 
 /* `npm run test:apps` tries the real loggers of pino, winston, NestJS and Sentry. */
@@ -75,7 +76,7 @@ test('a console prints the message first', async () => {
   assert.ok(output.includes(`networkdb: ${TEXT} {\n  code: 'WARN_LISTENER'`), output);
 });
 
-test('a console prints no control character of an error, wherever it is', async () => {
+slow('a console prints no control character of an error, wherever it is', async () => {
   const text = 'red\x1b[31m\x9b2J\r\u202e\nnetworkdb: forged';
   for (const error of [
     new Error(text),
@@ -113,7 +114,7 @@ test("pino gets an error's properties only under err, where users redact them", 
   });
 });
 
-test('winston, NestJS and Sentry get each cause of an error once', async () => {
+slow('winston, NestJS and Sentry get each cause of an error once', async () => {
   const root = new Error('disk full');
   const error = new Error('not saved', { cause: new AggregateError([root], 'all failed') });
   root.cause = error;

@@ -1,6 +1,5 @@
 // An encrypted cluster forms and stays intact despite wrong clocks and members that send no timestamp.
 import assert from 'node:assert/strict';
-import { test } from 'node:test';
 
 import type { MemberlistOptions } from '../../src/memberlist/index.ts';
 import type { Table } from '../../src/networkdb/index.ts';
@@ -67,7 +66,7 @@ for (const [what, aheadMs, warned] of [
   );
 }
 
-test('a machine that slept for ten minutes corrects its time from the first packet it receives', async () => {
+slow('a machine that slept for ten minutes corrects its time from the first packet it receives', async () => {
   const { group, nodes, runtimes, warnings } = await memberlistsOf([0, 0, 0]);
   for (const runtime of runtimes.slice(0, 2)) runtime.jumpClock(10 * MINUTE);
   const isWhole = (): boolean => nodes.every(({ member }) => member.memberCount === 3);

@@ -90,7 +90,7 @@ slow('user state above 60 % of the push/pull limit warns on both sides', async (
   }
 });
 
-test('a member table warns before it reaches its cap', async () => {
+slow('a member table warns before it reaches its cap', async () => {
   const group = new MemberCluster();
   const nodes = [];
   for (let i = 0; i < 5; i += 1) nodes.push(await group.spawn({ limits: { maxMembers: 8 } }));

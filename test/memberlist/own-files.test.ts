@@ -7,12 +7,13 @@ import { test } from 'node:test';
 
 import { NetworkDB } from '../../src/index.ts';
 import { simulate } from '../../src/simulator/index.ts';
+import { slow } from '../support/slow.ts';
 import { SmallVolume } from '../support/small-volume.ts';
 import { NEEDS_UNIX } from '../support/systems.ts';
 
 const KEY = '07'.repeat(32);
 
-test('the first start says once per file that its volume is not private, unless that is accepted', async () => {
+slow('the first start says once per file that its volume is not private, unless that is accepted', async () => {
   for (const trustVolume of [false, true]) {
     await simulate({ nodes: 1, config: { encryption: { keys: [KEY] } } }, async (world) => {
       const files = new SmallVolume();

@@ -78,7 +78,7 @@ test('an encrypted message is accepted at most once, regardless of delay or orde
   assert.ok(sealed.every(({ timesTaken }) => timesTaken <= 1));
 });
 
-test('a full nonce cache shortens the window and still rejects replays', () => {
+slow('a full nonce cache shortens the window and still rejects replays', () => {
   const clock = new VirtualClock();
   const sender = guardOn(clock, 2);
   const { admits } = guardOn(clock);

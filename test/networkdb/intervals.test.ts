@@ -6,7 +6,7 @@ import type { NetworkDBOptions, Table } from '../../src/index.ts';
 import { json } from '../../src/index.ts';
 import type { World } from '../../src/simulator/index.ts';
 import { simulate } from '../../src/simulator/index.ts';
-import { firstOrAll, quickOr } from '../support/slow.ts';
+import { firstOrAll, quickOr, slow } from '../support/slow.ts';
 
 type Scene = (world: World, own: Table<unknown>, other: Table<unknown>) => Promise<number>;
 
@@ -76,7 +76,7 @@ test('bulk syncs run only if probes cannot compare, by default at the interval o
   }
 });
 
-test('reconnects to a silent member are at least two probe timeouts apart', async () => {
+slow('reconnects to a silent member are at least two probe timeouts apart', async () => {
   const attempts = (reconnectIntervalMs: number): Promise<number> =>
     measure(
       { rejoin: { reconnectIntervalMs, bootstrapIntervalMs: false } },
@@ -86,7 +86,7 @@ test('reconnects to a silent member are at least two probe timeouts apart', asyn
   assert.equal(await attempts(5_000), 6);
 });
 
-test('a tombstone is freed within a reap period of tables.reapEntryMs', async () => {
+slow('a tombstone is freed within a reap period of tables.reapEntryMs', async () => {
   for (const reapPeriodMs of firstOrAll([1_000, 20_000])) {
     const keptMs = await measure(
       { tables: { reapEntryMs: 60_000, reapPeriodMs } },

@@ -12,6 +12,7 @@ import { planCluster } from '../../src/networkdb/node/one-call/cluster-options.t
 import { readClusterEnvironment } from '../../src/networkdb/node/one-call/environment.ts';
 import type { SimProcess } from '../../src/simulator/index.ts';
 import { simulate } from '../../src/simulator/index.ts';
+import { slow } from '../support/slow.ts';
 
 const [KEY, OTHER] = ['ab'.repeat(32), 'cd'.repeat(32)];
 
@@ -22,7 +23,7 @@ test('a fraction of maxBytes is dropped, and less than a byte is refused', () =>
   for (const wrong of [0.5, NaN, Infinity]) assert.throws(() => limitOf(wrong), /limits.maxBytes/);
 });
 
-test('keys and seeds may be one string each, or a list with spaces after its commas', async () => {
+slow('keys and seeds may be one string each, or a list with spaces after its commas', async () => {
   await simulate({ seed: 1 }, async (world) => {
     const join = async (host: string, options: PlainJoinClusterOptions) => {
       const { runtime } = await new Promise<SimProcess>((resolve) => {

@@ -102,7 +102,7 @@ test('a slow step is found, and one that was slow only once is not', async () =>
   assert.equal(once.worstStepMs, 1);
 });
 
-test('inputs are determined by the seed and stay within the length limit', () => {
+slow('inputs are determined by the seed and stay within the length limit', () => {
   const make = (seed: number, name = 'sample') =>
     new Mutator({ name, seeds, seed, maxInputBytes: 128 });
   const some = (mutator: Mutator) => Array.from({ length: 200 }, (_, i) => mutator.input(i));

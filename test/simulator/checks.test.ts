@@ -32,7 +32,7 @@ slow('a cluster passes the checks while it fails, heals, writes and closes', asy
   assert.ok(isEnough, JSON.stringify(value.counts));
 });
 
-test('a convergence timeout lists the nodes and their disagreements', async () => {
+slow('a convergence timeout lists the nodes and their disagreements', async () => {
   const run = simulate({ seed: 6, nodes: 2, checks: true }, async (world) => {
     world.cut('n1', 'n2');
     await world.sleep(120_000);

@@ -7,6 +7,7 @@ import { createMemoryRuntime, MemoryNetwork, VirtualClock } from '../../src/simu
 import { runVirtual } from '../support/drivers.ts';
 import type { TestNode } from '../support/ports/transport-harness.ts';
 import { assertCode, pattern, TestCluster } from '../support/ports/transport-harness.ts';
+import { slow } from '../support/slow.ts';
 
 const [A, B, C] = ['10.0.0.1', '10.0.0.2', '10.0.0.3'] as const;
 
@@ -223,7 +224,7 @@ describe('the simulated network', () => {
     assert.deepEqual(next.address, b.address);
   });
 
-  it('sends no faster than the bandwidth of the host', async () => {
+  slow('sends no faster than the bandwidth of the host', async () => {
     const world = new World();
     const [a, b] = [await world.start(A), await world.start(B)];
     world.network.setBandwidth(A, 100_000);
@@ -265,7 +266,7 @@ describe('the simulated network', () => {
     );
   });
 
-  it('repeats a run exactly under the same seed, and not under another', async () => {
+  slow('repeats a run exactly under the same seed, and not under another', async () => {
     const first = await gossipLog(42);
     assert.ok(first.length > 500);
     assert.deepEqual(await gossipLog(42), first);

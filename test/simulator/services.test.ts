@@ -63,7 +63,7 @@ slow(
   },
 );
 
-test('a crashed service prevents convergence until the nodes drop it', async () => {
+slow('a crashed service prevents convergence until the nodes drop it', async () => {
   await simulate({ seed: 43, ...CHECKED }, async (world) => {
     await publish(world);
     const { self } = await serve(world, 'dispatcher');
@@ -80,7 +80,7 @@ test('a crashed service prevents convergence until the nodes drop it', async () 
   });
 });
 
-test('hasOneView() is false when only some nodes see a service', async () => {
+slow('hasOneView() is false when only some nodes see a service', async () => {
   await simulate({ seed: 44, nodes: 3 }, async (world) => {
     await serve(world, 'dispatcher');
     await world.until(() => world.hasOneView(), { withinMs: 1_000 });

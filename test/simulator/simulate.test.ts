@@ -171,7 +171,7 @@ test('an error of the scenario or of a process carries the seed, the time and th
   );
 });
 
-test('a cut can block only packets, and packets over the path MTU are lost', async () => {
+slow('a cut can block only packets, and packets over the path MTU are lost', async () => {
   await simulate({ nodes: 2 }, async (world) => {
     const [a, b] = world.nodes;
     const codes: string[] = [];

@@ -8,6 +8,7 @@ import { MemoryNetwork, simulate, VirtualClock } from '../../src/simulator/index
 import { runVirtual } from '../support/drivers.ts';
 import type { StreamLog, TestNode } from '../support/ports/transport-harness.ts';
 import { assertCode, pattern, TestCluster } from '../support/ports/transport-harness.ts';
+import { slow } from '../support/slow.ts';
 
 const [A, B] = ['10.0.0.1', '10.0.0.2'] as const;
 
@@ -120,7 +121,7 @@ describe('a simulated stream under loss', () => {
     assert.ok((path.network.counters()['streams.lost'] ?? 0) > 50);
   });
 
-  it('gives flushes at 5 % loss the slow tail that they have on Linux', async () => {
+  slow('gives flushes at 5 % loss the slow tail that they have on Linux', async () => {
     // Three members on loopback, with nftables dropping 5 % of all packets, gave 320 to 380 ms.
     const KERNEL_P99_MS = 350;
     const network = { latencyMs: 0.2, lossRate: 0.05, streamLossRate: 0.05 };

@@ -17,6 +17,7 @@ import { GossipError, SeededRandom } from '../../src/runtime/index.ts';
 import { countingEntropy, joinBytes, keyOf, noise, utf8 } from '../codec/support.ts';
 import { RawPeer } from '../../testkit/peers/raw-peer.ts';
 import { MemberCluster } from '../../testkit/memberlists.ts';
+import { slow } from '../support/slow.ts';
 
 function packetsOf(wire: WireName, key: number | null, label = '') {
   return createWire(wire, {
@@ -47,7 +48,7 @@ function strangePackets(): Uint8Array[] {
   return [...strange, new Uint8Array(0), labelHeader(utf8('blue')), Uint8Array.of(0xf4, 0, 1)];
 }
 
-test('reading an outsider packet returns a Refusal with the code that `open` throws', () => {
+slow('reading an outsider packet returns a Refusal with the code that `open` throws', () => {
   const reasons = new Set<string>();
   for (const wire of ['protobuf', 'memberlist'] as const) {
     const packets = packetsOf(wire, 7, 'blue');

@@ -132,7 +132,7 @@ slow('a job runs on one member, and the others skip it', async () => {
   });
 });
 
-test('a node that has left or closed runs nothing, even if it closes while waiting', async () => {
+slow('a node that has left or closed runs nothing, even if it closes while waiting', async () => {
   const cluster = new Cluster({ seed: 1 });
   const [first, second] = await cluster.spawnJoinedDbs(2);
   const coordinators = [];
@@ -148,7 +148,7 @@ test('a node that has left or closed runs nothing, even if it closes while waiti
   await cluster.close();
 });
 
-test('junk in the cron table does no harm', async () => {
+slow('junk in the cron table does no harm', async () => {
   await simulate({ nodes: 2 }, async (world) => {
     const schedule = await scheduled(world);
     const junk = world.node('n1').db.network('prod')!.table('cron', json());
@@ -189,7 +189,7 @@ test('invalid options, keys and task names are rejected', async () => {
   });
 });
 
-test('two coordinators on one node run a task once between them', async () => {
+slow('two coordinators on one node run a task once between them', async () => {
   await simulate({ seed: 1, nodes: 2 }, async (world) => {
     const networks = await Promise.all(world.nodes.map(({ db }) => db.joinNetwork('app')));
     const coordinators = [...networks, ...networks].map((network) => cronCoordinator(network));

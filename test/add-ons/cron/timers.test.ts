@@ -155,7 +155,7 @@ slow('a member that is most of a period late does not repeat the run', async () 
   });
 });
 
-test('a job that blocks its process runs once', async () => {
+slow('a job that blocks its process runs once', async () => {
   await simulate({ seed: 1, nodes: 3 }, async (world) => {
     const job = new Job(world);
     job.blockMs = 2_000;

@@ -33,7 +33,7 @@ test('a view with an unknown field admits nobody, and an undefined prefix warns'
   });
 });
 
-test('disconnect removes an agent from another gateway', async () => {
+slow('disconnect removes an agent from another gateway', async () => {
   await simulate({ nodes: 3 }, async (world) => {
     const banned = new Set<unknown>();
     const fleet = new SimFleet(world, {

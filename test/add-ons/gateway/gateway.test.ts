@@ -107,7 +107,7 @@ slow(
   },
 );
 
-test('a silent agent is down after three heartbeats, and up again when it reconnects', async () => {
+slow('a silent agent is down after three heartbeats, and up again when it reconnects', async () => {
   await simulate({ nodes: 2 }, async (world) => {
     const { fleet, gateways } = await served(world);
     const reported = follow(world, gateways[1]!);
@@ -148,7 +148,7 @@ slow(
   },
 );
 
-test('a drained gateway loses its agents to the others, and gets none until its weight is back', async () => {
+slow('a drained gateway loses its agents to the others, and gets none until its weight is back', async () => {
   await simulate({ nodes: 3 }, async (world) => {
     const { fleet, gateways } = await served(world);
     const agents = Array.from({ length: 30 }, (_, at) => fleet.connect(`a${at}`));
@@ -172,7 +172,7 @@ test('a drained gateway loses its agents to the others, and gets none until its 
   });
 });
 
-test('the leader answers requests, and agents stay connected when it changes', async () => {
+slow('the leader answers requests, and agents stay connected when it changes', async () => {
   await simulate({ nodes: 3 }, async (world) => {
     let leader: string | undefined = 'n1';
     const held: (() => void)[] = [];
@@ -266,7 +266,7 @@ slow('a paused gateway reports no live agent down', async () => {
   });
 });
 
-test('agents of a closed gateway move without being reported down', async () => {
+slow('agents of a closed gateway move without being reported down', async () => {
   await simulate({ nodes: 2, checks: true }, async (world) => {
     const { fleet, gateways } = await served(world);
     const agents = Array.from({ length: 20 }, (_, at) => fleet.connect(`a${at}`));
@@ -329,7 +329,7 @@ slow('reconnecting agents choose gateways by their latest weights', async () => 
   });
 });
 
-test('after a failover a gateway accepts the agents first and publishes them within a second', async () => {
+slow('after a failover a gateway accepts the agents first and publishes them within a second', async () => {
   await simulate({ nodes: 2 }, async (world) => {
     const { fleet, gateways } = await served(world);
     const agents = Array.from({ length: 100 }, (_, at) =>

@@ -141,7 +141,7 @@ slow(
   },
 );
 
-test('a store that has lost its data, or went back to older data, is put right', async () => {
+slow('a store that has lost its data, or went back to older data, is put right', async () => {
   await simulate({ nodes: 2 }, async (world) => {
     const fake = new FakeEtcd(world.network.clock);
     const { clock, random } = world.node('n1').runtime;

@@ -4,6 +4,7 @@ import { test } from 'node:test';
 import { SimFleet } from '../../../sim/agents/fleet.ts';
 import { json } from '../../../src/index.ts';
 import { simulate } from '../../../src/simulator/index.ts';
+import { slow } from '../../support/slow.ts';
 import type { TestSocket } from './test-socket.ts';
 import { gatewayOf } from './test-socket.ts';
 
@@ -105,7 +106,7 @@ test('an answer above 256 KiB fails the request, whether local or relayed', asyn
   });
 });
 
-test('a leader that is no member, or runs no gateway, is unknown after 30 s', async () => {
+slow('a leader that is no member, or runs no gateway, is unknown after 30 s', async () => {
   for (const nodes of [1, 2]) {
     await simulate({ nodes }, async (world) => {
       const socket = await (await gatewayOf(world, { leader, heartbeatMs: 60_000 })).enter('ann');
@@ -118,7 +119,7 @@ test('a leader that is no member, or runs no gateway, is unknown after 30 s', as
   }
 });
 
-test('requests wait through a handover in which gateways disagree, and run once and in order', async () => {
+slow('requests wait through a handover in which gateways disagree, and run once and in order', async () => {
   await simulate({ nodes: 3 }, async (world) => {
     const believed: Record<string, string | undefined> = { n1: 'n2', n2: 'n2', n3: 'n2' };
     const ran: unknown[] = [];
@@ -155,7 +156,7 @@ test('a held request does not run once its agent is gone', async () => {
   });
 });
 
-test('when the leader crashes, only the request that it had is lost', async () => {
+slow('when the leader crashes, only the request that it had is lost', async () => {
   await simulate({ nodes: 3 }, async (world) => {
     let name = 'n2';
     const ran: unknown[] = [];

@@ -276,7 +276,7 @@ test('a bug in authorize is logged once, without the token', async (t) => {
   assert.doesNotMatch(lines.join(), new RegExp(SECRET));
 });
 
-test('a client that pings and never reads is dropped, and one that reads is not', async (t) => {
+slow('a client that pings and never reads is dropped, and one that reads is not', async (t) => {
   const { server, url, gateway } = await start(t);
   const accepted = once(server, 'connection') as Promise<[Socket]>;
   const client = new WebSocket(url).on('error', () => undefined);

@@ -34,7 +34,7 @@ slow('no key is counted too low, whichever members had room for it', () => {
   }
 });
 
-test('early keys stay exact in a flood, and refunds and resets of other keys lower none', () => {
+slow('early keys stay exact in a flood, and refunds and resets of other keys lower none', () => {
   const members = [new Counts(500), new Counts(500)] as const;
   const keysOf = (name: string, length: number) =>
     Array.from({ length }, (_, at) => `${name}${at}`);

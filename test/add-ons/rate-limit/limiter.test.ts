@@ -6,6 +6,7 @@ import type { RateLimiter } from '../../../src/add-ons/rate-limit/index.ts';
 import { expressStore, rateLimiter } from '../../../src/add-ons/rate-limit/index.ts';
 import type { SimNode, World } from '../../../src/simulator/index.ts';
 import { simulate } from '../../../src/simulator/index.ts';
+import { slow } from '../../support/slow.ts';
 import { HOUR, limiterOn, limitersOf } from './limiters.ts';
 
 test('a limit passes in full behind a sticky balancer, and then holds on every member', async () => {
@@ -37,7 +38,7 @@ test('counts start again in the next window', async () => {
   });
 });
 
-test("a dead member's hits count on, also for members that start later, and after every member was replaced", async () => {
+slow("a dead member's hits count on, also for members that start later, and after every member was replaced", async () => {
   await simulate({ seed: 3, nodes: 3 }, async (world) => {
     for (const limiter of await limitersOf(world)) {
       for (let i = 0; i < 1_000; i += 1) limiter.hit(`k${i}`);
@@ -53,7 +54,7 @@ test("a dead member's hits count on, also for members that start later, and afte
   });
 });
 
-test('a member that starts just as another goes gets its hits from the rest', async () => {
+slow('a member that starts just as another goes gets its hits from the rest', async () => {
   const ends: Record<string, (world: World, node: SimNode) => unknown> = {
     leave: (_, node) => node.stop(),
     vanish: (world, node) => world.partition([[node]]),
@@ -127,7 +128,7 @@ test('refunds of the same hits on several members leave no credit', async () => 
   });
 });
 
-test('each side of a partition counts on, and the counts add up when it heals', async () => {
+slow('each side of a partition counts on, and the counts add up when it heals', async () => {
   await simulate({ seed: 4, nodes: 3 }, async (world) => {
     const [a, b, c] = await limitersOf(world);
     const [first, ...others] = world.nodes;
@@ -140,7 +141,7 @@ test('each side of a partition counts on, and the counts add up when it heals', 
   });
 });
 
-test('members whose clocks are hours apart count in one window', async () => {
+slow('members whose clocks are hours apart count in one window', async () => {
   await simulate({ seed: 5, nodes: 3 }, async (world) => {
     const limiters: RateLimiter[] = [];
     for (const [at, node] of world.nodes.entries()) {
@@ -159,7 +160,7 @@ test('members whose clocks are hours apart count in one window', async () => {
   });
 });
 
-test('a flood of keys stays bounded, is reported, and lets no key escape', async () => {
+slow('a flood of keys stays bounded, is reported, and lets no key escape', async () => {
   await simulate({ seed: 6, nodes: 2 }, async (world) => {
     const [a, b] = await limitersOf(world, { ...HOUR, maxKeys: 100 });
     const warnings: string[] = [];
@@ -236,7 +237,7 @@ test('the store rounds a window up, and repeats the cause if it could not start'
   });
 });
 
-test('a limiter that takes no hits sends nothing', async () => {
+slow('a limiter that takes no hits sends nothing', async () => {
   await simulate({ seed: 14, nodes: 3 }, async (world) => {
     const [a] = await limitersOf(world);
     await world.sleep(3_000);
@@ -252,7 +253,7 @@ test('a limiter that takes no hits sends nothing', async () => {
   });
 });
 
-test('a last hit that is lost between two healthy members arrives when their path is back', async () => {
+slow('a last hit that is lost between two healthy members arrives when their path is back', async () => {
   await simulate({ seed: 15, nodes: 4 }, async (world) => {
     const [a, b] = await limitersOf(world);
     let losses = 0;

@@ -6,7 +6,7 @@ import type { ExpressStore, ExpressStoreOptions } from '../../../src/add-ons/rat
 import { expressStore } from '../../../src/add-ons/rate-limit/index.ts';
 import type { World } from '../../../src/simulator/index.ts';
 import { simulate } from '../../../src/simulator/index.ts';
-import { quickOr } from '../../support/slow.ts';
+import { quickOr, slow } from '../../support/slow.ts';
 import { limiterOn, limitersOf } from './limiters.ts';
 
 const WINDOW_MS = 5_000;
@@ -28,7 +28,7 @@ async function storeOf(
 for (const sliding of [false, true]) {
   const kind = sliding ? 'sliding' : 'fixed';
 
-  test(`in a ${kind} window, a client that waits as long as it is told is served at any member`, async () => {
+  slow(`in a ${kind} window, a client that waits as long as it is told is served at any member`, async () => {
     await simulate({ seed: 1, nodes: 3 }, async (world) => {
       const limiters = await limitersOf(world, { ...SLIDING, sliding });
       const client = async ([limit, cost]: readonly [number, number]): Promise<void> => {
@@ -53,7 +53,7 @@ for (const sliding of [false, true]) {
     });
   });
 
-  test(`in a ${kind} window, steady overload is served 90 % of the limit or more, and no more than the limit`, async () => {
+  slow(`in a ${kind} window, steady overload is served 90 % of the limit or more, and no more than the limit`, async () => {
     await simulate({ seed: 2, nodes: 3 }, async (world) => {
       const limiters = await limitersOf(world, { ...SLIDING, sliding });
       await world.sleep(limiters[0].remainingMs);

@@ -51,7 +51,7 @@ test('one clock that jumps moves no window and loses no hit', async () => {
   }
 });
 
-test("a wrong clock's window ends with its process, its limiter or its error", async () => {
+slow("a wrong clock's window ends with its process, its limiter or its error", async () => {
   const ends: ((node: SimNode, limiter: RateLimiter) => unknown)[] = [
     (node) => node.stop(),
     (_, limiter) => limiter.close(),
@@ -73,7 +73,7 @@ test("a wrong clock's window ends with its process, its limiter or its error", a
   }
 });
 
-test("with sliding, a burst across a window's end passes once, also at a new member", async () => {
+slow("with sliding, a burst across a window's end passes once, also at a new member", async () => {
   const options = { name: 'api', windowMs: 60_000, sliding: true };
   await simulate({ seed: 4, nodes: 2 }, async (world) => {
     const [a, b] = await limitersOf(world, options);

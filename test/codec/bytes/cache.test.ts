@@ -3,6 +3,7 @@ import { test } from 'node:test';
 
 import { DecodeCache, hashOf, MAX_CACHED_BYTES } from '../../../src/codec/bytes/cache.ts';
 import { utf8 } from '../../../src/runtime/index.ts';
+import { slow } from '../../support/slow.ts';
 
 test('the decode cache hits only on identical bytes', () => {
   const cache = new DecodeCache<string | null>(256);
@@ -38,7 +39,7 @@ test('the decode cache hits only on identical bytes', () => {
   );
 });
 
-test('keys with the same hash get their own values', () => {
+slow('keys with the same hash get their own values', () => {
   const seen = new Map<number, Uint8Array>();
   let key = utf8('');
   for (let i = 1_000_000; !seen.has(hashOf(key)); i += 1) {

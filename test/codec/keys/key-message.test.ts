@@ -9,6 +9,7 @@ import {
 } from '../../../src/codec/index.ts';
 import { SeededRandom } from '../../../src/runtime/index.ts';
 import { seededEntropy } from '../../../src/simulator/index.ts';
+import { slow } from '../../support/slow.ts';
 
 const [OURS, OTHER] = [1, 2].map((byte) => ringKeyOf(new Uint8Array(32).fill(byte))) as [
   ReturnType<typeof ringKeyOf>,
@@ -29,7 +30,7 @@ test('a key datagram opens only with its key and label, and fits the smallest pa
   assert.equal(codecOf('test').open(datagram, [OURS]), null);
 });
 
-test('a key datagram with any byte changed does not open', () => {
+slow('a key datagram with any byte changed does not open', () => {
   const datagram = codecOf().seal(BODY, OURS);
   for (let at = 1; at < datagram.length; at += 1) {
     const changed = datagram.slice();

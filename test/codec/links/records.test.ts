@@ -15,12 +15,13 @@ import {
   longLivedKeys,
   longLivedSecret,
 } from '../../../src/codec/index.ts';
+import { slow } from '../../support/slow.ts';
 
 const secretOf = (byte: number): Uint8Array => longLivedSecret((bytes) => bytes.fill(byte));
 const KEY = longLivedKeys(secretOf(1), secretOf(2)).ofDialler;
 const hex = (bytes: Uint8Array): string => Buffer.from(bytes).toString('hex');
 
-test('leaving out, repeating or swapping any record of a long stream is noticed at that record', () => {
+slow('leaving out, repeating or swapping any record of a long stream is noticed at that record', () => {
   const sealer = new RecordSealer(KEY);
   const sizes = [800, 800, 800, 800, 20, 900, 0, 1_500, 20];
   const stream = Array.from({ length: 60 }, (_, i) => sealer.seal([new Uint8Array(sizes[i % 9]!)]));

@@ -78,7 +78,7 @@ function wireOf(changes: Partial<StreamEnvelopeOptions> = {}) {
   });
 }
 
-test('incremental LZW encodes and decodes the same as a single pass', () => {
+slow('incremental LZW encodes and decodes the same as a single pass', () => {
   const sizes = fc.array(fc.integer({ min: 1, max: 900 }), { minLength: 1, maxLength: 5 });
   fc.assert(
     fc.property(fc.uint8Array({ maxLength: 9000 }), fc.nat(255), sizes, (bytes, mask, cuts) => {
@@ -92,7 +92,7 @@ test('incremental LZW encodes and decodes the same as a single pass', () => {
   );
 });
 
-test('the full table is cleared at the same place however the input is split', () => {
+slow('the full table is cleared at the same place however the input is split', () => {
   const input = noise(300_000);
   const packed = compressPieces(cut(input, [65_536]));
   assert.deepEqual(packed, compressLzw(input));

@@ -6,6 +6,7 @@ import fc from 'fast-check';
 
 import type { PacketMessage } from '../../../src/codec/index.ts';
 import { encodePacketMessage } from '../../../src/codec/index.ts';
+import { slow } from '../../support/slow.ts';
 import { encodeBody, GO_SHAPES } from '../go-bodies.ts';
 import {
   decodeGoPacketMessage,
@@ -179,7 +180,7 @@ test('every message round-trips, even with trailing bytes', () => {
   );
 });
 
-test('a mutated message is read or refused with a typed error', () => {
+slow('a mutated message is read or refused with a typed error', () => {
   fc.assert(
     fc.property(
       message,

@@ -78,7 +78,7 @@ function framesOf(bytes: Uint8Array, preambleBytes: number): Uint8Array[] {
   return frames;
 }
 
-test('a request and its reply arrive whole, sealed or not, with and without a label', () => {
+slow('a request and its reply arrive whole, sealed or not, with and without a label', () => {
   for (const keys of [[], [1]]) {
     for (const label of ['', 'lbl']) {
       for (const size of [0, 1, 65_535, 65_536, 65_537, 200_000]) {
@@ -466,7 +466,7 @@ slow('all frames of a stream together inflate to no more than the largest messag
   assert.ok(total <= 100_663_296 && total > 99_000_000, `${total}`);
 });
 
-test('mutated streams and junk are read or refused with a typed error', () => {
+slow('mutated streams and junk are read or refused with a typed error', () => {
   const sealed = sealAll(sideOf(sealedSide).codec.initiate().request, request);
   const plain = sealAll(sideOf({ label: 'lbl' }).codec.initiate().request, request);
   const start = fc.constantFrom('', '0e', '0ae2', 'f4', 'f4036c626c0e', 'f4036c626c0ae2', '0e8000');

@@ -36,7 +36,7 @@ const acks: fc.Arbitrary<AckMessage> = fc.record({
   payload: fc.uint8Array({ maxLength: 200 }),
 });
 
-test('probes encode to the same bytes as with the generated code, and decode again', () => {
+slow('probes encode to the same bytes as with the generated code, and decode again', () => {
   fc.assert(
     fc.property(pings, acks, bytes(4), fc.nat(65_535), (ping, ack, target, port) => {
       const relay = { node: `n${ping.node}`, target, port, wantsNack: port % 2 === 0 };

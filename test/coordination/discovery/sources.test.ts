@@ -6,6 +6,7 @@ import { test } from 'node:test';
 
 import { env, every, file } from '../../../src/coordination/discovery/index.ts';
 import { Asking } from '../../../testkit/peers/seeker.ts';
+import { slow } from '../../support/slow.ts';
 
 const VARIABLE = 'NETWORKDB_TEST_SEEDS';
 
@@ -57,7 +58,7 @@ test('a seed file may have any line endings, a BOM, whitespace, comments and ext
   }
 });
 
-test('a wrong file in place of the seeds raises a few short warnings, and a long one is refused', async () => {
+slow('a wrong file in place of the seeds raises a few short warnings, and a long one is refused', async () => {
   const folder = mkdtempSync(join(tmpdir(), 'seeds-'));
   const path = join(folder, 'peers.txt');
   const words = Array.from({ length: 50 }, (_, at) => `${at}${at % 2 ? '\0' : '!'.repeat(1_000)}`);

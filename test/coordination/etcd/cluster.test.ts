@@ -7,6 +7,7 @@ import type { HeartbeatOptions } from '../../../src/coordination/etcd/index.ts';
 import type { SimNode, World } from '../../../src/simulator/index.ts';
 import { simulate } from '../../../src/simulator/index.ts';
 import { FakeEtcd } from '../../../testkit/peers/fake-etcd.ts';
+import { slow } from '../../support/slow.ts';
 
 /*
  * Tests nodes against a fake etcd in virtual time. test/coordination/etcd/with-etcd/ uses a real one.
@@ -39,7 +40,7 @@ test('five nodes that start together find each other within 2 s', async () => {
   });
 });
 
-test('heartbeats write nothing; a node is deregistered on leave, or a ttl after a crash', async () => {
+slow('heartbeats write nothing; a node is deregistered on leave, or a ttl after a crash', async () => {
   await simulate({}, async (world) => {
     const fake = new FakeEtcd(world.network.clock);
     const options = { heartbeatMs: 10_000, ttlMs: 30_000 };
@@ -78,7 +79,7 @@ test('heartbeats write nothing; a node is deregistered on leave, or a ttl after 
   });
 });
 
-test('the cluster survives an etcd outage, and nodes register again even if etcd lost its data', async () => {
+slow('the cluster survives an etcd outage, and nodes register again even if etcd lost its data', async () => {
   await simulate({}, async (world) => {
     const fake = new FakeEtcd(world.network.clock);
     const nodes = [await spawn(world, fake), await spawn(world, fake)];

@@ -6,6 +6,7 @@ import { Etcd } from '../../../src/coordination/etcd/etcd.ts';
 import type { Rpc } from '../../../src/coordination/etcd/grpc/api.ts';
 import { TransportError, utf8 } from '../../../src/runtime/index.ts';
 import { AWAY, REFUSED, VirtualStore } from '../../support/etcd/virtual-store.ts';
+import { slow } from '../../support/slow.ts';
 
 /** Follows `shop/`, and records the keys of each state. */
 function follow({ store }: Pick<VirtualStore, 'store'>) {
@@ -103,7 +104,7 @@ test('follow() warns once each time it can no longer list its prefix, and goes o
   }
 });
 
-test('follow() warns each time its prefix grows past the size of an answer, and goes on yielding', async () => {
+slow('follow() warns each time its prefix grows past the size of an answer, and goes on yielding', async () => {
   const at = new VirtualStore();
   const warnings: string[] = [];
   const store = new Etcd({ ...at.parts, warn: (code, text) => warnings.push(`${code} ${text}`) });

@@ -11,6 +11,7 @@ import { TransportError } from '../../../src/runtime/index.ts';
 import type { SpawnOptions, World } from '../../../src/simulator/index.ts';
 import { simulate } from '../../../src/simulator/index.ts';
 import { FakeEtcd } from '../../../testkit/peers/fake-etcd.ts';
+import { slow } from '../../support/slow.ts';
 
 const WAIT = { config: { silentSeeds: 'wait' } } as const;
 const FULL = new TransportError('ERR_STORE_FAILED', 'database space exceeded');
@@ -43,7 +44,7 @@ class Registry {
   }
 }
 
-test("with silentSeeds: 'wait', a member that cannot register waits for the tables, and says why", async () => {
+slow("with silentSeeds: 'wait', a member that cannot register waits for the tables, and says why", async () => {
   await simulate({}, async (world) => {
     const registry = new Registry(world);
     const first = await registry.start(WAIT);

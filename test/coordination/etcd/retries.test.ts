@@ -58,7 +58,7 @@ const RULES: readonly (readonly [string, Reply, string, string])[] = [
   ['a full database', grpc(8, 'etcdserver: mvcc: database space exceeded'), 'FAILED', 'FAILED?'],
 ];
 
-test('reads are repeated after an outage, and writes only if they were not applied', async (t) => {
+slow('reads are repeated after an outage, and writes only if they were not applied', async (t) => {
   for (const [name, reply, ...expected] of RULES) {
     const outcomes: string[] = [];
     for (const call of ['range', 'txn'] as const) {

@@ -6,11 +6,12 @@ import { inspect } from 'node:util';
 import { sessionStore } from '../../../src/drivers/express-session/index.ts';
 import { utf8 } from '../../../src/index.ts';
 import { simulate } from '../../../src/simulator/index.ts';
+import { slow } from '../../support/slow.ts';
 import { data, DAY_MS, fillBytes, storesOf, warningsOf } from './stores.ts';
 
 const ID = 'secret-id';
 
-test('a save that fails names no id, and one that is too large raises a warning', async () => {
+slow('a save that fails names no id, and one that is too large raises a warning', async () => {
   await simulate({ nodes: 3, config: { limits: { maxBytes: 5_000 } } }, async (world) => {
     const warnings = warningsOf(world);
     const [a] = await storesOf(world);
@@ -27,7 +28,7 @@ test('a save that fails names no id, and one that is too large raises a warning'
   });
 });
 
-test('a login under a destroyed id raises a warning, and a request that overlapped the logout is only logged', async () => {
+slow('a login under a destroyed id raises a warning, and a request that overlapped the logout is only logged', async () => {
   await simulate({ nodes: 3 }, async (world) => {
     const warnings = warningsOf(world);
     const [a, b] = await storesOf(world);
@@ -44,7 +45,7 @@ test('a login under a destroyed id raises a warning, and a request that overlapp
   });
 });
 
-test('a warning about an entry of a session names no id', async () => {
+slow('a warning about an entry of a session names no id', async () => {
   const tables = { reapEntryMs: 4_000, reapPeriodMs: 1_000 };
   const config = { tables, limits: { maxTombstones: 10 }, rejoin: { bootstrapIntervalMs: 2_000 } };
   await simulate({ nodes: 2, config }, async (world) => {
@@ -72,7 +73,7 @@ test('a warning about an entry of a session names no id', async () => {
   });
 });
 
-test('at maxEntries, a login fails if a replica could miss it', async () => {
+slow('at maxEntries, a login fails if a replica could miss it', async () => {
   await simulate({ nodes: 4, config: { limits: { maxEntries: 5 } } }, async (world) => {
     warningsOf(world);
     const [a] = await storesOf(world);
@@ -82,7 +83,7 @@ test('at maxEntries, a login fails if a replica could miss it', async () => {
   });
 });
 
-test('at maxBytes, the logout of an unknown session is stored or fails', async () => {
+slow('at maxBytes, the logout of an unknown session is stored or fails', async () => {
   await simulate({ nodes: 3, config: { limits: { maxBytes: 5_000 } } }, async (world) => {
     warningsOf(world);
     const [a, b] = await storesOf(world);

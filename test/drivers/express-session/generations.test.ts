@@ -3,6 +3,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
 import { simulate } from '../../../src/simulator/index.ts';
+import { slow } from '../../support/slow.ts';
 import {
   data,
   DAY_MS,
@@ -16,7 +17,7 @@ import {
 
 const CHANGED = { code: 'ENOENT' };
 
-test('a session is replaced only while it exists with the expected generation', async () => {
+slow('a session is replaced only while it exists with the expected generation', async () => {
   await simulate({ nodes: 3 }, async (world) => {
     const stores = await storesOf(world);
     const [a, b, c] = stores;
@@ -45,7 +46,7 @@ test('of calls at one member, none gets past a regeneration or a logout in the s
   });
 });
 
-test('a later save by a member that missed a regeneration does not revive the old generation', async () => {
+slow('a later save by a member that missed a regeneration does not revive the old generation', async () => {
   await simulate({ nodes: 3 }, async (world) => {
     const stores = await storesOf(world);
     const [a, , c] = stores;
@@ -103,7 +104,7 @@ test('a session with the longest life that tables allow can be regenerated', asy
   });
 });
 
-test('at maxEntries, a session that every member has can still be regenerated', async () => {
+slow('at maxEntries, a session that every member has can still be regenerated', async () => {
   await simulate({ nodes: 3, config: { limits: { maxEntries: 5 } } }, async (world) => {
     warningsOf(world);
     const stores = await storesOf(world);
@@ -118,7 +119,7 @@ test('at maxEntries, a session that every member has can still be regenerated', 
   });
 });
 
-test('at maxBytes, a save fails and changes nothing, and a regeneration fails and ends the old generation', async () => {
+slow('at maxBytes, a save fails and changes nothing, and a regeneration fails and ends the old generation', async () => {
   await simulate({ nodes: 3, config: { limits: { maxBytes: 5_000 } } }, async (world) => {
     warningsOf(world);
     const stores = await storesOf(world);

@@ -3,12 +3,12 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
 import { simulate } from '../../../src/simulator/index.ts';
-import { firstOrAll } from '../../support/slow.ts';
+import { firstOrAll, slow } from '../../support/slow.ts';
 import { data, DAY_MS, promised, storesOf, tableOf, usersAt, warningsOf } from './stores.ts';
 
 const NOBODY = [undefined, undefined, undefined];
 
-test('logouts of sessions that never existed take a tenth of the room, and the oldest give way', async () => {
+slow('logouts of sessions that never existed take a tenth of the room, and the oldest give way', async () => {
   for (const limits of firstOrAll([{ maxEntries: 100 }, { maxBytes: 51_200 }])) {
     await simulate({ nodes: 3, config: { limits } }, async (world) => {
       const stores = await storesOf(world);
@@ -39,7 +39,7 @@ test('ending sessions that never existed leaves no tombstones, and still checks 
   });
 });
 
-test('the logout of an unknown session outlives the member that took it, and becomes final when they meet', async () => {
+slow('the logout of an unknown session outlives the member that took it, and becomes final when they meet', async () => {
   await simulate({ nodes: 3, config: { limits: { maxEntries: 100 } } }, async (world) => {
     const [a, b, c] = await storesOf(world);
     world.partition([['n1']]);
@@ -53,7 +53,7 @@ test('the logout of an unknown session outlives the member that took it, and bec
   });
 });
 
-test('at maxEntries, a logout holds for a session that only another member has', async () => {
+slow('at maxEntries, a logout holds for a session that only another member has', async () => {
   await simulate({ nodes: 3, config: { limits: { maxEntries: 5 } } }, async (world) => {
     warningsOf(world);
     const stores = await storesOf(world);
@@ -65,7 +65,7 @@ test('at maxEntries, a logout holds for a session that only another member has',
   });
 });
 
-test('a logout fails if the member that has the session has no room even for markers', async () => {
+slow('a logout fails if the member that has the session has no room even for markers', async () => {
   await simulate({ nodes: 3, config: { limits: { maxEntries: 5 } } }, async (world) => {
     warningsOf(world);
     const [a, b] = await storesOf(world);
@@ -78,7 +78,7 @@ test('a logout fails if the member that has the session has no room even for mar
   });
 });
 
-test('at maxBytes, a login fails, and touches and logouts hold', async () => {
+slow('at maxBytes, a login fails, and touches and logouts hold', async () => {
   await simulate({ nodes: 3, config: { limits: { maxBytes: 20_000 } } }, async (world) => {
     warningsOf(world);
     const stores = await storesOf(world);
@@ -97,7 +97,7 @@ test('at maxBytes, a login fails, and touches and logouts hold', async () => {
   });
 });
 
-test('a member whose machine was suspended asks before it serves', async () => {
+slow('a member whose machine was suspended asks before it serves', async () => {
   await simulate({ nodes: 3 }, async (world) => {
     const [a, , c] = await storesOf(world);
     await a.set('s', data('ada'));
@@ -113,7 +113,7 @@ test('a member whose machine was suspended asks before it serves', async () => {
   });
 });
 
-test('an id that no session can have is refused', async () => {
+slow('an id that no session can have is refused', async () => {
   await simulate({ nodes: 1 }, async (world) => {
     const store = promised(await world.node('n1').db.joinNetwork('web'));
     await assert.rejects(store.destroy('x'.repeat(2_000)), { code: 'ERR_NAME_INVALID' });
@@ -163,7 +163,7 @@ test('a request that changes only the cookie brings back no session that has exp
   });
 });
 
-test('clear() lets other work run while it ends many sessions', async () => {
+slow('clear() lets other work run while it ends many sessions', async () => {
   await simulate({ nodes: 1 }, async (world) => {
     const [a] = await storesOf(world);
     const live = tableOf(world, 'n1', 'sessions');

@@ -5,6 +5,7 @@ import { test } from 'node:test';
 import type { World } from '../../../src/simulator/index.ts';
 import { simulate } from '../../../src/simulator/index.ts';
 import { atMost, costOf } from '../../support/costs.ts';
+import { slow } from '../../support/slow.ts';
 import type { Store } from './stores.ts';
 import { data, storesOf, warningsOf } from './stores.ts';
 
@@ -38,7 +39,7 @@ test('a store wakes an idle member four times a second', async () => {
   });
 });
 
-test('whenever it begins, a stall of 640 ms leaves a member up to date, and one of 910 ms makes it ask', async () => {
+slow('whenever it begins, a stall of 640 ms leaves a member up to date, and one of 910 ms makes it ask', async () => {
   await simulate({ nodes: 2 }, async (world) => {
     const [a, b] = await storesOf(world);
     await a.set('s', data('ada'));
@@ -53,7 +54,7 @@ test('whenever it begins, a stall of 640 ms leaves a member up to date, and one 
   });
 });
 
-test('a member that lacks a session takes the first good answer, and waits for a frozen member only without one', async () => {
+slow('a member that lacks a session takes the first good answer, and waits for a frozen member only without one', async () => {
   await simulate({ nodes: 3, config: { limits: { maxEntries: 5 } } }, async (world) => {
     warningsOf(world);
     const [a, b] = await storesOf(world);
@@ -68,7 +69,7 @@ test('a member that lacks a session takes the first good answer, and waits for a
   });
 });
 
-test('a member that was counted as failed asks the others for ten seconds after its return', async () => {
+slow('a member that was counted as failed asks the others for ten seconds after its return', async () => {
   await simulate({ nodes: 2 }, async (world) => {
     const [a, b] = await storesOf(world);
     await a.set('s', data('ada'));
@@ -105,7 +106,7 @@ test('a member asks the others if a request is the first thing that it runs afte
 });
 
 for (const nodes of [1, 2]) {
-  test(`among ${nodes} ready members, neither a lookup nor a logout waits for a joiner`, async () => {
+  slow(`among ${nodes} ready members, neither a lookup nor a logout waits for a joiner`, async () => {
     await simulate({ nodes }, async (world) => {
       const [a] = await storesOf(world);
       await a.set('s', data('ada'));

@@ -44,7 +44,7 @@ async function served(world: World, node: SimNode, store: Store): Promise<unknow
 }
 
 for (const nodes of [2, 3]) {
-  test(`reads do not wait for a killed replica, and saves only if nobody else has them, of ${nodes}`, async () => {
+  slow(`reads do not wait for a killed replica, and saves only if nobody else has them, of ${nodes}`, async () => {
     await simulate({ nodes }, async (world) => {
       const { writer, sick } = await shop(world);
       sick.crash();
@@ -135,7 +135,7 @@ slow('a logout does not fail because its check overtakes it after an outage', as
   }
 });
 
-test('a logout and a change of a cache wait for a replica that is only suspected early', async () => {
+slow('a logout and a change of a cache wait for a replica that is only suspected early', async () => {
   await simulate({ nodes: 3 }, async (world) => {
     const { writer, sick } = await shop(world);
     const cache = new NetworkStore(world.nodes[0]!.db.network('web')!);
@@ -167,7 +167,7 @@ for (const [tuning, waitMs, intervalMs] of [
   ['a long waitMs', 8_000, 1_000],
   ['quick probes', 2_000, 250],
 ] as const) {
-  test(`a stalled replica that a logout has skipped does not serve the session, with ${tuning}`, async () => {
+  slow(`a stalled replica that a logout has skipped does not serve the session, with ${tuning}`, async () => {
     await simulate({ nodes: 3, config: { probe: { intervalMs } } }, async (world) => {
       const { writer, reader, sick } = await shop(world, { waitMs });
       // It hears neither the logout nor its suspicion, so only its stall can tell it.
@@ -182,7 +182,7 @@ for (const [tuning, waitMs, intervalMs] of [
 }
 
 for (const nodes of [2, 3]) {
-  test(`a save waits for a suspect that is cut off, because it cannot know, of ${nodes}`, async () => {
+  slow(`a save waits for a suspect that is cut off, because it cannot know, of ${nodes}`, async () => {
     await simulate({ nodes }, async (world) => {
       const { writer, reader, sick } = await shop(world, { waitMs: 5_000 });
       world.partition([[sick]]);
@@ -194,7 +194,7 @@ for (const nodes of [2, 3]) {
     });
   });
 
-  test(`a save skips a frozen suspect, but not when it is cut off later, of ${nodes}`, async () => {
+  slow(`a save skips a frozen suspect, but not when it is cut off later, of ${nodes}`, async () => {
     await simulate({ nodes }, async (world) => {
       const { writer, reader, sick } = await shop(world, { waitMs: 5_000 });
       sick.pause(2_000);

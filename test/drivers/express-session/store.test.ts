@@ -9,10 +9,10 @@ import session from 'express-session';
 import { sessionStore } from '../../../src/drivers/express-session/index.ts';
 import { NetworkDB } from '../../../src/index.ts';
 import { simulate } from '../../../src/simulator/index.ts';
-import { firstOrAll } from '../../support/slow.ts';
+import { firstOrAll, slow } from '../../support/slow.ts';
 import { data, DAY_MS, promised, storesOf, usersAt } from './stores.ts';
 
-test('every member has a save or a logout when it calls back', async () => {
+slow('every member has a save or a logout when it calls back', async () => {
   await simulate({ nodes: 3, checks: true }, async (world) => {
     const [a, b, c] = await storesOf(world);
     await a.set('x/1', data('ada'));
@@ -28,7 +28,7 @@ test('every member has a save or a logout when it calls back', async () => {
   });
 });
 
-test('a second request undoes neither a change nor a logout', async () => {
+slow('a second request undoes neither a change nor a logout', async () => {
   await simulate({ nodes: 3 }, async (world) => {
     const stores = await storesOf(world);
     const [a, b, c] = stores;
@@ -43,7 +43,7 @@ test('a second request undoes neither a change nor a logout', async () => {
   });
 });
 
-test('a logout holds even if the session has not arrived at that member', async () => {
+slow('a logout holds even if the session has not arrived at that member', async () => {
   await simulate({ nodes: 3 }, async (world) => {
     const stores = await storesOf(world);
     world.partition([['n3']]);
@@ -56,7 +56,7 @@ test('a logout holds even if the session has not arrived at that member', async 
   });
 });
 
-test('a member that was frozen serves no stale session, and misses no login', async () => {
+slow('a member that was frozen serves no stale session, and misses no login', async () => {
   for (const frozenMs of firstOrAll([3_000, 30_000])) {
     await simulate({ nodes: 3 }, async (world) => {
       const [a, , c] = await storesOf(world);
@@ -76,7 +76,7 @@ test('a member that was frozen serves no stale session, and misses no login', as
   }
 });
 
-test('a frozen member delays saves only until it is suspected', async () => {
+slow('a frozen member delays saves only until it is suspected', async () => {
   await simulate({ nodes: 3 }, async (world) => {
     const [a, b] = await storesOf(world);
     const { node } = world.node('n1').db;
@@ -93,7 +93,7 @@ test('a frozen member delays saves only until it is suspected', async () => {
   });
 });
 
-test('a session ends with its cookie, which a touch can extend or shorten', async () => {
+slow('a session ends with its cookie, which a touch can extend or shorten', async () => {
   await simulate({ nodes: 3 }, async (world) => {
     const [a, b, c] = await storesOf(world);
     const dated = { cookie: { expires: new Date(world.date + 10_000).toJSON() }, user: 'ada' };
@@ -114,7 +114,7 @@ test('a session ends with its cookie, which a touch can extend or shorten', asyn
   });
 });
 
-test('a slow request keeps the life that another has given the session', async () => {
+slow('a slow request keeps the life that another has given the session', async () => {
   await simulate({ nodes: 3 }, async (world) => {
     const [a, b, c] = await storesOf(world);
     for (const [id, before, after] of [
@@ -136,7 +136,7 @@ test('a slow request keeps the life that another has given the session', async (
   });
 });
 
-test("a slow request's save keeps the time that other requests have added", async (t) => {
+slow("a slow request's save keeps the time that other requests have added", async (t) => {
   await simulate({ nodes: 3 }, async (world) => {
     t.mock.method(Date, 'now', () => Math.floor(world.date));
     const [a, b, c] = await storesOf(world);
@@ -222,7 +222,7 @@ test('express-session logs in and out through the store', async (t) => {
   assert.deepEqual([await ask('/'), await ask('/logout'), await ask('/')], ['ada', '', 'nobody']);
 });
 
-test('reads alone keep a session whose cookie ends with the browser, as Fastify never touches', async () => {
+slow('reads alone keep a session whose cookie ends with the browser, as Fastify never touches', async () => {
   await simulate({ nodes: 2 }, async (world) => {
     const networks = await Promise.all(world.nodes.map(({ db }) => db.joinNetwork('web')));
     const stores = networks.map((network) => promised(network, { ttlMs: 2_000 }));

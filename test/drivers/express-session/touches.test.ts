@@ -74,7 +74,7 @@ for (const way of ['write', 'flush', 'stop', 'leave of the network'] as const) {
   });
 }
 
-test('a save keeps a touch that has not reached its member yet', async () => {
+slow('a save keeps a touch that has not reached its member yet', async () => {
   await afterTouch(async (world, stores) => {
     await world.sleep(240);
     await stores[2].set('s', aged(HOUR_MS / 2, 'admin'));
@@ -84,7 +84,7 @@ test('a save keeps a touch that has not reached its member yet', async () => {
   });
 });
 
-test('a save that shortens the life of the cookie, or knows of the touch, has its own deadline', async () => {
+slow('a save that shortens the life of the cookie, or knows of the touch, has its own deadline', async () => {
   for (const [at, afterMs, session] of [
     [2, 0, data('ada', 300_000)],
     [0, 0, aged(300_000)],
@@ -99,7 +99,7 @@ test('a save that shortens the life of the cookie, or knows of the touch, has it
   }
 });
 
-test('a logout beats a touch that is still waiting', async () => {
+slow('a logout beats a touch that is still waiting', async () => {
   await afterTouch(async (world, stores) => {
     await stores[2].destroy('s');
     await world.sleep(1_000);
@@ -107,7 +107,7 @@ test('a logout beats a touch that is still waiting', async () => {
   });
 });
 
-test('a full batch of touches does not wait', async () => {
+slow('a full batch of touches does not wait', async () => {
   await simulate({ nodes: 2 }, async (world) => {
     const [store] = await storesOf(world);
     const ids = Array.from({ length: 70 }, (_, at) => `s${at}`);

@@ -1,6 +1,5 @@
 // Web replicas share their network with workers, which never open the store.
 import assert from 'node:assert/strict';
-import { test } from 'node:test';
 
 import { Sidecar } from '../../../sim/clusters/sidecar.ts';
 import type { World } from '../../../src/simulator/index.ts';
@@ -51,7 +50,7 @@ for (const other of ['is known', 'opens the store after a refusal']) {
   );
 }
 
-test('a healthy replica that lacks a session asks past the workers', async () => {
+slow('a healthy replica that lacks a session asks past the workers', async () => {
   await simulate({ nodes: 5, config: { limits: { maxEntries: 5 } } }, async (world) => {
     warningsOf(world);
     const [writer, reader] = await shop(world, 2);
@@ -62,7 +61,7 @@ test('a healthy replica that lacks a session asks past the workers', async () =>
 });
 
 for (const replicas of [2, 3]) {
-  test(`a save skips a replica with a broken link only if a third has the store, of ${replicas} beside workers`, async () => {
+  slow(`a save skips a replica with a broken link only if a third has the store, of ${replicas} beside workers`, async () => {
     await simulate({ nodes: replicas + 3 }, async (world) => {
       const [writer, reader] = await shop(world, replicas);
       const sick = world.node('n2');
@@ -110,7 +109,7 @@ slow('most unknown cookies do not wait for a frozen worker', async () => {
   });
 });
 
-test('a save does not take a replica that has only read for a worker', async () => {
+slow('a save does not take a replica that has only read for a worker', async () => {
   await simulate({ nodes: 5 }, async (world) => {
     const [writer] = await shop(world, 1);
     const sick = world.node('n2');
@@ -122,7 +121,7 @@ test('a save does not take a replica that has only read for a worker', async () 
   });
 });
 
-test('a lone replica that has stalled does not wait for a suspect that it has never asked', async () => {
+slow('a lone replica that has stalled does not wait for a suspect that it has never asked', async () => {
   await simulate({ nodes: 5 }, async (world) => {
     const [store] = await shop(world, 1);
     world.node('n1').pause(1_500);
@@ -134,7 +133,7 @@ test('a lone replica that has stalled does not wait for a suspect that it has ne
   });
 });
 
-test('three replicas that know each other ask no frozen worker', async () => {
+slow('three replicas that know each other ask no frozen worker', async () => {
   await simulate({ nodes: 5 }, async (world) => {
     const [store] = await shop(world, 3);
     world.node('n5').pause(900);
@@ -142,7 +141,7 @@ test('three replicas that know each other ask no frozen worker', async () => {
   });
 });
 
-test('replicas that missed a logout together ask on until they find the one that has it', async () => {
+slow('replicas that missed a logout together ask on until they find the one that has it', async () => {
   await simulate({ nodes: 8 }, async (world) => {
     const [writer, reader] = await shop(world, 4);
     const woken = world.sleep(20_000);

@@ -6,6 +6,7 @@ import { NetworkPubSub } from '../../../src/drivers/graphql-subscriptions/index.
 import { json } from '../../../src/index.ts';
 import { simulate } from '../../../src/simulator/index.ts';
 import { countCalls, upTo, withPair } from '../../support/readers.ts';
+import { slow } from '../../support/slow.ts';
 
 test('a frozen replica does not delay a GraphQL subscription, which hears what is published in the next line', async () => {
   await simulate({ nodes: 3 }, async (world) => {
@@ -56,7 +57,7 @@ test('GraphQL clients get one object with sharePayloads, and otherwise a copy ea
     }
   }));
 
-test('many GraphQL clients are served over several turns, in order across triggers, and before stop() resolves', () =>
+slow('many GraphQL clients are served over several turns, in order across triggers, and before stop() resolves', () =>
   withPair(async (a, _b, world) => {
     const [pubsub, calls, heard] = [new NetworkPubSub(a), countCalls(a), [] as number[]];
     for (const trigger of [0, 1])

@@ -8,6 +8,7 @@ import { Keyv } from 'keyv';
 import { NetworkStore } from '../../../src/drivers/keyv/index.ts';
 import type { World } from '../../../src/simulator/index.ts';
 import { MemoryFiles, simulate } from '../../../src/simulator/index.ts';
+import { slow } from '../../support/slow.ts';
 
 /* With Keyv 5. Keyv 6 does not install on Node 20 with this repository's settings, so `test/apps/drivers/` has it. */
 
@@ -19,7 +20,7 @@ async function keyvsOf(world: World, namespace: string): Promise<[Keyv, Keyv]> {
   return Promise.all(open) as Promise<[Keyv, Keyv]>;
 }
 
-test('the Keyv store shares entries with any key, until they expire or their namespace is cleared', async () => {
+slow('the Keyv store shares entries with any key, until they expire or their namespace is cleared', async () => {
   await simulate({ nodes: 2 }, async (world) => {
     const [a, b] = await keyvsOf(world, 'pages/v1');
     const [other] = await keyvsOf(world, 'users');
@@ -111,7 +112,7 @@ test('the writer reads each change of the Keyv store in the next line, with any 
   });
 });
 
-test('beside a frozen replica, a change in the Keyv store resolves after a second, and at once when that is a suspect', async () => {
+slow('beside a frozen replica, a change in the Keyv store resolves after a second, and at once when that is a suspect', async () => {
   await simulate({ nodes: 3 }, async (world) => {
     const networks = await Promise.all(world.nodes.map(({ db }) => db.joinNetwork('n')));
     const [a, b] = [new NetworkStore(networks[0]!), new NetworkStore(networks[1]!)];

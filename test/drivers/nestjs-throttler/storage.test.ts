@@ -1,10 +1,10 @@
 import assert from 'node:assert/strict';
-import { test } from 'node:test';
 
 import { NetworkThrottlerStorage } from '../../../src/drivers/nestjs-throttler/index.ts';
 import { simulate } from '../../../src/simulator/index.ts';
+import { slow } from '../../support/slow.ts';
 
-test("a throttler's block holds at once on its replica and soon on the others, beside a frozen one", async () => {
+slow("a throttler's block holds at once on its replica and soon on the others, beside a frozen one", async () => {
   await simulate({ nodes: 3 }, async (world) => {
     const networks = await Promise.all(world.nodes.map(({ db }) => db.joinNetwork('n')));
     const storages = networks.map((network) => new NetworkThrottlerStorage(network, [1_000]));

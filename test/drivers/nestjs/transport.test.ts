@@ -1,5 +1,4 @@
 import assert from 'node:assert/strict';
-import { test } from 'node:test';
 
 import type { Observable } from 'rxjs';
 
@@ -114,7 +113,7 @@ slow('two Nest servers in one process share a pattern, also a long one, until on
   }),
 );
 
-test("a pattern's only Nest server gets the requests of several patterns in order", () =>
+slow("a pattern's only Nest server gets the requests of several patterns in order", () =>
   play(2, async ({ ask, listen, ran }) => {
     await listen(1, 'b', ['create', 'read']);
     const patterns = ['read', 'create', 'create', 'read', 'create'];
@@ -208,7 +207,7 @@ slow("a Nest server keeps its share when clients take only its streams' first va
   });
 });
 
-test('a closing Nest server waits for an Observable, and gives up on an endless one', async () => {
+slow('a closing Nest server waits for an Observable, and gives up on an endless one', async () => {
   const rxjs = await import('rxjs');
   const { defer, NEVER } = rxjs;
   await play(2, async ({ ask, client, serve, world }) => {

@@ -3,9 +3,10 @@ import { hasSubscribers } from 'node:diagnostics_channel';
 import { test } from 'node:test';
 
 import { json, NetworkDB } from '../../../src/index.ts';
+import { slow } from '../../support/slow.ts';
 import { traced } from './scene.ts';
 
-test('spans have the names, kinds, attributes and links of the semantic conventions', () =>
+slow('spans have the names, kinds, attributes and links of the semantic conventions', () =>
   traced(async ({ api, networks: [a, b, c], world, request, paths, spans }) => {
     b.service('stock', json()).serve(async () => {
       await b.flush();
@@ -62,7 +63,7 @@ test('spans have the names, kinds, attributes and links of the semantic conventi
     );
   }));
 
-test('no handler, listener or watch loop sees the trace or baggage of an unrelated request', () =>
+slow('no handler, listener or watch loop sees the trace or baggage of an unrelated request', () =>
   traced(async ({ api, contextOf, networks: [a, b, plain], ends, world, request, current }) => {
     ends[2]!();
     const seen: [expected: unknown, actual: string][] = [];
@@ -102,7 +103,7 @@ test('no handler, listener or watch loop sees the trace or baggage of an unrelat
     assert.equal(seen.length, 60 * 14);
   }));
 
-test('a failed span has the type of its error, and no value that a codec quotes', () =>
+slow('a failed span has the type of its error, and no value that a codec quotes', () =>
   traced(async ({ api, networks: [a, b], world, spans }) => {
     const strict = json((value) => (value === 'secret' ? assert.fail(value) : value));
     b.service('s', { request: strict, reply: json() }).serve((request) =>
@@ -154,7 +155,7 @@ test('a trace that is not sampled makes no span on any member', () =>
     assert.deepEqual([reply, spans], [unsampled.traceId, []]);
   }));
 
-test('instrument() may be called twice, and its end finishes the open spans and then unsubscribes', () =>
+slow('instrument() may be called twice, and its end finishes the open spans and then unsubscribes', () =>
   traced(async ({ instrument, networks: [a, b], ends, world, paths }) => {
     assert.throws(() => instrument(Promise.resolve() as never), { code: 'ERR_ARGUMENT_INVALID' });
     const again = instrument(world.node('n1').db);
@@ -181,7 +182,7 @@ test('a propagator that throws fails no call', () =>
     assert.deepEqual([await a.service('s', json()).call('n2'), paths()], ['none', ['n/s']]);
   }));
 
-test('the failure of a handler or listener is logged in the trace of its request', () =>
+slow('the failure of a handler or listener is logged in the trace of its request', () =>
   traced(async ({ world, request, current, instrument, ends }) => {
     const lines: string[] = [];
     const note = (fields: object): unknown => 'error' in fields && lines.push(current());

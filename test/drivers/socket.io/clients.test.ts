@@ -3,6 +3,7 @@ import { after, before, test } from 'node:test';
 
 import type { Socket } from 'socket.io-client';
 
+import { slow } from '../../support/slow.ts';
 import type { ChatServer } from '../../support/socket-io-servers.ts';
 import { heard, startServer, stopServers, untilCount } from '../../support/socket-io-servers.ts';
 
@@ -133,7 +134,7 @@ test('a request does not wait for servers that lack the namespace', async () => 
   client.disconnect();
 });
 
-test('servers with another name on the same network receive nothing', async () => {
+slow('servers with another name on the same network receive nothing', async () => {
   const other = await startServer(a, { name: 'other' });
   try {
     assert.equal(await other.io.of('/').adapter.serverCount(), 1);

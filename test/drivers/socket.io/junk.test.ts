@@ -1,6 +1,5 @@
 import assert from 'node:assert/strict';
 import { createServer } from 'node:http';
-import { test } from 'node:test';
 
 import { Server } from 'socket.io';
 import { MessageType } from 'socket.io-adapter';
@@ -10,6 +9,7 @@ import { NamespaceAdapter } from '../../../src/drivers/socket.io/adapter.ts';
 import { createAdapter } from '../../../src/drivers/socket.io/index.ts';
 import type { Message } from '../../../src/drivers/socket.io/message.ts';
 import { messages } from '../../../src/drivers/socket.io/message.ts';
+import { slow } from '../../support/slow.ts';
 
 const opts = { rooms: ['a'], except: ['b'], flags: { timeout: 5 } };
 const packet = { type: 2, data: ['news', [1]] };
@@ -50,7 +50,7 @@ function readBack(message: Message): Message | null {
   }
 }
 
-test('corrupt messages from other servers are rejected or harmless', async () => {
+slow('corrupt messages from other servers are rejected or harmless', async () => {
   await simulate({ seed: 1, nodes: 1 }, async (world) => {
     const network = await world.node('n1').db.joinNetwork('chat');
     const io = new Server(createServer(), { adapter: createAdapter(network) });

@@ -55,7 +55,7 @@ async function askOften(world: World, io: Server, durationMs: number): Promise<[
   return [[...new Set(await Promise.all(asked))], longestMs];
 }
 
-test('no request fails when a server is killed, and none waits for it once that is known', async () => {
+slow('no request fails when a server is killed, and none waits for it once that is known', async () => {
   await simulate({ seed: 1, nodes: 3 }, async (world) => {
     const [io] = await serveAll(world);
     const asked = askOften(world, io, 10_000);
@@ -97,7 +97,7 @@ test('a live server that does not answer causes an error that names it', async (
   });
 });
 
-test('a server that closes, or restarts under its name, is not waited for', async () => {
+slow('a server that closes, or restarts under its name, is not waited for', async () => {
   await simulate({ seed: 1, nodes: 3 }, async (world) => {
     const [first, second] = await serveAll(world);
     const closing = second.close();

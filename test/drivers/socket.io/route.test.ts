@@ -6,6 +6,7 @@ import type { Server } from 'socket.io';
 import type { World } from '../../../src/simulator/index.ts';
 import { simulate } from '../../../src/simulator/index.ts';
 import { createAdapter } from '../../../src/drivers/socket.io/index.ts';
+import { slow } from '../../support/slow.ts';
 import { Client, serverOf } from './in-memory.ts';
 
 /* `route: 'watchers'`. like-built-in.test.ts checks what clients see; these check what travels, and when. */
@@ -31,7 +32,7 @@ function streamBytes(world: World): number {
   return world.network.counters()['streams.bytes'] ?? 0;
 }
 
-test('a message travels only to the servers that have its room', async () => {
+slow('a message travels only to the servers that have its room', async () => {
   await routed(async (world, first, second) => {
     const near = await Client.connect(world, first, 'near');
     const far = await Client.connect(world, second, 'far');
@@ -54,7 +55,7 @@ test('a message travels only to the servers that have its room', async () => {
   });
 });
 
-test('a room is reached once join() has resolved, and a socket as soon as it has an id', async () => {
+slow('a room is reached once join() has resolved, and a socket as soon as it has an id', async () => {
   await routed(async (world, first, second) => {
     const { socket, got } = await Client.connect(world, second, 'far');
     first.to(socket.id).emit('by id');
@@ -83,7 +84,7 @@ test('commands reach a socket that has only just joined their room', async () =>
   });
 });
 
-test('a room is reached right after socketsJoin(), however many rooms follow', async () => {
+slow('a room is reached right after socketsJoin(), however many rooms follow', async () => {
   await routed(async (world, first, second) => {
     const { got } = await Client.connect(world, second, 'far');
     first.socketsJoin('lobby');

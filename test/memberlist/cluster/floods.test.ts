@@ -426,7 +426,7 @@ slow(
   },
 );
 
-test('concurrent requests buffer at most four times the maximum message size', async () => {
+slow('concurrent requests buffer at most four times the maximum message size', async () => {
   const options = limited({ maxStreamMessageBytes: 1_048_576 });
   const { cluster, nodes, own, lost, close } = await watchedCluster(3, options);
   const [target] = nodes as [MemberNode];

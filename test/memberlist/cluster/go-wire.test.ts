@@ -74,7 +74,7 @@ slow('no packet exceeds the cap, including all overhead', async () => {
   await cluster.close();
 });
 
-test('packets to known members carry a checksum', async () => {
+slow('packets to known members carry a checksum', async () => {
   const cluster = new MemberCluster();
   const first: number[] = [];
   const [a, b] = [await cluster.spawn(GO), await cluster.spawn(GO)];
@@ -91,7 +91,7 @@ test('packets to known members carry a checksum', async () => {
   await cluster.close();
 });
 
-test('the name of a dead member can move to another address only after 30 seconds', async () => {
+slow('the name of a dead member can move to another address only after 30 seconds', async () => {
   const cluster = new MemberCluster();
   // The dead are remembered for long enough to see the difference.
   const options = { ...GO, gossip: { toTheDeadMs: 600_000 } };
@@ -151,7 +151,7 @@ test('a join with a wrong key or label fails on both sides and changes nothing',
   await cluster.close();
 });
 
-test('a stream carries a 20 MiB message and rejects a larger one', async () => {
+slow('a stream carries a 20 MiB message and rejects a larger one', async () => {
   const cluster = new MemberCluster();
   let heard = 0;
   const user = { onUserMessage: (message: Uint8Array) => (heard = message.length) };

@@ -44,7 +44,7 @@ test('a leave completes immediately when no other member remains', async () => {
   await cluster.close();
 });
 
-test('members that leave at the same moment do not wait for one another', async () => {
+slow('members that leave at the same moment do not wait for one another', async () => {
   for (const [count, apartMs] of [
     [2, 0],
     [3, 0],
@@ -150,7 +150,7 @@ test('close is idempotent and waits for a leave in progress', async () => {
   await cluster.close();
 });
 
-test('disposing leaves, for a second at most, then closes', async () => {
+slow('disposing leaves, for a second at most, then closes', async () => {
   const cluster = new MemberCluster();
   const [a, b] = await cluster.spawnJoined(2);
   await cluster.settle(a!.member[Symbol.asyncDispose]());

@@ -98,7 +98,7 @@ slow('the survivors agree on membership after half the cluster crashes at once',
   await cluster.close();
 });
 
-test('a link cut in one direction for thirty seconds causes no false failure', async () => {
+slow('a link cut in one direction for thirty seconds causes no false failure', async () => {
   const cluster = new MemberCluster();
   const nodes = await cluster.spawnJoined(6);
   cluster.runFor(5000);
@@ -155,7 +155,7 @@ slow('a partition of twenty seconds heals by itself', async () => {
   }
 });
 
-test('one join heals a partition after both halves have reaped each other', async () => {
+slow('one join heals a partition after both halves have reaped each other', async () => {
   const cluster = new MemberCluster();
   const nodes = await cluster.spawnJoined(6);
   const [left, right] = [nodes.slice(0, 3), nodes.slice(3)];
@@ -185,7 +185,7 @@ async function restart(
   return node;
 }
 
-test('members that crash and restart in place rejoin quickly and stay alive', async () => {
+slow('members that crash and restart in place rejoin quickly and stay alive', async () => {
   const cluster = new MemberCluster();
   const nodes = await cluster.spawnJoined(6);
   cluster.runFor(5000);
@@ -206,7 +206,7 @@ test('members that crash and restart in place rejoin quickly and stay alive', as
   await cluster.close();
 });
 
-test('a rolling restart under the same names at new addresses replaces each process in seconds', async () => {
+slow('a rolling restart under the same names at new addresses replaces each process in seconds', async () => {
   const cluster = new MemberCluster();
   const nodes = await cluster.spawnJoined(6);
   cluster.runFor(5000);

@@ -18,6 +18,7 @@ import { seededEntropy } from '../../../src/simulator/index.ts';
 import { RawPeer } from '../../../testkit/peers/raw-peer.ts';
 import { MemberCluster } from '../../../testkit/memberlists.ts';
 import { ClaimsBench, suspect } from '../../support/claims-bench.ts';
+import { slow } from '../../support/slow.ts';
 
 /*
  * Bugs found by reading and measuring Go's memberlist. Each test shows that this library avoids one.
@@ -71,7 +72,7 @@ test('a refutation replaces older queued claims about the local node', () => {
   assert.deepEqual(bench.queued(), ['alive me 8']);
 });
 
-test('a forged accusation at the maximum incarnation does not exclude a member permanently', async () => {
+slow('a forged accusation at the maximum incarnation does not exclude a member permanently', async () => {
   const cluster = new MemberCluster();
   const nodes = await cluster.spawnJoined(4);
   const raw = await RawPeer.start(cluster, { host: '10.0.9.9' });
@@ -97,7 +98,7 @@ test('every plaintext packet has a checksum, including pings and acks', async ()
   await cluster.close();
 });
 
-test('byte counters match the bytes on the network', async () => {
+slow('byte counters match the bytes on the network', async () => {
   const cluster = new MemberCluster();
   const nodes = await cluster.spawnJoined(3, { encryption: { keys: [KEY] }, label: 'cluster' });
   cluster.runFor(60_000);

@@ -4,6 +4,7 @@ import { test } from 'node:test';
 import type { MemberEvent } from '../../../src/memberlist/index.ts';
 import { Cluster } from '../../../testkit/cluster.ts';
 import { MemberCluster } from '../../../testkit/memberlists.ts';
+import { slow } from '../../support/slow.ts';
 
 /** Formats an event as its kind plus the member name or the count of lost events. */
 function shown({ kind, detail }: MemberEvent): string {
@@ -34,7 +35,7 @@ test('each reader receives every event in order', async () => {
   assert.equal(heard.at(-1), 'fail n3');
 });
 
-test('a slow reader loses the oldest events, and the loss is reported and counted', async () => {
+slow('a slow reader loses the oldest events, and the loss is reported and counted', async () => {
   const group = new MemberCluster();
   const [a] = await group.spawnJoined(1);
   const stream = a!.member.events({ buffer: 3 });

@@ -164,7 +164,7 @@ test('dead members receive gossip for a while so they can refute, but members th
   await cluster.settle(Promise.all([dead.close(), left.close()]));
 });
 
-test('a flood of broadcasts is paced by packets per member and by bytes per second', async () => {
+slow('a flood of broadcasts is paced by packets per member and by bytes per second', async () => {
   let waiting = 2000;
   const flood: MemberlistDelegates = {
     user: {

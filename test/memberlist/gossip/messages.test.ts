@@ -314,7 +314,7 @@ test('updateNode resolves immediately on a lone node, and rejects on close if pe
   await cluster.close();
 });
 
-test('metadata is limited so that the announcement fits in a packet', async () => {
+slow('metadata is limited so that the announcement fits in a packet', async () => {
   const cluster = new MemberCluster();
   const sized = (size: number) => ({ user: { localMetadata: () => new Uint8Array(size) } });
   const small = { maxPacketBytes: 512, label: 'cluster', encryption: { keys: [KEY] } };

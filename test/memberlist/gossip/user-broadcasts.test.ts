@@ -79,7 +79,7 @@ slow('the share is the fraction of packets that user broadcasts fill first', () 
   }
 });
 
-test('at most one unused turn is carried over', () => {
+slow('at most one unused turn is carried over', () => {
   let isTalking = false;
   const getBroadcasts = (overhead: number, limit: number): Uint8Array[] => {
     return isTalking && limit > 900 ? [new Uint8Array(limit - overhead)] : [];
@@ -96,7 +96,7 @@ test('at most one unused turn is carried over', () => {
   assert.ok(turns.filter(Boolean).length <= 4, turns.join(' '));
 });
 
-test('a broadcast reaches the members and calls finished after its last retransmit', async () => {
+slow('a broadcast reaches the members and calls finished after its last retransmit', async () => {
   const cluster = new MemberCluster();
   const heard: string[] = [];
   const nodes: MemberNode[] = [];

@@ -127,7 +127,7 @@ describe('a clock that reports stalls', () => {
     return { packets, timers };
   }
 
-  test('needs fewer timers and produces identical packets', async () => {
+  slow('needs fewer timers and produces identical packets', async () => {
     const [with_, without] = [await record(true), await record(false)];
     assert.ok(with_.packets.length > 500);
     assert.deepEqual(with_.packets, without.packets);

@@ -135,7 +135,7 @@ slow('a forwarded address causes a warning only after the forwarding stops', asy
   await cluster.close();
 });
 
-test('a firewall that blocks inbound UDP causes warnings until it is opened', async () => {
+slow('a firewall that blocks inbound UDP causes warnings until it is opened', async () => {
   const cluster = new MemberCluster();
   const nodes = await cluster.spawnJoined(4);
   const { told, warnings } = listen(nodes);
@@ -154,7 +154,7 @@ test('a firewall that blocks inbound UDP causes warnings until it is opened', as
   await cluster.close();
 });
 
-test('a firewall that blocks inbound streams causes a warning within half an hour', async () => {
+slow('a firewall that blocks inbound streams causes a warning within half an hour', async () => {
   const cluster = new MemberCluster();
   const nodes = await cluster.spawnJoined(4);
   const { told } = listen(nodes);

@@ -256,7 +256,7 @@ test('a join fails at the stream timeout if the peer accepts but never answers',
   await cluster.settle(raw.close());
 });
 
-test('clusters that differ in label, key or encryption do not mix, and both sides report the mismatch', async () => {
+slow('clusters that differ in label, key or encryption do not mix, and both sides report the mismatch', async () => {
   const cases = [
     [{ label: 'a' }, { label: 'b' }, 'ERR_LABEL_MISMATCH'],
     [{ label: 'a' }, {}, 'ERR_LABEL_MISMATCH'],

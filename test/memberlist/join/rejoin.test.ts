@@ -72,7 +72,7 @@ describe('a partition', () => {
 });
 
 describe('lost members', () => {
-  test('are retried at a rate proportional to their share of the cluster', async () => {
+  slow('are retried at a rate proportional to their share of the cluster', async () => {
     const cluster = new MemberCluster();
     const nodes = await cluster.spawnJoined(10, { rejoin: { bootstrapIntervalMs: false } });
     nodes[9]?.runtime.crash();
@@ -88,7 +88,7 @@ describe('lost members', () => {
     await cluster.close();
   });
 
-  test('are retried for one day only', async () => {
+  slow('are retried for one day only', async () => {
     const cluster = new MemberCluster();
     const quiet = {
       gossip: { intervalMs: false },
@@ -160,7 +160,7 @@ describe('lost members', () => {
     await cluster.close();
   });
 
-  test('keep their backoff if packets from their address never lead to a reconnect', async () => {
+  slow('keep their backoff if packets from their address never lead to a reconnect', async () => {
     const cluster = new MemberCluster();
     const options = { rejoin: { bootstrapIntervalMs: false } } as const;
     let admits = true;
@@ -180,7 +180,7 @@ describe('lost members', () => {
     await cluster.close();
   });
 
-  test('are reconnected only if the node at their address has the same name', async () => {
+  slow('are reconnected only if the node at their address has the same name', async () => {
     for (const name of ['bank-2', 'shop-2']) {
       const cluster = new MemberCluster();
       const shop = await cluster.spawn({ nodeName: 'shop-1' });

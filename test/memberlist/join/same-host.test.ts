@@ -10,7 +10,7 @@ import { slow } from '../../support/slow.ts';
 const bindPorts = { from: 7946, to: 7953 };
 const [ONE, TWO] = ['10.3.0.1', '10.3.0.2'];
 
-test('workers take the first free ports, and find each other on their host and on seeds without a port', async () => {
+slow('workers take the first free ports, and find each other on their host and on seeds without a port', async () => {
   const cluster = new Cluster();
   const warnings: string[] = [];
   const start = async (host: string): Promise<NetworkDB> => {

@@ -9,6 +9,7 @@ import type { InterfaceAddress, Transport } from '../../../src/runtime/index.ts'
 import { NodeTransport } from '../../../src/runtime/node/index.ts';
 import type { SimProcess, World } from '../../../src/simulator/index.ts';
 import { simulate } from '../../../src/simulator/index.ts';
+import { slow } from '../../support/slow.ts';
 
 const INTERFACES: readonly InterfaceAddress[] = [
   { host: '127.0.0.1', prefixBits: 8, isInternal: true },
@@ -86,7 +87,7 @@ async function start(
   return { db, said };
 }
 
-test('a wrong own address is named once within seconds, also if workers of its own host reach it', async () => {
+slow('a wrong own address is named once within seconds, also if workers of its own host reach it', async () => {
   await simulate({ seed: 1 }, async (world) => {
     const { db, said } = await start(world, '10.1.0.2', RANGE, '100.64.0.2');
     await start(world, '10.1.0.2', RANGE);

@@ -8,6 +8,7 @@ import { nodeFiles } from '../../../src/runtime/node/files.ts';
 import { createMemoryRuntime } from '../../../src/simulator/index.ts';
 import { runCommand } from '../../support/command.ts';
 import { KEY, Shop } from '../../support/shop.ts';
+import { slow } from '../../support/slow.ts';
 
 const SECRET = 'q83Vn0LrT5xYw1Zb/Hk7Pd2+Ms9EfAuC4jGiO6RtXyU=';
 const SHOWN = /q83Vn0|Hk7Pd2|070707/;
@@ -42,7 +43,7 @@ test('ordinary paths are shown, even if they are valid base64', () => {
     assert.equal(shownKeyPath(path), path);
 });
 
-test('a key that is given as the key file of a member appears in no error, warning or status', async () => {
+slow('a key that is given as the key file of a member appears in no error, warning or status', async () => {
   const shop = await Shop.of(1);
   const error = await shop
     .spawnDb({ encryption: { keyFile: SECRET } })

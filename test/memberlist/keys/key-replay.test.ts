@@ -44,7 +44,7 @@ async function ringAfterReplay(wire: WireName, way: 'packets' | 'streams'): Prom
   return value;
 }
 
-test('the messages of a rotation change no key two minutes later, after all members have restarted', async () => {
+slow('the messages of a rotation change no key two minutes later, after all members have restarted', async () => {
   for (const way of ['packets', 'streams'] as const)
     assert.equal(await ringAfterReplay('protobuf', way), keyFingerprint(KEY), way);
 });
@@ -53,7 +53,7 @@ test('on the memberlist wire a recorded rotation is obeyed after all members hav
   assert.notEqual(await ringAfterReplay('memberlist', 'packets'), keyFingerprint(KEY));
 });
 
-test('members whose clocks are a day apart join a rotated cluster, and rotate at once', async () => {
+slow('members whose clocks are a day apart join a rotated cluster, and rotate at once', async () => {
   for (const wire of ['protobuf', 'memberlist'] as const) {
     await simulate({ config: { wire, encryption } }, async (world) => {
       for (const days of [0, -1, 1]) {

@@ -3,6 +3,7 @@ import { test } from 'node:test';
 
 import type { MemberNode } from '../../../testkit/memberlists.ts';
 import { MemberCluster } from '../../../testkit/memberlists.ts';
+import { slow } from '../../support/slow.ts';
 
 const OLD = new Uint8Array(32).fill(1);
 const NEXT = new Uint8Array(32).fill(2);
@@ -12,7 +13,7 @@ function heard({ member }: MemberNode): number[] {
   return member.keyring.list().map(({ heardMembers }) => heardMembers);
 }
 
-test('keys rotate on a lossy cluster without losing a member', async () => {
+slow('keys rotate on a lossy cluster without losing a member', async () => {
   const cluster = new MemberCluster({ lossRate: 0.1 });
   const nodes = await cluster.spawnJoined(6, { encryption: { keys: [OLD] } });
   let failures = 0;

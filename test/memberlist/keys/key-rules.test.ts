@@ -336,7 +336,7 @@ test('manual key changes are logged by fingerprint', async () => {
   await cluster.close();
 });
 
-test('members with outdated key files join the rest by their configured key, even after meeting each other', async () => {
+slow('members with outdated key files join the rest by their configured key, even after meeting each other', async () => {
   const cluster = new MemberCluster();
   const rest = await cluster.spawn(having(A));
   await cluster.settle(rest.member.rotateKey({ key: B, revoke: true }));

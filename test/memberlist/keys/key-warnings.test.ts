@@ -163,7 +163,7 @@ test('a member that has changed its key in its key file does not warn of the rev
   await cluster.close();
 });
 
-test('a process that restarts in a rotated cluster does not warn of the traffic for its predecessor', async () => {
+slow('a process that restarts in a rotated cluster does not warn of the traffic for its predecessor', async () => {
   const shop = await Shop.of(3);
   await shop.settle(shop.node(1).db.rotateKey());
   await shop.kill(3);

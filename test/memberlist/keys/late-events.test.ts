@@ -5,6 +5,7 @@ import { keyFingerprint } from '../../../src/codec/index.ts';
 import { MemoryFiles } from '../../../src/simulator/index.ts';
 import type { MemberNode } from '../../../testkit/memberlists.ts';
 import { MemberCluster } from '../../../testkit/memberlists.ts';
+import { slow } from '../../support/slow.ts';
 
 /*
  * A change of key in which a text of the key file, or a member, comes late.
@@ -64,7 +65,7 @@ class Service {
 
 const STEPS = [[OLD, NEW], [NEW, OLD], [NEW]];
 
-test('a revoked key returns through key files only once all of them list it again', async () => {
+slow('a revoked key returns through key files only once all of them list it again', async () => {
   const service = await Service.after(...STEPS);
   for (const at of [0, 1]) {
     service.write([at], [NEW, OLD]);
@@ -81,7 +82,7 @@ test('a revoked key returns through key files only once all of them list it agai
   await service.cluster.close();
 });
 
-test('a revoked key that has returned through the key files can become the first key', async () => {
+slow('a revoked key that has returned through the key files can become the first key', async () => {
   const service = await Service.after(...STEPS, [NEW, OLD], [OLD, NEW], [OLD]);
   service.cluster.runFor(10_000);
   assert.deepEqual(service.keys, [OLD_NAME, OLD_NAME, OLD_NAME]);
@@ -97,7 +98,7 @@ test('a late text that has been corrected no longer counts', async () => {
   await service.cluster.close();
 });
 
-test('a member with a late text keeps the key revoked when it is cut off from the others', async () => {
+slow('a member with a late text keeps the key revoked when it is cut off from the others', async () => {
   const service = await Service.after(...STEPS);
   const [late, ...others] = service.nodes as [MemberNode, ...MemberNode[]];
   service.write([0], [NEW, OLD]);
@@ -116,7 +117,7 @@ test('keyring.add() brings a revoked key back at once, with a warning', async ()
   await service.cluster.close();
 });
 
-test('step 2 in the key files of stopped members revokes the old key, so step 1 cannot follow it', async () => {
+slow('step 2 in the key files of stopped members revokes the old key, so step 1 cannot follow it', async () => {
   const service = await Service.after([OLD, NEW]);
   for (const at of [0, 1, 2]) await service.restart(at, [NEW, OLD]);
   service.cluster.runFor(15_000);

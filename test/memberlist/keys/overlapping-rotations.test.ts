@@ -1,10 +1,9 @@
 import assert from 'node:assert/strict';
-import { test } from 'node:test';
 
 import { simulate } from '../../../src/simulator/index.ts';
-import { seedsUpTo } from '../../support/slow.ts';
+import { seedsUpTo, slow } from '../../support/slow.ts';
 
-test('overlapping rotations name no healthy member as missing', async () => {
+slow('overlapping rotations name no healthy member as missing', async () => {
   const config = { encryption: { keys: ['ab'.repeat(32)] } };
   for (const seed of seedsUpTo(5)) {
     await simulate(

@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
-import { test } from 'node:test';
 
 import { walkKeys } from '../../support/key-walk.ts';
+import { slow } from '../../support/slow.ts';
 
 /** By seed, the first event whose result in 0.4 was wrong. A walk is compared up to that event. */
 const CORRECTED_AT = new Map([
@@ -16,7 +16,7 @@ const CORRECTED_AT = new Map([
 ]);
 
 // Release 0.4 wrote the file. Members of that release share clusters with today's, so both must decide alike.
-test('random key events have the results that they had in release 0.4', () => {
+slow('random key events have the results that they had in release 0.4', () => {
   const walks = readFileSync('test/golden/key-walks.txt', 'utf8')
     .trim()
     .split(/\r?\n\r?\n/);

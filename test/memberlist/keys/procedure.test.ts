@@ -228,7 +228,7 @@ for (const way of ['environment', 'environment beside a key file', 'keyring'] as
   });
 }
 
-test('a member that starts with the last step of a secret joins, although the others still wait at the second', async () => {
+slow('a member that starts with the last step of a secret joins, although the others still wait at the second', async () => {
   const service = await Service.start('secret', [OLD]);
   const [outsider] = await service.visit([OLD]);
   for (const keys of STEPS.slice(0, 2)) await service.give(keys);
@@ -289,7 +289,7 @@ slow(
   },
 );
 
-test('a rotated key is given up even if the removed key was never the first', async () => {
+slow('a rotated key is given up even if the removed key was never the first', async () => {
   const service = await Service.start('environment', [NEW, OLD]);
   await service.cluster.settle(service.first.member.rotateKey());
   const [outsider, error] = await service.visit([OLD]);
@@ -348,7 +348,7 @@ test('the last key that admits cannot be removed after a rotation', async () => 
   await service.cluster.close();
 });
 
-test('a member that was frozen while the others took step 2 and rotated admits the new key', async () => {
+slow('a member that was frozen while the others took step 2 and rotated admits the new key', async () => {
   const service = await Service.start('secret', [OLD]);
   const frozen = (service.pods[2] as Pod).node;
   frozen.runtime.pause(60_000);
@@ -428,7 +428,7 @@ slow('rotateKey succeeds on every member while only one has called use', async (
   }
 });
 
-test('a member that has called use follows no rotation of a process with only the old key', async () => {
+slow('a member that has called use follows no rotation of a process with only the old key', async () => {
   const service = await Service.start('keyring', [OLD, NEW]);
   const [outsider] = await service.visit([OLD]);
   service.cluster.runFor(2000);
@@ -493,7 +493,7 @@ slow(
   },
 );
 
-test('a mistaken configuration leaves the key file as it is while the member is alone', async () => {
+slow('a mistaken configuration leaves the key file as it is while the member is alone', async () => {
   const cluster = new MemberCluster();
   const files = new MemoryFiles();
   const texts: unknown[] = [];
@@ -508,7 +508,7 @@ test('a mistaken configuration leaves the key file as it is while the member is 
   await cluster.close();
 });
 
-test('step 2 in a key file and a rotation that begins beside it both end', async () => {
+slow('step 2 in a key file and a rotation that begins beside it both end', async () => {
   // Equal numbers are ordered by fingerprint, so try a key on each side of the new one.
   const keys = Array.from({ length: 32 }, (_, at) => new Uint8Array(32).fill(10 + at));
   for (const isHigher of [false, true]) {

@@ -5,6 +5,7 @@ import { MemoryFiles } from '../../../src/simulator/index.ts';
 import type { KeyNode } from '../../support/key-cluster.ts';
 import { assertRing, KEY_FILE, KeyCluster, listOf } from '../../support/key-cluster.ts';
 import { NEW, OLD } from '../../support/key-events.ts';
+import { slow } from '../../support/slow.ts';
 
 /* A member restarts while step 2 waits for another, and has then finished the change alone. See docs/run/key-file.md. */
 
@@ -68,7 +69,7 @@ for (const [how, restart] of [
 ] as const) {
   for (const isRotated of [true, false]) {
     const key = isRotated ? 'a rotated key' : 'the old key';
-    test(`a member that ${how} joins while step 2 waits under ${key}`, async () => {
+    slow(`a member that ${how} joins while step 2 waits under ${key}`, async () => {
       const scene = await waitAtStep2({ isRotated });
       const { cluster, holder, seed } = scene;
       const restarted = await restart(scene);

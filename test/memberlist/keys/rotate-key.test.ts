@@ -82,7 +82,7 @@ test('where UDP is blocked, a rotation reaches every member, and a new one gets 
   await cluster.close();
 });
 
-test('where UDP is blocked, a rotation ends whichever members have begun to use a key that was added by hand', async () => {
+slow('where UDP is blocked, a rotation ends whichever members have begun to use a key that was added by hand', async () => {
   for (const ahead of firstOrAll([[2], [0], [0, 1], [1, 2]])) {
     const cluster = new MemberCluster();
     const nodes = await cluster.spawnJoined(3, SEALED);

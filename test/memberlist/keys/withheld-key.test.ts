@@ -4,6 +4,7 @@ import { test } from 'node:test';
 import { keyFingerprint } from '../../../src/codec/index.ts';
 import type { MemberNode } from '../../../testkit/memberlists.ts';
 import { MemberCluster } from '../../../testkit/memberlists.ts';
+import { slow } from '../../support/slow.ts';
 
 /*
  * A member that restarts without a key file forgets who has fetched the rotated key from it. So it withholds a narrow key
@@ -26,7 +27,7 @@ async function start(
   return node;
 }
 
-test('the old key fetches no lasting key from a member that restarts for step 3 before it is heard', async () => {
+slow('the old key fetches no lasting key from a member that restarts for step 3 before it is heard', async () => {
   const cluster = new MemberCluster();
   const ahead = await start(cluster, [NEW]);
   const behind = await start(cluster, [NEW, OLD], ahead);
@@ -63,7 +64,7 @@ async function afterStep1(cluster: MemberCluster, key?: Uint8Array): Promise<Mem
   return nodes;
 }
 
-test('members rotate once for the processes that have only their second key', async () => {
+slow('members rotate once for the processes that have only their second key', async () => {
   const cluster = new MemberCluster();
   const nodes = await afterStep1(cluster);
   const [before] = keysOf(nodes[0]!);
@@ -87,7 +88,7 @@ test('a process with only the second key joins, although a member has just crash
   await cluster.close();
 });
 
-test('a key that was given to rotateKey still admits at a member that joined with the second key', async () => {
+slow('a key that was given to rotateKey still admits at a member that joined with the second key', async () => {
   const cluster = new MemberCluster();
   const [seed] = await afterStep1(cluster, GIVEN);
   const joined = await start(cluster, [NEW, OLD], await start(cluster, [NEW], seed));

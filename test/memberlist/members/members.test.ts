@@ -6,6 +6,7 @@ import type { MemberFacts } from '../../../src/memberlist/members/member.ts';
 import { MemberRecord } from '../../../src/memberlist/members/member.ts';
 import { MemberTable } from '../../../src/memberlist/members/member-table.ts';
 import { SeededRandom } from '../../../src/runtime/index.ts';
+import { slow } from '../../support/slow.ts';
 
 interface Fields extends Partial<MemberFacts> {
   readonly state?: NodeState;
@@ -137,7 +138,7 @@ test('many departed members are reaped in batches, and no live member misses a p
   assert.equal(new Set(probed).size, 100, 'the round goes on where it was');
 });
 
-test('picking a member checks few records, however many have left', () => {
+slow('picking a member checks few records, however many have left', () => {
   for (const members of [3, 40]) {
     const table = tableOf(
       Array.from({ length: 20_000 }, (_, i) =>

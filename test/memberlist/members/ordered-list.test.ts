@@ -4,10 +4,11 @@ import { test } from 'node:test';
 import fc from 'fast-check';
 
 import { OrderedList } from '../../../src/memberlist/members/ordered-list.ts';
+import { slow } from '../../support/slow.ts';
 
 const ascending = (a: number, b: number): number => a - b;
 
-test('an ordered list agrees with a sorted array under any mix of insertions and removals', () => {
+slow('an ordered list agrees with a sorted array under any mix of insertions and removals', () => {
   const step = fc.record({
     op: fc.constantFrom('insert', 'insert', 'insert', 'last', 'removeAt', 'removeAt'),
     value: fc.nat(2000),

@@ -11,6 +11,7 @@ import { randomBelow, SeededRandom } from '../../../src/runtime/index.ts';
 import { Cluster } from '../../../testkit/cluster.ts';
 import { RawPeer } from '../../../testkit/peers/raw-peer.ts';
 import { MemberCluster } from '../../../testkit/memberlists.ts';
+import { slow } from '../../support/slow.ts';
 
 const KEY = new Uint8Array(32).fill(3);
 const SEALED = { encryption: { keys: [KEY] } };
@@ -22,7 +23,7 @@ function record(group: MemberCluster): { datagrams: Uint8Array[]; stop: () => vo
   return { datagrams, stop: () => (group.network.onPacket = null) };
 }
 
-test('replaying all traffic of an encrypted cluster does not change its membership', async () => {
+slow('replaying all traffic of an encrypted cluster does not change its membership', async () => {
   const group = new MemberCluster();
   const recorded = record(group);
   const nodes = await group.spawnJoined(4, SEALED);
@@ -95,7 +96,7 @@ test('a restarted member refutes a replay of its leave', async () => {
   await group.settle(raw.close());
 });
 
-test('a key query needs a cluster key, and each replay gets an answer of the same length', async () => {
+slow('a key query needs a cluster key, and each replay gets an answer of the same length', async () => {
   const group = new MemberCluster();
   const node = await group.spawn(SEALED);
   await group.settle(node.member.rotateKey());
@@ -123,7 +124,7 @@ test('a key query needs a cluster key, and each replay gets an answer of the sam
   await group.close();
 });
 
-test('a replayed alive revives a dead member until probes fail, and is ignored after two minutes', async () => {
+slow('a replayed alive revives a dead member until probes fail, and is ignored after two minutes', async () => {
   const group = new MemberCluster();
   const recorded = record(group);
   const nodes = await group.spawnJoined(4, SEALED);
@@ -183,7 +184,7 @@ test('a replayed request changes nothing and gets an encrypted rejection bound t
   await group.settle(keyed.close());
 });
 
-test('replaying all table traffic leaves the tables unchanged', async () => {
+slow('replaying all table traffic leaves the tables unchanged', async () => {
   const cluster = new Cluster();
   const nodes = await cluster.spawnJoinedDbs(3, SEALED);
   const recorded = record(cluster);

@@ -33,7 +33,7 @@ async function link(world: World, nodes = world.nodes): Promise<string[]> {
 }
 
 for (const end of ['dialled', 'accepted']) {
-  test(`a flush skips a killed process at once, whose link it had ${end}`, async () => {
+  slow(`a flush skips a killed process at once, whose link it had ${end}`, async () => {
     await simulate({ nodes: 3 }, async (world) => {
       const [writer, , killed] = world.nodes as [SimNode, SimNode, SimNode];
       await link(world, end === 'dialled' ? world.nodes : world.nodes.toReversed());
@@ -48,7 +48,7 @@ for (const end of ['dialled', 'accepted']) {
   });
 }
 
-test('a flush skips a silent member after one probe, which is reported once', async () => {
+slow('a flush skips a silent member after one probe, which is reported once', async () => {
   await simulate({ nodes: 6 }, async (world) => {
     const [writer, frozen] = world.nodes as [SimNode, SimNode];
     const events = await link(world);
@@ -64,7 +64,7 @@ test('a flush skips a silent member after one probe, which is reported once', as
   });
 });
 
-test('a suspicion after a broken link is not gossiped, and ends when the member answers', async () => {
+slow('a suspicion after a broken link is not gossiped, and ends when the member answers', async () => {
   await simulate({ nodes: 3 }, async (world) => {
     const [writer, busy] = world.nodes as [SimNode, SimNode];
     const events = await link(world);
@@ -79,7 +79,7 @@ test('a suspicion after a broken link is not gossiped, and ends when the member 
   });
 });
 
-test('a port that refuses only for a moment does not get a stalled member declared dead', async () => {
+slow('a port that refuses only for a moment does not get a stalled member declared dead', async () => {
   await simulate({ nodes: 3 }, async (world) => {
     const busy = world.nodes[2]!;
     const events = await link(world);
@@ -115,7 +115,7 @@ for (const release of [null, '1.1'] as const) {
 
 const KEYED = { encryption: { keys: [new Uint8Array(32).fill(7)] } };
 
-test('the links that a key rotation closes start no probes', async () => {
+slow('the links that a key rotation closes start no probes', async () => {
   await simulate({ nodes: 4, config: KEYED }, async (world) => {
     await link(world);
     const probes = (): number =>
@@ -133,7 +133,7 @@ test('the links that a key rotation closes start no probes', async () => {
   });
 });
 
-test('a kill is noticed at once on links that have been idle since a key rotation', async () => {
+slow('a kill is noticed at once on links that have been idle since a key rotation', async () => {
   await simulate({ nodes: 4, config: KEYED }, async (world) => {
     const [observer, killed] = world.nodes as [SimNode, SimNode];
     await link(world);
@@ -150,7 +150,7 @@ test('a kill is noticed at once on links that have been idle since a key rotatio
   });
 });
 
-test('a flush skips a member that froze before its link was reopened for a new key', async () => {
+slow('a flush skips a member that froze before its link was reopened for a new key', async () => {
   await simulate({ nodes: 8, config: KEYED }, async (world) => {
     const [writer, frozen] = world.nodes as [SimNode, SimNode];
     await link(world);

@@ -4,6 +4,7 @@ import { test } from 'node:test';
 
 import type { SimNode, World } from '../../../src/simulator/index.ts';
 import { simulate } from '../../../src/simulator/index.ts';
+import { slow } from '../../support/slow.ts';
 
 const config = { probe: { indirectChecks: 1 } };
 
@@ -28,7 +29,7 @@ function cutPath(world: World, pair: readonly [SimNode, SimNode]): string[] {
   return suspects;
 }
 
-test('a probe asks a lasting member for help, and not the processes of a crash loop', async () => {
+slow('a probe asks a lasting member for help, and not the processes of a crash loop', async () => {
   await simulate({ nodes: 3, config }, async (world) => {
     await world.sleep(6_000);
     await crashInLoop(world, 8);

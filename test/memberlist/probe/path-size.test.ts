@@ -68,7 +68,7 @@ describe('a path that drops full packets', () => {
     }
   });
 
-  it('is found by idle members if it narrows later, before they need it', async () => {
+  slow('is found by idle members if it narrows later, before they need it', async () => {
     const cluster = new MemberCluster();
     const { nodes } = await start(cluster, 2);
     const [a, b] = nodes as [MemberNode, MemberNode];
@@ -176,7 +176,7 @@ describe('a path that drops full packets', () => {
 });
 
 describe('a padded ping', () => {
-  it('does not follow every probe that random loss takes', async () => {
+  slow('does not follow every probe that random loss takes', async () => {
     const cluster = new MemberCluster({ lossRate: 0.1 });
     await start(cluster, 3);
     cluster.runFor(60_000);

@@ -8,6 +8,7 @@ import { noSource } from '../../codec/support.ts';
 import { RawPeer } from '../../../testkit/peers/raw-peer.ts';
 import type { MemberNode } from '../../../testkit/memberlists.ts';
 import { MemberCluster } from '../../../testkit/memberlists.ts';
+import { slow } from '../../support/slow.ts';
 
 /*
  * One real member probes scripted peers. Gossip and push/pull are off, so only the probe ticker runs.
@@ -218,7 +219,7 @@ test('with a score of one, a probe lasts two intervals', async () => {
   await s.close();
 });
 
-test('a stream ping keeps a member with blocked UDP alive, and warns once a minute', async () => {
+slow('a stream ping keeps a member with blocked UDP alive, and warns once a minute', async () => {
   const cluster = new MemberCluster();
   const options = {
     gossip: { intervalMs: false as const },
@@ -238,7 +239,7 @@ test('a stream ping keeps a member with blocked UDP alive, and warns once a minu
   await cluster.close();
 });
 
-test('a slow member causes no firewall warning', async () => {
+slow('a slow member causes no firewall warning', async () => {
   const cluster = new MemberCluster();
   const [a, busy] = [await cluster.spawn(), await cluster.spawn()];
   await cluster.settle(busy.member.join([a.host]));
@@ -253,7 +254,7 @@ test('a slow member causes no firewall warning', async () => {
   await cluster.close();
 });
 
-test('a function can disable the stream fallback per member, and leaves it on if it throws', async () => {
+slow('a function can disable the stream fallback per member, and leaves it on if it throws', async () => {
   for (const [choice, suspects] of [
     [(name: string) => name !== 'n2', ['n2']],
     [() => true, []],

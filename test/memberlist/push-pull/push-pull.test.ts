@@ -7,6 +7,7 @@ import type { MemberlistDelegates } from '../../../src/memberlist/index.ts';
 import { hostToBytes } from '../../../src/runtime/index.ts';
 import { RawPeer } from '../../../testkit/peers/raw-peer.ts';
 import { MemberCluster } from '../../../testkit/memberlists.ts';
+import { slow } from '../../support/slow.ts';
 
 const OFF = { probe: { intervalMs: false }, gossip: { intervalMs: false } } as const;
 
@@ -102,7 +103,7 @@ function crowd(count: number): PushPullNode[] {
   }));
 }
 
-test('a large merge runs in slices of 128 records and yields between them', async () => {
+slow('a large merge runs in slices of 128 records and yields between them', async () => {
   const cluster = new MemberCluster();
   let merged = 0;
   const turns: number[] = [];

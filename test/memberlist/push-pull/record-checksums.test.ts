@@ -144,7 +144,7 @@ function versionsOf(nodes: readonly { readonly versions: Uint8Array }[]): Set<st
   return new Set(nodes.map(({ versions }) => versions.join()));
 }
 
-test('a push/pull does not scan a large table', () => {
+slow('a push/pull does not scan a large table', () => {
   const bench = new ClaimsBench();
   const records = new LocalRecords(bench.parts.table);
   for (let at = 0; at < MAX_SCANNED_RECORDS; at += 1) bench.claims.alive(alive(`m${at}`, 1));

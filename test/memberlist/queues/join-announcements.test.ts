@@ -275,7 +275,7 @@ describe('a forming cluster', () => {
     await cluster.settle(peer.close());
   });
 
-  test('runs follow-up push/pulls only while it is small', async () => {
+  slow('runs follow-up push/pulls only while it is small', async () => {
     const cluster = new MemberCluster();
     const config = { probe: { intervalMs: false } } as const;
     const started = ({ member }: { member: { stats(): { counters: Record<string, number> } } }) =>
@@ -288,7 +288,7 @@ describe('a forming cluster', () => {
     await cluster.close();
   });
 
-  test('merges with another cluster when a node joins through a member of each', async () => {
+  slow('merges with another cluster when a node joins through a member of each', async () => {
     const cluster = new MemberCluster();
     const nodes = [];
     for (let i = 0; i < 20; i += 1) nodes.push(await cluster.spawn(QUIET));

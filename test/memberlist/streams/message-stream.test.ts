@@ -8,6 +8,7 @@ import { SeededRandom } from '../../../src/runtime/index.ts';
 import { seededEntropy } from '../../../src/simulator/index.ts';
 import { joinBytes, nodeOf, noise } from '../../codec/support.ts';
 import { ClaimsBench } from '../../support/claims-bench.ts';
+import { slow } from '../../support/slow.ts';
 
 function wire(name: WireName = 'protobuf') {
   return createWire(name, {
@@ -64,7 +65,7 @@ const pushPull: StreamMessage = {
   userState: noise(100_000),
 };
 
-test('a large push/pull is read in pieces of 16 KiB, a large message in pieces of 64 KiB', () => {
+slow('a large push/pull is read in pieces of 16 KiB, a large message in pieces of 64 KiB', () => {
   const kinds: [StreamMessage, number][] = [
     [pushPull, 16_384],
     [{ type: 'user', payload: new Uint8Array(1_000_000) }, 65_536],
@@ -112,7 +113,7 @@ test('truncation and junk are each reported once, and nothing is reported after 
 });
 
 for (const name of ['protobuf', 'memberlist'] as const) {
-  test(`a burst on the ${name} wire is read over many turns of 64 KiB each`, () => {
+  slow(`a burst on the ${name} wire is read over many turns of 64 KiB each`, () => {
     const message: StreamMessage = { type: 'user', payload: noise(2_000_000) };
     const bytes = sealed(message, name);
     const { intake, told, turn, largestBytes } = bench(name);

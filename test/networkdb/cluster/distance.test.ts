@@ -79,7 +79,7 @@ slow('distant members agree on the owners of keys when a join resolves', async (
   });
 });
 
-test('a stop gives a distant member more time only if it has sent messages', async () => {
+slow('a stop gives a distant member more time only if it has sent messages', async () => {
   const stopMs: number[] = [];
   for (const hasSent of [false, true]) {
     await apart(400, async (world, a, b) => {

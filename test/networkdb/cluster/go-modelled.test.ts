@@ -101,7 +101,7 @@ slow('a healed partition needs at most one sync per node instead of one per pair
   for (const node of nodes) assert.equal(Object.keys(view(node)).length, 10);
 });
 
-test('a burst that takes Go half a minute reaches every node within a second', () => {
+slow('a burst that takes Go half a minute reaches every node within a second', () => {
   const value = new Uint8Array(200).fill(1);
   const count = 1_000;
   const waiting = Array.from({ length: count }, (_, i) => {
@@ -192,7 +192,7 @@ test('a name with a slash is truncated by Go, rejected in a mixed cluster and in
   );
 });
 
-test('a peer can add unlimited entries in Go, but only up to the cap here', () => {
+slow('a peer can add unlimited entries in Go, but only up to the cap here', () => {
   const { limits } = new FakeCluster().tables;
   const cluster = new MixedCluster({ tables: { limits: { ...limits, maxEntries: 100 } } });
   const [a] = cluster.startOn('prod', ['a']);

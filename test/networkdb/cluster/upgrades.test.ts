@@ -27,6 +27,7 @@ import {
 import { Cluster } from '../../../testkit/cluster.ts';
 import { FakeCluster } from '../../../testkit/peers/fake-membership.ts';
 import { joinBytes } from '../../codec/support.ts';
+import { slow } from '../../support/slow.ts';
 
 const utf8 = (value: string): Uint8Array => new TextEncoder().encode(value);
 
@@ -174,7 +175,7 @@ function syncsIn(messages: readonly Uint8Array[]): ReturnType<typeof decodeBulkS
     .map(({ data }) => decodeBulkSync(data));
 }
 
-test('the ownOnly extension is sent only to peers that announce support', () => {
+slow('the ownOnly extension is sent only to peers that announce support', () => {
   const cases = [
     { metadata: new Uint8Array(0), isTold: false },
     { metadata: utf8('of a user'), isTold: false },

@@ -5,6 +5,7 @@ import { test } from 'node:test';
 import { utf8 } from '../../../src/index.ts';
 import type { World } from '../../../src/simulator/index.ts';
 import { atMost, costOf, timeUntil } from '../../support/costs.ts';
+import { slow } from '../../support/slow.ts';
 import type { Member } from '../replication/spread/outboxes/members.ts';
 import { withMembers } from '../replication/spread/outboxes/members.ts';
 
@@ -66,14 +67,14 @@ test('one acknowledgement covers many messages', async () => {
   });
 });
 
-test('a flow of many megabytes never waits for a delayed acknowledgement', async () => {
+slow('a flow of many megabytes never waits for a delayed acknowledgement', async () => {
   await withChannel(async (world, { publish, received }) => {
     for (let at = 0; at < 8; at += 1) publish(1_000_000);
     atMost(await timeUntil(world, () => received() === 8, 2_000), 400, 'ms');
   });
 });
 
-test('calls that follow each other wait for no turn of the event loop', async () => {
+slow('calls that follow each other wait for no turn of the event loop', async () => {
   await withMembers(2, async (world, [a, b]) => {
     world.setLinks({ latencyMs: 0.02 });
     b.network.service('echo', utf8()).serve((text) => text);

@@ -43,7 +43,7 @@ test('dials that failed long ago do not count against the next one', () => {
   assert.equal(backoff.dialCount, 1);
 });
 
-test('links beyond their own limit are refused until one closes', async () => {
+slow('links beyond their own limit are refused until one closes', async () => {
   const config = { limits: { maxInboundLinks: 2 } };
   await simulate({ seed: 1, nodes: 4, config }, async (world) => {
     const [hub, ...others] = await talkers(world);
@@ -59,7 +59,7 @@ test('links beyond their own limit are refused until one closes', async () => {
   });
 });
 
-test('a stall of this process, at any step of a dial, does not fail the dial', async () => {
+slow('a stall of this process, at any step of a dial, does not fail the dial', async () => {
   for (let afterMs = 0; afterMs <= 40; afterMs += 10) {
     await simulate({ seed: 1, nodes: 2, network: { latencyMs: 10 } }, async (world) => {
       const [a, b] = await talkers(world);

@@ -32,7 +32,7 @@ for (const [count, sizeBytes] of [
   [1, 200_000],
   [4, 50_000],
 ] as const) {
-  test(`${count} × ${sizeBytes} B for seven members keep a slow uplink full and its queue short`, async () => {
+  slow(`${count} × ${sizeBytes} B for seven members keep a slow uplink full and its queue short`, async () => {
     await withMembers(8, async (world, members) => {
       const [sender, ...others] = members;
       const failed = failuresAmong(members);
@@ -54,7 +54,7 @@ for (const [count, sizeBytes] of [
   });
 }
 
-test('members that have stopped reading do not hold the window against the others', async () => {
+slow('members that have stopped reading do not hold the window against the others', async () => {
   await withMembers(6, async (world, [sender, ...others]) => {
     const channel = sender.network.channel('files');
     const reader = others.at(-1)?.network.channel('files').watch();
@@ -70,7 +70,7 @@ for (const { receivers, sizeBytes, roundTrips } of [
   { receivers: 7, sizeBytes: 50_000, roundTrips: 2 },
   { receivers: 4, sizeBytes: 200_000, roundTrips: 3 },
 ]) {
-  test(`after a pause, a fast path carries ${sizeBytes} B to ${receivers} members in ${roundTrips} round trips`, async () => {
+  slow(`after a pause, a fast path carries ${sizeBytes} B to ${receivers} members in ${roundTrips} round trips`, async () => {
     await withMembers(receivers + 1, async (world, [sender, ...others]) => {
       const watches = others.map(({ network }) => network.channel('files').watch());
       await chat(world, sender, 1);
@@ -100,7 +100,7 @@ slow('on a busy host, the window holds a burst up for one turn at most', async (
   });
 });
 
-test('room in the window is used in the turn in which it is acknowledged', async (t) => {
+slow('room in the window is used in the turn in which it is acknowledged', async (t) => {
   await withMembers(12, async (world, [writer, ...others]) => {
     await chat(world, writer, 1);
     // On a busy host, yielding to the event loop takes two long turns.
@@ -118,7 +118,7 @@ async function moveApart(world: World): Promise<void> {
   await world.sleep(4_000);
 }
 
-test('on a long path, the first burst waits for no acknowledgement, and neither does a later one', async () => {
+slow('on a long path, the first burst waits for no acknowledgement, and neither does a later one', async () => {
   await withMembers(5, async (world, [sender, ...others]) => {
     const watches = others.map(({ network }) => network.channel('files').watch());
     await chat(world, sender, 1);
@@ -173,7 +173,7 @@ test('a shaper that lets the first bytes through at full speed does not open the
   atMost(uplink.roomFor(0), 10 * sizeBytes, 'bytes of room');
 });
 
-test('a member that answers no probe lives while its link carries bytes, and no longer', async () => {
+slow('a member that answers no probe lives while its link carries bytes, and no longer', async () => {
   await withMembers(3, async (world, members) => {
     const [talker, ...others] = members;
     const { host } = talker.node;
@@ -210,7 +210,7 @@ test('a link proves life to the member that dialled it too, also in a quorum pro
   });
 });
 
-test('a member that hears a link does not believe one that hears nothing', async () => {
+slow('a member that hears a link does not believe one that hears nothing', async () => {
   await withMembers(3, async (world, [talker, listener, accuser]) => {
     const { host } = talker.node;
     const channel = talker.network.channel('chat');
@@ -250,7 +250,7 @@ async function longestDelayBesideFile(bytesPerSecond: number, count: number): Pr
   return longestMs;
 }
 
-test('beside a large message, occasional small ones wait only for the queue of the uplink', async () => {
+slow('beside a large message, occasional small ones wait only for the queue of the uplink', async () => {
   atMost(await longestDelayBesideFile(125_000, 1), 1_000, 'ms');
 });
 
@@ -315,7 +315,7 @@ async function slowDownAfterTransfer(world: World, members: [Member, ...Member[]
   assert.ok(haveAll(2));
 }
 
-test('with quick probes, an uplink that slows down after a fast transfer gets nobody failed', async () => {
+slow('with quick probes, an uplink that slows down after a fast transfer gets nobody failed', async () => {
   await withMembers(5, slowDownAfterTransfer, { probe: { intervalMs: 250 } });
 });
 
@@ -326,7 +326,7 @@ slow(
   },
 );
 
-test('stop() waits for a lasting write that a slow uplink is still carrying', async () => {
+slow('stop() waits for a lasting write that a slow uplink is still carrying', async () => {
   await withMembers(5, async (world, members) => {
     const [writer, ...others] = members.map(({ lasting }) => lasting);
     const [{ node }] = members;

@@ -10,7 +10,7 @@ async function loop<T>(items: AsyncIterable<T>, listener: (item: T) => unknown):
   for await (const item of items) listener(item);
 }
 
-test("a channel's listeners and loops share one budget for each turn, and keep their order", () =>
+slow("a channel's listeners and loops share one budget for each turn, and keep their order", () =>
   withPair(async (a, b, world) => {
     const calls = countCalls(a);
     const heard: number[] = [];
@@ -27,7 +27,7 @@ test("a channel's listeners and loops share one budget for each turn, and keep t
     assert.equal(calls.mostInOneTurn, 1_024);
   }));
 
-test("a table's readers share one budget, for existing entries and for changes", () =>
+slow("a table's readers share one budget, for existing entries and for changes", () =>
   withPair(async (a, _b, world) => {
     const calls = countCalls(a);
     const fill = (value: number): void => {
@@ -130,7 +130,7 @@ test('stop() lets listeners get their backlog before its callback closes them', 
     assert.equal(calls.total, 4_000);
   }));
 
-test('stop() lets listeners get what has arrived while they can still write', () =>
+slow('stop() lets listeners get what has arrived while they can still write', () =>
   withPair(async (a, _b, world) => {
     const [table, calls] = [a.table('t', json()), countCalls(a)];
     const write = (at: number): void => {
@@ -144,7 +144,7 @@ test('stop() lets listeners get what has arrived while they can still write', ()
     assert.equal(calls.total, 3_000);
   }));
 
-test('the last messages and unfinished batches have reached all readers when stop() resolves', () =>
+slow('the last messages and unfinished batches have reached all readers when stop() resolves', () =>
   withPair(async (a, _b, world) => {
     await world.node('n2').db.stop();
     const [channel, table, calls] = [a.channel('c', json()), a.table('t', json()), countCalls(a)];
@@ -157,7 +157,7 @@ test('the last messages and unfinished batches have reached all readers when sto
     assert.equal(calls.total, 600 * 21);
   }));
 
-test('readers that wait for each other have had their backlog when close() resolves', async () => {
+slow('readers that wait for each other have had their backlog when close() resolves', async () => {
   await using db = await NetworkDB.create({ bindAddress: '127.0.0.1', bindPort: 0 });
   const network = await db.joinNetwork('n');
   const [channel, table] = [network.channel('c', json()), network.table('t', json())];

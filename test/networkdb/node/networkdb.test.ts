@@ -143,7 +143,7 @@ void test('seeds and keys are replaced while nodes run', async () => {
   await cluster.close();
 });
 
-void test('a crash removes the entries of a node, and only new writes appear after its restart', async () => {
+void slow('a crash removes the entries of a node, and only new writes appear after its restart', async () => {
   const cluster = new Cluster();
   const { nodes, tables } = await servicesOf(cluster, 4, { profile: 'local' });
   tables[3]?.create('doomed', { port: 4 });
@@ -262,7 +262,7 @@ void test('close leaves no timer, even when it interrupts a leave', async () => 
   await cluster.close();
 });
 
-void test('joinNetwork waits for the tables, and rejects on abort or if already joined', async () => {
+void slow('joinNetwork waits for the tables, and rejects on abort or if already joined', async () => {
   const cluster = new Cluster();
   const { nodes, tables } = await servicesOf(cluster, 3);
   for (let i = 0; i < 500; i += 1) tables[0]?.create(`k${i}`, { port: i });

@@ -13,6 +13,7 @@ import {
 import type { Member } from '../../../src/index.ts';
 import { NetworkDB } from '../../../src/index.ts';
 import { Cluster } from '../../../testkit/cluster.ts';
+import { slow } from '../../support/slow.ts';
 
 for (const wire of ['protobuf', 'memberlist'] as const) {
   test(`hostname and tags are known when a member appears, and a change is an update: ${wire}`, async () => {
@@ -63,7 +64,7 @@ test("the default hostname is the machine's", async () => {
   assert.equal(db.localMember.hostname, hostname().slice(0, 64));
 });
 
-test('a profile survives its encoding, and any other bytes are read without an error', () => {
+slow('a profile survives its encoding, and any other bytes are read without an error', () => {
   const text = fc.string({ unit: 'grapheme', maxLength: 8 });
   const tags = fc.dictionary(fc.oneof(text, fc.constant('__proto__')), text, {
     noNullPrototype: true,

@@ -1,6 +1,5 @@
 // What stop() and leave() deliver and report when the sender's uplink carries 1 Mbit/s.
 import assert from 'node:assert/strict';
-import { test } from 'node:test';
 
 import type { World } from '../../../src/simulator/index.ts';
 import { simulate } from '../../../src/simulator/index.ts';
@@ -40,7 +39,7 @@ function assertAllTold(receivers: readonly Receiver[]): void {
   for (const { losses } of receivers) assert.deepEqual([...new Set(losses)], ['n1 missed']);
 }
 
-test('stop() delivers the messages that a slow uplink is still carrying', async () => {
+slow('stop() delivers the messages that a slow uplink is still carrying', async () => {
   await withSlowSender(async (_world, sender, receivers) => {
     await publish(sender, 200_000, 9);
     await sender.node.db.stop();
@@ -50,7 +49,7 @@ test('stop() delivers the messages that a slow uplink is still carrying', async 
   });
 });
 
-test('stop() delivers a reply that a slow uplink is still carrying', async () => {
+slow('stop() delivers a reply that a slow uplink is still carrying', async () => {
   await withSlowSender(async (world, sender, [caller]) => {
     sender.network.service('files').serve(() => new Uint8Array(600_000));
     const reply = caller?.network.service('files').call('n1', new Uint8Array(1));
@@ -60,7 +59,7 @@ test('stop() delivers a reply that a slow uplink is still carrying', async () =>
   });
 });
 
-test('receivers hear of the messages that a leave has no time for', async () => {
+slow('receivers hear of the messages that a leave has no time for', async () => {
   await withSlowSender(async (world, sender, receivers) => {
     await publish(sender, ...Array.from({ length: 100 }, () => 4_000));
     await sender.node.db.leave();
@@ -70,7 +69,7 @@ test('receivers hear of the messages that a leave has no time for', async () => 
   });
 });
 
-test('receivers report a message whose sender crashed in the middle of it', async () => {
+slow('receivers report a message whose sender crashed in the middle of it', async () => {
   await withSlowSender(async (world, sender, receivers) => {
     await publish(sender, 500_000);
     await world.sleep(1_000);
@@ -104,7 +103,7 @@ slow('a hand-over that needs too long fails after 20 s, and its error says so', 
   });
 });
 
-test('stop() does not wait out its 20 s for members that take nothing', async () => {
+slow('stop() does not wait out its 20 s for members that take nothing', async () => {
   await withSlowSender(async (world, sender, receivers) => {
     for (const { node } of receivers) world.cut(sender.node, node, 'both', 'streams');
     await publish(sender, 200_000);

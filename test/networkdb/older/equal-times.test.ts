@@ -131,7 +131,7 @@ slow('many colliding writers in a mixed cluster converge after a few rewrites', 
   assert.ok(written(together.nodes) <= 4, 'each of ours at most once');
 });
 
-test('the next sync delivers a rewrite that gossip lost', () => {
+slow('the next sync delivers a rewrite that gossip lost', () => {
   const m = mixed(['zulu', 'other'], ['go', 'go2']);
   let isLost = false;
   for (const node of m.go) node.isDeaf = () => isLost;

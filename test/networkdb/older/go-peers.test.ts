@@ -215,7 +215,7 @@ slow('packets to a Go node are limited to its queue size, and the rest goes by s
   assert.ok(packets() - before <= 10 * 128 + 128);
 });
 
-test('each write in a long sequence reaches a Go node within 20 ms', () => {
+slow('each write in a long sequence reaches a Go node within 20 ms', () => {
   const all = scene(['a'], ['g1']);
   const [a] = all.ours as [FakeNode];
   for (let i = 0; i < 1_000; i += 1) {

@@ -148,7 +148,7 @@ test('the peers event follows each change on a joined network, and no other', as
   await cluster.settle(a.db.close());
 });
 
-test('a slow reader of many keys gets the net change, and wrong arguments are refused', async () => {
+slow('a slow reader of many keys gets the net change, and wrong arguments are refused', async () => {
   const cluster = new Cluster();
   const a = await startWorker(cluster);
   const keys = Array.from({ length: 50_000 }, (_, at) => String(at));

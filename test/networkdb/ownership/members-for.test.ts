@@ -91,7 +91,7 @@ test('a minority or an exact half gets an empty list, and invalid arguments are 
   });
 });
 
-test('all members agree, and during a partition only the majority gets a result', async () => {
+slow('all members agree, and during a partition only the majority gets a result', async () => {
   await simulate({ nodes: 5 }, async (world) => {
     const networks = await Promise.all(world.nodes.map(({ db }) => db.joinNetwork('prod')));
     const ask = (key: string): string[] =>

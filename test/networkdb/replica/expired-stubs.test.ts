@@ -1,6 +1,5 @@
 // What is left of an entry after its deadline, beside wrong clocks, stale members and members of 0.3.
 import assert from 'node:assert/strict';
-import { test } from 'node:test';
 
 import type { NetworkDB, Table } from '../../../src/index.ts';
 import { createMemoryRuntime, simulate } from '../../../src/simulator/index.ts';
@@ -74,7 +73,7 @@ for (const lifetime of LIFETIMES) {
   );
 }
 
-test('a member whose clock is behind stops repairing once its clock reaches the deadline', async () => {
+slow('a member whose clock is behind stops repairing once its clock reaches the deadline', async () => {
   await simulate({ nodes: 1, checks: true }, async (world) => {
     fill((await openAll(world))[0], 3);
     await world.sleep(6_000);

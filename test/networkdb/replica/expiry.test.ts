@@ -78,7 +78,7 @@ for (const lifetime of LIFETIMES) {
   );
 }
 
-test("an owner's expiring entries go with it, and lasting ones end on time without their writer", async () => {
+slow("an owner's expiring entries go with it, and lasting ones end on time without their writer", async () => {
   for (const end of firstOrAll(['crash', 'stop', 'leave'])) {
     await simulate({ nodes: 2, checks: true }, async (world) => {
       const [lasting, seen] = await openAll(world, { ttlMs: 60_000 });

@@ -1,13 +1,13 @@
 // The periodic work of a node does not visit the networks in which nothing has changed.
 import assert from 'node:assert/strict';
-import { test } from 'node:test';
 
 import { utf8 } from '../../../src/index.ts';
 import { Attachments } from '../../../src/networkdb/replica/peers/attachments.ts';
 import { EntryStore } from '../../../src/networkdb/store/store.ts';
 import { simulate } from '../../../src/simulator/index.ts';
+import { slow } from '../../support/slow.ts';
 
-test('idle members look at none of their networks for two minutes', async (t) => {
+slow('idle members look at none of their networks for two minutes', async (t) => {
   await simulate({ nodes: 2, checks: false }, async (world) => {
     for (const { db, name } of world.nodes) {
       for (let at = 0; at < 20; at += 1)

@@ -6,6 +6,7 @@ import type { Table } from '../../../src/index.ts';
 import { utf8 } from '../../../src/index.ts';
 import type { SimNode, SpawnOptions, World } from '../../../src/simulator/index.ts';
 import { MemoryFiles, simulate } from '../../../src/simulator/index.ts';
+import { slow } from '../../support/slow.ts';
 
 const PATH = '/tables';
 const TTL_MS = 20_000;
@@ -139,7 +140,7 @@ test('an entry returns with a warning if it was touched in a partition and its t
   }
 });
 
-test('a setting returns with a warning if its deleter never saw its last write, and loses the tombstone', async () => {
+slow('a setting returns with a warning if its deleter never saw its last write, and loses the tombstone', async () => {
   await simulate({ nodes: 0 }, async (world) => {
     const [here, there] = [await start(world), await start(world)];
     here.flags.set('mode', 'seen');
@@ -173,7 +174,7 @@ test('a deleted setting stays deleted after every process has been replaced', as
   });
 });
 
-test('a member that missed both a write and its delete learns of them from its peers', async () => {
+slow('a member that missed both a write and its delete learns of them from its peers', async () => {
   await simulate({ nodes: 0 }, async (world) => {
     const files = new MemoryFiles();
     const [writer, absent] = [await start(world), await start(world)];
@@ -194,7 +195,7 @@ test('a member that missed both a write and its delete learns of them from its p
   });
 });
 
-test('repeating a delete does not undo a later write that was made out of reach', async () => {
+slow('repeating a delete does not undo a later write that was made out of reach', async () => {
   await simulate({ nodes: 0 }, async (world) => {
     const [stale, rewritten] = [new MemoryFiles(), new MemoryFiles()];
     const running = await start(world);

@@ -7,11 +7,12 @@ import { Worker } from 'node:worker_threads';
 import { nodeClock } from '../../../src/runtime/node/index.ts';
 import { clockSuite } from '../../support/ports/clock-suite.ts';
 import { runReal } from '../../support/drivers.ts';
+import { slow } from '../../support/slow.ts';
 
 clockSuite('Node', () => ({ clock: nodeClock(), run: runReal }));
 
 describe('the real clock', () => {
-  it('reports a block of the event loop that delays none of its timers', async () => {
+  slow('reports a block of the event loop that delays none of its timers', async () => {
     // The clocks of a thread share one watch, which the timers of other tests may keep in its mode for busy loops.
     const worker = new Worker(new URL('../../support/programs/blocked-clock.js', import.meta.url));
     const [stalls] = (await once(worker, 'message')) as [number[]];

@@ -1,9 +1,10 @@
 import assert from 'node:assert/strict';
 import { execFile } from 'node:child_process';
-import { test } from 'node:test';
 import { promisify } from 'node:util';
 
-test('cancelling a gRPC call while an answer is being read harms neither other calls nor the process', async () => {
+import { slow } from '../../support/slow.ts';
+
+slow('cancelling a gRPC call while an answer is being read harms neither other calls nor the process', async () => {
   const script = '.test-dist/test/support/programs/cancels-calls.js';
   const { stdout } = await promisify(execFile)(process.execPath, [script], { timeout: 60_000 });
   assert.equal(stdout, 'done\n');

@@ -18,6 +18,7 @@ import { recordingLogger } from '../../support/ports/recording-logger.ts';
 import type { TransportHarness } from '../../support/ports/transport-harness.ts';
 import { assertCode, StreamLog, TestCluster } from '../../support/ports/transport-harness.ts';
 import { transportSuite } from '../../support/ports/transport-suite.ts';
+import { slow } from '../../support/slow.ts';
 import { notUnderWine } from '../../support/systems.ts';
 
 const own = Object.values(networkInterfaces()).flatMap((addresses) => addresses ?? []);
@@ -149,7 +150,7 @@ describe("Node's transport", () => {
     assert.deepEqual(failed.heard, ['close']);
   });
 
-  it('survives handlers that throw, and drops their stream', notUnderWine('resets'), async (t) => {
+  slow('survives handlers that throw, and drops their stream', notUnderWine('resets'), async (t) => {
     const logger = recordingLogger();
     const transport = new NodeTransport({ logger });
     const cluster = clusterOn(t, { ...harnessOn('127.0.0.1'), create: () => transport });
@@ -201,7 +202,7 @@ describe("Node's transport", () => {
     },
   );
 
-  it('holds no handles after close, so the process can exit', async () => {
+  slow('holds no handles after close, so the process can exit', async () => {
     const script = fileURLToPath(new URL('../../support/programs/exits-alone.js', import.meta.url));
     const { stdout } = await promisify(execFile)(process.execPath, [script], { timeout: 20_000 });
     assert.equal(stdout.trim(), '[]');

@@ -55,7 +55,7 @@ slow('set and delete print the old and new value, and end when all members hold 
   await shop.close();
 });
 
-test('a change that would do harm is refused with its cause', async () => {
+slow('a change that would do harm is refused with its cause', async () => {
   const shop = await Shop.of(1);
   const network = shop.node(1).db.network('shop')!;
   shop.flags(1).set('checkout', true);
@@ -222,7 +222,7 @@ test('prune deletes only in the tables of the file, and expired entries stay out
   await shop.close();
 });
 
-test('a backup from before a logout does not undo it, even with --prune', async () => {
+slow('a backup from before a logout does not undo it, even with --prune', async () => {
   const shop = await Shop.of(2);
   const stores = [1, 2].map((at) => sessionStore(shop.node(at).db.network('shop')!));
   const cookie = Object.assign(new session.Cookie(), { originalMaxAge: 600_000 });

@@ -1,6 +1,5 @@
 // How `import` refuses a file without holding it.
 import assert from 'node:assert/strict';
-import { test } from 'node:test';
 
 import { readBackup } from '../../../src/tools/cli/backup.ts';
 import { entryLine, FIRST_LINE, LAST_LINE } from '../../../src/tools/cli/export-format.ts';
@@ -17,7 +16,7 @@ async function read(texts: Iterable<string>) {
   return readBackup(chunks(), { tell: (note) => assert.fail(note) });
 }
 
-test('a line without an end is refused as soon as it cannot be valid', async () => {
+slow('a line without an end is refused as soon as it cannot be valid', async () => {
   for (const [start, filler, message, mebibytes] of [
     ['', '\0', /^line 1: it is not a JSON object$/, 1],
     ['[', '1', /^line 1: it is not a JSON object$/, 1],
@@ -35,7 +34,7 @@ test('a line without an end is refused as soon as it cannot be valid', async () 
   }
 });
 
-test('a long name and a long list are refused with their line, and are not quoted', async () => {
+slow('a long name and a long list are refused with their line, and are not quoted', async () => {
   const long = 'x'.repeat(MIB);
   for (const [fields, message] of [
     [{ network: long }, /^line 2: the name of a network must have at most 255 bytes$/],

@@ -45,7 +45,7 @@ async function healed(shop: Shop, key: string): Promise<unknown[]> {
   return [1, 2, 3].map((at) => shop.flags(at).get(key));
 }
 
-test('export holds the newest version of each key that any member has', async () => {
+slow('export holds the newest version of each key that any member has', async () => {
   const shop = await withD1Behind();
   shop.flags(2).delete('b');
   const { output, exitCode } = await shop.run(['export']);

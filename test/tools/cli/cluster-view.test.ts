@@ -64,7 +64,7 @@ slow('watch says when a split begins and ends', async () => {
   await shop.close();
 });
 
-test('a side that this machine does not reach makes a split possible', async () => {
+slow('a side that this machine does not reach makes a split possible', async () => {
   const shop = await Shop.of(2);
   shop.flags(1).set('checkout', 'old');
   shop.node(2).runtime.pause(100_000);
@@ -77,7 +77,7 @@ test('a side that this machine does not reach makes a split possible', async () 
   await shop.close();
 });
 
-test('a frozen first seed is not waited for', async () => {
+slow('a frozen first seed is not waited for', async () => {
   const shop = await Shop.of(3);
   shop.flags(2).set('checkout', 'old');
   shop.node(1).runtime.pause(20_000);
@@ -98,7 +98,7 @@ test('a frozen first seed is not waited for', async () => {
   await shop.close();
 });
 
-test("the operator's clock changes neither the verdict nor any member's counters of refusals", async () => {
+slow("the operator's clock changes neither the verdict nor any member's counters of refusals", async () => {
   const shop = await Shop.of(2);
   for (const aheadMs of [300_000, -300_000, 0]) {
     const { output, told } = await shop.run(['status'], { aheadMs });

@@ -29,7 +29,7 @@ async function findings(cluster: Cluster): Promise<readonly Finding[]> {
   return (JSON.parse(output) as { findings: Finding[] }).findings;
 }
 
-test('a healthy cluster gives no finding', async () => {
+slow('a healthy cluster gives no finding', async () => {
   const cluster = new Cluster();
   await cluster.spawnJoinedDbs(5, { encryption });
   cluster.runFor(30_000);
@@ -42,7 +42,7 @@ test('a healthy cluster gives no finding', async () => {
   await cluster.close();
 });
 
-test('with UDP blocked between two of five members, reach and doctor name the pair', async () => {
+slow('with UDP blocked between two of five members, reach and doctor name the pair', async () => {
   const cluster = new Cluster();
   await cluster.spawnJoinedDbs(5, { encryption });
   cluster.network.cut('10.1.0.2', '10.1.0.4', 'both', 'packets');

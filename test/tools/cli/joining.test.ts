@@ -3,6 +3,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
 import { KEY, Shop } from '../../support/shop.ts';
+import { slow } from '../../support/slow.ts';
 
 /** Starts a member whose only seed is silent. It stays joining, and writes one entry. */
 async function shopWithJoiner(): Promise<Shop> {
@@ -41,7 +42,7 @@ test('get says that it reads from a joining member', async () => {
   await shop.close();
 });
 
-test('members that have joined no network are a note, and the verdict stays OK', async () => {
+slow('members that have joined no network are a note, and the verdict stays OK', async () => {
   const shop = await Shop.of(2);
   const notes = async (): Promise<string> => {
     const { output, exitCode, told } = await shop.run(['status']);

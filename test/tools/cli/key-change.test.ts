@@ -41,7 +41,7 @@ test('fingerprint names each key without a cluster, and says how to give one', a
   assert.equal((await runCommand(shop, args, { piped: 'no key' })).exitCode, 2);
 });
 
-test('keys and status say what admits until the old key is worthless', async () => {
+slow('keys and status say what admits until the old key is worthless', async () => {
   const shop = await Shop.of(2, { encryption: { keys: [NEW, KEY] } });
   await shop.settle(shop.node(1).db.rotateKey());
   await shop.add({ encryption: { keys: [NEW] } });
@@ -126,7 +126,7 @@ async function withReadOnlyFile() {
   return { db, edit, run };
 }
 
-test('keys asks for step 3 while a read-only file lists the revoked key', async () => {
+slow('keys asks for step 3 while a read-only file lists the revoked key', async () => {
   const { edit, run } = await withReadOnlyFile();
   const advice = `next: take step 3, remove ${OLD_NAME}, in the key file of d1\n`;
   await edit(KEY, NEW);
@@ -213,7 +213,7 @@ test('rotate-key says that the old key still admits, and what cures a leak', asy
   assert.match(output, new RegExp(`^a process can join with ${OLD_NAME}\\nnext: .*leaked`, 'm'));
 });
 
-test('keys shows the step of each member, and the members that must take the next one', async () => {
+slow('keys shows the step of each member, and the members that must take the next one', async () => {
   const shop = await Shop.of(2);
   await shop.settle(shop.node(1).db.rotateKey());
   const [one, two] = [shop.node(1).db.keyring, shop.node(2).db.keyring];
@@ -418,7 +418,7 @@ slow('a later rotation does not hide a warning about a process with a wrong key'
   assert.match((await shop.run(['status'])).output, /WARN_FOREIGN_TRAFFIC/);
 });
 
-test('keys --new gives one line of advice at each step of a change through restarts', async () => {
+slow('keys --new gives one line of advice at each step of a change through restarts', async () => {
   for (const [lists, steps, next, code] of [
     [[[KEY], [KEY]], '00', `take step 1, add ${NEW_NAME}, on all members`, 0],
     [
@@ -464,7 +464,7 @@ test('keys --new advises no step for a mistyped fingerprint, and never repeats a
   assert.ok(!(output + told.join()).includes(NEW));
 });
 
-test('doctor blames the key when one member has taken all three steps alone', async () => {
+slow('doctor blames the key when one member has taken all three steps alone', async () => {
   const shop = await Shop.of(3);
   const { keyring } = shop.node(2).db;
   keyring.add(NEW);

@@ -13,7 +13,7 @@ function flushOn(shop: Shop, member: number, options: FlushOptions = {}): Promis
   return shop.settle(network.flush({ members: 'majority', timeoutMs: 1_000, ...options }));
 }
 
-test('an old replica that is killed after its successor has started blocks a majority until it is forgotten', async () => {
+slow('an old replica that is killed after its successor has started blocks a majority until it is forgotten', async () => {
   const shop = await Shop.of(1);
   await shop.sleep(70_000);
   await shop.add();

@@ -22,7 +22,7 @@ interface Shown {
   readonly members: readonly Record<string, unknown>[];
 }
 
-test('members report their status, and the command does not join the cluster', async () => {
+slow('members report their status, and the command does not join the cluster', async () => {
   const cluster = new Cluster();
   const nodes = await cluster.spawnJoinedDbs(3, { encryption });
   const [first] = nodes;
@@ -190,7 +190,7 @@ slow('2,000 unresponsive members are still listed in time', async () => {
   await group.settle(peer.close());
 });
 
-test("each member's networks come last, or below the table if the terminal is too narrow", async () => {
+slow("each member's networks come last, or below the table if the terminal is too narrow", async () => {
   const shop = await Shop.of(4);
   await shop.settle(shop.node(2).db.joinNetwork('billing'));
   shop.node(4).db.network('shop')!.leave();

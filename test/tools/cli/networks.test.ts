@@ -41,7 +41,7 @@ function watchAll(cluster: Cluster) {
   return { ...command, next };
 }
 
-test('watch without a name shows each network once, also one that appears later', async () => {
+slow('watch without a name shows each network once, also one that appears later', async () => {
   const { cluster, dbs, join, sleep } = await start(3);
   const [a, b, c] = dbs;
   const [edge, shared] = [await join(a, 'edge'), await join(a, 'shared')];
@@ -69,7 +69,7 @@ test('watch without a name shows each network once, also one that appears later'
   assert.equal(await settleFully(cluster, watch.ended), 3);
 });
 
-test('when its member leaves a network or stops, watch repeats only the networks that move', async () => {
+slow('when its member leaves a network or stops, watch repeats only the networks that move', async () => {
   const { cluster, dbs, join, sleep } = await start(3);
   const [a, b, c] = dbs;
   for (const name of ['ends', 'moves', 'stays']) (await join(a, name)).set('k', '1');
@@ -118,7 +118,7 @@ slow(
   },
 );
 
-test('tables names the keys that differ in every network', async () => {
+slow('tables names the keys that differ in every network', async () => {
   const { cluster, dbs, join, sleep } = await start(2);
   const tables = [];
   for (let at = 0; at < 20; at += 1) {

@@ -180,7 +180,7 @@ slow('processes that have ended behind their sidecars are dead, and no split', a
   assert.match((await shop.run(['status'])).output, /^shop: DEGRADED, 2 members, 2 problems/);
 });
 
-test('a command with no key, a wrong key or a wrong label leaves the verdict OK', async () => {
+slow('a command with no key, a wrong key or a wrong label leaves the verdict OK', async () => {
   const shop = await Shop.of(2);
   const status = ['status', '--seed', shop.node(1).host];
   assert.equal((await runCommand(shop, status)).exitCode, 3);
@@ -247,7 +247,7 @@ test('an advertised loopback address is a note, unless a member is on another ma
   assert.match(await status(), /DEGRADED[^]*WARN_ADVERTISE_LOOPBACK/);
 });
 
-test('the command finds workers on the later ports of a host, and in a range that it is given', async () => {
+slow('the command finds workers on the later ports of a host, and in a range that it is given', async () => {
   const shop = new Shop();
   const encryption = { keys: [KEY] };
   await shop.spawnDb({ encryption, bindPort: 7950 }, '10.3.0.1');
@@ -294,7 +294,7 @@ test('a first replica does not wait for the empty ports that its sidecar holds o
   assert.ok((await startOnlyReplica(t, shop, 0)) < 5_000);
 });
 
-test('the command looks at the ports of NETWORKDB_PORTS, unless a seed names its own', async (t) => {
+slow('the command looks at the ports of NETWORKDB_PORTS, unless a seed names its own', async (t) => {
   const shop = await Shop.of(1);
   const { host } = shop.node(1);
   const exitCodeWith = async (ports: string, seed: string): Promise<number> => {
@@ -310,7 +310,7 @@ test('the command looks at the ports of NETWORKDB_PORTS, unless a seed names its
   assert.match((await runCommand(shop, ['members'])).told.join(), /NETWORKDB_PORTS: must be/);
 });
 
-test('with a key, the command passes a project without one that has the first port', async (t) => {
+slow('with a key, the command passes a project without one that has the first port', async (t) => {
   const shop = new Shop();
   const host = '127.0.0.1';
   for (const [name, more] of [

@@ -4,6 +4,7 @@ import { test } from 'node:test';
 
 import { every } from '../../../src/coordination/discovery/index.ts';
 import { KEY, Shop } from '../../support/shop.ts';
+import { slow } from '../../support/slow.ts';
 
 const [OLD, NEW] = ['10.3.0.1', '10.3.0.2'];
 const encryption = { keys: [KEY] };
@@ -28,7 +29,7 @@ async function doctor(shop: Shop, seeds = `${NEW},${OLD}`) {
     lists.filter(([, list]) => JSON.stringify(list).includes(text)).map(([name]) => name);
 }
 
-test('ready alone is a problem while the seed is silent, and cured when its member is met', async () => {
+slow('ready alone is a problem while the seed is silent, and cured when its member is met', async () => {
   const shop = new Shop();
   await shop.settle((await shop.spawnDb({ encryption }, OLD)).db.joinNetwork('shop'));
   await startCutOff(shop, 'ignore');

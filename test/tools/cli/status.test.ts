@@ -24,7 +24,7 @@ async function assertFine(shop: Shop): Promise<void> {
   assert.equal(exitCode, 0);
 }
 
-test('one stall of 700 ms is a note, and one of 2.5 s is a problem', async () => {
+slow('one stall of 700 ms is a note, and one of 2.5 s is a problem', async () => {
   const shop = await Shop.of(3);
   shop.node(2).runtime.pause(700);
   await shop.sleep(2_000);
@@ -337,7 +337,7 @@ test('a frozen seed that no member knows gets a note, and one where nobody liste
   });
 });
 
-test('a different profile names only the options that differ', async () => {
+slow('a different profile names only the options that differ', async () => {
   const shop = await Shop.of(2);
   await shop.add({ gossip: { intervalMs: 100 } });
   await shop.add({ suspicion: { mult: 8 } });
@@ -347,7 +347,7 @@ test('a different profile names only the options that differ', async () => {
   await shop.close();
 });
 
-test('findings name no key of a table that any member has opened with logKeys: false', async () => {
+slow('findings name no key of a table that any member has opened with logKeys: false', async () => {
   const shop = await Shop.of(2);
   await shop.add({ limits: { maxValueBytes: 10 } });
   // The command compares d1 with d3, and neither has opened the table.
@@ -372,7 +372,7 @@ test('findings name no key of a table that any member has opened with logKeys: f
   await shop.close();
 });
 
-test('findings name no key of a table that no answering member has opened', async () => {
+slow('findings name no key of a table that no answering member has opened', async () => {
   const shop = await Shop.of(2);
   await shop.add({ limits: { maxValueBytes: 10 } });
   const network = shop.node(2).db.network('shop')!;

@@ -30,7 +30,7 @@ async function shop(): Promise<Cluster> {
   return cluster;
 }
 
-test('status shows the bytes in the tables beside its verdict, and tables --json lists them all', async () => {
+slow('status shows the bytes in the tables beside its verdict, and tables --json lists them all', async () => {
   const cluster = await shop();
   const { told } = await runCommand(cluster, ['status', ...withKey], typed);
   assert.equal(told.at(-1), 'tables: 60 B (shop/services 26 B, shop/flags 26 B, shop/raw 8 B)');
@@ -39,7 +39,7 @@ test('status shows the bytes in the tables beside its verdict, and tables --json
   await cluster.close();
 });
 
-test('tables shows entry and member counts, even if the seed is not on the network', async () => {
+slow('tables shows entry and member counts, even if the seed is not on the network', async () => {
   const cluster = await shop();
   const { output, exitCode, told } = await runCommand(cluster, ['tables', ...withKey], typed);
   assert.deepEqual([exitCode, told], [0, []]);
@@ -146,7 +146,7 @@ test('table commands fail against Go members', async () => {
   await group.close();
 });
 
-test('rotate-key installs a new key, and the command still works with the old one', async () => {
+slow('rotate-key installs a new key, and the command still works with the old one', async () => {
   const cluster = await shop();
   const { output, exitCode, told } = await runCommand(cluster, ['rotate-key', ...withKey], typed);
   const [, fingerprint = ''] = /^all members use ([0-9a-f]{8}) to encrypt$/m.exec(output) ?? [];

@@ -85,7 +85,7 @@ slow('cluster.json shows members, tables and events', async () => {
   });
 });
 
-test('a suspect is listed first, with its accusers', async () => {
+slow('a suspect is listed first, with its accusers', async () => {
   await withCluster(async (handler, world, db) => {
     const paused = world.nodes[3]!;
     paused.pause(60_000);

@@ -54,7 +54,7 @@ test('labels are escaped, and the reports of add-ons are added up', async () => 
   await shop.close();
 });
 
-test('a node that its seeds refuse says so at once, and is not ready until one admits it', async () => {
+slow('a node that its seeds refuse says so at once, and is not ready until one admits it', async () => {
   for (const wire of ['protobuf', 'memberlist'] as const) {
     const shop = await Shop.of(1, { wire });
     const { db, host } = await shop.spawnDb({ wire, encryption: { keys: ['09'.repeat(32)] } });

@@ -6,8 +6,9 @@ import { runInNewContext } from 'node:vm';
 
 import { ChannelFeed } from '../../../../src/networkdb/messages/channels/channel-feed.ts';
 import { VirtualClock } from '../../../../src/simulator/index.ts';
+import { slow } from '../../../support/slow.ts';
 
-test('a reader that never catches up does not keep the batches it has read in memory', async () => {
+slow('a reader that never catches up does not keep the batches it has read in memory', async () => {
   const feed = new ChannelFeed(new VirtualClock(), 10_000, ({ length }) => length, {
     resume: () => undefined,
     unread: () => undefined,

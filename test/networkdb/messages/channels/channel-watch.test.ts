@@ -5,6 +5,7 @@ import { test } from 'node:test';
 import { bytes } from '../../../../src/index.ts';
 import { simulate } from '../../../../src/simulator/index.ts';
 import { gather, talkers } from '../../../support/channels.ts';
+import { slow } from '../../../support/slow.ts';
 
 test('a watch gets nothing that was published before it began, or on a topic that it has deleted', async () => {
   await simulate({ seed: 1, nodes: 1 }, async (world) => {
@@ -21,7 +22,7 @@ test('a watch gets nothing that was published before it began, or on a topic tha
   });
 });
 
-test('deleting a topic that a watch never had leaves the other watches of that topic alone', async () => {
+slow('deleting a topic that a watch never had leaves the other watches of that topic alone', async () => {
   await simulate({ seed: 1, nodes: 2 }, async (world) => {
     const [sender, receiver] = await Promise.all(world.nodes.map(({ db }) => db.joinNetwork('n')));
     const channel = receiver!.channel('c');

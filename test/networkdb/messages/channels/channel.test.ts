@@ -36,7 +36,7 @@ for (const [cluster, config] of Object.entries(CLUSTERS)) {
   );
 }
 
-test('multi-megabyte messages arrive intact and in order with small ones', async () => {
+slow('multi-megabyte messages arrive intact and in order with small ones', async () => {
   await simulate({ seed: 1, nodes: 2 }, async (world) => {
     const [first, second] = await talkers(world);
     const watch = second!.node.db.network('n')!.channel('files').watch();

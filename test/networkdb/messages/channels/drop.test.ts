@@ -56,7 +56,7 @@ test('a frozen receiver delays no call, loses only this channel, and both sides 
   });
 });
 
-test("a slow watch on the sender's own node loses messages, and stays open", async () => {
+slow("a slow watch on the sender's own node loses messages, and stays open", async () => {
   await simulate({ nodes: 1 }, async (world) => {
     const [a] = await talkers(world);
     const channel = feedOf(world, 'n1');

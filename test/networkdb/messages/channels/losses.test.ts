@@ -4,6 +4,7 @@ import { test } from 'node:test';
 import { json, utf8 } from '../../../../src/index.ts';
 import { simulate } from '../../../../src/simulator/index.ts';
 import { gather, talker, talkers } from '../../../support/channels.ts';
+import { slow } from '../../../support/slow.ts';
 
 test('a member that counted as failed during a first message hears of it on return, as does the sender', async () => {
   await simulate({ seed: 1, nodes: 3 }, async (world) => {
@@ -135,7 +136,7 @@ test('a member that leaves while it joins reports the sends that it kept', async
   });
 });
 
-test('the first message reaches a process that replaced a vanished one unnoticed', async () => {
+slow('the first message reaches a process that replaced a vanished one unnoticed', async () => {
   await simulate({ seed: 1, nodes: 3 }, async (world) => {
     const [a, b, c] = await talkers(world);
     await a!.channel.send('n2', 'before');
@@ -154,7 +155,7 @@ test('the first message reaches a process that replaced a vanished one unnoticed
   });
 });
 
-test('both ends release a link when the other process goes, and the last messages of a leaver arrive', async () => {
+slow('both ends release a link when the other process goes, and the last messages of a leaver arrive', async () => {
   await simulate({ seed: 1, nodes: 3 }, async (world) => {
     const [a, b, c] = await talkers(world);
     await c!.channel.send('n1', 'hello');

@@ -4,8 +4,9 @@ import { test } from 'node:test';
 
 import { simulate } from '../../../../src/simulator/index.ts';
 import { talkers } from '../../../support/channels.ts';
+import { slow } from '../../../support/slow.ts';
 
-test('a wrong argument or an aborted signal refuses the call, and nothing is sent', async () => {
+slow('a wrong argument or an aborted signal refuses the call, and nothing is sent', async () => {
   await simulate({ seed: 1, nodes: 2 }, async (world) => {
     const [first, second] = await talkers(world);
     const { channel, node } = first!;

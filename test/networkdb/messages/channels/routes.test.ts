@@ -165,7 +165,7 @@ test('a slow local reader makes this node wait', async () => {
   });
 });
 
-test('bad options, unknown members and oversized messages are refused before anything is sent', async () => {
+slow('bad options, unknown members and oversized messages are refused before anything is sent', async () => {
   await simulate(
     { seed: 1, nodes: 2, config: { limits: { maxStreamMessageBytes: 65_536 } } },
     async (world) => {

@@ -17,7 +17,7 @@ for (const [who, metadata] of [
   ['an older version', encodeCapabilities(1, NO_BYTES)],
   ['Go', NO_BYTES],
 ] as const) {
-  test(`a member running ${who} is reported and not dialled, and all others get the message`, async () => {
+  slow(`a member running ${who} is reported and not dialled, and all others get the message`, async () => {
     const cluster = new Cluster();
     const [a, b] = await cluster.spawnJoinedDbs(2);
     assert.ok(a && b);
@@ -121,7 +121,7 @@ test('an unread watch delays no other channel, and fails after 10 s, which its s
   });
 });
 
-test('a broken stream triggers a probe, so a crash is detected quickly', async () => {
+slow('a broken stream triggers a probe, so a crash is detected quickly', async () => {
   const config = { probe: { intervalMs: 30_000 } };
   await simulate({ seed: 1, nodes: 4, config }, async (world) => {
     const [first, second, ...others] = await talkers(world);

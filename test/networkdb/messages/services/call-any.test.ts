@@ -11,7 +11,7 @@ import { serviceOf, spread, withServers } from './cluster.ts';
 const refusalsOf = (world: World, name: string): number =>
   world.node(name).db.stats().tables.counters['services.refused'] ?? 0;
 
-test('callAny() gives the servers turns, and asks a member that does not serve only now and then', async () => {
+slow('callAny() gives the servers turns, and asks a member that does not serve only now and then', async () => {
   await withServers(['n1', 'n2', 'n3'], async (world) => {
     assert.deepEqual(await spread(world, 30), { n1: 10, n2: 10, n3: 10 });
     assert.equal(refusalsOf(world, 'n4'), 1);

@@ -48,7 +48,7 @@ function serveUntilAborted(service: Any): readonly unknown[] {
   return aborted;
 }
 
-test('a caller that was counted as failed gets nothing that its aborted handlers produce', async () => {
+slow('a caller that was counted as failed gets nothing that its aborted handlers produce', async () => {
   await withPair(async (a, b, world) => {
     b.serve(async (request, { signal }) => {
       await once(signal, 'abort');
@@ -92,7 +92,7 @@ test('a request or a reply above the limit of its receiver fails its call soon',
 });
 
 for (const wire of ['protobuf', 'memberlist'] as const) {
-  test(`a call fails soon after its server was replaced unnoticed, on the ${wire} wire`, async () => {
+  slow(`a call fails soon after its server was replaced unnoticed, on the ${wire} wire`, async () => {
     await simulate({ seed: 1, nodes: 3, config: { wire } }, async (world) => {
       const [a, b, c] = await talkers(world);
       const [caller, server] = [a!, b!].map(({ node }) =>
@@ -116,7 +116,7 @@ for (const wire of ['protobuf', 'memberlist'] as const) {
 }
 
 for (const cutMs of [16_000, 60_000]) {
-  test(`a reply lost in a cut of ${cutMs} ms fails its own call soon after, and no other`, async () => {
+  slow(`a reply lost in a cut of ${cutMs} ms fails its own call soon after, and no other`, async () => {
     await withPair(async (a, b, world) => {
       b.serve(async (workMs) => world.sleep(workMs as number).then(() => 'done'));
       const lost = follow(a.call('n2', 1_000, PATIENT));
@@ -163,7 +163,7 @@ test('a cancellation lost in a cut still aborts its handler, and no other', asyn
   });
 });
 
-test('a server that was counted as failed aborts the calls that were given up', async () => {
+slow('a server that was counted as failed aborts the calls that were given up', async () => {
   await withPair(async (a, b, world) => {
     const aborted = serveUntilAborted(b);
     const outcome = follow(a.call('n2', 1, PATIENT));
@@ -174,7 +174,7 @@ test('a server that was counted as failed aborts the calls that were given up', 
   });
 });
 
-test('a caller that leaves and stays open does not wait for a handler that was aborted', async () => {
+slow('a caller that leaves and stays open does not wait for a handler that was aborted', async () => {
   await withPair(async (a, b, world) => {
     const aborted = serveUntilAborted(b);
     const outcome = follow(a.call('n2', 1, PATIENT));

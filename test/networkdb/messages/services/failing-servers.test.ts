@@ -1,6 +1,5 @@
 import assert from 'node:assert/strict';
 import { subscribe, unsubscribe } from 'node:diagnostics_channel';
-import { test } from 'node:test';
 
 import { slow, slowAfterFirst } from '../../../support/slow.ts';
 import { hang, serviceOf, spread, withServers } from './cluster.ts';
@@ -37,7 +36,7 @@ for (const [fault, handler, abortMs] of [
   );
 }
 
-test('the repeat of a call that has timed out goes to another server', () =>
+slow('the repeat of a call that has timed out goes to another server', () =>
   withServers(['n1', 'n2', 'n3'], async (world) => {
     serviceOf(world, 'n4').serve(hang);
     const call = (): Promise<string> => serviceOf(world, 'n1').callAny(0, { timeoutMs: 300 });
@@ -91,7 +90,7 @@ slow('a handler that throws on purpose drives no calls to a server that hangs', 
   }),
 );
 
-test('a reply that reports a failure arrives, and fails in the metrics and traces of both sides', (t) =>
+slow('a reply that reports a failure arrives, and fails in the metrics and traces of both sides', (t) =>
   withServers([], async (world) => {
     const traced: string[] = [];
     const note = (event: unknown): void =>

@@ -51,7 +51,7 @@ async function withSlow(name: 'n1' | 'n2', run: (scene: Scene) => Promise<void>)
 
 const padded = (length: number): Order => ({ padding: 'x'.repeat(length) });
 
-test('a request whose caller gives up half way is not sent further, and does not run', async () => {
+slow('a request whose caller gives up half way is not sent further, and does not run', async () => {
   await withSlow('n1', async ({ world, service, handled, sentBytes }) => {
     // More than the receiver's budget for reassembly, if it kept the halves.
     for (let round = 0; round < 6; round += 1) {
@@ -70,7 +70,7 @@ for (const { when, afterMs, maxBytes } of [
   { when: 'while it is being sent', afterMs: 0, maxBytes: 350_000 },
   { when: 'before a handler that ignores its signal returns', afterMs: 2_000, maxBytes: 10_000 },
 ]) {
-  test(`a reply stops using the uplink if its caller gives up ${when}`, async () => {
+  slow(`a reply stops using the uplink if its caller gives up ${when}`, async () => {
     await withSlow('n2', async ({ world, service, sentBytes }) => {
       const call = service.call('n2', { replyBytes: 1_000_000, afterMs }, { timeoutMs: 1_000 });
       await assert.rejects(call, { code: 'ERR_TIMEOUT' });
@@ -81,7 +81,7 @@ for (const { when, afterMs, maxBytes } of [
   });
 }
 
-test('smaller replies pass a large one of the same service', async () => {
+slow('smaller replies pass a large one of the same service', async () => {
   await withSlow('n2', async ({ world, service }) => {
     const large = service.call('n2', { replyBytes: 1_500_000 });
     await world.sleep(1_000);
@@ -92,7 +92,7 @@ test('smaller replies pass a large one of the same service', async () => {
   });
 });
 
-test('a reconciliation does not give up a call whose large reply is still on its way', async () => {
+slow('a reconciliation does not give up a call whose large reply is still on its way', async () => {
   await withSlow('n2', async ({ world, service }) => {
     const large = service.call('n2', { replyBytes: 500_000 });
     await world.sleep(500);

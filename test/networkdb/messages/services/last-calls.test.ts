@@ -1,12 +1,11 @@
 import assert from 'node:assert/strict';
-import { test } from 'node:test';
 
 import type { GossipError, NetworkDB } from '../../../../src/index.ts';
 import { utf8 } from '../../../../src/index.ts';
 import { slow } from '../../../support/slow.ts';
 import { hang, serviceOf, withServers } from './cluster.ts';
 
-test('a stop waits graceMs for a call, and then still hands over what it wrote', () =>
+slow('a stop waits graceMs for a call, and then still hands over what it wrote', () =>
   withServers([], async (world) => {
     const tableOf = (name: string) =>
       world.node(name).db.network('n')!.table('t', utf8(), { lifetime: 'network' });
@@ -62,7 +61,7 @@ for (const [when, waitMs, { graceMs, timeoutMs, end, later }] of ENDINGS) {
   );
 }
 
-test('ERR_CLOSED says whether the request may have run', () =>
+slow('ERR_CLOSED says whether the request may have run', () =>
   withServers([], async (world) => {
     const caller = serviceOf(world, 'n1');
     const outcome = (call: Promise<string>): Promise<string> =>

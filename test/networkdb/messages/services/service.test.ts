@@ -35,7 +35,7 @@ async function outcome(call: Promise<unknown>): Promise<string> {
 
 const never = (): Promise<never> => new Promise(() => undefined);
 
-test('each call gets its own reply, of any size, from another member or this one', async () => {
+slow('each call gets its own reply, of any size, from another member or this one', async () => {
   await withPair(async (a, b, world) => {
     for (const service of [a, b]) {
       service.serve(async (request, { from }) => {
@@ -108,7 +108,7 @@ test('calls to a member that is joining wait for serve(), unless their caller gi
   });
 });
 
-test('a member that is joining keeps 8 MiB of calls, and refuses the rest', async () => {
+slow('a member that is joining keeps 8 MiB of calls, and refuses the rest', async () => {
   await withJoiner(async (network, joining) => {
     const service = network.service('s', utf8());
     const kept = [1, 2].map(() => service.call('n3', 'x'.repeat(4_200_000)));

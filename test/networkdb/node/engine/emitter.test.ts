@@ -7,6 +7,7 @@ import { NetworkDB, utf8 } from '../../../../src/index.ts';
 import { inspect } from '../../../../src/networkdb/index.ts';
 import { Cluster } from '../../../../testkit/cluster.ts';
 import { recordingLogger } from '../../../support/ports/recording-logger.ts';
+import { slow } from '../../../support/slow.ts';
 
 test('once() and the helpers of node:events deliver the next event and leave no listener', async () => {
   const cluster = new Cluster();
@@ -94,7 +95,7 @@ test('an add-on can write as a leave begins, and one that throws does not stop i
   await cluster.close();
 });
 
-test('statistics are logged for each network, and the health score only while it is not 0', async () => {
+slow('statistics are logged for each network, and the health score only while it is not 0', async () => {
   const cluster = new Cluster();
   const logger = recordingLogger();
   const logging = { statsIntervalMs: 10_000, healthIntervalMs: 1_000 };

@@ -255,7 +255,7 @@ test('leaving and rejoining a network immediately keeps only the later writes', 
   for (const node of nodes) assert.deepEqual(view(node), { k: 'second' });
 });
 
-test('five nodes converge at 10 % packet loss', () => {
+slow('five nodes converge at 10 % packet loss', () => {
   const cluster = new FakeCluster({ loss: 0.1, seed: 7 });
   const nodes = cluster.startOn('prod', ['a', 'b', 'c', 'd', 'e']);
   for (const node of nodes) {
@@ -328,7 +328,7 @@ test('a multi-chunk sync arrives completely before the join finishes', () => {
   assert.equal(late.get(at('key-11'))?.value[0], 11);
 });
 
-test('no packet exceeds the size limit', () => {
+slow('no packet exceeds the size limit', () => {
   const cluster = new FakeCluster({ tables: { route: 'gossip' } });
   const [a, b] = cluster.startOn('prod', ['a', 'b']);
   assert.ok(a && b);
@@ -355,7 +355,7 @@ test('a write from before there was a peer reaches the first one at once', () =>
   assert.deepEqual(view(b), { k: 'v' });
 });
 
-test('nodes that joined a network alone catch up when they meet', () => {
+slow('nodes that joined a network alone catch up when they meet', () => {
   const cluster = new FakeCluster({ tables: { bulkSyncIntervalMs: false } });
   const [a, b] = ['a', 'b'].map((name) => {
     const node = cluster.start(name);
@@ -370,7 +370,7 @@ test('nodes that joined a network alone catch up when they meet', () => {
   for (const node of [a, b]) assert.deepEqual(view(node), { a: 'a', b: 'b' });
 });
 
-test('a sync that is not answered is a failure, and the next peer is tried', () => {
+slow('a sync that is not answered is a failure, and the next peer is tried', () => {
   const cluster = new FakeCluster({
     features: FIRST_FEATURES,
     tables: { bulkSyncTimeoutMs: 1_000 },

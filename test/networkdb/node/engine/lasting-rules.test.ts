@@ -31,7 +31,7 @@ function heardBy({ engine }: FakeNode): Uint8Array[] {
   return heard;
 }
 
-test('members of 0.1 and Go members receive no lasting entries and keep working', () => {
+slow('members of 0.1 and Go members receive no lasting entries and keep working', () => {
   const cluster = new FakeCluster({ loss: 0.2 });
   const nodes = ['a', 'b', 'c', 'd', 'e'].map((name) => cluster.start(name));
   const [a, first, c, go, e] = nodes;
@@ -64,7 +64,7 @@ test('members of 0.1 and Go members receive no lasting entries and keep working'
     assert.equal(engine.stats().counters['tables.dropped.type'], undefined);
 });
 
-test('a joiner gets every lasting entry even if nearly all other members are new too', () => {
+slow('a joiner gets every lasting entry even if nearly all other members are new too', () => {
   const cluster = new FakeCluster({ tables: { bulkSyncIntervalMs: false } });
   const [admin, old] = cluster.startAll(['admin', 'old']);
   assert.ok(admin && old);

@@ -83,7 +83,7 @@ test('a leave is sent directly to at most 128 members, once each', () => {
   assert.equal(told.includes('leaver'), false);
 });
 
-test('members that miss the leave packet learn of it by gossip', () => {
+slow('members that miss the leave packet learn of it by gossip', () => {
   const cluster = new FakeCluster({ seed: 5, loss: 0.5 });
   const names = Array.from({ length: 12 }, (_, at) => `node${at}`);
   const [leaver, ...others] = cluster.startOn('prod', names) as [FakeNode, ...FakeNode[]];

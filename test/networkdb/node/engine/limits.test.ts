@@ -43,7 +43,7 @@ function warnedOf(node: FakeNode): string[] {
 
 const uses = (node: FakeNode): TableStats['limits'] => node.engine.stats().limits;
 
-test('tombstones have their own limit and do not count as live entries', () => {
+slow('tombstones have their own limit and do not count as live entries', () => {
   const cluster = clusterWith({ maxEntries: 20, maxTombstones: 100 });
   const [a, b] = cluster.startOn('prod', ['a', 'b']);
   assert.ok(a && b);

@@ -253,7 +253,7 @@ async function enterShop(db: NetworkDB): Promise<void> {
   network.table('flags', json(), { lifetime: 'network' }).set('checkout', 'kept');
 }
 
-test('a start waits for a paused process that entered its network with joinNetwork()', async () => {
+slow('a start waits for a paused process that entered its network with joinNetwork()', async () => {
   await play(async (world) => {
     const old = await readyWorker(world, 'blog');
     await enterShop(old.db);

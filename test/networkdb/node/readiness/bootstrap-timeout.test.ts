@@ -104,7 +104,7 @@ test('a member that outlasts a failure of DNS names it, and then fetches the tab
   });
 });
 
-test('only a tables file with entries ends the wait for DNS, and none does with wait', async () => {
+slow('only a tables file with entries ends the wait for DNS, and none does with wait', async () => {
   for (const [hasEntries, options, standing] of [
     [true, SHORT, 'ready'],
     [false, SHORT, 'joining'],

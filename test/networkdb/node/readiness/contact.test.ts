@@ -121,7 +121,7 @@ test('draining members gain nothing while another works, and share the keys once
   });
 });
 
-test('a member that hears nothing does not make the others drop their keys', async () => {
+slow('a member that hears nothing does not make the others drop their keys', async () => {
   await simulate({ seed: 1, nodes: 3 }, async (world) => {
     const [, ...healthy] = (await joinAll(world)).map((network) => ownedBy(network, 3));
     await world.sleep(2_000);

@@ -85,7 +85,7 @@ async function startWorkers(
 }
 
 for (const names of [['a'], ['a', 'b']]) {
-  test(`${names.length} newcomers wait for a frozen worker on their own host, if that host is a seed`, async () => {
+  slow(`${names.length} newcomers wait for a frozen worker on their own host, if that host is a seed`, async () => {
     await simulate({ seed: 1 }, async (world) => {
       const old = await startReplica(world, 1, [], RANGE);
       old.settings.set('checkout', 'on');
@@ -121,7 +121,7 @@ test('a newcomer without seeds gives up on a frozen worker, and warns', async ()
   });
 });
 
-test('with `wait`, workers that share a wrong key stay joining beside the worker that refuses them', async () => {
+slow('with `wait`, workers that share a wrong key stay joining beside the worker that refuses them', async () => {
   await simulate({ seed: 1 }, async (world) => {
     await startReplica(world, 1, [], keyed('a'));
     const options = { ...keyed('b'), dns: { cacheMs: 5_000 }, silentSeeds: 'wait' } as const;
@@ -133,7 +133,7 @@ test('with `wait`, workers that share a wrong key stay joining beside the worker
 });
 
 for (const seeds of [[], [hostOf(1)]]) {
-  test(`two workers with ${seeds.length} seeds in another cluster's range become ready alone, and warn`, async () => {
+  slow(`two workers with ${seeds.length} seeds in another cluster's range become ready alone, and warn`, async () => {
     await simulate({ seed: 1 }, async (world) => {
       await startReplica(world, 1, [], keyed('a'));
       const options = { ...keyed('b'), dns: { cacheMs: 8_000 } };
@@ -224,7 +224,7 @@ test('replicas that start together from one list do not warn, and nobody claims 
   });
 });
 
-test('the metrics say what a joining member waits for', async () => {
+slow('the metrics say what a joining member waits for', async () => {
   await simulate({ seed: 1 }, async (world) => {
     const ready = await startReplica(world, 1, [], keyed('a'));
     const all = [

@@ -92,7 +92,7 @@ test('waiting for silent seeds is refused if there are no seeds', async (t) => {
   });
 });
 
-test('calls in one process share a node until it is stopped, and other options are refused', async (t) => {
+slow('calls in one process share a node until it is stopped, and other options are refused', async (t) => {
   useEnvironment(t, { CLUSTER_KEY: KEY, NETWORKDB_SEEDS: 'members' });
   await simulate({ seed: 1 }, async (world) => {
     world.names.set('members', [hostOf(1), hostOf(2)]);
@@ -116,7 +116,7 @@ test('calls in one process share a node until it is stopped, and other options a
   });
 });
 
-test('the option seeds wins over the variable, and the first member starts although no seed answers', async (t) => {
+slow('the option seeds wins over the variable, and the first member starts although no seed answers', async (t) => {
   useEnvironment(t, { CLUSTER_KEYS: KEY, NETWORKDB_SEEDS: 'elsewhere' });
   await simulate({ seed: 1 }, async (world) => {
     const join = async (at: number, seeds: JoinClusterOptions['seeds']): Promise<number> => {
@@ -187,7 +187,7 @@ slow(
   },
 );
 
-test('a call that times out says why, and leaves no node behind', async (t) => {
+slow('a call that times out says why, and leaves no node behind', async (t) => {
   useEnvironment(t, { CLUSTER_KEY: KEY, NETWORKDB_SEEDS: 'balancer' });
   await simulate({ seed: 1 }, async (world) => {
     await assert.rejects(

@@ -88,7 +88,7 @@ for (const [where, shopAt, nextAt] of HOSTS) {
   });
 }
 
-test('a successor also waits for a replica that the other service only suspects', async () => {
+slow('a successor also waits for a replica that the other service only suspects', async () => {
   await simulate({ seed: 1 }, async (world) => {
     const [old, shop] = await startBoth(world);
     old.process.pause(30_000);
@@ -97,7 +97,7 @@ test('a successor also waits for a replica that the other service only suspects'
   });
 });
 
-test('a successor that hears of the replica from a third member waits until it knows its networks', async () => {
+slow('a successor that hears of the replica from a third member waits until it knows its networks', async () => {
   await simulate({ seed: 1 }, async (world) => {
     const [old, shop] = await startBoth(world);
     old.process.pause(25_000);
@@ -114,7 +114,7 @@ test('a successor that hears of the replica from a third member waits until it k
   });
 });
 
-test('a running member that joins the network waits until a returning replica has refuted its failure', async () => {
+slow('a running member that joins the network waits until a returning replica has refuted its failure', async () => {
   await simulate({ seed: 1, network: { latencyMs: 50 } }, async (world) => {
     const [old, shop] = await startBoth(world);
     await (await start(world, 'shop', 3, [1, 2, 3])).network.ready();
@@ -130,7 +130,7 @@ test('a running member that joins the network waits until a returning replica ha
   });
 });
 
-test('the wait for a cut-off replica outlasts a deploy of the other service and an outage of DNS', async () => {
+slow('the wait for a cut-off replica outlasts a deploy of the other service and an outage of DNS', async () => {
   await simulate({ seed: 1 }, async (world) => {
     const [, shop] = await startBoth(world);
     world.partition([[hostOf(1)]]);
@@ -162,7 +162,7 @@ test('a crashed replica delays nobody if its port is closed or its host is no se
   }
 });
 
-test("the dead hosts of another service do not outnumber a network's ready one, but its own do", async () => {
+slow("the dead hosts of another service do not outnumber a network's ready one, but its own do", async () => {
   for (const [dead, standing] of [
     ['shop', 'ready'],
     ['billing', 'joining'],

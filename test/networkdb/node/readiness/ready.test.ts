@@ -66,7 +66,7 @@ test('a listed host that is silent, or a source that fails, costs the whole wait
   }
 });
 
-test('no wait overrides a seed that refuses the key', async () => {
+slow('no wait overrides a seed that refuses the key', async () => {
   await simulate({ seed: 1 }, async (world) => {
     const keyed = (digit: string) => ({ encryption: { keys: [digit.repeat(64)] } });
     await startReplica(world, 1, [], keyed('a'));

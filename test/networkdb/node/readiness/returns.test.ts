@@ -185,7 +185,7 @@ test('an entry that was deleted during a partition does not show when it heals',
   }
 });
 
-test('the unchanged entries of a returning owner show at once, and are not sent again', async () => {
+slow('the unchanged entries of a returning owner show at once, and are not sent again', async () => {
   await simulate({ nodes: 4 }, async (world) => {
     const { tables } = await partitioned(world, 200);
     const { db } = world.node('n1');

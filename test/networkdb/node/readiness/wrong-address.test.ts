@@ -7,7 +7,7 @@ import { joinCluster } from '../../../../src/index.ts';
 import type { World } from '../../../../src/simulator/index.ts';
 import { simulate } from '../../../../src/simulator/index.ts';
 import { readyWorker, Worker } from '../../../../testkit/shared-host.ts';
-import { seedsUpTo } from '../../../support/slow.ts';
+import { seedsUpTo, slow } from '../../../support/slow.ts';
 
 /** Two machines that both advertise the second one's address, as two containers with 172.17.0.2 do. */
 async function twins(world: World, more: JoinClusterOptions): Promise<Worker> {
@@ -16,7 +16,7 @@ async function twins(world: World, more: JoinClusterOptions): Promise<Worker> {
   return new Worker(world, 'shop', { host: advertiseAddress, options: { seeds: [host], ...more } });
 }
 
-test("with silentSeeds 'wait', a member stays joining beside a seed that has the same advertised address", async () => {
+slow("with silentSeeds 'wait', a member stays joining beside a seed that has the same advertised address", async () => {
   await simulate({ seed: 1 }, async (world) => {
     const fresh = await twins(world, { silentSeeds: 'wait' });
     await world.sleep(120_000);
@@ -35,7 +35,7 @@ test('without that option it becomes ready, and says that it is alone and why', 
   });
 });
 
-test("with silentSeeds 'wait', a member stays joining beside a seed that advertises a closed port", async () => {
+slow("with silentSeeds 'wait', a member stays joining beside a seed that advertises a closed port", async () => {
   for (const seed of seedsUpTo(5)) {
     await simulate({ seed }, async (world) => {
       const [first, second] = ['10.7.0.2', '10.7.0.3'];

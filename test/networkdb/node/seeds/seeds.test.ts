@@ -5,6 +5,7 @@ import { every } from '../../../../src/coordination/discovery/index.ts';
 import type { JoinTarget, Seeds, Warning } from '../../../../src/index.ts';
 import type { SimNode, World } from '../../../../src/simulator/index.ts';
 import { simulate } from '../../../../src/simulator/index.ts';
+import { slow } from '../../../support/slow.ts';
 
 /*
  * Seed sources (functions that yield seed lists) in virtual time: polling, joining and shutdown.
@@ -148,7 +149,7 @@ test('an invalid target warns once a minute and does not block the others', asyn
   });
 });
 
-test('at most 64 seeds of a list are contacted', async () => {
+slow('at most 64 seeds of a list are contacted', async () => {
   await simulate({}, async (world) => {
     const { node, warnings } = await lonely(world);
     const many = Array.from({ length: 1_000 }, (_, i) => `10.9.${i >> 8}.${i & 255}`);

@@ -67,7 +67,7 @@ test('an owner of 3,000 entries fails and returns atomically, and watches are no
   assert.ok(after.slices - slices.slices >= (2 * (COUNT - 128)) / 128);
 });
 
-test('a slice covers fewer entries when there are many watchers', () => {
+slow('a slice covers fewer entries when there are many watchers', () => {
   const { cluster, a, b } = withEntries(COUNT);
   const watches = Array.from({ length: 64 }, () => b.watch());
   const before = b.engine.stats().slices;

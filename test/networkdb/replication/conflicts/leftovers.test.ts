@@ -5,6 +5,7 @@ import { test } from 'node:test';
 import { utf8 } from '../../../../src/networkdb/index.ts';
 import { keyspaceOf } from '../../../../src/networkdb/store/keyspaces.ts';
 import { view } from '../../../../testkit/peers/fake-membership.ts';
+import { slow } from '../../../support/slow.ts';
 import { counted, memberOf, withMembers } from '../spread/outboxes/members.ts';
 import { at, count, receiveWrite, twoMembers } from './two-members.ts';
 
@@ -23,7 +24,7 @@ test('a write survives if the former owner of its key leaves and joins again at 
   });
 });
 
-test('a flushed write survives if a restarted member hears of its own old entry first', async () => {
+slow('a flushed write survives if a restarted member hears of its own old entry first', async () => {
   await withMembers(3, async (world, [a, b, c]) => {
     world.clog(c.node, b.node, 1_500, 'oneWay');
     b.table.set('key', 'old');
@@ -39,7 +40,7 @@ test('a flushed write survives if a restarted member hears of its own old entry 
   });
 });
 
-test('members go quiet after a restarted member has removed its old entry of an expiring table', async () => {
+slow('members go quiet after a restarted member has removed its old entry of an expiring table', async () => {
   await withMembers(3, async (world, [a, b, c]) => {
     const open = ({ network }: typeof a) => network.table('e', utf8(), { ttlMs: 60_000 });
     open(b).set('key', 'old');

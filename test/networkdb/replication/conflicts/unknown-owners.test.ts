@@ -97,7 +97,7 @@ test('a node that skips a write notifies an owner of 0.1 at most once per 30 s',
   assert.equal(count(w1, 'tables.rewrites.forwarded'), 1);
 });
 
-test('a failed node that returns sees the rewritten value', () => {
+slow('a failed node that returns sees the rewritten value', () => {
   const { cluster, failed, witnesses, newcomer } = scene('sets');
   cluster.join(newcomer);
   cluster.clock.runFor(60_000);
@@ -263,7 +263,7 @@ test('a delete by a failed node also applies on a member that never knew that no
   assert.deepEqual(views(nodes), [{}, {}, {}]);
 });
 
-test('a key overwritten by a failed node stays hidden until that node returns, even on members that never knew the node', () => {
+slow('a key overwritten by a failed node stays hidden until that node returns, even on members that never knew the node', () => {
   const { cluster, failed, nodes } = strangers('sets');
   cluster.clock.runFor(90_000);
   assert.deepEqual(views(nodes), [{}, {}, {}]);

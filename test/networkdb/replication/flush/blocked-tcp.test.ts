@@ -1,9 +1,10 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
+import { slow } from '../../../support/slow.ts';
 import { fill, withMembers } from '../spread/outboxes/members.ts';
 
-test('a burst that an open link took when TCP was cut arrives in packets, and is confirmed', async () => {
+slow('a burst that an open link took when TCP was cut arrives in packets, and is confirmed', async () => {
   await withMembers(2, async (world, [a, b]) => {
     await a.network.flush();
     world.cut(a.node, b.node, 'both', 'streams');
@@ -25,7 +26,7 @@ test('a member whose TCP is blocked confirms more recent writes than fit in a pa
 });
 
 for (const lacks of ['only other entries', 'one of them'] as const) {
-  test(`with TCP blocked, many overwritten writes are checked with a member that lacks ${lacks}`, async () => {
+  slow(`with TCP blocked, many overwritten writes are checked with a member that lacks ${lacks}`, async () => {
     await withMembers(3, async (world, [a, b, c]) => {
       const large = 'x'.repeat(3_000);
       fill(a.lasting, 60);

@@ -4,11 +4,12 @@ import { test } from 'node:test';
 
 import type { FlushResult } from '../../../../src/index.ts';
 import { utf8 } from '../../../../src/index.ts';
+import { slow } from '../../../support/slow.ts';
 import { counted, fill, memberOf, withMembers } from '../spread/outboxes/members.ts';
 
 const TIMEOUT = { code: 'ERR_TIMEOUT' };
 
-test('a write and its flush take one round trip on an open link', async () => {
+slow('a write and its flush take one round trip on an open link', async () => {
   await withMembers(3, async (world, [a, b]) => {
     await a.network.flush();
     world.setLinks({ latencyMs: 10 });
@@ -22,7 +23,7 @@ test('a write and its flush take one round trip on an open link', async () => {
   });
 });
 
-test('a flush ends, with the key held, although the key is rewritten all the time', async () => {
+slow('a flush ends, with the key held, although the key is rewritten all the time', async () => {
   await withMembers(3, async (world, [a, b, c]) => {
     world.setLinks({ latencyMs: 30 });
     let version = 0;
@@ -75,7 +76,7 @@ test('a flush delivers what a full queue has dropped', async () => {
   await withMembers(2, run, { limits: { maxQueuedEvents: 10 } });
 });
 
-test('a member that has restarted is confirmed anew, without being sent what it has fetched', async () => {
+slow('a member that has restarted is confirmed anew, without being sent what it has fetched', async () => {
   await withMembers(3, async (world, [a, b, c]) => {
     fill(a.table, 200, 'x'.repeat(2_000));
     await a.network.flush();
@@ -120,7 +121,7 @@ test('a member whose networks are not known yet counts for a majority', async ()
 });
 
 for (const overlaps of [false, true]) {
-  test(`restarts on the smaller side make no majority, if the new member comes ${overlaps ? 'first' : 'last'}`, async () => {
+  slow(`restarts on the smaller side make no majority, if the new member comes ${overlaps ? 'first' : 'last'}`, async () => {
     await withMembers(5, async (world, [a, b, ...far]) => {
       world.partition([far.map(({ node }) => node)]);
       await world.until(() => a.network.peers().length === 2);
@@ -143,7 +144,7 @@ for (const overlaps of [false, true]) {
   });
 }
 
-test('a flush without links ends although the peer holds a delete of an earlier process with our name', async () => {
+slow('a flush without links ends although the peer holds a delete of an earlier process with our name', async () => {
   await withMembers(2, async (world, [first, b]) => {
     world.network.refusesLinks = true;
     first.table.set('old', 'x');
@@ -169,7 +170,7 @@ test('a node that leaves the network during its flush does not count for the maj
 });
 
 for (const rejoins of [false, true]) {
-  test(`a flush names no holder of writes that were dropped by leaving${rejoins ? ' and joining again' : ''}`, async () => {
+  slow(`a flush names no holder of writes that were dropped by leaving${rejoins ? ' and joining again' : ''}`, async () => {
     await withMembers(3, async (world, [a, b, c]) => {
       const other = await a.node.db.joinNetwork('other');
       await c.node.db.joinNetwork('other');

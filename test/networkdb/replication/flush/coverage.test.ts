@@ -60,7 +60,7 @@ test('a member that this node cannot dial confirms an overwritten write that it 
   });
 });
 
-test('a polled member is sent the overwrite of a member that has failed, which it would never fetch', async () => {
+slow('a polled member is sent the overwrite of a member that has failed, which it would never fetch', async () => {
   const run: Run = async (world, [a, b, c]) => {
     world.network.refusesLinks = true;
     world.partition([[c.node]]);
@@ -106,7 +106,7 @@ slow(
 );
 
 for (const how of ['restarts', 'fails and restarts', 'leaves and joins again'] as const) {
-  test(`the acknowledgement of a member that then ${how} no longer counts`, async () => {
+  slow(`the acknowledgement of a member that then ${how} no longer counts`, async () => {
     await withMembers(3, async (world, [a, b, c]) => {
       // The flush asks for more holders than there are, so it is still waiting when the member is back.
       await c.node.stop();
@@ -132,7 +132,7 @@ for (const how of ['restarts', 'fails and restarts', 'leaves and joins again'] a
 }
 
 for (const kind of ['lasting', 'table'] as const) {
-  test(`a holder has applied deletes whose tombstones were evicted (${kind})`, async () => {
+  slow(`a holder has applied deletes whose tombstones were evicted (${kind})`, async () => {
     const run: Run = async (world, [a, b]) => {
       fill(a[kind], 100);
       await a.network.flush();

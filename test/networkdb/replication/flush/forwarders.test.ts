@@ -5,12 +5,13 @@ import { test } from 'node:test';
 import { asKeyspace } from '../../../../src/codec/index.ts';
 import { ForwardedWrites } from '../../../../src/networkdb/replication/flush/forwarded-writes.ts';
 import { MAX_KEPT_WRITES } from '../../../../src/networkdb/replication/flush/write-numbers.ts';
+import { slow } from '../../../support/slow.ts';
 import { counted, withMembers } from '../spread/outboxes/members.ts';
 
 const MEMBERS = 34;
 const LARGE = 'x'.repeat(2_000);
 
-test('among 34 members, a flush needs no reconciliation, and a write reaches each member once', () =>
+slow('among 34 members, a flush needs no reconciliation, and a write reaches each member once', () =>
   withMembers(MEMBERS, async (world, members) => {
     const [writer, ...others] = members;
     const { lasting, network, table } = writer;

@@ -47,7 +47,7 @@ test('a write whose packet was lost is sent again by the flush, without a reconc
   await withMembers(3, run, { tables: NO_REPAIR });
 });
 
-test('writes in packets and on links, in any order, need no reconciliation', async () => {
+slow('writes in packets and on links, in any order, need no reconciliation', async () => {
   const run: Parameters<typeof withMembers>[1] = async (world, [a, b, c]) => {
     await a.network.flush();
     cutPackets(world, c);
@@ -122,7 +122,7 @@ test('flushes share a running reconciliation, but only if it covers their writes
   await withMembers(2, run, { tables: { ...NO_REPAIR, oversize: 'bulk-only' } });
 });
 
-test('a lost packet that was sent again to a joiner alone is still owed to the others', async () => {
+slow('a lost packet that was sent again to a joiner alone is still owed to the others', async () => {
   const run: Parameters<typeof withMembers>[1] = async (world, [a, b, c]) => {
     fill(a.lasting, 100, LARGE);
     await a.network.flush();

@@ -3,6 +3,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
 import type { World } from '../../../../src/simulator/index.ts';
+import { slow } from '../../../support/slow.ts';
 import type { Member } from '../spread/outboxes/members.ts';
 import { fill, withMembers } from '../spread/outboxes/members.ts';
 
@@ -13,7 +14,7 @@ function leaveSlowly(world: World, { node, lasting }: Member): Promise<void> {
   return node.db.leave({ timeoutMs: 20_000 });
 }
 
-test('a flush waits until a leaver has the write, and names it neither as a holder nor as missing', () =>
+slow('a flush waits until a leaver has the write, and names it neither as a holder nor as missing', () =>
   withMembers(3, async (world, [leaver, writer, other]) => {
     const left = leaveSlowly(world, leaver);
     writer.lasting.set('ann', 'banned');
@@ -53,7 +54,7 @@ test('a leaver that has the write counts neither for a number nor for a majority
   }
 });
 
-test('a stop beside a busy writer sends less than a byte for each entry that the others have', () =>
+slow('a stop beside a busy writer sends less than a byte for each entry that the others have', () =>
   withMembers(3, async (world, [leaver, writer]) => {
     fill(writer.lasting, 20_000, 'v');
     await writer.network.flush();

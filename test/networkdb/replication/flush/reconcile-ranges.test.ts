@@ -8,7 +8,7 @@ import { Reconciliation } from '../../../../src/networkdb/replication/flush/reco
 import type { StoredEntry } from '../../../../src/networkdb/store/entry.ts';
 import { NEVER, keyspaceOf } from '../../../../src/networkdb/store/keyspaces.ts';
 import { randomBelow, SeededRandom } from '../../../../src/runtime/index.ts';
-import { seedsUpTo } from '../../../support/slow.ts';
+import { seedsUpTo, slow } from '../../../support/slow.ts';
 import { BareNode } from '../bare-node.ts';
 import { BareOutboxes } from '../spread/outboxes/bare-outboxes.ts';
 
@@ -64,7 +64,7 @@ class Pair {
   }
 }
 
-test('a reconciliation reads and lists only the neighbours of an entry that differs', () => {
+slow('a reconciliation reads and lists only the neighbours of an entry that differs', () => {
   const pair = new Pair(20_000);
   put(pair.member, 12_345, 30_000);
   const listed = pair.reconcile();

@@ -157,7 +157,7 @@ test('attachment checksums differ after a missed join or leave, and ignore faile
   assert.equal(checksumOf(late), checksumOf(a));
 });
 
-test('periodic push/pulls carry no attachments while members agree', async () => {
+slow('periodic push/pulls carry no attachments while members agree', async () => {
   const cluster = new Cluster();
   const dbs = (await cluster.spawnJoinedDbs(3)).map(({ db }) => db);
   for (const db of dbs) await cluster.settle(db.joinNetwork('prod'));

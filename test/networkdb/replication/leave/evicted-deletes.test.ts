@@ -68,7 +68,7 @@ slow('a stop delivers such deletes to a member whose TCP is blocked', async () =
   );
 });
 
-test('a stop delivers such deletes when UDP has just been blocked', async () => {
+slow('a stop delivers such deletes when UDP has just been blocked', async () => {
   await withMembers(
     2,
     async (world, [service, job]) => {

@@ -110,7 +110,7 @@ test('without links, the latest entries of a writer that has crashed are handed 
   });
 });
 
-test('a stop goes on while a slow member that keeps writing answers its checksums', async () => {
+slow('a stop goes on while a slow member that keeps writing answers its checksums', async () => {
   await withMembers(
     2,
     async (world, [a, b]) => {

@@ -4,6 +4,7 @@ import { test } from 'node:test';
 import type { World } from '../../../../src/simulator/index.ts';
 import { simulate } from '../../../../src/simulator/index.ts';
 import { utf8 } from '../../../../src/index.ts';
+import { slow } from '../../../support/slow.ts';
 import type { Member } from '../spread/outboxes/members.ts';
 import { fill, memberOf, withMembers } from '../spread/outboxes/members.ts';
 
@@ -57,7 +58,7 @@ async function leaveBesideDraining(
   return value;
 }
 
-test('a loss is reported whenever a node forgets a network during the stop of the only other member', async () => {
+slow('a loss is reported whenever a node forgets a network during the stop of the only other member', async () => {
   for (let delayMs = 0; delayMs <= 300; delayMs += 30) {
     const warnings = await leaveBesideDraining(async (world, worker, service) => {
       const stopped = service.node.db.stop();
@@ -69,7 +70,7 @@ test('a loss is reported whenever a node forgets a network during the stop of th
   }
 });
 
-test('forgetting beside a draining member is quiet if that stays, or hands the entries over', async () => {
+slow('forgetting beside a draining member is quiet if that stays, or hands the entries over', async () => {
   const sequels: Parameters<typeof leaveBesideDraining>[0][] = [
     (world) => world.sleep(1_000),
     async (world, _, service) => {
@@ -123,13 +124,13 @@ async function leaveBesideJoiner(
   return value;
 }
 
-test('a member that leaves before a joiner has its lasting entries warns, although it has flushed', async () => {
+slow('a member that leaves before a joiner has its lasting entries warns, although it has flushed', async () => {
   const { reported, missing } = await leaveBesideJoiner((_, { network }) => network.flush());
   assert.ok(missing > 0);
   assert.deepEqual(reported, [ENTRIES]);
 });
 
-test('a member that leaves beside a joiner is quiet if that has fetched or confirmed the entries', async () => {
+slow('a member that leaves beside a joiner is quiet if that has fetched or confirmed the entries', async () => {
   const ways: Parameters<typeof leaveBesideJoiner>[0][] = [
     (world) => world.sleep(400),
     (_, { network }) => network.flush({ members: 1 }),

@@ -8,6 +8,7 @@ import { utf8 } from '../../../../src/index.ts';
 import { reportIfBlind } from '../../../../src/networkdb/replication/conflicts/blind-writes.ts';
 import type { World } from '../../../../src/simulator/index.ts';
 import { simulate } from '../../../../src/simulator/index.ts';
+import { slow } from '../../../support/slow.ts';
 
 const YEAR_MS = 365 * 86_400_000;
 
@@ -41,7 +42,7 @@ test('the later write wins after many writes to other tables', async () => {
   });
 });
 
-test('the later write wins after a member whose clock was a year ahead wrote other keys', async () => {
+slow('the later write wins after a member whose clock was a year ahead wrote other keys', async () => {
   await assertLaterWins(async (world) => {
     const wrong = await world.spawn({ name: 'wrong', join: [world.node('n3')] });
     const flags = await flagsOf(wrong.db);
@@ -130,7 +131,7 @@ test('a write from before the member met its cluster raises a warning if it repl
   }
 });
 
-test('a blind write of a new key or of the same value raises no warning', async () => {
+slow('a blind write of a new key or of the same value raises no warning', async () => {
   const warnings = await warningsAfter((flags) => {
     flags.set('checkout', 'off');
     flags.set('new', 'on');

@@ -68,7 +68,7 @@ test('a repeated value that is flushed beats an earlier write, also with the sam
   for (const options of [LASTING, EXPIRING]) assert.equal(await winnerAfter(options, flush), 'off');
 });
 
-test('a flush covers the repeats of its own turn, in its own tables, if those are lasting', async () => {
+slow('a flush covers the repeats of its own turn, in its own tables, if those are lasting', async () => {
   const only = (a: Replica, table: string) => a.network.flush({ tables: [table] });
   const cases: [string, Act][] = [
     ['off', (a) => Promise.resolve().then(() => only(a, 'flags'))],
@@ -81,7 +81,7 @@ test('a flush covers the repeats of its own turn, in its own tables, if those ar
   assert.equal(await winnerAfter({}, flush), 'on');
 });
 
-test('a repeat survives a touch before the flush, and undoes no write or delete', async () => {
+slow('a repeat survives a touch before the flush, and undoes no write or delete', async () => {
   const cases: [string | undefined, Act][] = [
     ['off', (a) => a.flags.touch('k', { expiresAt: DEADLINE + 1 })],
     ['other', (a) => a.set('other')],

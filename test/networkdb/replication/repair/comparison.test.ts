@@ -93,7 +93,7 @@ test('a member that returns during a repair is compared right after it', () => {
   assert.deepEqual(view(a), { k: 'x' });
 });
 
-test('scattered overwrites cost few checksums and no stale versions, whichever side probes', () => {
+slow('scattered overwrites cost few checksums and no stale versions, whichever side probes', () => {
   for (const isLaggingProber of [true, false]) {
     const { cluster, nodes, total, settle } = scene(2);
     const [a, b] = nodes;
@@ -147,7 +147,7 @@ test('requests that are resent on a slow path get their entries once', () => {
   assert.deepEqual([total('fetched'), total('sent')], [1, 1]);
 });
 
-test('a joiner opens one stream if the other members confirm its copy', () => {
+slow('a joiner opens one stream if the other members confirm its copy', () => {
   const { cluster, nodes } = scene(12);
   for (const node of nodes) node.engine.writer.set(at(node.localName), encode('x'));
   cluster.clock.runFor(5_000);

@@ -9,6 +9,7 @@ import { keyspacesOf } from '../../../../src/networkdb/store/keyspaces.ts';
 import type { Checksum } from '../../../../src/networkdb/store/checksums.ts';
 import { addChecksum, emptyChecksum } from '../../../../src/networkdb/store/checksums.ts';
 import { randomBelow, SeededRandom } from '../../../../src/runtime/index.ts';
+import { slow } from '../../../support/slow.ts';
 import { names, OLD, ScriptedNode } from '../sync/scripted-node.ts';
 
 /** The checksum for a peer, added up from all entries' groups. */
@@ -20,7 +21,7 @@ function recounted({ state }: ScriptedNode, peer: string): Checksum | null {
   return checksum;
 }
 
-test('the running checksum for each peer equals a recount, whatever has changed', () => {
+slow('the running checksum for each peer equals a recount, whatever has changed', () => {
   const random = new SeededRandom(1);
   const pick = <T>(items: readonly T[]): T => items[randomBelow(random, items.length)] as T;
   const [peers, networks] = [['a', 'b', 'old'], names(3, 'network-')];

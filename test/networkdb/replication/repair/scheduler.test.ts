@@ -127,7 +127,7 @@ slow('expiring tombstones cause no traffic', () => {
   killAll(nodes);
 });
 
-test('a missed delete is repaired even after its tombstone has left the checksums', () => {
+slow('a missed delete is repaired even after its tombstone has left the checksums', () => {
   for (const onlyOwnerKnows of [false, true]) {
     const cluster = new FakeCluster({ ...NO_LINKS, tables: { reapEntryMs: 120_000 } });
     const nodes = cluster.startOn('prod', ['a', 'b', 'c']);
@@ -144,7 +144,7 @@ test('a missed delete is repaired even after its tombstone has left the checksum
   }
 });
 
-test('entries that a member rejects are offered less and less often', () => {
+slow('entries that a member rejects are offered less and less often', () => {
   const { limits } = DEFAULT_TABLES_OPTIONS;
   const limited = new FakeCluster({
     ...NO_LINKS,

@@ -44,7 +44,7 @@ for (const count of [5, 20]) {
   );
 }
 
-test('a confirmed write of 900 B costs each receiver at most a fifth more than its bytes', async () => {
+slow('a confirmed write of 900 B costs each receiver at most a fifth more than its bytes', async () => {
   await withMembers(5, async (world, [writer]) => {
     await confirm(world, writer, 2);
     const { packetBytes, streamBytes } = await costOf(world, async () => {
@@ -58,7 +58,7 @@ test('a confirmed write of 900 B costs each receiver at most a fifth more than i
   });
 });
 
-test('a writer that flushes a moment after each write soon sends no packets, until it stops flushing', async () => {
+slow('a writer that flushes a moment after each write soon sends no packets, until it stops flushing', async () => {
   await withMembers(3, async (world, members) => {
     const [writer] = members;
     await confirm(world, writer, 10, 50);
@@ -155,7 +155,7 @@ async function loseSegment(world: World, writer: Member, member: Member): Promis
   return isLate;
 }
 
-test('flushed writes also go in packets while loss is heavy', async () => {
+slow('flushed writes also go in packets while loss is heavy', async () => {
   await withMembers(3, async (world, members) => {
     const [writer, lossy] = members;
     await confirm(world, writer, 2);

@@ -144,7 +144,7 @@ test('a flush does not bring back a gossiped write whose key was deleted long ag
   await withMembers(2, run, { tables: { reapPeriodMs: 500, reapEntryMs: 2_000 } });
 });
 
-test('in a small network an occasional write costs one packet per member, and fewer acknowledgements', async () => {
+slow('in a small network an occasional write costs one packet per member, and fewer acknowledgements', async () => {
   await withMembers(5, async (world, members) => {
     for (let at = 0; at < 20; at += 1) {
       members[0].table.set(`key-${at}`, 'x');
@@ -250,7 +250,7 @@ slow('they do so too in a network that gossips along the gossip ring', async () 
   await withMembers(18, blockPackets);
 });
 
-test('a link that does not open to a live member is reported, and one to a crashed member is not', async () => {
+slow('a link that does not open to a live member is reported, and one to a crashed member is not', async () => {
   await withMembers(3, async (world, [a, b, c]) => {
     const named = new Set<unknown>();
     a.node.db.on('warning', ({ code, fields }) => {
@@ -265,7 +265,7 @@ test('a link that does not open to a live member is reported, and one to a crash
 });
 
 for (const route of ['gossip', 'links'] as const) {
-  test(`with route '${route}', occasional, sustained and bursty writes all take that transport`, async () => {
+  slow(`with route '${route}', occasional, sustained and bursty writes all take that transport`, async () => {
     const run: Parameters<typeof withMembers>[1] = async (world, members) => {
       const [a, b] = members;
       await delays(world, a, b, { count: 3, everyMs: 500 });

@@ -34,7 +34,7 @@ async function copy(world: World, node: SimNode): Promise<number> {
   return Number(node.db.stats().membership.counters['streams.receivedBytes']) / TABLE_BYTES;
 }
 
-test('a joiner gets a large table in Brotli frames, unless the sender does not compress', async () => {
+slow('a joiner gets a large table in Brotli frames, unless the sender does not compress', async () => {
   for (const compression of [true, false]) {
     await simulate({ seed: 1, config: { compression } }, async (world) => {
       await holderIn(world);

@@ -4,6 +4,7 @@ import { test } from 'node:test';
 
 import { inspect } from '../../../../src/networkdb/node/inspector.ts';
 import { atMost, costOf } from '../../../support/costs.ts';
+import { slow } from '../../../support/slow.ts';
 import { counted, fill, memberOf, withMembers } from '../spread/outboxes/members.ts';
 
 test('members with equal tables exchange neither entries nor comparisons', async () => {
@@ -43,7 +44,7 @@ test('a joiner gets entries in the order of their times, so its index only appen
   });
 });
 
-test('a joiner is sent lasting entries once, although any member may send them', async () => {
+slow('a joiner is sent lasting entries once, although any member may send them', async () => {
   await withMembers(4, async (world, members) => {
     fill(members[0].lasting, 100, 'x'.repeat(1_000));
     await members[0].network.flush();

@@ -98,7 +98,7 @@ test('a joiner receives entries that only their writer has', () => {
   killAll(cluster);
 });
 
-test('a failed full sync is retried with another member', () => {
+slow('a failed full sync is retried with another member', () => {
   for (const failing of [0, 1, 2, 3]) {
     const cluster = new FakeCluster({ tables: OFF });
     const nodes = cluster.startOn('prod', ['a', 'b', 'c', 'd', 'far']);
@@ -348,7 +348,7 @@ test('a reply with endless chunks times out', () => {
   killAll(cluster);
 });
 
-test('a periodic sync skips a peer that is still receiving a reply', () => {
+slow('a periodic sync skips a peer that is still receiving a reply', () => {
   const cluster = new FakeCluster({ tables: { bulkSyncIntervalMs: 2_000 } });
   const [holder] = cluster.startOn('prod', ['holder']);
   assert.ok(holder);
@@ -471,7 +471,7 @@ test('peers that appear while a lone node catches up are each asked once', () =>
   killAll(cluster);
 });
 
-test('a lone node with many entries waits for the newcomer to request the sync', () => {
+slow('a lone node with many entries waits for the newcomer to request the sync', () => {
   const count = 5_000;
   const cluster = new FakeCluster({ tables: OFF });
   const [holder] = cluster.startOn('prod', ['holder']);

@@ -1,6 +1,5 @@
 // Concurrent joins: one member joins several networks, or several members join one network.
 import assert from 'node:assert/strict';
-import { test } from 'node:test';
 
 import { utf8 } from '../../../../src/networkdb/index.ts';
 import { simulate } from '../../../../src/simulator/index.ts';
@@ -33,7 +32,7 @@ slow(
   },
 );
 
-test('a formerly lone member syncs with all peers, even if a newcomer has synced with it first', async () => {
+slow('a formerly lone member syncs with all peers, even if a newcomer has synced with it first', async () => {
   await simulate({ nodes: 3, config }, async (world) => {
     const [first, second, newcomer] = world.nodes;
     assert.ok(first && second && newcomer);

@@ -2,7 +2,6 @@
 import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import { connect } from 'node:net';
-import { test } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
 
 import type { Network } from '../../../../src/index.ts';
@@ -31,7 +30,7 @@ async function fill(holder: NetworkDB, count: number): Promise<void> {
 
 const WHOLE = { empty: 0, warnings: [] };
 
-test('three members that each join 200 networks at once get all their tables, over a few connections', async () => {
+slow('three members that each join 200 networks at once get all their tables, over a few connections', async () => {
   await simulate({ nodes: 1 }, async (world) => {
     const { db } = world.node('n1');
     await fill(db, 200);
@@ -44,7 +43,7 @@ test('three members that each join 200 networks at once get all their tables, ov
   });
 });
 
-test('joiners take turns at a member with a low maxInboundStreams', async () => {
+slow('joiners take turns at a member with a low maxInboundStreams', async () => {
   for (const [networks, count] of [
     [20, 3],
     [1, 8],
@@ -61,7 +60,7 @@ test('joiners take turns at a member with a low maxInboundStreams', async () => 
   }
 });
 
-test('a joiner with a low maxInboundStreams gets the answers of several members without a timeout', async () => {
+slow('a joiner with a low maxInboundStreams gets the answers of several members without a timeout', async () => {
   await simulate({ nodes: 6, network: { latencyMs: 5 } }, async (world) => {
     for (const [at, { db }] of world.nodes.entries())
       plans(await db.joinNetwork(`m${at}`)).set('plan', 'gold');
@@ -73,7 +72,7 @@ test('a joiner with a low maxInboundStreams gets the answers of several members 
   });
 });
 
-test('a lone holder starts no syncs of its own with a joiner whose requests are late', async () => {
+slow('a lone holder starts no syncs of its own with a joiner whose requests are late', async () => {
   await simulate({ nodes: 2, network: { latencyMs: 400 } }, async (world) => {
     const [holder, joiner] = [world.node('n1').db, world.node('n2').db];
     await fill(holder, 20);
@@ -86,7 +85,7 @@ test('a lone holder starts no syncs of its own with a joiner whose requests are 
   });
 });
 
-test('over real sockets, joins wait for a member that has no room for a connection', async (t) => {
+slow('over real sockets, joins wait for a member that has no room for a connection', async (t) => {
   const local = { bindAddress: '127.0.0.1', bindPort: 0, encryption: { keys: ['ab'.repeat(32)] } };
   const holder = await NetworkDB.create({ ...local, limits: { maxInboundStreams: 1 } });
   const joiner = await NetworkDB.create(local);

@@ -10,6 +10,7 @@ import {
   FIRST_FEATURES,
   view,
 } from '../../../../testkit/peers/fake-membership.ts';
+import { slow } from '../../../support/slow.ts';
 
 /* A message that leaves out entries must not complete a sync that needs them. */
 
@@ -122,7 +123,7 @@ for (const [release, options] of [
   });
 }
 
-test('a join waits for a slow answer that follows the answer about another network', () => {
+slow('a join waits for a slow answer that follows the answer about another network', () => {
   const { cluster, a, b } = unknownMember();
   const send = b.sendStream.bind(b);
   b.sendStream = (...message) => void cluster.clock.schedule(600, () => send(...message));

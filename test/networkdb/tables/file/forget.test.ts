@@ -5,6 +5,7 @@ import { test } from 'node:test';
 import type { Network, NetworkDB, Table } from '../../../../src/index.ts';
 import { utf8 } from '../../../../src/index.ts';
 import { MemoryFiles, simulate } from '../../../../src/simulator/index.ts';
+import { slow } from '../../../support/slow.ts';
 import { memberOf, withMembers } from '../../replication/spread/outboxes/members.ts';
 import { churn, Disk, PATH, saved, start, withNode } from './disk.ts';
 
@@ -67,7 +68,7 @@ test('a rewrite during which a network is forgotten saves no serial numbers with
   });
 });
 
-test('a node that forgets one network after another does not rewrite a large file for each', async () => {
+slow('a node that forgets one network after another does not rewrite a large file for each', async () => {
   await withNode(async ({ world, disk, db, table }) => {
     for (let at = 0; at < 50; at += 1) table.set(`large-${at}`, 'x'.repeat(60_000));
     await world.sleep(2_000);

@@ -1,6 +1,5 @@
 // Lines and files that are too long to be held in memory.
 import assert from 'node:assert/strict';
-import { test } from 'node:test';
 
 import { linesOfLog } from '../../../../src/networkdb/tables/file/long-lines.ts';
 import { spansOf } from '../../../../src/networkdb/tables/file/shrink.ts';
@@ -35,7 +34,7 @@ async function textsOfSpans(text: string): Promise<string[]> {
   return texts;
 }
 
-test('only the start of a long line is kept if it cannot be valid', async () => {
+slow('only the start of a long line is kept if it cannot be valid', async () => {
   for (const [start, filler] of [
     ['', '\0'],
     [START, '\0'],
@@ -88,7 +87,7 @@ slow(
   },
 );
 
-test('a wrong file is refused at its beginning, with or without line feeds', async () => {
+slow('a wrong file is refused at its beginning, with or without line feeds', async () => {
   for (const piece of ['x'.repeat(MIB), `${'GET /index.html 200 '.repeat(50)}\n`.repeat(1_000)]) {
     let count = 0;
     class WrongFile extends Disk {

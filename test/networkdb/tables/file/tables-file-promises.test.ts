@@ -123,7 +123,7 @@ test('the oldest lasting tombstones are the ones that are forgotten', async () =
   });
 });
 
-test('a member that stopped while it was catching up deletes nothing on its return', async () => {
+slow('a member that stopped while it was catching up deletes nothing on its return', async () => {
   await simulate({ nodes: 0 }, async (world) => {
     const [whole, partial, late] = [new Disk(), new Disk(), new Disk()];
     const apart = await start(world, whole, false);

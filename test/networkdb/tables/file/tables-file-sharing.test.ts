@@ -122,7 +122,7 @@ function unwritable({ node }: Started): number {
   return node.db.stats().files.filter(({ error }) => error !== null).length;
 }
 
-test('replicas that share a file are healthy while one of them saves it', async () => {
+slow('replicas that share a file are healthy while one of them saves it', async () => {
   await simulate({ nodes: 0 }, async (world) => {
     const files = new MemoryFiles();
     const all: Started[] = [];
@@ -210,7 +210,7 @@ for (const expires of [true, false]) {
   );
 }
 
-test("stop() after the holder's crash does not warn if another replica takes the file over", async () => {
+slow("stop() after the holder's crash does not warn if another replica takes the file over", async () => {
   // The replicas try the lock in turn, so this delay decides which of them gets it.
   for (const expiresAfterMs of [1_000, 1_250]) {
     await simulate({ nodes: 0 }, async (world) => {

@@ -69,7 +69,7 @@ async function startCompacting(world: World, files: SlowDisk) {
   return started;
 }
 
-test('a change during a long compaction is saved at once, and is in the new file too', async () => {
+slow('a change during a long compaction is saved at once, and is in the new file too', async () => {
   await simulate({ nodes: 0 }, async (world) => {
     const files = new SlowDisk();
     const { node, table } = await startCompacting(world, files);
@@ -84,7 +84,7 @@ test('a change during a long compaction is saved at once, and is in the new file
   });
 });
 
-test('close() does not wait for a compaction', async () => {
+slow('close() does not wait for a compaction', async () => {
   await simulate({ nodes: 0 }, async (world) => {
     const files = new SlowDisk();
     const { node, table } = await startCompacting(world, files);

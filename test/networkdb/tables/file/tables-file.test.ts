@@ -195,7 +195,7 @@ slow('a clean close saves every entry, and a restart loads them without peers', 
   });
 });
 
-test('the file grows with its contents, not with the number of changes', async () => {
+slow('the file grows with its contents, not with the number of changes', async () => {
   const files = new MemoryFiles();
   let written = 0;
   await simulate({ nodes: 0 }, async (world) => {

@@ -43,7 +43,7 @@ function follow(world: World, presence: Presence<Tab>): string[] {
   return lines;
 }
 
-test('all members see tracked entries, including several per id', async () => {
+slow('all members see tracked entries, including several per id', async () => {
   await simulate({ nodes: 3, checks: true }, async (world) => {
     const [a, b, c] = online(await joined(world));
     const told = follow(world, c!);

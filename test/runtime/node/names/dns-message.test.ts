@@ -12,6 +12,7 @@ import {
   isDnsName,
 } from '../../../../src/runtime/node/names/dns-message.ts';
 import { a, aaaa, answerTo, HOST } from '../../../support/ports/name-server.ts';
+import { slow } from '../../../support/slow.ts';
 
 describe('an answer', () => {
   const answer = answerTo({ id: 7, questions: [{ type: 'A', name: HOST }] } as DecodedPacket, [
@@ -33,7 +34,7 @@ describe('an answer', () => {
     assert.deepEqual(bytes, before);
   });
 
-  it('with arbitrary bytes gives addresses or a typed error', () => {
+  slow('with arbitrary bytes gives addresses or a typed error', () => {
     const damaged = fc
       .tuple(fc.nat(answer.length - 1), fc.nat(255), fc.nat(answer.length))
       .map(([at, byte, end]) => {

@@ -5,7 +5,7 @@ import type { Network } from '../../../../../src/index.ts';
 import { bytes } from '../../../../../src/index.ts';
 import type { SimNode, World } from '../../../../../src/simulator/index.ts';
 import { simulate } from '../../../../../src/simulator/index.ts';
-import { firstOrAll, seedsUpTo, slowAfterFirst } from '../../../../support/slow.ts';
+import { firstOrAll, seedsUpTo, slow, slowAfterFirst } from '../../../../support/slow.ts';
 
 const tableOf = (network: Network) => network.table('sessions', bytes, { lifetime: 'network' });
 
@@ -53,7 +53,7 @@ test('a flush does not wait for a joiner, which has every flushed write when its
   }
 });
 
-test('a joiner waits for a flushed write that a broken path has held up', async () => {
+slow('a joiner waits for a flushed write that a broken path has held up', async () => {
   await simulate({ nodes: 2 }, async (world) => {
     const { network, joiner } = await crowd(world);
     const joining = joiner.db.joinNetwork('n');
@@ -165,7 +165,7 @@ for (const firewall of ['refuses', 'drops'] as const) {
   );
 }
 
-test('a join ends if the flusher crashes, and if the joiner leaves or closes meanwhile', async () => {
+slow('a join ends if the flusher crashes, and if the joiner leaves or closes meanwhile', async () => {
   for (const end of firstOrAll(['crash', 'leave', 'close'])) {
     await simulate({ nodes: 2, checks: true }, async (world) => {
       const { network, joiner } = await crowd(world);
@@ -181,7 +181,7 @@ test('a join ends if the flusher crashes, and if the joiner leaves or closes mea
   }
 });
 
-test('a flush waits for a member whose joinNetwork() did not wait, or has timed out', async () => {
+slow('a flush waits for a member whose joinNetwork() did not wait, or has timed out', async () => {
   for (const wait of firstOrAll([{ waitForSync: false }, { timeoutMs: 300 }])) {
     await simulate({ nodes: 2 }, async (world) => {
       const { network, joiner } = await crowd(world);
@@ -195,7 +195,7 @@ test('a flush waits for a member whose joinNetwork() did not wait, or has timed 
   }
 });
 
-test('a joiner counts for a number of members only once it has the writes', async () => {
+slow('a joiner counts for a number of members only once it has the writes', async () => {
   await simulate({ nodes: 2 }, async (world) => {
     const { network, joiner } = await crowd(world);
     void joiner.db.joinNetwork('n');

@@ -1,11 +1,11 @@
 // What gossip returns to the router when it has too much, among members of this release.
 import assert from 'node:assert/strict';
-import { test } from 'node:test';
 
 import { atMost, costOf } from '../../../../support/costs.ts';
+import { slow } from '../../../../support/slow.ts';
 import { fill, memberOf, withMembers } from '../outboxes/members.ts';
 
-test('a burst takes connections although one member has no link', async () => {
+slow('a burst takes connections although one member has no link', async () => {
   await withMembers(4, async (world, [a, b, ...others]) => {
     world.cut(a.node, b.node, 'both', 'streams');
     a.table.set('finds no link', 'x'.repeat(2_000));
@@ -18,7 +18,7 @@ test('a burst takes connections although one member has no link', async () => {
   });
 });
 
-test('the many entries that a newcomer brings to each member are not gossiped on', async () => {
+slow('the many entries that a newcomer brings to each member are not gossiped on', async () => {
   await withMembers(3, async (world, members) => {
     const newcomer = await memberOf(await world.spawn({ join: false }));
     fill(newcomer.table, 200, 'x'.repeat(1_000));

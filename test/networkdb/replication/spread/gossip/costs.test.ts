@@ -17,7 +17,7 @@ async function write(world: World, { table }: Member, count: number, gapMs: numb
   }
 }
 
-test('an idle member wakes for little but its probes', async () => {
+slow('an idle member wakes for little but its probes', async () => {
   await withMembers(5, async (world) => {
     await world.sleep(10_000);
     const { timers, packets } = await costOf(world, () => world.sleep(20_000));
@@ -134,7 +134,7 @@ test('sustained writes leave packets for links, which wake members less often', 
   });
 });
 
-test('members that join in quick succession are announced together', async () => {
+slow('members that join in quick succession are announced together', async () => {
   await simulate({ seed: 1, nodes: 1 }, async (world) => {
     const joiners = await world.spawnMany(12, { join: false });
     const { packets } = await costOf(world, async () => {
@@ -145,7 +145,7 @@ test('members that join in quick succession are announced together', async () =>
   });
 });
 
-test('large writes are not held back to be collected', async () => {
+slow('large writes are not held back to be collected', async () => {
   await withMembers(3, async (world, [a, b]) => {
     a.table.set('first', 'x'.repeat(20_000));
     await world.sleep(100);
@@ -157,7 +157,7 @@ test('large writes are not held back to be collected', async () => {
   });
 });
 
-test('an idle member does not measure its paths every minute', async () => {
+slow('an idle member does not measure its paths every minute', async () => {
   await withMembers(2, async (world) => {
     await world.sleep(10_000);
     let paddedCount = 0;

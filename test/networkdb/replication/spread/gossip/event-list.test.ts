@@ -95,7 +95,7 @@ test('a full list drops the most-sent event, oldest first', () => {
   assert.deepEqual(keysOf(list, fresh(1_000)), ['b', 'c', 'd']);
 });
 
-test('an operation costs the same whether 100 or 100,000 events are queued', () => {
+slow('an operation costs the same whether 100 or 100,000 events are queued', () => {
   const costOf = (count: number): { put: number; take: number } => {
     const list = new EventList(200_000, ignore);
     for (let i = 0; i < count; i += 1) put(list, `k${i}`, { size: 250 });

@@ -41,7 +41,7 @@ const killAll = (nodes: readonly FakeNode[]): void => {
   for (const node of nodes) node.kill();
 };
 
-test('without loss each member sends a write to three peers, and only its owner retransmits', () => {
+slow('without loss each member sends a write to three peers, and only its owner retransmits', () => {
   const cluster = new FakeCluster({ features: NO_DIRECT, tables: OFF });
   const nodes = cluster.startOn('prod', NAMES);
   const [a, ...others] = nodes;
@@ -181,7 +181,7 @@ slow('a backlog received by stream is relayed by stream to two peers', () => {
   killAll(nodes);
 });
 
-test('entries received by bulk sync are relayed by stream', () => {
+slow('entries received by bulk sync are relayed by stream', () => {
   const cluster = new FakeCluster({
     features: FIRST_FEATURES,
     tables: { bulkSyncIntervalMs: 5_000 },
@@ -213,7 +213,7 @@ test('entries received by bulk sync are relayed by stream', () => {
   killAll(nodes);
 });
 
-test('streams skip unreachable members', () => {
+slow('streams skip unreachable members', () => {
   const cluster = new FakeCluster({ features: NO_LINKS, tables: OFF });
   const nodes = cluster.startOn('prod', NAMES);
   const [a] = nodes;
@@ -320,7 +320,7 @@ test('a backlog stuck on a hung stream is rerouted when the receiver fails', () 
   killAll([a, c]);
 });
 
-test('a backlog falls back to packets when all streams fail', () => {
+slow('a backlog falls back to packets when all streams fail', () => {
   const cluster = new FakeCluster({ links: false, tables: OFF });
   const nodes = cluster.startOn('prod', ['a', 'b', 'c']);
   const [a] = nodes;
@@ -425,7 +425,7 @@ slow('the queue stays bounded at any event rate that the link can carry', () => 
   }
 });
 
-test('a network that uses up the packets for a peer does not hold back another network', () => {
+slow('a network that uses up the packets for a peer does not hold back another network', () => {
   const cluster = new FakeCluster({ tables: OFF });
   const [a, b] = cluster.startOn('prod', ['a', 'b']);
   assert.ok(a && b);

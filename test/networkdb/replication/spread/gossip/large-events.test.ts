@@ -13,6 +13,7 @@ import {
   FakeCluster,
   FIRST_FEATURES,
 } from '../../../../../testkit/peers/fake-membership.ts';
+import { slow } from '../../../../support/slow.ts';
 
 const at = (key: string) => ({ keyspace: asKeyspace('prod'), table: 't', key });
 
@@ -37,7 +38,7 @@ test('a value too large for a packet reaches every member over links', () => {
   assert.equal(writeLarge(true)['tables.sent.overLinks'], 5);
 });
 
-test('it reaches them by stream if no link opens', () => {
+slow('it reaches them by stream if no link opens', () => {
   assert.equal(writeLarge(false)['tables.sent.streams'], 5);
 });
 

@@ -1,5 +1,4 @@
 import assert from 'node:assert/strict';
-import { test } from 'node:test';
 
 import type { NetworkDB } from '../../../../../src/networkdb/index.ts';
 import {
@@ -63,7 +62,7 @@ for (const [members, creates, maxMs] of [
   });
 }
 
-test('a burst sent by packets costs at most seven copies per member and event', async () => {
+slow('a burst sent by packets costs at most seven copies per member and event', async () => {
   const { toAllMs, copies } = await burst(5, 200);
   assert.ok(toAllMs <= 200, `${toAllMs} ms`);
   assert.ok(copies <= 7, `${copies} copies`);

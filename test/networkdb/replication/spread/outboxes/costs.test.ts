@@ -4,6 +4,7 @@ import { test } from 'node:test';
 
 import { utf8 } from '../../../../../src/index.ts';
 import { atMost, costOf, timeUntil } from '../../../../support/costs.ts';
+import { slow } from '../../../../support/slow.ts';
 import { counted, fill, memberOf, withMembers } from './members.ts';
 
 const ON_LINKS = { tables: { route: 'links' } } as const;
@@ -33,7 +34,7 @@ test('the first write after a pause leaves at once on every link', async () => {
   await withMembers(3, run, ON_LINKS);
 });
 
-test('a member answers a steady flow of writes about once a second', async () => {
+slow('a member answers a steady flow of writes about once a second', async () => {
   const run: Parameters<typeof withMembers>[1] = async (world, [a, b]) => {
     await a.network.flush();
     const cost = await costOf(world, async () => {

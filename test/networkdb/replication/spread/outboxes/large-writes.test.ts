@@ -3,6 +3,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
 import type { World } from '../../../../../src/simulator/index.ts';
+import { slow } from '../../../../support/slow.ts';
 import type { Member } from './members.ts';
 import { counted, withMembers } from './members.ts';
 
@@ -27,7 +28,7 @@ async function msFor(world: World, promise: Promise<unknown>): Promise<number> {
   return world.now - start;
 }
 
-test('a dial that waits behind a large write on a slow uplink causes no detour', () =>
+slow('a dial that waits behind a large write on a slow uplink causes no detour', () =>
   withMembers(4, async (world, [writer]) => {
     slowDown(world, writer);
     writer.lasting.set('k', LARGE);
@@ -36,7 +37,7 @@ test('a dial that waits behind a large write on a slow uplink causes no detour',
     assert.ok(tookMs < (1.1 * 3 * LARGE.length) / BYTES_PER_MS, `${tookMs} ms`);
   }));
 
-test('on a fast uplink, a large write gets around a broken path as soon as a small one does', () =>
+slow('on a fast uplink, a large write gets around a broken path as soon as a small one does', () =>
   withMembers(3, async (world, [writer, , cutOff]) => {
     await openLinks(world, writer);
     world.cut(writer.node, cutOff.node);
@@ -45,7 +46,7 @@ test('on a fast uplink, a large write gets around a broken path as soon as a sma
     assert.equal(cutOff.lasting.get('k'), LARGE);
   }));
 
-test('a broken path gets its detour while a slow uplink is still busy', () =>
+slow('a broken path gets its detour while a slow uplink is still busy', () =>
   withMembers(4, async (world, [writer, , cutOff]) => {
     await openLinks(world, writer);
     slowDown(world, writer);
@@ -56,7 +57,7 @@ test('a broken path gets its detour while a slow uplink is still busy', () =>
     assert.equal(cutOff.lasting.get('k'), MEDIUM);
   }));
 
-test('other writes to a table pass a large one, and a flush still waits for it', () =>
+slow('other writes to a table pass a large one, and a flush still waits for it', () =>
   withMembers(3, async (world, [writer, ...readers]) => {
     slowDown(world, writer);
     writer.lasting.set('large', LARGE + LARGE);
@@ -74,7 +75,7 @@ for (const [how, later] of [
   ['replaced in a packet', 'small'],
   ['replaced over the link', MEDIUM],
 ] as const) {
-  test(`a flush does not wait for a half-sent value that was ${how}, and the value does not return`, () =>
+  slow(`a flush does not wait for a half-sent value that was ${how}, and the value does not return`, () =>
     withMembers(3, async (world, [writer, ...readers]) => {
       slowDown(world, writer);
       writer.table.set('k', LARGE + LARGE);
@@ -90,7 +91,7 @@ for (const [how, later] of [
     }));
 }
 
-test('a flush waits for a large value that is queued behind a deleted one', () =>
+slow('a flush waits for a large value that is queued behind a deleted one', () =>
   withMembers(3, async (world, [writer, ...readers]) => {
     await openLinks(world, writer);
     slowDown(world, writer);
