@@ -29,22 +29,25 @@ async function cachesOf(world: World) {
   return { database, a: a!, b: b! };
 }
 
-slow('the local cache loads a key once, and keeps neither a failure nor a load that was invalidated', async () => {
-  await simulate({ nodes: 2 }, async (world) => {
-    const { database, a, b } = await cachesOf(world);
-    database.loadMs = 1_000;
-    const slowLoads = Promise.all([b.get('k'), b.get('k')]);
-    database.price = -1;
-    await a.invalidate('k');
-    assert.deepEqual([await slowLoads, database.loads], [[1, 1], 1]);
-    await assert.rejects(b.get('k'), /down/);
-    database.price = 2;
-    assert.deepEqual([await b.get('k'), await b.get('k'), database.loads], [2, 2, 3]);
-    database.price = 3;
-    await b.invalidate('k');
-    assert.equal(await b.get('k'), 3);
-  });
-});
+slow(
+  'the local cache loads a key once, and keeps neither a failure nor a load that was invalidated',
+  async () => {
+    await simulate({ nodes: 2 }, async (world) => {
+      const { database, a, b } = await cachesOf(world);
+      database.loadMs = 1_000;
+      const slowLoads = Promise.all([b.get('k'), b.get('k')]);
+      database.price = -1;
+      await a.invalidate('k');
+      assert.deepEqual([await slowLoads, database.loads], [[1, 1], 1]);
+      await assert.rejects(b.get('k'), /down/);
+      database.price = 2;
+      assert.deepEqual([await b.get('k'), await b.get('k'), database.loads], [2, 2, 3]);
+      database.price = 3;
+      await b.invalidate('k');
+      assert.equal(await b.get('k'), 3);
+    });
+  },
+);
 
 slow("the manual's recipe drops a key on the writer at once, and then on the others", async () => {
   await simulate({ nodes: 2 }, async (world) => {

@@ -119,12 +119,15 @@ slow('the smaller side of a partition confirms nothing, although it has two repl
   });
 });
 
-slow('with REPLICAS, an old replica that is killed after its successor has started blocks no write', async () => {
-  const play = async (service: Service, world: World): Promise<void> => {
-    await service.scaleTo(2);
-    service.killOldest();
-    await world.sleep(MINUTE_MS / 2);
-    await assertConfirmed(service, 'on');
-  };
-  await withService(1, play, { REPLICAS: '1' });
-});
+slow(
+  'with REPLICAS, an old replica that is killed after its successor has started blocks no write',
+  async () => {
+    const play = async (service: Service, world: World): Promise<void> => {
+      await service.scaleTo(2);
+      service.killOldest();
+      await world.sleep(MINUTE_MS / 2);
+      await assertConfirmed(service, 'on');
+    };
+    await withService(1, play, { REPLICAS: '1' });
+  },
+);

@@ -605,7 +605,8 @@ slow('a hung handler fills only its own service, and only until its callers have
       told.join('\n'),
       /^WARN_LIMIT the service hung .*\nWARN_LISTENER .* service hung /,
     );
-  }));
+  }),
+);
 
 test('a schema that answers with a promise when it throws tells its own error', () =>
   Stage.run(({ here }) => {

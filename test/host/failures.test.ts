@@ -264,7 +264,8 @@ slow('unreadable states in many topics hide neither a table nor a channel', () =
       warnings.slice(64).map(({ fields }) => fields['table'] ?? fields['channel']),
       ['cards', 'sales'],
     );
-  }));
+  }),
+);
 
 test('a write warns if its schema only asserts, but not if it filters', () =>
   withLogger(({ network, warnings }) => {
@@ -343,18 +344,21 @@ test('the caller learns which field of its request was unreadable', () =>
     );
   }));
 
-slow('each distinct failure of a source of seeds is reported, whatever it throws, and repeats are counted', () =>
-  withLogger(async ({ db, sleep, warnings }) => {
-    const errors = [new Error('down'), new Error('down'), Object.create(null) as Error];
-    let round = 0;
-    await db.join(every(5_000, () => Promise.reject(errors[round++ % 3]!)));
-    await sleep(80_000);
-    const reports = warnings
-      .filter(({ code }) => code === 'WARN_SEEDS')
-      .map(({ fields }) => fields);
-    assert.deepEqual(
-      reports.slice(0, 3).map(({ error }) => error),
-      errors,
-    );
-    assert.ok(reports.some(({ repeated }) => repeated !== undefined));
-  }));
+slow(
+  'each distinct failure of a source of seeds is reported, whatever it throws, and repeats are counted',
+  () =>
+    withLogger(async ({ db, sleep, warnings }) => {
+      const errors = [new Error('down'), new Error('down'), Object.create(null) as Error];
+      let round = 0;
+      await db.join(every(5_000, () => Promise.reject(errors[round++ % 3]!)));
+      await sleep(80_000);
+      const reports = warnings
+        .filter(({ code }) => code === 'WARN_SEEDS')
+        .map(({ fields }) => fields);
+      assert.deepEqual(
+        reports.slice(0, 3).map(({ error }) => error),
+        errors,
+      );
+      assert.ok(reports.some(({ repeated }) => repeated !== undefined));
+    }),
+);

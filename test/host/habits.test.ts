@@ -18,25 +18,28 @@ function warningsOf({ db }: SimNode, wanted: string): Warning[] {
 
 const keyOf = (fill: number): Uint8Array => new Uint8Array(32).fill(fill);
 
-slow('the first key of a member with peers raises a note on how to turn on encryption', async () => {
-  await simulate({}, async (world) => {
-    const nodes = [await world.spawn(), await world.spawn(), await world.spawn({ join: false })];
-    const warnings = nodes.map((node) => warningsOf(node, 'WARN_USAGE'));
-    const [adds, replaces, alone] = nodes.map(({ db }) => db.keyring);
-    adds!.add(keyOf(1));
-    replaces!.replaceKeys([keyOf(1)], keyOf(1));
-    alone!.add(keyOf(1));
-    await world.sleep(70_000);
-    adds!.add(keyOf(2));
-    await world.sleep(1);
-    assert.deepEqual(
-      warnings.map(({ length }) => length),
-      [1, 1, 0],
-    );
-    assert.match(warnings[0]![0]!.message, /cut off .*keys\.md#turn-on-encryption/);
-    assert.equal(adds!.list().length, 2);
-  });
-});
+slow(
+  'the first key of a member with peers raises a note on how to turn on encryption',
+  async () => {
+    await simulate({}, async (world) => {
+      const nodes = [await world.spawn(), await world.spawn(), await world.spawn({ join: false })];
+      const warnings = nodes.map((node) => warningsOf(node, 'WARN_USAGE'));
+      const [adds, replaces, alone] = nodes.map(({ db }) => db.keyring);
+      adds!.add(keyOf(1));
+      replaces!.replaceKeys([keyOf(1)], keyOf(1));
+      alone!.add(keyOf(1));
+      await world.sleep(70_000);
+      adds!.add(keyOf(2));
+      await world.sleep(1);
+      assert.deepEqual(
+        warnings.map(({ length }) => length),
+        [1, 1, 0],
+      );
+      assert.match(warnings[0]![0]!.message, /cut off .*keys\.md#turn-on-encryption/);
+      assert.equal(adds!.list().length, 2);
+    });
+  },
+);
 
 test('a value that a codec refuses is reported with its key, unless the keys are secrets', async () => {
   const codec = json((value) => {
@@ -68,29 +71,32 @@ test('a value that a codec refuses is reported with its key, unless the keys are
   }
 });
 
-slow('a seed in the form of another program, or with a variable, gets a warning that names the right form', async () => {
-  for (const [seed, expected] of [
-    ['dns+shop.internal:7946', /"dns\+shop.internal" .* write NAME or NAME:PORT/],
-    ['dns:shop.internal', /write NAME or NAME:PORT/],
-    ['dnssrv+_gossip._tcp.shop', /write srv:NAME/],
-    ['${SEEDS}', /"\$\{SEEDS\}" has a variable that was not expanded/],
-    ['${SEEDS:-shop}', /not expanded/],
-    ['$(SEEDS)', /not expanded/],
-    ['%SEEDS%', /not expanded/],
-    ['dns:7946', null],
-    ['dns-1.shop_net', null],
-  ] as const) {
-    await simulate({}, async (world) => {
-      const [first, node] = [await world.spawn(), await world.spawn({ join: false })];
-      const warnings = warningsOf(node, 'WARN_SEEDS');
-      await node.db.join(written(`${first.host},${seed}`, 'seeds'));
-      await world.sleep(5_000);
-      assert.equal(node.db.members().length, 2);
-      assert.equal(warnings.length, expected === null ? 0 : 1, seed);
-      if (expected !== null) assert.match(warnings[0]!.message, expected);
-    });
-  }
-});
+slow(
+  'a seed in the form of another program, or with a variable, gets a warning that names the right form',
+  async () => {
+    for (const [seed, expected] of [
+      ['dns+shop.internal:7946', /"dns\+shop.internal" .* write NAME or NAME:PORT/],
+      ['dns:shop.internal', /write NAME or NAME:PORT/],
+      ['dnssrv+_gossip._tcp.shop', /write srv:NAME/],
+      ['${SEEDS}', /"\$\{SEEDS\}" has a variable that was not expanded/],
+      ['${SEEDS:-shop}', /not expanded/],
+      ['$(SEEDS)', /not expanded/],
+      ['%SEEDS%', /not expanded/],
+      ['dns:7946', null],
+      ['dns-1.shop_net', null],
+    ] as const) {
+      await simulate({}, async (world) => {
+        const [first, node] = [await world.spawn(), await world.spawn({ join: false })];
+        const warnings = warningsOf(node, 'WARN_SEEDS');
+        await node.db.join(written(`${first.host},${seed}`, 'seeds'));
+        await world.sleep(5_000);
+        assert.equal(node.db.members().length, 2);
+        assert.equal(warnings.length, expected === null ? 0 : 1, seed);
+        if (expected !== null) assert.match(warnings[0]!.message, expected);
+      });
+    }
+  },
+);
 
 test('a fixed list of seeds gets that warning too, without a password', async () => {
   await simulate({}, async (world) => {

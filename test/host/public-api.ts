@@ -193,4 +193,3 @@ export function publicApi(): PublicApi {
   }
   return (known = walker.api);
 }
-

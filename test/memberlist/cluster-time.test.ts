@@ -66,21 +66,24 @@ for (const [what, aheadMs, warned] of [
   );
 }
 
-slow('a machine that slept for ten minutes corrects its time from the first packet it receives', async () => {
-  const { group, nodes, runtimes, warnings } = await memberlistsOf([0, 0, 0]);
-  for (const runtime of runtimes.slice(0, 2)) runtime.jumpClock(10 * MINUTE);
-  const isWhole = (): boolean => nodes.every(({ member }) => member.memberCount === 3);
-  group.runFor(2 * MINUTE);
-  assert.ok(isWhole());
-  const heard = counterOf(nodes[0]!, 'packets.received');
-  const refused = counterOf(nodes[0]!, 'packets.dropped.ERR_REPLAYED');
-  group.runFor(5 * MINUTE);
-  assert.ok(isWhole());
-  assert.ok(counterOf(nodes[0]!, 'packets.received') > heard + 100);
-  assert.equal(counterOf(nodes[0]!, 'packets.dropped.ERR_REPLAYED'), refused);
-  assert.deepEqual(warnings, ['WARN_CLOCK_BEHIND 2']);
-  await group.close();
-});
+slow(
+  'a machine that slept for ten minutes corrects its time from the first packet it receives',
+  async () => {
+    const { group, nodes, runtimes, warnings } = await memberlistsOf([0, 0, 0]);
+    for (const runtime of runtimes.slice(0, 2)) runtime.jumpClock(10 * MINUTE);
+    const isWhole = (): boolean => nodes.every(({ member }) => member.memberCount === 3);
+    group.runFor(2 * MINUTE);
+    assert.ok(isWhole());
+    const heard = counterOf(nodes[0]!, 'packets.received');
+    const refused = counterOf(nodes[0]!, 'packets.dropped.ERR_REPLAYED');
+    group.runFor(5 * MINUTE);
+    assert.ok(isWhole());
+    assert.ok(counterOf(nodes[0]!, 'packets.received') > heard + 100);
+    assert.equal(counterOf(nodes[0]!, 'packets.dropped.ERR_REPLAYED'), refused);
+    assert.deepEqual(warnings, ['WARN_CLOCK_BEHIND 2']);
+    await group.close();
+  },
+);
 
 slow('members with and without timestamps agree on membership and tables', async () => {
   const cluster = new Cluster();

@@ -13,32 +13,35 @@ import { NEEDS_UNIX } from '../support/systems.ts';
 
 const KEY = '07'.repeat(32);
 
-slow('the first start says once per file that its volume is not private, unless that is accepted', async () => {
-  for (const trustVolume of [false, true]) {
-    await simulate({ nodes: 1, config: { encryption: { keys: [KEY] } } }, async (world) => {
-      const files = new SmallVolume();
-      files.exposure = { problem: 'has the mode 0777', isWritableByAll: true };
-      const config = {
-        encryption: { keys: [KEY], keyFile: '/data/keys' },
-        rejoin: { peersFile: '/data/peers' },
-        tables: { trustVolume },
-      };
-      const { db } = await world.spawn({ files, config });
-      const told: string[] = [];
-      db.on('warning', ({ code, message }) => told.push(`${code} ${message}`));
-      await world.sleep(10_000);
-      await world.spawn();
-      await db.rotateKey();
-      await world.sleep(10_000);
-      assert.deepEqual(
-        told.map((line) => line.split(' ')[0]),
-        trustVolume ? [] : ['WARN_KEY_FILE', 'WARN_PEERS_FILE'],
-      );
-      for (const line of told)
-        assert.match(line, /0777.*next start.*file_mode=0600.*tables.trustVolume/);
-    });
-  }
-});
+slow(
+  'the first start says once per file that its volume is not private, unless that is accepted',
+  async () => {
+    for (const trustVolume of [false, true]) {
+      await simulate({ nodes: 1, config: { encryption: { keys: [KEY] } } }, async (world) => {
+        const files = new SmallVolume();
+        files.exposure = { problem: 'has the mode 0777', isWritableByAll: true };
+        const config = {
+          encryption: { keys: [KEY], keyFile: '/data/keys' },
+          rejoin: { peersFile: '/data/peers' },
+          tables: { trustVolume },
+        };
+        const { db } = await world.spawn({ files, config });
+        const told: string[] = [];
+        db.on('warning', ({ code, message }) => told.push(`${code} ${message}`));
+        await world.sleep(10_000);
+        await world.spawn();
+        await db.rotateKey();
+        await world.sleep(10_000);
+        assert.deepEqual(
+          told.map((line) => line.split(' ')[0]),
+          trustVolume ? [] : ['WARN_KEY_FILE', 'WARN_PEERS_FILE'],
+        );
+        for (const line of told)
+          assert.match(line, /0777.*next start.*file_mode=0600.*tables.trustVolume/);
+      });
+    }
+  },
+);
 
 test(
   'a key file and a peers file that every user can write to are read only with tables.trustVolume',

@@ -6,7 +6,12 @@ import { KEY_EVENTS, playRules } from '../../sim/rotations/rules.ts';
 import { quickOr, slow } from '../support/slow.ts';
 
 test('continuous key rotation loses no member and no write', async () => {
-  const outcome = await playRotations({ members: quickOr(5, 10), rotations: 25, lossRate: 0.2, seed: 21 });
+  const outcome = await playRotations({
+    members: quickOr(5, 10),
+    rotations: 25,
+    lossRate: 0.2,
+    seed: 21,
+  });
   assert.deepEqual(outcome.problems, []);
   assert.equal(outcome.wrongDeaths, 0);
   const { crashes, joins, sleeps, writes } = outcome;

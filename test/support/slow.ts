@@ -17,8 +17,8 @@ function declarer(isSlow: () => boolean): Declare {
 }
 
 /**
- * Declares a test that a quick run skips. Use it for a test that takes more than a quarter of a second of processor time,
- * unless it is the only one that shows a guarantee.
+ * Declares a test that a quick run skips. Use it for a test that takes more than a tenth of a second of processor time
+ * even with a smaller size from {@link quickOr}, unless it is the only one that shows a guarantee.
  */
 export const slow: Declare = declarer(() => true);
 

@@ -148,29 +148,32 @@ slow(
   },
 );
 
-slow('a drained gateway loses its agents to the others, and gets none until its weight is back', async () => {
-  await simulate({ nodes: 3 }, async (world) => {
-    const { fleet, gateways } = await served(world);
-    const agents = Array.from({ length: 30 }, (_, at) => fleet.connect(`a${at}`));
-    await world.until(() => connected(agents));
-    await world.sleep(2_000);
-    const reported = follow(world, gateways[1]!);
-    await gateways[0]!.gateway.drain({ overMs: 3_000 });
-    await world.sleep(3_000);
-    assert.ok(agents.every(({ gateway }) => gateway !== gateways[0]!.url));
-    assert.ok(connected(agents));
-    assert.equal(gateways[0]!.gateway.stats().agents, 0);
-    gateways[0]!.gateway.setWeight(1_000);
-    await world.sleep(500);
-    await gateways[1]!.gateway.drain();
-    await world.sleep(3_000);
-    assert.ok(gateways[0]!.gateway.stats().agents > 0);
-    assert.deepEqual(
-      reported.filter((line) => line.endsWith('down')),
-      [],
-    );
-  });
-});
+slow(
+  'a drained gateway loses its agents to the others, and gets none until its weight is back',
+  async () => {
+    await simulate({ nodes: 3 }, async (world) => {
+      const { fleet, gateways } = await served(world);
+      const agents = Array.from({ length: 30 }, (_, at) => fleet.connect(`a${at}`));
+      await world.until(() => connected(agents));
+      await world.sleep(2_000);
+      const reported = follow(world, gateways[1]!);
+      await gateways[0]!.gateway.drain({ overMs: 3_000 });
+      await world.sleep(3_000);
+      assert.ok(agents.every(({ gateway }) => gateway !== gateways[0]!.url));
+      assert.ok(connected(agents));
+      assert.equal(gateways[0]!.gateway.stats().agents, 0);
+      gateways[0]!.gateway.setWeight(1_000);
+      await world.sleep(500);
+      await gateways[1]!.gateway.drain();
+      await world.sleep(3_000);
+      assert.ok(gateways[0]!.gateway.stats().agents > 0);
+      assert.deepEqual(
+        reported.filter((line) => line.endsWith('down')),
+        [],
+      );
+    });
+  },
+);
 
 slow('the leader answers requests, and agents stay connected when it changes', async () => {
   await simulate({ nodes: 3 }, async (world) => {
@@ -329,25 +332,28 @@ slow('reconnecting agents choose gateways by their latest weights', async () => 
   });
 });
 
-slow('after a failover a gateway accepts the agents first and publishes them within a second', async () => {
-  await simulate({ nodes: 2 }, async (world) => {
-    const { fleet, gateways } = await served(world);
-    const agents = Array.from({ length: 100 }, (_, at) =>
-      fleet.connect(`a${at}`, { gateways: [gateways[0]!.url] }),
-    );
-    await world.sleep(2_000);
-    const reported = follow(world, gateways[1]!);
-    const moved = (): number =>
-      gateways[1]!.gateway.agents.list().filter(({ gateway }) => gateway === 'n2').length;
-    fleet.sockets.kill(gateways[0]!);
-    await world.sleep(200);
-    assert.ok(connected(agents) && moved() < 100);
-    await world.sleep(1_000);
-    assert.equal(moved(), 100);
-    await world.sleep(60_000);
-    assert.ok(reported.every((line) => line.endsWith('up')));
-  });
-});
+slow(
+  'after a failover a gateway accepts the agents first and publishes them within a second',
+  async () => {
+    await simulate({ nodes: 2 }, async (world) => {
+      const { fleet, gateways } = await served(world);
+      const agents = Array.from({ length: 100 }, (_, at) =>
+        fleet.connect(`a${at}`, { gateways: [gateways[0]!.url] }),
+      );
+      await world.sleep(2_000);
+      const reported = follow(world, gateways[1]!);
+      const moved = (): number =>
+        gateways[1]!.gateway.agents.list().filter(({ gateway }) => gateway === 'n2').length;
+      fleet.sockets.kill(gateways[0]!);
+      await world.sleep(200);
+      assert.ok(connected(agents) && moved() < 100);
+      await world.sleep(1_000);
+      assert.equal(moved(), 100);
+      await world.sleep(60_000);
+      assert.ok(reported.every((line) => line.endsWith('up')));
+    });
+  },
+);
 
 test('authorize sees the claimed id and decides the real one', async () => {
   await simulate({ nodes: 1 }, async (world) => {

@@ -119,28 +119,32 @@ slow('a leader that is no member, or runs no gateway, is unknown after 30 s', as
   }
 });
 
-slow('requests wait through a handover in which gateways disagree, and run once and in order', async () => {
-  await simulate({ nodes: 3 }, async (world) => {
-    const believed: Record<string, string | undefined> = { n1: 'n2', n2: 'n2', n3: 'n2' };
-    const ran: unknown[] = [];
-    const fleet = new SimFleet(world, { onRequest: (_, body) => ran.push(body) });
-    for (const node of world.nodes) await fleet.serve(node, { leader: () => believed[node.name] });
-    await world.sleep(1_000);
-    const agent = fleet.connect('ann', { gateways: [fleet.gateways[0]!.url] });
-    await agent.request(0);
-    believed['n2'] = believed['n3'] = undefined;
-    const asked = [1, 2, 3].map((body) => agent.request(body));
-    await world.sleep(3_000);
-    believed['n1'] = undefined;
-    await world.sleep(3_000);
-    asked.push(agent.request(4));
-    await world.sleep(9_000);
-    assert.equal(fleet.gateways[0]?.gateway.stats().heldRequests, 4);
-    believed['n1'] = believed['n3'] = 'n3';
-    await Promise.all(asked);
-    assert.deepEqual(ran, [0, 1, 2, 3, 4]);
-  });
-});
+slow(
+  'requests wait through a handover in which gateways disagree, and run once and in order',
+  async () => {
+    await simulate({ nodes: 3 }, async (world) => {
+      const believed: Record<string, string | undefined> = { n1: 'n2', n2: 'n2', n3: 'n2' };
+      const ran: unknown[] = [];
+      const fleet = new SimFleet(world, { onRequest: (_, body) => ran.push(body) });
+      for (const node of world.nodes)
+        await fleet.serve(node, { leader: () => believed[node.name] });
+      await world.sleep(1_000);
+      const agent = fleet.connect('ann', { gateways: [fleet.gateways[0]!.url] });
+      await agent.request(0);
+      believed['n2'] = believed['n3'] = undefined;
+      const asked = [1, 2, 3].map((body) => agent.request(body));
+      await world.sleep(3_000);
+      believed['n1'] = undefined;
+      await world.sleep(3_000);
+      asked.push(agent.request(4));
+      await world.sleep(9_000);
+      assert.equal(fleet.gateways[0]?.gateway.stats().heldRequests, 4);
+      believed['n1'] = believed['n3'] = 'n3';
+      await Promise.all(asked);
+      assert.deepEqual(ran, [0, 1, 2, 3, 4]);
+    });
+  },
+);
 
 test('a held request does not run once its agent is gone', async () => {
   await simulate({ nodes: 1 }, async (world) => {

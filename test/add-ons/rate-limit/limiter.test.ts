@@ -38,21 +38,24 @@ test('counts start again in the next window', async () => {
   });
 });
 
-slow("a dead member's hits count on, also for members that start later, and after every member was replaced", async () => {
-  await simulate({ seed: 3, nodes: 3 }, async (world) => {
-    for (const limiter of await limitersOf(world)) {
-      for (let i = 0; i < 1_000; i += 1) limiter.hit(`k${i}`);
-    }
-    await world.sleep(100);
-    for (const [at, node] of [...world.nodes].entries()) {
-      node.crash();
-      const limiter = await limiterOn((await world.restart(node)).db);
-      await world.sleep(3_000);
-      assert.deepEqual([limiter.hit('k0'), limiter.get('k999')], [4 + at, 3]);
+slow(
+  "a dead member's hits count on, also for members that start later, and after every member was replaced",
+  async () => {
+    await simulate({ seed: 3, nodes: 3 }, async (world) => {
+      for (const limiter of await limitersOf(world)) {
+        for (let i = 0; i < 1_000; i += 1) limiter.hit(`k${i}`);
+      }
       await world.sleep(100);
-    }
-  });
-});
+      for (const [at, node] of [...world.nodes].entries()) {
+        node.crash();
+        const limiter = await limiterOn((await world.restart(node)).db);
+        await world.sleep(3_000);
+        assert.deepEqual([limiter.hit('k0'), limiter.get('k999')], [4 + at, 3]);
+        await world.sleep(100);
+      }
+    });
+  },
+);
 
 slow('a member that starts just as another goes gets its hits from the rest', async () => {
   const ends: Record<string, (world: World, node: SimNode) => unknown> = {
@@ -253,16 +256,19 @@ slow('a limiter that takes no hits sends nothing', async () => {
   });
 });
 
-slow('a last hit that is lost between two healthy members arrives when their path is back', async () => {
-  await simulate({ seed: 15, nodes: 4 }, async (world) => {
-    const [a, b] = await limitersOf(world);
-    let losses = 0;
-    world.node('n1').db.node.onMessagesLost(() => (losses += 1));
-    world.cut('n1', 'n2');
-    a.hit('ann', 3);
-    await world.sleep(40_000);
-    assert.ok(losses > 0);
-    world.heal();
-    await world.until(() => b.get('ann') === 3);
-  });
-});
+slow(
+  'a last hit that is lost between two healthy members arrives when their path is back',
+  async () => {
+    await simulate({ seed: 15, nodes: 4 }, async (world) => {
+      const [a, b] = await limitersOf(world);
+      let losses = 0;
+      world.node('n1').db.node.onMessagesLost(() => (losses += 1));
+      world.cut('n1', 'n2');
+      a.hit('ann', 3);
+      await world.sleep(40_000);
+      assert.ok(losses > 0);
+      world.heal();
+      await world.until(() => b.get('ann') === 3);
+    });
+  },
+);

@@ -28,53 +28,59 @@ async function storeOf(
 for (const sliding of [false, true]) {
   const kind = sliding ? 'sliding' : 'fixed';
 
-  slow(`in a ${kind} window, a client that waits as long as it is told is served at any member`, async () => {
-    await simulate({ seed: 1, nodes: 3 }, async (world) => {
-      const limiters = await limitersOf(world, { ...SLIDING, sliding });
-      const client = async ([limit, cost]: readonly [number, number]): Promise<void> => {
-        const endsAt = world.now + 5 * WINDOW_MS;
-        let refusals = 0;
-        for (let turn = 0, hasWaited = false; world.now < endsAt; turn += 1) {
-          const { isAllowed, retryAfterMs } = limiters[turn % 3]!.consume(limit, limit, cost);
-          assert.ok(isAllowed || !hasWaited, `refused again at a limit of ${limit}`);
-          hasWaited = !isAllowed;
-          refusals += Number(hasWaited);
-          await world.sleep(isAllowed ? 40 : retryAfterMs);
-        }
-        assert.ok(refusals >= 4);
-      };
-      const clients = [
-        [1, 1],
-        [2, 1],
-        [7, 3],
-        [20, 1],
-      ] as const;
-      await Promise.all(clients.map(client));
-    });
-  });
+  slow(
+    `in a ${kind} window, a client that waits as long as it is told is served at any member`,
+    async () => {
+      await simulate({ seed: 1, nodes: 3 }, async (world) => {
+        const limiters = await limitersOf(world, { ...SLIDING, sliding });
+        const client = async ([limit, cost]: readonly [number, number]): Promise<void> => {
+          const endsAt = world.now + 5 * WINDOW_MS;
+          let refusals = 0;
+          for (let turn = 0, hasWaited = false; world.now < endsAt; turn += 1) {
+            const { isAllowed, retryAfterMs } = limiters[turn % 3]!.consume(limit, limit, cost);
+            assert.ok(isAllowed || !hasWaited, `refused again at a limit of ${limit}`);
+            hasWaited = !isAllowed;
+            refusals += Number(hasWaited);
+            await world.sleep(isAllowed ? 40 : retryAfterMs);
+          }
+          assert.ok(refusals >= 4);
+        };
+        const clients = [
+          [1, 1],
+          [2, 1],
+          [7, 3],
+          [20, 1],
+        ] as const;
+        await Promise.all(clients.map(client));
+      });
+    },
+  );
 
-  slow(`in a ${kind} window, steady overload is served 90 % of the limit or more, and no more than the limit`, async () => {
-    await simulate({ seed: 2, nodes: 3 }, async (world) => {
-      const limiters = await limitersOf(world, { ...SLIDING, sliding });
-      await world.sleep(limiters[0].remainingMs);
-      const client = async ([limit, load]: readonly [number, number]): Promise<void> => {
-        let served = 0;
-        for (let turn = 0; turn < WINDOWS * limit * load; turn += 1) {
-          served += Number(limiters[turn % 3]!.consume(`${limit} ${load}`, limit).isAllowed);
-          await world.sleep(WINDOW_MS / limit / load);
-        }
-        const share = served / WINDOWS / limit;
-        assert.ok(share >= 0.9 && share <= 1, `${share} of ${limit}, at ${load} times that`);
-      };
-      const clients = [
-        [50, 1.02],
-        [10, 2],
-        [1, 3],
-        [3, 20],
-      ] as const;
-      await Promise.all(clients.map(client));
-    });
-  });
+  slow(
+    `in a ${kind} window, steady overload is served 90 % of the limit or more, and no more than the limit`,
+    async () => {
+      await simulate({ seed: 2, nodes: 3 }, async (world) => {
+        const limiters = await limitersOf(world, { ...SLIDING, sliding });
+        await world.sleep(limiters[0].remainingMs);
+        const client = async ([limit, load]: readonly [number, number]): Promise<void> => {
+          let served = 0;
+          for (let turn = 0; turn < WINDOWS * limit * load; turn += 1) {
+            served += Number(limiters[turn % 3]!.consume(`${limit} ${load}`, limit).isAllowed);
+            await world.sleep(WINDOW_MS / limit / load);
+          }
+          const share = served / WINDOWS / limit;
+          assert.ok(share >= 0.9 && share <= 1, `${share} of ${limit}, at ${load} times that`);
+        };
+        const clients = [
+          [50, 1.02],
+          [10, 2],
+          [1, 3],
+          [3, 20],
+        ] as const;
+        await Promise.all(clients.map(client));
+      });
+    },
+  );
 }
 
 test('consume() counts no hit that is too large, and refuses a limit that is no number', async () => {

@@ -21,25 +21,30 @@ const secretOf = (byte: number): Uint8Array => longLivedSecret((bytes) => bytes.
 const KEY = longLivedKeys(secretOf(1), secretOf(2)).ofDialler;
 const hex = (bytes: Uint8Array): string => Buffer.from(bytes).toString('hex');
 
-slow('leaving out, repeating or swapping any record of a long stream is noticed at that record', () => {
-  const sealer = new RecordSealer(KEY);
-  const sizes = [800, 800, 800, 800, 20, 900, 0, 1_500, 20];
-  const stream = Array.from({ length: 60 }, (_, i) => sealer.seal([new Uint8Array(sizes[i % 9]!)]));
-  for (let at = 0; at + 1 < stream.length; at += 1) {
-    const [record, next] = [stream[at]!, stream[at + 1]!];
-    const before = stream.slice(0, at);
-    const changes = [
-      { accepted: before, rest: [next] },
-      { accepted: [...before, record], rest: [record, next] },
-      { accepted: before, rest: [next, record] },
-    ];
-    for (const { accepted, rest } of changes) {
-      const opener = new RecordOpener(KEY);
-      assert.equal(opener.push(Buffer.concat(accepted)).length, accepted.length);
-      assert.throws(() => opener.push(rest[0]!), { code: 'ERR_KEY_MISMATCH' });
+slow(
+  'leaving out, repeating or swapping any record of a long stream is noticed at that record',
+  () => {
+    const sealer = new RecordSealer(KEY);
+    const sizes = [800, 800, 800, 800, 20, 900, 0, 1_500, 20];
+    const stream = Array.from({ length: 60 }, (_, i) =>
+      sealer.seal([new Uint8Array(sizes[i % 9]!)]),
+    );
+    for (let at = 0; at + 1 < stream.length; at += 1) {
+      const [record, next] = [stream[at]!, stream[at + 1]!];
+      const before = stream.slice(0, at);
+      const changes = [
+        { accepted: before, rest: [next] },
+        { accepted: [...before, record], rest: [record, next] },
+        { accepted: before, rest: [next, record] },
+      ];
+      for (const { accepted, rest } of changes) {
+        const opener = new RecordOpener(KEY);
+        assert.equal(opener.push(Buffer.concat(accepted)).length, accepted.length);
+        assert.throws(() => opener.push(rest[0]!), { code: 'ERR_KEY_MISMATCH' });
+      }
     }
-  }
-});
+  },
+);
 
 test('the cipher of release 0.2 is used only if a secret lacks the mark', () => {
   const [marked, plain] = [secretOf(1), new Uint8Array(32).fill(1)];

@@ -40,69 +40,80 @@ test('five nodes that start together find each other within 2 s', async () => {
   });
 });
 
-slow('heartbeats write nothing; a node is deregistered on leave, or a ttl after a crash', async () => {
-  await simulate({}, async (world) => {
-    const fake = new FakeEtcd(world.network.clock);
-    const options = { heartbeatMs: 10_000, ttlMs: 30_000 };
-    const [first, second, third] = [
-      await spawn(world, fake, options),
-      await spawn(world, fake, options),
-      await spawn(world, fake, options),
-    ];
-    await world.sleep(1_000);
-    fake.calls.length = 0;
-    await world.sleep(20_000);
-    assert.deepEqual(new Set(fake.calls), new Set(['leaseKeepAlive']));
-    assert.ok(fake.calls.length >= 6 && fake.calls.length <= 9, String(fake.calls.length));
+slow(
+  'heartbeats write nothing; a node is deregistered on leave, or a ttl after a crash',
+  async () => {
+    await simulate({}, async (world) => {
+      const fake = new FakeEtcd(world.network.clock);
+      const options = { heartbeatMs: 10_000, ttlMs: 30_000 };
+      const [first, second, third] = [
+        await spawn(world, fake, options),
+        await spawn(world, fake, options),
+        await spawn(world, fake, options),
+      ];
+      await world.sleep(1_000);
+      fake.calls.length = 0;
+      await world.sleep(20_000);
+      assert.deepEqual(new Set(fake.calls), new Set(['leaseKeepAlive']));
+      assert.ok(fake.calls.length >= 6 && fake.calls.length <= 9, String(fake.calls.length));
 
-    await second.node.db.leave();
-    assert.equal(fake.get('networkdb/live/n2'), null);
-    third.node.crash();
-    await world.sleep(15_000);
-    assert.notEqual(fake.get('networkdb/live/n3'), null);
-    await world.sleep(16_000);
-    assert.equal(fake.get('networkdb/live/n3'), null);
+      await second.node.db.leave();
+      assert.equal(fake.get('networkdb/live/n2'), null);
+      third.node.crash();
+      await world.sleep(15_000);
+      assert.notEqual(fake.get('networkdb/live/n3'), null);
+      await world.sleep(16_000);
+      assert.equal(fake.get('networkdb/live/n3'), null);
 
-    const list = await first.store.nodes();
-    assert.deepEqual(
-      [...list].map(({ name, status }) => `${name} ${status}`),
-      ['n1 up', 'n2 down', 'n3 down'],
-    );
-    assert.equal(await first.store.forget('n1'), false, 'forget() should refuse a node that is up');
-    assert.equal(await first.store.forget('n2'), true);
-    assert.equal(
-      await first.store.forget('n2'),
-      false,
-      'forget() should return false for an unlisted node',
-    );
-    assert.equal((await first.store.nodes()).length, 2);
-  });
-});
+      const list = await first.store.nodes();
+      assert.deepEqual(
+        [...list].map(({ name, status }) => `${name} ${status}`),
+        ['n1 up', 'n2 down', 'n3 down'],
+      );
+      assert.equal(
+        await first.store.forget('n1'),
+        false,
+        'forget() should refuse a node that is up',
+      );
+      assert.equal(await first.store.forget('n2'), true);
+      assert.equal(
+        await first.store.forget('n2'),
+        false,
+        'forget() should return false for an unlisted node',
+      );
+      assert.equal((await first.store.nodes()).length, 2);
+    });
+  },
+);
 
-slow('the cluster survives an etcd outage, and nodes register again even if etcd lost its data', async () => {
-  await simulate({}, async (world) => {
-    const fake = new FakeEtcd(world.network.clock);
-    const nodes = [await spawn(world, fake), await spawn(world, fake)];
-    await world.until(() => world.hasOneView());
-    fake.isAway = true;
-    fake.wake();
-    await world.sleep(120_000);
-    assert.ok(world.hasOneView());
-    for (const { warnings } of nodes) {
-      const [warning] = warnings;
-      assert.equal(warning?.code, 'WARN_SEEDS');
-      assert.match(warning.message, /etcd is away; the cluster keeps running without etcd/);
-      assert.ok(warnings.length <= 3, 'expected at most one warning a minute');
-    }
-    fake.wipe();
-    fake.isAway = false;
-    const isBack = (): boolean => ['n1', 'n2'].every((name) => fake.get(`networkdb/live/${name}`));
-    await world.until(isBack, { withinMs: 10_000, what: 'both are registered' });
-    const late = await spawn(world, fake);
-    await world.until(() => world.hasOneView(), { withinMs: 2_000 });
-    assert.equal(late.node.db.members().length, 3);
-  });
-});
+slow(
+  'the cluster survives an etcd outage, and nodes register again even if etcd lost its data',
+  async () => {
+    await simulate({}, async (world) => {
+      const fake = new FakeEtcd(world.network.clock);
+      const nodes = [await spawn(world, fake), await spawn(world, fake)];
+      await world.until(() => world.hasOneView());
+      fake.isAway = true;
+      fake.wake();
+      await world.sleep(120_000);
+      assert.ok(world.hasOneView());
+      for (const { warnings } of nodes) {
+        const [warning] = warnings;
+        assert.equal(warning?.code, 'WARN_SEEDS');
+        assert.match(warning.message, /etcd is away; the cluster keeps running without etcd/);
+        assert.ok(warnings.length <= 3, 'expected at most one warning a minute');
+      }
+      fake.wipe();
+      fake.isAway = false;
+      const isBack = (): boolean =>
+        ['n1', 'n2'].every((name) => fake.get(`networkdb/live/${name}`));
+      await world.until(isBack, { withinMs: 10_000, what: 'both are registered' });
+      const late = await spawn(world, fake);
+      await world.until(() => world.hasOneView(), { withinMs: 2_000 });
+      assert.equal(late.node.db.members().length, 3);
+    });
+  },
+);
 
 test('a node starts while etcd is down, and finds the others when it is back', async () => {
   await simulate({}, async (world) => {

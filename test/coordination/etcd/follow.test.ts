@@ -104,25 +104,28 @@ test('follow() warns once each time it can no longer list its prefix, and goes o
   }
 });
 
-slow('follow() warns each time its prefix grows past the size of an answer, and goes on yielding', async () => {
-  const at = new VirtualStore();
-  const warnings: string[] = [];
-  const store = new Etcd({ ...at.parts, warn: (code, text) => warnings.push(`${code} ${text}`) });
-  const large = 'x'.repeat(9 * 2 ** 20);
-  const { seen } = follow({ store });
-  await at.pass(1);
-  for (const [key, value, count] of [
-    ['a', large, 0],
-    ['b', large, 1],
-    ['c', '1', 1],
-    ['b', '1', 1],
-    ['b', large, 2],
-  ] as const) {
-    at.fake.put(`shop/${key}`, value);
+slow(
+  'follow() warns each time its prefix grows past the size of an answer, and goes on yielding',
+  async () => {
+    const at = new VirtualStore();
+    const warnings: string[] = [];
+    const store = new Etcd({ ...at.parts, warn: (code, text) => warnings.push(`${code} ${text}`) });
+    const large = 'x'.repeat(9 * 2 ** 20);
+    const { seen } = follow({ store });
     await at.pass(1);
-    assert.equal(warnings.length, count);
-  }
-  assert.equal(seen.length, 6);
-  assert.match(warnings[0] ?? '', /^WARN_LIMIT follow\("shop\/"\).* 16 MiB.*next reconnect/);
-  store.close();
-});
+    for (const [key, value, count] of [
+      ['a', large, 0],
+      ['b', large, 1],
+      ['c', '1', 1],
+      ['b', '1', 1],
+      ['b', large, 2],
+    ] as const) {
+      at.fake.put(`shop/${key}`, value);
+      await at.pass(1);
+      assert.equal(warnings.length, count);
+    }
+    assert.equal(seen.length, 6);
+    assert.match(warnings[0] ?? '', /^WARN_LIMIT follow\("shop\/"\).* 16 MiB.*next reconnect/);
+    store.close();
+  },
+);

@@ -44,32 +44,35 @@ class Registry {
   }
 }
 
-slow("with silentSeeds: 'wait', a member that cannot register waits for the tables, and says why", async () => {
-  await simulate({}, async (world) => {
-    const registry = new Registry(world);
-    const first = await registry.start(WAIT);
-    await first.network.ready({ timeoutMs: 100 });
-    first.flags.set('k', 'kept');
-    registry.refuses = () => true;
-    const second = await registry.start(WAIT);
-    await second.network.ready({ timeoutMs: 100 });
-    await first.node.stop();
-    const third = await registry.start(WAIT);
-    await assert.rejects(
-      third.network.ready({ timeoutMs: 60_000 }),
-      /cannot register in etcd \(database space exceeded/,
-    );
+slow(
+  "with silentSeeds: 'wait', a member that cannot register waits for the tables, and says why",
+  async () => {
+    await simulate({}, async (world) => {
+      const registry = new Registry(world);
+      const first = await registry.start(WAIT);
+      await first.network.ready({ timeoutMs: 100 });
+      first.flags.set('k', 'kept');
+      registry.refuses = () => true;
+      const second = await registry.start(WAIT);
+      await second.network.ready({ timeoutMs: 100 });
+      await first.node.stop();
+      const third = await registry.start(WAIT);
+      await assert.rejects(
+        third.network.ready({ timeoutMs: 60_000 }),
+        /cannot register in etcd \(database space exceeded/,
+      );
 
-    // After the repair, the new member happens to register before the one that has the tables.
-    registry.refuses = (name) => {
-      if (name !== third.node.name) return true;
-      registry.refuses = () => false;
-      return false;
-    };
-    await third.network.ready({ timeoutMs: 20_000 });
-    assert.equal(third.flags.get('k'), 'kept');
-  });
-});
+      // After the repair, the new member happens to register before the one that has the tables.
+      registry.refuses = (name) => {
+        if (name !== third.node.name) return true;
+        registry.refuses = () => false;
+        return false;
+      };
+      await third.network.ready({ timeoutMs: 20_000 });
+      assert.equal(third.flags.get('k'), 'kept');
+    });
+  },
+);
 
 test('the record of an earlier process is no registration, also among several sources', async () => {
   await simulate({}, async (world) => {

@@ -28,22 +28,25 @@ slow('a save that fails names no id, and one that is too large raises a warning'
   });
 });
 
-slow('a login under a destroyed id raises a warning, and a request that overlapped the logout is only logged', async () => {
-  await simulate({ nodes: 3 }, async (world) => {
-    const warnings = warningsOf(world);
-    const [a, b] = await storesOf(world);
-    await a.set(ID, data('ada'));
-    const loaded = await b.load(ID);
-    await a.destroy(ID);
-    await b.set(ID, loaded);
-    assert.match(world.trace.toText(), /its session was logged out meanwhile/);
-    assert.equal(warnings.length, 0);
-    await b.set(ID, data('ada'));
-    assert.match(warnings.join(), /WARN_USAGE[^]*its id has been destroyed.*genid/);
-    assert.doesNotMatch(warnings.join(), /secret-id/);
-    assert.equal(await b.user(ID), undefined);
-  });
-});
+slow(
+  'a login under a destroyed id raises a warning, and a request that overlapped the logout is only logged',
+  async () => {
+    await simulate({ nodes: 3 }, async (world) => {
+      const warnings = warningsOf(world);
+      const [a, b] = await storesOf(world);
+      await a.set(ID, data('ada'));
+      const loaded = await b.load(ID);
+      await a.destroy(ID);
+      await b.set(ID, loaded);
+      assert.match(world.trace.toText(), /its session was logged out meanwhile/);
+      assert.equal(warnings.length, 0);
+      await b.set(ID, data('ada'));
+      assert.match(warnings.join(), /WARN_USAGE[^]*its id has been destroyed.*genid/);
+      assert.doesNotMatch(warnings.join(), /secret-id/);
+      assert.equal(await b.user(ID), undefined);
+    });
+  },
+);
 
 slow('a warning about an entry of a session names no id', async () => {
   const tables = { reapEntryMs: 4_000, reapPeriodMs: 1_000 };

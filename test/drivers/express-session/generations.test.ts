@@ -46,21 +46,24 @@ test('of calls at one member, none gets past a regeneration or a logout in the s
   });
 });
 
-slow('a later save by a member that missed a regeneration does not revive the old generation', async () => {
-  await simulate({ nodes: 3 }, async (world) => {
-    const stores = await storesOf(world);
-    const [a, , c] = stores;
-    await a.set('s', generation('g1', 'ada'));
-    world.partition([['n3']]);
-    await a.compareAndSet('s', 'g1', generation('g2', 'guest'));
-    for (let saves = 0; saves < 5; saves += 1)
-      await c.compareAndSet('s', 'g1', generation('g1', 'ada'));
-    world.heal();
-    await world.sleep(40_000);
-    assert.deepEqual(await usersAt(stores, 's'), Array(3).fill(undefined));
-    assert.deepEqual(await a.all(), []);
-  });
-});
+slow(
+  'a later save by a member that missed a regeneration does not revive the old generation',
+  async () => {
+    await simulate({ nodes: 3 }, async (world) => {
+      const stores = await storesOf(world);
+      const [a, , c] = stores;
+      await a.set('s', generation('g1', 'ada'));
+      world.partition([['n3']]);
+      await a.compareAndSet('s', 'g1', generation('g2', 'guest'));
+      for (let saves = 0; saves < 5; saves += 1)
+        await c.compareAndSet('s', 'g1', generation('g1', 'ada'));
+      world.heal();
+      await world.sleep(40_000);
+      assert.deepEqual(await usersAt(stores, 's'), Array(3).fill(undefined));
+      assert.deepEqual(await a.all(), []);
+    });
+  },
+);
 
 test('a replaced generation stays invalid however far a slower member has extended it', async () => {
   await simulate({ nodes: 2 }, async (world) => {
@@ -119,18 +122,21 @@ slow('at maxEntries, a session that every member has can still be regenerated', 
   });
 });
 
-slow('at maxBytes, a save fails and changes nothing, and a regeneration fails and ends the old generation', async () => {
-  await simulate({ nodes: 3, config: { limits: { maxBytes: 5_000 } } }, async (world) => {
-    warningsOf(world);
-    const stores = await storesOf(world);
-    const [a] = stores;
-    await a.set('s', generation('g1', 'ada'));
-    await fillBytes(world);
-    const full = { code: 'ERR_TABLES_FULL' };
-    await assert.rejects(a.compareAndSet('s', 'g1', generation('g1', 'ada lovelace')), full);
-    assert.deepEqual(await usersAt(stores, 's'), Array(3).fill('ada'));
-    await assert.rejects(a.compareAndSet('s', 'g1', generation('g2', 'ada lovelace')), full);
-    await world.sleep(1_000);
-    assert.deepEqual(await usersAt(stores, 's'), Array(3).fill(undefined));
-  });
-});
+slow(
+  'at maxBytes, a save fails and changes nothing, and a regeneration fails and ends the old generation',
+  async () => {
+    await simulate({ nodes: 3, config: { limits: { maxBytes: 5_000 } } }, async (world) => {
+      warningsOf(world);
+      const stores = await storesOf(world);
+      const [a] = stores;
+      await a.set('s', generation('g1', 'ada'));
+      await fillBytes(world);
+      const full = { code: 'ERR_TABLES_FULL' };
+      await assert.rejects(a.compareAndSet('s', 'g1', generation('g1', 'ada lovelace')), full);
+      assert.deepEqual(await usersAt(stores, 's'), Array(3).fill('ada'));
+      await assert.rejects(a.compareAndSet('s', 'g1', generation('g2', 'ada lovelace')), full);
+      await world.sleep(1_000);
+      assert.deepEqual(await usersAt(stores, 's'), Array(3).fill(undefined));
+    });
+  },
+);

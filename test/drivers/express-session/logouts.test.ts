@@ -8,23 +8,26 @@ import { data, DAY_MS, promised, storesOf, tableOf, usersAt, warningsOf } from '
 
 const NOBODY = [undefined, undefined, undefined];
 
-slow('logouts of sessions that never existed take a tenth of the room, and the oldest give way', async () => {
-  for (const limits of firstOrAll([{ maxEntries: 100 }, { maxBytes: 51_200 }])) {
-    await simulate({ nodes: 3, config: { limits } }, async (world) => {
-      const stores = await storesOf(world);
-      await stores[0].set('real', data('ada'));
-      await stores[0].destroy('real');
-      for (let at = 0; at < 50; at += 1) await stores[at % 3]!.destroy(`bogus-${at}`);
-      const sizes = ['unseen', 'ended'].map(
-        (name) => tableOf(world, 'n2', `sessions:${name}`).size,
-      );
-      assert.deepEqual(sizes, [10, 1]);
-      for (const id of ['real', 'bogus-0', 'bogus-49']) await stores[1].set(id, data('late'));
-      const users = await Promise.all(['real', 'bogus-0', 'bogus-49'].map(stores[2].user));
-      assert.deepEqual(users, [undefined, 'late', undefined]);
-    });
-  }
-});
+slow(
+  'logouts of sessions that never existed take a tenth of the room, and the oldest give way',
+  async () => {
+    for (const limits of firstOrAll([{ maxEntries: 100 }, { maxBytes: 51_200 }])) {
+      await simulate({ nodes: 3, config: { limits } }, async (world) => {
+        const stores = await storesOf(world);
+        await stores[0].set('real', data('ada'));
+        await stores[0].destroy('real');
+        for (let at = 0; at < 50; at += 1) await stores[at % 3]!.destroy(`bogus-${at}`);
+        const sizes = ['unseen', 'ended'].map(
+          (name) => tableOf(world, 'n2', `sessions:${name}`).size,
+        );
+        assert.deepEqual(sizes, [10, 1]);
+        for (const id of ['real', 'bogus-0', 'bogus-49']) await stores[1].set(id, data('late'));
+        const users = await Promise.all(['real', 'bogus-0', 'bogus-49'].map(stores[2].user));
+        assert.deepEqual(users, [undefined, 'late', undefined]);
+      });
+    }
+  },
+);
 
 test('ending sessions that never existed leaves no tombstones, and still checks their ids', async () => {
   await simulate({ nodes: 1 }, async (world) => {
@@ -39,19 +42,22 @@ test('ending sessions that never existed leaves no tombstones, and still checks 
   });
 });
 
-slow('the logout of an unknown session outlives the member that took it, and becomes final when they meet', async () => {
-  await simulate({ nodes: 3, config: { limits: { maxEntries: 100 } } }, async (world) => {
-    const [a, b, c] = await storesOf(world);
-    world.partition([['n1']]);
-    await Promise.all([a.set('s', data('ada')), b.destroy('s')]);
-    await world.node('n2').stop();
-    world.heal();
-    await world.sleep(40_000);
-    for (let at = 0; at < 30; at += 1) await a.destroy(`bogus-${at}`);
-    await a.set('s', data('late'));
-    assert.deepEqual(await usersAt([a, c], 's'), [undefined, undefined]);
-  });
-});
+slow(
+  'the logout of an unknown session outlives the member that took it, and becomes final when they meet',
+  async () => {
+    await simulate({ nodes: 3, config: { limits: { maxEntries: 100 } } }, async (world) => {
+      const [a, b, c] = await storesOf(world);
+      world.partition([['n1']]);
+      await Promise.all([a.set('s', data('ada')), b.destroy('s')]);
+      await world.node('n2').stop();
+      world.heal();
+      await world.sleep(40_000);
+      for (let at = 0; at < 30; at += 1) await a.destroy(`bogus-${at}`);
+      await a.set('s', data('late'));
+      assert.deepEqual(await usersAt([a, c], 's'), [undefined, undefined]);
+    });
+  },
+);
 
 slow('at maxEntries, a logout holds for a session that only another member has', async () => {
   await simulate({ nodes: 3, config: { limits: { maxEntries: 5 } } }, async (world) => {

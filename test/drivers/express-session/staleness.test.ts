@@ -44,18 +44,21 @@ async function served(world: World, node: SimNode, store: Store): Promise<unknow
 }
 
 for (const nodes of [2, 3]) {
-  slow(`reads do not wait for a killed replica, and saves only if nobody else has them, of ${nodes}`, async () => {
-    await simulate({ nodes }, async (world) => {
-      const { writer, sick } = await shop(world);
-      sick.crash();
-      for (let step = 0; step < 20; step += 1) {
-        const save = msFor(world, writer.set('t', data(`${step}`)));
-        assert.ok((await msFor(world, writer.user('s'))) < 40);
-        assert.ok((await save) < (nodes === 2 && step === 0 ? 600 : 40));
-        await world.sleep(40);
-      }
-    });
-  });
+  slow(
+    `reads do not wait for a killed replica, and saves only if nobody else has them, of ${nodes}`,
+    async () => {
+      await simulate({ nodes }, async (world) => {
+        const { writer, sick } = await shop(world);
+        sick.crash();
+        for (let step = 0; step < 20; step += 1) {
+          const save = msFor(world, writer.set('t', data(`${step}`)));
+          assert.ok((await msFor(world, writer.user('s'))) < 40);
+          assert.ok((await save) < (nodes === 2 && step === 0 ? 600 : 40));
+          await world.sleep(40);
+        }
+      });
+    },
+  );
 }
 
 const variant = slowAfterFirst();
@@ -135,18 +138,21 @@ slow('a logout does not fail because its check overtakes it after an outage', as
   }
 });
 
-slow('a logout and a change of a cache wait for a replica that is only suspected early', async () => {
-  await simulate({ nodes: 3 }, async (world) => {
-    const { writer, sick } = await shop(world);
-    const cache = new NetworkStore(world.nodes[0]!.db.network('web')!);
-    sick.pause(300);
-    void new Sidecar(sick).restart(world.sleep(200));
-    await world.until(() => world.nodes[0]!.db.node.isSuspect(sick.name));
-    const calls = [writer.destroy('s'), cache.set('k', 'v')];
-    assert.ok((await msFor(world, Promise.race(calls))) > 150);
-    await Promise.all(calls);
-  });
-});
+slow(
+  'a logout and a change of a cache wait for a replica that is only suspected early',
+  async () => {
+    await simulate({ nodes: 3 }, async (world) => {
+      const { writer, sick } = await shop(world);
+      const cache = new NetworkStore(world.nodes[0]!.db.network('web')!);
+      sick.pause(300);
+      void new Sidecar(sick).restart(world.sleep(200));
+      await world.until(() => world.nodes[0]!.db.node.isSuspect(sick.name));
+      const calls = [writer.destroy('s'), cache.set('k', 'v')];
+      assert.ok((await msFor(world, Promise.race(calls))) > 150);
+      await Promise.all(calls);
+    });
+  },
+);
 
 slow('a save waits for a replica of 1.1 whose link has broken', needs('1.1'), async () => {
   const { create } = await programOf('1.1');
@@ -167,32 +173,38 @@ for (const [tuning, waitMs, intervalMs] of [
   ['a long waitMs', 8_000, 1_000],
   ['quick probes', 2_000, 250],
 ] as const) {
-  slow(`a stalled replica that a logout has skipped does not serve the session, with ${tuning}`, async () => {
-    await simulate({ nodes: 3, config: { probe: { intervalMs } } }, async (world) => {
-      const { writer, reader, sick } = await shop(world, { waitMs });
-      // It hears neither the logout nor its suspicion, so only its stall can tell it.
-      world.partition([[sick]]);
-      sick.pause(4 * intervalMs);
-      await world.sleep(3.8 * intervalMs);
-      assert.ok((await msFor(world, writer.destroy('s'))) < 10);
-      void world.sleep(0.4 * intervalMs).then(() => world.heal());
-      assert.deepEqual(await served(world, sick, reader), [undefined]);
-    });
-  });
+  slow(
+    `a stalled replica that a logout has skipped does not serve the session, with ${tuning}`,
+    async () => {
+      await simulate({ nodes: 3, config: { probe: { intervalMs } } }, async (world) => {
+        const { writer, reader, sick } = await shop(world, { waitMs });
+        // It hears neither the logout nor its suspicion, so only its stall can tell it.
+        world.partition([[sick]]);
+        sick.pause(4 * intervalMs);
+        await world.sleep(3.8 * intervalMs);
+        assert.ok((await msFor(world, writer.destroy('s'))) < 10);
+        void world.sleep(0.4 * intervalMs).then(() => world.heal());
+        assert.deepEqual(await served(world, sick, reader), [undefined]);
+      });
+    },
+  );
 }
 
 for (const nodes of [2, 3]) {
-  slow(`a save waits for a suspect that is cut off, because it cannot know, of ${nodes}`, async () => {
-    await simulate({ nodes }, async (world) => {
-      const { writer, reader, sick } = await shop(world, { waitMs: 5_000 });
-      world.partition([[sick]]);
-      const read = writer.set('s', data('new')).then(() => reader.user('s'));
-      await world.until(() => world.nodes[0]!.db.node.isSuspect(sick.name));
-      await world.sleep(300);
-      world.heal();
-      assert.equal(await read, 'new');
-    });
-  });
+  slow(
+    `a save waits for a suspect that is cut off, because it cannot know, of ${nodes}`,
+    async () => {
+      await simulate({ nodes }, async (world) => {
+        const { writer, reader, sick } = await shop(world, { waitMs: 5_000 });
+        world.partition([[sick]]);
+        const read = writer.set('s', data('new')).then(() => reader.user('s'));
+        await world.until(() => world.nodes[0]!.db.node.isSuspect(sick.name));
+        await world.sleep(300);
+        world.heal();
+        assert.equal(await read, 'new');
+      });
+    },
+  );
 
   slow(`a save skips a frozen suspect, but not when it is cut off later, of ${nodes}`, async () => {
     await simulate({ nodes }, async (world) => {

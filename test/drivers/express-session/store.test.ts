@@ -222,19 +222,22 @@ test('express-session logs in and out through the store', async (t) => {
   assert.deepEqual([await ask('/'), await ask('/logout'), await ask('/')], ['ada', '', 'nobody']);
 });
 
-slow('reads alone keep a session whose cookie ends with the browser, as Fastify never touches', async () => {
-  await simulate({ nodes: 2 }, async (world) => {
-    const networks = await Promise.all(world.nodes.map(({ db }) => db.joinNetwork('web')));
-    const stores = networks.map((network) => promised(network, { ttlMs: 2_000 }));
-    const cookie = new session.Cookie();
-    await stores[0]!.set('browser', { ...data('ada'), cookie });
-    await stores[0]!.set('dated', data('bob', 1_000));
-    for (let turn = 0; turn < 10; turn += 1) {
-      await world.sleep(600);
-      assert.equal(await stores[turn % 2]!.user('browser'), 'ada');
-      assert.equal(await stores[turn % 2]!.user('dated'), turn === 0 ? 'bob' : undefined);
-    }
-    await world.sleep(2_100);
-    assert.deepEqual(await usersAt(stores, 'browser'), [undefined, undefined]);
-  });
-});
+slow(
+  'reads alone keep a session whose cookie ends with the browser, as Fastify never touches',
+  async () => {
+    await simulate({ nodes: 2 }, async (world) => {
+      const networks = await Promise.all(world.nodes.map(({ db }) => db.joinNetwork('web')));
+      const stores = networks.map((network) => promised(network, { ttlMs: 2_000 }));
+      const cookie = new session.Cookie();
+      await stores[0]!.set('browser', { ...data('ada'), cookie });
+      await stores[0]!.set('dated', data('bob', 1_000));
+      for (let turn = 0; turn < 10; turn += 1) {
+        await world.sleep(600);
+        assert.equal(await stores[turn % 2]!.user('browser'), 'ada');
+        assert.equal(await stores[turn % 2]!.user('dated'), turn === 0 ? 'bob' : undefined);
+      }
+      await world.sleep(2_100);
+      assert.deepEqual(await usersAt(stores, 'browser'), [undefined, undefined]);
+    });
+  },
+);

@@ -84,20 +84,23 @@ slow('a save keeps a touch that has not reached its member yet', async () => {
   });
 });
 
-slow('a save that shortens the life of the cookie, or knows of the touch, has its own deadline', async () => {
-  for (const [at, afterMs, session] of [
-    [2, 0, data('ada', 300_000)],
-    [0, 0, aged(300_000)],
-    [2, 600, aged(300_000)],
-  ] as const) {
-    await afterTouch(async (world, stores) => {
-      await world.sleep(afterMs);
-      await stores[at].set('s', session);
-      await world.sleep(1_000);
-      assert.deepEqual(everywhere(world), [5, 5, 5]);
-    });
-  }
-});
+slow(
+  'a save that shortens the life of the cookie, or knows of the touch, has its own deadline',
+  async () => {
+    for (const [at, afterMs, session] of [
+      [2, 0, data('ada', 300_000)],
+      [0, 0, aged(300_000)],
+      [2, 600, aged(300_000)],
+    ] as const) {
+      await afterTouch(async (world, stores) => {
+        await world.sleep(afterMs);
+        await stores[at].set('s', session);
+        await world.sleep(1_000);
+        assert.deepEqual(everywhere(world), [5, 5, 5]);
+      });
+    }
+  },
+);
 
 slow('a logout beats a touch that is still waiting', async () => {
   await afterTouch(async (world, stores) => {

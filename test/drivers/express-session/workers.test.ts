@@ -61,16 +61,19 @@ slow('a healthy replica that lacks a session asks past the workers', async () =>
 });
 
 for (const replicas of [2, 3]) {
-  slow(`a save skips a replica with a broken link only if a third has the store, of ${replicas} beside workers`, async () => {
-    await simulate({ nodes: replicas + 3 }, async (world) => {
-      const [writer, reader] = await shop(world, replicas);
-      const sick = world.node('n2');
-      world.network.partition([[sick.host]], 'packets');
-      void new Sidecar(sick).restart(world.sleep(400).then(() => world.heal()));
-      assert.equal((await msFor(world, writer.set('s', data('new')))) < 40, replicas === 3);
-      assert.deepEqual(await served(reader), ['new']);
-    });
-  });
+  slow(
+    `a save skips a replica with a broken link only if a third has the store, of ${replicas} beside workers`,
+    async () => {
+      await simulate({ nodes: replicas + 3 }, async (world) => {
+        const [writer, reader] = await shop(world, replicas);
+        const sick = world.node('n2');
+        world.network.partition([[sick.host]], 'packets');
+        void new Sidecar(sick).restart(world.sleep(400).then(() => world.heal()));
+        assert.equal((await msFor(world, writer.set('s', data('new')))) < 40, replicas === 3);
+        assert.deepEqual(await served(reader), ['new']);
+      });
+    },
+  );
 }
 
 slow('reads beside workers do not wait for the only other replica when it is killed', async () => {
@@ -121,17 +124,20 @@ slow('a save does not take a replica that has only read for a worker', async () 
   });
 });
 
-slow('a lone replica that has stalled does not wait for a suspect that it has never asked', async () => {
-  await simulate({ nodes: 5 }, async (world) => {
-    const [store] = await shop(world, 1);
-    world.node('n1').pause(1_500);
-    await world.sleep(1_501);
-    world.node('n5').pause(9_000);
-    await store.set('s', data('new'));
-    await world.until(() => world.node('n1').db.network('web')!.node.isSuspect('n5'));
-    assert.ok((await msFor(world, served(store))) < 20);
-  });
-});
+slow(
+  'a lone replica that has stalled does not wait for a suspect that it has never asked',
+  async () => {
+    await simulate({ nodes: 5 }, async (world) => {
+      const [store] = await shop(world, 1);
+      world.node('n1').pause(1_500);
+      await world.sleep(1_501);
+      world.node('n5').pause(9_000);
+      await store.set('s', data('new'));
+      await world.until(() => world.node('n1').db.network('web')!.node.isSuspect('n5'));
+      assert.ok((await msFor(world, served(store))) < 20);
+    });
+  },
+);
 
 slow('three replicas that know each other ask no frozen worker', async () => {
   await simulate({ nodes: 5 }, async (world) => {
@@ -141,14 +147,17 @@ slow('three replicas that know each other ask no frozen worker', async () => {
   });
 });
 
-slow('replicas that missed a logout together ask on until they find the one that has it', async () => {
-  await simulate({ nodes: 8 }, async (world) => {
-    const [writer, reader] = await shop(world, 4);
-    const woken = world.sleep(20_000);
-    for (const node of world.nodes.slice(1, 4)) node.pause(20_000);
-    await world.sleep(16_000);
-    await writer.destroy('s');
-    await woken;
-    assert.deepEqual(await served(reader), [undefined]);
-  });
-});
+slow(
+  'replicas that missed a logout together ask on until they find the one that has it',
+  async () => {
+    await simulate({ nodes: 8 }, async (world) => {
+      const [writer, reader] = await shop(world, 4);
+      const woken = world.sleep(20_000);
+      for (const node of world.nodes.slice(1, 4)) node.pause(20_000);
+      await world.sleep(16_000);
+      await writer.destroy('s');
+      await woken;
+      assert.deepEqual(await served(reader), [undefined]);
+    });
+  },
+);

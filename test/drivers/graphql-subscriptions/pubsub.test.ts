@@ -57,19 +57,22 @@ test('GraphQL clients get one object with sharePayloads, and otherwise a copy ea
     }
   }));
 
-slow('many GraphQL clients are served over several turns, in order across triggers, and before stop() resolves', () =>
-  withPair(async (a, _b, world) => {
-    const [pubsub, calls, heard] = [new NetworkPubSub(a), countCalls(a), [] as number[]];
-    for (const trigger of [0, 1])
-      for (const client of upTo(300))
-        void pubsub.subscribe(trigger, (at: number) => calls.add(heard.push(300 * at + client)));
-    await world
-      .node('n1')
-      .db.stop(() => Promise.all(upTo(9).map((at) => pubsub.publish(at % 2, at))));
-    assert.deepEqual(heard, upTo(2_700));
-    assert.equal(calls.mostInOneTurn, 1_024);
-    await assert.rejects(pubsub.subscribe(0, calls.add), { code: /ERR_LEFT|ERR_CLOSED/ });
-  }));
+slow(
+  'many GraphQL clients are served over several turns, in order across triggers, and before stop() resolves',
+  () =>
+    withPair(async (a, _b, world) => {
+      const [pubsub, calls, heard] = [new NetworkPubSub(a), countCalls(a), [] as number[]];
+      for (const trigger of [0, 1])
+        for (const client of upTo(300))
+          void pubsub.subscribe(trigger, (at: number) => calls.add(heard.push(300 * at + client)));
+      await world
+        .node('n1')
+        .db.stop(() => Promise.all(upTo(9).map((at) => pubsub.publish(at % 2, at))));
+      assert.deepEqual(heard, upTo(2_700));
+      assert.equal(calls.mostInOneTurn, 1_024);
+      await assert.rejects(pubsub.subscribe(0, calls.add), { code: /ERR_LEFT|ERR_CLOSED/ });
+    }),
+);
 
 test('GraphQL clients of one trigger keep their own context, failures, beginning and end', () =>
   withPair(async (a, _b, world) => {

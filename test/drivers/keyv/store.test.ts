@@ -20,24 +20,27 @@ async function keyvsOf(world: World, namespace: string): Promise<[Keyv, Keyv]> {
   return Promise.all(open) as Promise<[Keyv, Keyv]>;
 }
 
-slow('the Keyv store shares entries with any key, until they expire or their namespace is cleared', async () => {
-  await simulate({ nodes: 2 }, async (world) => {
-    const [a, b] = await keyvsOf(world, 'pages/v1');
-    const [other] = await keyvsOf(world, 'users');
-    const keys = ['/a?b=ü', 'cut \ud83d', `${'x'.repeat(2_000)}1`, `${'x'.repeat(2_000)}2`];
-    for (const [at, key] of keys.entries()) await a.set(key, { at });
-    await other.set('ada', 1);
-    await a.set('brief', Buffer.from('v'), 5_000);
-    assert.deepEqual(await b.getMany(keys), [{ at: 0 }, { at: 1 }, { at: 2 }, { at: 3 }]);
-    assert.deepEqual(await b.get('brief'), Buffer.from('v'));
-    await world.sleep(5_000);
-    assert.equal(await b.has('brief'), false);
-    assert.deepEqual([await b.delete(keys[0]!), await b.delete(keys[0]!)], [true, false]);
-    await b.clear();
-    assert.deepEqual(await a.getMany(keys), Array(4).fill(undefined));
-    assert.equal(await other.get('ada'), 1);
-  });
-});
+slow(
+  'the Keyv store shares entries with any key, until they expire or their namespace is cleared',
+  async () => {
+    await simulate({ nodes: 2 }, async (world) => {
+      const [a, b] = await keyvsOf(world, 'pages/v1');
+      const [other] = await keyvsOf(world, 'users');
+      const keys = ['/a?b=ü', 'cut \ud83d', `${'x'.repeat(2_000)}1`, `${'x'.repeat(2_000)}2`];
+      for (const [at, key] of keys.entries()) await a.set(key, { at });
+      await other.set('ada', 1);
+      await a.set('brief', Buffer.from('v'), 5_000);
+      assert.deepEqual(await b.getMany(keys), [{ at: 0 }, { at: 1 }, { at: 2 }, { at: 3 }]);
+      assert.deepEqual(await b.get('brief'), Buffer.from('v'));
+      await world.sleep(5_000);
+      assert.equal(await b.has('brief'), false);
+      assert.deepEqual([await b.delete(keys[0]!), await b.delete(keys[0]!)], [true, false]);
+      await b.clear();
+      assert.deepEqual(await a.getMany(keys), Array(4).fill(undefined));
+      assert.equal(await other.get('ada'), 1);
+    });
+  },
+);
 
 test("Keyv 5's iterator lists a namespace, so that a loop can delete by pattern", async () => {
   await simulate({ nodes: 2 }, async (world) => {
@@ -112,21 +115,24 @@ test('the writer reads each change of the Keyv store in the next line, with any 
   });
 });
 
-slow('beside a frozen replica, a change in the Keyv store resolves after a second, and at once when that is a suspect', async () => {
-  await simulate({ nodes: 3 }, async (world) => {
-    const networks = await Promise.all(world.nodes.map(({ db }) => db.joinNetwork('n')));
-    const [a, b] = [new NetworkStore(networks[0]!), new NetworkStore(networks[1]!)];
-    await a.set('k', 'old');
-    world.node('n3').pause(20_000);
-    const began = world.now;
-    await a.setMany(['k', 'l', 'm'].map((key) => ({ key, value: 'new' })));
-    assert.deepEqual([Math.round(world.now - began), await b.get('k')], [1_000, 'new']);
-    await world.until(() => networks[0]!.node.isSuspect('n3'));
-    const suspected = world.now;
-    await a.delete('k');
-    assert.deepEqual([world.now - suspected < 50, await b.get('k')], [true, undefined]);
-  });
-});
+slow(
+  'beside a frozen replica, a change in the Keyv store resolves after a second, and at once when that is a suspect',
+  async () => {
+    await simulate({ nodes: 3 }, async (world) => {
+      const networks = await Promise.all(world.nodes.map(({ db }) => db.joinNetwork('n')));
+      const [a, b] = [new NetworkStore(networks[0]!), new NetworkStore(networks[1]!)];
+      await a.set('k', 'old');
+      world.node('n3').pause(20_000);
+      const began = world.now;
+      await a.setMany(['k', 'l', 'm'].map((key) => ({ key, value: 'new' })));
+      assert.deepEqual([Math.round(world.now - began), await b.get('k')], [1_000, 'new']);
+      await world.until(() => networks[0]!.node.isSuspect('n3'));
+      const suspected = world.now;
+      await a.delete('k');
+      assert.deepEqual([world.now - suspected < 50, await b.get('k')], [true, undefined]);
+    });
+  },
+);
 
 test('the kept sample of the Keyv store of 1.0 opens whole', async () => {
   const [files, file] = [new MemoryFiles(), '/data/tables'];

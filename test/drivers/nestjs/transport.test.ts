@@ -119,7 +119,8 @@ slow("a pattern's only Nest server gets the requests of several patterns in orde
     const patterns = ['read', 'create', 'create', 'read', 'create'];
     await Promise.all(patterns.map((pattern) => ask(pattern)));
     assert.deepEqual(ran, patterns);
-  }));
+  }),
+);
 
 slow(
   'a frozen member holds the start of a Nest server for 5 s at most, and the close of a client for 2 s',

@@ -61,7 +61,8 @@ slow('spans have the names, kinds, attributes and links of the semantic conventi
       spans.flatMap(({ links }) => links.map((link) => link.context.spanId)),
       [spanId, spanId],
     );
-  }));
+  }),
+);
 
 slow('no handler, listener or watch loop sees the trace or baggage of an unrelated request', () =>
   traced(async ({ api, contextOf, networks: [a, b, plain], ends, world, request, current }) => {
@@ -101,7 +102,8 @@ slow('no handler, listener or watch loop sees the trace or baggage of an unrelat
       [],
     );
     assert.equal(seen.length, 60 * 14);
-  }));
+  }),
+);
 
 slow('a failed span has the type of its error, and no value that a codec quotes', () =>
   traced(async ({ api, networks: [a, b], world, spans }) => {
@@ -143,7 +145,8 @@ slow('a failed span has the type of its error, and no value that a codec quotes'
       JSON.stringify(spans.map((span) => [span.status, span.events, span.attributes])),
       /secret/,
     );
-  }));
+  }),
+);
 
 test('a trace that is not sampled makes no span on any member', () =>
   traced(async ({ api: { context, trace }, networks: [a, b], spans }) => {
@@ -155,20 +158,23 @@ test('a trace that is not sampled makes no span on any member', () =>
     assert.deepEqual([reply, spans], [unsampled.traceId, []]);
   }));
 
-slow('instrument() may be called twice, and its end finishes the open spans and then unsubscribes', () =>
-  traced(async ({ instrument, networks: [a, b], ends, world, paths }) => {
-    assert.throws(() => instrument(Promise.resolve() as never), { code: 'ERR_ARGUMENT_INVALID' });
-    const again = instrument(world.node('n1').db);
-    b.service('s', json()).serve(() => world.sleep(100));
-    await a.flush();
-    for (const end of [again, again]) end();
-    const open = a.service('s', json()).call('n2');
-    await world.sleep(50);
-    for (const end of ends) end();
-    await Promise.all([open, a.flush()]);
-    assert.deepEqual(paths(), ['flush n', 'n/s', 'n/s > n/s']);
-    assert.equal(hasSubscribers('tracing:networkdb:call:start'), false);
-  }));
+slow(
+  'instrument() may be called twice, and its end finishes the open spans and then unsubscribes',
+  () =>
+    traced(async ({ instrument, networks: [a, b], ends, world, paths }) => {
+      assert.throws(() => instrument(Promise.resolve() as never), { code: 'ERR_ARGUMENT_INVALID' });
+      const again = instrument(world.node('n1').db);
+      b.service('s', json()).serve(() => world.sleep(100));
+      await a.flush();
+      for (const end of [again, again]) end();
+      const open = a.service('s', json()).call('n2');
+      await world.sleep(50);
+      for (const end of ends) end();
+      await Promise.all([open, a.flush()]);
+      assert.deepEqual(paths(), ['flush n', 'n/s', 'n/s > n/s']);
+      assert.equal(hasSubscribers('tracing:networkdb:call:start'), false);
+    }),
+);
 
 test('a propagator that throws fails no call', () =>
   traced(async ({ api: { propagation }, networks: [a, b], request, current, paths }) => {
@@ -206,4 +212,5 @@ slow('the failure of a handler or listener is logged in the trace of its request
     }
     assert.deepEqual(lines, ['call throws', 'message throws', 'call rejects', 'message rejects']);
     await db.close();
-  }));
+  }),
+);

@@ -55,21 +55,24 @@ async function askOften(world: World, io: Server, durationMs: number): Promise<[
   return [[...new Set(await Promise.all(asked))], longestMs];
 }
 
-slow('no request fails when a server is killed, and none waits for it once that is known', async () => {
-  await simulate({ seed: 1, nodes: 3 }, async (world) => {
-    const [io] = await serveAll(world);
-    const asked = askOften(world, io, 10_000);
-    await world.sleep(1_050);
-    world.node('n2').crash();
-    const names = io.serverSideEmitWithAck('who');
-    const replies = io.timeout(60_000).to('nobody').emitWithAck('question');
-    assert.deepEqual([await names, await replies], [['n3'], []]);
-    const [answers, longestMs] = await asked;
-    assert.deepEqual(answers, ['n1 n2 n3', 'n1 n3']);
-    assert.ok(longestMs < 5_000, `${longestMs}`);
-    assert.equal(await io.of('/').adapter.serverCount(), 2);
-  });
-});
+slow(
+  'no request fails when a server is killed, and none waits for it once that is known',
+  async () => {
+    await simulate({ seed: 1, nodes: 3 }, async (world) => {
+      const [io] = await serveAll(world);
+      const asked = askOften(world, io, 10_000);
+      await world.sleep(1_050);
+      world.node('n2').crash();
+      const names = io.serverSideEmitWithAck('who');
+      const replies = io.timeout(60_000).to('nobody').emitWithAck('question');
+      assert.deepEqual([await names, await replies], [['n3'], []]);
+      const [answers, longestMs] = await asked;
+      assert.deepEqual(answers, ['n1 n2 n3', 'n1 n3']);
+      assert.ok(longestMs < 5_000, `${longestMs}`);
+      assert.equal(await io.of('/').adapter.serverCount(), 2);
+    });
+  },
+);
 
 slow('no request fails while a server is frozen, and it counts again afterwards', async () => {
   await simulate({ seed: 1, nodes: 3 }, async (world) => {

@@ -55,19 +55,22 @@ slow('a message travels only to the servers that have its room', async () => {
   });
 });
 
-slow('a room is reached once join() has resolved, and a socket as soon as it has an id', async () => {
-  await routed(async (world, first, second) => {
-    const { socket, got } = await Client.connect(world, second, 'far');
-    first.to(socket.id).emit('by id');
-    const rooms = ['plain', 'x'.repeat(5_000), '\ud800', 7 as never];
-    for (const room of rooms) {
-      await socket.join(room);
-      first.to(room).emit('by room');
-    }
-    await world.sleep(100);
-    assert.deepEqual(got.flat(), ['by id', ...rooms.map(() => 'by room')]);
-  });
-});
+slow(
+  'a room is reached once join() has resolved, and a socket as soon as it has an id',
+  async () => {
+    await routed(async (world, first, second) => {
+      const { socket, got } = await Client.connect(world, second, 'far');
+      first.to(socket.id).emit('by id');
+      const rooms = ['plain', 'x'.repeat(5_000), '\ud800', 7 as never];
+      for (const room of rooms) {
+        await socket.join(room);
+        first.to(room).emit('by room');
+      }
+      await world.sleep(100);
+      assert.deepEqual(got.flat(), ['by id', ...rooms.map(() => 'by room')]);
+    });
+  },
+);
 
 test('commands reach a socket that has only just joined their room', async () => {
   await routed(async (world, first, second) => {

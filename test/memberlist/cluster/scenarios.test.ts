@@ -206,29 +206,35 @@ slow('members that crash and restart in place rejoin quickly and stay alive', as
   await cluster.close();
 });
 
-slow('a rolling restart under the same names at new addresses replaces each process in seconds', async () => {
-  const cluster = new MemberCluster();
-  const nodes = await cluster.spawnJoined(6);
-  cluster.runFor(5000);
-  const conflicts: string[] = [];
-  for (let at = 1; at < 6; at += 1) {
-    const { name } = nodes[at]!.member;
-    nodes[at]!.runtime.crash();
-    const host = `10.0.7.${at}`;
-    const start = cluster.clock.now();
-    nodes[at] = await restart(cluster, { nodeName: name, host, seed: '10.0.0.1' });
-    nodes[at]!.member.on('nameConflict', () => conflicts.push(name));
-    const isMoved = (): boolean =>
-      nodes.every(({ member }) => member.member(name)?.host === host && member.memberCount === 6);
-    assert.ok(cluster.runUntil(isMoved, 30_000), `${name} at its new address`);
-    assert.ok(cluster.clock.now() - start < 5000, `${name} took ${cluster.clock.now() - start} ms`);
-    cluster.runFor(3000);
-  }
-  cluster.runFor(120_000);
-  assert.ok(isWhole(nodes), counts(nodes).join());
-  assert.deepEqual(conflicts, []);
-  await cluster.close();
-});
+slow(
+  'a rolling restart under the same names at new addresses replaces each process in seconds',
+  async () => {
+    const cluster = new MemberCluster();
+    const nodes = await cluster.spawnJoined(6);
+    cluster.runFor(5000);
+    const conflicts: string[] = [];
+    for (let at = 1; at < 6; at += 1) {
+      const { name } = nodes[at]!.member;
+      nodes[at]!.runtime.crash();
+      const host = `10.0.7.${at}`;
+      const start = cluster.clock.now();
+      nodes[at] = await restart(cluster, { nodeName: name, host, seed: '10.0.0.1' });
+      nodes[at]!.member.on('nameConflict', () => conflicts.push(name));
+      const isMoved = (): boolean =>
+        nodes.every(({ member }) => member.member(name)?.host === host && member.memberCount === 6);
+      assert.ok(cluster.runUntil(isMoved, 30_000), `${name} at its new address`);
+      assert.ok(
+        cluster.clock.now() - start < 5000,
+        `${name} took ${cluster.clock.now() - start} ms`,
+      );
+      cluster.runFor(3000);
+    }
+    cluster.runFor(120_000);
+    assert.ok(isWhole(nodes), counts(nodes).join());
+    assert.deepEqual(conflicts, []);
+    await cluster.close();
+  },
+);
 
 slow('a cluster re-forms after a mass restart despite high old incarnations', async () => {
   const cluster = new MemberCluster();

@@ -72,20 +72,23 @@ test('a refutation replaces older queued claims about the local node', () => {
   assert.deepEqual(bench.queued(), ['alive me 8']);
 });
 
-slow('a forged accusation at the maximum incarnation does not exclude a member permanently', async () => {
-  const cluster = new MemberCluster();
-  const nodes = await cluster.spawnJoined(4);
-  const raw = await RawPeer.start(cluster, { host: '10.0.9.9' });
-  const codes: string[] = [];
-  nodes[1]!.member.on('warning', ({ code }) => codes.push(code));
-  raw.send(nodes[0]!, suspect('n2', MAX_INCARNATION, 'n3'));
-  assert.ok(cluster.runUntil(() => nodes[0]!.member.member('n2')?.state === 'dead', 60_000));
-  assert.ok(codes.includes('WARN_INCARNATION_EXHAUSTED'));
-  const isBack = (): boolean => nodes.every(({ member }) => member.memberCount === 4);
-  assert.ok(cluster.runUntil(isBack, 600_000), 'once the others have forgotten the number');
-  await cluster.close();
-  await cluster.settle(raw.close());
-});
+slow(
+  'a forged accusation at the maximum incarnation does not exclude a member permanently',
+  async () => {
+    const cluster = new MemberCluster();
+    const nodes = await cluster.spawnJoined(4);
+    const raw = await RawPeer.start(cluster, { host: '10.0.9.9' });
+    const codes: string[] = [];
+    nodes[1]!.member.on('warning', ({ code }) => codes.push(code));
+    raw.send(nodes[0]!, suspect('n2', MAX_INCARNATION, 'n3'));
+    assert.ok(cluster.runUntil(() => nodes[0]!.member.member('n2')?.state === 'dead', 60_000));
+    assert.ok(codes.includes('WARN_INCARNATION_EXHAUSTED'));
+    const isBack = (): boolean => nodes.every(({ member }) => member.memberCount === 4);
+    assert.ok(cluster.runUntil(isBack, 600_000), 'once the others have forgotten the number');
+    await cluster.close();
+    await cluster.settle(raw.close());
+  },
+);
 
 test('every plaintext packet has a checksum, including pings and acks', async () => {
   const cluster = new MemberCluster();

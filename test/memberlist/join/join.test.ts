@@ -256,33 +256,36 @@ test('a join fails at the stream timeout if the peer accepts but never answers',
   await cluster.settle(raw.close());
 });
 
-slow('clusters that differ in label, key or encryption do not mix, and both sides report the mismatch', async () => {
-  const cases = [
-    [{ label: 'a' }, { label: 'b' }, 'ERR_LABEL_MISMATCH'],
-    [{ label: 'a' }, {}, 'ERR_LABEL_MISMATCH'],
-    [{}, { label: 'b' }, 'ERR_LABEL_MISMATCH'],
-    [{ encryption: { keys: [KEY] } }, { encryption: { keys: [OTHER_KEY] } }, 'ERR_KEY_MISMATCH'],
-    [{ encryption: { keys: [KEY] } }, {}, 'ERR_KEY_MISMATCH'],
-    [{}, { encryption: { keys: [KEY] } }, 'ERR_KEY_MISMATCH'],
-  ] as const;
-  for (const [ours, theirs, code] of cases) {
-    const cluster = new MemberCluster();
-    const [a, b] = [await cluster.spawn(ours), await cluster.spawn(theirs)];
-    const warned: string[] = [];
-    b.member.on('warning', (warning) => warned.push(warning.code));
-    const [attempt] = await attempts(cluster, a.member.join([b.host]));
-    const what = JSON.stringify([Object.keys(ours), Object.keys(theirs)]);
-    assert.equal(attempt?.code, code, what);
-    assert.deepEqual([a.member.nodes().length, b.member.nodes().length], [1, 1], what);
-    assert.deepEqual(warned, ['WARN_FOREIGN_TRAFFIC'], what);
-    await attempts(cluster, a.member.join([b.host]));
-    assert.equal(warned.length, 1, 'once a minute');
-    cluster.runFor(60_000);
-    await attempts(cluster, a.member.join([b.host]));
-    assert.equal(warned.length, 2);
-    await cluster.close();
-  }
-});
+slow(
+  'clusters that differ in label, key or encryption do not mix, and both sides report the mismatch',
+  async () => {
+    const cases = [
+      [{ label: 'a' }, { label: 'b' }, 'ERR_LABEL_MISMATCH'],
+      [{ label: 'a' }, {}, 'ERR_LABEL_MISMATCH'],
+      [{}, { label: 'b' }, 'ERR_LABEL_MISMATCH'],
+      [{ encryption: { keys: [KEY] } }, { encryption: { keys: [OTHER_KEY] } }, 'ERR_KEY_MISMATCH'],
+      [{ encryption: { keys: [KEY] } }, {}, 'ERR_KEY_MISMATCH'],
+      [{}, { encryption: { keys: [KEY] } }, 'ERR_KEY_MISMATCH'],
+    ] as const;
+    for (const [ours, theirs, code] of cases) {
+      const cluster = new MemberCluster();
+      const [a, b] = [await cluster.spawn(ours), await cluster.spawn(theirs)];
+      const warned: string[] = [];
+      b.member.on('warning', (warning) => warned.push(warning.code));
+      const [attempt] = await attempts(cluster, a.member.join([b.host]));
+      const what = JSON.stringify([Object.keys(ours), Object.keys(theirs)]);
+      assert.equal(attempt?.code, code, what);
+      assert.deepEqual([a.member.nodes().length, b.member.nodes().length], [1, 1], what);
+      assert.deepEqual(warned, ['WARN_FOREIGN_TRAFFIC'], what);
+      await attempts(cluster, a.member.join([b.host]));
+      assert.equal(warned.length, 1, 'once a minute');
+      cluster.runFor(60_000);
+      await attempts(cluster, a.member.join([b.host]));
+      assert.equal(warned.length, 2);
+      await cluster.close();
+    }
+  },
+);
 
 test('members with the same keys can join even if their primary keys differ', async () => {
   const cluster = new MemberCluster();

@@ -10,34 +10,37 @@ import { slow } from '../../support/slow.ts';
 const bindPorts = { from: 7946, to: 7953 };
 const [ONE, TWO] = ['10.3.0.1', '10.3.0.2'];
 
-slow('workers take the first free ports, and find each other on their host and on seeds without a port', async () => {
-  const cluster = new Cluster();
-  const warnings: string[] = [];
-  const start = async (host: string): Promise<NetworkDB> => {
-    const { db } = await cluster.spawnDb({ bindPorts }, host);
-    return db.on('warning', ({ code }) => code === 'WARN_JOIN_PARTIAL' && warnings.push(code));
-  };
-  const [first, second] = [await start(ONE), await start(ONE)];
-  assert.deepEqual(
-    second.members().map(({ port }) => port),
-    [7946, 7947],
-  );
-  await cluster.settle(first.leave());
-  await cluster.settle(first.close());
-  const other = await start(TWO);
-  assert.equal(await cluster.settle(other.join([ONE])), 1);
-  const reloaded = await start(ONE);
-  assert.equal(reloaded.localMember.port, 7946);
-  assert.ok(
-    cluster.runUntil(
-      () => [second, other, reloaded].every((db) => db.members().length === 3),
-      5_000,
-    ),
-  );
-  cluster.runFor(120_000);
-  assert.deepEqual(warnings, []);
-  await cluster.close();
-});
+slow(
+  'workers take the first free ports, and find each other on their host and on seeds without a port',
+  async () => {
+    const cluster = new Cluster();
+    const warnings: string[] = [];
+    const start = async (host: string): Promise<NetworkDB> => {
+      const { db } = await cluster.spawnDb({ bindPorts }, host);
+      return db.on('warning', ({ code }) => code === 'WARN_JOIN_PARTIAL' && warnings.push(code));
+    };
+    const [first, second] = [await start(ONE), await start(ONE)];
+    assert.deepEqual(
+      second.members().map(({ port }) => port),
+      [7946, 7947],
+    );
+    await cluster.settle(first.leave());
+    await cluster.settle(first.close());
+    const other = await start(TWO);
+    assert.equal(await cluster.settle(other.join([ONE])), 1);
+    const reloaded = await start(ONE);
+    assert.equal(reloaded.localMember.port, 7946);
+    assert.ok(
+      cluster.runUntil(
+        () => [second, other, reloaded].every((db) => db.members().length === 3),
+        5_000,
+      ),
+    );
+    cluster.runFor(120_000);
+    assert.deepEqual(warnings, []);
+    await cluster.close();
+  },
+);
 
 test('workers that start at the same moment form one cluster', async () => {
   const cluster = new Cluster();

@@ -87,20 +87,24 @@ async function start(
   return { db, said };
 }
 
-slow('a wrong own address is named once within seconds, also if workers of its own host reach it', async () => {
-  await simulate({ seed: 1 }, async (world) => {
-    const { db, said } = await start(world, '10.1.0.2', RANGE, '100.64.0.2');
-    await start(world, '10.1.0.2', RANGE);
-    world.names.set('shop.internal', ['100.64.0.7']);
-    void db.join(['shop.internal']).catch(() => undefined);
-    await world.sleep(4_000);
-    const warning = /^WARN_ADVERTISE_MISMATCH .*_ADVERTISE=100\.64\.0\.2 .*out the option bindAddr/;
-    assert.match(said.join('\n'), warning);
-    world.names.set('shop.internal', ['100.64.0.8']);
-    await world.sleep(120_000);
-    assert.equal(said.filter((line) => warning.test(line)).length, 1);
-  });
-});
+slow(
+  'a wrong own address is named once within seconds, also if workers of its own host reach it',
+  async () => {
+    await simulate({ seed: 1 }, async (world) => {
+      const { db, said } = await start(world, '10.1.0.2', RANGE, '100.64.0.2');
+      await start(world, '10.1.0.2', RANGE);
+      world.names.set('shop.internal', ['100.64.0.7']);
+      void db.join(['shop.internal']).catch(() => undefined);
+      await world.sleep(4_000);
+      const warning =
+        /^WARN_ADVERTISE_MISMATCH .*_ADVERTISE=100\.64\.0\.2 .*out the option bindAddr/;
+      assert.match(said.join('\n'), warning);
+      world.names.set('shop.internal', ['100.64.0.8']);
+      await world.sleep(120_000);
+      assert.equal(said.filter((line) => warning.test(line)).length, 1);
+    });
+  },
+);
 
 test('a member that another machine reaches raises nothing, whatever its routes are', async () => {
   await simulate({ seed: 1 }, async (world) => {

@@ -43,31 +43,34 @@ test('ordinary paths are shown, even if they are valid base64', () => {
     assert.equal(shownKeyPath(path), path);
 });
 
-slow('a key that is given as the key file of a member appears in no error, warning or status', async () => {
-  const shop = await Shop.of(1);
-  const error = await shop
-    .spawnDb({ encryption: { keyFile: SECRET } })
-    .catch((cause: unknown) => inspect(cause));
-  assert.match(error as string, /looks like a key/);
+slow(
+  'a key that is given as the key file of a member appears in no error, warning or status',
+  async () => {
+    const shop = await Shop.of(1);
+    const error = await shop
+      .spawnDb({ encryption: { keyFile: SECRET } })
+      .catch((cause: unknown) => inspect(cause));
+    assert.match(error as string, /looks like a key/);
 
-  const host = '10.0.7.7';
-  const runtime = createMemoryRuntime({ network: shop.network, host, seed: 9 });
-  runtime.files.write = (path, _, done) =>
-    done(new GossipError('ERR_FILE', `no folder for ${path}`, { path }));
-  const { db } = await shop.add({
-    bindAddress: host,
-    runtime,
-    encryption: { keys: [KEY], keyFile: SECRET },
-  });
-  const warnings: unknown[] = [];
-  db.on('warning', (warning) => warnings.push(warning));
-  await shop.sleep(65_000);
-  const { output } = await shop.run(['status']);
-  for (const text of [error as string, inspect(warnings), output]) {
-    assert.match(text, /looks like a key/);
-    assert.doesNotMatch(text, SHOWN);
-  }
-});
+    const host = '10.0.7.7';
+    const runtime = createMemoryRuntime({ network: shop.network, host, seed: 9 });
+    runtime.files.write = (path, _, done) =>
+      done(new GossipError('ERR_FILE', `no folder for ${path}`, { path }));
+    const { db } = await shop.add({
+      bindAddress: host,
+      runtime,
+      encryption: { keys: [KEY], keyFile: SECRET },
+    });
+    const warnings: unknown[] = [];
+    db.on('warning', (warning) => warnings.push(warning));
+    await shop.sleep(65_000);
+    const { output } = await shop.run(['status']);
+    for (const text of [error as string, inspect(warnings), output]) {
+      assert.match(text, /looks like a key/);
+      assert.doesNotMatch(text, SHOWN);
+    }
+  },
+);
 
 test('an error of the file system keeps its reason, but no part of the key', async () => {
   const error = await new Promise((resolve) =>

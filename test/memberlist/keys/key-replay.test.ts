@@ -44,26 +44,32 @@ async function ringAfterReplay(wire: WireName, way: 'packets' | 'streams'): Prom
   return value;
 }
 
-slow('the messages of a rotation change no key two minutes later, after all members have restarted', async () => {
-  for (const way of ['packets', 'streams'] as const)
-    assert.equal(await ringAfterReplay('protobuf', way), keyFingerprint(KEY), way);
-});
+slow(
+  'the messages of a rotation change no key two minutes later, after all members have restarted',
+  async () => {
+    for (const way of ['packets', 'streams'] as const)
+      assert.equal(await ringAfterReplay('protobuf', way), keyFingerprint(KEY), way);
+  },
+);
 
 test('on the memberlist wire a recorded rotation is obeyed after all members have restarted', async () => {
   assert.notEqual(await ringAfterReplay('memberlist', 'packets'), keyFingerprint(KEY));
 });
 
-slow('members whose clocks are a day apart join a rotated cluster, and rotate at once', async () => {
-  for (const wire of ['protobuf', 'memberlist'] as const) {
-    await simulate({ config: { wire, encryption } }, async (world) => {
-      for (const days of [0, -1, 1]) {
-        const { db } = await world.spawn({ dateOffsetMs: days * 86_400_000 });
-        const { fingerprint } = await db.rotateKey({ timeoutMs: 2_000 });
-        for (const node of world.nodes) assert.equal(ringOf(node.db), fingerprint);
-      }
-    });
-  }
-});
+slow(
+  'members whose clocks are a day apart join a rotated cluster, and rotate at once',
+  async () => {
+    for (const wire of ['protobuf', 'memberlist'] as const) {
+      await simulate({ config: { wire, encryption } }, async (world) => {
+        for (const days of [0, -1, 1]) {
+          const { db } = await world.spawn({ dateOffsetMs: days * 86_400_000 });
+          const { fingerprint } = await db.rotateKey({ timeoutMs: 2_000 });
+          for (const node of world.nodes) assert.equal(ringOf(node.db), fingerprint);
+        }
+      });
+    }
+  },
+);
 
 for (const release of RELEASES) {
   slow(

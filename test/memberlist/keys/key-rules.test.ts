@@ -336,22 +336,25 @@ test('manual key changes are logged by fingerprint', async () => {
   await cluster.close();
 });
 
-slow('members with outdated key files join the rest by their configured key, even after meeting each other', async () => {
-  const cluster = new MemberCluster();
-  const rest = await cluster.spawn(having(A));
-  await cluster.settle(rest.member.rotateKey({ key: B, revoke: true }));
-  const restart = (): Promise<MemberNode> => {
-    const files = new MemoryFiles();
-    files.set(PATH, toHex(A));
-    return cluster.spawn(filed(B), { files });
-  };
-  const [one, other] = [await restart(), await restart()];
-  await cluster.settle(other.member.join([one.host]));
-  await cluster.settle(one.member.join([rest.host]));
-  cluster.runFor(90_000);
-  for (const node of [rest, one, other]) {
-    assert.deepEqual([node.member.memberCount, keysOf(node)], [3, [keyFingerprint(B)]]);
-  }
-  assert.equal(await admits(cluster, other, A), false);
-  await cluster.close();
-});
+slow(
+  'members with outdated key files join the rest by their configured key, even after meeting each other',
+  async () => {
+    const cluster = new MemberCluster();
+    const rest = await cluster.spawn(having(A));
+    await cluster.settle(rest.member.rotateKey({ key: B, revoke: true }));
+    const restart = (): Promise<MemberNode> => {
+      const files = new MemoryFiles();
+      files.set(PATH, toHex(A));
+      return cluster.spawn(filed(B), { files });
+    };
+    const [one, other] = [await restart(), await restart()];
+    await cluster.settle(other.member.join([one.host]));
+    await cluster.settle(one.member.join([rest.host]));
+    cluster.runFor(90_000);
+    for (const node of [rest, one, other]) {
+      assert.deepEqual([node.member.memberCount, keysOf(node)], [3, [keyFingerprint(B)]]);
+    }
+    assert.equal(await admits(cluster, other, A), false);
+    await cluster.close();
+  },
+);

@@ -163,19 +163,22 @@ test('a member that has changed its key in its key file does not warn of the rev
   await cluster.close();
 });
 
-slow('a process that restarts in a rotated cluster does not warn of the traffic for its predecessor', async () => {
-  const shop = await Shop.of(3);
-  await shop.settle(shop.node(1).db.rotateKey());
-  await shop.kill(3);
-  const { db } = await shop.spawnDb({ encryption: { keys: [SHOP_KEY] } }, shop.node(3).host);
-  const codes: string[] = [];
-  db.on('warning', ({ code }) => codes.push(code));
-  const slowLookup: Seeds = async function* () {
-    await new Promise<void>((resolve) => shop.clock.schedule(2_000, resolve));
-    yield [shop.node(1).host];
-  };
-  await settleFully(shop, db.join(slowLookup));
-  await shop.sleep(5_000);
-  assert.ok((db.stats().membership.counters['packets.dropped.ERR_KEY_MISMATCH'] ?? 0) > 0);
-  assert.ok(!codes.includes('WARN_FOREIGN_TRAFFIC'), codes.join());
-});
+slow(
+  'a process that restarts in a rotated cluster does not warn of the traffic for its predecessor',
+  async () => {
+    const shop = await Shop.of(3);
+    await shop.settle(shop.node(1).db.rotateKey());
+    await shop.kill(3);
+    const { db } = await shop.spawnDb({ encryption: { keys: [SHOP_KEY] } }, shop.node(3).host);
+    const codes: string[] = [];
+    db.on('warning', ({ code }) => codes.push(code));
+    const slowLookup: Seeds = async function* () {
+      await new Promise<void>((resolve) => shop.clock.schedule(2_000, resolve));
+      yield [shop.node(1).host];
+    };
+    await settleFully(shop, db.join(slowLookup));
+    await shop.sleep(5_000);
+    assert.ok((db.stats().membership.counters['packets.dropped.ERR_KEY_MISMATCH'] ?? 0) > 0);
+    assert.ok(!codes.includes('WARN_FOREIGN_TRAFFIC'), codes.join());
+  },
+);

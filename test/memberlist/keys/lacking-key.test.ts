@@ -1,5 +1,4 @@
 import assert from 'node:assert/strict';
-import { test } from 'node:test';
 
 import { keyFingerprint } from '../../../src/codec/index.ts';
 import { KEY, Shop } from '../../support/shop.ts';
@@ -17,21 +16,16 @@ function warningsOf(shop: Shop): () => string {
 }
 
 for (const [
-  run,
   situation,
   { count = 3, wire = 'protobuf', isRotated = false, isHalfAdded = false },
 ] of [
-  [test, 'beside one other', { count: 2 }],
-  [slow, 'beside two others', {}],
-  [slow, 'after a rotation', { isRotated: true }],
-  [slow, 'that only one member lacks', { isHalfAdded: true }],
-  [slow, 'on the memberlist wire', { wire: 'memberlist' }],
-] as [
-  typeof slow,
-  string,
-  { count?: number; wire?: 'memberlist'; isRotated?: true; isHalfAdded?: true },
-][]) {
-  run(`both sides and doctor name a key that is used too early: ${situation}`, async () => {
+  ['beside one other', { count: 2 }],
+  ['beside two others', {}],
+  ['after a rotation', { isRotated: true }],
+  ['that only one member lacks', { isHalfAdded: true }],
+  ['on the memberlist wire', { wire: 'memberlist' }],
+] as [string, { count?: number; wire?: 'memberlist'; isRotated?: true; isHalfAdded?: true }][]) {
+  slow(`both sides and doctor name a key that is used too early: ${situation}`, async () => {
     const shop = await Shop.of(count, { wire });
     if (isRotated) await shop.settle(shop.node(2).db.rotateKey());
     const warnings = warningsOf(shop);

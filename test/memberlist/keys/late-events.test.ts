@@ -98,15 +98,18 @@ test('a late text that has been corrected no longer counts', async () => {
   await service.cluster.close();
 });
 
-slow('a member with a late text keeps the key revoked when it is cut off from the others', async () => {
-  const service = await Service.after(...STEPS);
-  const [late, ...others] = service.nodes as [MemberNode, ...MemberNode[]];
-  service.write([0], [NEW, OLD]);
-  for (const { host } of others) service.cluster.network.cut(late.host, host);
-  service.cluster.runFor(40_000);
-  assert.deepEqual([late.member.memberCount, keysOf(late)], [1, NEW_NAME]);
-  await service.cluster.close();
-});
+slow(
+  'a member with a late text keeps the key revoked when it is cut off from the others',
+  async () => {
+    const service = await Service.after(...STEPS);
+    const [late, ...others] = service.nodes as [MemberNode, ...MemberNode[]];
+    service.write([0], [NEW, OLD]);
+    for (const { host } of others) service.cluster.network.cut(late.host, host);
+    service.cluster.runFor(40_000);
+    assert.deepEqual([late.member.memberCount, keysOf(late)], [1, NEW_NAME]);
+    await service.cluster.close();
+  },
+);
 
 test('keyring.add() brings a revoked key back at once, with a warning', async () => {
   const service = await Service.after(...STEPS);
@@ -117,16 +120,19 @@ test('keyring.add() brings a revoked key back at once, with a warning', async ()
   await service.cluster.close();
 });
 
-slow('step 2 in the key files of stopped members revokes the old key, so step 1 cannot follow it', async () => {
-  const service = await Service.after([OLD, NEW]);
-  for (const at of [0, 1, 2]) await service.restart(at, [NEW, OLD]);
-  service.cluster.runFor(15_000);
-  assert.deepEqual(service.keys, [NEW_NAME, NEW_NAME, NEW_NAME]);
-  service.write([0], [OLD, NEW]);
-  service.cluster.runFor(15_000);
-  assert.deepEqual(service.keys, [NEW_NAME, NEW_NAME, NEW_NAME]);
-  await service.cluster.close();
-});
+slow(
+  'step 2 in the key files of stopped members revokes the old key, so step 1 cannot follow it',
+  async () => {
+    const service = await Service.after([OLD, NEW]);
+    for (const at of [0, 1, 2]) await service.restart(at, [NEW, OLD]);
+    service.cluster.runFor(15_000);
+    assert.deepEqual(service.keys, [NEW_NAME, NEW_NAME, NEW_NAME]);
+    service.write([0], [OLD, NEW]);
+    service.cluster.runFor(15_000);
+    assert.deepEqual(service.keys, [NEW_NAME, NEW_NAME, NEW_NAME]);
+    await service.cluster.close();
+  },
+);
 
 test('a member that joins a retirement to the old key at step 2 goes to the new key with the others', async () => {
   const cluster = new MemberCluster();

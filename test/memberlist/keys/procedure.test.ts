@@ -228,20 +228,23 @@ for (const way of ['environment', 'environment beside a key file', 'keyring'] as
   });
 }
 
-slow('a member that starts with the last step of a secret joins, although the others still wait at the second', async () => {
-  const service = await Service.start('secret', [OLD]);
-  const [outsider] = await service.visit([OLD]);
-  for (const keys of STEPS.slice(0, 2)) await service.give(keys);
-  assert.equal(primaryOf(service.first), keyFingerprint(OLD));
-  for (const pod of service.pods) {
-    const files = new ReadOnlyFiles();
-    files.set(PATH, textOf([NEW]));
-    await service.restart(Object.assign(pod, { files }));
-  }
-  service.cluster.runFor(30_000);
-  service.assertShutOut(outsider, '');
-  await service.cluster.close();
-});
+slow(
+  'a member that starts with the last step of a secret joins, although the others still wait at the second',
+  async () => {
+    const service = await Service.start('secret', [OLD]);
+    const [outsider] = await service.visit([OLD]);
+    for (const keys of STEPS.slice(0, 2)) await service.give(keys);
+    assert.equal(primaryOf(service.first), keyFingerprint(OLD));
+    for (const pod of service.pods) {
+      const files = new ReadOnlyFiles();
+      files.set(PATH, textOf([NEW]));
+      await service.restart(Object.assign(pod, { files }));
+    }
+    service.cluster.runFor(30_000);
+    service.assertShutOut(outsider, '');
+    await service.cluster.close();
+  },
+);
 
 slow(
   "the steps also work beside a member of 0.3, which can read today's key file",
@@ -348,18 +351,21 @@ test('the last key that admits cannot be removed after a rotation', async () => 
   await service.cluster.close();
 });
 
-slow('a member that was frozen while the others took step 2 and rotated admits the new key', async () => {
-  const service = await Service.start('secret', [OLD]);
-  const frozen = (service.pods[2] as Pod).node;
-  frozen.runtime.pause(60_000);
-  for (const keys of STEPS.slice(0, 2)) await service.give(keys);
-  service.cluster.runFor(15_000);
-  await service.cluster.settle(service.first.member.rotateKey());
-  service.cluster.runFor(60_000);
-  assert.equal((await service.visit([NEW], frozen))[1], null);
-  assert.notEqual((await service.visit([OLD], frozen))[1], null);
-  await service.cluster.close();
-});
+slow(
+  'a member that was frozen while the others took step 2 and rotated admits the new key',
+  async () => {
+    const service = await Service.start('secret', [OLD]);
+    const frozen = (service.pods[2] as Pod).node;
+    frozen.runtime.pause(60_000);
+    for (const keys of STEPS.slice(0, 2)) await service.give(keys);
+    service.cluster.runFor(15_000);
+    await service.cluster.settle(service.first.member.rotateKey());
+    service.cluster.runFor(60_000);
+    assert.equal((await service.visit([NEW], frozen))[1], null);
+    assert.notEqual((await service.visit([OLD], frozen))[1], null);
+    await service.cluster.close();
+  },
+);
 
 test('the new key admits while some members encrypt with it and others with a rotated key', async () => {
   const service = await Service.start('keyring', [OLD, NEW]);
@@ -428,18 +434,21 @@ slow('rotateKey succeeds on every member while only one has called use', async (
   }
 });
 
-slow('a member that has called use follows no rotation of a process with only the old key', async () => {
-  const service = await Service.start('keyring', [OLD, NEW]);
-  const [outsider] = await service.visit([OLD]);
-  service.cluster.runFor(2000);
-  service.first.member.keyring.use(NEW);
-  for (const revoke of [true, false]) {
-    outsider.member.rotateKey({ key: GIVEN, revoke, timeoutMs: 4000 }).catch(() => undefined);
-    service.cluster.runFor(15_000);
-    assert.equal(primaryOf(service.first), keyFingerprint(NEW));
-  }
-  await service.cluster.close();
-});
+slow(
+  'a member that has called use follows no rotation of a process with only the old key',
+  async () => {
+    const service = await Service.start('keyring', [OLD, NEW]);
+    const [outsider] = await service.visit([OLD]);
+    service.cluster.runFor(2000);
+    service.first.member.keyring.use(NEW);
+    for (const revoke of [true, false]) {
+      outsider.member.rotateKey({ key: GIVEN, revoke, timeoutMs: 4000 }).catch(() => undefined);
+      service.cluster.runFor(15_000);
+      assert.equal(primaryOf(service.first), keyFingerprint(NEW));
+    }
+    await service.cluster.close();
+  },
+);
 
 slow('rotations at any moment of steps 2 and 3 in key files end, and split nothing', async () => {
   for (const delayMs of [0, 10, 30]) {
@@ -493,20 +502,23 @@ slow(
   },
 );
 
-slow('a mistaken configuration leaves the key file as it is while the member is alone', async () => {
-  const cluster = new MemberCluster();
-  const files = new MemoryFiles();
-  const texts: unknown[] = [];
-  for (const key of [OLD, NEW]) {
-    const node = await cluster.spawn({ encryption: { keys: [key], keyFile: PATH } }, { files });
-    cluster.runFor(5000);
-    assert.equal(primaryOf(node), keyFingerprint(key));
-    await cluster.settle(node.member.close());
-    texts.push(files.get(PATH));
-  }
-  assert.equal(texts[1], texts[0]);
-  await cluster.close();
-});
+slow(
+  'a mistaken configuration leaves the key file as it is while the member is alone',
+  async () => {
+    const cluster = new MemberCluster();
+    const files = new MemoryFiles();
+    const texts: unknown[] = [];
+    for (const key of [OLD, NEW]) {
+      const node = await cluster.spawn({ encryption: { keys: [key], keyFile: PATH } }, { files });
+      cluster.runFor(5000);
+      assert.equal(primaryOf(node), keyFingerprint(key));
+      await cluster.settle(node.member.close());
+      texts.push(files.get(PATH));
+    }
+    assert.equal(texts[1], texts[0]);
+    await cluster.close();
+  },
+);
 
 slow('step 2 in a key file and a rotation that begins beside it both end', async () => {
   // Equal numbers are ordered by fingerprint, so try a key on each side of the new one.

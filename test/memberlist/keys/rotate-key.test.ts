@@ -82,23 +82,26 @@ test('where UDP is blocked, a rotation reaches every member, and a new one gets 
   await cluster.close();
 });
 
-slow('where UDP is blocked, a rotation ends whichever members have begun to use a key that was added by hand', async () => {
-  for (const ahead of firstOrAll([[2], [0], [0, 1], [1, 2]])) {
-    const cluster = new MemberCluster();
-    const nodes = await cluster.spawnJoined(3, SEALED);
-    const [caller] = nodes as [MemberNode];
-    const failures = countFailures(nodes);
-    cluster.network.dropPacket = () => true;
-    for (const { member } of nodes) member.keyring.add(NEXT);
-    for (const at of ahead) nodes[at]?.member.keyring.use(NEXT);
-    cluster.runFor(1000);
-    const { fingerprint, missing } = await cluster.settle(
-      caller.member.rotateKey({ timeoutMs: 10_000 }),
-    );
-    assert.deepEqual([[...clustersOf(nodes)], missing, failures()], [[fingerprint], [], 0]);
-    await cluster.close();
-  }
-});
+slow(
+  'where UDP is blocked, a rotation ends whichever members have begun to use a key that was added by hand',
+  async () => {
+    for (const ahead of firstOrAll([[2], [0], [0, 1], [1, 2]])) {
+      const cluster = new MemberCluster();
+      const nodes = await cluster.spawnJoined(3, SEALED);
+      const [caller] = nodes as [MemberNode];
+      const failures = countFailures(nodes);
+      cluster.network.dropPacket = () => true;
+      for (const { member } of nodes) member.keyring.add(NEXT);
+      for (const at of ahead) nodes[at]?.member.keyring.use(NEXT);
+      cluster.runFor(1000);
+      const { fingerprint, missing } = await cluster.settle(
+        caller.member.rotateKey({ timeoutMs: 10_000 }),
+      );
+      assert.deepEqual([[...clustersOf(nodes)], missing, failures()], [[fingerprint], [], 0]);
+      await cluster.close();
+    }
+  },
+);
 
 test('two concurrent rotations converge on one key', async () => {
   const cluster = new MemberCluster({ lossRate: 0.2 });

@@ -27,29 +27,32 @@ async function start(
   return node;
 }
 
-slow('the old key fetches no lasting key from a member that restarts for step 3 before it is heard', async () => {
-  const cluster = new MemberCluster();
-  const ahead = await start(cluster, [NEW]);
-  const behind = await start(cluster, [NEW, OLD], ahead);
-  cluster.runFor(1000);
-  cluster.network.cut(behind.host, ahead.host, 'oneWay');
-  const rotated = ahead.member.rotateKey();
-  const isRotated = (): boolean => !keysOf(behind).includes(keyFingerprint(OLD));
-  assert.ok(cluster.runUntil(isRotated, 30_000));
-  const { fingerprint } = await cluster.settle(rotated);
+slow(
+  'the old key fetches no lasting key from a member that restarts for step 3 before it is heard',
+  async () => {
+    const cluster = new MemberCluster();
+    const ahead = await start(cluster, [NEW]);
+    const behind = await start(cluster, [NEW, OLD], ahead);
+    cluster.runFor(1000);
+    cluster.network.cut(behind.host, ahead.host, 'oneWay');
+    const rotated = ahead.member.rotateKey();
+    const isRotated = (): boolean => !keysOf(behind).includes(keyFingerprint(OLD));
+    assert.ok(cluster.runUntil(isRotated, 30_000));
+    const { fingerprint } = await cluster.settle(rotated);
 
-  const thief = await cluster.spawn({ encryption: { keys: [OLD] } });
-  cluster.network.cut(thief.host, ahead.host);
-  await cluster.settle(thief.member.join([behind.host]));
-  const stolen = keysOf(thief);
-  await cluster.settle(behind.member.close());
-  const restarted = await start(cluster, [NEW], ahead);
-  cluster.runFor(40_000);
+    const thief = await cluster.spawn({ encryption: { keys: [OLD] } });
+    cluster.network.cut(thief.host, ahead.host);
+    await cluster.settle(thief.member.join([behind.host]));
+    const stolen = keysOf(thief);
+    await cluster.settle(behind.member.close());
+    const restarted = await start(cluster, [NEW], ahead);
+    cluster.runFor(40_000);
 
-  assert.deepEqual([keysOf(ahead), keysOf(restarted)], [[fingerprint], [fingerprint]]);
-  assert.ok(!stolen.includes(fingerprint), 'the thief has the key in use');
-  await cluster.close();
-});
+    assert.deepEqual([keysOf(ahead), keysOf(restarted)], [[fingerprint], [fingerprint]]);
+    assert.ok(!stolen.includes(fingerprint), 'the thief has the key in use');
+    await cluster.close();
+  },
+);
 
 /** Three members that have rotated, and have then been restarted for step 1. */
 async function afterStep1(cluster: MemberCluster, key?: Uint8Array): Promise<MemberNode[]> {
@@ -88,11 +91,14 @@ test('a process with only the second key joins, although a member has just crash
   await cluster.close();
 });
 
-slow('a key that was given to rotateKey still admits at a member that joined with the second key', async () => {
-  const cluster = new MemberCluster();
-  const [seed] = await afterStep1(cluster, GIVEN);
-  const joined = await start(cluster, [NEW, OLD], await start(cluster, [NEW], seed));
-  cluster.runFor(120_000);
-  assert.equal(keysOf(await start(cluster, [GIVEN], joined))[0], keysOf(joined)[0]);
-  await cluster.close();
-});
+slow(
+  'a key that was given to rotateKey still admits at a member that joined with the second key',
+  async () => {
+    const cluster = new MemberCluster();
+    const [seed] = await afterStep1(cluster, GIVEN);
+    const joined = await start(cluster, [NEW, OLD], await start(cluster, [NEW], seed));
+    cluster.runFor(120_000);
+    assert.equal(keysOf(await start(cluster, [GIVEN], joined))[0], keysOf(joined)[0]);
+    await cluster.close();
+  },
+);

@@ -96,60 +96,66 @@ test('a restarted member refutes a replay of its leave', async () => {
   await group.settle(raw.close());
 });
 
-slow('a key query needs a cluster key, and each replay gets an answer of the same length', async () => {
-  const group = new MemberCluster();
-  const node = await group.spawn(SEALED);
-  await group.settle(node.member.rotateKey());
-  const recorded = record(group);
-  const joiner = await group.spawn(SEALED);
-  await group.settle(joiner.member.join([node.host]));
-  const query = recorded.datagrams.find(isKeyMessage);
-  assert.ok(query !== undefined);
-  const foreign = await group.spawn({ encryption: { keys: [new Uint8Array(32).fill(4)] } });
-  const outsider = await group.spawn();
-  const send = ({ host }: { host: string }, bytes: Uint8Array): void => {
-    outsider.runtime.transport.sendPacket({ host, port: 7946 }, bytes);
-  };
-  const answers: number[] = [];
-  group.network.onPacket = (_from, to, { length }) =>
-    to.host === outsider.host && answers.push(length);
-  send(foreign, query);
-  send(node, query.slice().fill(0, -16));
-  group.runFor(180_000);
-  assert.equal(answers.length, 0);
-  send(node, query);
-  send(node, query);
-  group.runFor(50);
-  assert.deepEqual(answers, [query.length, query.length]);
-  await group.close();
-});
+slow(
+  'a key query needs a cluster key, and each replay gets an answer of the same length',
+  async () => {
+    const group = new MemberCluster();
+    const node = await group.spawn(SEALED);
+    await group.settle(node.member.rotateKey());
+    const recorded = record(group);
+    const joiner = await group.spawn(SEALED);
+    await group.settle(joiner.member.join([node.host]));
+    const query = recorded.datagrams.find(isKeyMessage);
+    assert.ok(query !== undefined);
+    const foreign = await group.spawn({ encryption: { keys: [new Uint8Array(32).fill(4)] } });
+    const outsider = await group.spawn();
+    const send = ({ host }: { host: string }, bytes: Uint8Array): void => {
+      outsider.runtime.transport.sendPacket({ host, port: 7946 }, bytes);
+    };
+    const answers: number[] = [];
+    group.network.onPacket = (_from, to, { length }) =>
+      to.host === outsider.host && answers.push(length);
+    send(foreign, query);
+    send(node, query.slice().fill(0, -16));
+    group.runFor(180_000);
+    assert.equal(answers.length, 0);
+    send(node, query);
+    send(node, query);
+    group.runFor(50);
+    assert.deepEqual(answers, [query.length, query.length]);
+    await group.close();
+  },
+);
 
-slow('a replayed alive revives a dead member until probes fail, and is ignored after two minutes', async () => {
-  const group = new MemberCluster();
-  const recorded = record(group);
-  const nodes = await group.spawnJoined(4, SEALED);
-  group.runFor(5000);
-  recorded.stop();
-  const gone = nodes[3]!;
-  gone.runtime.crash();
-  const present = nodes.slice(0, 3);
-  const isForgotten = (): boolean =>
-    present.every(({ member }) => member.nodes().every(({ name }) => name !== gone.member.name));
-  assert.ok(group.runUntil(isForgotten, 300_000));
-  const raw = await RawPeer.start(group, { host: '10.9.0.1' });
-  for (const datagram of recorded.datagrams) raw.sendBytes(present[0]!, datagram);
-  group.runFor(500);
-  assert.equal(present[0]!.member.member(gone.member.name)?.state, 'alive');
-  const isBuried = (): boolean => present.every(({ member }) => member.memberCount === 3);
-  assert.ok(group.runUntil(isBuried, 120_000));
-  assert.ok(group.runUntil(isForgotten, 300_000));
-  group.runFor(121_000);
-  for (const datagram of recorded.datagrams) raw.sendBytes(present[1]!, datagram);
-  group.runFor(500);
-  assert.equal(present[1]!.member.member(gone.member.name), undefined);
-  await group.close();
-  await group.settle(raw.close());
-});
+slow(
+  'a replayed alive revives a dead member until probes fail, and is ignored after two minutes',
+  async () => {
+    const group = new MemberCluster();
+    const recorded = record(group);
+    const nodes = await group.spawnJoined(4, SEALED);
+    group.runFor(5000);
+    recorded.stop();
+    const gone = nodes[3]!;
+    gone.runtime.crash();
+    const present = nodes.slice(0, 3);
+    const isForgotten = (): boolean =>
+      present.every(({ member }) => member.nodes().every(({ name }) => name !== gone.member.name));
+    assert.ok(group.runUntil(isForgotten, 300_000));
+    const raw = await RawPeer.start(group, { host: '10.9.0.1' });
+    for (const datagram of recorded.datagrams) raw.sendBytes(present[0]!, datagram);
+    group.runFor(500);
+    assert.equal(present[0]!.member.member(gone.member.name)?.state, 'alive');
+    const isBuried = (): boolean => present.every(({ member }) => member.memberCount === 3);
+    assert.ok(group.runUntil(isBuried, 120_000));
+    assert.ok(group.runUntil(isForgotten, 300_000));
+    group.runFor(121_000);
+    for (const datagram of recorded.datagrams) raw.sendBytes(present[1]!, datagram);
+    group.runFor(500);
+    assert.equal(present[1]!.member.member(gone.member.name), undefined);
+    await group.close();
+    await group.settle(raw.close());
+  },
+);
 
 test('a replayed request changes nothing and gets an encrypted rejection bound to the request', async () => {
   const group = new MemberCluster();

@@ -64,33 +64,39 @@ slow('a flush skips a silent member after one probe, which is reported once', as
   });
 });
 
-slow('a suspicion after a broken link is not gossiped, and ends when the member answers', async () => {
-  await simulate({ nodes: 3 }, async (world) => {
-    const [writer, busy] = world.nodes as [SimNode, SimNode];
-    const events = await link(world);
-    busy.pause(900);
-    const restarted = new Sidecar(busy).restart(world.sleep(950));
-    assert.ok((await write(writer, SKIP)).tookMs < 30);
-    assert.equal(writer.db.node.detector?.reasonFor(busy.name), 'closed');
-    await restarted;
-    assert.deepEqual((await write(writer, SKIP)).missing, []);
-    await world.sleep(6_000);
-    assert.deepEqual(events, []);
-  });
-});
+slow(
+  'a suspicion after a broken link is not gossiped, and ends when the member answers',
+  async () => {
+    await simulate({ nodes: 3 }, async (world) => {
+      const [writer, busy] = world.nodes as [SimNode, SimNode];
+      const events = await link(world);
+      busy.pause(900);
+      const restarted = new Sidecar(busy).restart(world.sleep(950));
+      assert.ok((await write(writer, SKIP)).tookMs < 30);
+      assert.equal(writer.db.node.detector?.reasonFor(busy.name), 'closed');
+      await restarted;
+      assert.deepEqual((await write(writer, SKIP)).missing, []);
+      await world.sleep(6_000);
+      assert.deepEqual(events, []);
+    });
+  },
+);
 
-slow('a port that refuses only for a moment does not get a stalled member declared dead', async () => {
-  await simulate({ nodes: 3 }, async (world) => {
-    const busy = world.nodes[2]!;
-    const events = await link(world);
-    busy.pause(900);
-    world.network.dropDial = (_, { host }) => host === busy.host && 'refuse';
-    await new Sidecar(busy).restart(world.sleep(100));
-    world.network.dropDial = null;
-    await world.sleep(3_000);
-    assert.deepEqual(events, []);
-  });
-});
+slow(
+  'a port that refuses only for a moment does not get a stalled member declared dead',
+  async () => {
+    await simulate({ nodes: 3 }, async (world) => {
+      const busy = world.nodes[2]!;
+      const events = await link(world);
+      busy.pause(900);
+      world.network.dropDial = (_, { host }) => host === busy.host && 'refuse';
+      await new Sidecar(busy).restart(world.sleep(100));
+      world.network.dropDial = null;
+      await world.sleep(3_000);
+      assert.deepEqual(events, []);
+    });
+  },
+);
 
 for (const release of [null, '1.1'] as const) {
   slow(

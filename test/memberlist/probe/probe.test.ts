@@ -254,31 +254,34 @@ slow('a slow member causes no firewall warning', async () => {
   await cluster.close();
 });
 
-slow('a function can disable the stream fallback per member, and leaves it on if it throws', async () => {
-  for (const [choice, suspects] of [
-    [(name: string) => name !== 'n2', ['n2']],
-    [() => true, []],
-    [
-      () => {
-        throw new Error('no answer');
-      },
-      [],
-    ],
-  ] as [(name: string) => boolean, string[]][]) {
-    const cluster = new MemberCluster();
-    const a = await cluster.spawn({ ...QUIET, probe: { streamFallback: choice } });
-    const others = [await cluster.spawn(QUIET), await cluster.spawn(QUIET)];
-    for (const { member } of others) await cluster.settle(member.join([a.host]));
-    cluster.runFor(3000);
-    const seen: string[] = [];
-    a.member.on('suspect', ({ name }) => seen.push(name));
-    cluster.network.dropPacket = (_from, to) => to.host !== a.host;
-    cluster.runFor(4000);
-    assert.deepEqual(seen, suspects);
-    assert.ok((a.member.stats().counters['probes.answeredByStream'] ?? 0) > 0);
-    await cluster.close();
-  }
-});
+slow(
+  'a function can disable the stream fallback per member, and leaves it on if it throws',
+  async () => {
+    for (const [choice, suspects] of [
+      [(name: string) => name !== 'n2', ['n2']],
+      [() => true, []],
+      [
+        () => {
+          throw new Error('no answer');
+        },
+        [],
+      ],
+    ] as [(name: string) => boolean, string[]][]) {
+      const cluster = new MemberCluster();
+      const a = await cluster.spawn({ ...QUIET, probe: { streamFallback: choice } });
+      const others = [await cluster.spawn(QUIET), await cluster.spawn(QUIET)];
+      for (const { member } of others) await cluster.settle(member.join([a.host]));
+      cluster.runFor(3000);
+      const seen: string[] = [];
+      a.member.on('suspect', ({ name }) => seen.push(name));
+      cluster.network.dropPacket = (_from, to) => to.host !== a.host;
+      cluster.runFor(4000);
+      assert.deepEqual(seen, suspects);
+      assert.ok((a.member.stats().counters['probes.answeredByStream'] ?? 0) > 0);
+      await cluster.close();
+    }
+  },
+);
 
 test('a member with blocked UDP is suspected if the fallback is off or streams are blocked too', async () => {
   for (const kind of ['off', 'cut'] as const) {

@@ -32,26 +32,29 @@ for (const [count, sizeBytes] of [
   [1, 200_000],
   [4, 50_000],
 ] as const) {
-  slow(`${count} × ${sizeBytes} B for seven members keep a slow uplink full and its queue short`, async () => {
-    await withMembers(8, async (world, members) => {
-      const [sender, ...others] = members;
-      const failed = failuresAmong(members);
-      const watches = others.map(({ network }) => network.channel('files').watch());
-      world.network.setBandwidth(sender.node.host, 125_000);
-      const before = sentBytes(sender);
-      for (let at = 0; at < count; at += 1) {
-        await sender.network.channel('files').publish(new Uint8Array(sizeBytes));
-      }
-      // The uplink needs 11.2 s.
-      for (let second = 1; second <= 12; second += 1) {
-        await world.sleep(1_000);
-        const queuedBytes = sentBytes(sender) - before - 125_000 * second;
-        assert.ok(queuedBytes < 200_000, `${queuedBytes} bytes wait after ${second} s`);
-      }
-      assert.deepEqual(failed, []);
-      assert.ok(watches.every(({ bufferedCount }) => bufferedCount === count));
-    });
-  });
+  slow(
+    `${count} × ${sizeBytes} B for seven members keep a slow uplink full and its queue short`,
+    async () => {
+      await withMembers(8, async (world, members) => {
+        const [sender, ...others] = members;
+        const failed = failuresAmong(members);
+        const watches = others.map(({ network }) => network.channel('files').watch());
+        world.network.setBandwidth(sender.node.host, 125_000);
+        const before = sentBytes(sender);
+        for (let at = 0; at < count; at += 1) {
+          await sender.network.channel('files').publish(new Uint8Array(sizeBytes));
+        }
+        // The uplink needs 11.2 s.
+        for (let second = 1; second <= 12; second += 1) {
+          await world.sleep(1_000);
+          const queuedBytes = sentBytes(sender) - before - 125_000 * second;
+          assert.ok(queuedBytes < 200_000, `${queuedBytes} bytes wait after ${second} s`);
+        }
+        assert.deepEqual(failed, []);
+        assert.ok(watches.every(({ bufferedCount }) => bufferedCount === count));
+      });
+    },
+  );
 }
 
 slow('members that have stopped reading do not hold the window against the others', async () => {
@@ -70,17 +73,20 @@ for (const { receivers, sizeBytes, roundTrips } of [
   { receivers: 7, sizeBytes: 50_000, roundTrips: 2 },
   { receivers: 4, sizeBytes: 200_000, roundTrips: 3 },
 ]) {
-  slow(`after a pause, a fast path carries ${sizeBytes} B to ${receivers} members in ${roundTrips} round trips`, async () => {
-    await withMembers(receivers + 1, async (world, [sender, ...others]) => {
-      const watches = others.map(({ network }) => network.channel('files').watch());
-      await chat(world, sender, 1);
-      world.setLinks({ latencyMs: 50 });
-      world.network.setBandwidth(sender.node.host, 1_250_000_000);
-      await sender.network.channel('files').publish(new Uint8Array(sizeBytes));
-      const hasArrived = (): boolean => watches.every(({ bufferedCount }) => bufferedCount === 1);
-      atMost(await timeUntil(world, hasArrived, 1_000), roundTrips * 100, 'ms');
-    });
-  });
+  slow(
+    `after a pause, a fast path carries ${sizeBytes} B to ${receivers} members in ${roundTrips} round trips`,
+    async () => {
+      await withMembers(receivers + 1, async (world, [sender, ...others]) => {
+        const watches = others.map(({ network }) => network.channel('files').watch());
+        await chat(world, sender, 1);
+        world.setLinks({ latencyMs: 50 });
+        world.network.setBandwidth(sender.node.host, 1_250_000_000);
+        await sender.network.channel('files').publish(new Uint8Array(sizeBytes));
+        const hasArrived = (): boolean => watches.every(({ bufferedCount }) => bufferedCount === 1);
+        atMost(await timeUntil(world, hasArrived, 1_000), roundTrips * 100, 'ms');
+      });
+    },
+  );
 }
 
 slow('on a busy host, the window holds a burst up for one turn at most', async () => {
@@ -118,19 +124,22 @@ async function moveApart(world: World): Promise<void> {
   await world.sleep(4_000);
 }
 
-slow('on a long path, the first burst waits for no acknowledgement, and neither does a later one', async () => {
-  await withMembers(5, async (world, [sender, ...others]) => {
-    const watches = others.map(({ network }) => network.channel('files').watch());
-    await chat(world, sender, 1);
-    for (const count of [1, 2]) {
-      await moveApart(world);
-      await sender.network.channel('files').publish(new Uint8Array(200_000));
-      const hasArrived = (): boolean => watches.every((watch) => watch.bufferedCount === count);
-      // The simulated connections alone need 150 ms for that much.
-      atMost(await timeUntil(world, hasArrived, 1_000), 170, 'ms');
-    }
-  });
-});
+slow(
+  'on a long path, the first burst waits for no acknowledgement, and neither does a later one',
+  async () => {
+    await withMembers(5, async (world, [sender, ...others]) => {
+      const watches = others.map(({ network }) => network.channel('files').watch());
+      await chat(world, sender, 1);
+      for (const count of [1, 2]) {
+        await moveApart(world);
+        await sender.network.channel('files').publish(new Uint8Array(200_000));
+        const hasArrived = (): boolean => watches.every((watch) => watch.bufferedCount === count);
+        // The simulated connections alone need 150 ms for that much.
+        atMost(await timeUntil(world, hasArrived, 1_000), 170, 'ms');
+      }
+    });
+  },
+);
 
 slow(
   'on a long path with a slow uplink, all receivers share the first burst, and the next one starts small',
@@ -173,23 +182,26 @@ test('a shaper that lets the first bytes through at full speed does not open the
   atMost(uplink.roomFor(0), 10 * sizeBytes, 'bytes of room');
 });
 
-slow('a member that answers no probe lives while its link carries bytes, and no longer', async () => {
-  await withMembers(3, async (world, members) => {
-    const [talker, ...others] = members;
-    const { host } = talker.node;
-    const failed = failuresAmong(others);
-    await chat(world, talker, 1);
-    world.network.dropPacket = (from, to) => from.host === host || to.host === host;
-    world.network.dropDial = (from, to) => from === host || to.host === host;
-    await chat(world, talker, 30);
-    assert.deepEqual(failed, []);
-    const { counters } = others[0].node.db.stats().membership;
-    assert.ok((counters['probes.answeredByLink'] ?? 0) > 0);
-    assert.equal(counters['probes.failed'], undefined);
-    await world.sleep(30_000);
-    assert.deepEqual(failed, ['n1', 'n1']);
-  });
-});
+slow(
+  'a member that answers no probe lives while its link carries bytes, and no longer',
+  async () => {
+    await withMembers(3, async (world, members) => {
+      const [talker, ...others] = members;
+      const { host } = talker.node;
+      const failed = failuresAmong(others);
+      await chat(world, talker, 1);
+      world.network.dropPacket = (from, to) => from.host === host || to.host === host;
+      world.network.dropDial = (from, to) => from === host || to.host === host;
+      await chat(world, talker, 30);
+      assert.deepEqual(failed, []);
+      const { counters } = others[0].node.db.stats().membership;
+      assert.ok((counters['probes.answeredByLink'] ?? 0) > 0);
+      assert.equal(counters['probes.failed'], undefined);
+      await world.sleep(30_000);
+      assert.deepEqual(failed, ['n1', 'n1']);
+    });
+  },
+);
 
 test('a link proves life to the member that dialled it too, also in a quorum probe', async () => {
   await withMembers(3, async (world, [listener, talker, crashing]) => {
@@ -250,9 +262,12 @@ async function longestDelayBesideFile(bytesPerSecond: number, count: number): Pr
   return longestMs;
 }
 
-slow('beside a large message, occasional small ones wait only for the queue of the uplink', async () => {
-  atMost(await longestDelayBesideFile(125_000, 1), 1_000, 'ms');
-});
+slow(
+  'beside a large message, occasional small ones wait only for the queue of the uplink',
+  async () => {
+    atMost(await longestDelayBesideFile(125_000, 1), 1_000, 'ms');
+  },
+);
 
 slow('beside a large message, a lane of many small ones gets an equal share', async () => {
   atMost(await longestDelayBesideFile(250_000, 20), 2_000, 'ms');
@@ -315,9 +330,12 @@ async function slowDownAfterTransfer(world: World, members: [Member, ...Member[]
   assert.ok(haveAll(2));
 }
 
-slow('with quick probes, an uplink that slows down after a fast transfer gets nobody failed', async () => {
-  await withMembers(5, slowDownAfterTransfer, { probe: { intervalMs: 250 } });
-});
+slow(
+  'with quick probes, an uplink that slows down after a fast transfer gets nobody failed',
+  async () => {
+    await withMembers(5, slowDownAfterTransfer, { probe: { intervalMs: 250 } });
+  },
+);
 
 slow(
   'with nine receivers, an uplink that slows down after a fast transfer gets nobody failed',

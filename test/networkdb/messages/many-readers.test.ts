@@ -25,7 +25,8 @@ slow("a channel's listeners and loops share one budget for each turn, and keep t
     assert.deepEqual(heard, upTo(2_000));
     for (const own of looped) assert.deepEqual(own, upTo(40));
     assert.equal(calls.mostInOneTurn, 1_024);
-  }));
+  }),
+);
 
 slow("a table's readers share one budget, for existing entries and for changes", () =>
   withPair(async (a, _b, world) => {
@@ -43,7 +44,8 @@ slow("a table's readers share one budget, for existing entries and for changes",
     fill(2);
     await world.sleep(10);
     assert.deepEqual([calls.total, calls.mostInOneTurn], [7_200, 1_024]);
-  }));
+  }),
+);
 
 /** Writes a little less in each turn than a lone reader can take. */
 async function writeBurst(network: Network, count: number): Promise<void> {
@@ -142,7 +144,8 @@ slow('stop() lets listeners get what has arrived while they can still write', ()
       for (const at of upTo(30)) table.set('key', at);
     });
     assert.equal(calls.total, 3_000);
-  }));
+  }),
+);
 
 slow('the last messages and unfinished batches have reached all readers when stop() resolves', () =>
   withPair(async (a, _b, world) => {
@@ -155,7 +158,8 @@ slow('the last messages and unfinished batches have reached all readers when sto
     table.set('key', 1);
     await world.node('n1').db.stop(() => Promise.all(upTo(20).map((at) => channel.publish(at))));
     assert.equal(calls.total, 600 * 21);
-  }));
+  }),
+);
 
 slow('readers that wait for each other have had their backlog when close() resolves', async () => {
   await using db = await NetworkDB.create({ bindAddress: '127.0.0.1', bindPort: 0 });

@@ -143,32 +143,35 @@ void test('seeds and keys are replaced while nodes run', async () => {
   await cluster.close();
 });
 
-void slow('a crash removes the entries of a node, and only new writes appear after its restart', async () => {
-  const cluster = new Cluster();
-  const { nodes, tables } = await servicesOf(cluster, 4, { profile: 'local' });
-  tables[3]?.create('doomed', { port: 4 });
-  const rest = tables.slice(0, 3);
-  assert.ok(cluster.runUntil(() => rest.every((t) => t.get('doomed') !== undefined), 1000));
-  nodes[3]?.runtime.crash();
-  assert.ok(cluster.runUntil(() => rest.every((t) => t.get('doomed') === undefined), 30_000));
+void slow(
+  'a crash removes the entries of a node, and only new writes appear after its restart',
+  async () => {
+    const cluster = new Cluster();
+    const { nodes, tables } = await servicesOf(cluster, 4, { profile: 'local' });
+    tables[3]?.create('doomed', { port: 4 });
+    const rest = tables.slice(0, 3);
+    assert.ok(cluster.runUntil(() => rest.every((t) => t.get('doomed') !== undefined), 1000));
+    nodes[3]?.runtime.crash();
+    assert.ok(cluster.runUntil(() => rest.every((t) => t.get('doomed') === undefined), 30_000));
 
-  const back = await cluster.spawnDb({ nodeName: 'd4', profile: 'local' }, nodes[3]?.host);
-  await cluster.settle(back.db.join([nodes[0]?.host ?? '']));
-  const table = (await cluster.settle(back.db.joinNetwork('prod'))).table(
-    'services',
-    json<Service>(),
-  );
-  table.create('reborn', { port: 5 });
-  const isBack = (): boolean => rest.every((t) => t.get('reborn')?.port === 5);
-  assert.ok(cluster.runUntil(isBack, 10_000));
-  // The old process never deleted its entry, but it must stay gone.
-  cluster.runFor(60_000);
-  assert.deepEqual(
-    [...rest, table].map((t) => t.get('doomed')),
-    [undefined, undefined, undefined, undefined],
-  );
-  await cluster.close();
-});
+    const back = await cluster.spawnDb({ nodeName: 'd4', profile: 'local' }, nodes[3]?.host);
+    await cluster.settle(back.db.join([nodes[0]?.host ?? '']));
+    const table = (await cluster.settle(back.db.joinNetwork('prod'))).table(
+      'services',
+      json<Service>(),
+    );
+    table.create('reborn', { port: 5 });
+    const isBack = (): boolean => rest.every((t) => t.get('reborn')?.port === 5);
+    assert.ok(cluster.runUntil(isBack, 10_000));
+    // The old process never deleted its entry, but it must stay gone.
+    cluster.runFor(60_000);
+    assert.deepEqual(
+      [...rest, table].map((t) => t.get('doomed')),
+      [undefined, undefined, undefined, undefined],
+    );
+    await cluster.close();
+  },
+);
 
 void test('a graceful leave emits a leave event and removes the entries immediately', async () => {
   const cluster = new Cluster();
@@ -262,20 +265,25 @@ void test('close leaves no timer, even when it interrupts a leave', async () => 
   await cluster.close();
 });
 
-void slow('joinNetwork waits for the tables, and rejects on abort or if already joined', async () => {
-  const cluster = new Cluster();
-  const { nodes, tables } = await servicesOf(cluster, 3);
-  for (let i = 0; i < 500; i += 1) tables[0]?.create(`k${i}`, { port: i });
-  const late = await cluster.spawnDb();
-  await cluster.settle(late.db.join([nodes[0]?.host ?? '']));
-  const network = await cluster.settle(late.db.joinNetwork('prod'));
-  assert.equal([...network.table('services', json<Service>()).entries()].length, 500);
-  await assert.rejects(late.db.joinNetwork('prod'), { code: 'ERR_NETWORK_JOINED' });
+void slow(
+  'joinNetwork waits for the tables, and rejects on abort or if already joined',
+  async () => {
+    const cluster = new Cluster();
+    const { nodes, tables } = await servicesOf(cluster, 3);
+    for (let i = 0; i < 500; i += 1) tables[0]?.create(`k${i}`, { port: i });
+    const late = await cluster.spawnDb();
+    await cluster.settle(late.db.join([nodes[0]?.host ?? '']));
+    const network = await cluster.settle(late.db.joinNetwork('prod'));
+    assert.equal([...network.table('services', json<Service>()).entries()].length, 500);
+    await assert.rejects(late.db.joinNetwork('prod'), { code: 'ERR_NETWORK_JOINED' });
 
-  const aborted = late.db.joinNetwork('other', { signal: AbortSignal.abort(new Error('enough')) });
-  await assert.rejects(aborted, { message: 'enough' });
-  await cluster.close();
-});
+    const aborted = late.db.joinNetwork('other', {
+      signal: AbortSignal.abort(new Error('enough')),
+    });
+    await assert.rejects(aborted, { message: 'enough' });
+    await cluster.close();
+  },
+);
 
 test('two processes with the same name are reported and do not fight over entries', async () => {
   const cluster = new Cluster();

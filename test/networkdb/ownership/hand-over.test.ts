@@ -148,26 +148,29 @@ test('the peers event follows each change on a joined network, and no other', as
   await cluster.settle(a.db.close());
 });
 
-slow('a slow reader of many keys gets the net change, and wrong arguments are refused', async () => {
-  const cluster = new Cluster();
-  const a = await startWorker(cluster);
-  const keys = Array.from({ length: 50_000 }, (_, at) => String(at));
-  const watch = a.network.watchOwned([...keys, '0']);
-  assert.deepEqual((await cluster.settle(watch.next())).value, { gained: keys, lost: [] });
-  const b = await startWorker(cluster);
-  await cluster.settle(b.db.leave());
-  await pass(cluster, 1_000);
-  a.network.leave();
-  await pass(cluster, 10);
-  assert.deepEqual((await cluster.settle(watch.next())).value, { gained: [], lost: keys });
-  for (const wrong of ['text', [1], null]) {
-    assert.throws(() => a.network.watchOwned(wrong as never), { code: 'ERR_ARGUMENT_INVALID' });
-  }
-  assert.throws(() => a.network.watchOwned([], { count: 1 } as never), {
-    code: 'ERR_ARGUMENT_INVALID',
-  });
-  await cluster.close();
-});
+slow(
+  'a slow reader of many keys gets the net change, and wrong arguments are refused',
+  async () => {
+    const cluster = new Cluster();
+    const a = await startWorker(cluster);
+    const keys = Array.from({ length: 50_000 }, (_, at) => String(at));
+    const watch = a.network.watchOwned([...keys, '0']);
+    assert.deepEqual((await cluster.settle(watch.next())).value, { gained: keys, lost: [] });
+    const b = await startWorker(cluster);
+    await cluster.settle(b.db.leave());
+    await pass(cluster, 1_000);
+    a.network.leave();
+    await pass(cluster, 10);
+    assert.deepEqual((await cluster.settle(watch.next())).value, { gained: [], lost: keys });
+    for (const wrong of ['text', [1], null]) {
+      assert.throws(() => a.network.watchOwned(wrong as never), { code: 'ERR_ARGUMENT_INVALID' });
+    }
+    assert.throws(() => a.network.watchOwned([], { count: 1 } as never), {
+      code: 'ERR_ARGUMENT_INVALID',
+    });
+    await cluster.close();
+  },
+);
 
 slow(
   'beside a member of 0.2, a draining member keeps its keys until that member has gone',

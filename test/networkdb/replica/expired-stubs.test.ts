@@ -73,18 +73,21 @@ for (const lifetime of LIFETIMES) {
   );
 }
 
-slow('a member whose clock is behind stops repairing once its clock reaches the deadline', async () => {
-  await simulate({ nodes: 1, checks: true }, async (world) => {
-    fill((await openAll(world))[0], 3);
-    await world.sleep(6_000);
-    const late = await open((await world.spawn({ dateOffsetMs: -20_000 })).db);
-    assert.equal(late.size, 0);
-    await world.sleep(60_000);
-    const begun = total(world, 'tables.comparisons.begun');
-    await world.sleep(60_000);
-    assert.equal(total(world, 'tables.comparisons.begun'), begun);
-  });
-});
+slow(
+  'a member whose clock is behind stops repairing once its clock reaches the deadline',
+  async () => {
+    await simulate({ nodes: 1, checks: true }, async (world) => {
+      fill((await openAll(world))[0], 3);
+      await world.sleep(6_000);
+      const late = await open((await world.spawn({ dateOffsetMs: -20_000 })).db);
+      assert.equal(late.size, 0);
+      await world.sleep(60_000);
+      const begun = total(world, 'tables.comparisons.begun');
+      await world.sleep(60_000);
+      assert.equal(total(world, 'tables.comparisons.begun'), begun);
+    });
+  },
+);
 
 const SHORTENINGS: Record<string, (table: Table<string>) => void> = {
   'a write': (table) => table.set('k', 'brief'),

@@ -78,25 +78,28 @@ for (const lifetime of LIFETIMES) {
   );
 }
 
-slow("an owner's expiring entries go with it, and lasting ones end on time without their writer", async () => {
-  for (const end of firstOrAll(['crash', 'stop', 'leave'])) {
-    await simulate({ nodes: 2, checks: true }, async (world) => {
-      const [lasting, seen] = await openAll(world, { ttlMs: 60_000 });
-      const [owned, seenOwned] = world.nodes.map(({ db }) =>
-        db.network('prod')!.table('jobs', utf8(), { ttlMs: 60_000 }),
-      );
-      for (const table of [lasting, owned]) table!.set('k', 'v');
-      await world.sleep(1_000);
-      assert.equal(seenOwned!.get('k'), 'v');
-      if (end === 'leave') world.node('n1').db.network('prod')!.leave();
-      else await world.node('n1')[end]();
-      await world.sleep(30_000);
-      assert.deepEqual([seen!.size, seenOwned!.size], [1, 0], end);
-      await world.sleep(30_000);
-      assert.equal(seen!.size, 0, end);
-    });
-  }
-});
+slow(
+  "an owner's expiring entries go with it, and lasting ones end on time without their writer",
+  async () => {
+    for (const end of firstOrAll(['crash', 'stop', 'leave'])) {
+      await simulate({ nodes: 2, checks: true }, async (world) => {
+        const [lasting, seen] = await openAll(world, { ttlMs: 60_000 });
+        const [owned, seenOwned] = world.nodes.map(({ db }) =>
+          db.network('prod')!.table('jobs', utf8(), { ttlMs: 60_000 }),
+        );
+        for (const table of [lasting, owned]) table!.set('k', 'v');
+        await world.sleep(1_000);
+        assert.equal(seenOwned!.get('k'), 'v');
+        if (end === 'leave') world.node('n1').db.network('prod')!.leave();
+        else await world.node('n1')[end]();
+        await world.sleep(30_000);
+        assert.deepEqual([seen!.size, seenOwned!.size], [1, 0], end);
+        await world.sleep(30_000);
+        assert.equal(seen!.size, 0, end);
+      });
+    }
+  },
+);
 
 test('a member whose clock is ahead ends entries only for itself, and causes no repairs', async () => {
   await simulate({ nodes: 3 }, async (world) => {

@@ -140,21 +140,24 @@ test('an entry returns with a warning if it was touched in a partition and its t
   }
 });
 
-slow('a setting returns with a warning if its deleter never saw its last write, and loses the tombstone', async () => {
-  await simulate({ nodes: 0 }, async (world) => {
-    const [here, there] = [await start(world), await start(world)];
-    here.flags.set('mode', 'seen');
-    await world.until(() => there.flags.has('mode'));
-    world.partition([[here.node], [there.node]]);
-    there.flags.set('mode', 'unseen');
-    await world.sleep(20_000);
-    here.flags.delete('mode');
-    await overflow(world, here.flags);
-    await world.sleep(10_000);
-    await heal(world);
-    assert.deepEqual([here.flags.get('mode'), here.doubted], ['unseen', ['mode']]);
-  });
-});
+slow(
+  'a setting returns with a warning if its deleter never saw its last write, and loses the tombstone',
+  async () => {
+    await simulate({ nodes: 0 }, async (world) => {
+      const [here, there] = [await start(world), await start(world)];
+      here.flags.set('mode', 'seen');
+      await world.until(() => there.flags.has('mode'));
+      world.partition([[here.node], [there.node]]);
+      there.flags.set('mode', 'unseen');
+      await world.sleep(20_000);
+      here.flags.delete('mode');
+      await overflow(world, here.flags);
+      await world.sleep(10_000);
+      await heal(world);
+      assert.deepEqual([here.flags.get('mode'), here.doubted], ['unseen', ['mode']]);
+    });
+  },
+);
 
 test('a deleted setting stays deleted after every process has been replaced', async () => {
   await simulate({ nodes: 0 }, async (world) => {

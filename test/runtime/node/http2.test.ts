@@ -4,8 +4,11 @@ import { promisify } from 'node:util';
 
 import { slow } from '../../support/slow.ts';
 
-slow('cancelling a gRPC call while an answer is being read harms neither other calls nor the process', async () => {
-  const script = '.test-dist/test/support/programs/cancels-calls.js';
-  const { stdout } = await promisify(execFile)(process.execPath, [script], { timeout: 60_000 });
-  assert.equal(stdout, 'done\n');
-});
+slow(
+  'cancelling a gRPC call while an answer is being read harms neither other calls nor the process',
+  async () => {
+    const script = '.test-dist/test/support/programs/cancels-calls.js';
+    const { stdout } = await promisify(execFile)(process.execPath, [script], { timeout: 60_000 });
+    assert.equal(stdout, 'done\n');
+  },
+);

@@ -150,40 +150,44 @@ describe("Node's transport", () => {
     assert.deepEqual(failed.heard, ['close']);
   });
 
-  slow('survives handlers that throw, and drops their stream', notUnderWine('resets'), async (t) => {
-    const logger = recordingLogger();
-    const transport = new NodeTransport({ logger });
-    const cluster = clusterOn(t, { ...harnessOn('127.0.0.1'), create: () => transport });
-    const bug = (): never => {
-      throw new Error('a bug');
-    };
-    let streams = 0;
-    const { bound } = await cluster.listen(
-      cluster.create(),
-      {},
-      {
-        onPacket: bug,
-        onStream: () => {
-          streams += 1;
-          if (streams === 1) bug();
-          return { onData: bug, onClose: bug };
+  slow(
+    'survives handlers that throw, and drops their stream',
+    notUnderWine('resets'),
+    async (t) => {
+      const logger = recordingLogger();
+      const transport = new NodeTransport({ logger });
+      const cluster = clusterOn(t, { ...harnessOn('127.0.0.1'), create: () => transport });
+      const bug = (): never => {
+        throw new Error('a bug');
+      };
+      let streams = 0;
+      const { bound } = await cluster.listen(
+        cluster.create(),
+        {},
+        {
+          onPacket: bug,
+          onStream: () => {
+            streams += 1;
+            if (streams === 1) bug();
+            return { onData: bug, onClose: bug };
+          },
         },
-      },
-    );
-    const peerCluster = clusterOn(t, harnessOn('127.0.0.1'));
-    const peer = await peerCluster.start();
-    peer.transport.sendPacket(bound, Uint8Array.of(1));
-    await runReal(() => logger.lines.length === 1);
-    const first = peer.dial(bound);
-    await runReal(() => first.isClosed);
-    const second = peer.dial(bound);
-    second.connection?.write(Uint8Array.of(1));
-    await runReal(() => second.isClosed && transport.counters()['handlers.threw'] === 4);
-    assertCode(first, 'ERR_STREAM_CLOSED', 'ERR_DIAL_FAILED');
-    assertCode(second, 'ERR_STREAM_CLOSED');
-    transport.sendPacket(bound, Uint8Array.of(1), bug);
-    await runReal(() => transport.counters()['handlers.threw'] === 6);
-  });
+      );
+      const peerCluster = clusterOn(t, harnessOn('127.0.0.1'));
+      const peer = await peerCluster.start();
+      peer.transport.sendPacket(bound, Uint8Array.of(1));
+      await runReal(() => logger.lines.length === 1);
+      const first = peer.dial(bound);
+      await runReal(() => first.isClosed);
+      const second = peer.dial(bound);
+      second.connection?.write(Uint8Array.of(1));
+      await runReal(() => second.isClosed && transport.counters()['handlers.threw'] === 4);
+      assertCode(first, 'ERR_STREAM_CLOSED', 'ERR_DIAL_FAILED');
+      assertCode(second, 'ERR_STREAM_CLOSED');
+      transport.sendPacket(bound, Uint8Array.of(1), bug);
+      await runReal(() => transport.counters()['handlers.threw'] === 6);
+    },
+  );
 
   it(
     'counts the streams that it refused and the packets it could not send',

@@ -98,17 +98,20 @@ slow('a frozen first seed is not waited for', async () => {
   await shop.close();
 });
 
-slow("the operator's clock changes neither the verdict nor any member's counters of refusals", async () => {
-  const shop = await Shop.of(2);
-  for (const aheadMs of [300_000, -300_000, 0]) {
-    const { output, told } = await shop.run(['status'], { aheadMs });
-    assert.deepEqual([output, told], ['shop: OK, 2 members\n', []]);
-  }
-  for (const { db } of shop.dbs) {
-    assert.doesNotMatch(Object.keys(db.stats().membership.counters).join(), /REPLAYED/);
-  }
-  await shop.close();
-});
+slow(
+  "the operator's clock changes neither the verdict nor any member's counters of refusals",
+  async () => {
+    const shop = await Shop.of(2);
+    for (const aheadMs of [300_000, -300_000, 0]) {
+      const { output, told } = await shop.run(['status'], { aheadMs });
+      assert.deepEqual([output, told], ['shop: OK, 2 members\n', []]);
+    }
+    for (const { db } of shop.dbs) {
+      assert.doesNotMatch(Object.keys(db.stats().membership.counters).join(), /REPLAYED/);
+    }
+    await shop.close();
+  },
+);
 
 slow('a member that is back with another key is no split', async () => {
   const shop = await Shop.of(2);

@@ -213,23 +213,26 @@ test('rotate-key says that the old key still admits, and what cures a leak', asy
   assert.match(output, new RegExp(`^a process can join with ${OLD_NAME}\\nnext: .*leaked`, 'm'));
 });
 
-slow('keys shows the step of each member, and the members that must take the next one', async () => {
-  const shop = await Shop.of(2);
-  await shop.settle(shop.node(1).db.rotateKey());
-  const [one, two] = [shop.node(1).db.keyring, shop.node(2).db.keyring];
-  for (const [act, steps, next] of [
-    [() => one.add(NEW), '10', `finish step 1, add ${NEW_NAME}, on d2`],
-    [() => two.add(NEW), '11', `take step 2, make ${NEW_NAME} the first key, on all members`],
-    [() => two.use(NEW), '12', `finish step 2, make ${NEW_NAME} the first key, on d1`],
-    [() => one.use(NEW), '22', `take step 3, remove ${OLD_NAME}, on all members`],
-  ] as const) {
-    act();
-    const { exitCode, output } = await shop.run(['keys']);
-    assert.equal(output.match(/(?<=^d\d .* )\d$/gm)?.join(''), steps, output);
-    assert.ok(output.endsWith(`next: ${next}\n`), output);
-    assert.equal(exitCode, steps[0] === steps[1] ? 0 : 1, output);
-  }
-});
+slow(
+  'keys shows the step of each member, and the members that must take the next one',
+  async () => {
+    const shop = await Shop.of(2);
+    await shop.settle(shop.node(1).db.rotateKey());
+    const [one, two] = [shop.node(1).db.keyring, shop.node(2).db.keyring];
+    for (const [act, steps, next] of [
+      [() => one.add(NEW), '10', `finish step 1, add ${NEW_NAME}, on d2`],
+      [() => two.add(NEW), '11', `take step 2, make ${NEW_NAME} the first key, on all members`],
+      [() => two.use(NEW), '12', `finish step 2, make ${NEW_NAME} the first key, on d1`],
+      [() => one.use(NEW), '22', `take step 3, remove ${OLD_NAME}, on all members`],
+    ] as const) {
+      act();
+      const { exitCode, output } = await shop.run(['keys']);
+      assert.equal(output.match(/(?<=^d\d .* )\d$/gm)?.join(''), steps, output);
+      assert.ok(output.endsWith(`next: ${next}\n`), output);
+      assert.equal(exitCode, steps[0] === steps[1] ? 0 : 1, output);
+    }
+  },
+);
 
 test('keys shows both readings if restarted members cannot know which key is new', async () => {
   const shop = await Shop.of(1, { encryption: { keys: [KEY, NEW] } });

@@ -13,32 +13,35 @@ function flushOn(shop: Shop, member: number, options: FlushOptions = {}): Promis
   return shop.settle(network.flush({ members: 'majority', timeoutMs: 1_000, ...options }));
 }
 
-slow('an old replica that is killed after its successor has started blocks a majority until it is forgotten', async () => {
-  const shop = await Shop.of(1);
-  await shop.sleep(70_000);
-  await shop.add();
-  await shop.kill(1);
-  await shop.sleep(20_000);
-  const gauge = () => /^networkdb_lost_majorities (.*)/m.exec(metricsText(shop.node(2).db))?.[1];
-  await flushOn(shop, 2, { majorityOf: 1 });
-  // No flush has relied on the estimate so far.
-  assert.equal((await shop.run(['status'])).exitCode, 0);
-  assert.equal(gauge(), '0');
+slow(
+  'an old replica that is killed after its successor has started blocks a majority until it is forgotten',
+  async () => {
+    const shop = await Shop.of(1);
+    await shop.sleep(70_000);
+    await shop.add();
+    await shop.kill(1);
+    await shop.sleep(20_000);
+    const gauge = () => /^networkdb_lost_majorities (.*)/m.exec(metricsText(shop.node(2).db))?.[1];
+    await flushOn(shop, 2, { majorityOf: 1 });
+    // No flush has relied on the estimate so far.
+    assert.equal((await shop.run(['status'])).exitCode, 0);
+    assert.equal(gauge(), '0');
 
-  await assert.rejects(flushOn(shop, 2), {
-    message: /only 1 of 2 members .* failed members still count \(d1\).*networkdb forget/,
-  });
-  const { output, exitCode } = await shop.run(['status']);
-  assert.match(output, /no majority on shop: only 1 of 2 members .*\(d1\)/);
-  assert.equal(exitCode, 1);
-  assert.equal(gauge(), '1');
+    await assert.rejects(flushOn(shop, 2), {
+      message: /only 1 of 2 members .* failed members still count \(d1\).*networkdb forget/,
+    });
+    const { output, exitCode } = await shop.run(['status']);
+    assert.match(output, /no majority on shop: only 1 of 2 members .*\(d1\)/);
+    assert.equal(exitCode, 1);
+    assert.equal(gauge(), '1');
 
-  await shop.run(['forget', 'd1']);
-  assert.equal(gauge(), '0');
-  await flushOn(shop, 2);
-  assert.equal((await shop.run(['status'])).exitCode, 0);
-  await shop.close();
-});
+    await shop.run(['forget', 'd1']);
+    assert.equal(gauge(), '0');
+    await flushOn(shop, 2);
+    assert.equal((await shop.run(['status'])).exitCode, 0);
+    await shop.close();
+  },
+);
 
 slow(
   'status reports a lost majority if one member flushes and only another has seen the failures',

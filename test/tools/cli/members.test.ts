@@ -190,25 +190,28 @@ slow('2,000 unresponsive members are still listed in time', async () => {
   await group.settle(peer.close());
 });
 
-slow("each member's networks come last, or below the table if the terminal is too narrow", async () => {
-  const shop = await Shop.of(4);
-  await shop.settle(shop.node(2).db.joinNetwork('billing'));
-  shop.node(4).db.network('shop')!.leave();
-  const { members } = JSON.parse(
-    (await shop.run(['members', '--json'], { columns: 80 })).output,
-  ) as Shown;
-  assert.deepEqual(
-    members.map((member) => Object.entries(member).at(-1)),
-    [['shop'], ['billing', 'shop'], ['shop'], []].map((networks) => ['networks', networks]),
-  );
-  for (const screen of [{}, { columns: 160 }]) {
-    const { output } = await shop.run(['members'], screen);
-    assert.match(
-      output,
-      /HOST +NETWORKS\nd1 .* shop\nd2 .* billing,shop\nd3 .* shop\nd4 .* \(none\)\n$/,
+slow(
+  "each member's networks come last, or below the table if the terminal is too narrow",
+  async () => {
+    const shop = await Shop.of(4);
+    await shop.settle(shop.node(2).db.joinNetwork('billing'));
+    shop.node(4).db.network('shop')!.leave();
+    const { members } = JSON.parse(
+      (await shop.run(['members', '--json'], { columns: 80 })).output,
+    ) as Shown;
+    assert.deepEqual(
+      members.map((member) => Object.entries(member).at(-1)),
+      [['shop'], ['billing', 'shop'], ['shop'], []].map((networks) => ['networks', networks]),
     );
-  }
-  const { output } = await shop.run(['members'], { columns: 80 });
-  assert.match(output, /\n\non shop: d1 d3\non billing, shop: d2\non no network: d4\n$/);
-  await shop.close();
-});
+    for (const screen of [{}, { columns: 160 }]) {
+      const { output } = await shop.run(['members'], screen);
+      assert.match(
+        output,
+        /HOST +NETWORKS\nd1 .* shop\nd2 .* billing,shop\nd3 .* shop\nd4 .* \(none\)\n$/,
+      );
+    }
+    const { output } = await shop.run(['members'], { columns: 80 });
+    assert.match(output, /\n\non shop: d1 d3\non billing, shop: d2\non no network: d4\n$/);
+    await shop.close();
+  },
+);

@@ -69,30 +69,33 @@ slow('watch without a name shows each network once, also one that appears later'
   assert.equal(await settleFully(cluster, watch.ended), 3);
 });
 
-slow('when its member leaves a network or stops, watch repeats only the networks that move', async () => {
-  const { cluster, dbs, join, sleep } = await start(3);
-  const [a, b, c] = dbs;
-  for (const name of ['ends', 'moves', 'stays']) (await join(a, name)).set('k', '1');
-  const watch = watchAll(cluster);
-  await sleep(1_000);
-  const moves = await join(b, 'moves');
-  (await join(b, 'other')).set('k', '1');
-  await sleep(4_000);
-  assert.equal(watch.next().length, 4);
-  a.network('ends')?.leave();
-  await sleep(4_000);
-  assert.deepEqual(watch.next(), ['= ends']);
-  a.network('moves')?.leave();
-  moves.set('k', '2');
-  await sleep(4_000);
-  assert.deepEqual(watch.next(), ['= moves', '+ moves t k d2 2']);
-  await join(c, 'stays');
-  await settleFully(cluster, a.stop());
-  await sleep(6_000);
-  assert.deepEqual(watch.next(), ['= stays', '+ stays t k d1 1']);
-  await Promise.all(dbs.map((db) => settleFully(cluster, db.close())));
-  assert.equal(await settleFully(cluster, watch.ended), 3);
-});
+slow(
+  'when its member leaves a network or stops, watch repeats only the networks that move',
+  async () => {
+    const { cluster, dbs, join, sleep } = await start(3);
+    const [a, b, c] = dbs;
+    for (const name of ['ends', 'moves', 'stays']) (await join(a, name)).set('k', '1');
+    const watch = watchAll(cluster);
+    await sleep(1_000);
+    const moves = await join(b, 'moves');
+    (await join(b, 'other')).set('k', '1');
+    await sleep(4_000);
+    assert.equal(watch.next().length, 4);
+    a.network('ends')?.leave();
+    await sleep(4_000);
+    assert.deepEqual(watch.next(), ['= ends']);
+    a.network('moves')?.leave();
+    moves.set('k', '2');
+    await sleep(4_000);
+    assert.deepEqual(watch.next(), ['= moves', '+ moves t k d2 2']);
+    await join(c, 'stays');
+    await settleFully(cluster, a.stop());
+    await sleep(6_000);
+    assert.deepEqual(watch.next(), ['= stays', '+ stays t k d1 1']);
+    await Promise.all(dbs.map((db) => settleFully(cluster, db.close())));
+    assert.equal(await settleFully(cluster, watch.ended), 3);
+  },
+);
 
 slow(
   'watch follows more moves to one member than that member answers queries at once',

@@ -247,21 +247,24 @@ test('an advertised loopback address is a note, unless a member is on another ma
   assert.match(await status(), /DEGRADED[^]*WARN_ADVERTISE_LOOPBACK/);
 });
 
-slow('the command finds workers on the later ports of a host, and in a range that it is given', async () => {
-  const shop = new Shop();
-  const encryption = { keys: [KEY] };
-  await shop.spawnDb({ encryption, bindPort: 7950 }, '10.3.0.1');
-  await shop.spawnDb({ encryption, bindPort: 8003 }, '10.3.0.2');
-  const statusAt = async (seed: string) => (await shop.run(['status', '--seed', seed])).exitCode;
-  assert.equal(await statusAt('10.3.0.1'), 0);
-  assert.equal(await statusAt('10.3.0.1:7946'), 3);
-  assert.equal(await statusAt('10.3.0.2:8000-8007'), 0);
-  assert.equal(await statusAt('10.3.0.2:8007-8000'), 2);
-  const wrongKey = await runCommand(shop, ['status', '--seed', '10.3.0.1', '--key-file', '-'], {
-    piped: '09'.repeat(32),
-  });
-  assert.match(wrongKey.told.join(), /10\.3\.0\.1:7950: the members do not use this key/);
-});
+slow(
+  'the command finds workers on the later ports of a host, and in a range that it is given',
+  async () => {
+    const shop = new Shop();
+    const encryption = { keys: [KEY] };
+    await shop.spawnDb({ encryption, bindPort: 7950 }, '10.3.0.1');
+    await shop.spawnDb({ encryption, bindPort: 8003 }, '10.3.0.2');
+    const statusAt = async (seed: string) => (await shop.run(['status', '--seed', seed])).exitCode;
+    assert.equal(await statusAt('10.3.0.1'), 0);
+    assert.equal(await statusAt('10.3.0.1:7946'), 3);
+    assert.equal(await statusAt('10.3.0.2:8000-8007'), 0);
+    assert.equal(await statusAt('10.3.0.2:8007-8000'), 2);
+    const wrongKey = await runCommand(shop, ['status', '--seed', '10.3.0.1', '--key-file', '-'], {
+      piped: '09'.repeat(32),
+    });
+    assert.match(wrongKey.told.join(), /10\.3\.0\.1:7950: the members do not use this key/);
+  },
+);
 
 /** Starts the only replica of a service whose name DNS lists after `listedAfterMs`. @returns how long it took to be ready */
 async function startOnlyReplica(
@@ -294,21 +297,24 @@ test('a first replica does not wait for the empty ports that its sidecar holds o
   assert.ok((await startOnlyReplica(t, shop, 0)) < 5_000);
 });
 
-slow('the command looks at the ports of NETWORKDB_PORTS, unless a seed names its own', async (t) => {
-  const shop = await Shop.of(1);
-  const { host } = shop.node(1);
-  const exitCodeWith = async (ports: string, seed: string): Promise<number> => {
-    setVariable(t, 'NETWORKDB_PORTS', ports);
-    return (await runCommand(shop, ['members', '--seed', seed])).exitCode;
-  };
-  setVariable(t, 'CLUSTER_KEYS', KEY);
-  assert.equal(await exitCodeWith('7940-7950', host), 0);
-  assert.equal(await exitCodeWith('7940-7945', host), 3);
-  assert.equal(await exitCodeWith('7940-7945', `${host}:7946`), 0);
-  assert.equal(await exitCodeWith('7950-7940', `${host}:7946`), 0);
-  assert.equal(await exitCodeWith('7950-7940', host), 2);
-  assert.match((await runCommand(shop, ['members'])).told.join(), /NETWORKDB_PORTS: must be/);
-});
+slow(
+  'the command looks at the ports of NETWORKDB_PORTS, unless a seed names its own',
+  async (t) => {
+    const shop = await Shop.of(1);
+    const { host } = shop.node(1);
+    const exitCodeWith = async (ports: string, seed: string): Promise<number> => {
+      setVariable(t, 'NETWORKDB_PORTS', ports);
+      return (await runCommand(shop, ['members', '--seed', seed])).exitCode;
+    };
+    setVariable(t, 'CLUSTER_KEYS', KEY);
+    assert.equal(await exitCodeWith('7940-7950', host), 0);
+    assert.equal(await exitCodeWith('7940-7945', host), 3);
+    assert.equal(await exitCodeWith('7940-7945', `${host}:7946`), 0);
+    assert.equal(await exitCodeWith('7950-7940', `${host}:7946`), 0);
+    assert.equal(await exitCodeWith('7950-7940', host), 2);
+    assert.match((await runCommand(shop, ['members'])).told.join(), /NETWORKDB_PORTS: must be/);
+  },
+);
 
 slow('with a key, the command passes a project without one that has the first port', async (t) => {
   const shop = new Shop();

@@ -29,20 +29,23 @@ async function doctor(shop: Shop, seeds = `${NEW},${OLD}`) {
     lists.filter(([, list]) => JSON.stringify(list).includes(text)).map(([name]) => name);
 }
 
-slow('ready alone is a problem while the seed is silent, and cured when its member is met', async () => {
-  const shop = new Shop();
-  await shop.settle((await shop.spawnDb({ encryption }, OLD)).db.joinNetwork('shop'));
-  await startCutOff(shop, 'ignore');
-  assert.deepEqual((await doctor(shop))('WARN_READY_ALONE'), ['findings']);
-  // A command that has not tried the seed does not know.
-  assert.deepEqual((await doctor(shop, NEW))('WARN_READY_ALONE'), ['notes']);
+slow(
+  'ready alone is a problem while the seed is silent, and cured when its member is met',
+  async () => {
+    const shop = new Shop();
+    await shop.settle((await shop.spawnDb({ encryption }, OLD)).db.joinNetwork('shop'));
+    await startCutOff(shop, 'ignore');
+    assert.deepEqual((await doctor(shop))('WARN_READY_ALONE'), ['findings']);
+    // A command that has not tried the seed does not know.
+    assert.deepEqual((await doctor(shop, NEW))('WARN_READY_ALONE'), ['notes']);
 
-  shop.network.dropDial = () => false;
-  await shop.settle(shop.node(2).db.join([OLD]));
-  await shop.sleep(3_000);
-  assert.deepEqual((await doctor(shop))('WARN_READY_ALONE'), ['cured']);
-  await shop.close();
-});
+    shop.network.dropDial = () => false;
+    await shop.settle(shop.node(2).db.join([OLD]));
+    await shop.sleep(3_000);
+    assert.deepEqual((await doctor(shop))('WARN_READY_ALONE'), ['cured']);
+    await shop.close();
+  },
+);
 
 test('a first start is OK once the machine that was off has come up', async () => {
   const shop = new Shop();

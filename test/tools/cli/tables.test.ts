@@ -30,14 +30,17 @@ async function shop(): Promise<Cluster> {
   return cluster;
 }
 
-slow('status shows the bytes in the tables beside its verdict, and tables --json lists them all', async () => {
-  const cluster = await shop();
-  const { told } = await runCommand(cluster, ['status', ...withKey], typed);
-  assert.equal(told.at(-1), 'tables: 60 B (shop/services 26 B, shop/flags 26 B, shop/raw 8 B)');
-  const { output } = await runCommand(cluster, ['tables', '--json', ...withKey], typed);
-  assert.match(output, /"table": ?"raw",\s*"entries": ?2,\s*"bytes": ?8,/);
-  await cluster.close();
-});
+slow(
+  'status shows the bytes in the tables beside its verdict, and tables --json lists them all',
+  async () => {
+    const cluster = await shop();
+    const { told } = await runCommand(cluster, ['status', ...withKey], typed);
+    assert.equal(told.at(-1), 'tables: 60 B (shop/services 26 B, shop/flags 26 B, shop/raw 8 B)');
+    const { output } = await runCommand(cluster, ['tables', '--json', ...withKey], typed);
+    assert.match(output, /"table": ?"raw",\s*"entries": ?2,\s*"bytes": ?8,/);
+    await cluster.close();
+  },
+);
 
 slow('tables shows entry and member counts, even if the seed is not on the network', async () => {
   const cluster = await shop();

@@ -54,32 +54,35 @@ test('labels are escaped, and the reports of add-ons are added up', async () => 
   await shop.close();
 });
 
-slow('a node that its seeds refuse says so at once, and is not ready until one admits it', async () => {
-  for (const wire of ['protobuf', 'memberlist'] as const) {
-    const shop = await Shop.of(1, { wire });
-    const { db, host } = await shop.spawnDb({ wire, encryption: { keys: ['09'.repeat(32)] } });
-    const warnings: string[] = [];
-    db.on('warning', ({ message }) => warnings.push(message));
-    const ready = (): number => {
-      let status = 0;
-      const request = { method: 'GET', url: '/ready', headers: {}, socket: {} };
-      diagnostics(db)(request, { writeHead: (code) => (status = code), end: () => undefined });
-      return status;
-    };
-    await shop.settle(
-      db.join(async function* () {
-        yield ['10.1.0.1', host];
-      }),
-    );
-    assert.match(warnings.join(), /its seeds refuse it/);
-    assert.equal(ready(), 503);
-    db.keyring.add(KEY);
-    db.keyring.use(KEY);
-    await shop.sleep(5_000);
-    assert.deepEqual([db.members().length, ready()], [2, 200]);
-    await shop.close();
-  }
-});
+slow(
+  'a node that its seeds refuse says so at once, and is not ready until one admits it',
+  async () => {
+    for (const wire of ['protobuf', 'memberlist'] as const) {
+      const shop = await Shop.of(1, { wire });
+      const { db, host } = await shop.spawnDb({ wire, encryption: { keys: ['09'.repeat(32)] } });
+      const warnings: string[] = [];
+      db.on('warning', ({ message }) => warnings.push(message));
+      const ready = (): number => {
+        let status = 0;
+        const request = { method: 'GET', url: '/ready', headers: {}, socket: {} };
+        diagnostics(db)(request, { writeHead: (code) => (status = code), end: () => undefined });
+        return status;
+      };
+      await shop.settle(
+        db.join(async function* () {
+          yield ['10.1.0.1', host];
+        }),
+      );
+      assert.match(warnings.join(), /its seeds refuse it/);
+      assert.equal(ready(), 503);
+      db.keyring.add(KEY);
+      db.keyring.use(KEY);
+      await shop.sleep(5_000);
+      assert.deepEqual([db.members().length, ready()], [2, 200]);
+      await shop.close();
+    }
+  },
+);
 
 test('a seed that is down refuses nobody: the first node is ready, and status names no wrong key', async () => {
   const shop = await Shop.of(1);

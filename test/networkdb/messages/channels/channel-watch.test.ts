@@ -22,18 +22,23 @@ test('a watch gets nothing that was published before it began, or on a topic tha
   });
 });
 
-slow('deleting a topic that a watch never had leaves the other watches of that topic alone', async () => {
-  await simulate({ seed: 1, nodes: 2 }, async (world) => {
-    const [sender, receiver] = await Promise.all(world.nodes.map(({ db }) => db.joinNetwork('n')));
-    const channel = receiver!.channel('c');
-    const heard = gather(channel.watch({ topics: ['room'] }));
-    channel.watch({ topics: [] }).deleteTopic('room');
-    const routed = sender!.channel('c', bytes, { route: 'watchers' });
-    for (const number of [1, 2]) {
+slow(
+  'deleting a topic that a watch never had leaves the other watches of that topic alone',
+  async () => {
+    await simulate({ seed: 1, nodes: 2 }, async (world) => {
+      const [sender, receiver] = await Promise.all(
+        world.nodes.map(({ db }) => db.joinNetwork('n')),
+      );
+      const channel = receiver!.channel('c');
+      const heard = gather(channel.watch({ topics: ['room'] }));
+      channel.watch({ topics: [] }).deleteTopic('room');
+      const routed = sender!.channel('c', bytes, { route: 'watchers' });
+      for (const number of [1, 2]) {
+        await world.sleep(1_000);
+        await routed.publish(Uint8Array.of(number), { topics: ['room'] });
+      }
       await world.sleep(1_000);
-      await routed.publish(Uint8Array.of(number), { topics: ['room'] });
-    }
-    await world.sleep(1_000);
-    assert.deepEqual(heard, ['n1: 1', 'n1: 2']);
-  });
-});
+      assert.deepEqual(heard, ['n1: 1', 'n1: 2']);
+    });
+  },
+);

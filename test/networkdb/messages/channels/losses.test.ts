@@ -155,20 +155,23 @@ slow('the first message reaches a process that replaced a vanished one unnoticed
   });
 });
 
-slow('both ends release a link when the other process goes, and the last messages of a leaver arrive', async () => {
-  await simulate({ seed: 1, nodes: 3 }, async (world) => {
-    const [a, b, c] = await talkers(world);
-    await c!.channel.send('n1', 'hello');
-    await world.sleep(1_000);
-    for (let i = 0; i < 30; i += 1) void b!.channel.send('n1', 'x'.repeat(100_000));
-    await b!.node.stop();
-    c!.node.halt();
-    await world.until(() => Object.keys(a!.node.db.stats().tables.links).length === 0, {
-      withinMs: 30_000,
+slow(
+  'both ends release a link when the other process goes, and the last messages of a leaver arrive',
+  async () => {
+    await simulate({ seed: 1, nodes: 3 }, async (world) => {
+      const [a, b, c] = await talkers(world);
+      await c!.channel.send('n1', 'hello');
+      await world.sleep(1_000);
+      for (let i = 0; i < 30; i += 1) void b!.channel.send('n1', 'x'.repeat(100_000));
+      await b!.node.stop();
+      c!.node.halt();
+      await world.until(() => Object.keys(a!.node.db.stats().tables.links).length === 0, {
+        withinMs: 30_000,
+      });
+      assert.deepEqual([a!.heard.length, a!.lost, b!.lost], [31, [], []]);
     });
-    assert.deepEqual([a!.heard.length, a!.lost, b!.lost], [31, [], []]);
-  });
-});
+  },
+);
 
 test('a slow reader hears that a sender has left with messages for it', async () => {
   await simulate({ seed: 1, nodes: 2 }, async (world) => {

@@ -165,22 +165,25 @@ test('a slow local reader makes this node wait', async () => {
   });
 });
 
-slow('bad options, unknown members and oversized messages are refused before anything is sent', async () => {
-  await simulate(
-    { seed: 1, nodes: 2, config: { limits: { maxStreamMessageBytes: 65_536 } } },
-    async (world) => {
-      const [a] = await talkers(world);
-      const network = a!.node.db.network('n')!;
-      const code = 'ERR_ARGUMENT_INVALID';
-      assert.throws(() => network.channel('c', json(), { route: 'some' } as never), { code });
-      assert.throws(() => a!.channel.watch({ local: 1 } as never), { code });
-      await assert.rejects(a!.channel.publish('x', { topics: 'x' } as never), { code });
-      await assert.rejects(a!.channel.send('n9', 'x'), { code: 'ERR_MEMBER_UNKNOWN' });
-      await assert.rejects(a!.channel.publish('x'.repeat(65_536)), {
-        code: 'ERR_MESSAGE_TOO_LARGE',
-      });
-      await world.sleep(100);
-      assert.deepEqual(a!.node.db.stats().tables.links, {});
-    },
-  );
-});
+slow(
+  'bad options, unknown members and oversized messages are refused before anything is sent',
+  async () => {
+    await simulate(
+      { seed: 1, nodes: 2, config: { limits: { maxStreamMessageBytes: 65_536 } } },
+      async (world) => {
+        const [a] = await talkers(world);
+        const network = a!.node.db.network('n')!;
+        const code = 'ERR_ARGUMENT_INVALID';
+        assert.throws(() => network.channel('c', json(), { route: 'some' } as never), { code });
+        assert.throws(() => a!.channel.watch({ local: 1 } as never), { code });
+        await assert.rejects(a!.channel.publish('x', { topics: 'x' } as never), { code });
+        await assert.rejects(a!.channel.send('n9', 'x'), { code: 'ERR_MEMBER_UNKNOWN' });
+        await assert.rejects(a!.channel.publish('x'.repeat(65_536)), {
+          code: 'ERR_MESSAGE_TOO_LARGE',
+        });
+        await world.sleep(100);
+        assert.deepEqual(a!.node.db.stats().tables.links, {});
+      },
+    );
+  },
+);

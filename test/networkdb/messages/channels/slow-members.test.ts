@@ -17,46 +17,49 @@ for (const [who, metadata] of [
   ['an older version', encodeCapabilities(1, NO_BYTES)],
   ['Go', NO_BYTES],
 ] as const) {
-  slow(`a member running ${who} is reported and not dialled, and all others get the message`, async () => {
-    const cluster = new Cluster();
-    const [a, b] = await cluster.spawnJoinedDbs(2);
-    assert.ok(a && b);
-    const networks: Network[] = [];
-    for (const { db } of [a, b]) networks.push(await cluster.settle(db.joinNetwork('prod')));
-    const old = await cluster.spawn(
-      { nodeName: 'old' },
-      { delegates: { user: { localMetadata: () => metadata } } },
-    );
-    await cluster.settle(old.member.join([a.host]));
-    const joins = encodeNetworkEvent({ kind: 'join', time: 50, node: 'old', network: 'prod' });
-    old.member.sendBestEffort(a.db.name, wrapGossip(GOSSIP_TYPE.networkEvent, joins));
-    assert.ok(cluster.runUntil(() => networks[0]!.peers().includes('old'), 10_000));
-    const heard = gather(networks[1]!.channel('c').watch());
-    const [channel] = networks.map((network) => network.channel('c'));
-    const dials = (): number => {
-      const { counters } = old.member.stats();
-      return (counters['streams.accepted'] ?? 0) - (counters['pushPulls.served'] ?? 0);
-    };
-    const accepted = dials();
-    await assert.rejects(cluster.settle(channel!.publish(Uint8Array.of(1))), (error) => {
-      const { code, fields } = error as { code: string; fields: { members: string[] } };
-      assert.deepEqual([code, fields.members], ['ERR_CHANNEL_UNSUPPORTED', ['old']]);
-      return true;
-    });
-    await assert.rejects(cluster.settle(channel!.send('old', Uint8Array.of(1))), {
-      code: 'ERR_CHANNEL_UNSUPPORTED',
-    });
-    const warnings: string[] = [];
-    a.db.on('warning', ({ message }) => warnings.push(message));
-    const dropping = networks[0]!.channel('c', bytes, { onSlow: 'drop' });
-    await cluster.settle(dropping.publish(Uint8Array.of(2)));
-    cluster.runFor(1_000);
-    await new Promise(setImmediate);
-    assert.match(warnings.join(), /do not support channels: old/);
-    assert.deepEqual(heard, [`${a.db.name}: 1`, `${a.db.name}: 2`]);
-    assert.equal(dials(), accepted);
-    await cluster.close();
-  });
+  slow(
+    `a member running ${who} is reported and not dialled, and all others get the message`,
+    async () => {
+      const cluster = new Cluster();
+      const [a, b] = await cluster.spawnJoinedDbs(2);
+      assert.ok(a && b);
+      const networks: Network[] = [];
+      for (const { db } of [a, b]) networks.push(await cluster.settle(db.joinNetwork('prod')));
+      const old = await cluster.spawn(
+        { nodeName: 'old' },
+        { delegates: { user: { localMetadata: () => metadata } } },
+      );
+      await cluster.settle(old.member.join([a.host]));
+      const joins = encodeNetworkEvent({ kind: 'join', time: 50, node: 'old', network: 'prod' });
+      old.member.sendBestEffort(a.db.name, wrapGossip(GOSSIP_TYPE.networkEvent, joins));
+      assert.ok(cluster.runUntil(() => networks[0]!.peers().includes('old'), 10_000));
+      const heard = gather(networks[1]!.channel('c').watch());
+      const [channel] = networks.map((network) => network.channel('c'));
+      const dials = (): number => {
+        const { counters } = old.member.stats();
+        return (counters['streams.accepted'] ?? 0) - (counters['pushPulls.served'] ?? 0);
+      };
+      const accepted = dials();
+      await assert.rejects(cluster.settle(channel!.publish(Uint8Array.of(1))), (error) => {
+        const { code, fields } = error as { code: string; fields: { members: string[] } };
+        assert.deepEqual([code, fields.members], ['ERR_CHANNEL_UNSUPPORTED', ['old']]);
+        return true;
+      });
+      await assert.rejects(cluster.settle(channel!.send('old', Uint8Array.of(1))), {
+        code: 'ERR_CHANNEL_UNSUPPORTED',
+      });
+      const warnings: string[] = [];
+      a.db.on('warning', ({ message }) => warnings.push(message));
+      const dropping = networks[0]!.channel('c', bytes, { onSlow: 'drop' });
+      await cluster.settle(dropping.publish(Uint8Array.of(2)));
+      cluster.runFor(1_000);
+      await new Promise(setImmediate);
+      assert.match(warnings.join(), /do not support channels: old/);
+      assert.deepEqual(heard, [`${a.db.name}: 1`, `${a.db.name}: 2`]);
+      assert.equal(dials(), accepted);
+      await cluster.close();
+    },
+  );
 }
 
 test('a stalled member blocks no one, and both sides report the lost messages', async () => {

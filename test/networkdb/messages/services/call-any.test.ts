@@ -11,16 +11,19 @@ import { serviceOf, spread, withServers } from './cluster.ts';
 const refusalsOf = (world: World, name: string): number =>
   world.node(name).db.stats().tables.counters['services.refused'] ?? 0;
 
-slow('callAny() gives the servers turns, and asks a member that does not serve only now and then', async () => {
-  await withServers(['n1', 'n2', 'n3'], async (world) => {
-    assert.deepEqual(await spread(world, 30), { n1: 10, n2: 10, n3: 10 });
-    assert.equal(refusalsOf(world, 'n4'), 1);
-    serviceOf(world, 'n4').serve(() => 'n4');
-    await world.sleep(1_000);
-    await spread(world, 10);
-    assert.deepEqual(await spread(world, 8), { n1: 2, n2: 2, n3: 2, n4: 2 });
-  });
-});
+slow(
+  'callAny() gives the servers turns, and asks a member that does not serve only now and then',
+  async () => {
+    await withServers(['n1', 'n2', 'n3'], async (world) => {
+      assert.deepEqual(await spread(world, 30), { n1: 10, n2: 10, n3: 10 });
+      assert.equal(refusalsOf(world, 'n4'), 1);
+      serviceOf(world, 'n4').serve(() => 'n4');
+      await world.sleep(1_000);
+      await spread(world, 10);
+      assert.deepEqual(await spread(world, 8), { n1: 2, n2: 2, n3: 2, n4: 2 });
+    });
+  },
+);
 
 test('callAny() tries another member only if the request has not run', async () => {
   await withServers([], async (world) => {

@@ -48,21 +48,26 @@ function serveUntilAborted(service: Any): readonly unknown[] {
   return aborted;
 }
 
-slow('a caller that was counted as failed gets nothing that its aborted handlers produce', async () => {
-  await withPair(async (a, b, world) => {
-    b.serve(async (request, { signal }) => {
-      await once(signal, 'abort');
-      if (request === 'goes on') await world.sleep(600_000);
-      if (request === 'throws') signal.throwIfAborted();
-      return 'half';
+slow(
+  'a caller that was counted as failed gets nothing that its aborted handlers produce',
+  async () => {
+    await withPair(async (a, b, world) => {
+      b.serve(async (request, { signal }) => {
+        await once(signal, 'abort');
+        if (request === 'goes on') await world.sleep(600_000);
+        if (request === 'throws') signal.throwIfAborted();
+        return 'half';
+      });
+      const calls = ['returns', 'throws', 'goes on'].map((how) =>
+        follow(a.call('n2', how, PATIENT)),
+      );
+      await world.sleep(500);
+      world.node('n1').pause(12_000);
+      await world.sleep(16_000);
+      for (const outcome of calls) assert.equal(outcome(), 'ERR_CALL_LOST true');
     });
-    const calls = ['returns', 'throws', 'goes on'].map((how) => follow(a.call('n2', how, PATIENT)));
-    await world.sleep(500);
-    world.node('n1').pause(12_000);
-    await world.sleep(16_000);
-    for (const outcome of calls) assert.equal(outcome(), 'ERR_CALL_LOST true');
-  });
-});
+  },
+);
 
 test('a caller that leaves still gets the reply of a short handler that ignores its signal', async () => {
   await withPair(async (a, b, world) => {
@@ -92,45 +97,51 @@ test('a request or a reply above the limit of its receiver fails its call soon',
 });
 
 for (const wire of ['protobuf', 'memberlist'] as const) {
-  slow(`a call fails soon after its server was replaced unnoticed, on the ${wire} wire`, async () => {
-    await simulate({ seed: 1, nodes: 3, config: { wire } }, async (world) => {
-      const [a, b, c] = await talkers(world);
-      const [caller, server] = [a!, b!].map(({ node }) =>
-        node.db.network('n')!.service('s', json()),
-      );
-      serveUntilAborted(server!);
-      const outcome = follow(caller!.call('n2', 1, PATIENT));
-      await world.sleep(1_000);
-      world.cut(a!.node, b!.node, 'both', 'streams');
-      b!.node.crash();
-      const node = await world.spawn({ name: 'n2', host: b!.node.host, join: [c!.node.host] });
-      const joining = node.db.joinNetwork('n');
-      await world.sleep(4_000);
-      assert.equal(outcome(), 'pending');
-      world.heal();
-      await joining;
-      await world.sleep(3_000);
-      assert.equal(outcome(), 'ERR_CALL_LOST true');
-    });
-  });
+  slow(
+    `a call fails soon after its server was replaced unnoticed, on the ${wire} wire`,
+    async () => {
+      await simulate({ seed: 1, nodes: 3, config: { wire } }, async (world) => {
+        const [a, b, c] = await talkers(world);
+        const [caller, server] = [a!, b!].map(({ node }) =>
+          node.db.network('n')!.service('s', json()),
+        );
+        serveUntilAborted(server!);
+        const outcome = follow(caller!.call('n2', 1, PATIENT));
+        await world.sleep(1_000);
+        world.cut(a!.node, b!.node, 'both', 'streams');
+        b!.node.crash();
+        const node = await world.spawn({ name: 'n2', host: b!.node.host, join: [c!.node.host] });
+        const joining = node.db.joinNetwork('n');
+        await world.sleep(4_000);
+        assert.equal(outcome(), 'pending');
+        world.heal();
+        await joining;
+        await world.sleep(3_000);
+        assert.equal(outcome(), 'ERR_CALL_LOST true');
+      });
+    },
+  );
 }
 
 for (const cutMs of [16_000, 60_000]) {
-  slow(`a reply lost in a cut of ${cutMs} ms fails its own call soon after, and no other`, async () => {
-    await withPair(async (a, b, world) => {
-      b.serve(async (workMs) => world.sleep(workMs as number).then(() => 'done'));
-      const lost = follow(a.call('n2', 1_000, PATIENT));
-      const later = follow(a.call('n2', cutMs + 10_000, PATIENT));
-      await world.sleep(500);
-      world.cut('n1', 'n2', 'both', 'streams');
-      await world.sleep(cutMs);
-      world.heal();
-      await world.sleep(5_000);
-      assert.deepEqual([lost(), later()], ['ERR_CALL_LOST true', 'pending']);
-      await world.sleep(5_000);
-      assert.equal(later(), 'done');
-    });
-  });
+  slow(
+    `a reply lost in a cut of ${cutMs} ms fails its own call soon after, and no other`,
+    async () => {
+      await withPair(async (a, b, world) => {
+        b.serve(async (workMs) => world.sleep(workMs as number).then(() => 'done'));
+        const lost = follow(a.call('n2', 1_000, PATIENT));
+        const later = follow(a.call('n2', cutMs + 10_000, PATIENT));
+        await world.sleep(500);
+        world.cut('n1', 'n2', 'both', 'streams');
+        await world.sleep(cutMs);
+        world.heal();
+        await world.sleep(5_000);
+        assert.deepEqual([lost(), later()], ['ERR_CALL_LOST true', 'pending']);
+        await world.sleep(5_000);
+        assert.equal(later(), 'done');
+      });
+    },
+  );
 }
 
 slow('a reply to a frozen caller arrives, or is reported as lost when it wakes', async () => {
@@ -174,13 +185,16 @@ slow('a server that was counted as failed aborts the calls that were given up', 
   });
 });
 
-slow('a caller that leaves and stays open does not wait for a handler that was aborted', async () => {
-  await withPair(async (a, b, world) => {
-    const aborted = serveUntilAborted(b);
-    const outcome = follow(a.call('n2', 1, PATIENT));
-    await world.sleep(500);
-    await world.node('n1').db.leave();
-    await world.sleep(3_000);
-    assert.deepEqual([outcome(), aborted], ['ERR_CALL_LOST true', [1]]);
-  });
-});
+slow(
+  'a caller that leaves and stays open does not wait for a handler that was aborted',
+  async () => {
+    await withPair(async (a, b, world) => {
+      const aborted = serveUntilAborted(b);
+      const outcome = follow(a.call('n2', 1, PATIENT));
+      await world.sleep(500);
+      await world.node('n1').db.leave();
+      await world.sleep(3_000);
+      assert.deepEqual([outcome(), aborted], ['ERR_CALL_LOST true', [1]]);
+    });
+  },
+);

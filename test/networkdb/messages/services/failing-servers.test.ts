@@ -49,7 +49,8 @@ slow('the repeat of a call that has timed out goes to another server', () =>
     await world.sleep(1_000);
     const replies = await Promise.all(repeats);
     assert.ok(replies.length >= 3 && !replies.includes('failed again'), replies.join());
-  }));
+  }),
+);
 
 slow('a server that fails most calls at once gets no more than its share', () =>
   withServers([], async (world) => {
@@ -90,19 +91,22 @@ slow('a handler that throws on purpose drives no calls to a server that hangs', 
   }),
 );
 
-slow('a reply that reports a failure arrives, and fails in the metrics and traces of both sides', (t) =>
-  withServers([], async (world) => {
-    const traced: string[] = [];
-    const note = (event: unknown): void =>
-      void traced.push((event as { error: Error }).error.message);
-    for (const name of ['tracing:networkdb:call:error', 'tracing:networkdb:handle:error']) {
-      subscribe(name, note);
-      t.after(() => unsubscribe(name, note));
-    }
-    const service = serviceOf(world, 'n1', { failureOf });
-    service.serve(String);
-    for (const text of ['fine', 'sorry']) assert.equal(await service.call('n1', text), text);
-    const { calls, handled } = world.node('n1').db.stats().tables.operations;
-    assert.deepEqual([calls.ok, calls.failed, handled.ok, handled.failed], [1, 1, 1, 1]);
-    assert.deepEqual(traced, ['no database', 's failed on n1: no database']);
-  }));
+slow(
+  'a reply that reports a failure arrives, and fails in the metrics and traces of both sides',
+  (t) =>
+    withServers([], async (world) => {
+      const traced: string[] = [];
+      const note = (event: unknown): void =>
+        void traced.push((event as { error: Error }).error.message);
+      for (const name of ['tracing:networkdb:call:error', 'tracing:networkdb:handle:error']) {
+        subscribe(name, note);
+        t.after(() => unsubscribe(name, note));
+      }
+      const service = serviceOf(world, 'n1', { failureOf });
+      service.serve(String);
+      for (const text of ['fine', 'sorry']) assert.equal(await service.call('n1', text), text);
+      const { calls, handled } = world.node('n1').db.stats().tables.operations;
+      assert.deepEqual([calls.ok, calls.failed, handled.ok, handled.failed], [1, 1, 1, 1]);
+      assert.deepEqual(traced, ['no database', 's failed on n1: no database']);
+    }),
+);

@@ -23,7 +23,8 @@ slow('a stop waits graceMs for a call, and then still hands over what it wrote',
     await world.node('n2').db.stop();
     assert.ok(world.now - beganAt < 28_000);
     assert.deepEqual([await call, tableOf('n1').get('report')], ['done', 'ready']);
-  }));
+  }),
+);
 
 interface Ending {
   readonly graceMs?: number;
@@ -79,4 +80,5 @@ slow('ERR_CLOSED says whether the request may have run', () =>
       'ERR_CLOSED false',
       'ERR_CLOSED false',
     ]);
-  }));
+  }),
+);

@@ -95,39 +95,42 @@ test('an add-on can write as a leave begins, and one that throws does not stop i
   await cluster.close();
 });
 
-slow('statistics are logged for each network, and the health score only while it is not 0', async () => {
-  const cluster = new Cluster();
-  const logger = recordingLogger();
-  const logging = { statsIntervalMs: 10_000, healthIntervalMs: 1_000 };
-  const { db, host } = await cluster.spawnDb({ logger, logging, hostname: 'web-1' });
-  const table = (await cluster.settle(db.joinNetwork('shop'))).table('t', utf8());
-  for (let i = 0; i < 50; i += 1) table.set(`k${i % 5}`, String(i));
-  cluster.runFor(20_500);
-  const fieldsWith = (name: string) =>
-    logger.lines.map(({ fields }) => fields).filter((fields) => name in fields);
-  assert.deepEqual(
-    fieldsWith('messagesPerSecond').map(
-      ({ network, hostname, peers, entries, messagesPerSecond }) => [
-        network,
-        hostname,
-        peers,
-        entries,
-        messagesPerSecond,
+slow(
+  'statistics are logged for each network, and the health score only while it is not 0',
+  async () => {
+    const cluster = new Cluster();
+    const logger = recordingLogger();
+    const logging = { statsIntervalMs: 10_000, healthIntervalMs: 1_000 };
+    const { db, host } = await cluster.spawnDb({ logger, logging, hostname: 'web-1' });
+    const table = (await cluster.settle(db.joinNetwork('shop'))).table('t', utf8());
+    for (let i = 0; i < 50; i += 1) table.set(`k${i % 5}`, String(i));
+    cluster.runFor(20_500);
+    const fieldsWith = (name: string) =>
+      logger.lines.map(({ fields }) => fields).filter((fields) => name in fields);
+    assert.deepEqual(
+      fieldsWith('messagesPerSecond').map(
+        ({ network, hostname, peers, entries, messagesPerSecond }) => [
+          network,
+          hostname,
+          peers,
+          entries,
+          messagesPerSecond,
+        ],
+      ),
+      [
+        ['shop', 'web-1', 1, 5, 5],
+        ['shop', 'web-1', 1, 5, 0],
       ],
-    ),
-    [
-      ['shop', 'web-1', 1, 5, 5],
-      ['shop', 'web-1', 1, 5, 0],
-    ],
-  );
-  assert.deepEqual(fieldsWith('healthScore'), []);
-  const others = await cluster.spawnJoinedDbs(3);
-  await cluster.settle(db.join([others[0]!.host]));
-  cluster.network.partition([[host], others.map((other) => other.host)]);
-  cluster.runFor(10_000);
-  assert.ok(fieldsWith('healthScore').length > 0);
-  await cluster.close();
-});
+    );
+    assert.deepEqual(fieldsWith('healthScore'), []);
+    const others = await cluster.spawnJoinedDbs(3);
+    await cluster.settle(db.join([others[0]!.host]));
+    cluster.network.partition([[host], others.map((other) => other.host)]);
+    cluster.runFor(10_000);
+    assert.ok(fieldsWith('healthScore').length > 0);
+    await cluster.close();
+  },
+);
 
 test('a signal removes its own listeners, and is released by those that end otherwise', async () => {
   const cluster = new Cluster();

@@ -32,32 +32,35 @@ void test('after joinNetwork times out, the network stays joined and its initial
   assert.throws(() => a.db.network('prod'), { code: 'ERR_CLOSED' });
 });
 
-void slow('a joiner gets the writes of a member that reuses the address of an undetected dead process', async () => {
-  for (const [nodeName, lateName] of [
-    ['a-new', 'late'],
-    // This name sorts after the dead member's, so its record arrives later.
-    ['z-new', 'later'],
-  ] as const) {
-    const cluster = new Cluster();
-    // A seed that probes would notice the restart before the joiner comes.
-    const [seed, old] = await cluster.spawnJoinedDbs(2, { probe: { intervalMs: false } });
-    assert.ok(seed && old);
-    for (const { db } of [seed, old]) await cluster.settle(db.joinNetwork('prod'));
-    old.runtime.crash();
-    cluster.dbs.splice(cluster.dbs.indexOf(old), 1);
-    const anew = await cluster.spawnDb({ nodeName }, old.host);
-    await cluster.settle(anew.db.join([seed.host]));
-    (await cluster.settle(anew.db.joinNetwork('prod'))).table('t', utf8()).set(nodeName, 'v');
-    const late = await cluster.spawnDb({ nodeName: lateName });
-    await cluster.settle(late.db.join([seed.host]));
-    assert.ok(late.db.member(old.db.name), 'it is not known to be dead');
-    const before = cluster.clock.now();
-    const network = await cluster.settle(late.db.joinNetwork('prod'));
-    assert.equal(network.table('t', utf8()).get(nodeName), 'v');
-    assert.ok(cluster.clock.now() - before < 1_000, 'nor waited for');
-    await cluster.close();
-  }
-});
+void slow(
+  'a joiner gets the writes of a member that reuses the address of an undetected dead process',
+  async () => {
+    for (const [nodeName, lateName] of [
+      ['a-new', 'late'],
+      // This name sorts after the dead member's, so its record arrives later.
+      ['z-new', 'later'],
+    ] as const) {
+      const cluster = new Cluster();
+      // A seed that probes would notice the restart before the joiner comes.
+      const [seed, old] = await cluster.spawnJoinedDbs(2, { probe: { intervalMs: false } });
+      assert.ok(seed && old);
+      for (const { db } of [seed, old]) await cluster.settle(db.joinNetwork('prod'));
+      old.runtime.crash();
+      cluster.dbs.splice(cluster.dbs.indexOf(old), 1);
+      const anew = await cluster.spawnDb({ nodeName }, old.host);
+      await cluster.settle(anew.db.join([seed.host]));
+      (await cluster.settle(anew.db.joinNetwork('prod'))).table('t', utf8()).set(nodeName, 'v');
+      const late = await cluster.spawnDb({ nodeName: lateName });
+      await cluster.settle(late.db.join([seed.host]));
+      assert.ok(late.db.member(old.db.name), 'it is not known to be dead');
+      const before = cluster.clock.now();
+      const network = await cluster.settle(late.db.joinNetwork('prod'));
+      assert.equal(network.table('t', utf8()).get(nodeName), 'v');
+      assert.ok(cluster.clock.now() - before < 1_000, 'nor waited for');
+      await cluster.close();
+    }
+  },
+);
 
 /** Each node joins right after the previous one has written. @returns the keys that joiners lacked */
 async function joinInTurn(cluster: Cluster, dbs: readonly NetworkDB[]): Promise<string[]> {

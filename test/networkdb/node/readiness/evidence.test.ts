@@ -85,18 +85,26 @@ async function startWorkers(
 }
 
 for (const names of [['a'], ['a', 'b']]) {
-  slow(`${names.length} newcomers wait for a frozen worker on their own host, if that host is a seed`, async () => {
-    await simulate({ seed: 1 }, async (world) => {
-      const old = await startReplica(world, 1, [], RANGE);
-      old.settings.set('checkout', 'on');
-      old.process.pause(90_000);
-      const options = { ...RANGE, silentSeeds: 'wait' } as const;
-      for (const { network, settings } of await startWorkers(world, names, [hostOf(1)], options)) {
-        await network.ready();
-        assert.equal(settings.get('checkout'), 'on');
-      }
-    });
-  });
+  slow(
+    `${names.length} newcomers wait for a frozen worker on their own host, if that host is a seed`,
+    async () => {
+      await simulate({ seed: 1 }, async (world) => {
+        const old = await startReplica(world, 1, [], RANGE);
+        old.settings.set('checkout', 'on');
+        old.process.pause(90_000);
+        const options = { ...RANGE, silentSeeds: 'wait' } as const;
+        for (const { network, settings } of await startWorkers(
+          world,
+          names,
+          [hostOf(1)],
+          options,
+        )) {
+          await network.ready();
+          assert.equal(settings.get('checkout'), 'on');
+        }
+      });
+    },
+  );
 }
 
 test('a newcomer without seeds waits for a worker that is blocked for 18 s', async () => {
@@ -121,29 +129,35 @@ test('a newcomer without seeds gives up on a frozen worker, and warns', async ()
   });
 });
 
-slow('with `wait`, workers that share a wrong key stay joining beside the worker that refuses them', async () => {
-  await simulate({ seed: 1 }, async (world) => {
-    await startReplica(world, 1, [], keyed('a'));
-    const options = { ...keyed('b'), dns: { cacheMs: 5_000 }, silentSeeds: 'wait' } as const;
-    const workers = await startWorkers(world, ['a', 'b'], [hostOf(1)], options);
-    workers.push(await startReplica(world, 2, [hostOf(1)], options));
-    await world.sleep(10_000);
-    for (const each of workers) assert.match(reasonOf(each), /refuses this member.*CLUSTER_KEYS/);
-  });
-});
-
-for (const seeds of [[], [hostOf(1)]]) {
-  slow(`two workers with ${seeds.length} seeds in another cluster's range become ready alone, and warn`, async () => {
+slow(
+  'with `wait`, workers that share a wrong key stay joining beside the worker that refuses them',
+  async () => {
     await simulate({ seed: 1 }, async (world) => {
       await startReplica(world, 1, [], keyed('a'));
-      const options = { ...keyed('b'), dns: { cacheMs: 8_000 } };
-      const workers = await startWorkers(world, ['a', 'b'], seeds, options);
-      for (const each of workers) assert.match(reasonOf(each), /refuses this member/);
-      for (const { network } of workers) await network.ready({ timeoutMs: 10_000 });
-      await world.sleep(100);
-      assert.ok(workers.some(({ warnings }) => warnings.includes('WARN_READY_ALONE')));
+      const options = { ...keyed('b'), dns: { cacheMs: 5_000 }, silentSeeds: 'wait' } as const;
+      const workers = await startWorkers(world, ['a', 'b'], [hostOf(1)], options);
+      workers.push(await startReplica(world, 2, [hostOf(1)], options));
+      await world.sleep(10_000);
+      for (const each of workers) assert.match(reasonOf(each), /refuses this member.*CLUSTER_KEYS/);
     });
-  });
+  },
+);
+
+for (const seeds of [[], [hostOf(1)]]) {
+  slow(
+    `two workers with ${seeds.length} seeds in another cluster's range become ready alone, and warn`,
+    async () => {
+      await simulate({ seed: 1 }, async (world) => {
+        await startReplica(world, 1, [], keyed('a'));
+        const options = { ...keyed('b'), dns: { cacheMs: 8_000 } };
+        const workers = await startWorkers(world, ['a', 'b'], seeds, options);
+        for (const each of workers) assert.match(reasonOf(each), /refuses this member/);
+        for (const { network } of workers) await network.ready({ timeoutMs: 10_000 });
+        await world.sleep(100);
+        assert.ok(workers.some(({ warnings }) => warnings.includes('WARN_READY_ALONE')));
+      });
+    },
+  );
 }
 
 slow('newcomers that share a wrong key stay joining, also through a failure of DNS', async () => {

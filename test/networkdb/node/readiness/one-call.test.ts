@@ -92,44 +92,50 @@ test('waiting for silent seeds is refused if there are no seeds', async (t) => {
   });
 });
 
-slow('calls in one process share a node until it is stopped, and other options are refused', async (t) => {
-  useEnvironment(t, { CLUSTER_KEY: KEY, NETWORKDB_SEEDS: 'members' });
-  await simulate({ seed: 1 }, async (world) => {
-    world.names.set('members', [hostOf(1), hostOf(2)]);
-    const options = await optionsAt(world, 1);
-    const [first, again, chat] = await Promise.all([
-      joinCluster('shop', options),
-      joinCluster('shop', { ...options, timeoutMs: 5_000 }),
-      joinCluster('chat', options),
-    ]);
-    assert.ok(first.network === again.network && first.db === chat.db);
-    assert.equal(first.network.standing, 'ready');
-    await assert.rejects(joinCluster('shop', { ...options, tags: { zone: 'a' } }), {
-      code: 'ERR_ARGUMENT_INVALID',
-      message: /tags.zone/,
+slow(
+  'calls in one process share a node until it is stopped, and other options are refused',
+  async (t) => {
+    useEnvironment(t, { CLUSTER_KEY: KEY, NETWORKDB_SEEDS: 'members' });
+    await simulate({ seed: 1 }, async (world) => {
+      world.names.set('members', [hostOf(1), hostOf(2)]);
+      const options = await optionsAt(world, 1);
+      const [first, again, chat] = await Promise.all([
+        joinCluster('shop', options),
+        joinCluster('shop', { ...options, timeoutMs: 5_000 }),
+        joinCluster('chat', options),
+      ]);
+      assert.ok(first.network === again.network && first.db === chat.db);
+      assert.equal(first.network.standing, 'ready');
+      await assert.rejects(joinCluster('shop', { ...options, tags: { zone: 'a' } }), {
+        code: 'ERR_ARGUMENT_INVALID',
+        message: /tags.zone/,
+      });
+      const other = await joinCluster('shop', await optionsAt(world, 2));
+      assert.equal(other.network.peers().length, 2);
+      await first.db.stop();
+      const next = await joinCluster('shop', await optionsAt(world, 1));
+      assert.ok(next.db !== first.db && next.network.peers().includes(other.db.name));
     });
-    const other = await joinCluster('shop', await optionsAt(world, 2));
-    assert.equal(other.network.peers().length, 2);
-    await first.db.stop();
-    const next = await joinCluster('shop', await optionsAt(world, 1));
-    assert.ok(next.db !== first.db && next.network.peers().includes(other.db.name));
-  });
-});
+  },
+);
 
-slow('the option seeds wins over the variable, and the first member starts although no seed answers', async (t) => {
-  useEnvironment(t, { CLUSTER_KEYS: KEY, NETWORKDB_SEEDS: 'elsewhere' });
-  await simulate({ seed: 1 }, async (world) => {
-    const join = async (at: number, seeds: JoinClusterOptions['seeds']): Promise<number> => {
-      const options = { ...(await optionsAt(world, at)), seeds, timeoutMs: 20_000 };
-      return (await joinCluster('shop', options)).network.peers().length;
-    };
-    const source = every(30_000, () => [hostOf(1)]);
-    assert.equal(await join(1, [hostOf(2)]), 1);
-    assert.equal(await join(2, [{ host: hostOf(1) }]), 2);
-    assert.equal(await join(3, source), 3);
-    assert.equal(await join(4, []), 1);
-  });
-});
+slow(
+  'the option seeds wins over the variable, and the first member starts although no seed answers',
+  async (t) => {
+    useEnvironment(t, { CLUSTER_KEYS: KEY, NETWORKDB_SEEDS: 'elsewhere' });
+    await simulate({ seed: 1 }, async (world) => {
+      const join = async (at: number, seeds: JoinClusterOptions['seeds']): Promise<number> => {
+        const options = { ...(await optionsAt(world, at)), seeds, timeoutMs: 20_000 };
+        return (await joinCluster('shop', options)).network.peers().length;
+      };
+      const source = every(30_000, () => [hostOf(1)]);
+      assert.equal(await join(1, [hostOf(2)]), 1);
+      assert.equal(await join(2, [{ host: hostOf(1) }]), 2);
+      assert.equal(await join(3, source), 3);
+      assert.equal(await join(4, []), 1);
+    });
+  },
+);
 
 test('the option seeds is refused if it is no list of addresses, or if there is no key', async (t) => {
   useEnvironment(t, {});

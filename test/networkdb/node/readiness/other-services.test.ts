@@ -97,55 +97,64 @@ slow('a successor also waits for a replica that the other service only suspects'
   });
 });
 
-slow('a successor that hears of the replica from a third member waits until it knows its networks', async () => {
-  await simulate({ seed: 1 }, async (world) => {
-    const [old, shop] = await startBoth(world);
-    old.process.pause(25_000);
-    await world.until(() => shop.db.members().length === 1);
-    world.partition([[hostOf(1)]]);
-    const next = await start(world, 'billing', 3, [1, 2, 3]);
-    world.heal();
-    world.cut(hostOf(1), hostOf(3));
-    const rates = ratesOnceReady(next);
-    await world.until(() => next.db.members().length === 3);
-    await world.sleep(2_000);
-    world.heal();
-    assert.equal(await rates, '19');
-  });
-});
+slow(
+  'a successor that hears of the replica from a third member waits until it knows its networks',
+  async () => {
+    await simulate({ seed: 1 }, async (world) => {
+      const [old, shop] = await startBoth(world);
+      old.process.pause(25_000);
+      await world.until(() => shop.db.members().length === 1);
+      world.partition([[hostOf(1)]]);
+      const next = await start(world, 'billing', 3, [1, 2, 3]);
+      world.heal();
+      world.cut(hostOf(1), hostOf(3));
+      const rates = ratesOnceReady(next);
+      await world.until(() => next.db.members().length === 3);
+      await world.sleep(2_000);
+      world.heal();
+      assert.equal(await rates, '19');
+    });
+  },
+);
 
-slow('a running member that joins the network waits until a returning replica has refuted its failure', async () => {
-  await simulate({ seed: 1, network: { latencyMs: 50 } }, async (world) => {
-    const [old, shop] = await startBoth(world);
-    await (await start(world, 'shop', 3, [1, 2, 3])).network.ready();
-    world.partition([[old.process.host]]);
-    await world.until(() => shop.db.members().length === 2);
-    await world.sleep(15_000);
-    const network = await shop.db.joinNetwork('billing');
-    world.heal();
-    // Without packets, the replica answers as a seed well before its refutation arrives.
-    world.partition([[old.process.host]], 'packets');
-    await network.ready({ timeoutMs: 60_000 });
-    assert.equal(network.table('rates', utf8(), { lifetime: 'network' }).get('vat'), '19');
-  });
-});
+slow(
+  'a running member that joins the network waits until a returning replica has refuted its failure',
+  async () => {
+    await simulate({ seed: 1, network: { latencyMs: 50 } }, async (world) => {
+      const [old, shop] = await startBoth(world);
+      await (await start(world, 'shop', 3, [1, 2, 3])).network.ready();
+      world.partition([[old.process.host]]);
+      await world.until(() => shop.db.members().length === 2);
+      await world.sleep(15_000);
+      const network = await shop.db.joinNetwork('billing');
+      world.heal();
+      // Without packets, the replica answers as a seed well before its refutation arrives.
+      world.partition([[old.process.host]], 'packets');
+      await network.ready({ timeoutMs: 60_000 });
+      assert.equal(network.table('rates', utf8(), { lifetime: 'network' }).get('vat'), '19');
+    });
+  },
+);
 
-slow('the wait for a cut-off replica outlasts a deploy of the other service and an outage of DNS', async () => {
-  await simulate({ seed: 1 }, async (world) => {
-    const [, shop] = await startBoth(world);
-    world.partition([[hostOf(1)]]);
-    await world.until(() => shop.db.members().length === 1);
-    await (await start(world, 'shop', 4, [1, 2, 4])).network.ready();
-    await shop.db.stop();
-    const next = await start(world, 'billing', 3, [1, 3, 4]);
-    world.names.setFailing(true);
-    await world.sleep(15_000);
-    assert.equal(next.network.standing, 'joining');
-    world.names.setFailing(false);
-    world.heal();
-    assert.equal(await ratesOnceReady(next), '19');
-  });
-});
+slow(
+  'the wait for a cut-off replica outlasts a deploy of the other service and an outage of DNS',
+  async () => {
+    await simulate({ seed: 1 }, async (world) => {
+      const [, shop] = await startBoth(world);
+      world.partition([[hostOf(1)]]);
+      await world.until(() => shop.db.members().length === 1);
+      await (await start(world, 'shop', 4, [1, 2, 4])).network.ready();
+      await shop.db.stop();
+      const next = await start(world, 'billing', 3, [1, 3, 4]);
+      world.names.setFailing(true);
+      await world.sleep(15_000);
+      assert.equal(next.network.standing, 'joining');
+      world.names.setFailing(false);
+      world.heal();
+      assert.equal(await ratesOnceReady(next), '19');
+    });
+  },
+);
 
 test('a crashed replica delays nobody if its port is closed or its host is no seed, and never another network', async () => {
   for (const isHostOff of firstOrAll([false, true])) {
@@ -162,24 +171,27 @@ test('a crashed replica delays nobody if its port is closed or its host is no se
   }
 });
 
-slow("the dead hosts of another service do not outnumber a network's ready one, but its own do", async () => {
-  for (const [dead, standing] of [
-    ['shop', 'ready'],
-    ['billing', 'joining'],
-  ] as const) {
-    await simulate({ seed: 1 }, async (world) => {
-      const old = await start(world, 'billing', 1, [1]);
-      await start(world, dead, 2, [1, 2]);
-      await start(world, dead, 3, [1, 2, 3]);
-      await world.sleep(2_000);
-      world.partition([[hostOf(2), hostOf(3)]]);
-      await world.until(() => old.db.members().length === 1);
-      const next = await start(world, 'billing', 4, [1, 2, 3, 4]);
-      await world.sleep(3_000);
-      assert.equal(next.network.standing, standing);
-    });
-  }
-});
+slow(
+  "the dead hosts of another service do not outnumber a network's ready one, but its own do",
+  async () => {
+    for (const [dead, standing] of [
+      ['shop', 'ready'],
+      ['billing', 'joining'],
+    ] as const) {
+      await simulate({ seed: 1 }, async (world) => {
+        const old = await start(world, 'billing', 1, [1]);
+        await start(world, dead, 2, [1, 2]);
+        await start(world, dead, 3, [1, 2, 3]);
+        await world.sleep(2_000);
+        world.partition([[hostOf(2), hostOf(3)]]);
+        await world.until(() => old.db.members().length === 1);
+        const next = await start(world, 'billing', 4, [1, 2, 3, 4]);
+        await world.sleep(3_000);
+        assert.equal(next.network.standing, standing);
+      });
+    }
+  },
+);
 
 for (const release of ['0.5', '1.3'] as const) {
   slow(

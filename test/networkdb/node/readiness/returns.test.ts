@@ -185,25 +185,28 @@ test('an entry that was deleted during a partition does not show when it heals',
   }
 });
 
-slow('the unchanged entries of a returning owner show at once, and are not sent again', async () => {
-  await simulate({ nodes: 4 }, async (world) => {
-    const { tables } = await partitioned(world, 200);
-    const { db } = world.node('n1');
-    const sent = (): number => db.stats().tables.counters['tables.sync.bytes'] ?? 0;
-    const before = sent();
-    world.heal();
-    await world.until(() =>
-      world
-        .node('n3')
-        .db.members()
-        .some(({ name }) => name === 'n1'),
-    );
-    await world.sleep(50);
-    assert.equal(tables[2]!.size, 200);
-    await world.sleep(5_000);
-    assert.ok(sent() - before < 2_000);
-  });
-});
+slow(
+  'the unchanged entries of a returning owner show at once, and are not sent again',
+  async () => {
+    await simulate({ nodes: 4 }, async (world) => {
+      const { tables } = await partitioned(world, 200);
+      const { db } = world.node('n1');
+      const sent = (): number => db.stats().tables.counters['tables.sync.bytes'] ?? 0;
+      const before = sent();
+      world.heal();
+      await world.until(() =>
+        world
+          .node('n3')
+          .db.members()
+          .some(({ name }) => name === 'n1'),
+      );
+      await world.sleep(50);
+      assert.equal(tables[2]!.size, 200);
+      await world.sleep(5_000);
+      assert.ok(sent() - before < 2_000);
+    });
+  },
+);
 
 test('a write that a returning owner has flushed can be read on its holders', async () => {
   await simulate({ nodes: 2 }, async (world) => {

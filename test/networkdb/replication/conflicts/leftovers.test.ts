@@ -24,35 +24,41 @@ test('a write survives if the former owner of its key leaves and joins again at 
   });
 });
 
-slow('a flushed write survives if a restarted member hears of its own old entry first', async () => {
-  await withMembers(3, async (world, [a, b, c]) => {
-    world.clog(c.node, b.node, 1_500, 'oneWay');
-    b.table.set('key', 'old');
-    await world.sleep(50);
-    const joining = memberOf(await world.restart(b.node));
-    await world.sleep(420);
-    world.clog(a.node, world.node(b.node.name), 2_000, 'oneWay');
-    a.table.set('key', 'new');
-    await a.network.flush({ members: 'majority' });
-    const members = [a, await joining, c];
-    await world.sleep(6_000);
-    for (const { table } of members) assert.equal(table.get('key'), 'new');
-  });
-});
+slow(
+  'a flushed write survives if a restarted member hears of its own old entry first',
+  async () => {
+    await withMembers(3, async (world, [a, b, c]) => {
+      world.clog(c.node, b.node, 1_500, 'oneWay');
+      b.table.set('key', 'old');
+      await world.sleep(50);
+      const joining = memberOf(await world.restart(b.node));
+      await world.sleep(420);
+      world.clog(a.node, world.node(b.node.name), 2_000, 'oneWay');
+      a.table.set('key', 'new');
+      await a.network.flush({ members: 'majority' });
+      const members = [a, await joining, c];
+      await world.sleep(6_000);
+      for (const { table } of members) assert.equal(table.get('key'), 'new');
+    });
+  },
+);
 
-slow('members go quiet after a restarted member has removed its old entry of an expiring table', async () => {
-  await withMembers(3, async (world, [a, b, c]) => {
-    const open = ({ network }: typeof a) => network.table('e', utf8(), { ttlMs: 60_000 });
-    open(b).set('key', 'old');
-    await b.network.flush();
-    const members = [a, await memberOf(await world.restart(b.node)), c];
-    await world.sleep(3_000);
-    assert.equal(open(a).has('key'), false);
-    const accepted = counted(members, 'tables.accepted');
-    await world.sleep(3_000);
-    assert.equal(counted(members, 'tables.accepted'), accepted);
-  });
-});
+slow(
+  'members go quiet after a restarted member has removed its old entry of an expiring table',
+  async () => {
+    await withMembers(3, async (world, [a, b, c]) => {
+      const open = ({ network }: typeof a) => network.table('e', utf8(), { ttlMs: 60_000 });
+      open(b).set('key', 'old');
+      await b.network.flush();
+      const members = [a, await memberOf(await world.restart(b.node)), c];
+      await world.sleep(3_000);
+      assert.equal(open(a).has('key'), false);
+      const accepted = counted(members, 'tables.accepted');
+      await world.sleep(3_000);
+      assert.equal(counted(members, 'tables.accepted'), accepted);
+    });
+  },
+);
 
 test('a tombstone of an expiring table that has a value, as 1.0 sends it, is accepted once', () => {
   const { self } = twoMembers();

@@ -263,17 +263,20 @@ test('a delete by a failed node also applies on a member that never knew that no
   assert.deepEqual(views(nodes), [{}, {}, {}]);
 });
 
-slow('a key overwritten by a failed node stays hidden until that node returns, even on members that never knew the node', () => {
-  const { cluster, failed, nodes } = strangers('sets');
-  cluster.clock.runFor(90_000);
-  assert.deepEqual(views(nodes), [{}, {}, {}]);
-  const again = cluster.start('failed', failed.address);
-  again.engine.joinNetwork('prod');
-  again.engine.writer.set(at('k'), encode('again'));
-  cluster.join(again);
-  cluster.clock.runFor(90_000);
-  assert.deepEqual(views([again, ...nodes]), new Array(4).fill({ k: 'again' }));
-});
+slow(
+  'a key overwritten by a failed node stays hidden until that node returns, even on members that never knew the node',
+  () => {
+    const { cluster, failed, nodes } = strangers('sets');
+    cluster.clock.runFor(90_000);
+    assert.deepEqual(views(nodes), [{}, {}, {}]);
+    const again = cluster.start('failed', failed.address);
+    again.engine.joinNetwork('prod');
+    again.engine.writer.set(at('k'), encode('again'));
+    cluster.join(again);
+    cluster.clock.runFor(90_000);
+    assert.deepEqual(views([again, ...nodes]), new Array(4).fill({ k: 'again' }));
+  },
+);
 
 test('an event with a huge forged owner name is not retained', () => {
   const cluster = new FakeCluster();

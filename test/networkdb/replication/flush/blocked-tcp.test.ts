@@ -4,15 +4,18 @@ import { test } from 'node:test';
 import { slow } from '../../../support/slow.ts';
 import { fill, withMembers } from '../spread/outboxes/members.ts';
 
-slow('a burst that an open link took when TCP was cut arrives in packets, and is confirmed', async () => {
-  await withMembers(2, async (world, [a, b]) => {
-    await a.network.flush();
-    world.cut(a.node, b.node, 'both', 'streams');
-    fill(a.lasting, 400, 'x');
-    assert.deepEqual((await a.network.flush()).holders, [b.node.name]);
-    assert.equal(b.lasting.size, 400);
-  });
-});
+slow(
+  'a burst that an open link took when TCP was cut arrives in packets, and is confirmed',
+  async () => {
+    await withMembers(2, async (world, [a, b]) => {
+      await a.network.flush();
+      world.cut(a.node, b.node, 'both', 'streams');
+      fill(a.lasting, 400, 'x');
+      assert.deepEqual((await a.network.flush()).holders, [b.node.name]);
+      assert.equal(b.lasting.size, 400);
+    });
+  },
+);
 
 test('a member whose TCP is blocked confirms more recent writes than fit in a packet', async () => {
   await withMembers(2, async (world, [a, b]) => {
@@ -26,28 +29,31 @@ test('a member whose TCP is blocked confirms more recent writes than fit in a pa
 });
 
 for (const lacks of ['only other entries', 'one of them'] as const) {
-  slow(`with TCP blocked, many overwritten writes are checked with a member that lacks ${lacks}`, async () => {
-    await withMembers(3, async (world, [a, b, c]) => {
-      const large = 'x'.repeat(3_000);
-      fill(a.lasting, 60);
-      await world.until(() => c.lasting.size === 60);
-      for (let at = 0; at < 60; at += 1) {
-        c.lasting.set(`key-${at}`, 'y'.repeat(100));
-        c.lasting.set(`between-${at}`, 'y');
-        await world.sleep(2);
-      }
-      await c.network.flush();
-      for (const { node } of [a, c]) world.cut(node, b.node, 'both', 'streams');
-      c.lasting.set('unrelated', large);
-      if (lacks === 'one of them') {
-        a.lasting.set('last', large);
-        await world.until(() => c.lasting.has('last'));
-        c.lasting.set('last', `${large} of c`);
-      }
-      await c.network.flush({ members: 1 });
-      const flushed = a.network.flush({ timeoutMs: 5_000 });
-      if (lacks === 'one of them') await assert.rejects(flushed, { code: 'ERR_TIMEOUT' });
-      else assert.deepEqual((await flushed).missing, []);
-    });
-  });
+  slow(
+    `with TCP blocked, many overwritten writes are checked with a member that lacks ${lacks}`,
+    async () => {
+      await withMembers(3, async (world, [a, b, c]) => {
+        const large = 'x'.repeat(3_000);
+        fill(a.lasting, 60);
+        await world.until(() => c.lasting.size === 60);
+        for (let at = 0; at < 60; at += 1) {
+          c.lasting.set(`key-${at}`, 'y'.repeat(100));
+          c.lasting.set(`between-${at}`, 'y');
+          await world.sleep(2);
+        }
+        await c.network.flush();
+        for (const { node } of [a, c]) world.cut(node, b.node, 'both', 'streams');
+        c.lasting.set('unrelated', large);
+        if (lacks === 'one of them') {
+          a.lasting.set('last', large);
+          await world.until(() => c.lasting.has('last'));
+          c.lasting.set('last', `${large} of c`);
+        }
+        await c.network.flush({ members: 1 });
+        const flushed = a.network.flush({ timeoutMs: 5_000 });
+        if (lacks === 'one of them') await assert.rejects(flushed, { code: 'ERR_TIMEOUT' });
+        else assert.deepEqual((await flushed).missing, []);
+      });
+    },
+  );
 }

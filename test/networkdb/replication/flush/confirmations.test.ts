@@ -76,20 +76,23 @@ test('a flush delivers what a full queue has dropped', async () => {
   await withMembers(2, run, { limits: { maxQueuedEvents: 10 } });
 });
 
-slow('a member that has restarted is confirmed anew, without being sent what it has fetched', async () => {
-  await withMembers(3, async (world, [a, b, c]) => {
-    fill(a.table, 200, 'x'.repeat(2_000));
-    await a.network.flush();
-    const again = await memberOf(await world.restart(b.node));
-    await world.until(() => again.table.size === 200);
-    const stop = c.node.every(1, () => c.table.set('busy', `${world.now}`));
-    await world.sleep(20);
-    const before = counted([a], 'tables.sent.overLinks');
-    assert.deepEqual((await a.network.flush()).holders, [b.node.name, c.node.name]);
-    assert.equal(counted([a], 'tables.sent.overLinks'), before);
-    stop();
-  });
-});
+slow(
+  'a member that has restarted is confirmed anew, without being sent what it has fetched',
+  async () => {
+    await withMembers(3, async (world, [a, b, c]) => {
+      fill(a.table, 200, 'x'.repeat(2_000));
+      await a.network.flush();
+      const again = await memberOf(await world.restart(b.node));
+      await world.until(() => again.table.size === 200);
+      const stop = c.node.every(1, () => c.table.set('busy', `${world.now}`));
+      await world.sleep(20);
+      const before = counted([a], 'tables.sent.overLinks');
+      assert.deepEqual((await a.network.flush()).holders, [b.node.name, c.node.name]);
+      assert.equal(counted([a], 'tables.sent.overLinks'), before);
+      stop();
+    });
+  },
+);
 
 test('failed members count for a majority until new ones have replaced them', async () => {
   await withMembers(5, async (world, [a, b, ...lost]) => {
@@ -121,43 +124,49 @@ test('a member whose networks are not known yet counts for a majority', async ()
 });
 
 for (const overlaps of [false, true]) {
-  slow(`restarts on the smaller side make no majority, if the new member comes ${overlaps ? 'first' : 'last'}`, async () => {
-    await withMembers(5, async (world, [a, b, ...far]) => {
-      world.partition([far.map(({ node }) => node)]);
-      await world.until(() => a.network.peers().length === 2);
-      const majority = { members: 'majority', timeoutMs: 2_000 } as const;
-      let other = b;
-      for (let round = 0; round < 3; round += 1) {
-        if (!overlaps) await other.node.stop();
-        const next = await memberOf(await world.spawn({ join: [a.node] }));
-        if (overlaps) await other.node.stop();
-        other = next;
-        await world.sleep(2_000);
-        await assert.rejects(a.network.flush(majority), TIMEOUT);
-        // The new member has seen no failure itself.
-        await assert.rejects(next.network.flush(majority), TIMEOUT);
-      }
-      world.heal();
-      await world.until(() => other.network.peers().length === 5);
-      assert.ok((await other.network.flush(majority)).holders.length >= 2);
-    });
-  });
+  slow(
+    `restarts on the smaller side make no majority, if the new member comes ${overlaps ? 'first' : 'last'}`,
+    async () => {
+      await withMembers(5, async (world, [a, b, ...far]) => {
+        world.partition([far.map(({ node }) => node)]);
+        await world.until(() => a.network.peers().length === 2);
+        const majority = { members: 'majority', timeoutMs: 2_000 } as const;
+        let other = b;
+        for (let round = 0; round < 3; round += 1) {
+          if (!overlaps) await other.node.stop();
+          const next = await memberOf(await world.spawn({ join: [a.node] }));
+          if (overlaps) await other.node.stop();
+          other = next;
+          await world.sleep(2_000);
+          await assert.rejects(a.network.flush(majority), TIMEOUT);
+          // The new member has seen no failure itself.
+          await assert.rejects(next.network.flush(majority), TIMEOUT);
+        }
+        world.heal();
+        await world.until(() => other.network.peers().length === 5);
+        assert.ok((await other.network.flush(majority)).holders.length >= 2);
+      });
+    },
+  );
 }
 
-slow('a flush without links ends although the peer holds a delete of an earlier process with our name', async () => {
-  await withMembers(2, async (world, [first, b]) => {
-    world.network.refusesLinks = true;
-    first.table.set('old', 'x');
-    let a = first;
-    for (let round = 0; round < 2; round += 1) {
+slow(
+  'a flush without links ends although the peer holds a delete of an earlier process with our name',
+  async () => {
+    await withMembers(2, async (world, [first, b]) => {
+      world.network.refusesLinks = true;
+      first.table.set('old', 'x');
+      let a = first;
+      for (let round = 0; round < 2; round += 1) {
+        await world.sleep(3_000);
+        a = await memberOf(await world.restart(a.node, { join: [b.node] }));
+      }
       await world.sleep(3_000);
-      a = await memberOf(await world.restart(a.node, { join: [b.node] }));
-    }
-    await world.sleep(3_000);
-    a.table.set('new', 'x');
-    assert.deepEqual((await a.network.flush({ timeoutMs: 5_000 })).holders, [b.node.name]);
-  });
-});
+      a.table.set('new', 'x');
+      assert.deepEqual((await a.network.flush({ timeoutMs: 5_000 })).holders, [b.node.name]);
+    });
+  },
+);
 
 test('a node that leaves the network during its flush does not count for the majority', async () => {
   await withMembers(2, async (world, [a]) => {
@@ -170,24 +179,27 @@ test('a node that leaves the network during its flush does not count for the maj
 });
 
 for (const rejoins of [false, true]) {
-  slow(`a flush names no holder of writes that were dropped by leaving${rejoins ? ' and joining again' : ''}`, async () => {
-    await withMembers(3, async (world, [a, b, c]) => {
-      const other = await a.node.db.joinNetwork('other');
-      await c.node.db.joinNetwork('other');
-      await world.sleep(1_000);
-      world.partition([[c.node]]);
-      a.lasting.set('key', 'value');
-      const [flushed, unrelated] = [a.network.flush(), other.flush()];
-      const fields = { network: 'prod', holders: [b.node.name], missing: [c.node.name] };
-      const rejected = assert.rejects(flushed, { code: 'ERR_NETWORK_NOT_JOINED', fields });
-      await world.sleep(200);
-      a.network.leave();
-      world.heal();
-      if (rejoins) await memberOf(a.node);
-      await rejected;
-      assert.deepEqual((await unrelated).holders, [c.node.name]);
-    });
-  });
+  slow(
+    `a flush names no holder of writes that were dropped by leaving${rejoins ? ' and joining again' : ''}`,
+    async () => {
+      await withMembers(3, async (world, [a, b, c]) => {
+        const other = await a.node.db.joinNetwork('other');
+        await c.node.db.joinNetwork('other');
+        await world.sleep(1_000);
+        world.partition([[c.node]]);
+        a.lasting.set('key', 'value');
+        const [flushed, unrelated] = [a.network.flush(), other.flush()];
+        const fields = { network: 'prod', holders: [b.node.name], missing: [c.node.name] };
+        const rejected = assert.rejects(flushed, { code: 'ERR_NETWORK_NOT_JOINED', fields });
+        await world.sleep(200);
+        a.network.leave();
+        world.heal();
+        if (rejoins) await memberOf(a.node);
+        await rejected;
+        assert.deepEqual((await unrelated).holders, [c.node.name]);
+      });
+    },
+  );
 }
 
 test('a failed member stops counting after reapEntryMs, and one that left never counts', async () => {

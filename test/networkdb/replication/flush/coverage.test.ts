@@ -60,28 +60,31 @@ test('a member that this node cannot dial confirms an overwritten write that it 
   });
 });
 
-slow('a polled member is sent the overwrite of a member that has failed, which it would never fetch', async () => {
-  const run: Run = async (world, [a, b, c]) => {
-    world.network.refusesLinks = true;
-    world.partition([[c.node]]);
-    await world.until(() => [a, b].every(({ network }) => network.peers().length === 2));
-    a.table.set('key', 'first');
-    await world.until(() => b.table.has('key'));
-    b.table.set('key', 'second');
-    b.table.set('unrelated', 'value');
-    await world.until(() => a.table.has('unrelated'));
-    // An earlier flush takes the latest writes, which would otherwise travel with the poll.
-    await a.network.flush({ members: 1 });
-    b.node.crash();
-    await world.until(() => a.network.peers().length === 1);
-    await world.sleep(30_000);
-    world.heal();
-    await world.until(() => a.network.peers().length === 2);
-    assert.deepEqual((await a.network.flush({ timeoutMs: 5_000 })).holders, [c.node.name]);
-    assert.equal(c.node.db.stats().tables.entries, 1);
-  };
-  await withMembers(3, run, BULK_ONLY);
-});
+slow(
+  'a polled member is sent the overwrite of a member that has failed, which it would never fetch',
+  async () => {
+    const run: Run = async (world, [a, b, c]) => {
+      world.network.refusesLinks = true;
+      world.partition([[c.node]]);
+      await world.until(() => [a, b].every(({ network }) => network.peers().length === 2));
+      a.table.set('key', 'first');
+      await world.until(() => b.table.has('key'));
+      b.table.set('key', 'second');
+      b.table.set('unrelated', 'value');
+      await world.until(() => a.table.has('unrelated'));
+      // An earlier flush takes the latest writes, which would otherwise travel with the poll.
+      await a.network.flush({ members: 1 });
+      b.node.crash();
+      await world.until(() => a.network.peers().length === 1);
+      await world.sleep(30_000);
+      world.heal();
+      await world.until(() => a.network.peers().length === 2);
+      assert.deepEqual((await a.network.flush({ timeoutMs: 5_000 })).holders, [c.node.name]);
+      assert.equal(c.node.db.stats().tables.entries, 1);
+    };
+    await withMembers(3, run, BULK_ONLY);
+  },
+);
 
 slow(
   'a member of 0.2 confirms an overwritten write once it has the winner',

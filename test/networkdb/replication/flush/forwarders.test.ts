@@ -11,49 +11,52 @@ import { counted, withMembers } from '../spread/outboxes/members.ts';
 const MEMBERS = 34;
 const LARGE = 'x'.repeat(2_000);
 
-slow('among 34 members, a flush needs no reconciliation, and a write reaches each member once', () =>
-  withMembers(MEMBERS, async (world, members) => {
-    const [writer, ...others] = members;
-    const { lasting, network, table } = writer;
-    await network.flush();
-    const totals = (): number[] => [
-      counted([writer], 'tables.audits'),
-      counted([writer], 'tables.sent.overLinks'),
-      counted(others, 'tables.sent.overLinks'),
-    ];
-    /** @returns the reconciliations, the writer's copies and the forwarders' copies */
-    const costOf = async (key: string, flush: () => Promise<unknown>): Promise<number[]> => {
-      const before = totals();
-      lasting.set(key, LARGE);
-      await flush();
-      assert.ok(
-        others.every((member) => member.lasting.has(key)),
-        key,
+slow(
+  'among 34 members, a flush needs no reconciliation, and a write reaches each member once',
+  () =>
+    withMembers(MEMBERS, async (world, members) => {
+      const [writer, ...others] = members;
+      const { lasting, network, table } = writer;
+      await network.flush();
+      const totals = (): number[] => [
+        counted([writer], 'tables.audits'),
+        counted([writer], 'tables.sent.overLinks'),
+        counted(others, 'tables.sent.overLinks'),
+      ];
+      /** @returns the reconciliations, the writer's copies and the forwarders' copies */
+      const costOf = async (key: string, flush: () => Promise<unknown>): Promise<number[]> => {
+        const before = totals();
+        lasting.set(key, LARGE);
+        await flush();
+        assert.ok(
+          others.every((member) => member.lasting.has(key)),
+          key,
+        );
+        await world.sleep(500);
+        return totals().map((total, at) => total - (before[at] as number));
+      };
+      assert.deepEqual(await costOf('at once', () => network.flush()), [0, 33, 0]);
+      assert.deepEqual(
+        await costOf('later', () => world.sleep(100).then(() => network.flush())),
+        [0, 17, 16],
       );
-      await world.sleep(500);
-      return totals().map((total, at) => total - (before[at] as number));
-    };
-    assert.deepEqual(await costOf('at once', () => network.flush()), [0, 33, 0]);
-    assert.deepEqual(
-      await costOf('later', () => world.sleep(100).then(() => network.flush())),
-      [0, 17, 16],
-    );
-    const flushAnother = async (): Promise<void> => {
-      await network.flush({ tables: [table.name] });
-      await world.sleep(100);
-    };
-    assert.deepEqual(await costOf('never', flushAnother), [0, 17, 16]);
+      const flushAnother = async (): Promise<void> => {
+        await network.flush({ tables: [table.name] });
+        await world.sleep(100);
+      };
+      assert.deepEqual(await costOf('never', flushAnother), [0, 17, 16]);
 
-    // The forwarder's copy for one member is late, so the flushes send one of their own.
-    const last = others.find(({ node }) => node.name === 'n9')?.node.host as string;
-    for (const { node } of others) world.network.setLink(node.host, last, { latencyMs: 150 });
-    const flushTwice = async (): Promise<void> => {
-      await world.sleep(30);
-      await network.flush({ tables: [table.name] });
-      await Promise.race([network.flush(), network.flush()]);
-    };
-    assert.deepEqual((await costOf('delayed', flushTwice)).slice(0, 2), [0, 18]);
-  }));
+      // The forwarder's copy for one member is late, so the flushes send one of their own.
+      const last = others.find(({ node }) => node.name === 'n9')?.node.host as string;
+      for (const { node } of others) world.network.setLink(node.host, last, { latencyMs: 150 });
+      const flushTwice = async (): Promise<void> => {
+        await world.sleep(30);
+        await network.flush({ tables: [table.name] });
+        await Promise.race([network.flush(), network.flush()]);
+      };
+      assert.deepEqual((await costOf('delayed', flushTwice)).slice(0, 2), [0, 18]);
+    }),
+);
 
 test('forwarded writes stay in have lists until the member has confirmed them, and their list is bounded', () => {
   const writes = new ForwardedWrites();

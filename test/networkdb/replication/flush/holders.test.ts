@@ -122,22 +122,25 @@ test('flushes share a running reconciliation, but only if it covers their writes
   await withMembers(2, run, { tables: { ...NO_REPAIR, oversize: 'bulk-only' } });
 });
 
-slow('a lost packet that was sent again to a joiner alone is still owed to the others', async () => {
-  const run: Parameters<typeof withMembers>[1] = async (world, [a, b, c]) => {
-    fill(a.lasting, 100, LARGE);
-    await a.network.flush();
-    const node = await world.spawn({ join: [a.node] });
-    world.network.setBandwidth(node.host, 1_000_000);
-    world.setLinks({ latencyMs: 10 });
-    const joining = memberOf(node);
-    await world.until(() => a.network.peers().length === 4);
-    await a.network.flush();
-    cutPackets(world, c);
-    a.lasting.set('key', 'value');
-    await assertHeld(a, [b, c, await joining]);
-  };
-  await withMembers(3, run, { tables: NO_REPAIR });
-});
+slow(
+  'a lost packet that was sent again to a joiner alone is still owed to the others',
+  async () => {
+    const run: Parameters<typeof withMembers>[1] = async (world, [a, b, c]) => {
+      fill(a.lasting, 100, LARGE);
+      await a.network.flush();
+      const node = await world.spawn({ join: [a.node] });
+      world.network.setBandwidth(node.host, 1_000_000);
+      world.setLinks({ latencyMs: 10 });
+      const joining = memberOf(node);
+      await world.until(() => a.network.peers().length === 4);
+      await a.network.flush();
+      cutPackets(world, c);
+      a.lasting.set('key', 'value');
+      await assertHeld(a, [b, c, await joining]);
+    };
+    await withMembers(3, run, { tables: NO_REPAIR });
+  },
+);
 
 for (const when of ['before', 'after'] as const) {
   test(`a write that was made just ${when} a link broke for good is found by a reconciliation`, async () => {

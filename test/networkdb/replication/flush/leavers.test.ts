@@ -14,16 +14,19 @@ function leaveSlowly(world: World, { node, lasting }: Member): Promise<void> {
   return node.db.leave({ timeoutMs: 20_000 });
 }
 
-slow('a flush waits until a leaver has the write, and names it neither as a holder nor as missing', () =>
-  withMembers(3, async (world, [leaver, writer, other]) => {
-    const left = leaveSlowly(world, leaver);
-    writer.lasting.set('ann', 'banned');
-    const { holders, missing } = await writer.network.flush();
-    assert.deepEqual([holders, missing], [[other.node.name], []]);
-    assert.ok(writer.network.peers().includes(leaver.node.name));
-    assert.equal(leaver.lasting.get('ann'), 'banned');
-    await left;
-  }));
+slow(
+  'a flush waits until a leaver has the write, and names it neither as a holder nor as missing',
+  () =>
+    withMembers(3, async (world, [leaver, writer, other]) => {
+      const left = leaveSlowly(world, leaver);
+      writer.lasting.set('ann', 'banned');
+      const { holders, missing } = await writer.network.flush();
+      assert.deepEqual([holders, missing], [[other.node.name], []]);
+      assert.ok(writer.network.peers().includes(leaver.node.name));
+      assert.equal(leaver.lasting.get('ann'), 'banned');
+      await left;
+    }),
+);
 
 test('a flush brings a leaver the writes that it missed while it was cut off', () =>
   withMembers(2, async (world, [leaver, writer]) => {
@@ -67,4 +70,5 @@ slow('a stop beside a busy writer sends less than a byte for each entry that the
     const before = sent();
     await leaver.node.db.stop();
     assert.ok(sent() - before < 20_000, `sent ${sent() - before} bytes`);
-  }));
+  }),
+);

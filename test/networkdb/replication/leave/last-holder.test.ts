@@ -58,38 +58,44 @@ async function leaveBesideDraining(
   return value;
 }
 
-slow('a loss is reported whenever a node forgets a network during the stop of the only other member', async () => {
-  for (let delayMs = 0; delayMs <= 300; delayMs += 30) {
-    const warnings = await leaveBesideDraining(async (world, worker, service) => {
-      const stopped = service.node.db.stop();
-      await world.sleep(delayMs);
-      worker.network.leave({ forget: true });
-      await stopped;
-    });
-    assert.ok(warnings.includes('WARN_LASTING_LOST'), `after ${delayMs} ms`);
-  }
-});
+slow(
+  'a loss is reported whenever a node forgets a network during the stop of the only other member',
+  async () => {
+    for (let delayMs = 0; delayMs <= 300; delayMs += 30) {
+      const warnings = await leaveBesideDraining(async (world, worker, service) => {
+        const stopped = service.node.db.stop();
+        await world.sleep(delayMs);
+        worker.network.leave({ forget: true });
+        await stopped;
+      });
+      assert.ok(warnings.includes('WARN_LASTING_LOST'), `after ${delayMs} ms`);
+    }
+  },
+);
 
-slow('forgetting beside a draining member is quiet if that stays, or hands the entries over', async () => {
-  const sequels: Parameters<typeof leaveBesideDraining>[0][] = [
-    (world) => world.sleep(1_000),
-    async (world, _, service) => {
-      await memberOf(await world.spawn());
-      await service.node.db.stop();
-    },
-    async (_, worker, service) => {
-      await worker.node.db.joinNetwork('prod');
-      await service.node.db.stop();
-    },
-  ];
-  for (const sequel of sequels) {
-    const warnings = await leaveBesideDraining((world, worker, service) => {
-      worker.network.leave({ forget: true });
-      return sequel(world, worker, service);
-    });
-    assert.deepEqual(warnings, []);
-  }
-});
+slow(
+  'forgetting beside a draining member is quiet if that stays, or hands the entries over',
+  async () => {
+    const sequels: Parameters<typeof leaveBesideDraining>[0][] = [
+      (world) => world.sleep(1_000),
+      async (world, _, service) => {
+        await memberOf(await world.spawn());
+        await service.node.db.stop();
+      },
+      async (_, worker, service) => {
+        await worker.node.db.joinNetwork('prod');
+        await service.node.db.stop();
+      },
+    ];
+    for (const sequel of sequels) {
+      const warnings = await leaveBesideDraining((world, worker, service) => {
+        worker.network.leave({ forget: true });
+        return sequel(world, worker, service);
+      });
+      assert.deepEqual(warnings, []);
+    }
+  },
+);
 
 const ENTRIES = 1_500;
 
@@ -124,18 +130,24 @@ async function leaveBesideJoiner(
   return value;
 }
 
-slow('a member that leaves before a joiner has its lasting entries warns, although it has flushed', async () => {
-  const { reported, missing } = await leaveBesideJoiner((_, { network }) => network.flush());
-  assert.ok(missing > 0);
-  assert.deepEqual(reported, [ENTRIES]);
-});
+slow(
+  'a member that leaves before a joiner has its lasting entries warns, although it has flushed',
+  async () => {
+    const { reported, missing } = await leaveBesideJoiner((_, { network }) => network.flush());
+    assert.ok(missing > 0);
+    assert.deepEqual(reported, [ENTRIES]);
+  },
+);
 
-slow('a member that leaves beside a joiner is quiet if that has fetched or confirmed the entries', async () => {
-  const ways: Parameters<typeof leaveBesideJoiner>[0][] = [
-    (world) => world.sleep(400),
-    (_, { network }) => network.flush({ members: 1 }),
-    (_, { network }) => network.flush({ members: 1, tables: ['settings'] }),
-  ];
-  for (const way of ways)
-    assert.deepEqual(await leaveBesideJoiner(way), { reported: [], missing: 0 });
-});
+slow(
+  'a member that leaves beside a joiner is quiet if that has fetched or confirmed the entries',
+  async () => {
+    const ways: Parameters<typeof leaveBesideJoiner>[0][] = [
+      (world) => world.sleep(400),
+      (_, { network }) => network.flush({ members: 1 }),
+      (_, { network }) => network.flush({ members: 1, tables: ['settings'] }),
+    ];
+    for (const way of ways)
+      assert.deepEqual(await leaveBesideJoiner(way), { reported: [], missing: 0 });
+  },
+);

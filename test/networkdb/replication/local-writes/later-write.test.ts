@@ -42,22 +42,25 @@ test('the later write wins after many writes to other tables', async () => {
   });
 });
 
-slow('the later write wins after a member whose clock was a year ahead wrote other keys', async () => {
-  await assertLaterWins(async (world) => {
-    const wrong = await world.spawn({ name: 'wrong', join: [world.node('n3')] });
-    const flags = await flagsOf(wrong.db);
-    wrong.jumpClock(YEAR_MS);
-    flags.set('other', 'x');
-    flags.set('gone', 'x');
-    flags.delete('gone');
-    const seen = await flagsOf(world.node('n3').db);
-    await world.until(() => seen.has('other'));
-    const { time } = seen.get('other', { detail: true })!;
-    seen.set('own', 'x');
-    assert.ok(time - seen.get('own', { detail: true })!.time > YEAR_MS / 2);
-    wrong.crash();
-  });
-});
+slow(
+  'the later write wins after a member whose clock was a year ahead wrote other keys',
+  async () => {
+    await assertLaterWins(async (world) => {
+      const wrong = await world.spawn({ name: 'wrong', join: [world.node('n3')] });
+      const flags = await flagsOf(wrong.db);
+      wrong.jumpClock(YEAR_MS);
+      flags.set('other', 'x');
+      flags.set('gone', 'x');
+      flags.delete('gone');
+      const seen = await flagsOf(world.node('n3').db);
+      await world.until(() => seen.has('other'));
+      const { time } = seen.get('other', { detail: true })!;
+      seen.set('own', 'x');
+      assert.ok(time - seen.get('own', { detail: true })!.time > YEAR_MS / 2);
+      wrong.crash();
+    });
+  },
+);
 
 test('a write beats the version that its writer has seen, even one from the future', async () => {
   await simulate({ nodes: 2 }, async (world) => {

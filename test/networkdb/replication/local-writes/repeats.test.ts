@@ -68,18 +68,21 @@ test('a repeated value that is flushed beats an earlier write, also with the sam
   for (const options of [LASTING, EXPIRING]) assert.equal(await winnerAfter(options, flush), 'off');
 });
 
-slow('a flush covers the repeats of its own turn, in its own tables, if those are lasting', async () => {
-  const only = (a: Replica, table: string) => a.network.flush({ tables: [table] });
-  const cases: [string, Act][] = [
-    ['off', (a) => Promise.resolve().then(() => only(a, 'flags'))],
-    ['off', (a) => Promise.all([only(a, 'other'), only(a, 'flags')])],
-    ['on', (a) => only(a, 'other')],
-    ['on', (a, world) => world.sleep(1).then(() => only(a, 'flags'))],
-  ];
-  for (const [winner, act] of cases)
-    assert.equal(await winnerAfter(LASTING, act), winner, String(act));
-  assert.equal(await winnerAfter({}, flush), 'on');
-});
+slow(
+  'a flush covers the repeats of its own turn, in its own tables, if those are lasting',
+  async () => {
+    const only = (a: Replica, table: string) => a.network.flush({ tables: [table] });
+    const cases: [string, Act][] = [
+      ['off', (a) => Promise.resolve().then(() => only(a, 'flags'))],
+      ['off', (a) => Promise.all([only(a, 'other'), only(a, 'flags')])],
+      ['on', (a) => only(a, 'other')],
+      ['on', (a, world) => world.sleep(1).then(() => only(a, 'flags'))],
+    ];
+    for (const [winner, act] of cases)
+      assert.equal(await winnerAfter(LASTING, act), winner, String(act));
+    assert.equal(await winnerAfter({}, flush), 'on');
+  },
+);
 
 slow('a repeat survives a touch before the flush, and undoes no write or delete', async () => {
   const cases: [string | undefined, Act][] = [

@@ -44,33 +44,39 @@ for (const count of [5, 20]) {
   );
 }
 
-slow('a confirmed write of 900 B costs each receiver at most a fifth more than its bytes', async () => {
-  await withMembers(5, async (world, [writer]) => {
-    await confirm(world, writer, 2);
-    const { packetBytes, streamBytes } = await costOf(world, async () => {
-      for (let at = 0; at < 20; at += 1) {
-        writer.table.set(`key-${writer.table.size}`, 'x'.repeat(900));
-        await writer.network.flush();
-        await world.sleep(100);
-      }
+slow(
+  'a confirmed write of 900 B costs each receiver at most a fifth more than its bytes',
+  async () => {
+    await withMembers(5, async (world, [writer]) => {
+      await confirm(world, writer, 2);
+      const { packetBytes, streamBytes } = await costOf(world, async () => {
+        for (let at = 0; at < 20; at += 1) {
+          writer.table.set(`key-${writer.table.size}`, 'x'.repeat(900));
+          await writer.network.flush();
+          await world.sleep(100);
+        }
+      });
+      atMost((packetBytes + streamBytes) / (20 * 900 * 4), 1.2, 'bytes per byte');
     });
-    atMost((packetBytes + streamBytes) / (20 * 900 * 4), 1.2, 'bytes per byte');
-  });
-});
+  },
+);
 
-slow('a writer that flushes a moment after each write soon sends no packets, until it stops flushing', async () => {
-  await withMembers(3, async (world, members) => {
-    const [writer] = members;
-    await confirm(world, writer, 10, 50);
-    assert.equal(counted(members, 'tables.sent.packets'), 2 * 2);
-    assert.equal(extraCopies(members, 10), 2 * 2);
-    for (const key of ['by link', 'by packet']) {
-      writer.table.set(key, 'x');
-      await world.sleep(1_500);
-    }
-    assert.equal(counted(members, 'tables.sent.packets'), 3 * 2);
-  });
-});
+slow(
+  'a writer that flushes a moment after each write soon sends no packets, until it stops flushing',
+  async () => {
+    await withMembers(3, async (world, members) => {
+      const [writer] = members;
+      await confirm(world, writer, 10, 50);
+      assert.equal(counted(members, 'tables.sent.packets'), 2 * 2);
+      assert.equal(extraCopies(members, 10), 2 * 2);
+      for (const key of ['by link', 'by packet']) {
+        writer.table.set(key, 'x');
+        await world.sleep(1_500);
+      }
+      assert.equal(counted(members, 'tables.sent.packets'), 3 * 2);
+    });
+  },
+);
 
 for (const isFlushed of [true, false]) {
   for (const broken of ['one path', 'all connections of a member']) {

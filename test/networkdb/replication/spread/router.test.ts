@@ -144,19 +144,22 @@ test('a flush does not bring back a gossiped write whose key was deleted long ag
   await withMembers(2, run, { tables: { reapPeriodMs: 500, reapEntryMs: 2_000 } });
 });
 
-slow('in a small network an occasional write costs one packet per member, and fewer acknowledgements', async () => {
-  await withMembers(5, async (world, members) => {
-    for (let at = 0; at < 20; at += 1) {
-      members[0].table.set(`key-${at}`, 'x');
-      await world.sleep(100);
-    }
-    await world.sleep(1_000);
-    for (const { table } of members) assert.equal(table.size, 20);
-    assert.equal(counted(members, 'tables.sent.packets'), 20 * 4);
-    assert.equal(counted(members, 'tables.sent.acks'), 11 * 4, 'the first, then each second one');
-    assert.equal(members[0].node.db.stats().tables.queued.own, 0);
-  });
-});
+slow(
+  'in a small network an occasional write costs one packet per member, and fewer acknowledgements',
+  async () => {
+    await withMembers(5, async (world, members) => {
+      for (let at = 0; at < 20; at += 1) {
+        members[0].table.set(`key-${at}`, 'x');
+        await world.sleep(100);
+      }
+      await world.sleep(1_000);
+      for (const { table } of members) assert.equal(table.size, 20);
+      assert.equal(counted(members, 'tables.sent.packets'), 20 * 4);
+      assert.equal(counted(members, 'tables.sent.acks'), 11 * 4, 'the first, then each second one');
+      assert.equal(members[0].node.db.stats().tables.queued.own, 0);
+    });
+  },
+);
 
 test('a member that is slow once or misses one packet causes no lasting detours', async () => {
   await withMembers(3, async (world, members) => {
@@ -250,33 +253,39 @@ slow('they do so too in a network that gossips along the gossip ring', async () 
   await withMembers(18, blockPackets);
 });
 
-slow('a link that does not open to a live member is reported, and one to a crashed member is not', async () => {
-  await withMembers(3, async (world, [a, b, c]) => {
-    const named = new Set<unknown>();
-    a.node.db.on('warning', ({ code, fields }) => {
-      if (code === 'WARN_NO_LINK') named.add(fields['node']);
+slow(
+  'a link that does not open to a live member is reported, and one to a crashed member is not',
+  async () => {
+    await withMembers(3, async (world, [a, b, c]) => {
+      const named = new Set<unknown>();
+      a.node.db.on('warning', ({ code, fields }) => {
+        if (code === 'WARN_NO_LINK') named.add(fields['node']);
+      });
+      world.cut(a.node, b.node, 'both', 'streams');
+      c.node.crash();
+      a.node.every(1_000, () => a.table.set('large', `${world.now}`.padEnd(2_000)));
+      await world.sleep(45_000);
+      assert.deepEqual([...named], [b.node.name]);
     });
-    world.cut(a.node, b.node, 'both', 'streams');
-    c.node.crash();
-    a.node.every(1_000, () => a.table.set('large', `${world.now}`.padEnd(2_000)));
-    await world.sleep(45_000);
-    assert.deepEqual([...named], [b.node.name]);
-  });
-});
+  },
+);
 
 for (const route of ['gossip', 'links'] as const) {
-  slow(`with route '${route}', occasional, sustained and bursty writes all take that transport`, async () => {
-    const run: Parameters<typeof withMembers>[1] = async (world, members) => {
-      const [a, b] = members;
-      await delays(world, a, b, { count: 3, everyMs: 500 });
-      await delays(world, a, b, { count: 50, everyMs: 5 });
-      fill(a.table, 600);
-      await world.until(() => b.table.size === 653, { withinMs: 500 });
-      const unused = route === 'gossip' ? 'tables.sent.overLinks' : 'tables.sent.packets';
-      assert.equal(counted(members, unused), 0);
-    };
-    await withMembers(3, run, { tables: { route } });
-  });
+  slow(
+    `with route '${route}', occasional, sustained and bursty writes all take that transport`,
+    async () => {
+      const run: Parameters<typeof withMembers>[1] = async (world, members) => {
+        const [a, b] = members;
+        await delays(world, a, b, { count: 3, everyMs: 500 });
+        await delays(world, a, b, { count: 50, everyMs: 5 });
+        fill(a.table, 600);
+        await world.until(() => b.table.size === 653, { withinMs: 500 });
+        const unused = route === 'gossip' ? 'tables.sent.overLinks' : 'tables.sent.packets';
+        assert.equal(counted(members, unused), 0);
+      };
+      await withMembers(3, run, { tables: { route } });
+    },
+  );
 
   test(`batchMs collects writes on the transport '${route}', and a flush does not wait for it`, async () => {
     const run: Parameters<typeof withMembers>[1] = async (world, [a, b]) => {

@@ -34,15 +34,18 @@ async function copy(world: World, node: SimNode): Promise<number> {
   return Number(node.db.stats().membership.counters['streams.receivedBytes']) / TABLE_BYTES;
 }
 
-slow('a joiner gets a large table in Brotli frames, unless the sender does not compress', async () => {
-  for (const compression of [true, false]) {
-    await simulate({ seed: 1, config: { compression } }, async (world) => {
-      await holderIn(world);
-      const share = await copy(world, await world.spawn());
-      assert.ok(compression ? share < 0.2 : share > 1, `${share}`);
-    });
-  }
-});
+slow(
+  'a joiner gets a large table in Brotli frames, unless the sender does not compress',
+  async () => {
+    for (const compression of [true, false]) {
+      await simulate({ seed: 1, config: { compression } }, async (world) => {
+        await holderIn(world);
+        const share = await copy(world, await world.spawn());
+        assert.ok(compression ? share < 0.2 : share > 1, `${share}`);
+      });
+    }
+  },
+);
 
 test('a request says that its sender reads Brotli, except to Go', () => {
   const node = nodeWith(['ours']);

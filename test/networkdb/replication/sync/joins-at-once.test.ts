@@ -32,22 +32,25 @@ slow(
   },
 );
 
-slow('a formerly lone member syncs with all peers, even if a newcomer has synced with it first', async () => {
-  await simulate({ nodes: 3, config }, async (world) => {
-    const [first, second, newcomer] = world.nodes;
-    assert.ok(first && second && newcomer);
-    for (const { name, db } of [first, second]) {
-      (await db.joinNetwork('prod')).table('t', utf8()).set(name, 'up');
-    }
-    await world.sleep(5_000);
-    const { db } = await world.spawn({ name: 'late', join: false });
-    const table = (await db.joinNetwork('prod')).table('t', utf8());
-    table.set('late', 'up');
-    await db.join([first.host]);
-    await world.sleep(200);
-    await newcomer.db.joinNetwork('prod');
-    await world.sleep(2_000);
-    const keys = [...table.entries()].map(({ key }) => key);
-    assert.deepEqual(keys, ['late', first.name, second.name]);
-  });
-});
+slow(
+  'a formerly lone member syncs with all peers, even if a newcomer has synced with it first',
+  async () => {
+    await simulate({ nodes: 3, config }, async (world) => {
+      const [first, second, newcomer] = world.nodes;
+      assert.ok(first && second && newcomer);
+      for (const { name, db } of [first, second]) {
+        (await db.joinNetwork('prod')).table('t', utf8()).set(name, 'up');
+      }
+      await world.sleep(5_000);
+      const { db } = await world.spawn({ name: 'late', join: false });
+      const table = (await db.joinNetwork('prod')).table('t', utf8());
+      table.set('late', 'up');
+      await db.join([first.host]);
+      await world.sleep(200);
+      await newcomer.db.joinNetwork('prod');
+      await world.sleep(2_000);
+      const keys = [...table.entries()].map(({ key }) => key);
+      assert.deepEqual(keys, ['late', first.name, second.name]);
+    });
+  },
+);

@@ -30,18 +30,21 @@ async function fill(holder: NetworkDB, count: number): Promise<void> {
 
 const WHOLE = { empty: 0, warnings: [] };
 
-slow('three members that each join 200 networks at once get all their tables, over a few connections', async () => {
-  await simulate({ nodes: 1 }, async (world) => {
-    const { db } = world.node('n1');
-    await fill(db, 200);
-    const joiners = (await world.spawnMany(3)).map((node) => node.db);
-    await world.sleep(5_000);
-    const accepted = (): number => db.stats().membership.counters['streams.accepted'] ?? 0;
-    const before = accepted();
-    assert.deepEqual(await joinAll(db, joiners, 200), WHOLE);
-    assert.ok(accepted() - before < 60, `${accepted() - before} connections`);
-  });
-});
+slow(
+  'three members that each join 200 networks at once get all their tables, over a few connections',
+  async () => {
+    await simulate({ nodes: 1 }, async (world) => {
+      const { db } = world.node('n1');
+      await fill(db, 200);
+      const joiners = (await world.spawnMany(3)).map((node) => node.db);
+      await world.sleep(5_000);
+      const accepted = (): number => db.stats().membership.counters['streams.accepted'] ?? 0;
+      const before = accepted();
+      assert.deepEqual(await joinAll(db, joiners, 200), WHOLE);
+      assert.ok(accepted() - before < 60, `${accepted() - before} connections`);
+    });
+  },
+);
 
 slow('joiners take turns at a member with a low maxInboundStreams', async () => {
   for (const [networks, count] of [
@@ -60,17 +63,20 @@ slow('joiners take turns at a member with a low maxInboundStreams', async () => 
   }
 });
 
-slow('a joiner with a low maxInboundStreams gets the answers of several members without a timeout', async () => {
-  await simulate({ nodes: 6, network: { latencyMs: 5 } }, async (world) => {
-    for (const [at, { db }] of world.nodes.entries())
-      plans(await db.joinNetwork(`m${at}`)).set('plan', 'gold');
-    const { db } = await world.spawn({ config: { limits: { maxInboundStreams: 1 } } });
-    await world.sleep(5_000);
-    const since = world.now;
-    assert.deepEqual(await joinAll(world.node('n1').db, [db], 6), WHOLE);
-    assert.ok(world.now - since < 3_000, `${world.now - since} ms`);
-  });
-});
+slow(
+  'a joiner with a low maxInboundStreams gets the answers of several members without a timeout',
+  async () => {
+    await simulate({ nodes: 6, network: { latencyMs: 5 } }, async (world) => {
+      for (const [at, { db }] of world.nodes.entries())
+        plans(await db.joinNetwork(`m${at}`)).set('plan', 'gold');
+      const { db } = await world.spawn({ config: { limits: { maxInboundStreams: 1 } } });
+      await world.sleep(5_000);
+      const since = world.now;
+      assert.deepEqual(await joinAll(world.node('n1').db, [db], 6), WHOLE);
+      assert.ok(world.now - since < 3_000, `${world.now - since} ms`);
+    });
+  },
+);
 
 slow('a lone holder starts no syncs of its own with a joiner whose requests are late', async () => {
   await simulate({ nodes: 2, network: { latencyMs: 400 } }, async (world) => {

@@ -68,22 +68,25 @@ test('a rewrite during which a network is forgotten saves no serial numbers with
   });
 });
 
-slow('a node that forgets one network after another does not rewrite a large file for each', async () => {
-  await withNode(async ({ world, disk, db, table }) => {
-    for (let at = 0; at < 50; at += 1) table.set(`large-${at}`, 'x'.repeat(60_000));
-    await world.sleep(2_000);
-    const before = disk.replacements;
-    for (let at = 0; at < 8; at += 1) {
-      const tenant = await db.joinNetwork(`tenant-${at}`);
-      open(tenant).set('order', 'v');
-      await world.sleep(600);
-      tenant.leave({ forget: true });
-    }
-    await world.sleep(4_000);
-    assert.ok(disk.replacements - before <= 3, `${disk.replacements - before} rewrites`);
-    assert.ok(!saved(disk).keys.includes('order'));
-  });
-});
+slow(
+  'a node that forgets one network after another does not rewrite a large file for each',
+  async () => {
+    await withNode(async ({ world, disk, db, table }) => {
+      for (let at = 0; at < 50; at += 1) table.set(`large-${at}`, 'x'.repeat(60_000));
+      await world.sleep(2_000);
+      const before = disk.replacements;
+      for (let at = 0; at < 8; at += 1) {
+        const tenant = await db.joinNetwork(`tenant-${at}`);
+        open(tenant).set('order', 'v');
+        await world.sleep(600);
+        tenant.leave({ forget: true });
+      }
+      await world.sleep(4_000);
+      assert.ok(disk.replacements - before <= 3, `${disk.replacements - before} rewrites`);
+      assert.ok(!saved(disk).keys.includes('order'));
+    });
+  },
+);
 
 test('a node that returns to a forgotten network gets its entries again, and deletes none', async () => {
   await simulate({ seed: 1 }, async (world) => {

@@ -210,27 +210,33 @@ for (const expires of [true, false]) {
   );
 }
 
-slow("stop() after the holder's crash does not warn if another replica takes the file over", async () => {
-  // The replicas try the lock in turn, so this delay decides which of them gets it.
-  for (const expiresAfterMs of [1_000, 1_250]) {
-    await simulate({ nodes: 0 }, async (world) => {
-      const files = new LingeringLocks();
-      const [holder, heir] = [await start(world, files, 'prod'), await start(world, files, 'prod')];
-      await start(world, files, 'prod');
-      holder.table.set('before', 'v');
-      await world.sleep(5_000);
-      holder.node.crash();
-      heir.table.set('last', 'v');
-      await world.sleep(9_000);
-      const stopped = heir.node.stop();
-      await world.sleep(expiresAfterMs);
-      files.expire();
-      await stopped;
-      assert.match(files.get(PATH) ?? '', /"last"/);
-      assert.doesNotMatch(heir.warnings.join(), /changes are not in/);
-    });
-  }
-});
+slow(
+  "stop() after the holder's crash does not warn if another replica takes the file over",
+  async () => {
+    // The replicas try the lock in turn, so this delay decides which of them gets it.
+    for (const expiresAfterMs of [1_000, 1_250]) {
+      await simulate({ nodes: 0 }, async (world) => {
+        const files = new LingeringLocks();
+        const [holder, heir] = [
+          await start(world, files, 'prod'),
+          await start(world, files, 'prod'),
+        ];
+        await start(world, files, 'prod');
+        holder.table.set('before', 'v');
+        await world.sleep(5_000);
+        holder.node.crash();
+        heir.table.set('last', 'v');
+        await world.sleep(9_000);
+        const stopped = heir.node.stop();
+        await world.sleep(expiresAfterMs);
+        files.expire();
+        await stopped;
+        assert.match(files.get(PATH) ?? '', /"last"/);
+        assert.doesNotMatch(heir.warnings.join(), /changes are not in/);
+      });
+    }
+  },
+);
 
 test('a replica that shares a file stops without a warning while the others keep writing', async () => {
   await simulate({ nodes: 0 }, async (world) => {

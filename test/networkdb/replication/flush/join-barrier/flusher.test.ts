@@ -165,21 +165,24 @@ for (const firewall of ['refuses', 'drops'] as const) {
   );
 }
 
-slow('a join ends if the flusher crashes, and if the joiner leaves or closes meanwhile', async () => {
-  for (const end of firstOrAll(['crash', 'leave', 'close'])) {
-    await simulate({ nodes: 2, checks: true }, async (world) => {
-      const { network, joiner } = await crowd(world);
-      const joining = joiner.db.joinNetwork('n');
-      const { synced } = joiner.db.network('n')!;
-      const ended = Promise.allSettled([joining, synced]);
-      await untilSpared(world, network);
-      if (end === 'crash') world.node('n1').crash();
-      else if (end === 'leave') joiner.db.network('n')!.leave();
-      else await joiner.db.close();
-      await ended;
-    });
-  }
-});
+slow(
+  'a join ends if the flusher crashes, and if the joiner leaves or closes meanwhile',
+  async () => {
+    for (const end of firstOrAll(['crash', 'leave', 'close'])) {
+      await simulate({ nodes: 2, checks: true }, async (world) => {
+        const { network, joiner } = await crowd(world);
+        const joining = joiner.db.joinNetwork('n');
+        const { synced } = joiner.db.network('n')!;
+        const ended = Promise.allSettled([joining, synced]);
+        await untilSpared(world, network);
+        if (end === 'crash') world.node('n1').crash();
+        else if (end === 'leave') joiner.db.network('n')!.leave();
+        else await joiner.db.close();
+        await ended;
+      });
+    }
+  },
+);
 
 slow('a flush waits for a member whose joinNetwork() did not wait, or has timed out', async () => {
   for (const wait of firstOrAll([{ waitForSync: false }, { timeoutMs: 300 }])) {

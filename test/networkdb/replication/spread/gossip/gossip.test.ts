@@ -41,22 +41,25 @@ const killAll = (nodes: readonly FakeNode[]): void => {
   for (const node of nodes) node.kill();
 };
 
-slow('without loss each member sends a write to three peers, and only its owner retransmits', () => {
-  const cluster = new FakeCluster({ features: NO_DIRECT, tables: OFF });
-  const nodes = cluster.startOn('prod', NAMES);
-  const [a, ...others] = nodes;
-  assert.ok(a);
-  a.engine.writer.create(at('k'), encode('v'));
-  cluster.clock.runFor(5_000);
-  assert.deepEqual(
-    nodes.map(entries),
-    NAMES.map(() => 1),
-  );
-  assert.equal(sent(others), 3 * others.length);
-  assert.equal(sent([a]), 3 * 4);
-  for (const { engine } of nodes) assert.equal(engine.stats().queued.relay, 0);
-  killAll(nodes);
-});
+slow(
+  'without loss each member sends a write to three peers, and only its owner retransmits',
+  () => {
+    const cluster = new FakeCluster({ features: NO_DIRECT, tables: OFF });
+    const nodes = cluster.startOn('prod', NAMES);
+    const [a, ...others] = nodes;
+    assert.ok(a);
+    a.engine.writer.create(at('k'), encode('v'));
+    cluster.clock.runFor(5_000);
+    assert.deepEqual(
+      nodes.map(entries),
+      NAMES.map(() => 1),
+    );
+    assert.equal(sent(others), 3 * others.length);
+    assert.equal(sent([a]), 3 * 4);
+    for (const { engine } of nodes) assert.equal(engine.stats().queued.relay, 0);
+    killAll(nodes);
+  },
+);
 
 slow(
   'an owner retransmits less in a stable gossip ring without loss, if all members compare tables',

@@ -35,7 +35,8 @@ slow('a dial that waits behind a large write on a slow uplink causes no detour',
     const tookMs = await msFor(world, writer.network.flush());
     assert.equal(counted([writer], 'tables.sent.detours'), 0);
     assert.ok(tookMs < (1.1 * 3 * LARGE.length) / BYTES_PER_MS, `${tookMs} ms`);
-  }));
+  }),
+);
 
 slow('on a fast uplink, a large write gets around a broken path as soon as a small one does', () =>
   withMembers(3, async (world, [writer, , cutOff]) => {
@@ -44,7 +45,8 @@ slow('on a fast uplink, a large write gets around a broken path as soon as a sma
     writer.lasting.set('k', LARGE);
     await world.sleep(1_300);
     assert.equal(cutOff.lasting.get('k'), LARGE);
-  }));
+  }),
+);
 
 slow('a broken path gets its detour while a slow uplink is still busy', () =>
   withMembers(4, async (world, [writer, , cutOff]) => {
@@ -55,7 +57,8 @@ slow('a broken path gets its detour while a slow uplink is still busy', () =>
     writer.lasting.set('k', MEDIUM);
     await world.sleep(4_000);
     assert.equal(cutOff.lasting.get('k'), MEDIUM);
-  }));
+  }),
+);
 
 slow('other writes to a table pass a large one, and a flush still waits for it', () =>
   withMembers(3, async (world, [writer, ...readers]) => {
@@ -68,27 +71,31 @@ slow('other writes to a table pass a large one, and a flush still waits for it',
     for (const { lasting } of readers) assert.deepEqual([...lasting.keys()], ['k']);
     await flushed;
     for (const { lasting } of readers) assert.equal(lasting.get('large'), LARGE + LARGE);
-  }));
+  }),
+);
 
 for (const [how, later] of [
   ['deleted', undefined],
   ['replaced in a packet', 'small'],
   ['replaced over the link', MEDIUM],
 ] as const) {
-  slow(`a flush does not wait for a half-sent value that was ${how}, and the value does not return`, () =>
-    withMembers(3, async (world, [writer, ...readers]) => {
-      slowDown(world, writer);
-      writer.table.set('k', LARGE + LARGE);
-      await world.sleep(1_500);
-      if (later === undefined) writer.table.delete('k');
-      else writer.table.set('k', later);
-      await writer.network.flush({ timeoutMs: 3_000 });
-      for (const { table } of readers) assert.equal(table.get('k'), later);
-      const seen: unknown[] = [];
-      for (const { table } of readers) table.subscribe(() => seen.push(table.get('k')));
-      await world.sleep(8_000);
-      assert.ok(seen.every((value) => value === later));
-    }));
+  slow(
+    `a flush does not wait for a half-sent value that was ${how}, and the value does not return`,
+    () =>
+      withMembers(3, async (world, [writer, ...readers]) => {
+        slowDown(world, writer);
+        writer.table.set('k', LARGE + LARGE);
+        await world.sleep(1_500);
+        if (later === undefined) writer.table.delete('k');
+        else writer.table.set('k', later);
+        await writer.network.flush({ timeoutMs: 3_000 });
+        for (const { table } of readers) assert.equal(table.get('k'), later);
+        const seen: unknown[] = [];
+        for (const { table } of readers) table.subscribe(() => seen.push(table.get('k')));
+        await world.sleep(8_000);
+        assert.ok(seen.every((value) => value === later));
+      }),
+  );
 }
 
 slow('a flush waits for a large value that is queued behind a deleted one', () =>
@@ -101,7 +108,8 @@ slow('a flush waits for a large value that is queued behind a deleted one', () =
     writer.lasting.delete('deleted');
     await writer.network.flush();
     for (const { lasting } of readers) assert.equal(lasting.get('kept'), LARGE);
-  }));
+  }),
+);
 
 test('stop() does not wait for a half-sent value that was deleted', () =>
   withMembers(3, async (world, [writer]) => {
