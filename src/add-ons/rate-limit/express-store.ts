@@ -23,7 +23,11 @@ export interface ExpressStoreOptions extends Omit<RateLimitOptions, 'windowMs'> 
 
 /** A key's count, as express-rate-limit reads it. */
 export interface StoreCount {
-  /** The hits in this window. With `sliding`, refused hits are included only while the key is at its limit. */
+  /**
+   * The hits in this window, which the middleware shows as `req.rateLimit.used`. With `sliding`, refused hits are
+   * included only while the key is at its limit. So the number goes on rising above the limit, on every replica, and a
+   * `handler` can tell how far a client has gone over.
+   */
   totalHits: number;
   /**
    * When the window ends. With `sliding`, for a key at its limit: when it may try again. With `sliding` and a `skip…`

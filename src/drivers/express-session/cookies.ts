@@ -67,7 +67,10 @@ export function areSame(a: CookieSettings, b: CookieSettings): boolean {
   );
 }
 
-/** The time that a cookie has left, or undefined if it ends with the browser. */
+/**
+ * The time that a cookie has left, or undefined if it ends with the browser. In Fastify, `cookie.expires = null` keeps
+ * `originalMaxAge`, so the session still ends after that time.
+ */
 export function leftMsOf(cookie: Cookie, date: number): number | undefined {
   const { maxAge } = cookie;
   if (Number.isFinite(maxAge)) return maxAge as number;

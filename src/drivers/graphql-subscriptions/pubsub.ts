@@ -68,7 +68,10 @@ export class NetworkPubSub extends PubSubEngine {
     this.#clock = network.node.clock;
   }
 
-  /** Queues a payload for the trigger's subscribers on all replicas. It waits for none of them. */
+  /**
+   * Queues a payload for the trigger's subscribers on all replicas. It waits for none of them. A payload of `undefined`
+   * arrives as `null`.
+   */
   publish(trigger: Trigger, payload: unknown): Promise<void> {
     return this.#channel.publish(payload ?? null, { topics: [String(trigger)] });
   }

@@ -9,7 +9,7 @@ import type { PingContext } from '../packets/pinger.ts';
 /*
  * Lets a member know that it counted as failed. The claim that it is dead cannot reach it while it is cut off, so each
  * member that sees it return sends it that claim directly. The member then raises its incarnation above the claim's, so
- * it reports each failure only once.
+ * it reports each failure only once. If all members that saw the failure have been replaced meanwhile, it is not told.
  *
  * A member that receives nothing wrongly declares all others dead. So we believe such a claim only if we list its
  * accuser as alive, or if a ping shows that its sender can be reached again.

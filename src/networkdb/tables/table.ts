@@ -255,7 +255,8 @@ export class Table<T> {
    * @returns false if the key is absent
    * @throws StateError `ERR_ARGUMENT_INVALID` (also if the table has no `ttlMs`), `ERR_NETWORK_NOT_JOINED`,
    * `ERR_NAME_INVALID`, `ERR_ENTRY_NOT_OWNED` (only with `writers: 'owner'`), `ERR_CLOSED`
-   * @remarks Sends as many bytes as a write of the value.
+   * @remarks Sends as many bytes as a write of the value. Watches report an `update`. A member that hears of the touch
+   * only after the old deadline reports a `delete`, and then a `create`.
    */
   touch(key: string, options: WriteOptions = {}): boolean {
     refuseBareTime('touch', options);
@@ -300,7 +301,8 @@ export class Table<T> {
   }
 
   /**
-   * Number of visible entries, including those with unreadable values.
+   * Number of visible entries, including those with unreadable values. Unlike other reads, it counts an expired entry
+   * until the node's timer has removed it, which can take a second if the date jumps or is faked.
    *
    * @remarks Linear in the number of owners in the network, not in the number of entries.
    */

@@ -70,6 +70,10 @@ export interface ChannelOptions {
    * tables. After a write, that takes one more round trip, for which neither the caller nor other receivers wait. If a
    * receiver does not confirm the writes, it loses the message, and both members emit `messagesLost`.
    *
+   * A backlog in any table delays the message, which is why this is not the default. The option orders reads, not
+   * listeners: a table's subscribers may be called after the channel's. It does not keep an entry alive either, so a
+   * receiver that has called `network.leave()` meanwhile finds none.
+   *
    * @defaultValue false
    */
   readonly afterWrites?: boolean | undefined;
@@ -217,7 +221,7 @@ export class Channel<T> {
    * goes on.
    *
    * All listeners of a channel are called in the order in which its messages arrived, whatever their topics and
-   * handles.
+   * handles. The listeners of one message are called in the order in which they subscribed.
    *
    * @throws StateError `ERR_ARGUMENT_INVALID`, `ERR_NETWORK_NOT_JOINED`, `ERR_CLOSED`
    */
