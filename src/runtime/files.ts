@@ -38,7 +38,8 @@ export interface FileStore {
   /**
    * Creates a lock for a file, not yet acquired. Without this method, processes must not share a file.
    *
-   * @param name - of the node, which others are told while it holds the lock
+   * @param name - of the node, which others are told with the outcome `'busy'` while it holds the lock. Without it,
+   * they report the file as unwritable
    */
   lock?(path: string, name?: string): FileLock;
   /**

@@ -23,6 +23,7 @@ export interface FileOptions {
  * Reads addresses from a text file, one per line or comma-separated. `#` starts a comment.
  *
  * The file may change or appear later. Invalid entries are skipped with a warning that names the line.
+ * A file that every user can write to is refused, and one that every user can read raises a warning.
  *
  * @throws ConfigError with `ERR_CONFIG_INVALID`; StateError with `ERR_ARGUMENT_INVALID`
  */

@@ -9,6 +9,8 @@ import { CONVENTIONS, recordFailure } from './conventions.ts';
 /**
  * Records spans for a node's calls, handlers, messages and flushes, and carries their context to other members. It uses
  * the global tracer provider and propagator, which may be registered later. Calling it twice records no span twice.
+ * It patches no module, so it works in a bundle. An error of a sampler, propagator or span processor goes to
+ * OpenTelemetry's `diag` logger, and fails no call.
  *
  * @returns a function that ends it. Spans that have begun are still finished
  * @throws StateError `ERR_ARGUMENT_INVALID`

@@ -392,7 +392,8 @@ export class SeedSurvey {
       return { kind: 'silent', text: `the seed ${formatAddress(unheard)} has not answered` };
     // One answer is enough for a host, because the worker that gave it searches the other ports of its host itself. We
     // cannot judge those ports from here: a firewall or a sidecar proxy would make the unused ones look silent. The
-    // price is that we overlook a paused worker beside the one that answered.
+    // price is that we overlook a paused worker beside the one that answered. With `silentSeeds: 'wait'`, a report of its
+    // failure still blocks, but a worker that started after the pause has nothing to report.
     if (hasAnswered) return null;
     if (outcomes.includes('astray')) {
       const text = `the seed ${host} answers, but advertises an address at which this member does not reach it (NETWORKDB_ADVERTISE sets that address)`;
