@@ -211,3 +211,18 @@ for (const release of ['0.5', '1.3'] as const) {
     },
   );
 }
+
+// A known defect. See "Known defects" in `docs/reference/guarantees.md`.
+test('a new member overlooks a frozen worker on another host, whose successor answers for that host', async () => {
+  await simulate({ seed: 1 }, async (world) => {
+    const holder = await start(world, 'billing', 1, [1]);
+    await holder.network.ready();
+    holder.rates.set('vat', '19');
+    holder.process.pause(60_000);
+    await start(world, 'billing', 1, [1]);
+    const { network, rates } = await start(world, 'billing', 3, [1, 3]);
+    await network.ready({ timeoutMs: 10_000 });
+    assert.equal(rates.size, 0);
+    await world.until(() => rates.get('vat') === '19', { withinMs: 180_000 });
+  });
+});
