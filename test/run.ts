@@ -37,8 +37,6 @@ const isQuick = !values.all && words.length === 0 && pattern === undefined;
 process.env['NETWORKDB_TESTS'] = isQuick ? 'quick' : 'all';
 if (words.some((word) => word.includes('with-etcd'))) process.env['NETWORKDB_WITH_ETCD'] = '1';
 const flags = pattern === undefined ? [] : [`--test-name-pattern=${pattern}`];
-// Quick tests run much code a few times each, so optimizing it later saves a tenth of their time. Newer V8s lack the flag.
-if (isQuick && process.versions.node.startsWith('20.')) flags.push('--interrupt-budget=1500000');
 const patience = { testMs: isQuick ? 120_000 : 300_000, exitMs: 20_000 };
 
 const home = join('.test-dist', `groups-${process.pid}`);

@@ -5,6 +5,7 @@ import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { test } from 'node:test';
 
 import { MESSAGE_TYPE } from '../../src/codec/index.ts';
+import { slow } from '../support/slow.ts';
 import { fromHex, toHex } from './values.ts';
 import { WIRE_KINDS, wireKind } from './wire-kinds.ts';
 import type { GoldenFile } from './wire-release.ts';
@@ -29,7 +30,7 @@ for (const release of releases) {
   });
 }
 
-test('the current release has a golden file and still encodes the same bytes', () => {
+slow('the current release has a golden file and still encodes the same bytes', () => {
   const release = presentRelease();
   assert.ok(existsSync(goldenPath(release)), 'node .test-dist/test/golden/write-wire.js --write');
   const { entries } = readGolden(release);

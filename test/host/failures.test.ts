@@ -183,7 +183,7 @@ test('without a logger, each failure is printed with its stack', (t) =>
     );
   }));
 
-test("a gateway warns of failures of tables and of the application's own store", () =>
+slow("a gateway warns of failures of tables and of the application's own store", () =>
   withLogger(async ({ db, sleep, warnings }) => {
     const fail = (): never => failWith({ message: 'a bug' });
     const options = {
@@ -203,7 +203,8 @@ test("a gateway warns of failures of tables and of the application's own store",
       warnings.map(({ message }) => message.split(',')[0]),
       ['gateway: tables threw', 'gateway: the store threw'],
     );
-  }));
+  }),
+);
 
 test('once a listener of warnings fails, its error and the warnings are printed', (t) =>
   withoutLogger(t, async ({ db, sleep }, printed) => {

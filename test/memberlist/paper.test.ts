@@ -5,6 +5,7 @@ import { RawPeer } from '../../testkit/peers/raw-peer.ts';
 import type { MemberNode } from '../../testkit/memberlists.ts';
 import { MemberCluster } from '../../testkit/memberlists.ts';
 import { alive, dead, ClaimsBench, suspect } from '../support/claims-bench.ts';
+import { slow } from '../support/slow.ts';
 
 /*
  * What we claim of SWIM (Das, Gupta, Motivala: "SWIM: Scalable Weakly-consistent Infection-style
@@ -184,24 +185,27 @@ test('SWIM 4.3: with round-robin probing, every member detects a crash within 2n
   await cluster.close();
 });
 
-test('Lifeguard IV-A: missing nacks, failed probes and refutations raise the score, answers lower it', async () => {
-  const bench = new ClaimsBench();
-  bench.claims.suspect(suspect('me', 1));
-  assert.equal(bench.parts.awareness.score, 1, 'a refutation');
-  const cluster = new MemberCluster();
-  const nodes = await cluster.spawnJoined(4);
-  cluster.runFor(5000);
-  const slow = nodes[3] as MemberNode;
-  cluster.network.dropPacket = (from, to) => to.host === slow.host || from.host === slow.host;
-  for (const { host } of nodes.slice(0, 3)) cluster.network.cut(slow.host, host);
-  cluster.runFor(6000);
-  assert.ok(slow.member.healthScore >= 3, `${slow.member.healthScore}`);
-  cluster.network.dropPacket = null;
-  cluster.network.heal();
-  cluster.runFor(60_000);
-  assert.equal(slow.member.healthScore, 0);
-  await cluster.close();
-});
+slow(
+  'Lifeguard IV-A: missing nacks, failed probes and refutations raise the score, answers lower it',
+  async () => {
+    const bench = new ClaimsBench();
+    bench.claims.suspect(suspect('me', 1));
+    assert.equal(bench.parts.awareness.score, 1, 'a refutation');
+    const cluster = new MemberCluster();
+    const nodes = await cluster.spawnJoined(4);
+    cluster.runFor(5000);
+    const slow = nodes[3] as MemberNode;
+    cluster.network.dropPacket = (from, to) => to.host === slow.host || from.host === slow.host;
+    for (const { host } of nodes.slice(0, 3)) cluster.network.cut(slow.host, host);
+    cluster.runFor(6000);
+    assert.ok(slow.member.healthScore >= 3, `${slow.member.healthScore}`);
+    cluster.network.dropPacket = null;
+    cluster.network.heal();
+    cluster.runFor(60_000);
+    assert.equal(slow.member.healthScore, 0);
+    await cluster.close();
+  },
+);
 
 test('Lifeguard IV-A: an unhealthy member probes more slowly, a healthy one does not', async () => {
   const cluster = new MemberCluster();

@@ -55,7 +55,7 @@ test('a nonce carries a timestamp if it is long enough and the clock has a valid
   }
 });
 
-test('an encrypted message is accepted at most once, regardless of delay or order', () => {
+slow('an encrypted message is accepted at most once, regardless of delay or order', () => {
   const clock = new VirtualClock();
   const sender = guardOn(clock, 2);
   const { admits } = guardOn(clock);

@@ -1,12 +1,11 @@
 // Each test sets an interval to two values, and checks the effect that the manual describes.
 import assert from 'node:assert/strict';
-import { test } from 'node:test';
 
 import type { NetworkDBOptions, Table } from '../../src/index.ts';
 import { json } from '../../src/index.ts';
 import type { World } from '../../src/simulator/index.ts';
 import { simulate } from '../../src/simulator/index.ts';
-import { firstOrAll, quickOr, slow } from '../support/slow.ts';
+import { slow } from '../support/slow.ts';
 
 type Scene = (world: World, own: Table<unknown>, other: Table<unknown>) => Promise<number>;
 
@@ -47,7 +46,7 @@ function assertBetween(value: number, least: number, most: number): void {
   assert.ok(value >= least && value <= most, `${value} is not from ${least} to ${most}`);
 }
 
-test('gossip.intervalMs delays only a lost write, even without gossip.prompt', async () => {
+slow('gossip.intervalMs delays only a lost write, even without gossip.prompt', async () => {
   const write =
     (lossMs: number): Scene =>
     (world, own, other) => {
@@ -63,18 +62,21 @@ test('gossip.intervalMs delays only a lost write, even without gossip.prompt', a
   }
 });
 
-test('bulk syncs run only if probes cannot compare, by default at the interval of push/pulls', async () => {
-  const counter = 'tables.comparisons.begun';
-  for (const intervalMs of quickOr([10_000], [3_000, 10_000])) {
-    for (const config of [
-      { tables: { bulkSyncIntervalMs: intervalMs } },
-      { pushPull: { intervalMs } },
-    ]) {
-      assert.equal(await measure(config, growthOf(counter)), 0);
-      assert.equal(await measure(config, growthOf(counter, 'packets')), 30_000 / intervalMs);
+slow(
+  'bulk syncs run only if probes cannot compare, by default at the interval of push/pulls',
+  async () => {
+    const counter = 'tables.comparisons.begun';
+    for (const intervalMs of [3_000, 10_000]) {
+      for (const config of [
+        { tables: { bulkSyncIntervalMs: intervalMs } },
+        { pushPull: { intervalMs } },
+      ]) {
+        assert.equal(await measure(config, growthOf(counter)), 0);
+        assert.equal(await measure(config, growthOf(counter, 'packets')), 30_000 / intervalMs);
+      }
     }
-  }
-});
+  },
+);
 
 slow('reconnects to a silent member are at least two probe timeouts apart', async () => {
   const attempts = (reconnectIntervalMs: number): Promise<number> =>
@@ -87,7 +89,7 @@ slow('reconnects to a silent member are at least two probe timeouts apart', asyn
 });
 
 slow('a tombstone is freed within a reap period of tables.reapEntryMs', async () => {
-  for (const reapPeriodMs of firstOrAll([1_000, 20_000])) {
+  for (const reapPeriodMs of [1_000, 20_000]) {
     const keptMs = await measure(
       { tables: { reapEntryMs: 60_000, reapPeriodMs } },
       (world, own) => {

@@ -27,7 +27,7 @@ for (const target of allTargets()) {
   });
 }
 
-test('every target has a unique name and accepts most of its seeds', async () => {
+slow('every target has a unique name and accepts most of its seeds', async () => {
   const targets = allTargets();
   assert.equal(new Set(targets.map(({ name }) => name)).size, targets.length);
   for (const target of targets) {

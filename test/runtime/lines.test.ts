@@ -3,6 +3,7 @@ import { Readable } from 'node:stream';
 import { test } from 'node:test';
 
 import { decodePieces, splitLines } from '../../src/runtime/index.ts';
+import { slow } from '../support/slow.ts';
 
 async function read(bytes: Buffer, chunkBytes: number): Promise<string[]> {
   const chunks: Buffer[] = [];
@@ -40,7 +41,7 @@ test('invalid bytes are refused with their line', async () => {
   }
 });
 
-test('a run of zeros is not decoded, and the text around it stays as it is', async (context) => {
+slow('a run of zeros is not decoded, and the text around it stays as it is', async (context) => {
   const zeros = Buffer.alloc(262_144);
   const nearly = Buffer.from(zeros).fill('x', zeros.length - 1);
   const cut = Buffer.from('abé').subarray(0, 3);

@@ -2,8 +2,9 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
 import { PendingMap, PendingSet } from '../../src/runtime/index.ts';
+import { slow } from '../support/slow.ts';
 
-test('pending items keep their values and their order while thousands come and go', () => {
+slow('pending items keep their values and their order while thousands come and go', () => {
   const [pending, plain] = [new PendingMap<number, number>(), new Map<number, number>()];
   for (let step = 0; step < 2_000; step += 1) {
     for (const map of [pending, plain]) map.set((step * 7) % 23, step);

@@ -154,7 +154,7 @@ test('converge() is rejected when no spawned node is running', async () => {
   });
 });
 
-test('convergence starts no calm period while clogged traffic is pending', async () => {
+slow('convergence starts no calm period while clogged traffic is pending', async () => {
   await simulate({ seed: 12, nodes: 3, checks: true }, async (world) => {
     const grown = { kind: 'size', life: 'n1', what: 'things', sort: 'held', cap: 9 } as const;
     const grow = (size: number): void => world.checks?.report({ ...grown, atMs: world.now, size });

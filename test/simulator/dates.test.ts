@@ -3,6 +3,7 @@ import { test } from 'node:test';
 
 import { utf8 } from '../../src/index.ts';
 import { simulate } from '../../src/simulator/index.ts';
+import { slow } from '../support/slow.ts';
 
 test('a date offset changes the date of one process, and not its timers', async () => {
   await simulate({}, async (world) => {
@@ -17,7 +18,7 @@ test('a date offset changes the date of one process, and not its timers', async 
   });
 });
 
-test('converge() waits for entries that expire, except where the date is past them', async () => {
+slow('converge() waits for entries that expire, except where the date is past them', async () => {
   await simulate({ nodes: 3, checks: true }, async (world) => {
     const networks = await Promise.all(world.nodes.map(({ db }) => db.joinNetwork('n')));
     const tables = networks.map((network) => network.table('t', utf8(), { ttlMs: 60_000 }));
@@ -35,7 +36,7 @@ test('converge() waits for entries that expire, except where the date is past th
 });
 
 for (const change of ['delete', 'touch', 'tie', 'expired write', 'short-lived write'] as const) {
-  test(`converge() waits for a flushed ${change} in a table that expires`, async () => {
+  slow(`converge() waits for a flushed ${change} in a table that expires`, async () => {
     await simulate({ nodes: 2, checks: true }, async (world) => {
       const networks = await Promise.all(world.nodes.map(({ db }) => db.joinNetwork('n')));
       const flush = () => Promise.all(networks.map((network) => network.flush()));

@@ -6,6 +6,7 @@ import { json, NetworkDB } from '../../src/networkdb/index.ts';
 import type { StateError } from '../../src/runtime/index.ts';
 import type { SimulationResult, World } from '../../src/simulator/index.ts';
 import { simulate } from '../../src/simulator/index.ts';
+import { slow } from '../support/slow.ts';
 
 /*
  * How processes, scenarios and worlds end: calls on a dead process fail, and missing awaits and
@@ -47,7 +48,7 @@ test("a scenario's timers do not count as leaks on close, but other timers do", 
   await assert.rejects(leaking, /leaks: .* n2 leaves 1 timers behind/);
 });
 
-test('db.close() ends the process, also for the checkers', async () => {
+slow('db.close() ends the process, also for the checkers', async () => {
   await run(
     async (world) => {
       const [first, second] = world.nodes;
@@ -67,7 +68,7 @@ test('db.close() ends the process, also for the checkers', async () => {
   );
 });
 
-test('the world does not call into a closing node', async () => {
+slow('the world does not call into a closing node', async () => {
   await run(
     async (world) => {
       const { db } = world.node('n1');
@@ -161,7 +162,7 @@ test('a crashed service never resumes from a pending wait', async () => {
   });
 });
 
-test("a listener's error fails the simulation, in nodes and in custom processes", async () => {
+slow("a listener's error fails the simulation, in nodes and in custom processes", async () => {
   const failing = run(async (world) => {
     world.node('n1').db.on('fail', ({ name }) => {
       assert.equal(name, 'never');
@@ -200,39 +201,42 @@ test("a listener's error fails the simulation, in nodes and in custom processes"
   await assert.rejects(unreadable, /of the table/);
 });
 
-test('a wait still pending when the scenario ends is reported, unless it has mayOutlast', async () => {
-  const missing = 'is an await missing?';
-  for (const [scenario, said] of [
-    [
-      (w: World) => void w.until(() => w.now < 0),
-      'until(…) was waiting for the condition () => w.',
-    ],
-    [(w: World) => void w.until(() => false, { what: 'the end' }), 'waiting for the end'],
-    [(w: World) => void w.spawn({ join: ['nope'] }), 'the spawn of n4 was under way'],
-    [(w: World) => void w.restart(w.node('n2')), 'the spawn of n2 was under way'],
-    [
-      (w: World) => {
-        w.cut('n1', 'n2');
-        void w.converge();
-      },
-      'converge() was waiting',
-    ],
-  ] as const) {
-    await assert.rejects(run(scenario, { checks: true }), (error: Error) => {
-      assert.ok(error.message.includes(said), error.message);
-      assert.ok(error.message.includes(missing));
-      return true;
+slow(
+  'a wait still pending when the scenario ends is reported, unless it has mayOutlast',
+  async () => {
+    const missing = 'is an await missing?';
+    for (const [scenario, said] of [
+      [
+        (w: World) => void w.until(() => w.now < 0),
+        'until(…) was waiting for the condition () => w.',
+      ],
+      [(w: World) => void w.until(() => false, { what: 'the end' }), 'waiting for the end'],
+      [(w: World) => void w.spawn({ join: ['nope'] }), 'the spawn of n4 was under way'],
+      [(w: World) => void w.restart(w.node('n2')), 'the spawn of n2 was under way'],
+      [
+        (w: World) => {
+          w.cut('n1', 'n2');
+          void w.converge();
+        },
+        'converge() was waiting',
+      ],
+    ] as const) {
+      await assert.rejects(run(scenario, { checks: true }), (error: Error) => {
+        assert.ok(error.message.includes(said), error.message);
+        assert.ok(error.message.includes(missing));
+        return true;
+      });
+    }
+    await run(async (world) => {
+      const first = world.until(() => world.now > 100, { what: 'the first' });
+      await Promise.race([first, world.until(() => false, { mayOutlast: true })]);
+      void world.sleep(1_000);
+      world.start('svc', async (self) => self.sleep(1_000));
     });
-  }
-  await run(async (world) => {
-    const first = world.until(() => world.now > 100, { what: 'the first' });
-    await Promise.race([first, world.until(() => false, { mayOutlast: true })]);
-    void world.sleep(1_000);
-    world.start('svc', async (self) => self.sleep(1_000));
-  });
-});
+  },
+);
 
-test('a failed wait reports its call site and its condition', async () => {
+slow('a failed wait reports its call site and its condition', async () => {
   const askHere = async (world: World): Promise<void> =>
     world.until(() => world.nodes.length === 4, { withinMs: 50 });
   await assert.rejects(run(askHere), ({ message, stack = '' }: Error) => {
@@ -273,24 +277,27 @@ test("an error's stack gives the seed, the time and the last trace lines", async
   });
 });
 
-test('a setting for a host that is never used fails the simulation, but a later host is fine', async () => {
-  const nobody = { code: 'ERR_ARGUMENT_INVALID', message: /no process ever ran on 10\.0\.0\.99/ };
-  const lossy = run((world) => {
-    world.network.setLink('10.0.0.1', '10.0.0.99', { lossRate: 1 });
-  });
-  await assert.rejects(lossy, nobody);
-  const slow = run((world) => {
-    world.network.setBandwidth('10.0.0.99', 10);
-  });
-  await assert.rejects(slow, nobody);
-  await run(async (world) => {
-    world.network.setLink('10.0.0.1', '10.0.0.99', { latencyMs: 30 });
-    world.network.setBandwidth('10.0.0.99', 1_000_000);
-    await world.spawn({ host: '10.0.0.99' });
-  });
-});
+slow(
+  'a setting for a host that is never used fails the simulation, but a later host is fine',
+  async () => {
+    const nobody = { code: 'ERR_ARGUMENT_INVALID', message: /no process ever ran on 10\.0\.0\.99/ };
+    const lossy = run((world) => {
+      world.network.setLink('10.0.0.1', '10.0.0.99', { lossRate: 1 });
+    });
+    await assert.rejects(lossy, nobody);
+    const slow = run((world) => {
+      world.network.setBandwidth('10.0.0.99', 10);
+    });
+    await assert.rejects(slow, nobody);
+    await run(async (world) => {
+      world.network.setLink('10.0.0.1', '10.0.0.99', { latencyMs: 30 });
+      world.network.setBandwidth('10.0.0.99', 1_000_000);
+      await world.spawn({ host: '10.0.0.99' });
+    });
+  },
+);
 
-test('the hash can be read at any time and still covers later events', async () => {
+slow('the hash can be read at any time and still covers later events', async () => {
   const live = async (sleepMs: number) =>
     run(async (world) => {
       const before = world.trace.hash;

@@ -9,6 +9,7 @@ import { MemoryNetwork, simulate, VirtualClock } from '../../src/simulator/index
 import { runVirtual } from '../support/drivers.ts';
 import type { TestNode } from '../support/ports/transport-harness.ts';
 import { pattern, TestCluster } from '../support/ports/transport-harness.ts';
+import { slow } from '../support/slow.ts';
 
 /*
  * Tests the buffered input of a paused process that ends before it resumes.
@@ -38,19 +39,19 @@ async function pausedWhileOneJoins(
   return { ...value, trace: trace.toText({ process: 'n1' }) };
 }
 
-test('a process killed while paused never receives its buffered input', async () => {
+slow('a process killed while paused never receives its buffered input', async () => {
   const { heard, trace } = await pausedWhileOneJoins((paused) => paused.crash());
   assert.deepEqual(heard, []);
   assert.match(trace, /n1 +crashes$/, 'the crash should be the last trace line');
 });
 
-test('a paused process receives its buffered input when it resumes', async () => {
+slow('a paused process receives its buffered input when it resumes', async () => {
   const { heard, trace } = await pausedWhileOneJoins(() => undefined);
   assert.ok(heard.includes('join late'), heard.join());
   assert.match(trace, /sees late/);
 });
 
-test('restarting a paused node delivers nothing to the old process', async () => {
+slow('restarting a paused node delivers nothing to the old process', async () => {
   const { heard, trace, db } = await pausedWhileOneJoins((paused, world) =>
     world.restart(paused, { join: [world.node('n2')] }),
   );
@@ -59,7 +60,7 @@ test('restarting a paused node delivers nothing to the old process', async () =>
   assert.equal(trace.match(/sees late/g)?.length, 1, 'only the new process should see the joiner');
 });
 
-test('a node closed while paused emits no more events, and ends when it resumes', async () => {
+slow('a node closed while paused emits no more events, and ends when it resumes', async () => {
   let closedAt = 0;
   const { heard, trace } = await pausedWhileOneJoins((paused, world) => {
     void paused.close().then(() => (closedAt = world.now));
@@ -69,7 +70,7 @@ test('a node closed while paused emits no more events, and ends when it resumes'
   assert.ok(closedAt >= 5_000 + PAUSE_MS, `closed at ${closedAt}`);
 });
 
-test('a node killed while closing crashes and does not end a second time', async () => {
+slow('a node killed while closing crashes and does not end a second time', async () => {
   const { trace } = await pausedWhileOneJoins((paused) => {
     void paused.close();
     paused.crash();

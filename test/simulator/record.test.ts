@@ -4,6 +4,7 @@ import { test } from 'node:test';
 import { utf8 } from '../../src/networkdb/index.ts';
 import type { SimulateOptions, World } from '../../src/simulator/index.ts';
 import { compareTraces, simulate } from '../../src/simulator/index.ts';
+import { slow } from '../support/slow.ts';
 
 /*
  * Tests the optional trace lines for entries and streams, and the direction of traced faults.
@@ -25,22 +26,25 @@ const live = async (options: SimulateOptions) => simulate({ seed: 9, nodes: 2, .
 /** Lamport clocks follow the date, which starts at 1 January 2026 in every simulation. */
 const START = 189_388_800_000;
 
-test('trace.writes records written, deleted and received entries, with or without checks', async () => {
-  for (const checks of [false, true]) {
-    const { trace } = await live({ checks, trace: { writes: true } });
-    const lines = trace.lines({ kinds: ['entry'] }).map(({ process, text }) => [process, text]);
-    const [written = 0, deleted = 0] = [0, 2].map((at) =>
-      Number(lines[at]?.[1]?.split(' ').at(-1)),
-    );
-    assert.ok(written >= START && written < deleted && deleted < START + 1_000);
-    assert.deepEqual(lines, [
-      ['n1', `writes prod/t/k 5 bytes at time ${written}`],
-      ['n2', `takes prod/t/k 5 bytes by n1 at time ${written}`],
-      ['n1', `deletes prod/t/k at time ${deleted}`],
-      ['n2', `takes prod/t/k deleted by n1 at time ${deleted}`],
-    ]);
-  }
-});
+slow(
+  'trace.writes records written, deleted and received entries, with or without checks',
+  async () => {
+    for (const checks of [false, true]) {
+      const { trace } = await live({ checks, trace: { writes: true } });
+      const lines = trace.lines({ kinds: ['entry'] }).map(({ process, text }) => [process, text]);
+      const [written = 0, deleted = 0] = [0, 2].map((at) =>
+        Number(lines[at]?.[1]?.split(' ').at(-1)),
+      );
+      assert.ok(written >= START && written < deleted && deleted < START + 1_000);
+      assert.deepEqual(lines, [
+        ['n1', `writes prod/t/k 5 bytes at time ${written}`],
+        ['n2', `takes prod/t/k 5 bytes by n1 at time ${written}`],
+        ['n1', `deletes prod/t/k at time ${deleted}`],
+        ['n2', `takes prod/t/k deleted by n1 at time ${deleted}`],
+      ]);
+    }
+  },
+);
 
 test('trace.streams records streams; by default neither streams nor entries are recorded', async () => {
   const { trace } = await live({ trace: { streams: true } });

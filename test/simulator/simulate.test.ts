@@ -187,7 +187,7 @@ slow('a cut can block only packets, and packets over the path MTU are lost', asy
   });
 });
 
-test('a clogged link holds everything back and then delivers it', async () => {
+slow('a clogged link holds everything back and then delivers it', async () => {
   await simulate({ nodes: 2 }, async (world) => {
     await joinAll(world);
     const [a, b] = world.nodes;
@@ -234,7 +234,7 @@ test('any value can be noted in the trace', async () => {
   });
 });
 
-test('clock drift and jumps affect timers but lose no member', async () => {
+slow('clock drift and jumps affect timers but lose no member', async () => {
   await simulate({ nodes: 3 }, async (world) => {
     const [fast, jumping] = world.nodes;
     let ticks = 0;

@@ -33,11 +33,6 @@ export function quickOr<Size>(quick: Size, full: Size): Size {
   return isQuickRun ? quick : full;
 }
 
-/** The cases that one test loops over. A quick run has only the first. */
-export function firstOrAll<const Case>(cases: readonly Case[]): readonly Case[] {
-  return quickOr(cases.slice(0, 1), cases);
-}
-
 /** The seeds from 1 to `count`. A quick run has only the first. */
 export function seedsUpTo(count: number): number[] {
   return Array.from({ length: quickOr(1, count) }, (_, at) => at + 1);

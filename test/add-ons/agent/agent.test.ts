@@ -7,6 +7,7 @@ import { buildSync } from 'esbuild';
 import type { Agent, AgentOptions } from '../../../src/add-ons/agent/agent.ts';
 import { startAgent } from '../../../src/add-ons/agent/agent.ts';
 import type { AgentSocket } from '../../../src/add-ons/agent/ports.ts';
+import { slow } from '../../support/slow.ts';
 
 /*
  * The agent alone, with fake sockets and timers.
@@ -173,7 +174,7 @@ test('an expired token closes the agent, unless a function supplies a new one', 
   assert.equal(renewed.agent.status, 'connecting');
 });
 
-test('the agent imports nothing, and is smaller than 3 KB minified and compressed', (t) => {
+slow('the agent imports nothing, and is smaller than 3 KB minified and compressed', (t) => {
   const { outputFiles, metafile } = buildSync({
     entryPoints: ['src/add-ons/agent/index.ts'],
     ...{

@@ -261,7 +261,7 @@ test('views that would overwrite each other at the agent warn', async () => {
   });
 });
 
-test('disconnect needs no confirmation from a member that is no gateway', async () => {
+slow('disconnect needs no confirmation from a member that is no gateway', async () => {
   await simulate({ nodes: 2 }, async (world) => {
     await world.node('n2').db.joinNetwork('networkdb.agents');
     const { gateway, enter } = await gatewayOf(world);

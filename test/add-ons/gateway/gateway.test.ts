@@ -41,7 +41,7 @@ function follow(world: World, { gateway }: SimGateway): string[] {
   return lines;
 }
 
-test('agents see tables as live maps, and members see agents with their state', async () => {
+slow('agents see tables as live maps, and members see agents with their state', async () => {
   await simulate({ nodes: 2, checks: true }, async (world) => {
     const networks = await Promise.all(world.nodes.map(({ db }) => db.joinNetwork('prod')));
     const tasks = networks.map((network) => network.table('tasks', json<string>()));
@@ -224,7 +224,7 @@ slow('the leader answers requests, and agents stay connected when it changes', a
   });
 });
 
-test('a second agent with the same id replaces the first', async () => {
+slow('a second agent with the same id replaces the first', async () => {
   await simulate({ nodes: 2 }, async (world) => {
     const { fleet, gateways } = await served(world);
     const at = (index: number): { gateways: string[] } => ({ gateways: [gateways[index]!.url] });

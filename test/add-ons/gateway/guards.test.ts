@@ -4,6 +4,7 @@ import { test } from 'node:test';
 import { reconnectWindowMs } from '../../../src/add-ons/gateway/sessions.ts';
 import { json } from '../../../src/index.ts';
 import { simulate } from '../../../src/simulator/index.ts';
+import { slow } from '../../support/slow.ts';
 import type { TestSocket } from './test-socket.ts';
 import { gatewayOf } from './test-socket.ts';
 
@@ -11,24 +12,27 @@ import { gatewayOf } from './test-socket.ts';
  * Limits and deadlines of a gateway, tested through fake sockets.
  */
 
-test('sockets without a hello close after 5 s and are limited in total and per address', async () => {
-  await simulate({ nodes: 1 }, async (world) => {
-    const { gateway, open } = await gatewayOf(world);
-    const sockets = Array.from({ length: 1_023 }, () => open());
-    assert.ok(!gateway.isFull('one'));
-    sockets.push(open());
-    assert.ok(gateway.isFull('one') && !gateway.isFull('two'));
-    for (let at = 0; at < 3 * 1_024; at += 1) sockets.push(open(`other ${at}`));
-    assert.ok(gateway.isFull('two'));
-    assert.equal(gateway.stats().waiting, 4_096);
-    await world.sleep(4_900);
-    assert.ok(sockets.every(({ end }) => end === ''));
-    await world.sleep(200);
-    assert.ok(sockets.every(({ end }) => end === '4508 ERR_TIMEOUT'));
-    assert.equal(gateway.stats().waiting, 0);
-    assert.ok(!gateway.isFull('one'));
-  });
-});
+slow(
+  'sockets without a hello close after 5 s and are limited in total and per address',
+  async () => {
+    await simulate({ nodes: 1 }, async (world) => {
+      const { gateway, open } = await gatewayOf(world);
+      const sockets = Array.from({ length: 1_023 }, () => open());
+      assert.ok(!gateway.isFull('one'));
+      sockets.push(open());
+      assert.ok(gateway.isFull('one') && !gateway.isFull('two'));
+      for (let at = 0; at < 3 * 1_024; at += 1) sockets.push(open(`other ${at}`));
+      assert.ok(gateway.isFull('two'));
+      assert.equal(gateway.stats().waiting, 4_096);
+      await world.sleep(4_900);
+      assert.ok(sockets.every(({ end }) => end === ''));
+      await world.sleep(200);
+      assert.ok(sockets.every(({ end }) => end === '4508 ERR_TIMEOUT'));
+      assert.equal(gateway.stats().waiting, 0);
+      assert.ok(!gateway.isFull('one'));
+    });
+  },
+);
 
 test('a hanging authorize times out after 5 s', async () => {
   await simulate({ nodes: 1 }, async (world) => {
@@ -128,7 +132,7 @@ test('a silent agent is probed before it is declared down', async () => {
   });
 });
 
-test('heartbeat intervals are jittered by up to 10 %', async () => {
+slow('heartbeat intervals are jittered by up to 10 %', async () => {
   await simulate({ nodes: 1 }, async (world) => {
     const { enter } = await gatewayOf(world);
     const intervals: number[] = [];

@@ -14,7 +14,7 @@ function answers({ sent }: TestSocket): string[] {
   return sent.filter((text) => text.startsWith('{"answer"'));
 }
 
-test('a late answer does not reach another agent after the gateway restarts', async () => {
+slow('a late answer does not reach another agent after the gateway restarts', async () => {
   await simulate({ nodes: 2 }, async (world) => {
     const onRequest = (id: string): Promise<string> => world.sleep(5_000).then(() => `for ${id}`);
     await new SimFleet(world).serve(world.node('n2'), { leader, onRequest });
@@ -81,7 +81,7 @@ for (const nodes of [1, 2]) {
   });
 }
 
-test('drain waits for a hanging request only until it times out', async () => {
+slow('drain waits for a hanging request only until it times out', async () => {
   await simulate({ nodes: 1 }, async (world) => {
     const onRequest = (): Promise<never> => new Promise(() => undefined);
     const { gateway, enter } = await gatewayOf(world, { heartbeatMs: 60_000, onRequest });
@@ -189,56 +189,62 @@ slow('when the leader crashes, only the request that it had is lost', async () =
   });
 });
 
-test('a draining member gives up its agents and takes none until it resumes, unless it is the last', async () => {
-  await simulate({ nodes: 2 }, async (world) => {
-    const fleet = new SimFleet(world, {
-      onRequest: (_, body) => world.sleep(300).then(() => body),
+slow(
+  'a draining member gives up its agents and takes none until it resumes, unless it is the last',
+  async () => {
+    await simulate({ nodes: 2 }, async (world) => {
+      const fleet = new SimFleet(world, {
+        onRequest: (_, body) => world.sleep(300).then(() => body),
+      });
+      for (const node of world.nodes) await fleet.serve(node);
+      const connectedAfter = async (ms: number): Promise<number[]> => {
+        await world.sleep(ms);
+        return fleet.gateways.map(({ gateway }) => gateway.stats().connected);
+      };
+      const gateways = [fleet.gateways[0]!.url];
+      const work = ['ann', 'bob', 'cy'].map(async (id) => {
+        const agent = fleet.connect(id, { gateways });
+        for (let step = 0; step < 40; step += 1) assert.equal(await agent.request(step), step);
+      });
+      assert.deepEqual(await connectedAfter(1_000), [3, 0]);
+      world.node('n1').db.drain();
+      assert.deepEqual(await connectedAfter(3_000), [0, 3]);
+      const late = fleet.connect('dee', { gateways });
+      assert.deepEqual(await connectedAfter(1_000), [0, 3]);
+      late.close();
+      world.node('n2').db.drain();
+      assert.deepEqual(await connectedAfter(3_000), [0, 3]);
+      world.node('n1').db.resume();
+      assert.deepEqual(await connectedAfter(4_000), [3, 0]);
+      await Promise.all(work);
     });
-    for (const node of world.nodes) await fleet.serve(node);
-    const connectedAfter = async (ms: number): Promise<number[]> => {
-      await world.sleep(ms);
-      return fleet.gateways.map(({ gateway }) => gateway.stats().connected);
-    };
-    const gateways = [fleet.gateways[0]!.url];
-    const work = ['ann', 'bob', 'cy'].map(async (id) => {
-      const agent = fleet.connect(id, { gateways });
-      for (let step = 0; step < 40; step += 1) assert.equal(await agent.request(step), step);
-    });
-    assert.deepEqual(await connectedAfter(1_000), [3, 0]);
-    world.node('n1').db.drain();
-    assert.deepEqual(await connectedAfter(3_000), [0, 3]);
-    const late = fleet.connect('dee', { gateways });
-    assert.deepEqual(await connectedAfter(1_000), [0, 3]);
-    late.close();
-    world.node('n2').db.drain();
-    assert.deepEqual(await connectedAfter(3_000), [0, 3]);
-    world.node('n1').db.resume();
-    assert.deepEqual(await connectedAfter(4_000), [3, 0]);
-    await Promise.all(work);
-  });
-});
+  },
+);
 
-test('a former leader drains only once it has answered the requests of other gateways', async () => {
-  await simulate({ nodes: 2 }, async (world) => {
-    let office = 'n2';
-    const fleet = new SimFleet(world, {
-      leader: () => office,
-      onRequest: (_, body) =>
-        body === 'hang' ? new Promise(() => undefined) : world.sleep(3_000).then(() => body),
+slow(
+  'a former leader drains only once it has answered the requests of other gateways',
+  async () => {
+    await simulate({ nodes: 2 }, async (world) => {
+      let office = 'n2';
+      const fleet = new SimFleet(world, {
+        leader: () => office,
+        onRequest: (_, body) =>
+          body === 'hang' ? new Promise(() => undefined) : world.sleep(3_000).then(() => body),
+      });
+      await fleet.serve(world.node('n1'));
+      const agent = fleet.connect('ann');
+      const { gateway, node } = await fleet.serve(world.node('n2'));
+      await world.sleep(1_000);
+      const hanging = assert.rejects(agent.request('hang'), { code: 'ERR_REQUEST_LOST' });
+      await world.sleep(29_000);
+      const answer = agent.request('work');
+      await world.sleep(100);
+      office = 'n1';
+      await gateway.drain();
+      gateway.close();
+      await node.stop();
+      assert.equal(await answer, 'work');
+      await hanging;
     });
-    await fleet.serve(world.node('n1'));
-    const agent = fleet.connect('ann');
-    const { gateway, node } = await fleet.serve(world.node('n2'));
-    await world.sleep(1_000);
-    const hanging = assert.rejects(agent.request('hang'), { code: 'ERR_REQUEST_LOST' });
-    await world.sleep(29_000);
-    const answer = agent.request('work');
-    await world.sleep(100);
-    office = 'n1';
-    await gateway.drain();
-    gateway.close();
-    await node.stop();
-    assert.equal(await answer, 'work');
-    await hanging;
-  });
-});
+  },
+);

@@ -4,7 +4,7 @@ import { test } from 'node:test';
 
 import { MAX_SHARES } from '../../../src/add-ons/rate-limit/counts.ts';
 import { simulate } from '../../../src/simulator/index.ts';
-import { firstOrAll, slow } from '../../support/slow.ts';
+import { slow } from '../../support/slow.ts';
 import { HOUR, limiterOn } from './limiters.ts';
 import { keysIn, kindsOf, limiterAndPeer, scriptedPeer } from './scripted-peer.ts';
 
@@ -62,23 +62,26 @@ test('a limiter answers every question, even without counts, but a burst of them
   });
 });
 
-test('a limiter passes on the hits of a member that has just left, also if it leaves itself', async () => {
-  for (const isLeaving of firstOrAll([false, true])) {
-    await simulate({ nodes: 3 }, async (world) => {
-      (await limiterOn(world.node('n3').db)).hit('ann');
-      const { peer } = await limiterAndPeer(world);
-      const network = world.node('n1').db.network('web')!;
-      if (isLeaving) peer.say({ kind: 'ask' });
-      assert.deepEqual(keysIn(await peer.hear()), []);
-      const stopping = world.node('n3').stop();
-      await world.until(() => !network.peers().includes('n3'));
-      if (isLeaving) await world.node('n1').db.leave();
-      else peer.say({ kind: 'ask' });
-      assert.deepEqual(keysIn(await peer.hear()), ['ann']);
-      await stopping;
-    });
-  }
-});
+slow(
+  'a limiter passes on the hits of a member that has just left, also if it leaves itself',
+  async () => {
+    for (const isLeaving of [false, true]) {
+      await simulate({ nodes: 3 }, async (world) => {
+        (await limiterOn(world.node('n3').db)).hit('ann');
+        const { peer } = await limiterAndPeer(world);
+        const network = world.node('n1').db.network('web')!;
+        if (isLeaving) peer.say({ kind: 'ask' });
+        assert.deepEqual(keysIn(await peer.hear()), []);
+        const stopping = world.node('n3').stop();
+        await world.until(() => !network.peers().includes('n3'));
+        if (isLeaving) await world.node('n1').db.leave();
+        else peer.say({ kind: 'ask' });
+        assert.deepEqual(keysIn(await peer.hear()), ['ann']);
+        await stopping;
+      });
+    }
+  },
+);
 
 test('a limiter whose watch has failed asks again, and goes on counting the hits of others', async (t) => {
   await simulate({ nodes: 2 }, async (world) => {

@@ -9,25 +9,28 @@ import { simulate } from '../../../src/simulator/index.ts';
 import { slow } from '../../support/slow.ts';
 import { HOUR, limiterOn, limitersOf } from './limiters.ts';
 
-test('a limit passes in full behind a sticky balancer, and then holds on every member', async () => {
-  await simulate({ seed: 1, nodes: 3, checks: true }, async (world) => {
-    const [a, b, c] = await limitersOf(world);
-    const passed = Array.from({ length: 150 }, () => a.hit('ann')).filter((hits) => hits <= 100);
-    assert.equal(passed.length, 100);
-    await world.sleep(50);
-    assert.deepEqual([b.hit('ann'), c.get('ann'), c.get('bob')], [151, 150, 0]);
-    assert.equal(b.refund('ann', 51), 100);
-    await world.sleep(50);
-    assert.equal(c.get('ann'), 100);
-    c.reset('ann');
-    await world.sleep(50);
-    assert.deepEqual([a.hit('ann', 2), b.refund('ann')], [2, 0]);
-    await world.sleep(50);
-    assert.equal(c.get('ann'), 2);
-  });
-});
+slow(
+  'a limit passes in full behind a sticky balancer, and then holds on every member',
+  async () => {
+    await simulate({ seed: 1, nodes: 3, checks: true }, async (world) => {
+      const [a, b, c] = await limitersOf(world);
+      const passed = Array.from({ length: 150 }, () => a.hit('ann')).filter((hits) => hits <= 100);
+      assert.equal(passed.length, 100);
+      await world.sleep(50);
+      assert.deepEqual([b.hit('ann'), c.get('ann'), c.get('bob')], [151, 150, 0]);
+      assert.equal(b.refund('ann', 51), 100);
+      await world.sleep(50);
+      assert.equal(c.get('ann'), 100);
+      c.reset('ann');
+      await world.sleep(50);
+      assert.deepEqual([a.hit('ann', 2), b.refund('ann')], [2, 0]);
+      await world.sleep(50);
+      assert.equal(c.get('ann'), 2);
+    });
+  },
+);
 
-test('counts start again in the next window', async () => {
+slow('counts start again in the next window', async () => {
   await simulate({ seed: 2, nodes: 3 }, async (world) => {
     const [a, b] = await limitersOf(world, { name: 'api', windowMs: 5_000 });
     a.hit('ann', 7);
@@ -76,7 +79,7 @@ slow('a member that starts just as another goes gets its hits from the rest', as
   }
 });
 
-test('hits and resets from the last moments before a leave count', async () => {
+slow('hits and resets from the last moments before a leave count', async () => {
   await simulate({ seed: 8, nodes: 3 }, async (world) => {
     const [a, b, c] = await limitersOf(world);
     const [first, second] = world.nodes;
@@ -117,7 +120,7 @@ test('limiters of one name on one member share their counts, until the last is c
   });
 });
 
-test('refunds of the same hits on several members leave no credit', async () => {
+slow('refunds of the same hits on several members leave no credit', async () => {
   await simulate({ seed: 10, nodes: 3 }, async (world) => {
     const limiters = await limitersOf(world);
     const [a, b] = limiters;

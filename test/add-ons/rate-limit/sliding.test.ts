@@ -6,11 +6,11 @@ import type { ExpressStore, ExpressStoreOptions } from '../../../src/add-ons/rat
 import { expressStore } from '../../../src/add-ons/rate-limit/index.ts';
 import type { World } from '../../../src/simulator/index.ts';
 import { simulate } from '../../../src/simulator/index.ts';
-import { quickOr, slow } from '../../support/slow.ts';
+import { slow } from '../../support/slow.ts';
 import { limiterOn, limitersOf } from './limiters.ts';
 
 const WINDOW_MS = 5_000;
-const WINDOWS = quickOr(6, 12);
+const WINDOWS = 12;
 const SLIDING = { name: 'api', windowMs: WINDOW_MS, sliding: true };
 
 async function storeOf(

@@ -1,6 +1,5 @@
 // Windows and the date: sleep, wrong clocks, sliding, and limiters of 0.3.
 import assert from 'node:assert/strict';
-import { test } from 'node:test';
 
 import type * as RateLimit from '../../../src/add-ons/rate-limit/index.ts';
 import type { RateLimiter } from '../../../src/add-ons/rate-limit/index.ts';
@@ -8,7 +7,7 @@ import type { SimNode } from '../../../src/simulator/index.ts';
 import { simulate } from '../../../src/simulator/index.ts';
 import { loadRelease } from '../../../testkit/released.ts';
 import { needs } from '../../support/releases.ts';
-import { firstOrAll, slow } from '../../support/slow.ts';
+import { slow } from '../../support/slow.ts';
 import { HOUR, limiterOn, limitersOf } from './limiters.ts';
 
 const WRONG_MS = 5.3 * HOUR.windowMs;
@@ -18,7 +17,7 @@ function assertFollows(node: SimNode, limiters: readonly RateLimiter[]): void {
   for (const { remainingMs } of limiters) assert.ok(Math.abs(remainingMs - leftMs) < 50);
 }
 
-test('the window has ended after the machine has slept', async () => {
+slow('the window has ended after the machine has slept', async () => {
   await simulate({ seed: 1, nodes: 3 }, async (world) => {
     const limiters = await limitersOf(world);
     for (const limiter of limiters) limiter.hit('ann', 100);
@@ -34,8 +33,8 @@ test('the window has ended after the machine has slept', async () => {
   });
 });
 
-test('one clock that jumps moves no window and loses no hit', async () => {
-  for (const offsetMs of firstOrAll([WRONG_MS, -WRONG_MS])) {
+slow('one clock that jumps moves no window and loses no hit', async () => {
+  for (const offsetMs of [WRONG_MS, -WRONG_MS]) {
     await simulate({ seed: 2, nodes: 3 }, async (world) => {
       const limiters = await limitersOf(world);
       for (const limiter of limiters) limiter.hit('ann');

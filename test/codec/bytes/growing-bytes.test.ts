@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
 import { GrowingBytes } from '../../../src/codec/bytes/growing-bytes.ts';
-import { quickOr, slow } from '../../support/slow.ts';
+import { slow } from '../../support/slow.ts';
 import { noise } from '../support.ts';
 
 function fill(length: number, piece: (at: number) => number): GrowingBytes {
@@ -25,7 +25,7 @@ slow('chunks of any size are stored in order', () => {
   fill(300_000, (at) => 1 + (at % 7));
 });
 
-test('memory grows with the bytes received, not with the declared length', () => {
+slow('memory grows with the bytes received, not with the declared length', () => {
   const piece = noise(1000);
   const growing = new GrowingBytes(67_108_864);
   assert.equal(growing.heldBytes, 0);
@@ -35,8 +35,8 @@ test('memory grows with the bytes received, not with the declared length', () =>
   }
 });
 
-test('no copying remains when the last byte arrives, at any length', () => {
-  for (const length of [65_537, 262_144, 262_145, ...quickOr([], [1_048_577, 3_999_999])]) {
+slow('no copying remains when the last byte arrives, at any length', () => {
+  for (const length of [65_537, 262_144, 262_145, 1_048_577, 3_999_999]) {
     const growing = fill(length, () => 1024);
     assert.equal(growing.heldBytes, length);
   }

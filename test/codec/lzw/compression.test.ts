@@ -5,6 +5,7 @@ import { test } from 'node:test';
 import fc from 'fast-check';
 
 import { compressLzw, decompressLzw } from '../../../src/codec/index.ts';
+import { slow } from '../../support/slow.ts';
 import { decodesOrRefuses, noise } from '../support.ts';
 
 test('compression stops once the output cannot stay below the size limit', () => {
@@ -16,7 +17,7 @@ test('compression stops once the output cannot stay below the size limit', () =>
   assert.equal(compressLzw(input, 1), null);
 });
 
-test('decompressed output may reach the cap but not exceed it', () => {
+slow('decompressed output may reach the cap but not exceed it', () => {
   const packed = compressLzw(new Uint8Array(1_000_000));
   assert.ok(packed);
   assert.ok(packed.length < 2000);

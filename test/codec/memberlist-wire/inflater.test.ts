@@ -278,7 +278,7 @@ test('a sealed message that ends inside its compressed data is truncated', () =>
   assert.throws(() => [...openAll(opener, joinBytes(sealed))], { code: 'ERR_CODEC_TRUNCATED' });
 });
 
-test('a sealed stream that arrives in tiny chunks is decrypted in few pieces', () => {
+slow('a sealed stream that arrives in tiny chunks is decrypted in few pieces', () => {
   for (const protocolVersion of [1, 2]) {
     const { streams } = wireOf({ compression: false, protocolVersion });
     for (const length of [65_535, 65_536, 65_537]) {

@@ -9,7 +9,7 @@ import {
 } from '../../../src/codec/index.ts';
 import type { WireSide } from '../../fuzz/wires.ts';
 import { wireOf } from '../../fuzz/wires.ts';
-import { firstOrAll, slow } from '../../support/slow.ts';
+import { quickOr, slow } from '../../support/slow.ts';
 import { joinBytes, noise, openAll, utf8 } from '../support.ts';
 
 const [RAW, LZW, BROTLI] = [0, 1, 2];
@@ -47,7 +47,7 @@ function streamOf(...bodies: Uint8Array[]): Uint8Array[] {
 }
 
 test('a stream for a reader of Brotli arrives whole, wherever its last frame ends', () => {
-  for (const side of firstOrAll([{}, { keys: [1] }])) {
+  for (const side of quickOr([{}], [{}, { keys: [1] }])) {
     for (const length of [0, MAX_FRAME_BYTES, MAX_FRAME_BYTES + 1, 2 * MAX_FRAME_BYTES, Infinity]) {
       const data = TEXT.slice(0, length);
       assert.deepEqual(open(seal(data, side), side), data);
@@ -84,7 +84,7 @@ test('a Brotli frame inflates to at most 64 KiB, and only the last one to less',
     assert.throws(() => open(streamOf(...bodies)), { code: 'ERR_CODEC_MALFORMED' });
 });
 
-test('a Brotli frame may not ask for a window above 256 KiB', () => {
+slow('a Brotli frame may not ask for a window above 256 KiB', () => {
   const data = TEXT.slice(0, 500);
   for (let bits = 10; bits <= 24; bits += 1) {
     const read = (): Uint8Array => open(streamOf(compressed(data, bits)));

@@ -156,7 +156,7 @@ test('bytes after the last frame are ignored', () => {
   assert.deepEqual(opener.push(noise(10)), []);
 });
 
-test('a truncated stream is never complete', () => {
+slow('a truncated stream is never complete', () => {
   const { request: sealer } = sideOf(sealedSide).codec.initiate();
   const bytes = sealAll(sealer, noise(70_000));
   const [first] = framesOf(bytes, 23);
@@ -435,7 +435,7 @@ function bombs(frames: number): Uint8Array {
   return joinBytes([Uint8Array.of(0x0e), ...Array<Uint8Array>(frames).fill(frame)]);
 }
 
-test('input that inflates to megabytes yields at most 128 KiB per call', () => {
+slow('input that inflates to megabytes yields at most 128 KiB per call', () => {
   const bytes = bombs(200);
   assert.ok(bytes.length < 100_000);
   const { request: opener } = sideOf().codec.accept();

@@ -33,18 +33,21 @@ slow('a session is replaced only while it exists with the expected generation', 
   });
 });
 
-test('of calls at one member, none gets past a regeneration or a logout in the same turn', async () => {
-  await simulate({ nodes: 3 }, async (world) => {
-    const [a, b] = await storesOf(world);
-    await a.set('s', data('guest'));
-    const regenerating = a.compareAndSet('s', 's', generation('g2', 'ada'));
-    await assert.rejects(a.compareAndSet('s', 's', data('guest')), CHANGED);
-    await regenerating;
-    assert.equal(await b.user('s'), 'ada');
-    const saving = assert.rejects(a.compareAndSet('s', 'g2', generation('g2', 'eve')), CHANGED);
-    await Promise.all([a.destroy('s'), saving]);
-  });
-});
+slow(
+  'of calls at one member, none gets past a regeneration or a logout in the same turn',
+  async () => {
+    await simulate({ nodes: 3 }, async (world) => {
+      const [a, b] = await storesOf(world);
+      await a.set('s', data('guest'));
+      const regenerating = a.compareAndSet('s', 's', generation('g2', 'ada'));
+      await assert.rejects(a.compareAndSet('s', 's', data('guest')), CHANGED);
+      await regenerating;
+      assert.equal(await b.user('s'), 'ada');
+      const saving = assert.rejects(a.compareAndSet('s', 'g2', generation('g2', 'eve')), CHANGED);
+      await Promise.all([a.destroy('s'), saving]);
+    });
+  },
+);
 
 slow(
   'a later save by a member that missed a regeneration does not revive the old generation',
@@ -65,19 +68,22 @@ slow(
   },
 );
 
-test('a replaced generation stays invalid however far a slower member has extended it', async () => {
-  await simulate({ nodes: 2 }, async (world) => {
-    const [a, b] = await storesOf(world);
-    await a.set('s', generation('g1', 'ada'));
-    world.partition([['n2']]);
-    await a.compareAndSet('s', 'g1', generation('g2', 'guest'));
-    await b.compareAndSet('s', 'g1', generation('g1', 'ada', 30 * DAY_MS));
-    world.heal();
-    await world.sleep(20_000);
-    for (const node of world.nodes) node.setDateOffset(29 * DAY_MS);
-    assert.deepEqual(await usersAt([a, b], 's'), [undefined, undefined]);
-  });
-});
+slow(
+  'a replaced generation stays invalid however far a slower member has extended it',
+  async () => {
+    await simulate({ nodes: 2 }, async (world) => {
+      const [a, b] = await storesOf(world);
+      await a.set('s', generation('g1', 'ada'));
+      world.partition([['n2']]);
+      await a.compareAndSet('s', 'g1', generation('g2', 'guest'));
+      await b.compareAndSet('s', 'g1', generation('g1', 'ada', 30 * DAY_MS));
+      world.heal();
+      await world.sleep(20_000);
+      for (const node of world.nodes) node.setDateOffset(29 * DAY_MS);
+      assert.deepEqual(await usersAt([a, b], 's'), [undefined, undefined]);
+    });
+  },
+);
 
 test('a backup from before a regeneration does not revive the old generation, even if it prunes the marker', async () => {
   await simulate({ nodes: 2 }, async (world) => {

@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
 import { simulate } from '../../../src/simulator/index.ts';
-import { firstOrAll, slow } from '../../support/slow.ts';
+import { slow } from '../../support/slow.ts';
 import { data, DAY_MS, promised, storesOf, tableOf, usersAt, warningsOf } from './stores.ts';
 
 const NOBODY = [undefined, undefined, undefined];
@@ -11,7 +11,7 @@ const NOBODY = [undefined, undefined, undefined];
 slow(
   'logouts of sessions that never existed take a tenth of the room, and the oldest give way',
   async () => {
-    for (const limits of firstOrAll([{ maxEntries: 100 }, { maxBytes: 51_200 }])) {
+    for (const limits of [{ maxEntries: 100 }, { maxBytes: 51_200 }]) {
       await simulate({ nodes: 3, config: { limits } }, async (world) => {
         const stores = await storesOf(world);
         await stores[0].set('real', data('ada'));

@@ -9,7 +9,7 @@ import session from 'express-session';
 import { sessionStore } from '../../../src/drivers/express-session/index.ts';
 import { NetworkDB } from '../../../src/index.ts';
 import { simulate } from '../../../src/simulator/index.ts';
-import { firstOrAll, slow } from '../../support/slow.ts';
+import { slow } from '../../support/slow.ts';
 import { data, DAY_MS, promised, storesOf, usersAt } from './stores.ts';
 
 slow('every member has a save or a logout when it calls back', async () => {
@@ -57,7 +57,7 @@ slow('a logout holds even if the session has not arrived at that member', async 
 });
 
 slow('a member that was frozen serves no stale session, and misses no login', async () => {
-  for (const frozenMs of firstOrAll([3_000, 30_000])) {
+  for (const frozenMs of [3_000, 30_000]) {
     await simulate({ nodes: 3 }, async (world) => {
       const [a, , c] = await storesOf(world);
       for (const id of ['changed', 'ended']) await a.set(id, data('ada'));

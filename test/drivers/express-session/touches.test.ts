@@ -39,15 +39,18 @@ async function afterTouch(
   });
 }
 
-test('a touch counts at once on its own member, and on the others after a quarter of a second', async () => {
-  await afterTouch(async (world) => {
-    assert.equal(minutesLeft(world, 0), 60);
-    await world.sleep(200);
-    assert.deepEqual(everywhere(world), [60, 30, 30]);
-    await world.sleep(70);
-    assert.deepEqual(everywhere(world), [60, 60, 60]);
-  });
-});
+slow(
+  'a touch counts at once on its own member, and on the others after a quarter of a second',
+  async () => {
+    await afterTouch(async (world) => {
+      assert.equal(minutesLeft(world, 0), 60);
+      await world.sleep(200);
+      assert.deepEqual(everywhere(world), [60, 30, 30]);
+      await world.sleep(70);
+      assert.deepEqual(everywhere(world), [60, 60, 60]);
+    });
+  },
+);
 
 test('a session near its end is extended everywhere at once', async () => {
   await afterTouch(async (world) => {
@@ -57,7 +60,7 @@ test('a session near its end is extended everywhere at once', async () => {
 });
 
 for (const way of ['write', 'flush', 'stop', 'leave of the network'] as const) {
-  test(`a touch goes with the member's next ${way}`, async () => {
+  slow(`a touch goes with the member's next ${way}`, async () => {
     await afterTouch(async (world) => {
       const { db, name } = world.nodes[0]!;
       const acts = {

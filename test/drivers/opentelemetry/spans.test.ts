@@ -1,6 +1,5 @@
 import assert from 'node:assert/strict';
 import { hasSubscribers } from 'node:diagnostics_channel';
-import { test } from 'node:test';
 
 import { json, NetworkDB } from '../../../src/index.ts';
 import { slow } from '../../support/slow.ts';
@@ -148,7 +147,7 @@ slow('a failed span has the type of its error, and no value that a codec quotes'
   }),
 );
 
-test('a trace that is not sampled makes no span on any member', () =>
+slow('a trace that is not sampled makes no span on any member', () =>
   traced(async ({ api: { context, trace }, networks: [a, b], spans }) => {
     const unsampled = { traceId: 'a'.repeat(32), spanId: 'b'.repeat(16), traceFlags: 0 };
     b.service('s', json()).serve(() => trace.getActiveSpan()?.spanContext().traceId);
@@ -156,7 +155,8 @@ test('a trace that is not sampled makes no span on any member', () =>
       a.service('s', json()).call('n2'),
     );
     assert.deepEqual([reply, spans], [unsampled.traceId, []]);
-  }));
+  }),
+);
 
 slow(
   'instrument() may be called twice, and its end finishes the open spans and then unsubscribes',
@@ -176,7 +176,7 @@ slow(
     }),
 );
 
-test('a propagator that throws fails no call', () =>
+slow('a propagator that throws fails no call', () =>
   traced(async ({ api: { propagation }, networks: [a, b], request, current, paths }) => {
     propagation.disable();
     propagation.setGlobalPropagator({
@@ -186,7 +186,8 @@ test('a propagator that throws fails no call', () =>
     });
     request('setup', () => b.service('s', json()).serve(current));
     assert.deepEqual([await a.service('s', json()).call('n2'), paths()], ['none', ['n/s']]);
-  }));
+  }),
+);
 
 slow('the failure of a handler or listener is logged in the trace of its request', () =>
   traced(async ({ world, request, current, instrument, ends }) => {

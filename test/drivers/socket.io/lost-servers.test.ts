@@ -84,7 +84,7 @@ slow('no request fails while a server is frozen, and it counts again afterwards'
   });
 });
 
-test('a live server that does not answer causes an error that names it', async () => {
+slow('a live server that does not answer causes an error that names it', async () => {
   await simulate({ seed: 1, nodes: 3 }, async (world) => {
     const [first, second] = await serveAll(world);
     second.on('question', () => undefined);

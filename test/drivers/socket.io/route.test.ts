@@ -1,5 +1,4 @@
 import assert from 'node:assert/strict';
-import { test } from 'node:test';
 
 import type { Server } from 'socket.io';
 
@@ -72,7 +71,7 @@ slow(
   },
 );
 
-test('commands reach a socket that has only just joined their room', async () => {
+slow('commands reach a socket that has only just joined their room', async () => {
   await routed(async (world, first, second) => {
     const { socket } = await Client.connect(world, second, 'far');
     void socket.join(['paid', 'staff']);
@@ -98,7 +97,7 @@ slow('a room is reached right after socketsJoin(), however many rooms follow', a
   });
 });
 
-test('an unknown route is refused, and so is a second route for an open server', async () => {
+slow('an unknown route is refused, and so is a second route for an open server', async () => {
   await routed(async (world) => {
     const network = world.node('n1').db.network('chat')!;
     const misuse = { code: 'ERR_ARGUMENT_INVALID' };

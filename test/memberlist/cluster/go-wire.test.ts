@@ -192,7 +192,7 @@ test('option validation depends on the wire format', () => {
   }
 });
 
-test('members with incompatible delegate versions cannot join each other', async () => {
+slow('members with incompatible delegate versions cannot join each other', async () => {
   const cluster = new MemberCluster();
   const serf = { min: 2, max: 5, current: 4 };
   const [a, b] = [

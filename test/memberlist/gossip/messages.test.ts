@@ -91,7 +91,7 @@ test('an empty message is delivered', async () => {
   await cluster.close();
 });
 
-test('a reliable message arrives intact, and one above the cap is rejected', async () => {
+slow('a reliable message arrives intact, and one above the cap is rejected', async () => {
   for (const options of [{}, { encryption: { keys: [KEY] } }]) {
     const cluster = new MemberCluster();
     const { a, heard } = await pair(cluster, {

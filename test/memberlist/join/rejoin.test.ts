@@ -290,7 +290,7 @@ describe('seeds that change at run time', () => {
 });
 
 describe('the peers file', () => {
-  test('reconnects a restarted process whose seeds have moved', async () => {
+  slow('reconnects a restarted process whose seeds have moved', async () => {
     const cluster = new MemberCluster();
     const disk = new MemoryFiles();
     const nodes = await cluster.spawnJoined(4);
@@ -395,7 +395,7 @@ describe('the peers file', () => {
   });
 });
 
-test('the cluster converges after all members restart at incarnation 0 within 10 s', async () => {
+slow('the cluster converges after all members restart at incarnation 0 within 10 s', async () => {
   const cluster = new MemberCluster();
   const nodes = await cluster.spawnJoined(8);
   cluster.runFor(5000);

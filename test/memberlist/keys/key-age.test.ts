@@ -38,19 +38,22 @@ test('a scheduled rotation comes on time, although no process lives as long as t
   await cluster.close();
 });
 
-test('a new member reports the age of the key that it shares, and not that of another key', async () => {
-  const shop = await Shop.of(1, { encryption: { keys: [KEY, NEW] } });
-  await shop.sleep(100_000);
-  await shop.add({ encryption: { keys: [KEY, NEW] } });
-  await shop.add({ encryption: { keys: [NEW, KEY] } });
-  await shop.sleep(1000);
-  const isOld = shop.dbs.map(({ db }) => {
-    const age = metrics(db).find(({ name }) => name === 'networkdb_key_age_seconds');
-    return (age?.samples[0]?.value ?? 0) > 100;
-  });
-  assert.deepEqual(isOld, [true, true, false]);
-  await shop.close();
-});
+slow(
+  'a new member reports the age of the key that it shares, and not that of another key',
+  async () => {
+    const shop = await Shop.of(1, { encryption: { keys: [KEY, NEW] } });
+    await shop.sleep(100_000);
+    await shop.add({ encryption: { keys: [KEY, NEW] } });
+    await shop.add({ encryption: { keys: [NEW, KEY] } });
+    await shop.sleep(1000);
+    const isOld = shop.dbs.map(({ db }) => {
+      const age = metrics(db).find(({ name }) => name === 'networkdb_key_age_seconds');
+      return (age?.samples[0]?.value ?? 0) > 100;
+    });
+    assert.deepEqual(isOld, [true, true, false]);
+    await shop.close();
+  },
+);
 
 for (const [origin, text, rotateEveryMs, isKept] of [
   ['that the member creates', null, false, true],

@@ -11,6 +11,7 @@ import { GossipError } from '../../../src/runtime/index.ts';
 import { createMemoryRuntime } from '../../../src/simulator/index.ts';
 import { checkNodeConfig } from '../../../src/simulator/spawn-options.ts';
 import { MemberCluster } from '../../../testkit/memberlists.ts';
+import { slow } from '../../support/slow.ts';
 
 const KEY = Buffer.from('k3y!'.repeat(8));
 const TEXTS = [KEY.toString('hex'), KEY.toString('base64'), KEY.toString('latin1')];
@@ -97,7 +98,7 @@ test('a keyring rejects a malformed key without revealing it', async () => {
   await cluster.close();
 });
 
-test('logs, warnings and stats show no key during joins, a mismatch and a rotation', async () => {
+slow('logs, warnings and stats show no key during joins, a mismatch and a rotation', async () => {
   const [next, wrong] = [Buffer.from('n3xt'.repeat(8)), Buffer.from('b4d?'.repeat(8))];
   for (const wire of ['protobuf', 'memberlist'] as const) {
     const cluster = new MemberCluster();

@@ -1,5 +1,4 @@
 import assert from 'node:assert/strict';
-import { test } from 'node:test';
 
 import type { WireName } from '../../../src/codec/index.ts';
 import { isKeyMessage, keyFingerprint } from '../../../src/codec/index.ts';
@@ -52,9 +51,12 @@ slow(
   },
 );
 
-test('on the memberlist wire a recorded rotation is obeyed after all members have restarted', async () => {
-  assert.notEqual(await ringAfterReplay('memberlist', 'packets'), keyFingerprint(KEY));
-});
+slow(
+  'on the memberlist wire a recorded rotation is obeyed after all members have restarted',
+  async () => {
+    assert.notEqual(await ringAfterReplay('memberlist', 'packets'), keyFingerprint(KEY));
+  },
+);
 
 slow(
   'members whose clocks are a day apart join a rotated cluster, and rotate at once',

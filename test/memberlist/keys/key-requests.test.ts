@@ -57,26 +57,29 @@ test('a member that missed a rotation fetches the key as soon as it cannot read 
   await cluster.close();
 });
 
-test('a process joins although its key file revokes the rotated key that the members still use', async () => {
-  const cluster = new KeyCluster();
-  const files = new MemoryFiles();
-  const seed = await cluster.start([OLD, NEW]);
-  const other = await cluster.start([OLD, NEW], { seed });
-  const ahead = await cluster.start([OLD, NEW], { seed, files });
-  const { fingerprint } = await cluster.settle(seed.member.rotateKey());
-  for (const { member } of [seed, other]) member.keyring.add(NEW.bytes);
-  ahead.member.keyring.use(NEW.bytes);
-  ahead.member.keyring.remove(OLD.bytes);
-  cluster.loses = () => true;
-  await cluster.settle(ahead.member.close());
-  cluster.loses = () => false;
-  assert.deepEqual(ringOf(seed), [fingerprint, NEW.fingerprint]);
+slow(
+  'a process joins although its key file revokes the rotated key that the members still use',
+  async () => {
+    const cluster = new KeyCluster();
+    const files = new MemoryFiles();
+    const seed = await cluster.start([OLD, NEW]);
+    const other = await cluster.start([OLD, NEW], { seed });
+    const ahead = await cluster.start([OLD, NEW], { seed, files });
+    const { fingerprint } = await cluster.settle(seed.member.rotateKey());
+    for (const { member } of [seed, other]) member.keyring.add(NEW.bytes);
+    ahead.member.keyring.use(NEW.bytes);
+    ahead.member.keyring.remove(OLD.bytes);
+    cluster.loses = () => true;
+    await cluster.settle(ahead.member.close());
+    cluster.loses = () => false;
+    assert.deepEqual(ringOf(seed), [fingerprint, NEW.fingerprint]);
 
-  const restarted = await cluster.start([NEW], { seed, files });
-  cluster.runFor(5000);
-  for (const node of [seed, other, restarted]) assert.deepEqual(ringOf(node), [NEW.fingerprint]);
-  await cluster.close();
-});
+    const restarted = await cluster.start([NEW], { seed, files });
+    cluster.runFor(5000);
+    for (const node of [seed, other, restarted]) assert.deepEqual(ringOf(node), [NEW.fingerprint]);
+    await cluster.close();
+  },
+);
 
 test('a member warns if it cannot rotate for a process with only its second key, and rotates when it can', async () => {
   const cluster = new KeyCluster();

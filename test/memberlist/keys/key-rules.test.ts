@@ -165,20 +165,23 @@ test('the larger side keeps its key also when it is the one that joins', async (
   await cluster.close();
 });
 
-test('a revoked key is dropped by a member that joins with it, until an operator installs it again', async () => {
-  const cluster = new MemberCluster();
-  const first = await cluster.spawn(having(A));
-  await cluster.settle(first.member.rotateKey({ key: B, revoke: true }));
-  const second = await cluster.spawn(having(B, A));
-  await cluster.settle(second.member.join([first.host]));
-  cluster.runFor(100);
-  assert.deepEqual(keysOf(second), [keyFingerprint(B)]);
-  assert.equal(await admits(cluster, second, A), false);
-  await cluster.settle(first.member.rotateKey({ key: A }));
-  await cluster.settle(second.member.rotateKey());
-  assert.ok(await admits(cluster, second, A));
-  await cluster.close();
-});
+slow(
+  'a revoked key is dropped by a member that joins with it, until an operator installs it again',
+  async () => {
+    const cluster = new MemberCluster();
+    const first = await cluster.spawn(having(A));
+    await cluster.settle(first.member.rotateKey({ key: B, revoke: true }));
+    const second = await cluster.spawn(having(B, A));
+    await cluster.settle(second.member.join([first.host]));
+    cluster.runFor(100);
+    assert.deepEqual(keysOf(second), [keyFingerprint(B)]);
+    assert.equal(await admits(cluster, second, A), false);
+    await cluster.settle(first.member.rotateKey({ key: A }));
+    await cluster.settle(second.member.rotateKey());
+    assert.ok(await admits(cluster, second, A));
+    await cluster.close();
+  },
+);
 
 test('a member tries the keys of its file and its configuration, and the error names both', async () => {
   const cluster = new MemberCluster();

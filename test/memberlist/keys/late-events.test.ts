@@ -89,7 +89,7 @@ slow('a revoked key that has returned through the key files can become the first
   await service.cluster.close();
 });
 
-test('a late text that has been corrected no longer counts', async () => {
+slow('a late text that has been corrected no longer counts', async () => {
   const service = await Service.after(...STEPS);
   service.write([0], [NEW, OLD]);
   service.write([0], [NEW]);

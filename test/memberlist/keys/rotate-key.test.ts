@@ -6,7 +6,7 @@ import type { KeyRotationResult, RotateKeyOptions } from '../../../src/memberlis
 import type { GossipError } from '../../../src/runtime/index.ts';
 import type { MemberNode } from '../../../testkit/memberlists.ts';
 import { MemberCluster } from '../../../testkit/memberlists.ts';
-import { firstOrAll, quickOr, slow } from '../../support/slow.ts';
+import { quickOr, slow } from '../../support/slow.ts';
 
 /*
  * One member rotates the key of the whole cluster. All tests run in virtual time.
@@ -48,44 +48,52 @@ slow('one member rotates the cluster key on a lossy network without losing a mem
   await cluster.close();
 });
 
-test('a new member joins with the configured key and gets the current one, until the old is revoked', async () => {
-  const cluster = new MemberCluster({ lossRate: 0.2 });
-  const nodes = await cluster.spawnJoined(3, SEALED);
-  const [first] = nodes as [MemberNode];
-  for (let i = 0; i < 3; i += 1) await cluster.settle(first.member.rotateKey());
-  const joiner = await cluster.spawn(SEALED);
-  await cluster.settle(joiner.member.join([first.host]));
-  assert.ok(cluster.runUntil(() => first.member.memberCount === 4, 30_000));
-  assert.equal(clustersOf([...nodes, joiner]).size, 1);
+slow(
+  'a new member joins with the configured key and gets the current one, until the old is revoked',
+  async () => {
+    const cluster = new MemberCluster({ lossRate: 0.2 });
+    const nodes = await cluster.spawnJoined(3, SEALED);
+    const [first] = nodes as [MemberNode];
+    for (let i = 0; i < 3; i += 1) await cluster.settle(first.member.rotateKey());
+    const joiner = await cluster.spawn(SEALED);
+    await cluster.settle(joiner.member.join([first.host]));
+    assert.ok(cluster.runUntil(() => first.member.memberCount === 4, 30_000));
+    assert.equal(clustersOf([...nodes, joiner]).size, 1);
 
-  await cluster.settle(joiner.member.rotateKey({ key: NEXT, revoke: true }));
-  const late = await cluster.spawn(SEALED);
-  await assert.rejects(cluster.settle(late.member.join([first.host])), { code: 'ERR_JOIN_FAILED' });
-  const upToDate = await cluster.spawn({ encryption: { keys: [NEXT] } });
-  await cluster.settle(upToDate.member.join([first.host]));
-  await cluster.close();
-});
+    await cluster.settle(joiner.member.rotateKey({ key: NEXT, revoke: true }));
+    const late = await cluster.spawn(SEALED);
+    await assert.rejects(cluster.settle(late.member.join([first.host])), {
+      code: 'ERR_JOIN_FAILED',
+    });
+    const upToDate = await cluster.spawn({ encryption: { keys: [NEXT] } });
+    await cluster.settle(upToDate.member.join([first.host]));
+    await cluster.close();
+  },
+);
 
-test('where UDP is blocked, a rotation reaches every member, and a new one gets the key', async () => {
-  const cluster = new MemberCluster();
-  const nodes = await cluster.spawnJoined(3, SEALED);
-  const [first] = nodes as [MemberNode];
-  const failures = countFailures(nodes);
-  cluster.network.dropPacket = () => true;
-  const { fingerprint, missing } = await cluster.settle(
-    first.member.rotateKey({ timeoutMs: 10_000 }),
-  );
-  const joiner = await cluster.spawn(SEALED);
-  await cluster.settle(joiner.member.join([first.host]));
-  assert.deepEqual([...clustersOf([...nodes, joiner])], [fingerprint]);
-  assert.deepEqual([missing, failures()], [[], 0]);
-  await cluster.close();
-});
+slow(
+  'where UDP is blocked, a rotation reaches every member, and a new one gets the key',
+  async () => {
+    const cluster = new MemberCluster();
+    const nodes = await cluster.spawnJoined(3, SEALED);
+    const [first] = nodes as [MemberNode];
+    const failures = countFailures(nodes);
+    cluster.network.dropPacket = () => true;
+    const { fingerprint, missing } = await cluster.settle(
+      first.member.rotateKey({ timeoutMs: 10_000 }),
+    );
+    const joiner = await cluster.spawn(SEALED);
+    await cluster.settle(joiner.member.join([first.host]));
+    assert.deepEqual([...clustersOf([...nodes, joiner])], [fingerprint]);
+    assert.deepEqual([missing, failures()], [[], 0]);
+    await cluster.close();
+  },
+);
 
 slow(
   'where UDP is blocked, a rotation ends whichever members have begun to use a key that was added by hand',
   async () => {
-    for (const ahead of firstOrAll([[2], [0], [0, 1], [1, 2]])) {
+    for (const ahead of [[2], [0], [0, 1], [1, 2]]) {
       const cluster = new MemberCluster();
       const nodes = await cluster.spawnJoined(3, SEALED);
       const [caller] = nodes as [MemberNode];
@@ -103,7 +111,7 @@ slow(
   },
 );
 
-test('two concurrent rotations converge on one key', async () => {
+slow('two concurrent rotations converge on one key', async () => {
   const cluster = new MemberCluster({ lossRate: 0.2 });
   const nodes = await cluster.spawnJoined(5, SEALED);
   const [a, b] = nodes as [MemberNode, MemberNode];
@@ -193,7 +201,7 @@ test('a member without rotation support blocks the rotation, and the error names
   await cluster.close();
 });
 
-test('an aborted or timed-out rotation leaves the old key in use everywhere', async () => {
+slow('an aborted or timed-out rotation leaves the old key in use everywhere', async () => {
   const cluster = new MemberCluster();
   const nodes = await cluster.spawnJoined(4, SEALED);
   const [first, , , last] = nodes as [MemberNode, MemberNode, MemberNode, MemberNode];

@@ -5,7 +5,7 @@ import { test } from 'node:test';
 
 import type { MemberNode } from '../../../testkit/memberlists.ts';
 import { MemberCluster } from '../../../testkit/memberlists.ts';
-import { firstOrAll, slow } from '../../support/slow.ts';
+import { quickOr, slow } from '../../support/slow.ts';
 
 /** Records the names that any of the nodes declares dead. */
 function failures(nodes: readonly MemberNode[]): string[] {
@@ -90,7 +90,7 @@ test('a member survives a pause that is shorter than the suspicion timeout', asy
 });
 
 test('a process that restarts quickly on the same port rejoins immediately', async () => {
-  for (const pauseMs of firstOrAll([0, 300, 1_500])) {
+  for (const pauseMs of quickOr([0], [0, 300, 1_500])) {
     const cluster = new MemberCluster({ seed: 3 });
     const nodes = await cluster.spawnJoined(5);
     cluster.runFor(5_000);

@@ -189,22 +189,25 @@ describe('a padded ping', () => {
     await cluster.close();
   });
 
-  it('is sent every minute by a member that sends large packets, and rarely by an idle one', async () => {
-    const cluster = new MemberCluster();
-    const [busy, idle] = (await start(cluster, 2)).nodes as [MemberNode, MemberNode];
-    cluster.runFor(30_000);
-    const senders: string[] = [];
-    cluster.network.onPacket = (from, _to, bytes) => {
-      if (bytes.length > 1_300) senders.push(from.host);
-    };
-    for (let minute = 0; minute < 6; minute += 1) {
-      sendLarge(busy, idle);
-      cluster.runFor(60_000);
-    }
-    const counts = [busy, idle].map(({ host }) => senders.filter((each) => each === host).length);
-    assert.deepEqual(counts, [6, 0]);
-    await cluster.close();
-  });
+  slow(
+    'is sent every minute by a member that sends large packets, and rarely by an idle one',
+    async () => {
+      const cluster = new MemberCluster();
+      const [busy, idle] = (await start(cluster, 2)).nodes as [MemberNode, MemberNode];
+      cluster.runFor(30_000);
+      const senders: string[] = [];
+      cluster.network.onPacket = (from, _to, bytes) => {
+        if (bytes.length > 1_300) senders.push(from.host);
+      };
+      for (let minute = 0; minute < 6; minute += 1) {
+        sendLarge(busy, idle);
+        cluster.runFor(60_000);
+      }
+      const counts = [busy, idle].map(({ host }) => senders.filter((each) => each === host).length);
+      assert.deepEqual(counts, [6, 0]);
+      await cluster.close();
+    },
+  );
 
   slow(
     'has the size under test in every envelope, and uses only existing message types',

@@ -81,7 +81,7 @@ slow('a large push/pull is read in pieces of 16 KiB, a large message in pieces o
   }
 });
 
-test('the end of a stream is handled after the buffered bytes', () => {
+slow('the end of a stream is handled after the buffered bytes', () => {
   const { intake, told, turn } = bench();
   intake.push(sealed(pushPull));
   intake.end();

@@ -70,7 +70,7 @@ class GoVersions {
   }
 }
 
-test('one alive without versions breaks all push/pulls in Go but is ignored here', async () => {
+slow('one alive without versions breaks all push/pulls in Go but is ignored here', async () => {
   const go = new GoVersions();
   const normal = [1, 5, 2, 0, 0, 0];
   go.alive(normal);

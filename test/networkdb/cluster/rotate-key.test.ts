@@ -1,5 +1,4 @@
 import assert from 'node:assert/strict';
-import { test } from 'node:test';
 
 import { simulate } from '../../../src/simulator/index.ts';
 import { slow } from '../../support/slow.ts';
@@ -16,7 +15,7 @@ slow('a rotation names the members behind a partition as missing', async () => {
   });
 });
 
-test('a rotation does not miss a member that has left or was replaced', async () => {
+slow('a rotation does not miss a member that has left or was replaced', async () => {
   await simulate({ nodes: 3, config }, async (world) => {
     const { db } = world.node('n1');
     world.node('n3').crash();

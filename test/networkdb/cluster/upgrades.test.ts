@@ -82,7 +82,7 @@ const attachment = wrapGossip(
   encodeNetworkEvent({ kind: 'join', time: 50, node: 'later', network: 'prod' }),
 );
 
-test('unknown feature bits are ignored: the node joins and tables keep working', async () => {
+slow('unknown feature bits are ignored: the node joins and tables keep working', async () => {
   const { cluster, a, b, tables, warnings } = await mixedCluster();
   const seen = decodeCapabilities(a.db.member('later')?.metadata ?? new Uint8Array(0));
   assert.equal(seen.features, ALL_FEATURES);
@@ -96,7 +96,7 @@ test('unknown feature bits are ignored: the node joins and tables keep working',
   await cluster.close();
 });
 
-test('message types from 16 up are counted and dropped without affecting other parts', async () => {
+slow('message types from 16 up are counted and dropped without affecting other parts', async () => {
   const { cluster, a, b, later, tables } = await mixedCluster();
   const { db } = a;
   const droppedTypes = (): number => db.stats().tables.counters['tables.dropped.type'] ?? 0;

@@ -124,7 +124,7 @@ test('a paused lane waits as long as it takes, shows in the stats and delays no 
   assert.deepEqual([numbersOn(b, 'x'), a.lost], [[0, 1], []]);
 });
 
-test('a source is asked only as far as its lane has credit', async () => {
+slow('a source is asked only as far as its lane has credit', async () => {
   const [wires, a, b] = pair();
   wires.maxDelayMs = 20;
   let [taken, acknowledged, mostAhead] = [0, 0, 0];

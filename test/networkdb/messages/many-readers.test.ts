@@ -122,7 +122,7 @@ slow('readers keep up with steady changes on a busy host, and a later burst gets
   }),
 );
 
-test('stop() lets listeners get their backlog before its callback closes them', () =>
+slow('stop() lets listeners get their backlog before its callback closes them', () =>
   withPair(async (a, _b, world) => {
     const [table, calls] = [a.table('t', json()), countCalls(a)];
     const all = upTo(100).map(() => table.subscribe(calls.add, { local: true }));
@@ -130,7 +130,8 @@ test('stop() lets listeners get their backlog before its callback closes them', 
     await new Promise<void>((go) => a.node.clock.afterPendingInput(go));
     await world.node('n1').db.stop(() => all.forEach((each) => each.close()));
     assert.equal(calls.total, 4_000);
-  }));
+  }),
+);
 
 slow('stop() lets listeners get what has arrived while they can still write', () =>
   withPair(async (a, _b, world) => {
@@ -228,22 +229,25 @@ test('a table subscription that ends early is ready', () =>
   }));
 
 for (const pauseMs of [0, 5]) {
-  test(`the budget starts over in each turn, so listeners that close a turn later miss nothing, with pauses of ${pauseMs} ms`, async () => {
-    await using db = await NetworkDB.create({ bindAddress: '127.0.0.1', bindPort: 0 });
-    const channel = (await db.joinNetwork('n')).channel('c', json());
-    const sizes = [100, 1_000, 600, 600];
-    const heard = sizes.map(() => 0);
-    const rooms = sizes.map((size, room) =>
-      upTo(size).map(() =>
-        channel.subscribe(() => (heard[room]! += 1), { topics: [`${room}`], local: true }),
-      ),
-    );
-    for (const [room, listeners] of rooms.entries()) {
-      if (pauseMs > 0) await new Promise((resolve) => setTimeout(resolve, pauseMs));
-      await channel.publish('last', { topics: [`${room}`] });
-      await new Promise((resolve) => setImmediate(resolve));
-      for (const listener of listeners) listener.close();
-    }
-    assert.deepEqual(heard, sizes);
-  });
+  slow(
+    `the budget starts over in each turn, so listeners that close a turn later miss nothing, with pauses of ${pauseMs} ms`,
+    async () => {
+      await using db = await NetworkDB.create({ bindAddress: '127.0.0.1', bindPort: 0 });
+      const channel = (await db.joinNetwork('n')).channel('c', json());
+      const sizes = [100, 1_000, 600, 600];
+      const heard = sizes.map(() => 0);
+      const rooms = sizes.map((size, room) =>
+        upTo(size).map(() =>
+          channel.subscribe(() => (heard[room]! += 1), { topics: [`${room}`], local: true }),
+        ),
+      );
+      for (const [room, listeners] of rooms.entries()) {
+        if (pauseMs > 0) await new Promise((resolve) => setTimeout(resolve, pauseMs));
+        await channel.publish('last', { topics: [`${room}`] });
+        await new Promise((resolve) => setImmediate(resolve));
+        for (const listener of listeners) listener.close();
+      }
+      assert.deepEqual(heard, sizes);
+    },
+  );
 }

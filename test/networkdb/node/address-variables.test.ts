@@ -8,6 +8,7 @@ import { planCluster } from '../../../src/networkdb/node/one-call/cluster-option
 import { readClusterEnvironment } from '../../../src/networkdb/node/one-call/environment.ts';
 import type { SimProcess, World } from '../../../src/simulator/index.ts';
 import { simulate } from '../../../src/simulator/index.ts';
+import { slow } from '../../support/slow.ts';
 
 const CLUSTER_KEYS = 'ab'.repeat(32);
 const HOST = '10.1.0.1';
@@ -44,28 +45,31 @@ test('workers take the ports of NETWORKDB_PORTS, find each other there, and are 
   });
 });
 
-test('NETWORKDB_ADVERTISE takes an address of either family or a name, with or without a port', async (t) => {
-  useEnvironment(t, { CLUSTER_KEYS });
-  await simulate({ seed: 1 }, async (world) => {
-    world.names.set('both.example', ['fd00::9', '10.9.0.9']);
-    world.names.set('all.example', ['10.1.0.2', HOST]);
-    for (const [value, expected] of [
-      [' 10.9.0.1 ', '10.9.0.1 7946'],
-      ['10.9.0.1:9100', '10.9.0.1 9100'],
-      ['FD00:0::5', 'fd00::5 7946'],
-      ['[fd00::5]', 'fd00::5 7946'],
-      ['[fd00::5]:9100', 'fd00::5 9100'],
-      ['both.example:9100', '10.9.0.9 9100'],
-      ['all.example', `${HOST} 7946`],
-      ['"10.9.0.1:9100" # mapped', '10.9.0.1 9100'],
-      ['""', `${HOST} 7946`],
-      ['', `${HOST} 7946`],
-    ]) {
-      process.env['NETWORKDB_ADVERTISE'] = value;
-      assert.equal(await advertisedBy(world), expected, value);
-    }
-  });
-});
+slow(
+  'NETWORKDB_ADVERTISE takes an address of either family or a name, with or without a port',
+  async (t) => {
+    useEnvironment(t, { CLUSTER_KEYS });
+    await simulate({ seed: 1 }, async (world) => {
+      world.names.set('both.example', ['fd00::9', '10.9.0.9']);
+      world.names.set('all.example', ['10.1.0.2', HOST]);
+      for (const [value, expected] of [
+        [' 10.9.0.1 ', '10.9.0.1 7946'],
+        ['10.9.0.1:9100', '10.9.0.1 9100'],
+        ['FD00:0::5', 'fd00::5 7946'],
+        ['[fd00::5]', 'fd00::5 7946'],
+        ['[fd00::5]:9100', 'fd00::5 9100'],
+        ['both.example:9100', '10.9.0.9 9100'],
+        ['all.example', `${HOST} 7946`],
+        ['"10.9.0.1:9100" # mapped', '10.9.0.1 9100'],
+        ['""', `${HOST} 7946`],
+        ['', `${HOST} 7946`],
+      ]) {
+        process.env['NETWORKDB_ADVERTISE'] = value;
+        assert.equal(await advertisedBy(world), expected, value);
+      }
+    });
+  },
+);
 
 test('behind a mapped port a member binds the one port of NETWORKDB_PORTS', (t) => {
   useEnvironment(t, { CLUSTER_KEYS, NETWORKDB_PORTS: '8100', NETWORKDB_ADVERTISE: '10.9.0.1:91' });

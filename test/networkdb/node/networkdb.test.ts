@@ -306,7 +306,7 @@ test('two processes with the same name are reported and do not fight over entrie
   await cluster.close();
 });
 
-void test('nodes that leave at the same moment do not wait for one another', async () => {
+void slow('nodes that leave at the same moment do not wait for one another', async () => {
   const cluster = new Cluster();
   const { nodes } = await servicesOf(cluster, 4);
   const start = cluster.clock.now();

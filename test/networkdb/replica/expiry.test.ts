@@ -8,7 +8,7 @@ import fc from 'fast-check';
 import { utf8 } from '../../../src/index.ts';
 import { DeadlineQueue } from '../../../src/networkdb/store/deadlines.ts';
 import { MemoryFiles, simulate } from '../../../src/simulator/index.ts';
-import { firstOrAll, slow } from '../../support/slow.ts';
+import { slow } from '../../support/slow.ts';
 import { LIFETIMES, open, openAll, PATH, tables, total } from './expiring-tables.ts';
 
 for (const lifetime of LIFETIMES) {
@@ -81,7 +81,7 @@ for (const lifetime of LIFETIMES) {
 slow(
   "an owner's expiring entries go with it, and lasting ones end on time without their writer",
   async () => {
-    for (const end of firstOrAll(['crash', 'stop', 'leave'])) {
+    for (const end of ['crash', 'stop', 'leave'] as const) {
       await simulate({ nodes: 2, checks: true }, async (world) => {
         const [lasting, seen] = await openAll(world, { ttlMs: 60_000 });
         const [owned, seenOwned] = world.nodes.map(({ db }) =>

@@ -93,7 +93,7 @@ slow('members whose overload has ended confirm writes at once, and go quiet', as
   );
 });
 
-test('polls open no connections beside the dial of a link', async () => {
+slow('polls open no connections beside the dial of a link', async () => {
   await withMembers(3, async (world, [a, b, c]) => {
     for (const { node } of [a, b]) world.cut(node, c.node, 'both', 'streams');
     fill(a.table, 3);

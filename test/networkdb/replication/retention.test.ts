@@ -6,7 +6,7 @@ import { DEFAULT_TABLES_OPTIONS } from '../../../src/networkdb/index.ts';
 import type { TableContext } from '../../../src/networkdb/replica/context.ts';
 import { VirtualClock } from '../../../src/simulator/index.ts';
 import { idleEngine } from '../../../testkit/peers/fake-membership.ts';
-import { firstOrAll } from '../../support/slow.ts';
+import { slow } from '../../support/slow.ts';
 
 /*
  * Retention of departed nodes and networks, measured in reaper ticks.
@@ -28,8 +28,8 @@ function setUp(): { state: TableContext; tickFor: (ms: number) => void } {
   return { state, tickFor };
 }
 
-test('a failed or left node and its attachments are reaped after a day', () => {
-  for (const how of firstOrAll(['fail', 'depart'])) {
+slow('a failed or left node and its attachments are reaped after a day', () => {
+  for (const how of ['fail', 'depart'] as const) {
     const { state, tickFor } = setUp();
     state.replica.attach('a', 'n', 1);
     const record = state.nodes.get('a');
@@ -46,7 +46,7 @@ test('a failed or left node and its attachments are reaped after a day', () => {
   }
 });
 
-test('node retention counts from the latest failure', () => {
+slow('node retention counts from the latest failure', () => {
   const { state, tickFor } = setUp();
   const record = state.nodes.get('a');
   assert.ok(record);

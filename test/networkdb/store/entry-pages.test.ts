@@ -12,6 +12,7 @@ import {
 import { StoredEntry, OwnerGroup, Tombstone } from '../../../src/networkdb/store/entry.ts';
 import { addChecksum, hashOf, emptyChecksum } from '../../../src/networkdb/store/checksums.ts';
 import { randomBelow, SeededRandom } from '../../../src/runtime/index.ts';
+import { slow } from '../../support/slow.ts';
 
 const group = new OwnerGroup(asKeyspace('n'), 'a', 'present');
 
@@ -29,7 +30,7 @@ function assertHolds(pages: EntryPages<StoredEntry>, expected: ReadonlySet<Store
   assert.deepEqual(new Set(pages), expected);
 }
 
-test('pages track added and deleted entries and the checksum of every range', () => {
+slow('pages track added and deleted entries and the checksum of every range', () => {
   const random = new SeededRandom(3);
   const pages = new EntryPages<StoredEntry>();
   const held = new Set<StoredEntry>();

@@ -1,5 +1,4 @@
 import assert from 'node:assert/strict';
-import { test } from 'node:test';
 
 import type { Keyed } from '../../../src/networkdb/store/hash-index.ts';
 import { HashIndex, hashOfKey } from '../../../src/networkdb/store/hash-index.ts';
@@ -42,7 +41,7 @@ function collidingKeys(): string[] {
   return keys;
 }
 
-test('the index agrees with a Map while it grows, divides into shards and shrinks', () => {
+slow('the index agrees with a Map while it grows, divides into shards and shrinks', () => {
   for (const length of [3, 6, 12, 100, 5_000])
     compareWithMap(Array.from({ length }, (_, at) => `${at % 2 === 0 ? 'user' : '用户'}-${at}`));
 });

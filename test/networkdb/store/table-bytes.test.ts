@@ -10,7 +10,7 @@ import { slow } from '../../support/slow.ts';
 
 const FULL = { code: 'ERR_TABLES_FULL' };
 
-test('every member counts the bytes of keys and values by table, until they end', async () => {
+slow('every member counts the bytes of keys and values by table, until they end', async () => {
   await simulate({ seed: 1, nodes: 2 }, async (world) => {
     const [a, b] = world.nodes.map(({ db }) => db);
     assert.ok(a && b);

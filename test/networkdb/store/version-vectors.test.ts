@@ -7,6 +7,7 @@ import { SerialRanges } from '../../../src/networkdb/store/serial-ranges.ts';
 import { keyspaceOf } from '../../../src/networkdb/store/keyspaces.ts';
 import { hashOf } from '../../../src/networkdb/store/checksums.ts';
 import { randomBelow, SeededRandom } from '../../../src/runtime/index.ts';
+import { slow } from '../../support/slow.ts';
 
 const keyspace = keyspaceOf('n', 'network');
 
@@ -58,7 +59,7 @@ test('at the limit of ranges, the table with the most loses its shortest, and do
   );
 });
 
-test('a memory that does not fit is no reason to ask for it again', () => {
+slow('a memory that does not fit is no reason to ask for it again', () => {
   const versionVectors = new VersionVectors();
   const adopt = (from: number): boolean => {
     const serials = Array.from({ length: MAX_SERIAL_RANGES }, (_, at) => from + 2 * at);
@@ -69,7 +70,7 @@ test('a memory that does not fit is no reason to ask for it again', () => {
   assert.ok(rangesIn(versionVectors) <= MAX_SERIAL_RANGES);
 });
 
-test('ever new table names do not grow the memory past its limit', () => {
+slow('ever new table names do not grow the memory past its limit', () => {
   const versionVectors = new VersionVectors();
   for (let at = 0; at < 2 * MAX_SERIAL_RANGES; at += 1)
     versionVectors.noteEvicted({ keyspace, table: `t${at}` }, 1);

@@ -217,7 +217,7 @@ slow('repeating a delete does not undo a later write that was made out of reach'
   });
 });
 
-test('a member that has refused entries does not take them for deleted', async () => {
+slow('a member that has refused entries does not take them for deleted', async () => {
   await simulate({ nodes: 0 }, async (world) => {
     const source = await start(world);
     for (const key of ['a', 'b', 'c', 'd']) source.flags.set(key, 'x');
@@ -243,7 +243,7 @@ test('a new member does not doubt the entries of a first sync that evicts tombst
   });
 });
 
-test('a member whose first sync broke off does not take the rest for deleted', async () => {
+slow('a member whose first sync broke off does not take the rest for deleted', async () => {
   await simulate({ nodes: 0 }, async (world) => {
     const source = await start(world);
     for (let at = 0; at < 8; at += 1) source.flags.set(`large-${at}`, 'x'.repeat(100_000));
@@ -260,7 +260,7 @@ test('a member whose first sync broke off does not take the rest for deleted', a
   });
 });
 
-test('entries that a wrong date has ended are not taken for deleted after a restart', async () => {
+slow('entries that a wrong date has ended are not taken for deleted after a restart', async () => {
   await simulate({ nodes: 0 }, async (world) => {
     const files = new MemoryFiles();
     const [right, wrong] = [await start(world), await start(world, { files })];

@@ -4,6 +4,7 @@ import { test } from 'node:test';
 import type { TableOptions } from '../../../src/index.ts';
 import { utf8 } from '../../../src/index.ts';
 import { simulate } from '../../../src/simulator/index.ts';
+import { slow } from '../../support/slow.ts';
 
 /** Two members open an empty table at once, and the first writes. Returns the warnings of each. */
 async function warningsOf(...kinds: readonly TableOptions[]): Promise<readonly string[][]> {
@@ -22,17 +23,20 @@ async function warningsOf(...kinds: readonly TableOptions[]): Promise<readonly s
   return value;
 }
 
-test('a member is warned of entries that it cannot see because it opened the table as another kind', async () => {
-  const [writer, reader] = await warningsOf({ lifetime: 'network' }, {});
-  assert.deepEqual(writer, []);
-  assert.equal(reader?.length, 1);
-  assert.match(
-    reader[0]!,
-    /^WARN_TABLE_LIFETIME: .*prod\/flags with the lifetime 'owner'.*'network'/,
-  );
-  const [, withoutTtl] = await warningsOf({ ttlMs: 60_000 }, {});
-  assert.match(withoutTtl![0]!, /'owner' and no ttlMs.*'owner' and ttlMs/);
-});
+slow(
+  'a member is warned of entries that it cannot see because it opened the table as another kind',
+  async () => {
+    const [writer, reader] = await warningsOf({ lifetime: 'network' }, {});
+    assert.deepEqual(writer, []);
+    assert.equal(reader?.length, 1);
+    assert.match(
+      reader[0]!,
+      /^WARN_TABLE_LIFETIME: .*prod\/flags with the lifetime 'owner'.*'network'/,
+    );
+    const [, withoutTtl] = await warningsOf({ ttlMs: 60_000 }, {});
+    assert.match(withoutTtl![0]!, /'owner' and no ttlMs.*'owner' and ttlMs/);
+  },
+);
 
 test('members that open a table alike are not warned', async () => {
   assert.deepEqual(await warningsOf({ ttlMs: 60_000 }, { ttlMs: 30_000 }), [[], []]);

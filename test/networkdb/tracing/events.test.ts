@@ -9,7 +9,7 @@ import { withThree } from '../../support/networks.ts';
 import { slow } from '../../support/slow.ts';
 import { carryHeaders, listen } from './tracer.ts';
 
-test('each operation publishes the events of a TracingChannel, and ends with asyncEnd', (t) =>
+slow('each operation publishes the events of a TracingChannel, and ends with asyncEnd', (t) =>
   withThree(async ([a, b], world) => {
     const events = new Map<object, string>();
     for (const name of ['call', 'handle', 'publish', 'deliver', 'flush'] as const) {
@@ -45,7 +45,8 @@ test('each operation publishes the events of a TracingChannel, and ends with asy
       headers: {},
       result: 1,
     });
-  }));
+  }),
+);
 
 test('each message and request arrives with its own headers, or with none', (t) =>
   withThree(async ([a, b], world) => {
@@ -78,7 +79,7 @@ test('each message and request arrives with its own headers, or with none', (t) 
     assert.deepEqual(heard, [ids, ids, ids]);
   }));
 
-test('headers beyond 10 KiB lose their longest fields, and the request still arrives', (t) =>
+slow('headers beyond 10 KiB lose their longest fields, and the request still arrives', (t) =>
   withThree(async ([a, b], world) => {
     const tracer = carryHeaders(t);
     b.service('s', json()).serve(() => Object.keys(tracer.received));
@@ -88,7 +89,8 @@ test('headers beyond 10 KiB lose their longest fields, and the request still arr
     };
     assert.deepEqual([await arriving(10_241), await arriving(10_240)], [['id'], ['id', 'b']]);
     assert.equal(world.node('n1').db.stats().tables.counters['links.droppedHeaders'], 1);
-  }));
+  }),
+);
 
 slow(
   'a request and a message that wait for serve() and subscribe() after a join keep their headers',

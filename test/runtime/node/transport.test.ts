@@ -189,7 +189,7 @@ describe("Node's transport", () => {
     },
   );
 
-  it(
+  slow(
     'counts the streams that it refused and the packets it could not send',
     notUnderWine('resets'),
     async (t) => {

@@ -122,7 +122,7 @@ test('small packets excuse a member without TCP only if it needs a repair', () =
   }
 });
 
-test('the seeds that CI runs have every sickness, beside a quiet core and a busy one', () => {
+slow('the seeds that CI runs have every sickness, beside a quiet core and a busy one', () => {
   const pairs = Array.from({ length: 40 }, (_, at) => {
     const { busy, sick } = planOf(at + 1, LIVENESS).settings.liveness!;
     return sick.map(({ kind }) => `${kind} ${busy === null}`);

@@ -204,7 +204,7 @@ slow(
   },
 );
 
-test('prune deletes only in the tables of the file, and expired entries stay out', async () => {
+slow('prune deletes only in the tables of the file, and expired entries stay out', async () => {
   const shop = await Shop.of(1);
   await shop.run(['import', 'backup'], { input: SAMPLE });
   const expired = { network: 'shop', table: 'old', key: 'a', value: '1', expiresAt: 1 };

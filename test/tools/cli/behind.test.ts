@@ -1,5 +1,4 @@
 import assert from 'node:assert/strict';
-import { test } from 'node:test';
 
 import { FIRST_LINE, LAST_LINE } from '../../../src/tools/cli/export-format.ts';
 import { json } from '../../../src/index.ts';
@@ -57,16 +56,19 @@ slow('export holds the newest version of each key that any member has', async ()
   await shop.close();
 });
 
-test('a full export fails if a member does not answer, since it may be alone on a network', async () => {
-  const shop = await Shop.of(2);
-  shop.flags(1).set('a', 1);
-  const hosts = shop.dbs.map(({ host }) => host);
-  shop.network.dropDial = (from, to) => !hosts.includes(from) && to.host === hosts[1];
-  const { exitCode, told } = await shop.run(['export']);
-  assert.deepEqual([exitCode, (await shop.run(['export', 'shop'])).exitCode], [1, 0]);
-  assert.match(told.join(), /may be incomplete: d2 did not answer/);
-  await shop.close();
-});
+slow(
+  'a full export fails if a member does not answer, since it may be alone on a network',
+  async () => {
+    const shop = await Shop.of(2);
+    shop.flags(1).set('a', 1);
+    const hosts = shop.dbs.map(({ host }) => host);
+    shop.network.dropDial = (from, to) => !hosts.includes(from) && to.host === hosts[1];
+    const { exitCode, told } = await shop.run(['export']);
+    assert.deepEqual([exitCode, (await shop.run(['export', 'shop'])).exitCode], [1, 0]);
+    assert.match(told.join(), /may be incomplete: d2 did not answer/);
+    await shop.close();
+  },
+);
 
 slow('import restores and prunes what the acting member has not heard of', async () => {
   const shop = await withD1Behind();
@@ -93,7 +95,7 @@ slow('set and delete beat what the acting member has not heard of', async () => 
   }
 });
 
-test('prune deletes a key whose line has expired', async () => {
+slow('prune deletes a key whose line has expired', async () => {
   const shop = await Shop.of(1);
   const bans = shop
     .node(1)
@@ -138,7 +140,7 @@ slow('no change or backup counts as complete while members are cut off', async (
   await shop.close();
 });
 
-test('rotate-key works beside a member that has crashed, and names it', async () => {
+slow('rotate-key works beside a member that has crashed, and names it', async () => {
   const shop = await Shop.of(2);
   await shop.kill(2);
   await shop.sleep(40_000);

@@ -60,7 +60,7 @@ slow('with UDP blocked between two of five members, reach and doctor name the pa
   await cluster.close();
 });
 
-test('reach reports a small path MTU and one-way TCP', async () => {
+slow('reach reports a small path MTU and one-way TCP', async () => {
   const cluster = new Cluster();
   await cluster.spawnJoinedDbs(3, { encryption });
   cluster.network.dropPacket = (from, to, bytes) =>
@@ -123,20 +123,23 @@ slow('five staged faults are found, each with its fix', async () => {
   await cluster.close();
 });
 
-test('doctor pings Go members from this machine, and reach explains why it cannot probe them', async () => {
-  const group = new MemberCluster();
-  await group.spawnJoined(3, { wire: 'memberlist' });
-  const healthy = await runCommand(group, ['doctor', '-s', '10.0.0.1']);
-  assert.match(healthy.output, /^3 members, 0 of them answered queries: nothing is wrong/);
-  group.network.dropPacket = (_from, to) => to.host === '10.0.0.2';
-  const { output, exitCode } = await runCommand(group, ['doctor', '-s', '10.0.0.1']);
-  assert.match(output, /n2 at \S+ does not answer UDP pings from this machine/);
-  assert.equal(exitCode, 1);
-  const reach = await runCommand(group, ['reach', '-s', '10.0.0.1']);
-  assert.equal(reach.exitCode, 3);
-  assert.match(reach.told[0] ?? '', /no member can test its connections/);
-  await group.close();
-});
+slow(
+  'doctor pings Go members from this machine, and reach explains why it cannot probe them',
+  async () => {
+    const group = new MemberCluster();
+    await group.spawnJoined(3, { wire: 'memberlist' });
+    const healthy = await runCommand(group, ['doctor', '-s', '10.0.0.1']);
+    assert.match(healthy.output, /^3 members, 0 of them answered queries: nothing is wrong/);
+    group.network.dropPacket = (_from, to) => to.host === '10.0.0.2';
+    const { output, exitCode } = await runCommand(group, ['doctor', '-s', '10.0.0.1']);
+    assert.match(output, /n2 at \S+ does not answer UDP pings from this machine/);
+    assert.equal(exitCode, 1);
+    const reach = await runCommand(group, ['reach', '-s', '10.0.0.1']);
+    assert.equal(reach.exitCode, 3);
+    assert.match(reach.told[0] ?? '', /no member can test its connections/);
+    await group.close();
+  },
+);
 
 test('at most 50 members are probed, from every group, and the command says so', () => {
   const names = Array.from({ length: 60 }, (_, at) => `m${at + 10}`);

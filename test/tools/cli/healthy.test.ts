@@ -1,12 +1,12 @@
 // What must not make a cluster look sick.
 import assert from 'node:assert/strict';
-import { test } from 'node:test';
 
 import type { JoinClusterOptions, JoinedCluster } from '../../../src/index.ts';
 import { joinCluster, json, utf8 } from '../../../src/index.ts';
 import type { SimProcess, World } from '../../../src/simulator/index.ts';
 import { simulate } from '../../../src/simulator/index.ts';
 import { startCommand } from '../../support/command.ts';
+import { slow } from '../../support/slow.ts';
 
 const host = '127.0.0.1';
 
@@ -21,7 +21,7 @@ async function start(
   return joinCluster(name, { runtime, bindAddress: host, allowUnencrypted: true, ...options });
 }
 
-test("one project's status raises nothing in the other projects of its machine", async () => {
+slow("one project's status raises nothing in the other projects of its machine", async () => {
   await simulate({ seed: 1, checks: false }, async (world) => {
     const all = [
       await start(world, 'blog', { encryption: { keys: ['ab'.repeat(32)] } }),
@@ -39,7 +39,7 @@ test("one project's status raises nothing in the other projects of its machine",
   });
 });
 
-test('status shows unreadable values as notes, and no number of them hides a fault', async () => {
+slow('status shows unreadable values as notes, and no number of them hides a fault', async () => {
   await simulate({ seed: 1 }, async (world) => {
     const { db, network } = await start(world, 'shop');
     const misread = (name: string): void => {

@@ -17,7 +17,7 @@ async function shopWithJoiner(): Promise<Shop> {
   return shop;
 }
 
-test('a backup, a change or a comparison is incomplete while no member is ready', async () => {
+slow('a backup, a change or a comparison is incomplete while no member is ready', async () => {
   const shop = await shopWithJoiner();
   for (const args of [
     ['export'],

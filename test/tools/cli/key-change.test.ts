@@ -81,7 +81,7 @@ test('keys advises no further change while a rotated key encrypts', async () => 
   assert.match(output, /^next: nothing, no change of key is under way/m);
 });
 
-test('keys exits with 1 and names a member that is silent, also after it has failed', async () => {
+slow('keys exits with 1 and names a member that is silent, also after it has failed', async () => {
   const shop = await Shop.of(2);
   await shop.kill(2);
   for (const waitMs of [0, 30_000]) {
@@ -189,16 +189,19 @@ test('rotate-key refuses while step 2 in a key file waits for a member', async (
   assert.equal(exitCode, 1);
 });
 
-test('keys and status find no fault if a member starts at step 1 of a rotated cluster', async () => {
-  const shop = await Shop.of(1);
-  await shop.settle(shop.node(1).db.rotateKey());
-  shop.node(1).db.keyring.add(NEW);
-  await shop.add({ encryption: { keys: [KEY, NEW] } });
-  assert.equal((await shop.run(['keys'])).exitCode, 0);
-  assert.doesNotMatch((await shop.run(['status'])).output, /different keys/);
-});
+slow(
+  'keys and status find no fault if a member starts at step 1 of a rotated cluster',
+  async () => {
+    const shop = await Shop.of(1);
+    await shop.settle(shop.node(1).db.rotateKey());
+    shop.node(1).db.keyring.add(NEW);
+    await shop.add({ encryption: { keys: [KEY, NEW] } });
+    assert.equal((await shop.run(['keys'])).exitCode, 0);
+    assert.doesNotMatch((await shop.run(['status'])).output, /different keys/);
+  },
+);
 
-test('keys does not advise waiting for a key that the members cannot give up', async () => {
+slow('keys does not advise waiting for a key that the members cannot give up', async () => {
   const shop = await Shop.of(1);
   await shop.settle(shop.node(1).db.rotateKey({ key: NEW, revoke: true }));
   const args = ['keys', '--seed', shop.node(1).host, '--key-file', '-'];
@@ -234,7 +237,7 @@ slow(
   },
 );
 
-test('keys shows both readings if restarted members cannot know which key is new', async () => {
+slow('keys shows both readings if restarted members cannot know which key is new', async () => {
   const shop = await Shop.of(1, { encryption: { keys: [KEY, NEW] } });
   await shop.settle(shop.node(1).db.rotateKey());
   await shop.add({ encryption: { keys: [NEW, KEY] } });
@@ -251,7 +254,7 @@ test('keys shows both readings if restarted members cannot know which key is new
   assert.match(whole.output, new RegExp(`^next, if ${NEW_NAME} is the new key: take step 3`, 'm'));
 });
 
-test('keys advises removing a revoked key that is back, until a member puts it first', async () => {
+slow('keys advises removing a revoked key that is back, until a member puts it first', async () => {
   const shop = await Shop.of(2, { encryption: { keys: [KEY, NEW] } });
   const keyrings = [1, 2].map((at) => shop.node(at).db.keyring);
   for (const keyring of keyrings) keyring.use(NEW);

@@ -3,6 +3,7 @@ import { test } from 'node:test';
 
 import { Cluster } from '../../../testkit/cluster.ts';
 import { runCommand } from '../../support/command.ts';
+import { slow } from '../../support/slow.ts';
 
 /*
  * `--key-file` with the environment files that services have.
@@ -12,7 +13,7 @@ const KEY = Buffer.alloc(32, 0xfb).toString('base64');
 const FOREIGN = '5e'.repeat(32);
 const MEMBERS = ['members', '--seed', '10.1.0.1', '--key-file', '-'];
 
-test('the key is found in an ordinary environment file', async () => {
+slow('the key is found in an ordinary environment file', async () => {
   const cluster = new Cluster();
   await cluster.spawnDb({ encryption: { keys: [KEY] } });
   const pem = `TLS_KEY="-----BEGIN PRIVATE KEY-----\n${FOREIGN}\n-----END PRIVATE KEY-----"`;

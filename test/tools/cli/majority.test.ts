@@ -1,5 +1,4 @@
 import assert from 'node:assert/strict';
-import { test } from 'node:test';
 
 import { metricsText } from '../../../src/tools/diagnostics/metrics.ts';
 import type { FlushOptions, FlushResult } from '../../../src/index.ts';
@@ -61,7 +60,7 @@ slow(
   },
 );
 
-test('a flush that times out names the members that have not confirmed', async () => {
+slow('a flush that times out names the members that have not confirmed', async () => {
   const shop = await Shop.of(3);
   shop.split(1);
   const expected = [

@@ -58,7 +58,7 @@ slow('members report their status, and the command does not join the cluster', a
   await cluster.close();
 });
 
-test('an unreachable member is listed with its accusers, and the exit code is 1', async () => {
+slow('an unreachable member is listed with its accusers, and the exit code is 1', async () => {
   const cluster = new Cluster();
   const nodes = await cluster.spawnJoinedDbs(4, { encryption });
   const lost = nodes[3];

@@ -1,5 +1,4 @@
 import assert from 'node:assert/strict';
-import { test } from 'node:test';
 
 import type { NetworkDB, Table } from '../../../src/networkdb/index.ts';
 import { utf8 } from '../../../src/networkdb/index.ts';
@@ -140,7 +139,7 @@ slow('tables names the keys that differ in every network', async () => {
   await cluster.close();
 });
 
-test('cron lists the tasks of over a thousand networks', async () => {
+slow('cron lists the tasks of over a thousand networks', async () => {
   const { cluster, dbs } = await start(1);
   const rows = Array.from({ length: 1_200 }, (_, at) => ({
     kind: 'task',

@@ -7,6 +7,7 @@ import { readOptions } from '../../../src/tools/cli/options.ts';
 import { splitSeeds } from '../../../src/coordination/discovery/index.ts';
 import { readableSeeds } from '../../../src/coordination/discovery/written-seeds.ts';
 import { Shop } from '../../support/shop.ts';
+import { slow } from '../../support/slow.ts';
 
 test('--json escapes what a terminal would act on, and still parses to the same text', async () => {
   const shop = await Shop.of(1);
@@ -31,22 +32,25 @@ test('in a pipe, a long cell is whole and pads no other row', () => {
   assert.equal(text, `A   B\nab  ab\n${long}  ${long}\n`);
 });
 
-test('a backup in any order is imported, and a repeated key is found far from the first', async () => {
-  const shop = await Shop.of(1);
-  const line = (table: string, key: string) => ({ network: 'shop', table, key, value: '1' });
-  const fileOf = (...entries: object[]): string =>
-    [{ format: 'networkdb-export', version: 1 }, ...entries, { end: true }]
-      .map((one) => JSON.stringify(one))
-      .join('\n');
-  const lines = [line('z', 'b'), line('flags', 'c'), line('z', 'a'), line('flags', 'a')];
-  const repeated = await shop.run(['import', 'f'], { input: fileOf(...lines, line('z', 'b')) });
-  assert.match(repeated.told.join(), /line 6: line 2 has the same key/);
-  shop.flags(1).set('b', 1);
-  const { output } = await shop.run(['import', 'f', '--prune'], { input: fileOf(...lines) });
-  assert.match(output, /4 created, 0 updated, 1 deleted/);
-  assert.deepEqual([...shop.flags(1).keys()], ['a', 'c']);
-  await shop.close();
-});
+slow(
+  'a backup in any order is imported, and a repeated key is found far from the first',
+  async () => {
+    const shop = await Shop.of(1);
+    const line = (table: string, key: string) => ({ network: 'shop', table, key, value: '1' });
+    const fileOf = (...entries: object[]): string =>
+      [{ format: 'networkdb-export', version: 1 }, ...entries, { end: true }]
+        .map((one) => JSON.stringify(one))
+        .join('\n');
+    const lines = [line('z', 'b'), line('flags', 'c'), line('z', 'a'), line('flags', 'a')];
+    const repeated = await shop.run(['import', 'f'], { input: fileOf(...lines, line('z', 'b')) });
+    assert.match(repeated.told.join(), /line 6: line 2 has the same key/);
+    shop.flags(1).set('b', 1);
+    const { output } = await shop.run(['import', 'f', '--prune'], { input: fileOf(...lines) });
+    assert.match(output, /4 created, 0 updated, 1 deleted/);
+    assert.deepEqual([...shop.flags(1).keys()], ['a', 'c']);
+    await shop.close();
+  },
+);
 
 test('seeds in quotes are read without them', () => {
   for (const list of ['"a:1,b:2"', "'a:1 b:2'\r", '"a:1", "b:2"', `'a:1'\n"b:2" # both`]) {

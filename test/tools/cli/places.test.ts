@@ -93,7 +93,7 @@ test('a key datagram on a stream is read once, however the stream is cut into pi
   }
 });
 
-test('a wrong key in a variable is called wrong, and not missing', async (t) => {
+slow('a wrong key in a variable is called wrong, and not missing', async (t) => {
   const shop = await Shop.of(2);
   setVariable(t, 'CLUSTER_KEYS', '09'.repeat(32));
   const { told } = await runCommand(shop, ['status', '--seed', shop.node(1).host]);
@@ -139,7 +139,7 @@ test('a server that echoes is not taken for a cluster without members', async ()
   assert.match((await status()).output, /1 member/);
 });
 
-test('doctor does not count a member that has left', async () => {
+slow('doctor does not count a member that has left', async () => {
   const shop = await Shop.of(3);
   await shop.settle(shop.node(3).db.stop());
   assert.match((await shop.run(['doctor'])).output, /^2 members, 2 of them answered/);
@@ -158,7 +158,7 @@ slow('through a port forward, faults of the other members are still found', asyn
   );
 });
 
-test('a member forwards nothing to an address that is no member, and nothing twice', async () => {
+slow('a member forwards nothing to an address that is no member, and nothing twice', async () => {
   const shop = await Shop.of(2);
   const { db, host } = shop.node(1);
   const ask = (call: object) =>

@@ -1,6 +1,5 @@
 // doctor calls a member's start without anybody's tables cured only when that member has met the seed that it missed.
 import assert from 'node:assert/strict';
-import { test } from 'node:test';
 
 import { every } from '../../../src/coordination/discovery/index.ts';
 import { KEY, Shop } from '../../support/shop.ts';
@@ -47,7 +46,7 @@ slow(
   },
 );
 
-test('a first start is OK once the machine that was off has come up', async () => {
+slow('a first start is OK once the machine that was off has come up', async () => {
   const shop = new Shop();
   await startCutOff(shop, 'ignore');
   shop.network.dropDial = () => false;
@@ -60,7 +59,7 @@ test('a first start is OK once the machine that was off has come up', async () =
   await shop.close();
 });
 
-test('nothing is cured while a member is still joining', async () => {
+slow('nothing is cured while a member is still joining', async () => {
   const shop = new Shop();
   await startCutOff(shop, 'wait');
   assert.equal(shop.node(1).db.stats().membership.counters['warnings.WARN_JOINING'], 1);

@@ -54,7 +54,7 @@ slow('large items in reverse order are merged without holding one of each run', 
   assert.ok(reads <= 10, `${reads} blocks were read for the first item`);
 });
 
-test('when the temporary file fails, the rest stays in memory, with one note', () => {
+slow('when the temporary file fails, the rest stays in memory, with one note', () => {
   const notes: string[] = [];
   let left = 3;
   const keep = (text: string): (() => string) => {

@@ -95,7 +95,7 @@ slow('an even split is found from one seed, with its cause and the keys that dif
   await shop.close();
 });
 
-test('seeds that never met are a split, and a seed with another key is named', async () => {
+slow('seeds that never met are a split, and a seed with another key is named', async () => {
   const shop = await Shop.of(2);
   await shop.spawnDb({ encryption: { keys: [KEY] } });
   await shop.spawnDb({ encryption: { keys: ['09'.repeat(32)] } });

@@ -111,7 +111,7 @@ slow(
   },
 );
 
-test('keys shows fingerprints and reports differences between members', async () => {
+slow('keys shows fingerprints and reports differences between members', async () => {
   const cluster = await shop();
   const same = await runCommand(cluster, ['keys', ...withKey], typed);
   assert.match(same.output, /^d1 +[0-9a-f]{8} +-$/m);
@@ -166,7 +166,7 @@ slow('rotate-key installs a new key, and the command still works with the old on
   await cluster.close();
 });
 
-test('rotate-key asks a member that it cannot reach through others', async () => {
+slow('rotate-key asks a member that it cannot reach through others', async () => {
   const cluster = await shop();
   const hosts = cluster.dbs.map(({ host }) => host);
   cluster.network.dropDial = (from, to) => !hosts.includes(from) && to.host === hosts[1];

@@ -98,58 +98,66 @@ slow('a suspect is listed first, with its accusers', async () => {
   });
 });
 
-test('page and JSON are for this machine and the listed hosts, metrics and readiness for all', async () => {
-  await withCluster((handler) => {
-    const far = { remoteAddress: '10.0.0.9' };
-    const host = (name: string): Partial<DiagnosticsRequest> => ({ headers: { host: name } });
-    for (const url of ['/', '/cluster.json', '/style.css', '/page.js', '/view.json']) {
-      assert.equal(get(handler, url).status, 200);
-      assert.equal(get(handler, url, { ...host('ops.EXAMPLE.com:80'), socket: far }).status, 200);
-      assert.equal(get(handler, url, host('[::1]:80')).status, 200);
-      assert.equal(get(handler, url, host('rebound.example')).status, 403);
-      assert.equal(get(handler, url, { headers: {} }).status, 403);
-      assert.equal(get(handler, url, { socket: far }).status, 403);
-      const proxied = { headers: { ...LOCAL.headers, 'x-forwarded-for': '10.0.0.9' } };
-      assert.equal(get(handler, url, proxied).status, 403);
-    }
-    for (const url of ['/ready', '/metrics']) {
-      const answered = get(handler, url, { ...host('rebound.example'), socket: far });
-      assert.equal(answered.status, 200);
-      assert.doesNotMatch(answered.body, /services|secret|shop/);
-    }
-    assert.match(get(handler, '/metrics').body, /^networkdb_table_bytes.*services/m);
-  });
-});
-
-test('a local proxy without forwarding headers passes the host check, and only authorize stops it', async () => {
-  await withCluster(async (open, _world, db) => {
-    assert.equal(get(open, '/cluster.json').status, 200);
-    const verdicts: Readonly<Record<string, () => unknown>> = {
-      yes: () => true,
-      later: async () => true,
-      no: () => false,
-      truthy: () => 'yes',
-      throws: () => assert.fail('secret'),
-    };
-    const handler = diagnostics(db, {
-      authorize: ({ headers }) => verdicts[String(headers['authorization'])]?.() as boolean,
+slow(
+  'page and JSON are for this machine and the listed hosts, metrics and readiness for all',
+  async () => {
+    await withCluster((handler) => {
+      const far = { remoteAddress: '10.0.0.9' };
+      const host = (name: string): Partial<DiagnosticsRequest> => ({ headers: { host: name } });
+      for (const url of ['/', '/cluster.json', '/style.css', '/page.js', '/view.json']) {
+        assert.equal(get(handler, url).status, 200);
+        assert.equal(get(handler, url, { ...host('ops.EXAMPLE.com:80'), socket: far }).status, 200);
+        assert.equal(get(handler, url, host('[::1]:80')).status, 200);
+        assert.equal(get(handler, url, host('rebound.example')).status, 403);
+        assert.equal(get(handler, url, { headers: {} }).status, 403);
+        assert.equal(get(handler, url, { socket: far }).status, 403);
+        const proxied = { headers: { ...LOCAL.headers, 'x-forwarded-for': '10.0.0.9' } };
+        assert.equal(get(handler, url, proxied).status, 403);
+      }
+      for (const url of ['/ready', '/metrics']) {
+        const answered = get(handler, url, { ...host('rebound.example'), socket: far });
+        assert.equal(answered.status, 200);
+        assert.doesNotMatch(answered.body, /services|secret|shop/);
+      }
+      assert.match(get(handler, '/metrics').body, /^networkdb_table_bytes.*services/m);
     });
-    const statusOf = (url: string, authorization: string, host = 'localhost'): Promise<number> =>
-      new Promise((resolve) => {
-        handler(
-          { method: 'GET', url, ...LOCAL, headers: { host, authorization } },
-          { writeHead: resolve, end: (body) => assert.doesNotMatch(body, /secret/) },
-        );
+  },
+);
+
+slow(
+  'a local proxy without forwarding headers passes the host check, and only authorize stops it',
+  async () => {
+    await withCluster(async (open, _world, db) => {
+      assert.equal(get(open, '/cluster.json').status, 200);
+      const verdicts: Readonly<Record<string, () => unknown>> = {
+        yes: () => true,
+        later: async () => true,
+        no: () => false,
+        truthy: () => 'yes',
+        throws: () => assert.fail('secret'),
+      };
+      const handler = diagnostics(db, {
+        authorize: ({ headers }) => verdicts[String(headers['authorization'])]?.() as boolean,
       });
-    for (const url of ['/', '/cluster.json']) {
-      const statuses = await Promise.all(Object.keys(verdicts).map((name) => statusOf(url, name)));
-      assert.deepEqual(statuses, [200, 200, 403, 403, 500]);
-      assert.equal(await statusOf(url, 'yes', 'rebound.example'), 403);
-    }
-    for (const url of ['/ready', '/metrics']) assert.equal(await statusOf(url, 'no'), 200);
-    assert.throws(() => diagnostics(db, { authorize: undefined } as never), isProblem);
-  });
-});
+      const statusOf = (url: string, authorization: string, host = 'localhost'): Promise<number> =>
+        new Promise((resolve) => {
+          handler(
+            { method: 'GET', url, ...LOCAL, headers: { host, authorization } },
+            { writeHead: resolve, end: (body) => assert.doesNotMatch(body, /secret/) },
+          );
+        });
+      for (const url of ['/', '/cluster.json']) {
+        const statuses = await Promise.all(
+          Object.keys(verdicts).map((name) => statusOf(url, name)),
+        );
+        assert.deepEqual(statuses, [200, 200, 403, 403, 500]);
+        assert.equal(await statusOf(url, 'yes', 'rebound.example'), 403);
+      }
+      for (const url of ['/ready', '/metrics']) assert.equal(await statusOf(url, 'no'), 200);
+      assert.throws(() => diagnostics(db, { authorize: undefined } as never), isProblem);
+    });
+  },
+);
 
 test('other methods, paths and options are refused with the reason', async () => {
   await withCluster((handler, _world, db) => {

@@ -19,7 +19,7 @@ function read(db: NetworkDB, name: string): Record<string, number> {
   );
 }
 
-test('calls and flushes are counted by outcome, and by duration', () =>
+slow('calls and flushes are counted by outcome, and by duration', () =>
   withThree(async ([a, b], world) => {
     const [caller, server] = [world.node('n1').db, world.node('n2').db];
     b.service('s', NUMBER).serve(async (request, { signal }) => {
@@ -70,7 +70,8 @@ test('calls and flushes are counted by outcome, and by duration', () =>
     assert.deepEqual(read(caller, 'flushes_total'), { ok: 1, timeout: 1 });
     const flushes = read(caller, 'flush_duration_seconds_bucket');
     assert.deepEqual([flushes['0.1'], flushes['0.25']], [1, 2]);
-  }));
+  }),
+);
 
 test('unreadable values are counted by name, and only a trusted scraper gets names', () =>
   withThree(async ([a], world) => {

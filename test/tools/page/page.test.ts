@@ -75,7 +75,7 @@ slow(
   },
 );
 
-test('viewers share one survey, and a page that nobody opens asks nothing', async () => {
+slow('viewers share one survey, and a page that nobody opens asks nothing', async () => {
   const shop = await Shop.of(2);
   const handler = diagnostics(shop.node(1).db);
   const asked = (): number =>

@@ -19,7 +19,7 @@ test('a member that counted as failed during a first message hears of it on retu
   });
 });
 
-test('after a cut, the first message to a member that gave up its link arrives', async () => {
+slow('after a cut, the first message to a member that gave up its link arrives', async () => {
   await simulate({ seed: 1, nodes: 3 }, async (world) => {
     const [a, b] = await talkers(world);
     await b!.channel.send('n1', 'before');
@@ -120,7 +120,7 @@ test('what arrives while a member joins is kept for its first watch, or reported
   });
 });
 
-test('a member that leaves while it joins reports the sends that it kept', async () => {
+slow('a member that leaves while it joins reports the sends that it kept', async () => {
   await simulate({ seed: 1, nodes: 3 }, async (world) => {
     const [a, b] = await Promise.all([talker(world.node('n1')), talker(world.node('n2'))]);
     const { db } = world.node('n3');

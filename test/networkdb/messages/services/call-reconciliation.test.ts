@@ -157,7 +157,7 @@ slow('a reply to a frozen caller arrives, or is reported as lost when it wakes',
   }
 });
 
-test('a cancellation lost in a cut still aborts its handler, and no other', async () => {
+slow('a cancellation lost in a cut still aborts its handler, and no other', async () => {
   await withPair(async (a, b, world) => {
     const aborted = serveUntilAborted(b);
     const caller = new AbortController();

@@ -69,7 +69,7 @@ test('a write from before the node joined the cluster reaches every member', () 
   for (const node of nodes) assert.deepEqual(view(node), { k: 'early' });
 });
 
-test('a write right after joining is not lost, even if it overtakes the join', () => {
+slow('a write right after joining is not lost, even if it overtakes the join', () => {
   const cluster = new FakeCluster({ tables: { bulkSyncIntervalMs: false } });
   const nodes = cluster.startOn('prod', ['a', 'b', 'c', 'd', 'e']);
   const late = cluster.start('late');
@@ -307,7 +307,7 @@ slow('a late joiner gets 5,000 entries in slices of at most 128', () => {
   }
 });
 
-test('a multi-chunk sync arrives completely before the join finishes', () => {
+slow('a multi-chunk sync arrives completely before the join finishes', () => {
   const cluster = new FakeCluster({ tables: { oversize: 'bulk-only' } });
   const a = cluster.start('a');
   a.engine.joinNetwork('prod');
@@ -491,7 +491,7 @@ test('stop cancels all timers, and later calls are rejected', () => {
   node.engine.stop();
 });
 
-test('the same seed gives the same run', () => {
+slow('the same seed gives the same run', () => {
   const run = (): string => {
     const cluster = new FakeCluster({ seed: 99, loss: 0.2 });
     const nodes = cluster.startOn('prod', ['a', 'b', 'c', 'd']);

@@ -139,7 +139,7 @@ for (const [nodes, blocked] of [
   [12, 12],
 ] as const) {
   const name = `a join, a drain and a leave settle within five probe intervals if ${blocked} of ${nodes} lack UDP`;
-  void (blocked > 4 ? slow : test)(name, async () => {
+  void (nodes > 4 ? slow : test)(name, async () => {
     await simulate({ seed: 1, nodes }, async (world) => {
       const [changing, ...others] = world.nodes as [SimNode, ...SimNode[]];
       for (const { db } of world.nodes) db.on('warning', () => undefined);

@@ -8,7 +8,7 @@ import type { SimProcess, World } from '../../../../src/simulator/index.ts';
 import { simulate } from '../../../../src/simulator/index.ts';
 import { loadRelease } from '../../../../testkit/released.ts';
 import { needs } from '../../../support/releases.ts';
-import { firstOrAll, slow } from '../../../support/slow.ts';
+import { slow } from '../../../support/slow.ts';
 import { hostOf } from './replicas.ts';
 
 const OPTIONS: NetworkDBOptions = {
@@ -156,20 +156,23 @@ slow(
   },
 );
 
-test('a crashed replica delays nobody if its port is closed or its host is no seed, and never another network', async () => {
-  for (const isHostOff of firstOrAll([false, true])) {
-    await simulate({ seed: 1 }, async (world) => {
-      const [old, shop] = await startBoth(world);
-      await (await start(world, 'shop', 4, [1, 2, 4])).network.ready();
-      if (isHostOff) world.partition([[hostOf(1)]]);
-      old.process.crash();
-      await world.until(() => shop.db.members().length === 2);
-      await (await shop.db.joinNetwork('tenant')).ready({ timeoutMs: 1_000 });
-      const next = await start(world, 'billing', 3, isHostOff ? [2, 3] : [1, 2, 3]);
-      await next.network.ready({ timeoutMs: 2_000 });
-    });
-  }
-});
+slow(
+  'a crashed replica delays nobody if its port is closed or its host is no seed, and never another network',
+  async () => {
+    for (const isHostOff of [false, true]) {
+      await simulate({ seed: 1 }, async (world) => {
+        const [old, shop] = await startBoth(world);
+        await (await start(world, 'shop', 4, [1, 2, 4])).network.ready();
+        if (isHostOff) world.partition([[hostOf(1)]]);
+        old.process.crash();
+        await world.until(() => shop.db.members().length === 2);
+        await (await shop.db.joinNetwork('tenant')).ready({ timeoutMs: 1_000 });
+        const next = await start(world, 'billing', 3, isHostOff ? [2, 3] : [1, 2, 3]);
+        await next.network.ready({ timeoutMs: 2_000 });
+      });
+    }
+  },
+);
 
 slow(
   "the dead hosts of another service do not outnumber a network's ready one, but its own do",

@@ -97,24 +97,27 @@ test('a refusal stays in the stats while rounds of attempts overlap, and goes wi
   });
 });
 
-test('a replica that started alone is joining again when it meets an older cluster, whatever the dates', async () => {
-  await simulate({ seed: 1 }, async (world) => {
-    const old = await startReplica(world, 1, []);
-    for (let at = 0; at < 200; at += 1) old.settings.set(`key-${at}`, `${Math.PI * at}`);
-    await world.sleep(10_000);
-    old.process.setDateOffset(180_000);
-    const young = await startReplica(world, 2, []);
-    const [ofOld, ofYoung] = [ownedBy(old.network), ownedBy(young.network)];
-    await world.sleep(2_000);
-    await young.db.join([hostOf(1)]);
-    assert.deepEqual([old.network.standing, young.network.standing], ['ready', 'joining']);
-    await young.network.ready();
-    assert.equal(young.settings.size, 200);
-    await world.sleep(1_000);
-    assert.deepEqual(ofYoung.changes.slice(0, 2), ['+64 -0', '+0 -64']);
-    assert.equal(ofOld.keys.size + ofYoung.keys.size, SHARDS.length);
-  });
-});
+slow(
+  'a replica that started alone is joining again when it meets an older cluster, whatever the dates',
+  async () => {
+    await simulate({ seed: 1 }, async (world) => {
+      const old = await startReplica(world, 1, []);
+      for (let at = 0; at < 200; at += 1) old.settings.set(`key-${at}`, `${Math.PI * at}`);
+      await world.sleep(10_000);
+      old.process.setDateOffset(180_000);
+      const young = await startReplica(world, 2, []);
+      const [ofOld, ofYoung] = [ownedBy(old.network), ownedBy(young.network)];
+      await world.sleep(2_000);
+      await young.db.join([hostOf(1)]);
+      assert.deepEqual([old.network.standing, young.network.standing], ['ready', 'joining']);
+      await young.network.ready();
+      assert.equal(young.settings.size, 200);
+      await world.sleep(1_000);
+      assert.deepEqual(ofYoung.changes.slice(0, 2), ['+64 -0', '+0 -64']);
+      assert.equal(ofOld.keys.size + ofYoung.keys.size, SHARDS.length);
+    });
+  },
+);
 
 test('the latest call of a task waits while its member is joining', async () => {
   await simulate({ seed: 1 }, async (world) => {

@@ -5,7 +5,7 @@ import type { Network } from '../../../../src/index.ts';
 import { utf8 } from '../../../../src/index.ts';
 import type { SimNode, World } from '../../../../src/simulator/index.ts';
 import { simulate } from '../../../../src/simulator/index.ts';
-import { firstOrAll, seedsUpTo, slow } from '../../../support/slow.ts';
+import { seedsUpTo, slow } from '../../../support/slow.ts';
 import { joinAll } from './replicas.ts';
 
 const flagsOf = (network: Network) => network.table('flags', utf8(), { lifetime: 'network' });
@@ -135,24 +135,27 @@ test('a flush waits for a member whose networks are unknown, until a third membe
   });
 });
 
-test('an ordinary join raises no question about networks and no report of lost messages', async () => {
-  await simulate({ nodes: 3 }, async (world) => {
-    const [, network] = await joinAll(world);
-    await world.sleep(1_000);
-    const asked = (): unknown[] =>
-      world.nodes
-        .slice(0, 3)
-        .map(({ db }) => db.stats().tables.counters['tables.attachments.asked']);
-    const [before, losses] = [asked(), [] as unknown[]];
-    world.node('n2').db.on('messagesLost', (loss) => losses.push(loss));
-    const joiner = await world.spawn();
-    await world.until(() => world.node('n2').db.members().length === 4);
-    await network!.channel('news', utf8()).publish('early');
-    await joiner.db.joinNetwork('prod');
-    await world.sleep(2_000);
-    assert.deepEqual([asked(), losses], [before, []]);
-  });
-});
+slow(
+  'an ordinary join raises no question about networks and no report of lost messages',
+  async () => {
+    await simulate({ nodes: 3 }, async (world) => {
+      const [, network] = await joinAll(world);
+      await world.sleep(1_000);
+      const asked = (): unknown[] =>
+        world.nodes
+          .slice(0, 3)
+          .map(({ db }) => db.stats().tables.counters['tables.attachments.asked']);
+      const [before, losses] = [asked(), [] as unknown[]];
+      world.node('n2').db.on('messagesLost', (loss) => losses.push(loss));
+      const joiner = await world.spawn();
+      await world.until(() => world.node('n2').db.members().length === 4);
+      await network!.channel('news', utf8()).publish('early');
+      await joiner.db.joinNetwork('prod');
+      await world.sleep(2_000);
+      assert.deepEqual([asked(), losses], [before, []]);
+    });
+  },
+);
 
 /** Cuts `n1` and `n2` off until the others count them as failed. @returns the tables, and what `n3` and `n4` see appear */
 async function partitioned(world: World, count = 2) {
@@ -226,28 +229,31 @@ test('a write that a returning owner has flushed can be read on its holders', as
   });
 });
 
-test('a member that wakes to join requests that were given up makes itself known to their senders', async () => {
-  for (const seed of firstOrAll([2, 4])) {
-    await simulate({ seed, nodes: 2 }, async (world) => {
-      const [first, frozen] = world.nodes as [SimNode, SimNode];
-      const [, network] = await joinAll(world);
-      const start = async (seeds: readonly SimNode[]): Promise<[SimNode, Network]> => {
-        const node = await world.spawn({ join: false });
-        await node.db.join(seeds.map(({ host }) => host));
-        return [node, await node.db.joinNetwork(network!.name)];
-      };
-      const wakesAt = world.now + 60_000;
-      frozen.pause(60_000);
-      await world.sleep(8_000);
-      const [second] = await start([first, frozen]);
-      // Nobody who stays remembers the frozen member, so nobody accuses it, and it has nothing to refute.
-      await first.stop();
-      await world.sleep(wakesAt - world.now - 22_000);
-      const [third, ofThird] = await start([second, frozen]);
-      const [fourth, ofFourth] = await start([second, third, frozen]);
-      await world.sleep(wakesAt - world.now + 1_000);
-      assert.ok(network!.peers().includes(fourth.name));
-      for (const each of [ofThird, ofFourth]) assert.ok(each.peers().includes(frozen.name));
-    });
-  }
-});
+slow(
+  'a member that wakes to join requests that were given up makes itself known to their senders',
+  async () => {
+    for (const seed of [2, 4]) {
+      await simulate({ seed, nodes: 2 }, async (world) => {
+        const [first, frozen] = world.nodes as [SimNode, SimNode];
+        const [, network] = await joinAll(world);
+        const start = async (seeds: readonly SimNode[]): Promise<[SimNode, Network]> => {
+          const node = await world.spawn({ join: false });
+          await node.db.join(seeds.map(({ host }) => host));
+          return [node, await node.db.joinNetwork(network!.name)];
+        };
+        const wakesAt = world.now + 60_000;
+        frozen.pause(60_000);
+        await world.sleep(8_000);
+        const [second] = await start([first, frozen]);
+        // Nobody who stays remembers the frozen member, so nobody accuses it, and it has nothing to refute.
+        await first.stop();
+        await world.sleep(wakesAt - world.now - 22_000);
+        const [third, ofThird] = await start([second, frozen]);
+        const [fourth, ofFourth] = await start([second, third, frozen]);
+        await world.sleep(wakesAt - world.now + 1_000);
+        assert.ok(network!.peers().includes(fourth.name));
+        for (const each of [ofThird, ofFourth]) assert.ok(each.peers().includes(frozen.name));
+      });
+    }
+  },
+);

@@ -9,20 +9,23 @@ import { slow } from '../../../support/slow.ts';
 import { counted, memberOf, withMembers } from '../spread/outboxes/members.ts';
 import { at, count, receiveWrite, twoMembers } from './two-members.ts';
 
-test('a write survives if the former owner of its key leaves and joins again at that moment', async () => {
-  await withMembers(3, async (world, [a, b, c]) => {
-    b.table.set('key', 'old');
-    await b.network.flush();
-    await world.sleep(1_000);
-    b.network.leave();
-    const joining = memberOf(b.node);
-    a.table.set('key', 'new');
-    await a.network.flush();
-    const members = [a, await joining, c];
-    await world.sleep(3_000);
-    for (const { table } of members) assert.equal(table.get('key'), 'new');
-  });
-});
+slow(
+  'a write survives if the former owner of its key leaves and joins again at that moment',
+  async () => {
+    await withMembers(3, async (world, [a, b, c]) => {
+      b.table.set('key', 'old');
+      await b.network.flush();
+      await world.sleep(1_000);
+      b.network.leave();
+      const joining = memberOf(b.node);
+      a.table.set('key', 'new');
+      await a.network.flush();
+      const members = [a, await joining, c];
+      await world.sleep(3_000);
+      for (const { table } of members) assert.equal(table.get('key'), 'new');
+    });
+  },
+);
 
 slow(
   'a flushed write survives if a restarted member hears of its own old entry first',

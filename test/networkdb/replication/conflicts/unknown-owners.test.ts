@@ -12,7 +12,7 @@ import {
   view,
 } from '../../../../testkit/peers/fake-membership.ts';
 import { MixedCluster } from '../../../../testkit/peers/go-node.ts';
-import { firstOrAll, slow } from '../../../support/slow.ts';
+import { slow } from '../../../support/slow.ts';
 import { at, count } from './two-members.ts';
 
 const views = (nodes: readonly FakeNode[]) => nodes.map((node) => view(node));
@@ -150,8 +150,8 @@ slow('an entry overwritten by a failed node is not restored if its owner knew th
   assert.equal(count(a, 'tables.rewrites.written'), 0);
 });
 
-test('an entry that its owner has since replaced or deleted is not rewritten', () => {
-  for (const isDeleted of firstOrAll([false, true])) {
+slow('an entry that its owner has since replaced or deleted is not rewritten', () => {
+  for (const isDeleted of [false, true]) {
     const { cluster, witnesses, newcomer } = scene('sets');
     cluster.join(newcomer);
     cluster.clock.runFor(10_000);
@@ -178,7 +178,7 @@ slow('thousands of pending rewrites use bounded memory and all become visible', 
   assert.equal(newcomer.engine.stats().waitingRewrites, 0);
 });
 
-test('two nodes that reject each other do not keep rewriting through a third', () => {
+slow('two nodes that reject each other do not keep rewriting through a third', () => {
   const cluster = new FakeCluster();
   const [a, between, z] = ['a', 'between', 'z'].map((name) => cluster.start(name));
   assert.ok(a && between && z);

@@ -231,7 +231,7 @@ test('a flush refuses wrong values of majorityOf and tables', async () => {
   });
 });
 
-test('a member by whose date an entry has long expired does not hold up a flush', async () => {
+slow('a member by whose date an entry has long expired does not hold up a flush', async () => {
   for (const lifetime of ['owner', 'network'] as const) {
     await withMembers(2, async (_, [a, b]) => {
       b.node.setDateOffset(86_400_000);
@@ -242,17 +242,20 @@ test('a member by whose date an entry has long expired does not hold up a flush'
   }
 });
 
-test('a member that only repeats its attachment, as for each starting process, stays a holder', async () => {
-  await withMembers(3, async (world, [a, b, c]) => {
-    await world.sleep(10_000);
-    c.node.pause(400);
-    a.table.set('key', 'value');
-    const flushed = a.network.flush();
-    await world.sleep(50);
-    await b.node.db.join([a.node.host]);
-    b.node.pause(3_000);
-    const { holders, tookMs } = await flushed;
-    assert.equal(holders.length, 2);
-    assert.ok(tookMs < 1_000, `${tookMs}`);
-  });
-});
+slow(
+  'a member that only repeats its attachment, as for each starting process, stays a holder',
+  async () => {
+    await withMembers(3, async (world, [a, b, c]) => {
+      await world.sleep(10_000);
+      c.node.pause(400);
+      a.table.set('key', 'value');
+      const flushed = a.network.flush();
+      await world.sleep(50);
+      await b.node.db.join([a.node.host]);
+      b.node.pause(3_000);
+      const { holders, tookMs } = await flushed;
+      assert.equal(holders.length, 2);
+      assert.ok(tookMs < 1_000, `${tookMs}`);
+    });
+  },
+);

@@ -39,7 +39,7 @@ test('a polled member that lacks a write and the one that overwrote it is no hol
   });
 });
 
-test('a polled member that lacks a touch is no holder', async () => {
+slow('a polled member that lacks a touch is no holder', async () => {
   await withMembers(3, async (world, [a, b, c]) => {
     leasesOf(b).set('key', LARGE);
     await b.network.flush();

@@ -5,6 +5,7 @@ import { test } from 'node:test';
 import type { Network, Table } from '../../../../src/networkdb/index.ts';
 import { utf8 } from '../../../../src/networkdb/index.ts';
 import { Cluster } from '../../../../testkit/cluster.ts';
+import { slow } from '../../../support/slow.ts';
 
 async function memberlistsOf(count: number) {
   const cluster = new Cluster();
@@ -19,19 +20,22 @@ async function memberlistsOf(count: number) {
   return { cluster, nodes, network, table, tables, names };
 }
 
-test('a flush resolves when all peers have the writes, including deletes and lasting entries', async () => {
-  const { cluster, network, table, tables, names } = await memberlistsOf(4);
-  const lasting = network.table('settings', utf8(), { lifetime: 'network' });
-  for (let i = 0; i < 200; i += 1) table.set(`k${i}`, 'x');
-  table.delete('k7');
-  lasting.set('s', 'y');
-  const { holders, missing, tookMs } = await cluster.settle(network.flush());
-  assert.deepEqual([...holders].sort(), names.slice(1).sort());
-  assert.deepEqual(missing, []);
-  assert.ok(tookMs > 0 && tookMs < 1_000, `${tookMs}`);
-  for (const each of tables) assert.equal(each.size, 199);
-  await cluster.close();
-});
+slow(
+  'a flush resolves when all peers have the writes, including deletes and lasting entries',
+  async () => {
+    const { cluster, network, table, tables, names } = await memberlistsOf(4);
+    const lasting = network.table('settings', utf8(), { lifetime: 'network' });
+    for (let i = 0; i < 200; i += 1) table.set(`k${i}`, 'x');
+    table.delete('k7');
+    lasting.set('s', 'y');
+    const { holders, missing, tookMs } = await cluster.settle(network.flush());
+    assert.deepEqual([...holders].sort(), names.slice(1).sort());
+    assert.deepEqual(missing, []);
+    assert.ok(tookMs > 0 && tookMs < 1_000, `${tookMs}`);
+    for (const each of tables) assert.equal(each.size, 199);
+    await cluster.close();
+  },
+);
 
 test('a flush reports unreachable members as missing, also on timeout', async () => {
   const { cluster, nodes, network, table, names } = await memberlistsOf(4);

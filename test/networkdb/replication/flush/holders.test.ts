@@ -36,16 +36,19 @@ function cutPackets(world: World, { node }: Member): void {
   world.partition([[node]], 'packets');
 }
 
-test('a write whose packet was lost is sent again by the flush, without a reconciliation', async () => {
-  const run: Parameters<typeof withMembers>[1] = async (world, [a, b, c]) => {
-    await a.network.flush();
-    cutPackets(world, c);
-    a.lasting.set('key', 'value');
-    await assertHeld(a, [b, c]);
-    assert.equal(counted([a], 'tables.audits'), 2);
-  };
-  await withMembers(3, run, { tables: NO_REPAIR });
-});
+slow(
+  'a write whose packet was lost is sent again by the flush, without a reconciliation',
+  async () => {
+    const run: Parameters<typeof withMembers>[1] = async (world, [a, b, c]) => {
+      await a.network.flush();
+      cutPackets(world, c);
+      a.lasting.set('key', 'value');
+      await assertHeld(a, [b, c]);
+      assert.equal(counted([a], 'tables.audits'), 2);
+    };
+    await withMembers(3, run, { tables: NO_REPAIR });
+  },
+);
 
 slow('writes in packets and on links, in any order, need no reconciliation', async () => {
   const run: Parameters<typeof withMembers>[1] = async (world, [a, b, c]) => {
@@ -59,7 +62,7 @@ slow('writes in packets and on links, in any order, need no reconciliation', asy
   await withMembers(3, run, { tables: NO_REPAIR });
 });
 
-test('more lost packets than a node remembers are found by a reconciliation', async () => {
+slow('more lost packets than a node remembers are found by a reconciliation', async () => {
   const run: Parameters<typeof withMembers>[1] = async (world, [a, b, c]) => {
     await a.network.flush();
     cutPackets(world, c);
@@ -143,20 +146,23 @@ slow(
 );
 
 for (const when of ['before', 'after'] as const) {
-  test(`a write that was made just ${when} a link broke for good is found by a reconciliation`, async () => {
-    const run: Parameters<typeof withMembers>[1] = async (world, [a, b]) => {
-      await a.network.flush();
-      world.partition([[b.node]], 'streams');
-      a.lasting.set('first', LARGE);
-      await world.sleep(25_000);
-      if (when === 'after') a.lasting.set('second', LARGE);
-      await world.sleep(60_000);
-      world.heal();
-      await world.sleep(11_000);
-      await assertHeld(a, [b]);
-    };
-    await withMembers(2, run, { tables: NO_REPAIR });
-  });
+  slow(
+    `a write that was made just ${when} a link broke for good is found by a reconciliation`,
+    async () => {
+      const run: Parameters<typeof withMembers>[1] = async (world, [a, b]) => {
+        await a.network.flush();
+        world.partition([[b.node]], 'streams');
+        a.lasting.set('first', LARGE);
+        await world.sleep(25_000);
+        if (when === 'after') a.lasting.set('second', LARGE);
+        await world.sleep(60_000);
+        world.heal();
+        await world.sleep(11_000);
+        await assertHeld(a, [b]);
+      };
+      await withMembers(2, run, { tables: NO_REPAIR });
+    },
+  );
 }
 
 for (const isHeard of [true, false]) {

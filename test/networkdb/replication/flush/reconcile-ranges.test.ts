@@ -75,11 +75,14 @@ slow('a reconciliation reads and lists only the neighbours of an entry that diff
   assert.ok(bytes < 3_000, `sent ${bytes} bytes`);
 });
 
-test('a reconciliation lists nothing to a member that only has further entries, however many owners there are', () => {
-  const pair = new Pair(3_000, (key) => `owner-${key % 1_500}`);
-  put(pair.member, 4_000, 4_000, { owner: 'owner-7' });
-  assert.deepEqual(pair.reconcile(), []);
-});
+slow(
+  'a reconciliation lists nothing to a member that only has further entries, however many owners there are',
+  () => {
+    const pair = new Pair(3_000, (key) => `owner-${key % 1_500}`);
+    put(pair.member, 4_000, 4_000, { owner: 'owner-7' });
+    assert.deepEqual(pair.reconcile(), []);
+  },
+);
 
 test('a reconciliation lists a delete that no longer counts for comparisons, unless the member has it', () => {
   for (const hasIt of [false, true]) {
@@ -104,22 +107,28 @@ test('a reconciliation of one table lists no entry of another, and compares no r
   }
 });
 
-test('a reconciliation lists every entry that the member lacked, also if it is overwritten meanwhile', () => {
-  for (const seed of seedsUpTo(20)) {
-    const random = new SeededRandom(seed);
-    const pair = new Pair(10_000, (key) => `owner-${key % 2}`);
-    const { store } = pair.member.state;
-    const lacked = [...new Set(Array.from({ length: 60 }, () => 1 + randomBelow(random, 10_000)))];
-    for (const key of lacked) store.remove(store.get(KEYSPACE, 't', `${key}`) as StoredEntry);
-    let time = 10_000;
-    pair.onRanges = () => {
-      for (const key of lacked) if (randomBelow(random, 3) === 0) put(pair.node, key, (time += 1));
-    };
-    const listed = pair.reconcile();
-    assert.deepEqual(
-      lacked.filter((key) => !listed.includes(`${key}@${key}`)),
-      [],
-    );
-    assert.ok(listed.length <= 8 * lacked.length);
-  }
-});
+slow(
+  'a reconciliation lists every entry that the member lacked, also if it is overwritten meanwhile',
+  () => {
+    for (const seed of seedsUpTo(20)) {
+      const random = new SeededRandom(seed);
+      const pair = new Pair(10_000, (key) => `owner-${key % 2}`);
+      const { store } = pair.member.state;
+      const lacked = [
+        ...new Set(Array.from({ length: 60 }, () => 1 + randomBelow(random, 10_000))),
+      ];
+      for (const key of lacked) store.remove(store.get(KEYSPACE, 't', `${key}`) as StoredEntry);
+      let time = 10_000;
+      pair.onRanges = () => {
+        for (const key of lacked)
+          if (randomBelow(random, 3) === 0) put(pair.node, key, (time += 1));
+      };
+      const listed = pair.reconcile();
+      assert.deepEqual(
+        lacked.filter((key) => !listed.includes(`${key}@${key}`)),
+        [],
+      );
+      assert.ok(listed.length <= 8 * lacked.length);
+    }
+  },
+);

@@ -7,6 +7,7 @@ import { FEATURE, LOCAL_FEATURES } from '../../../../src/networkdb/older/capabil
 import type { ReconciliationScope } from '../../../../src/networkdb/replication/flush/reconcile.ts';
 import { Reconciliation } from '../../../../src/networkdb/replication/flush/reconcile.ts';
 import { keyspaceOf } from '../../../../src/networkdb/store/keyspaces.ts';
+import { slow } from '../../../support/slow.ts';
 import { BareOutboxes } from '../spread/outboxes/bare-outboxes.ts';
 import type { Carried } from '../spread/outboxes/scripted-links.ts';
 
@@ -126,13 +127,16 @@ test('a reconciliation of the lasting entries neither checksums nor lists the ow
   assert.deepEqual(itemsOf(node, WRITES_KIND.have), [['lasting@1'], ['lasting@1']]);
 });
 
-test('a reconciliation of a member of 1.2 sends no ranges, and passes over many entries in few slices, but not at once', () => {
-  const node = new BareOutboxes();
-  node.add(['old'], { features: LOCAL_FEATURES & ~FEATURE.snapshotRanges });
-  for (let at = 0; at < 5_000; at += 1) store(node, `${at}`);
-  node.links.ackFor = lacksAll;
-  const outcomes = reconcile(node, { includes: () => false }, 'old');
-  node.run(100);
-  assert.deepEqual(itemsOf(node, WRITES_KIND.ranges), []);
-  assert.deepEqual([outcomes, node.state.slices.counts().slices], [['holds'], 1]);
-});
+slow(
+  'a reconciliation of a member of 1.2 sends no ranges, and passes over many entries in few slices, but not at once',
+  () => {
+    const node = new BareOutboxes();
+    node.add(['old'], { features: LOCAL_FEATURES & ~FEATURE.snapshotRanges });
+    for (let at = 0; at < 5_000; at += 1) store(node, `${at}`);
+    node.links.ackFor = lacksAll;
+    const outcomes = reconcile(node, { includes: () => false }, 'old');
+    node.run(100);
+    assert.deepEqual(itemsOf(node, WRITES_KIND.ranges), []);
+    assert.deepEqual([outcomes, node.state.slices.counts().slices], [['holds'], 1]);
+  },
+);

@@ -78,7 +78,7 @@ const plays = {
 } as const;
 
 for (const [title, { count, aliveMs, isEarly, wire }] of Object.entries(plays)) {
-  const declare = wire === 'memberlist' || count > 4 ? slow : test;
+  const declare = wire === 'memberlist' || count > 4 || isEarly ? slow : test;
   void declare(title, async () => {
     const cluster = new Cluster({ lossRate: 0.1 });
     const readers: Reader[] = [];

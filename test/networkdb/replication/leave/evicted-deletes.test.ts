@@ -83,7 +83,7 @@ slow('a stop delivers such deletes when UDP has just been blocked', async () => 
   );
 });
 
-test('a leave rejects if it has no time to deliver such deletes', async () => {
+slow('a leave rejects if it has no time to deliver such deletes', async () => {
   await withMembers(
     2,
     async (world, [service, job]) => {

@@ -58,7 +58,7 @@ test('a leave that cannot hand over rejects in time, and is still announced', as
   });
 });
 
-test('leaving the network during the hand-over raises the warning', async () => {
+slow('leaving the network during the hand-over raises the warning', async () => {
   await withMembers(2, async (world, [a, b]) => {
     const small = await memberOf(await world.spawn({ config: { limits: { maxEntries: 1 } } }));
     await b.node.stop();

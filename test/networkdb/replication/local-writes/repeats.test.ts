@@ -8,7 +8,7 @@ import { utf8 } from '../../../../src/index.ts';
 import type { SimNode, World } from '../../../../src/simulator/index.ts';
 import { MemoryFiles, simulate } from '../../../../src/simulator/index.ts';
 import { needs } from '../../../support/releases.ts';
-import { firstOrAll, slow } from '../../../support/slow.ts';
+import { slow } from '../../../support/slow.ts';
 
 interface Replica {
   readonly network: Network;
@@ -96,31 +96,34 @@ slow('a repeat survives a touch before the flush, and undoes no write or delete'
   }
 });
 
-test('no watch reports a flushed repeat, even if anti-entropy brings the last of several', async () => {
-  for (const options of firstOrAll([LASTING, EXPIRING])) {
-    await simulate({ nodes: 2 }, async (world) => {
-      const [a, b] = await pair(world, options);
-      const repeat = async (): Promise<void> => {
-        const before = timeIn(a);
-        a.set('off');
-        await a.network.flush();
-        assert.notEqual(timeIn(a), before);
-      };
-      await repeat();
-      assert.equal(timeIn(b), timeIn(a));
-      world.partition([['n2']]);
-      await world.sleep(40_000);
-      const third = await open(await world.spawn({ join: [world.node('n1')] }), options);
-      await repeat();
-      await repeat();
-      await world.sleep(10_000);
-      world.heal();
-      await world.until(() => timeIn(b) === timeIn(a), { withinMs: 120_000 });
-      await world.sleep(100);
-      for (const { heard } of [a, b, third]) assert.deepEqual(heard, ['create']);
-    });
-  }
-});
+slow(
+  'no watch reports a flushed repeat, even if anti-entropy brings the last of several',
+  async () => {
+    for (const options of [LASTING, EXPIRING]) {
+      await simulate({ nodes: 2 }, async (world) => {
+        const [a, b] = await pair(world, options);
+        const repeat = async (): Promise<void> => {
+          const before = timeIn(a);
+          a.set('off');
+          await a.network.flush();
+          assert.notEqual(timeIn(a), before);
+        };
+        await repeat();
+        assert.equal(timeIn(b), timeIn(a));
+        world.partition([['n2']]);
+        await world.sleep(40_000);
+        const third = await open(await world.spawn({ join: [world.node('n1')] }), options);
+        await repeat();
+        await repeat();
+        await world.sleep(10_000);
+        world.heal();
+        await world.until(() => timeIn(b) === timeIn(a), { withinMs: 120_000 });
+        await world.sleep(100);
+        for (const { heard } of [a, b, third]) assert.deepEqual(heard, ['create']);
+      });
+    }
+  },
+);
 
 test('a watch reports a repeat that brings a write or a touch which it has missed', async () => {
   const later = { expiresAt: DEADLINE + 1 };

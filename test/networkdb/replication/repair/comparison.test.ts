@@ -120,7 +120,7 @@ test('an entry is fetched even from a member that stays behind', () => {
   assert.equal(view(a)['rare'], 'x');
 });
 
-test('any lost packet delays a repair by a fraction of a second', () => {
+slow('any lost packet delays a repair by a fraction of a second', () => {
   for (let lost = 1; lost <= 6; lost += 1) {
     const { cluster, nodes, total, settle } = scene(2);
     for (let i = 0; i < 100; i += 1) store(i === 50 ? [nodes[0]] : nodes, `k${i}`);
@@ -174,26 +174,29 @@ test('a joiner notices a stalled copy although other entries keep arriving', () 
   assert.equal(Object.values(view(late)).filter((value) => value === 'old').length, 2);
 });
 
-test('an answer with the differing ranges still includes a key that is overwritten meanwhile', () => {
-  const { cluster, nodes } = scene(2);
-  const [a, b] = nodes;
-  for (let i = 0; i < 1_000; i += 1) store(i === 0 ? [a, b] : [a], `k${i}`);
-  const summary = summaryFor(b.engine.state, a.localName, 'prod');
-  const content = { peer: b.localName, networks: ['prod'], scope: 'own', summary } as const;
-  const before = view(a);
-  const walk = new SyncWalk(a.engine.state, content, select(a.engine.state, content).lists);
-  const chunk = new BulkSyncWriter(
-    { node: a.localName, networks: ['prod'] },
-    { atMost: 1e6, isLikely: false },
-  );
-  const steps = walk.fill(chunk, 1e6);
-  for (let i = 0; i < 990; i += 1) steps.next();
-  store([a], 'k999', 'overwritten');
-  Array.from(steps);
-  b.engine.inbound.message(chunk.finish({ time: 1, isRequest: false }));
-  cluster.clock.runFor(1);
-  assert.deepEqual(view(b), before);
-});
+slow(
+  'an answer with the differing ranges still includes a key that is overwritten meanwhile',
+  () => {
+    const { cluster, nodes } = scene(2);
+    const [a, b] = nodes;
+    for (let i = 0; i < 1_000; i += 1) store(i === 0 ? [a, b] : [a], `k${i}`);
+    const summary = summaryFor(b.engine.state, a.localName, 'prod');
+    const content = { peer: b.localName, networks: ['prod'], scope: 'own', summary } as const;
+    const before = view(a);
+    const walk = new SyncWalk(a.engine.state, content, select(a.engine.state, content).lists);
+    const chunk = new BulkSyncWriter(
+      { node: a.localName, networks: ['prod'] },
+      { atMost: 1e6, isLikely: false },
+    );
+    const steps = walk.fill(chunk, 1e6);
+    for (let i = 0; i < 990; i += 1) steps.next();
+    store([a], 'k999', 'overwritten');
+    Array.from(steps);
+    b.engine.inbound.message(chunk.finish({ time: 1, isRequest: false }));
+    cluster.clock.runFor(1);
+    assert.deepEqual(view(b), before);
+  },
+);
 
 test('repairs go on after an answer with an impossible settled time', () => {
   const { cluster, nodes, settle } = scene(2);

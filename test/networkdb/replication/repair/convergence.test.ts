@@ -22,32 +22,35 @@ function listen({ engine }: FakeNode): Converged[] {
   return events;
 }
 
-test('converged comes once per change, and costs traffic only while it has a listener', async () => {
-  const cluster = new Cluster();
-  const dbs = (await cluster.spawnJoinedDbs(3)).map(({ db }) => db);
-  for (const db of dbs) await cluster.settle(db.joinNetwork('prod'));
-  const tables = dbs.map((db) => db.network('prod')?.table('t', utf8()));
-  const [db] = dbs;
-  assert.ok(db);
-  const sentBytes = () => db.stats().tables.counters['tables.comparisons.bytes'];
-  const seen: string[] = [];
-  const listener = ({ network, confirmed }: Converged): void => {
-    seen.push(`${network} ${confirmed.length} ${tables.map((table) => table?.size).join()}`);
-  };
-  db.on('converged', listener);
-  cluster.runFor(5_000);
-  tables[1]?.set('k', 'x');
-  cluster.runFor(5_000);
-  const before = sentBytes();
-  cluster.runFor(5_000);
-  db.off('converged', listener);
-  tables[1]?.set('l', 'x');
-  cluster.runFor(5_000);
-  assert.deepEqual(seen, ['prod 2 0,0,0', 'prod 2 1,1,1']);
-  assert.equal(sentBytes(), before);
-  db.on('converged', listener);
-  await cluster.close();
-});
+slow(
+  'converged comes once per change, and costs traffic only while it has a listener',
+  async () => {
+    const cluster = new Cluster();
+    const dbs = (await cluster.spawnJoinedDbs(3)).map(({ db }) => db);
+    for (const db of dbs) await cluster.settle(db.joinNetwork('prod'));
+    const tables = dbs.map((db) => db.network('prod')?.table('t', utf8()));
+    const [db] = dbs;
+    assert.ok(db);
+    const sentBytes = () => db.stats().tables.counters['tables.comparisons.bytes'];
+    const seen: string[] = [];
+    const listener = ({ network, confirmed }: Converged): void => {
+      seen.push(`${network} ${confirmed.length} ${tables.map((table) => table?.size).join()}`);
+    };
+    db.on('converged', listener);
+    cluster.runFor(5_000);
+    tables[1]?.set('k', 'x');
+    cluster.runFor(5_000);
+    const before = sentBytes();
+    cluster.runFor(5_000);
+    db.off('converged', listener);
+    tables[1]?.set('l', 'x');
+    cluster.runFor(5_000);
+    assert.deepEqual(seen, ['prod 2 0,0,0', 'prod 2 1,1,1']);
+    assert.equal(sentBytes(), before);
+    db.on('converged', listener);
+    await cluster.close();
+  },
+);
 
 test('converged waits for an unreachable member until it fails, and comes again when it returns', () => {
   const cluster = new FakeCluster({ detectMs: 10_000 });
@@ -97,7 +100,7 @@ slow('many networks converge with at most 32 requests per tick', () => {
   assert.equal(events.length, 100);
 });
 
-test('a member that keeps lacking entries has a growing lag and prevents converged', () => {
+slow('a member that keeps lacking entries has a growing lag and prevents converged', () => {
   const limits = { ...DEFAULT_TABLES_OPTIONS.limits, maxEntries: 100 };
   const cluster = new FakeCluster({ tables: { limits } });
   const [a, b] = cluster.startOn('prod', ['a', 'b']) as [FakeNode, FakeNode];

@@ -81,7 +81,7 @@ slow(
 for (const isFlushed of [true, false]) {
   for (const broken of ['one path', 'all connections of a member']) {
     const what = isFlushed ? 'a flushed write' : 'a write whose flush does not come';
-    test(`${what} is no later than a repeated packet, if ${broken} just broke`, async () => {
+    slow(`${what} is no later than a repeated packet, if ${broken} just broke`, async () => {
       await withMembers(4, async (world, [writer, cutOff, ...others]) => {
         await confirm(world, writer, 2);
         if (broken === 'one path') world.cut(writer.node, cutOff.node);
@@ -97,18 +97,21 @@ for (const isFlushed of [true, false]) {
 }
 
 for (const count of [2, 4]) {
-  test(`among ${count} members, a flushed write goes in packets at once if its connection is reset`, async () => {
-    await withMembers(count, async (world, [writer, cutOff]) => {
-      await confirm(world, writer, 2);
-      inspect(cutOff.node.db).refuseLinks?.(true);
-      writer.table.set('key', 'x');
-      writer.network.flush().catch(() => undefined);
-      atMost(await timeUntil(world, () => cutOff.table.has('key'), 300), 20, 'ms');
-    });
-  });
+  slow(
+    `among ${count} members, a flushed write goes in packets at once if its connection is reset`,
+    async () => {
+      await withMembers(count, async (world, [writer, cutOff]) => {
+        await confirm(world, writer, 2);
+        inspect(cutOff.node.db).refuseLinks?.(true);
+        writer.table.set('key', 'x');
+        writer.network.flush().catch(() => undefined);
+        atMost(await timeUntil(world, () => cutOff.table.has('key'), 300), 20, 'ms');
+      });
+    },
+  );
 }
 
-test('short turns of a busy member do not delay the healing of its path', async () => {
+slow('short turns of a busy member do not delay the healing of its path', async () => {
   await withMembers(3, async (world, [writer, busy]) => {
     makeSlow(busy, 30);
     await confirm(world, writer, 3);
@@ -120,21 +123,24 @@ test('short turns of a busy member do not delay the healing of its path', async 
 });
 
 for (const stallMs of [150, 500]) {
-  test(`a member's stall of ${stallMs} ms delays the healing of its path by about as much`, async () => {
-    await withMembers(3, async (world, [writer, stalled]) => {
-      await confirm(world, writer, 2);
-      stalled.node.pause(stallMs);
-      await world.sleep(stallMs);
-      await confirm(world, writer, 2);
-      world.cut(writer.node, stalled.node, 'both', 'streams');
-      writer.table.set('key', 'x');
-      await writer.network.flush({ members: 1 });
-      atMost(await timeUntil(world, () => stalled.table.has('key'), 2_000), stallMs + 310, 'ms');
-    });
-  });
+  slow(
+    `a member's stall of ${stallMs} ms delays the healing of its path by about as much`,
+    async () => {
+      await withMembers(3, async (world, [writer, stalled]) => {
+        await confirm(world, writer, 2);
+        stalled.node.pause(stallMs);
+        await world.sleep(stallMs);
+        await confirm(world, writer, 2);
+        world.cut(writer.node, stalled.node, 'both', 'streams');
+        writer.table.set('key', 'x');
+        await writer.network.flush({ members: 1 });
+        atMost(await timeUntil(world, () => stalled.table.has('key'), 2_000), stallMs + 310, 'ms');
+      });
+    },
+  );
 }
 
-test('a flushed write does not wait behind an import that is stuck on its link', async () => {
+slow('a flushed write does not wait behind an import that is stuck on its link', async () => {
   await withMembers(3, async (world, [writer, cutOff]) => {
     await confirm(world, writer, 2);
     world.cut(writer.node, cutOff.node, 'both', 'streams');
@@ -187,7 +193,7 @@ slow('under slight loss, only the flushed writes that are lost go in packets', a
   });
 });
 
-test('a slow member gets no detours of the writes that are flushed', async () => {
+slow('a slow member gets no detours of the writes that are flushed', async () => {
   await withMembers(3, async (world, members) => {
     makeSlow(members[1], 400);
     await confirm(world, members[0], 12);

@@ -9,7 +9,7 @@ import { slow } from '../../../support/slow.ts';
 import type { Member } from './outboxes/members.ts';
 import { counted, fill, memberOf, withMembers } from './outboxes/members.ts';
 
-test('occasional small writes open no connection', async () => {
+slow('occasional small writes open no connection', async () => {
   await withMembers(3, async (world, members) => {
     for (let at = 0; at < 20; at += 1) {
       members[0].table.set(`key-${at}`, 'x');
@@ -57,7 +57,7 @@ test('a small write to another table passes large values on a slow path', async 
   });
 });
 
-test('a member that is behind gets only the newest write of a key', async () => {
+slow('a member that is behind gets only the newest write of a key', async () => {
   await withMembers(3, async (world, members) => {
     const [a, b] = members;
     world.clog(a.node, b.node, 400);
@@ -161,7 +161,7 @@ slow(
   },
 );
 
-test('a member that is slow once or misses one packet causes no lasting detours', async () => {
+slow('a member that is slow once or misses one packet causes no lasting detours', async () => {
   await withMembers(3, async (world, members) => {
     const [a, b] = members;
     const packetsAfter = async (disturb: () => Promise<void> | void): Promise<number> => {
@@ -287,18 +287,21 @@ for (const route of ['gossip', 'links'] as const) {
     },
   );
 
-  test(`batchMs collects writes on the transport '${route}', and a flush does not wait for it`, async () => {
-    const run: Parameters<typeof withMembers>[1] = async (world, [a, b]) => {
-      const took = await delays(world, a, b, { count: 4, everyMs: 100 });
-      assert.deepEqual(
-        took.map((ms) => 100 * Math.floor(ms / 100)),
-        [400, 300, 200, 100],
-      );
-      a.table.set('urgent', 'x');
-      assert.ok((await a.network.flush()).tookMs < 50);
-    };
-    await withMembers(3, run, { tables: { route, batchMs: 400 } });
-  });
+  slow(
+    `batchMs collects writes on the transport '${route}', and a flush does not wait for it`,
+    async () => {
+      const run: Parameters<typeof withMembers>[1] = async (world, [a, b]) => {
+        const took = await delays(world, a, b, { count: 4, everyMs: 100 });
+        assert.deepEqual(
+          took.map((ms) => 100 * Math.floor(ms / 100)),
+          [400, 300, 200, 100],
+        );
+        a.table.set('urgent', 'x');
+        assert.ok((await a.network.flush()).tookMs < 50);
+      };
+      await withMembers(3, run, { tables: { route, batchMs: 400 } });
+    },
+  );
 }
 
 test('writes that wait for an acknowledgement are capped by maxQueuedEvents, and the dropped are repaired', async () => {

@@ -1,11 +1,10 @@
 import assert from 'node:assert/strict';
-import { test } from 'node:test';
 
-import { firstOrAll } from '../../../support/slow.ts';
+import { slow } from '../../../support/slow.ts';
 import { fill, memberOf, withMembers } from '../spread/outboxes/members.ts';
 
-test('a joiner gets tables that are larger than limits.maxStreamMessageBytes', async () => {
-  for (const maxStreamMessageBytes of firstOrAll([65_536, 524_288])) {
+slow('a joiner gets tables that are larger than limits.maxStreamMessageBytes', async () => {
+  for (const maxStreamMessageBytes of [65_536, 524_288]) {
     const run: Parameters<typeof withMembers>[1] = async (world, [a]) => {
       fill(a.lasting, 300, 'x'.repeat(5_000));
       const { lasting, warnings } = await memberOf(await world.spawn());

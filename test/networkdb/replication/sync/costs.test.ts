@@ -7,7 +7,7 @@ import { atMost, costOf } from '../../../support/costs.ts';
 import { slow } from '../../../support/slow.ts';
 import { counted, fill, memberOf, withMembers } from '../spread/outboxes/members.ts';
 
-test('members with equal tables exchange neither entries nor comparisons', async () => {
+slow('members with equal tables exchange neither entries nor comparisons', async () => {
   await withMembers(3, async (world, members) => {
     fill(members[0].table, 5);
     fill(members[1].lasting, 5);
@@ -21,7 +21,7 @@ test('members with equal tables exchange neither entries nor comparisons', async
   });
 });
 
-test('a large sync is compressed, and needs few connections', async () => {
+slow('a large sync is compressed, and needs few connections', async () => {
   await withMembers(1, async (world, [a]) => {
     fill(a.table, 40, 'x'.repeat(100_000));
     const node = await world.spawn();

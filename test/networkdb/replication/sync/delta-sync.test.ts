@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
 import { SeededRandom } from '../../../../src/runtime/index.ts';
-import { seedsUpTo } from '../../../support/slow.ts';
+import { seedsUpTo, slow } from '../../../support/slow.ts';
 import type { ScriptedNode } from './scripted-node.ts';
 import { contentOf, LASTING, nodeWith, only, OWNED } from './scripted-node.ts';
 
@@ -32,7 +32,7 @@ function waitingOffer(value = 'x'): { node: ScriptedNode; ends: (string | undefi
   return { node, ends };
 }
 
-test('a sync sends exactly the entries that its receiver lacks', () => {
+slow('a sync sends exactly the entries that its receiver lacks', () => {
   for (const seed of seedsUpTo(12)) {
     const random = new SeededRandom(seed);
     const below = (limit: number): number => random.uint32() % limit;
@@ -113,25 +113,28 @@ test('on a distant path, a small range that differs is sent without a further qu
   assert.deepEqual([node.comparisons(), contentOf(only(node.syncs())).length], [[], 33]);
 });
 
-test('on a distant path, many ranges that differ are listed at once, and the reply takes a packet', () => {
-  for (const roundTripMs of [1, 200]) {
-    const [sender, receiver] = pair();
-    for (let at = 0; at < 2_000; at += 1) {
-      sender.put(`key-${at}`, { value: 'x'.repeat(200) });
-      receiver.put(`key-${at}`, { value: (at % 100 === 0 ? 'y' : 'x').repeat(200) });
+slow(
+  'on a distant path, many ranges that differ are listed at once, and the reply takes a packet',
+  () => {
+    for (const roundTripMs of [1, 200]) {
+      const [sender, receiver] = pair();
+      for (let at = 0; at < 2_000; at += 1) {
+        sender.put(`key-${at}`, { value: 'x'.repeat(200) });
+        receiver.put(`key-${at}`, { value: (at % 100 === 0 ? 'y' : 'x').repeat(200) });
+      }
+      sender.bulkSync.request('a', ['prod'], 'all');
+      const [first] = sender.comparisons(roundTripMs);
+      receiver.receiveComparison('a', { ...first, node: 'a' });
+      sender.receiveComparison('a', { ...only(receiver.comparisons()), node: 'a' });
+      const second = only(sender.comparisons());
+      receiver.bulkSync.offered({ ...second, node: 'a' }, 'stream');
+      assert.deepEqual(
+        [second.keyspaces[0]?.ranges.at(-1)?.kind, only(receiver.comparisons()).route],
+        roundTripMs === 1 ? ['checksum', 'stream'] : ['ids', 'packets'],
+      );
     }
-    sender.bulkSync.request('a', ['prod'], 'all');
-    const [first] = sender.comparisons(roundTripMs);
-    receiver.receiveComparison('a', { ...first, node: 'a' });
-    sender.receiveComparison('a', { ...only(receiver.comparisons()), node: 'a' });
-    const second = only(sender.comparisons());
-    receiver.bulkSync.offered({ ...second, node: 'a' }, 'stream');
-    assert.deepEqual(
-      [second.keyspaces[0]?.ranges.at(-1)?.kind, only(receiver.comparisons()).route],
-      roundTripMs === 1 ? ['checksum', 'stream'] : ['ids', 'packets'],
-    );
-  }
-});
+  },
+);
 
 test('an offer that overtakes the news of its sender is answered at that news', () => {
   const receiver = nodeWith([]);

@@ -33,9 +33,8 @@ function syncedBytes(members: readonly Member[]): number {
   return counted(members, 'tables.sync.bytes') + counted(members, 'tables.comparisons.bytes');
 }
 
-const joins = slowAfterFirst();
 for (const path of ['fast', 'slow'] as const) {
-  joins(`a joiner among busy members gets large values once, over ${path} uplinks`, async () => {
+  slow(`a joiner among busy members gets large values once, over ${path} uplinks`, async () => {
     await withMembers(
       5,
       async (world, members) => {
@@ -53,37 +52,33 @@ for (const path of ['fast', 'slow'] as const) {
   });
 }
 
-const restarts = slowAfterFirst();
 for (const [how, name] of [
   ['stop', 'n3'],
   ['crash', 'n3'],
   ['stop', 'other'],
 ] as const) {
-  restarts(
-    `after a ${how}, a start as ${name} gets hardly any entry that its file holds`,
-    async () => {
-      await withMembers(
-        3,
-        async (world, members) => {
-          const [a, b, c] = members;
-          await share(world, members, 1_500, 1_000);
-          await c.node[how]();
-          for (let at = 0; at < 1_500; at += 100) a.lasting.set(`key-${at}`, 'new'.padEnd(1_000));
-          b.lasting.delete('key-1');
-          await world.sleep(8_000);
-          await keepBusy(world, [a, b]);
-          const { streamBytes } = await costOf(world, async () => {
-            const { lasting } = await memberOf(await world.restart(c.node, { name }));
-            const renewed = [...lasting.entries()].filter(({ value }) => value.startsWith('new'));
-            assert.deepEqual([lasting.size, renewed.length], [1_501, 15]);
-            await world.sleep(1_000);
-          });
-          atMost(streamBytes, 150_000, 'bytes');
-        },
-        WITH_FILE,
-      );
-    },
-  );
+  slow(`after a ${how}, a start as ${name} gets hardly any entry that its file holds`, async () => {
+    await withMembers(
+      3,
+      async (world, members) => {
+        const [a, b, c] = members;
+        await share(world, members, 1_500, 1_000);
+        await c.node[how]();
+        for (let at = 0; at < 1_500; at += 100) a.lasting.set(`key-${at}`, 'new'.padEnd(1_000));
+        b.lasting.delete('key-1');
+        await world.sleep(8_000);
+        await keepBusy(world, [a, b]);
+        const { streamBytes } = await costOf(world, async () => {
+          const { lasting } = await memberOf(await world.restart(c.node, { name }));
+          const renewed = [...lasting.entries()].filter(({ value }) => value.startsWith('new'));
+          assert.deepEqual([lasting.size, renewed.length], [1_501, 15]);
+          await world.sleep(1_000);
+        });
+        atMost(streamBytes, 150_000, 'bytes');
+      },
+      WITH_FILE,
+    );
+  });
 }
 
 slow('a start from a file brings the cluster the entries that only the file has', async () => {

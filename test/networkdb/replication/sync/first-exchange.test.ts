@@ -277,7 +277,7 @@ function asking(tables: Partial<TablesOptions> = {}) {
   return { cluster, self, ends, answer };
 }
 
-test('a join waits until all chunks are applied, even if the last one is the shortest', () => {
+slow('a join waits until all chunks are applied, even if the last one is the shortest', () => {
   const { cluster, ends, answer } = asking();
   answer(
     0,
@@ -413,37 +413,40 @@ test('a peer that joins the network right after its empty reply is asked again w
   killAll(cluster);
 });
 
-test('requests that arrive during an answer share the next one, because they may have missed its start', () => {
-  const cluster = new FakeCluster({ tables: OFF });
-  const [holder] = cluster.startOn('prod', ['holder']);
-  assert.ok(holder);
-  for (let i = 0; i < 2_000; i += 1)
-    holder.engine.writer.create(at(`k${i}`), new Uint8Array(1_000));
-  const asker = cluster.start('asker');
-  cluster.join(asker);
-  const ends: (readonly number[])[] = [];
-  cluster.stream = (from, _to, bytes, done) => {
-    const { type, data } = decodeGossip(bytes);
-    const numbers = type === GOSSIP_TYPE.bulkSync ? decodeBulkSync(data).numbers : undefined;
-    if (from === holder && numbers !== undefined) ends.push(numbers);
-    cluster.clock.schedule(100, () => {
-      done(null);
-    });
-  };
-  const ask = (time: number): void => {
-    const base = { time, isRequest: true, node: 'asker', networks: ['prod'], payload: EMPTY };
-    const request = encodeBulkSync({ ...base, numbers: [time] });
-    holder.engine.events.onUserMessage(wrapGossip(GOSSIP_TYPE.bulkSync, request));
-  };
-  ask(10_000);
-  cluster.clock.runFor(150);
-  assert.deepEqual(ends, [], 'the answer is on its way');
-  ask(20_000);
-  ask(30_000);
-  cluster.clock.runFor(5_000);
-  assert.deepEqual(ends, [[10_000], [20_000, 30_000]]);
-  killAll(cluster);
-});
+slow(
+  'requests that arrive during an answer share the next one, because they may have missed its start',
+  () => {
+    const cluster = new FakeCluster({ tables: OFF });
+    const [holder] = cluster.startOn('prod', ['holder']);
+    assert.ok(holder);
+    for (let i = 0; i < 2_000; i += 1)
+      holder.engine.writer.create(at(`k${i}`), new Uint8Array(1_000));
+    const asker = cluster.start('asker');
+    cluster.join(asker);
+    const ends: (readonly number[])[] = [];
+    cluster.stream = (from, _to, bytes, done) => {
+      const { type, data } = decodeGossip(bytes);
+      const numbers = type === GOSSIP_TYPE.bulkSync ? decodeBulkSync(data).numbers : undefined;
+      if (from === holder && numbers !== undefined) ends.push(numbers);
+      cluster.clock.schedule(100, () => {
+        done(null);
+      });
+    };
+    const ask = (time: number): void => {
+      const base = { time, isRequest: true, node: 'asker', networks: ['prod'], payload: EMPTY };
+      const request = encodeBulkSync({ ...base, numbers: [time] });
+      holder.engine.events.onUserMessage(wrapGossip(GOSSIP_TYPE.bulkSync, request));
+    };
+    ask(10_000);
+    cluster.clock.runFor(150);
+    assert.deepEqual(ends, [], 'the answer is on its way');
+    ask(20_000);
+    ask(30_000);
+    cluster.clock.runFor(5_000);
+    assert.deepEqual(ends, [[10_000], [20_000, 30_000]]);
+    killAll(cluster);
+  },
+);
 
 test('peers that appear while a lone node catches up are each asked once', () => {
   const cluster = new FakeCluster({ tables: { ...OFF, bulkSyncTimeoutMs: 60_000 } });
@@ -557,7 +560,7 @@ slow('leaving with 100,000 entries hides them immediately and deletes them in sl
   killAll(cluster);
 });
 
-test('many push/pull attachments are merged in slices, and a join waits for them', () => {
+slow('many push/pull attachments are merged in slices, and a join waits for them', () => {
   const cluster = new FakeCluster({ tables: OFF });
   const self = cluster.start('self');
   const peers = Array.from({ length: 300 }, (_, i) => `peer${i}`);

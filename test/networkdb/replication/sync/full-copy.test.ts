@@ -1,6 +1,5 @@
 // A joiner's source: how it is replaced when it is slow or its connections fail, and what a start from a file waits for.
 import assert from 'node:assert/strict';
-import { test } from 'node:test';
 
 import { Sidecar } from '../../../../sim/clusters/sidecar.ts';
 import type { SimNode, World } from '../../../../src/simulator/index.ts';
@@ -107,7 +106,7 @@ slow('a source that is only distant is kept', async () => {
   });
 });
 
-test('a joiner waits for no timeout if the connections of its answer are reset', async () => {
+slow('a joiner waits for no timeout if the connections of its answer are reset', async () => {
   await withTables(2, async (world, members) => {
     const tookMs = await timeJoin(world, members, (node) => {
       const endsAt = world.now + 100;

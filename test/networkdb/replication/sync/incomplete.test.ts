@@ -35,19 +35,22 @@ test('a join that no member answers warns, and the tables arrive later', async (
   });
 });
 
-test('a join does not warn if one member has sent the tables, or if there is none to ask', async () => {
-  await withMembers(2, async (world, [a, b]) => {
-    a.lasting.set('checkout', 'off');
-    await a.network.flush();
-    const node = await world.spawn();
-    await world.sleep(1_000);
-    b.node.crash();
-    const joiner = await memberOf(node);
-    await node.db.joinNetwork('empty');
-    assert.equal(joiner.lasting.get('checkout'), 'off');
-    assert.deepEqual(joiner.warnings, []);
-  });
-});
+slow(
+  'a join does not warn if one member has sent the tables, or if there is none to ask',
+  async () => {
+    await withMembers(2, async (world, [a, b]) => {
+      a.lasting.set('checkout', 'off');
+      await a.network.flush();
+      const node = await world.spawn();
+      await world.sleep(1_000);
+      b.node.crash();
+      const joiner = await memberOf(node);
+      await node.db.joinNetwork('empty');
+      assert.equal(joiner.lasting.get('checkout'), 'off');
+      assert.deepEqual(joiner.warnings, []);
+    });
+  },
+);
 
 test('a node whose peers all died before they sent the tables is ready, as the first of a new cluster', async () => {
   await withMembers(1, async (world, [a]) => {
@@ -60,7 +63,7 @@ test('a node whose peers all died before they sent the tables is ready, as the f
   });
 });
 
-test('a joiner does not warn of the entries of an owner that failed before it came', async () => {
+slow('a joiner does not warn of the entries of an owner that failed before it came', async () => {
   await withMembers(2, async (world, [a, b]) => {
     for (let key = 0; key < 300; key += 1) a.network.table('owned').set(`${key}`, Uint8Array.of(1));
     await a.network.flush();

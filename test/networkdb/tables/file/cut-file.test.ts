@@ -48,7 +48,7 @@ async function checkCuts(whole: string, lengths: Iterable<number>): Promise<void
   }
 }
 
-test('a node starts from a cut file with the whole lines, and warns once', async () => {
+slow('a node starts from a cut file with the whole lines, and warns once', async () => {
   const whole = await wholeFile();
   const places = ['networkdb-tables', 'cluster "', '"b"', '#seen'];
   await checkCuts(whole, [10, ...places.map((place) => whole.indexOf(place) + 3)]);

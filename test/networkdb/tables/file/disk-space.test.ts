@@ -3,6 +3,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
 import { utf8 } from '../../../../src/index.ts';
+import { slow } from '../../../support/slow.ts';
 import { churn, crowdedDisk, Disk, diskWith, PATH, saved, start, withNode } from './disk.ts';
 import { entryOf } from './lines.ts';
 
@@ -31,19 +32,22 @@ test('tombstones stay if the disk fails for another reason than space', async ()
   }, diskWith(TOMBSTONES));
 });
 
-test('unsaved tombstones that do not fit hold up no other write, whether they are local or received', async () => {
-  await withNode(
-    async ({ world, disk, table, save, error }) => {
-      churn(table, 30);
-      await save('a');
-      assert.deepEqual([saved(disk).keys, error()], [['a', 'large'], null]);
-      await start(world, diskWith(TOMBSTONES));
-      await save('b');
-      assert.deepEqual([saved(disk).keys, error()], [['a', 'b', 'large'], null]);
-    },
-    diskWith(LARGE, 600),
-  );
-});
+slow(
+  'unsaved tombstones that do not fit hold up no other write, whether they are local or received',
+  async () => {
+    await withNode(
+      async ({ world, disk, table, save, error }) => {
+        churn(table, 30);
+        await save('a');
+        assert.deepEqual([saved(disk).keys, error()], [['a', 'large'], null]);
+        await start(world, diskWith(TOMBSTONES));
+        await save('b');
+        assert.deepEqual([saved(disk).keys, error()], [['a', 'b', 'large'], null]);
+      },
+      diskWith(LARGE, 600),
+    );
+  },
+);
 
 test('a full file is shrunk at the next write if the first try has failed', async () => {
   const disk = Object.assign(crowdedDisk(0), { canEdit: false });
@@ -95,26 +99,29 @@ test('a node that loses its lock while it reads a full file does not append a sh
   );
 });
 
-test('an entry that expired while no process ran still ends its older version after the file was shrunk', async () => {
-  await withNode(async ({ world, disk, node, network }) => {
-    const options = { lifetime: 'network', ttlMs: 3_600_000 } as const;
-    const [carts, older] = [network.table('carts', utf8(), options), new Disk()];
-    carts.set('cart', 'old');
-    await world.sleep(1_000);
-    older.set(PATH, disk.get(PATH) ?? '');
-    carts.set('cart', 'x'.repeat(2_000), { ttlMs: 2_000 });
-    await world.sleep(1_000);
-    node.crash();
-    await world.sleep(5_000);
-    disk.capacity = disk.sizeOf(PATH);
-    const between = await start(world, disk);
-    await world.sleep(1_000);
-    between.node.crash();
-    assert.ok(disk.free > 1_500);
-    for (const next of [await start(world, disk), await start(world, older)])
-      assert.equal(next.network.table('carts', utf8(), options).get('cart'), undefined);
-  });
-});
+slow(
+  'an entry that expired while no process ran still ends its older version after the file was shrunk',
+  async () => {
+    await withNode(async ({ world, disk, node, network }) => {
+      const options = { lifetime: 'network', ttlMs: 3_600_000 } as const;
+      const [carts, older] = [network.table('carts', utf8(), options), new Disk()];
+      carts.set('cart', 'old');
+      await world.sleep(1_000);
+      older.set(PATH, disk.get(PATH) ?? '');
+      carts.set('cart', 'x'.repeat(2_000), { ttlMs: 2_000 });
+      await world.sleep(1_000);
+      node.crash();
+      await world.sleep(5_000);
+      disk.capacity = disk.sizeOf(PATH);
+      const between = await start(world, disk);
+      await world.sleep(1_000);
+      between.node.crash();
+      assert.ok(disk.free > 1_500);
+      for (const next of [await start(world, disk), await start(world, older)])
+        assert.equal(next.network.table('carts', utf8(), options).get('cart'), undefined);
+    });
+  },
+);
 
 test('a node that takes over a file without room for a copy appends what it lacks, once, and nothing deleted', async () => {
   await withNode(

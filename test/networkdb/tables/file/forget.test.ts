@@ -108,7 +108,7 @@ test('a node that returns to a forgotten network gets its entries again, and del
   });
 });
 
-test("the evicted tombstones of one network raise no warning in another's first sync", async () => {
+slow("the evicted tombstones of one network raise no warning in another's first sync", async () => {
   await simulate({ seed: 1 }, async (world) => {
     const disk = new Disk();
     const before = await start(world, disk, { maxTombstones: 2 });

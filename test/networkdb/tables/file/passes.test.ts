@@ -76,18 +76,21 @@ for (const fault of ['fails', 'is full'] as const) {
   });
 }
 
-test('a node that loses its lock at any step of a compaction overwrites nothing afterwards', async () => {
-  let stepCount = Infinity;
-  for (let step = 1; step <= stepCount; step += 1) {
-    const disk = Object.assign(crowdedDisk(300), { lockedFrom: step });
-    await withNode(async () => {
-      const later = disk.steps.slice(step).filter((it) => /replace|write|truncate/.test(it));
-      assert.deepEqual(later, [], `after ${disk.steps.slice(0, step).join()}`);
-      if (disk.steps.includes('truncate') || step === 30) stepCount = step;
-    }, disk);
-  }
-  assert.ok(stepCount < 30, 'a node that keeps its lock shrinks the file');
-});
+slow(
+  'a node that loses its lock at any step of a compaction overwrites nothing afterwards',
+  async () => {
+    let stepCount = Infinity;
+    for (let step = 1; step <= stepCount; step += 1) {
+      const disk = Object.assign(crowdedDisk(300), { lockedFrom: step });
+      await withNode(async () => {
+        const later = disk.steps.slice(step).filter((it) => /replace|write|truncate/.test(it));
+        assert.deepEqual(later, [], `after ${disk.steps.slice(0, step).join()}`);
+        if (disk.steps.includes('truncate') || step === 30) stepCount = step;
+      }, disk);
+    }
+    assert.ok(stepCount < 30, 'a node that keeps its lock shrinks the file');
+  },
+);
 
 test('a full file from which nothing can go is not read again at every retry', async () => {
   await withNode(async ({ world, disk, save, error }) => {

@@ -8,6 +8,7 @@ import { LineSorter } from '../../../../src/networkdb/tables/file/line-sorter.ts
 import { shrink, spansOf } from '../../../../src/networkdb/tables/file/shrink.ts';
 import { logHead } from '../../../../src/networkdb/tables/file/tables-file-text.ts';
 import type { EditedFile } from '../../../../src/runtime/index.ts';
+import { slow } from '../../../support/slow.ts';
 import { entryOf, lineWith } from './lines.ts';
 
 const HEAD = logHead('prod');
@@ -60,7 +61,7 @@ test('a last line without a line feed keeps its entry', async () => {
   assert.equal((await shrunk(HEAD + GAP + line.trimEnd(), { k: 'v' })).left, HEAD + line);
 });
 
-test('a line that is longer than one read stays whole', async () => {
+slow('a line that is longer than one read stays whole', async () => {
   const value = 'x'.repeat(1_100_000);
   const kept = HEAD + entryOf('k', value, 2);
   const { left } = await shrunk(kept + entryOf('k', 'older'), { k: value });

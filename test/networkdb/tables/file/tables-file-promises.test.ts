@@ -246,22 +246,25 @@ test('the warning of a damaged file names no copy that could not be written', as
   });
 });
 
-test('a node whose file has forgotten deletes warns of an unknown older entry in its first sync', async () => {
-  await simulate({ nodes: 0 }, async (world) => {
-    const [older, newer] = [new Disk(), new Disk()];
-    const apart = await start(world, older);
-    apart.table.set('setting', 'x');
-    await apart.node.close();
-    await world.sleep(1_000);
-    const first = await start(world, newer, false);
-    await churn(world, first.table, 30);
-    await first.node.close();
-    await start(world, older, false);
-    const { table, warnings } = await start(world, newer);
-    assert.equal(table.get('setting'), 'x');
-    assert.match(warnings.join(), /setting/);
-  });
-});
+slow(
+  'a node whose file has forgotten deletes warns of an unknown older entry in its first sync',
+  async () => {
+    await simulate({ nodes: 0 }, async (world) => {
+      const [older, newer] = [new Disk(), new Disk()];
+      const apart = await start(world, older);
+      apart.table.set('setting', 'x');
+      await apart.node.close();
+      await world.sleep(1_000);
+      const first = await start(world, newer, false);
+      await churn(world, first.table, 30);
+      await first.node.close();
+      await start(world, older, false);
+      const { table, warnings } = await start(world, newer);
+      assert.equal(table.get('setting'), 'x');
+      assert.match(warnings.join(), /setting/);
+    });
+  },
+);
 
 test('a start saves the date by which it has ended entries, in case that date is wrong', async () => {
   await simulate({ nodes: 0 }, async (world) => {

@@ -151,7 +151,7 @@ slow('replicas that share a file are healthy while one of them saves it', async 
   });
 });
 
-test('a shared file is unwritable while its holder is on another network, or cut off', async () => {
+slow('a shared file is unwritable while its holder is on another network, or cut off', async () => {
   await simulate({ nodes: 0 }, async (world) => {
     const files = new MemoryFiles();
     const [holder, other] = [await start(world, files, 'one'), await start(world, files, 'two')];

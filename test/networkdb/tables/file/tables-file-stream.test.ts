@@ -157,7 +157,7 @@ test('the file shrinks soon after its values are deleted or expire', async () =>
   }
 });
 
-test('a store with only read, append and write works, and its limit is a metric', async () => {
+slow('a store with only read, append and write works, and its limit is a metric', async () => {
   class Plain extends MemoryFiles {
     override store(clock: Clock): FileStore {
       const store = super.store(clock);

@@ -74,37 +74,40 @@ const ENDS: Readonly<Record<string, (started: Started, key: string) => unknown>>
 };
 
 for (const [how, end] of Object.entries(ENDS)) {
-  test(`a file that has filled its volume shrinks and saves again when the large entries ${how}`, async () => {
-    await simulate({ seed: 1, nodes: 0 }, async (world) => {
-      const files = new SmallVolume(40_000);
-      const first = await start(world, files);
-      first.table.set('banner', 'sale');
-      for (const key of BURST) {
-        (how === 'expire' ? first.carts : first.table).set(key, 'x'.repeat(2_000));
-        await world.sleep(600);
-      }
-      first.table.set('theme', 'new');
-      first.table.delete('banner');
-      assert.equal(files.free, 0);
-      assert.equal(first.node.db.stats().files[0]?.error, 'ENOSPC');
-      for (const key of BURST) end(first, key);
-      await world.sleep(40_000);
-      assert.equal(first.node.db.stats().files[0]?.error, null);
-      first.table.set('theme', 'new'.padEnd(20_000));
-      await world.sleep(1_000);
-      first.node.crash();
-      const next = await start(world, files);
-      assert.deepEqual(
-        [next.table.get('theme')?.length, next.table.has('banner')],
-        [20_000, false],
-      );
-      assert.deepEqual(
-        [...next.table.keys()],
-        [...(how === 'get short values' ? BURST.toSorted() : []), 'theme'],
-      );
-      assert.doesNotMatch(next.warnings.join(), /damaged/);
-    });
-  });
+  slow(
+    `a file that has filled its volume shrinks and saves again when the large entries ${how}`,
+    async () => {
+      await simulate({ seed: 1, nodes: 0 }, async (world) => {
+        const files = new SmallVolume(40_000);
+        const first = await start(world, files);
+        first.table.set('banner', 'sale');
+        for (const key of BURST) {
+          (how === 'expire' ? first.carts : first.table).set(key, 'x'.repeat(2_000));
+          await world.sleep(600);
+        }
+        first.table.set('theme', 'new');
+        first.table.delete('banner');
+        assert.equal(files.free, 0);
+        assert.equal(first.node.db.stats().files[0]?.error, 'ENOSPC');
+        for (const key of BURST) end(first, key);
+        await world.sleep(40_000);
+        assert.equal(first.node.db.stats().files[0]?.error, null);
+        first.table.set('theme', 'new'.padEnd(20_000));
+        await world.sleep(1_000);
+        first.node.crash();
+        const next = await start(world, files);
+        assert.deepEqual(
+          [next.table.get('theme')?.length, next.table.has('banner')],
+          [20_000, false],
+        );
+        assert.deepEqual(
+          [...next.table.keys()],
+          [...(how === 'get short values' ? BURST.toSorted() : []), 'theme'],
+        );
+        assert.doesNotMatch(next.warnings.join(), /damaged/);
+      });
+    },
+  );
 }
 
 slow(
@@ -330,30 +333,33 @@ slow(
   },
 );
 
-test('a replica that takes over a file on a full volume saves what it lacks without room for a copy', async () => {
-  await simulate({ seed: 1, nodes: 0 }, async (world) => {
-    const files = new SmallVolume();
-    const [first, heir] = [await start(world, files), await start(world, files)];
-    const write = async (keys: readonly string[]): Promise<void> => {
-      for (const key of keys) first.table.set(key, key.padEnd(1_000));
+slow(
+  'a replica that takes over a file on a full volume saves what it lacks without room for a copy',
+  async () => {
+    await simulate({ seed: 1, nodes: 0 }, async (world) => {
+      const files = new SmallVolume();
+      const [first, heir] = [await start(world, files), await start(world, files)];
+      const write = async (keys: readonly string[]): Promise<void> => {
+        for (const key of keys) first.table.set(key, key.padEnd(1_000));
+        await world.sleep(1_000);
+      };
+      await write(BURST.slice(0, 25));
+      first.carts.set('cart', 'v', { ttlMs: 60_000 });
+      first.table.set('theme', 'old');
       await world.sleep(1_000);
-    };
-    await write(BURST.slice(0, 25));
-    first.carts.set('cart', 'v', { ttlMs: 60_000 });
-    first.table.set('theme', 'old');
-    await world.sleep(1_000);
-    files.capacity = files.sizeOf(PATH);
-    first.carts.touch('cart', { ttlMs: 3_600_000 });
-    first.table.set('theme', 'new');
-    await write(BURST.slice(25));
-    first.node.crash();
-    await world.sleep(15_000);
-    for (const key of BURST.slice(0, 10)) heir.table.delete(key);
-    await world.sleep(60_000);
-    assert.equal(heir.node.db.stats().files[0]?.error, null);
-    heir.node.crash();
-    const { table, carts } = await start(world, files);
-    assert.deepEqual([...table.keys()], [...BURST.slice(10).toSorted(), 'theme']);
-    assert.deepEqual([table.get('theme'), carts.get('cart')], ['new', 'v']);
-  });
-});
+      files.capacity = files.sizeOf(PATH);
+      first.carts.touch('cart', { ttlMs: 3_600_000 });
+      first.table.set('theme', 'new');
+      await write(BURST.slice(25));
+      first.node.crash();
+      await world.sleep(15_000);
+      for (const key of BURST.slice(0, 10)) heir.table.delete(key);
+      await world.sleep(60_000);
+      assert.equal(heir.node.db.stats().files[0]?.error, null);
+      heir.node.crash();
+      const { table, carts } = await start(world, files);
+      assert.deepEqual([...table.keys()], [...BURST.slice(10).toSorted(), 'theme']);
+      assert.deepEqual([table.get('theme'), carts.get('cart')], ['new', 'v']);
+    });
+  },
+);

@@ -5,7 +5,7 @@ import type { Network, Presence, PresenceEntry } from '../../../../src/index.ts'
 import { json, utf8 } from '../../../../src/index.ts';
 import type { World } from '../../../../src/simulator/index.ts';
 import { simulate } from '../../../../src/simulator/index.ts';
-import { firstOrAll, slow } from '../../../support/slow.ts';
+import { slow } from '../../../support/slow.ts';
 
 /*
  * Presence in a cluster whose members join and leave.
@@ -78,36 +78,39 @@ slow('all members see tracked entries, including several per id', async () => {
   });
 });
 
-test('entries of a dead process are unknown until tracked again or the grace period ends', async () => {
-  for (const end of firstOrAll(['crash', 'stop'])) {
-    await simulate({ nodes: 3, checks: true }, async (world) => {
-      const [a, b, c] = online(await joined(world));
-      a!.track('ann', { tab: 'home' });
-      a!.track('bob', { tab: 'home' });
-      await world.sleep(1_000);
-      const told = follow(world, c!);
-      await world.sleep(10);
-      await world.node('n1')[end]();
-      await world.until(() => c!.entries().every(({ status }) => status === 'unknown'));
-      assert.equal(c!.entries().length, 2);
-      const since = world.now;
-      b!.track('ann', { tab: 'home' });
-      await world.until(() => c!.entries({ id: 'bob' }).length === 0);
-      assert.ok(Math.abs(world.now - since - 10_000) < 500);
-      assert.deepEqual(shown(c!.entries()), ['ann home up']);
-      assert.deepEqual(told, [
-        'joins: ann home up',
-        'joins: bob home up',
-        'updates: ann home unknown',
-        'updates: bob home unknown',
-        'updates: ann home up',
-        'leaves: bob home unknown',
-      ]);
-    });
-  }
-});
+slow(
+  'entries of a dead process are unknown until tracked again or the grace period ends',
+  async () => {
+    for (const end of ['crash', 'stop'] as const) {
+      await simulate({ nodes: 3, checks: true }, async (world) => {
+        const [a, b, c] = online(await joined(world));
+        a!.track('ann', { tab: 'home' });
+        a!.track('bob', { tab: 'home' });
+        await world.sleep(1_000);
+        const told = follow(world, c!);
+        await world.sleep(10);
+        await world.node('n1')[end]();
+        await world.until(() => c!.entries().every(({ status }) => status === 'unknown'));
+        assert.equal(c!.entries().length, 2);
+        const since = world.now;
+        b!.track('ann', { tab: 'home' });
+        await world.until(() => c!.entries({ id: 'bob' }).length === 0);
+        assert.ok(Math.abs(world.now - since - 10_000) < 500);
+        assert.deepEqual(shown(c!.entries()), ['ann home up']);
+        assert.deepEqual(told, [
+          'joins: ann home up',
+          'joins: bob home up',
+          'updates: ann home unknown',
+          'updates: bob home unknown',
+          'updates: ann home up',
+          'leaves: bob home unknown',
+        ]);
+      });
+    }
+  },
+);
 
-test('a partition shorter than the grace period loses no entries', async () => {
+slow('a partition shorter than the grace period loses no entries', async () => {
   await simulate({ nodes: 3 }, async (world) => {
     const networks = await joined(world);
     const [a, b] = networks.map((each) => each.presence('x', utf8(), { graceMs: 60_000 }));
@@ -121,7 +124,7 @@ test('a partition shorter than the grace period loses no entries', async () => {
   });
 });
 
-test('a leave during a partition shows when it heals, before the grace period ends', async () => {
+slow('a leave during a partition shows when it heals, before the grace period ends', async () => {
   await simulate({ nodes: 2 }, async (world) => {
     const networks = await joined(world);
     const [a, b] = networks.map((each) => each.presence('x', utf8(), { graceMs: 600_000 }));
@@ -137,26 +140,29 @@ test('a leave during a partition shows when it heals, before the grace period en
   });
 });
 
-test('a process that restarts under its name leaves its entries unknown, and takes them over', async () => {
-  await simulate({ nodes: 2 }, async (world) => {
-    const [a, b] = online(await joined(world));
-    a!.track('ann', { tab: 'old' });
-    await world.sleep(1_000);
-    const told = follow(world, b!);
-    const node = world.node('n1');
-    node.crash();
-    const next = await world.restart(node);
-    const again = (await next.db.joinNetwork('prod')).presence('online', json<Tab>());
-    await world.sleep(2_000);
-    again.track('ann', { tab: 'new' });
-    await world.sleep(15_000);
-    assert.deepEqual(told, [
-      'joins: ann old up',
-      'updates: ann old unknown',
-      'updates: ann new up',
-    ]);
-  });
-});
+slow(
+  'a process that restarts under its name leaves its entries unknown, and takes them over',
+  async () => {
+    await simulate({ nodes: 2 }, async (world) => {
+      const [a, b] = online(await joined(world));
+      a!.track('ann', { tab: 'old' });
+      await world.sleep(1_000);
+      const told = follow(world, b!);
+      const node = world.node('n1');
+      node.crash();
+      const next = await world.restart(node);
+      const again = (await next.db.joinNetwork('prod')).presence('online', json<Tab>());
+      await world.sleep(2_000);
+      again.track('ann', { tab: 'new' });
+      await world.sleep(15_000);
+      assert.deepEqual(told, [
+        'joins: ann old up',
+        'updates: ann old unknown',
+        'updates: ann new up',
+      ]);
+    });
+  },
+);
 
 slow('a slow reader gets the net changes since its last read', async () => {
   await simulate({ nodes: 1 }, async (world) => {
@@ -245,7 +251,7 @@ test('a watch that starts aborted rejects once and is not subscribed', async () 
   });
 });
 
-test('count() follows the entries of a topic and of an id', async () => {
+slow('count() follows the entries of a topic and of an id', async () => {
   await simulate({ nodes: 2 }, async (world) => {
     const [a, b] = online(await joined(world));
     const tabs = ['1', '2', '3'].map((tab) => a!.track('ann "A"', { tab }));
@@ -258,23 +264,26 @@ test('count() follows the entries of a topic and of an id', async () => {
   });
 });
 
-test('the handle of a topic that had become unused still sees entries that came and were lost', async () => {
-  await simulate({ nodes: 2 }, async (world) => {
-    const [a, b] = await joined(world);
-    const rooms = [a, b].map((network) => network!.presence('room', utf8(), { graceMs: 60_000 }));
-    rooms[1]!.track('guest', 'x').end();
-    await world.sleep(61_000);
-    for (let at = 0; at < 300; at += 1) rooms[0]!.track(`user-${at}`, 'here');
-    rooms[0]!.track('left', 'here').end();
-    await world.sleep(1_000);
-    await world.node('n1').stop();
-    await world.sleep(30_000);
-    const statuses = rooms[1]!.entries().map(({ status }) => status);
-    assert.deepEqual(statuses, Array<string>(300).fill('unknown'));
-    await world.sleep(31_000);
-    assert.equal(rooms[1]!.count(), 0);
-  });
-});
+slow(
+  'the handle of a topic that had become unused still sees entries that came and were lost',
+  async () => {
+    await simulate({ nodes: 2 }, async (world) => {
+      const [a, b] = await joined(world);
+      const rooms = [a, b].map((network) => network!.presence('room', utf8(), { graceMs: 60_000 }));
+      rooms[1]!.track('guest', 'x').end();
+      await world.sleep(61_000);
+      for (let at = 0; at < 300; at += 1) rooms[0]!.track(`user-${at}`, 'here');
+      rooms[0]!.track('left', 'here').end();
+      await world.sleep(1_000);
+      await world.node('n1').stop();
+      await world.sleep(30_000);
+      const statuses = rooms[1]!.entries().map(({ status }) => status);
+      assert.deepEqual(statuses, Array<string>(300).fill('unknown'));
+      await world.sleep(31_000);
+      assert.equal(rooms[1]!.count(), 0);
+    });
+  },
+);
 
 test('an entry ends when its node leaves the network, and a return does not revive it', async () => {
   await simulate({ nodes: 1 }, async (world) => {

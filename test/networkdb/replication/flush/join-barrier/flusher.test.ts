@@ -5,7 +5,7 @@ import type { Network } from '../../../../../src/index.ts';
 import { bytes } from '../../../../../src/index.ts';
 import type { SimNode, World } from '../../../../../src/simulator/index.ts';
 import { simulate } from '../../../../../src/simulator/index.ts';
-import { firstOrAll, seedsUpTo, slow, slowAfterFirst } from '../../../../support/slow.ts';
+import { seedsUpTo, slow, slowAfterFirst } from '../../../../support/slow.ts';
 
 const tableOf = (network: Network) => network.table('sessions', bytes, { lifetime: 'network' });
 
@@ -168,7 +168,7 @@ for (const firewall of ['refuses', 'drops'] as const) {
 slow(
   'a join ends if the flusher crashes, and if the joiner leaves or closes meanwhile',
   async () => {
-    for (const end of firstOrAll(['crash', 'leave', 'close'])) {
+    for (const end of ['crash', 'leave', 'close'] as const) {
       await simulate({ nodes: 2, checks: true }, async (world) => {
         const { network, joiner } = await crowd(world);
         const joining = joiner.db.joinNetwork('n');
@@ -185,7 +185,7 @@ slow(
 );
 
 slow('a flush waits for a member whose joinNetwork() did not wait, or has timed out', async () => {
-  for (const wait of firstOrAll([{ waitForSync: false }, { timeoutMs: 300 }])) {
+  for (const wait of [{ waitForSync: false }, { timeoutMs: 300 }]) {
     await simulate({ nodes: 2 }, async (world) => {
       const { network, joiner } = await crowd(world);
       const joining = joiner.db.joinNetwork('n', wait).catch(() => null);
@@ -229,32 +229,35 @@ test('a joiner that freezes after announcing itself delays no flush, and still g
   }
 });
 
-test('a joiner that freezes after its sync does not take the freeze for silence of the flusher', async () => {
-  await simulate(
-    { seed: 1, nodes: 2, config: { tables: { bulkSyncTimeoutMs: 2_000 } } },
-    async (world) => {
-      const [network] = await Promise.all(world.nodes.map(({ db }) => db.joinNetwork('n')));
-      const joiner = await world.spawn();
-      const warnings: string[] = [];
-      joiner.db.on('warning', ({ code }) => warnings.push(code));
-      await world.sleep(1_000);
-      world.setLinks({ latencyMs: 20 });
-      tableOf(network!).set('old', new Uint8Array(1));
-      const joining = joiner.db.joinNetwork('n');
-      await world.sleep(30);
-      await network!.flush();
-      // The joiner now has the tables, and waits for the flusher's word.
-      await world.until(() => tableOf(joiner.db.network('n')!).has('old'));
-      joiner.pause(2_500);
-      tableOf(network!).set('new', new Uint8Array(1));
-      assert.deepEqual((await network!.flush()).missing, ['n3']);
-      assert.ok(tableOf(await joining).has('new'));
-      assert.deepEqual(warnings, []);
-    },
-  );
-});
+slow(
+  'a joiner that freezes after its sync does not take the freeze for silence of the flusher',
+  async () => {
+    await simulate(
+      { seed: 1, nodes: 2, config: { tables: { bulkSyncTimeoutMs: 2_000 } } },
+      async (world) => {
+        const [network] = await Promise.all(world.nodes.map(({ db }) => db.joinNetwork('n')));
+        const joiner = await world.spawn();
+        const warnings: string[] = [];
+        joiner.db.on('warning', ({ code }) => warnings.push(code));
+        await world.sleep(1_000);
+        world.setLinks({ latencyMs: 20 });
+        tableOf(network!).set('old', new Uint8Array(1));
+        const joining = joiner.db.joinNetwork('n');
+        await world.sleep(30);
+        await network!.flush();
+        // The joiner now has the tables, and waits for the flusher's word.
+        await world.until(() => tableOf(joiner.db.network('n')!).has('old'));
+        joiner.pause(2_500);
+        tableOf(network!).set('new', new Uint8Array(1));
+        assert.deepEqual((await network!.flush()).missing, ['n3']);
+        assert.ok(tableOf(await joining).has('new'));
+        assert.deepEqual(warnings, []);
+      },
+    );
+  },
+);
 
-test('a flush waits for a member that freezes once its joinNetwork() has resolved', async () => {
+slow('a flush waits for a member that freezes once its joinNetwork() has resolved', async () => {
   for (const waitForSync of [true, false]) {
     await simulate({ nodes: 2 }, async (world) => {
       const [network] = await Promise.all(world.nodes.map(({ db }) => db.joinNetwork('n')));

@@ -1,6 +1,5 @@
 // What idling and occasional writes cost, in counts. On a real host each timer and each packet wakes a process.
 import assert from 'node:assert/strict';
-import { test } from 'node:test';
 
 import { writeUnderLoss } from '../../../../../benchmarks/situations/loss.bench.ts';
 import type { World } from '../../../../../src/simulator/index.ts';
@@ -27,17 +26,20 @@ slow('an idle member wakes for little but its probes', async () => {
 });
 
 for (const wire of ['protobuf', 'memberlist'] as const) {
-  test(`on the ${wire} wire, a member that is alone sleeps until it has somebody to gossip to`, async () => {
-    await simulate({ seed: 1, nodes: 2, config: { wire } }, async (world) => {
-      const lone = await world.spawn({ join: false });
-      await memberOf(lone);
-      await world.sleep(10_000);
-      const { timers } = await costOf(world, () => world.sleep(20_000));
-      atMost(timers / 3 / 20, 1.5, 'timers a second');
-      await lone.db.join([world.node('n1').host]);
-      await world.until(() => world.hasOneView(), { withinMs: 500 });
-    });
-  });
+  slow(
+    `on the ${wire} wire, a member that is alone sleeps until it has somebody to gossip to`,
+    async () => {
+      await simulate({ seed: 1, nodes: 2, config: { wire } }, async (world) => {
+        const lone = await world.spawn({ join: false });
+        await memberOf(lone);
+        await world.sleep(10_000);
+        const { timers } = await costOf(world, () => world.sleep(20_000));
+        atMost(timers / 3 / 20, 1.5, 'timers a second');
+        await lone.db.join([world.node('n1').host]);
+        await world.until(() => world.hasOneView(), { withinMs: 500 });
+      });
+    },
+  );
 }
 
 for (const { gapMs, acks } of [
@@ -75,7 +77,7 @@ slow('slight loss costs slightly more packets, and heavy loss delays few writes'
   assert.ok(meanMs < 4 && p99Ms < 5, `mean ${meanMs} ms, 99 % within ${p99Ms} ms`);
 });
 
-test('writes take detours at once for as long as a path is broken, and no longer', async () => {
+slow('writes take detours at once for as long as a path is broken, and no longer', async () => {
   await withMembers(3, async (world, [a, b]) => {
     world.network.cut(a.node.host, b.node.host, 'both', 'packets');
     await write(world, a, 1, 1_000);
@@ -126,7 +128,7 @@ slow('one path that loses much gets detours, although the others lose nothing', 
   });
 });
 
-test('sustained writes leave packets for links, which wake members less often', async () => {
+slow('sustained writes leave packets for links, which wake members less often', async () => {
   await withMembers(2, async (world, [a, b]) => {
     const cost = await costOf(world, () => write(world, a, 200, 2));
     const wakeUps = cost.packets + cost.writesOf(a.node) + cost.writesOf(b.node);

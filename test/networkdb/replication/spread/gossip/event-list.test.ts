@@ -113,7 +113,7 @@ slow('an operation costs the same whether 100 or 100,000 events are queued', () 
   assert.equal(many.take, few.take);
 });
 
-test('draining a long list costs a few steps per event, even after many deletes', () => {
+slow('draining a long list costs a few steps per event, even after many deletes', () => {
   const list = new EventList(200_000, ignore);
   const count = 20_000;
   for (let i = 0; i < count; i += 1) put(list, `k${i}`, { size: 250 });

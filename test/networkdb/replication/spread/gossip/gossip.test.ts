@@ -119,7 +119,7 @@ test('at 25 % packet loss every member gets every write, at under ten copies eac
   }
 });
 
-test('a member that only its neighbour can reach still gets the write', () => {
+slow('a member that only its neighbour can reach still gets the write', () => {
   const cluster = new FakeCluster({ links: false, features: NO_DIRECT, tables: OFF });
   const nodes = cluster.startOn('prod', NAMES);
   const [a, b] = nodes;
@@ -138,7 +138,7 @@ test('a member that only its neighbour can reach still gets the write', () => {
   killAll(nodes);
 });
 
-test('a newer write replaces one that is still queued', () => {
+slow('a newer write replaces one that is still queued', () => {
   const cluster = new FakeCluster({ tables: OFF });
   const nodes = cluster.startOn('prod', NAMES);
   const [a, b] = nodes;
@@ -299,7 +299,7 @@ test('a batch that was delivered is not sent again when its receiver fails', () 
   killAll([a, c]);
 });
 
-test('a backlog stuck on a hung stream is rerouted when the receiver fails', () => {
+slow('a backlog stuck on a hung stream is rerouted when the receiver fails', () => {
   const cluster = new FakeCluster({ features: NO_LINKS, tables: OFF });
   const nodes = cluster.startOn('prod', ['a', 'b', 'c']);
   const [a, b, c] = nodes;
@@ -340,7 +340,7 @@ slow('a backlog falls back to packets when all streams fail', () => {
   killAll(nodes);
 });
 
-test('local writes are sent before a backlog of relayed ones', () => {
+slow('local writes are sent before a backlog of relayed ones', () => {
   const cluster = new FakeCluster({
     features: NO_LINKS,
     tables: { ...OFF, maxBytesPerSecond: 100_000 },

@@ -42,7 +42,7 @@ slow('it reaches them by stream if no link opens', () => {
   assert.equal(writeLarge(false)['tables.sent.streams'], 5);
 });
 
-test('members that join a network simultaneously receive large values from each other', () => {
+slow('members that join a network simultaneously receive large values from each other', () => {
   const cluster = new FakeCluster({ tables: { bulkSyncIntervalMs: false } });
   cluster.startOn('prod', ['d', 'e']);
   const nodes = cluster.startAll(['a', 'b', 'c']);

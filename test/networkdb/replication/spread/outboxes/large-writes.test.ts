@@ -1,6 +1,5 @@
 // Large writes on a slow uplink: what they cost, and what has to wait for them.
 import assert from 'node:assert/strict';
-import { test } from 'node:test';
 
 import type { World } from '../../../../../src/simulator/index.ts';
 import { slow } from '../../../../support/slow.ts';
@@ -111,7 +110,7 @@ slow('a flush waits for a large value that is queued behind a deleted one', () =
   }),
 );
 
-test('stop() does not wait for a half-sent value that was deleted', () =>
+slow('stop() does not wait for a half-sent value that was deleted', () =>
   withMembers(3, async (world, [writer]) => {
     slowDown(world, writer);
     writer.lasting.set('k', LARGE.repeat(5));
@@ -119,4 +118,5 @@ test('stop() does not wait for a half-sent value that was deleted', () =>
     writer.lasting.delete('k');
     const tookMs = await msFor(world, writer.node.db.stop());
     assert.ok(tookMs < 5_000, `${tookMs} ms`);
-  }));
+  }),
+);

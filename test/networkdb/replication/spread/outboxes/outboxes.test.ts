@@ -11,22 +11,25 @@ import { BareOutboxes } from './bare-outboxes.ts';
 const departures = ({ links }: BareOutboxes): number[] =>
   links.carried.filter(({ writes }) => writes.length > 0).map(({ at }) => at);
 
-test('writes leave at once at 100 a second, every 15 ms at 1,000, and at once again afterwards', () => {
-  const node = new BareOutboxes();
-  for (const [everyMs, expectedMs] of [
-    [10, 10],
-    [1, 15],
-    [10, 10],
-  ] as const) {
-    for (let at = 0; at < 200; at += 1) {
-      for (const to of ['a', 'b']) node.send(`${at}`, { to });
-      node.run(everyMs);
+slow(
+  'writes leave at once at 100 a second, every 15 ms at 1,000, and at once again afterwards',
+  () => {
+    const node = new BareOutboxes();
+    for (const [everyMs, expectedMs] of [
+      [10, 10],
+      [1, 15],
+      [10, 10],
+    ] as const) {
+      for (let at = 0; at < 200; at += 1) {
+        for (const to of ['a', 'b']) node.send(`${at}`, { to });
+        node.run(everyMs);
+      }
+      const times = [...new Set(departures(node))].slice(-8);
+      const gaps = times.slice(1).map((time, at) => time - times[at]!);
+      assert.deepEqual(new Set(gaps), new Set([expectedMs]));
     }
-    const times = [...new Set(departures(node))].slice(-8);
-    const gaps = times.slice(1).map((time, at) => time - times[at]!);
-    assert.deepEqual(new Set(gaps), new Set([expectedMs]));
-  }
-});
+  },
+);
 
 test('a write that is queued for its next recipient a moment later leaves at once too', () => {
   const node = new BareOutboxes();
