@@ -6,7 +6,7 @@ import { slow } from '../../support/slow.ts';
 
 const KEY = new Uint8Array(32).fill(7);
 
-void slow('five members join through one seed and all know each other', async () => {
+slow('five members join through one seed and all know each other', async () => {
   const cluster = new MemberCluster();
   const nodes = await cluster.spawnJoined(5);
   for (const { member } of nodes) {

@@ -143,7 +143,7 @@ void test('seeds and keys are replaced while nodes run', async () => {
   await cluster.close();
 });
 
-void slow(
+slow(
   'a crash removes the entries of a node, and only new writes appear after its restart',
   async () => {
     const cluster = new Cluster();
@@ -265,25 +265,22 @@ void test('close leaves no timer, even when it interrupts a leave', async () => 
   await cluster.close();
 });
 
-void slow(
-  'joinNetwork waits for the tables, and rejects on abort or if already joined',
-  async () => {
-    const cluster = new Cluster();
-    const { nodes, tables } = await servicesOf(cluster, 3);
-    for (let i = 0; i < 500; i += 1) tables[0]?.create(`k${i}`, { port: i });
-    const late = await cluster.spawnDb();
-    await cluster.settle(late.db.join([nodes[0]?.host ?? '']));
-    const network = await cluster.settle(late.db.joinNetwork('prod'));
-    assert.equal([...network.table('services', json<Service>()).entries()].length, 500);
-    await assert.rejects(late.db.joinNetwork('prod'), { code: 'ERR_NETWORK_JOINED' });
+slow('joinNetwork waits for the tables, and rejects on abort or if already joined', async () => {
+  const cluster = new Cluster();
+  const { nodes, tables } = await servicesOf(cluster, 3);
+  for (let i = 0; i < 500; i += 1) tables[0]?.create(`k${i}`, { port: i });
+  const late = await cluster.spawnDb();
+  await cluster.settle(late.db.join([nodes[0]?.host ?? '']));
+  const network = await cluster.settle(late.db.joinNetwork('prod'));
+  assert.equal([...network.table('services', json<Service>()).entries()].length, 500);
+  await assert.rejects(late.db.joinNetwork('prod'), { code: 'ERR_NETWORK_JOINED' });
 
-    const aborted = late.db.joinNetwork('other', {
-      signal: AbortSignal.abort(new Error('enough')),
-    });
-    await assert.rejects(aborted, { message: 'enough' });
-    await cluster.close();
-  },
-);
+  const aborted = late.db.joinNetwork('other', {
+    signal: AbortSignal.abort(new Error('enough')),
+  });
+  await assert.rejects(aborted, { message: 'enough' });
+  await cluster.close();
+});
 
 test('two processes with the same name are reported and do not fight over entries', async () => {
   const cluster = new Cluster();
@@ -306,7 +303,7 @@ test('two processes with the same name are reported and do not fight over entrie
   await cluster.close();
 });
 
-void slow('nodes that leave at the same moment do not wait for one another', async () => {
+slow('nodes that leave at the same moment do not wait for one another', async () => {
   const cluster = new Cluster();
   const { nodes } = await servicesOf(cluster, 4);
   const start = cluster.clock.now();

@@ -32,7 +32,7 @@ void test('after joinNetwork times out, the network stays joined and its initial
   assert.throws(() => a.db.network('prod'), { code: 'ERR_CLOSED' });
 });
 
-void slow(
+slow(
   'a joiner gets the writes of a member that reuses the address of an undetected dead process',
   async () => {
     for (const [nodeName, lateName] of [
