@@ -41,7 +41,7 @@ export const ELSEWHERE: Readonly<Record<string, readonly Test[]>> = {
   // A file with fewer tables is read.
   'One backup may have 100,000 tables': [['tools/cli/backup', 'too many tables']],
   // When a peer's memory closes the gaps, the ranges merge and the doubt ends.
-  'ranges of serial numbers': [['networkdb/store/forgotten-deletes', 'at the limit of ranges']],
+  'ranges of serial numbers': [['networkdb/store/version-vectors', 'at the limit of ranges']],
   // The latest logout holds at another member, and so does that of a real session.
   'logouts of unknown sessions': [['drivers/express-session/logouts', 'the oldest give way']],
   // With one receiver fewer, the next message has a route.
@@ -74,8 +74,8 @@ export const ELSEWHERE: Readonly<Record<string, readonly Test[]>> = {
   'streams to members without a link': [[PARTS, '32 streams at once']],
   // The messages that waited or were reset are sent, and the joins have their tables.
   'connections of bulk syncs to one peer': [
-    ['networkdb/replication/repair/sync-streams', 'only so many at once'],
-    ['networkdb/replication/repair/many-networks', 'joiners take turns'],
+    ['networkdb/replication/sync/sync-streams', 'only so many at once'],
+    ['networkdb/replication/sync/many-networks', 'joiners take turns'],
   ],
   // All members show all entries, and nothing waits.
   'corrections waiting after a conflict or restart': [[OWNERS, 'thousands of pending rewrites']],
