@@ -1,13 +1,13 @@
 import assert from 'node:assert/strict';
-import { test } from 'node:test';
 
 import { run } from '../interop/system/programs.ts';
+import { slow } from '../support/slow.ts';
 
 /*
  * How the interop suites run external programs.
  */
 
-test('a program that fails or times out gives an error with its output', async () => {
+slow('a program that fails or times out gives an error with its output', async () => {
   const node = (code: string): string[] => [process.execPath, '-e', code];
   assert.equal(await run(node("console.log('fine')")), 'fine\n');
   await assert.rejects(run(node("console.error('bad'); process.exit(3)")), /ended with 3:\nbad/);

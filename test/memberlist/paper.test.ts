@@ -16,21 +16,24 @@ import { slow } from '../support/slow.ts';
 
 const NO_BYTES = new Uint8Array(0);
 
-test('SWIM 3.1: each protocol period one random member is pinged, and an ack ends the period', async () => {
-  const cluster = new MemberCluster();
-  const nodes = await cluster.spawnJoined(6);
-  cluster.runFor(10_000);
-  const pings = new Map<string, number>();
-  const before = nodes.map(({ member }) => member.stats().counters['probes.started'] ?? 0);
-  cluster.runFor(60_000);
-  for (const [i, { member }] of nodes.entries()) {
-    const started = (member.stats().counters['probes.started'] ?? 0) - before[i]!;
-    pings.set(member.name, started);
-    assert.ok(started >= 59 && started <= 61, `${started} probes in 60 periods`);
-    assert.equal(member.stats().counters['probes.indirect'], undefined);
-  }
-  await cluster.close();
-});
+slow(
+  'SWIM 3.1: each protocol period one random member is pinged, and an ack ends the period',
+  async () => {
+    const cluster = new MemberCluster();
+    const nodes = await cluster.spawnJoined(6);
+    cluster.runFor(10_000);
+    const pings = new Map<string, number>();
+    const before = nodes.map(({ member }) => member.stats().counters['probes.started'] ?? 0);
+    cluster.runFor(60_000);
+    for (const [i, { member }] of nodes.entries()) {
+      const started = (member.stats().counters['probes.started'] ?? 0) - before[i]!;
+      pings.set(member.name, started);
+      assert.ok(started >= 59 && started <= 61, `${started} probes in 60 periods`);
+      assert.equal(member.stats().counters['probes.indirect'], undefined);
+    }
+    await cluster.close();
+  },
+);
 
 test('SWIM 3.1: a member that does not ack is probed through k others before it is suspected', async () => {
   for (const k of [1, 2, 4]) {
@@ -53,19 +56,22 @@ test('SWIM 3.1: a member that does not ack is probed through k others before it 
   }
 });
 
-test('SWIM 3.1: indirect probes prevent suspicion caused by a bad path between two members', async () => {
-  const cluster = new MemberCluster();
-  const nodes = await cluster.spawnJoined(5, { probe: { streamFallback: false } });
-  let blamed = 0;
-  for (const { member } of nodes) member.on('suspect', () => (blamed += 1));
-  const [a, b] = ['10.0.0.1', '10.0.0.2'];
-  cluster.network.dropPacket = (from, to) =>
-    (from.host === a && to.host === b) || (from.host === b && to.host === a);
-  cluster.runFor(60_000);
-  assert.equal(blamed, 0);
-  assert.ok((nodes[0]?.member.stats().counters['probes.indirect'] ?? 0) > 5);
-  await cluster.close();
-});
+slow(
+  'SWIM 3.1: indirect probes prevent suspicion caused by a bad path between two members',
+  async () => {
+    const cluster = new MemberCluster();
+    const nodes = await cluster.spawnJoined(5, { probe: { streamFallback: false } });
+    let blamed = 0;
+    for (const { member } of nodes) member.on('suspect', () => (blamed += 1));
+    const [a, b] = ['10.0.0.1', '10.0.0.2'];
+    cluster.network.dropPacket = (from, to) =>
+      (from.host === a && to.host === b) || (from.host === b && to.host === a);
+    cluster.runFor(60_000);
+    assert.equal(blamed, 0);
+    assert.ok((nodes[0]?.member.stats().counters['probes.indirect'] ?? 0) > 5);
+    await cluster.close();
+  },
+);
 
 test('SWIM 4.1: membership updates are piggybacked on pings and acks', async () => {
   const cluster = new MemberCluster();

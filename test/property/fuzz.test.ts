@@ -78,7 +78,7 @@ test('output beyond the bound of its target is found', async () => {
   assert.equal(doubled.count, 0);
 });
 
-test('allocation by a declared length is detected even if it is not retained', async () => {
+slow('allocation by a declared length is detected even if it is not retained', async () => {
   const { reasons } = await failuresOf({
     run: (bytes) => {
       if (bytes[0] === 0xff && new Uint8Array(32 << 20)[0] === 0) return;

@@ -64,7 +64,7 @@ for (const change of ['delete', 'touch', 'tie', 'expired write', 'short-lived wr
   });
 }
 
-test('while links are refused, tables still spread and requests fail', async () => {
+slow('while links are refused, tables still spread and requests fail', async () => {
   await simulate({ nodes: 2, checks: true }, async (world) => {
     world.network.refusesLinks = true;
     const [a, b] = await Promise.all(world.nodes.map(({ db }) => db.joinNetwork('n')));

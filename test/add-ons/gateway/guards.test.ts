@@ -145,7 +145,7 @@ slow('heartbeat intervals are jittered by up to 10 %', async () => {
   });
 });
 
-test('the reconnect window grows with the number of agents', async () => {
+slow('the reconnect window grows with the number of agents', async () => {
   await simulate({ nodes: 1 }, async (world) => {
     const { enter } = await gatewayOf(world);
     for (let at = 1; at < 200; at += 1) await enter(`a${at}`);

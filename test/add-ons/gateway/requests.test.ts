@@ -57,28 +57,31 @@ test('an agent may send a request while it downloads its first snapshot', async 
 });
 
 for (const nodes of [1, 2]) {
-  test(`every request runs once and is answered while one of ${nodes} gateways drains`, async () => {
-    await simulate({ nodes }, async (world) => {
-      let runs = 0;
-      const onRequest = (_: string, body: unknown): Promise<unknown> => {
-        runs += 1;
-        return world.sleep(200).then(() => body);
-      };
-      const fleet = new SimFleet(world, { onRequest });
-      const { gateway } = await fleet.serve(world.node('n1'));
-      const agents = Array.from({ length: 16 }, (_, at) => fleet.connect(`a${at}`));
-      if (nodes > 1) await fleet.serve(world.node('n2'));
-      await world.sleep(2_000);
-      const work = [...agents, ...agents].map(async (agent, at) => {
-        await world.sleep(7 * at);
-        for (let step = 0; step < 10; step += 1) assert.equal(await agent.request(step), step);
+  slow(
+    `every request runs once and is answered while one of ${nodes} gateways drains`,
+    async () => {
+      await simulate({ nodes }, async (world) => {
+        let runs = 0;
+        const onRequest = (_: string, body: unknown): Promise<unknown> => {
+          runs += 1;
+          return world.sleep(200).then(() => body);
+        };
+        const fleet = new SimFleet(world, { onRequest });
+        const { gateway } = await fleet.serve(world.node('n1'));
+        const agents = Array.from({ length: 16 }, (_, at) => fleet.connect(`a${at}`));
+        if (nodes > 1) await fleet.serve(world.node('n2'));
+        await world.sleep(2_000);
+        const work = [...agents, ...agents].map(async (agent, at) => {
+          await world.sleep(7 * at);
+          for (let step = 0; step < 10; step += 1) assert.equal(await agent.request(step), step);
+        });
+        await gateway.drain();
+        if (nodes > 1) gateway.close();
+        await Promise.all(work);
+        assert.equal(runs, 320);
       });
-      await gateway.drain();
-      if (nodes > 1) gateway.close();
-      await Promise.all(work);
-      assert.equal(runs, 320);
-    });
-  });
+    },
+  );
 }
 
 slow('drain waits for a hanging request only until it times out', async () => {

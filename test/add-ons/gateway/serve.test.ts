@@ -132,7 +132,7 @@ test('invalid ids from authorize are refused', async (t) => {
   }
 });
 
-test('an unlisted origin gets 403 before authorize runs', async (t) => {
+slow('an unlisted origin gets 403 before authorize runs', async (t) => {
   let asked = 0;
   const authorize = (): string => `a${(asked += 1)}`;
   const { url, port } = await start(t, { authorize, origins: ['https://app.example.com'] });

@@ -8,7 +8,7 @@ import { slow } from '../../support/slow.ts';
 import { HOUR, limiterOn } from './limiters.ts';
 import { keysIn, kindsOf, limiterAndPeer, scriptedPeer } from './scripted-peer.ts';
 
-test('a limiter asks a member whose news has gaps, at most once a second', async () => {
+slow('a limiter asks a member whose news has gaps, at most once a second', async () => {
   await simulate({ nodes: 2 }, async (world) => {
     const { peer } = await limiterAndPeer(world);
     for (const seq of [1, 2]) peer.say({ seq });

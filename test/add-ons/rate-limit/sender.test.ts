@@ -6,6 +6,7 @@ import type { RateLimiter } from '../../../src/add-ons/rate-limit/index.ts';
 import { rateLimiter } from '../../../src/add-ons/rate-limit/index.ts';
 import type { World } from '../../../src/simulator/index.ts';
 import { simulate } from '../../../src/simulator/index.ts';
+import { slow } from '../../support/slow.ts';
 import { HOUR, limiterOn } from './limiters.ts';
 import { keysIn, kindsOf, limiterAndPeer } from './scripted-peer.ts';
 
@@ -83,20 +84,23 @@ test('a closed limiter sends nothing, even if it takes hits or its date jumps', 
   });
 });
 
-test('the hits of a limiter that closes as soon as it has started reach limiters that start later', async () => {
-  await simulate({ nodes: 3 }, async (world) => {
-    await limiterOn(world.node('n1').db);
-    const network = await world.node('n2').db.joinNetwork('web');
-    await world.sleep(1_000);
-    const brief = rateLimiter(network, HOUR);
-    brief.hit('ann');
-    await brief.close();
-    await world.sleep(1_000);
-    const late = await limiterOn(world.node('n3').db);
-    await world.sleep(1_000);
-    assert.equal(late.get('ann'), 1);
-  });
-});
+slow(
+  'the hits of a limiter that closes as soon as it has started reach limiters that start later',
+  async () => {
+    await simulate({ nodes: 3 }, async (world) => {
+      await limiterOn(world.node('n1').db);
+      const network = await world.node('n2').db.joinNetwork('web');
+      await world.sleep(1_000);
+      const brief = rateLimiter(network, HOUR);
+      brief.hit('ann');
+      await brief.close();
+      await world.sleep(1_000);
+      const late = await limiterOn(world.node('n3').db);
+      await world.sleep(1_000);
+      assert.equal(late.get('ann'), 1);
+    });
+  },
+);
 
 test('an answer that cannot be delivered raises no warning of a limit', async () => {
   await simulate({ nodes: 2 }, async (world) => {

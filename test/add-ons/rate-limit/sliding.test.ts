@@ -158,24 +158,27 @@ test('a hit that the store does not count is above any limit of the middleware',
   }
 });
 
-test('a success that overlapped a refusal is dropped on all members when its window ends', async () => {
-  await simulate({ nodes: 2 }, async (world) => {
-    const store = await storeOf(world, { limit: 1, skipSuccessfulRequests: true });
-    const other = await limiterOn(world.node('n2').db, SLIDING);
-    await world.sleep(other.remainingMs + 100);
-    store.increment('ann');
-    store.increment('ann');
-    store.decrement('ann');
-    await world.sleep(other.remainingMs - 100);
-    assert.equal(other.get('ann'), 1);
-    await world.sleep(200);
-    assert.equal(other.get('ann'), 0);
-    // It is dropped once, so a later hit keeps its weight.
-    store.increment('ann');
-    await world.sleep(WINDOW_MS);
-    assert.equal(store.increment('ann').totalHits, 2);
-  });
-});
+slow(
+  'a success that overlapped a refusal is dropped on all members when its window ends',
+  async () => {
+    await simulate({ nodes: 2 }, async (world) => {
+      const store = await storeOf(world, { limit: 1, skipSuccessfulRequests: true });
+      const other = await limiterOn(world.node('n2').db, SLIDING);
+      await world.sleep(other.remainingMs + 100);
+      store.increment('ann');
+      store.increment('ann');
+      store.decrement('ann');
+      await world.sleep(other.remainingMs - 100);
+      assert.equal(other.get('ann'), 1);
+      await world.sleep(200);
+      assert.equal(other.get('ann'), 0);
+      // It is dropped once, so a later hit keeps its weight.
+      store.increment('ann');
+      await world.sleep(WINDOW_MS);
+      assert.equal(store.increment('ann').totalHits, 2);
+    });
+  },
+);
 
 test('a success that overlapped a refusal in the next window is taken back at once', async () => {
   await simulate({ nodes: 1 }, async (world) => {

@@ -310,7 +310,7 @@ test('dead and left records need no address', () => {
   assert.deepEqual(read(wire, wire.streams.accept().request, [requestOf(wire, message)]), message);
 });
 
-test('a mutated stream decodes, stays incomplete or throws a typed error', () => {
+slow('a mutated stream decodes, stays incomplete or throws a typed error', () => {
   const originals = [false, true].map((compression) => {
     const wire = wireOf([], { compression });
     return [wire, requestOf(wire, pushPull(5))] as const;

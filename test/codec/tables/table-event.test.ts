@@ -101,20 +101,23 @@ const anyEvent: fc.Arbitrary<TableEvent> = fc.record(
   { noNullPrototype: true },
 );
 
-test('every event is written as the generated code writes it, with and without its envelope', () => {
-  fc.assert(
-    fc.property(anyEvent, (event) => {
-      const bytes = generated(event);
-      assert.deepEqual(encodeTableEvent(event), bytes);
-      assert.deepEqual(
-        encodeTableEventMessage({ ...event, keyspace: asKeyspace(event.network) }),
-        wrapGossip(2, bytes),
-      );
-      assert.deepEqual(new Uint8Array(decodeGossip(wrapGossip(2, bytes)).data), bytes);
-    }),
-    { numRuns: 300 },
-  );
-});
+slow(
+  'every event is written as the generated code writes it, with and without its envelope',
+  () => {
+    fc.assert(
+      fc.property(anyEvent, (event) => {
+        const bytes = generated(event);
+        assert.deepEqual(encodeTableEvent(event), bytes);
+        assert.deepEqual(
+          encodeTableEventMessage({ ...event, keyspace: asKeyspace(event.network) }),
+          wrapGossip(2, bytes),
+        );
+        assert.deepEqual(new Uint8Array(decodeGossip(wrapGossip(2, bytes)).data), bytes);
+      }),
+      { numRuns: 300 },
+    );
+  },
+);
 
 test('any bytes decode or fail exactly as with the generated code', () => {
   const change = fc.array(fc.tuple(fc.nat(), fc.integer({ min: 0, max: 255 })), { maxLength: 3 });

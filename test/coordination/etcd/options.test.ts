@@ -8,6 +8,7 @@ import type { EtcdOptions } from '../../../src/coordination/etcd/index.ts';
 import { etcd, parseDiscoveryOptions } from '../../../src/coordination/etcd/index.ts';
 import type { ConfigError } from '../../../src/index.ts';
 import { Asking } from '../../../testkit/peers/seeker.ts';
+import { slow } from '../../support/slow.ts';
 
 /** Returns the configuration problems as `path: rule`. */
 function problemsOf(run: () => unknown): string[] {
@@ -121,7 +122,7 @@ test('an invalid etcd URL in a variable is rejected with the reason but not the 
   assert.match(asking.warnings.join(), /line 1: a URL is not an address/);
 });
 
-test('no part of a password is shown or taken for a host, whatever signs it holds', async () => {
+slow('no part of a password is shown or taken for a host, whatever signs it holds', async () => {
   for (const sign of ['/', ',', ';', ' ', '?', '#', '@', '\\', ',x,', '@x,', '?x=']) {
     for (const [head, scheme] of [
       ['geheim', 'http://'],

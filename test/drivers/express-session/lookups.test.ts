@@ -104,15 +104,18 @@ test('a store leaves no timer behind when its node closes', async () => {
   });
 });
 
-test('a member asks the others if a request is the first thing that it runs after a suspension', async () => {
-  await simulate({ nodes: 2 }, async (world) => {
-    const [a, b] = await storesOf(world);
-    await a.set('s', data('ada'));
-    assert.equal((await timedRead(world, b, 's')).ms, 0);
-    world.node('n2').setDateOffset(5_000);
-    assert.ok((await timedRead(world, b, 's')).ms > 0);
-  });
-});
+slow(
+  'a member asks the others if a request is the first thing that it runs after a suspension',
+  async () => {
+    await simulate({ nodes: 2 }, async (world) => {
+      const [a, b] = await storesOf(world);
+      await a.set('s', data('ada'));
+      assert.equal((await timedRead(world, b, 's')).ms, 0);
+      world.node('n2').setDateOffset(5_000);
+      assert.ok((await timedRead(world, b, 's')).ms > 0);
+    });
+  },
+);
 
 for (const nodes of [1, 2]) {
   slow(

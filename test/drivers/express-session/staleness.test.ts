@@ -1,6 +1,5 @@
 // A replica that a writer has skipped serves no old session, and the healthy ones do not wait for a killed one.
 import assert from 'node:assert/strict';
-import { test } from 'node:test';
 
 import { programOf } from '../../../sim/campaign/run/released.ts';
 import { Sidecar } from '../../../sim/clusters/sidecar.ts';
@@ -105,22 +104,25 @@ for (const [nodes, afterMs] of [
   );
 }
 
-test('a save is read back although a firewall rejects one of two replicas for a moment', async () => {
-  await simulate({ nodes: 2 }, async (world) => {
-    const { writer, reader, sick } = await shop(world);
-    const endsAt = world.now + 100;
-    for (const { transport } of world.nodes.map(({ runtime }) => runtime)) {
-      const dial = transport.dial.bind(transport);
-      transport.dial = (to, handlers) =>
-        dial(world.now < endsAt ? { ...to, port: 1 } : to, handlers);
-    }
-    world.network.partition([[sick.host]], 'packets');
-    sick.runtime.transport.resetStreams();
-    void world.sleep(100).then(() => world.heal());
-    await writer.set('s', data('new'));
-    assert.equal(await reader.user('s'), 'new');
-  });
-});
+slow(
+  'a save is read back although a firewall rejects one of two replicas for a moment',
+  async () => {
+    await simulate({ nodes: 2 }, async (world) => {
+      const { writer, reader, sick } = await shop(world);
+      const endsAt = world.now + 100;
+      for (const { transport } of world.nodes.map(({ runtime }) => runtime)) {
+        const dial = transport.dial.bind(transport);
+        transport.dial = (to, handlers) =>
+          dial(world.now < endsAt ? { ...to, port: 1 } : to, handlers);
+      }
+      world.network.partition([[sick.host]], 'packets');
+      sick.runtime.transport.resetStreams();
+      void world.sleep(100).then(() => world.heal());
+      await writer.set('s', data('new'));
+      assert.equal(await reader.user('s'), 'new');
+    });
+  },
+);
 
 slow('a logout does not fail because its check overtakes it after an outage', async () => {
   for (const seed of [3, 4]) {

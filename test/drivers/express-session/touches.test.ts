@@ -1,6 +1,5 @@
 // When the touch of a session reaches the other members, and what happens if it crosses a save or a logout.
 import assert from 'node:assert/strict';
-import { test } from 'node:test';
 
 import type { SessionData } from 'express-session';
 
@@ -52,7 +51,7 @@ slow(
   },
 );
 
-test('a session near its end is extended everywhere at once', async () => {
+slow('a session near its end is extended everywhere at once', async () => {
   await afterTouch(async (world) => {
     await world.sleep(10);
     assert.deepEqual(everywhere(world), [60, 60, 60]);

@@ -4,7 +4,7 @@ import assert from 'node:assert/strict';
 import { Sidecar } from '../../../sim/clusters/sidecar.ts';
 import type { World } from '../../../src/simulator/index.ts';
 import { simulate } from '../../../src/simulator/index.ts';
-import { seedsUpTo, slow, slowAfterFirst } from '../../support/slow.ts';
+import { seedsUpTo, slow } from '../../support/slow.ts';
 import type { Store } from './stores.ts';
 import { data, promised, warningsOf } from './stores.ts';
 
@@ -28,9 +28,8 @@ async function msFor(world: World, work: Promise<unknown>): Promise<number> {
   return world.now - beganAt;
 }
 
-const variant = slowAfterFirst();
 for (const other of ['is known', 'opens the store after a refusal']) {
-  variant(
+  slow(
     `a replica that missed a logout asks past the workers, if the other replica ${other}`,
     async () => {
       for (const seed of seedsUpTo(4)) {

@@ -8,23 +8,26 @@ import { simulate } from '../../../src/simulator/index.ts';
 import { countCalls, upTo, withPair } from '../../support/readers.ts';
 import { slow } from '../../support/slow.ts';
 
-test('a frozen replica does not delay a GraphQL subscription, which hears what is published in the next line', async () => {
-  await simulate({ nodes: 3 }, async (world) => {
-    const open = world.nodes.map(async ({ db }) => new NetworkPubSub(await db.joinNetwork('n')));
-    const [a, b, c] = await Promise.all(open);
-    for (const each of [b!, c!]) await each.publish('earlier', 1);
-    await world.sleep(100);
-    world.node('n3').pause(20_000);
-    const [heard, began] = [[] as unknown[], world.now];
-    await a!.subscribe(7, (payload) => heard.push(payload));
-    assert.equal(world.now, began);
-    await a!.publish(7, 'own');
-    await b!.publish('7', undefined);
-    await b!.publish('other', 1);
-    await world.sleep(100);
-    assert.deepEqual(heard, ['own', null]);
-  });
-});
+slow(
+  'a frozen replica does not delay a GraphQL subscription, which hears what is published in the next line',
+  async () => {
+    await simulate({ nodes: 3 }, async (world) => {
+      const open = world.nodes.map(async ({ db }) => new NetworkPubSub(await db.joinNetwork('n')));
+      const [a, b, c] = await Promise.all(open);
+      for (const each of [b!, c!]) await each.publish('earlier', 1);
+      await world.sleep(100);
+      world.node('n3').pause(20_000);
+      const [heard, began] = [[] as unknown[], world.now];
+      await a!.subscribe(7, (payload) => heard.push(payload));
+      assert.equal(world.now, began);
+      await a!.publish(7, 'own');
+      await b!.publish('7', undefined);
+      await b!.publish('other', 1);
+      await world.sleep(100);
+      assert.deepEqual(heard, ['own', null]);
+    });
+  },
+);
 
 test('a GraphQL subscription waits 100 ms at most for publishers that send only to watchers, as in 1.0', async () => {
   await simulate({ nodes: 3 }, async (world) => {

@@ -82,20 +82,23 @@ test('the Keyv store keeps namespaces apart without key prefixes, and drops a va
   });
 });
 
-test('a delete in the Keyv store beats a value that has not arrived, and a silent replica is reported', async () => {
-  await simulate({ nodes: 2 }, async (world) => {
-    const [a, b] = await keyvsOf(world, 'pages');
-    const errors: unknown[] = [];
-    a.on('error', ({ code }: { code: string }) => errors.push(code));
-    world.partition([['n2']]);
-    await a.set('k', 'stale');
-    await b.delete('k');
-    world.heal();
-    await world.sleep(20_000);
-    assert.deepEqual([await a.get('k'), await b.get('k')], [undefined, undefined]);
-    assert.deepEqual(errors, ['ERR_TIMEOUT']);
-  });
-});
+slow(
+  'a delete in the Keyv store beats a value that has not arrived, and a silent replica is reported',
+  async () => {
+    await simulate({ nodes: 2 }, async (world) => {
+      const [a, b] = await keyvsOf(world, 'pages');
+      const errors: unknown[] = [];
+      a.on('error', ({ code }: { code: string }) => errors.push(code));
+      world.partition([['n2']]);
+      await a.set('k', 'stale');
+      await b.delete('k');
+      world.heal();
+      await world.sleep(20_000);
+      assert.deepEqual([await a.get('k'), await b.get('k')], [undefined, undefined]);
+      assert.deepEqual(errors, ['ERR_TIMEOUT']);
+    });
+  },
+);
 
 test('the writer reads each change of the Keyv store in the next line, with any lifetime', async () => {
   await simulate({ nodes: 1 }, async (world) => {

@@ -9,6 +9,7 @@ import { NodeTracerProvider } from '@opentelemetry/sdk-trace-node';
 
 import { NetworkDB } from '../../../src/index.ts';
 import { untraced } from '../../../src/runtime/node/untraced.ts';
+import { slow } from '../../support/slow.ts';
 
 async function withSdk(run: () => Promise<void>): Promise<void> {
   new NodeTracerProvider().register();
@@ -47,7 +48,7 @@ test('instrumentations of net and dns record nothing while a node looks for memb
     assert.deepEqual([...seen].sort(), ['connect false', 'lookup false']);
   }));
 
-test('what follows from an untraced call is traced, in its context, after any number of them', () =>
+slow('what follows from an untraced call is traced, in its context, after any number of them', () =>
   withSdk(async () => {
     const key = createContextKey('tenant');
     let inherited = context.active().setValue(key, 'acme');
@@ -57,4 +58,5 @@ test('what follows from an untraced call is traced, in its context, after any nu
       untraced(() => Promise.resolve().then(() => [records(), context.active().getValue(key)])),
     );
     assert.deepEqual(await later, [true, 'acme']);
-  }));
+  }),
+);

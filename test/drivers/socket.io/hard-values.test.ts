@@ -7,6 +7,7 @@ import * as defaultParser from 'socket.io-parser';
 import type { World } from '../../../src/simulator/index.ts';
 import { simulate } from '../../../src/simulator/index.ts';
 import { createAdapter } from '../../../src/drivers/socket.io/index.ts';
+import { slow } from '../../support/slow.ts';
 import { Client, serverOf } from './in-memory.ts';
 
 /* Values that JSON cannot carry, and requests at a server's last moments. */
@@ -36,7 +37,7 @@ async function namesIn(io: Pick<Server, 'fetchSockets'>): Promise<unknown[]> {
   return (await io.fetchSockets()).map(({ data }) => (data as { name: string }).name);
 }
 
-test('a socket whose data cannot be encoded is listed without those fields', async () => {
+slow('a socket whose data cannot be encoded is listed without those fields', async () => {
   await twoServers(async (world, first, second, warnings) => {
     const { socket } = await Client.connect(world, second, 'odd');
     await Client.connect(world, second, 'plain');

@@ -101,7 +101,7 @@ test('leave is idempotent, and afterwards ping works but join and updateNode fai
   await cluster.close();
 });
 
-test('a leave times out if its broadcast has not finished', async () => {
+slow('a leave times out if its broadcast has not finished', async () => {
   const cluster = new MemberCluster();
   const [a] = await cluster.spawnJoined(12, { gossip: { intervalMs: 200, retransmitMult: 100 } });
   const leaving = a!.member.leave({ timeoutMs: 100 });

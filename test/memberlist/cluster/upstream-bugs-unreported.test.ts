@@ -47,7 +47,7 @@ test('nacks arrive before the probe deadline, so a dead member does not hurt loc
   await cluster.close();
 });
 
-test('members started together do not probe together', async () => {
+slow('members started together do not probe together', async () => {
   const cluster = new MemberCluster();
   const nodes = await cluster.spawnJoined(8);
   cluster.runFor(20_000); // let gossip finish, so that each ping directly follows its checksum

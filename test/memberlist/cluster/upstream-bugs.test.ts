@@ -127,7 +127,7 @@ test('a process at a new address is accepted before its predecessor is declared 
   await cluster.close();
 });
 
-test('stale claims with a high incarnation do not lock out restarted processes (311)', async () => {
+slow('stale claims with a high incarnation do not lock out restarted processes (311)', async () => {
   const cluster = new MemberCluster();
   const nodes = await cluster.spawnJoined(5);
   const raw = await RawPeer.start(cluster, { host: '10.0.9.9' });

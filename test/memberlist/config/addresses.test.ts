@@ -9,6 +9,7 @@ import { createMemoryRuntime } from '../../../src/simulator/index.ts';
 import { MovingTransport } from '../../support/ports/moving-transport.ts';
 import type { MemberNode } from '../../../testkit/memberlists.ts';
 import { MemberCluster } from '../../../testkit/memberlists.ts';
+import { slow } from '../../support/slow.ts';
 
 /*
  * Bind and advertised addresses. An unreachable member must report the reason.
@@ -132,7 +133,7 @@ describe('a machine whose address changes', () => {
     return { cluster, moving, member, warnings };
   }
 
-  it('advertises its new address, and never falls back to a container bridge', async () => {
+  slow('advertises its new address, and never falls back to a container bridge', async () => {
     const { cluster, moving, member, warnings } = await start();
     moving.unplug([bridge, loopback]);
     cluster.runFor(3_000);

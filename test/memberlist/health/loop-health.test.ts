@@ -77,7 +77,7 @@ describe('a stalled member', () => {
     );
   }
 
-  test('raises its health score during repeated stalls, then recovers', async () => {
+  slow('raises its health score during repeated stalls, then recovers', async () => {
     const cluster = new MemberCluster();
     const [slow] = await cluster.spawnJoined(5);
     const { member, runtime } = slow ?? assert.fail();

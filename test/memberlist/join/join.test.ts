@@ -78,7 +78,7 @@ test('an invalid join target is rejected before any seed is contacted', async ()
   await cluster.close();
 });
 
-test('a join contacts every target and counts those that answered', async () => {
+slow('a join contacts every target and counts those that answered', async () => {
   const cluster = new MemberCluster();
   const seeds = [await cluster.spawn(), await cluster.spawn(), await cluster.spawn()];
   const node = await cluster.spawn();

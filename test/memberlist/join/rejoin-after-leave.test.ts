@@ -56,7 +56,7 @@ test('a member can leave and rejoin repeatedly', async () => {
   await cluster.close();
 });
 
-test('a member rejoins after being reaped, and overrides claims made in its absence', async () => {
+slow('a member rejoins after being reaped, and overrides claims made in its absence', async () => {
   const cluster = new MemberCluster();
   const nodes = (await cluster.spawnJoined(4)) as [MemberNode, MemberNode, MemberNode, MemberNode];
   const [a, , , d] = nodes;

@@ -5,6 +5,7 @@ import { keyFingerprint } from '../../../src/codec/index.ts';
 import { MemoryFiles } from '../../../src/simulator/index.ts';
 import type { MemberNode } from '../../../testkit/memberlists.ts';
 import { MemberCluster } from '../../../testkit/memberlists.ts';
+import { slow } from '../../support/slow.ts';
 
 /*
  * A change of key whose old key came from `rotateKey({ key })`, and not from the configuration.
@@ -36,18 +37,21 @@ async function start(
 }
 
 for (const revoke of [true, false])
-  test(`after a rotation to a chosen key, key files take step 1, its rollback and all steps: revoke ${revoke}`, async () => {
-    const disks = [new MemoryFiles(), new MemoryFiles()];
-    const [cluster, nodes] = await start(disks, revoke);
-    for (const keys of [[OLD, NEW], [OLD], [OLD, NEW], [NEW, OLD], [NEW]]) {
-      for (const files of disks) files.set(PATH, keys.join());
-      cluster.runFor(8000);
-      for (const node of nodes)
-        assert.equal(keysOf(node).includes(keyFingerprint(NEW)), keys.includes(NEW));
-    }
-    for (const node of nodes) assert.deepEqual(keysOf(node), [keyFingerprint(NEW)]);
-    await cluster.close();
-  });
+  slow(
+    `after a rotation to a chosen key, key files take step 1, its rollback and all steps: revoke ${revoke}`,
+    async () => {
+      const disks = [new MemoryFiles(), new MemoryFiles()];
+      const [cluster, nodes] = await start(disks, revoke);
+      for (const keys of [[OLD, NEW], [OLD], [OLD, NEW], [NEW, OLD], [NEW]]) {
+        for (const files of disks) files.set(PATH, keys.join());
+        cluster.runFor(8000);
+        for (const node of nodes)
+          assert.equal(keysOf(node).includes(keyFingerprint(NEW)), keys.includes(NEW));
+      }
+      for (const node of nodes) assert.deepEqual(keysOf(node), [keyFingerprint(NEW)]);
+      await cluster.close();
+    },
+  );
 
 test('after a revoking rotation, keyring.add() on one member does not make it encrypt with that key', async () => {
   const [cluster, nodes] = await start([new MemoryFiles(), new MemoryFiles()], true);

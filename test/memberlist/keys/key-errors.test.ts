@@ -46,7 +46,7 @@ function errorOf(call: () => unknown): unknown {
   return assert.fail('nothing was thrown');
 }
 
-test('a config error for a malformed or misplaced key does not reveal the key', () => {
+slow('a config error for a malformed or misplaced key does not reveal the key', () => {
   const [hex, base64] = TEXTS as [string, string];
   const groups: unknown[] = [
     ...WRONG.map((key) => ({ encryption: { keys: [key] } })),

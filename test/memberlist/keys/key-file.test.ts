@@ -310,7 +310,7 @@ test('starting without a key fails with an error that says where to put one', as
   await cluster.close();
 });
 
-test('a member reads its own key file, whatever characters its label has', async () => {
+slow('a member reads its own key file, whatever characters its label has', async () => {
   const cluster = new MemberCluster();
   for (const label of ['prod#1', 'a;b', 'a"#\\', 'a\u2028b']) {
     const files = new MemoryFiles();

@@ -81,24 +81,27 @@ slow(
   },
 );
 
-test('a member warns if it cannot rotate for a process with only its second key, and rotates when it can', async () => {
-  const cluster = new KeyCluster();
-  const first = await cluster.start([OLD]);
-  await cluster.settle(first.member.rotateKey());
-  const seed = await cluster.start([OLD, NEW], { seed: first });
-  const { member } = await cluster.start([NEW]);
-  cluster.canRotate = false;
-  await assert.rejects(cluster.settle(member.join([seed.host])), { code: 'ERR_JOIN_FAILED' });
-  assert.equal(countOf(seed.warnings, /^WARN_KEY_ROTATION n1 cannot take part/), 1);
-  assert.deepEqual(
-    cluster.sent({ kind: 'version 1' }),
-    [],
-    "the seed has answered in today's format",
-  );
-  cluster.canRotate = true;
-  await cluster.settle(member.join([seed.host]));
-  await cluster.close();
-});
+slow(
+  'a member warns if it cannot rotate for a process with only its second key, and rotates when it can',
+  async () => {
+    const cluster = new KeyCluster();
+    const first = await cluster.start([OLD]);
+    await cluster.settle(first.member.rotateKey());
+    const seed = await cluster.start([OLD, NEW], { seed: first });
+    const { member } = await cluster.start([NEW]);
+    cluster.canRotate = false;
+    await assert.rejects(cluster.settle(member.join([seed.host])), { code: 'ERR_JOIN_FAILED' });
+    assert.equal(countOf(seed.warnings, /^WARN_KEY_ROTATION n1 cannot take part/), 1);
+    assert.deepEqual(
+      cluster.sent({ kind: 'version 1' }),
+      [],
+      "the seed has answered in today's format",
+    );
+    cluster.canRotate = true;
+    await cluster.settle(member.join([seed.host]));
+    await cluster.close();
+  },
+);
 
 test('a key datagram in a stream is read once, however the stream is cut and whatever follows', () => {
   const stream = Uint8Array.from({ length: KEY_MESSAGE_BYTES + 200 }, (_, at) => at);

@@ -8,6 +8,7 @@ import { NO_KEYS } from '../../../src/memberlist/key-state/state.ts';
 import { allowSending, move } from '../../../src/memberlist/key-state/moves.ts';
 import { onStart } from '../../../src/memberlist/key-state/on-start.ts';
 import { randomBelow, sample, SeededRandom } from '../../../src/runtime/index.ts';
+import { slow } from '../../support/slow.ts';
 
 const CAUSES: readonly KeyCause[] = [
   'add',
@@ -19,7 +20,7 @@ const CAUSES: readonly KeyCause[] = [
   'revoke',
 ];
 
-test('moving a list of keys gives the same as moving them one by one', () => {
+slow('moving a list of keys gives the same as moving them one by one', () => {
   const random = new SeededRandom(1);
   const pool = Array.from({ length: 12 }, (_, at) => ringKeyOf(new Uint8Array(32).fill(at)));
   for (let run = 0; run < 200; run += 1) {

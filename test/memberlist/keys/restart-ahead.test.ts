@@ -1,5 +1,4 @@
 import assert from 'node:assert/strict';
-import { test } from 'node:test';
 
 import { MemoryFiles } from '../../../src/simulator/index.ts';
 import type { KeyNode } from '../../support/key-cluster.ts';
@@ -82,10 +81,13 @@ for (const [how, restart] of [
   }
 }
 
-test('a process whose file has only the new key joins while step 2 waits under a rotated key', async () => {
-  const { cluster, seed } = await waitAtStep2({ isRotated: true });
-  const files = new MemoryFiles();
-  files.set(KEY_FILE, STEP_3);
-  await assert.doesNotReject(cluster.start([], { files, seed }));
-  await cluster.close();
-});
+slow(
+  'a process whose file has only the new key joins while step 2 waits under a rotated key',
+  async () => {
+    const { cluster, seed } = await waitAtStep2({ isRotated: true });
+    const files = new MemoryFiles();
+    files.set(KEY_FILE, STEP_3);
+    await assert.doesNotReject(cluster.start([], { files, seed }));
+    await cluster.close();
+  },
+);

@@ -1,5 +1,4 @@
 import assert from 'node:assert/strict';
-import { test } from 'node:test';
 
 import { keyFingerprint } from '../../../src/codec/index.ts';
 import type { MemberNode } from '../../../testkit/memberlists.ts';
@@ -82,7 +81,7 @@ slow('members rotate once for the processes that have only their second key', as
   await cluster.close();
 });
 
-test('a process with only the second key joins, although a member has just crashed', async () => {
+slow('a process with only the second key joins, although a member has just crashed', async () => {
   const cluster = new MemberCluster();
   const [seed, , crashed] = (await afterStep1(cluster)) as [MemberNode, MemberNode, MemberNode];
   await cluster.settle(crashed.member.close());

@@ -1,6 +1,5 @@
 // Which members a probe asks for help.
 import assert from 'node:assert/strict';
-import { test } from 'node:test';
 
 import type { SimNode, World } from '../../../src/simulator/index.ts';
 import { simulate } from '../../../src/simulator/index.ts';
@@ -39,7 +38,7 @@ slow('a probe asks a lasting member for help, and not the processes of a crash l
   });
 });
 
-test('after a crash loop, a newcomer helps if no other member can', async () => {
+slow('after a crash loop, a newcomer helps if no other member can', async () => {
   await simulate({ nodes: 2, config }, async (world) => {
     await world.sleep(6_000);
     await crashInLoop(world, 2);

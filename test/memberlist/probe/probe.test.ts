@@ -302,22 +302,25 @@ test('a member with blocked UDP is suspected if the fallback is off or streams a
   }
 });
 
-test('the stream fallback gets enough time even if the direct timeout is close to the interval', async () => {
-  const cluster = new MemberCluster({ latencyMs: 40 });
-  const options: MemberlistOptions = { ...QUIET, probe: { intervalMs: 500, timeoutMs: 450 } };
-  const [a, b] = [await cluster.spawn(options), await cluster.spawn(options)];
-  await cluster.settle(b.member.join([a.host]));
-  cluster.runFor(3000);
-  cluster.network.dropPacket = (_from, to) => to.host === b.host;
-  cluster.runFor(20_000);
-  assert.equal(
-    a.member.member('n2')?.state,
-    'alive',
-    'four trips of 40 ms in the 50 that are left',
-  );
-  assert.ok(a.member.stats().counters['probes.answeredByStream']! > 5);
-  await cluster.close();
-});
+slow(
+  'the stream fallback gets enough time even if the direct timeout is close to the interval',
+  async () => {
+    const cluster = new MemberCluster({ latencyMs: 40 });
+    const options: MemberlistOptions = { ...QUIET, probe: { intervalMs: 500, timeoutMs: 450 } };
+    const [a, b] = [await cluster.spawn(options), await cluster.spawn(options)];
+    await cluster.settle(b.member.join([a.host]));
+    cluster.runFor(3000);
+    cluster.network.dropPacket = (_from, to) => to.host === b.host;
+    cluster.runFor(20_000);
+    assert.equal(
+      a.member.member('n2')?.state,
+      'alive',
+      'four trips of 40 ms in the 50 that are left',
+    );
+    assert.ok(a.member.stats().counters['probes.answeredByStream']! > 5);
+    await cluster.close();
+  },
+);
 
 test('another process at the same address does not answer for the target', async () => {
   const cluster = new MemberCluster();

@@ -8,6 +8,7 @@ import { QueryServer } from '../../../src/memberlist/queries/query-server.ts';
 import { Counters } from '../../../src/runtime/index.ts';
 import { createMemoryRuntime, VirtualClock } from '../../../src/simulator/index.ts';
 import { Cluster } from '../../../testkit/cluster.ts';
+import { slow } from '../../support/slow.ts';
 
 const encryption = { keys: ['05'.repeat(32)] };
 const MEMBER = { host: '10.1.0.1', port: 7946 };
@@ -43,7 +44,7 @@ test('unknown or malformed queries are rejected and change nothing', async () =>
   await cluster.close();
 });
 
-test('at most sixteen queries are open at once, and silent clients are dropped', async () => {
+slow('at most sixteen queries are open at once, and silent clients are dropped', async () => {
   const cluster = new Cluster();
   const { db } = await cluster.spawnDb({ encryption });
   await cluster.settle(db.joinNetwork('shop'));

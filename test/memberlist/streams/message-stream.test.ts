@@ -90,7 +90,7 @@ slow('the end of a stream is handled after the buffered bytes', () => {
   assert.deepEqual(told, ['pushPull']);
 });
 
-test('truncation and junk are each reported once, and nothing is reported after stop', () => {
+slow('truncation and junk are each reported once, and nothing is reported after stop', () => {
   const bytes = sealed(pushPull);
   const cut = bench();
   cut.intake.push(bytes.subarray(0, bytes.length - 1));

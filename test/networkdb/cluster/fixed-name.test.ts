@@ -5,6 +5,7 @@ import { test } from 'node:test';
 import { utf8 } from '../../../src/index.ts';
 import type { World } from '../../../src/simulator/index.ts';
 import { simulate } from '../../../src/simulator/index.ts';
+import { slow } from '../../support/slow.ts';
 import { joinAll } from '../node/readiness/replicas.ts';
 
 const config = { encryption: { keys: [new Uint8Array(32).fill(7)] } };
@@ -51,7 +52,7 @@ test('a crash loop under a fixed name holds up no rotation', async () => {
   });
 });
 
-test('a restarted process that joins its network at once stays among the peers', async () => {
+slow('a restarted process that joins its network at once stays among the peers', async () => {
   await simulate({ nodes: 3, checks: true }, async (world) => {
     await joinAll(world);
     const sizes = new Set<number>();

@@ -124,7 +124,7 @@ slow('message types from 16 up are counted and dropped without affecting other p
   await cluster.close();
 });
 
-test('unknown fields of a table event are relayed unchanged', async () => {
+slow('unknown fields of a table event are relayed unchanged', async () => {
   const { cluster, a, later, heard, tables } = await mixedCluster();
   later.sendBestEffort(a.db.name, attachment);
   cluster.runFor(1000);

@@ -97,19 +97,22 @@ test('what cannot follow its writes is reported as lost or fails, and never arri
   }, 1);
 });
 
-test('a message does not wait for a member that leaves the network meanwhile, and neither does a stop', async () => {
-  await withMembers(async ([a, b, c], world) => {
-    c.network.leave();
-    await announce(a.network, 'key');
-    await world.sleep(500);
-    assert.deepEqual([b.heard, c.heard, a.lost], [['key'], [], [`${c.node.name} gone`]]);
-    b.network.leave();
-    await announce(a.network, 'last');
-    const began = world.now;
-    await a.node.db.stop();
-    assert.ok(world.now - began < 1_000, `the stop took ${world.now - began} ms`);
-  });
-});
+slow(
+  'a message does not wait for a member that leaves the network meanwhile, and neither does a stop',
+  async () => {
+    await withMembers(async ([a, b, c], world) => {
+      c.network.leave();
+      await announce(a.network, 'key');
+      await world.sleep(500);
+      assert.deepEqual([b.heard, c.heard, a.lost], [['key'], [], [`${c.node.name} gone`]]);
+      b.network.leave();
+      await announce(a.network, 'last');
+      const began = world.now;
+      await a.node.db.stop();
+      assert.ok(world.now - began < 1_000, `the stop took ${world.now - began} ms`);
+    });
+  },
+);
 
 test('a reply does not wait for a caller that has left, but reaches one whose return is not known yet', async () => {
   await withMembers(async ([a, b], world) => {

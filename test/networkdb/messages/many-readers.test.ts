@@ -197,23 +197,26 @@ slow('stop() gives up on listeners that take too long, and warns', () =>
   }),
 );
 
-test('a table subscription is ready when its listener has had the existing entries, and no later change', () =>
-  withPair(async (a) => {
-    const table = a.table('t', json());
-    await table.subscribe(() => assert.fail(), { prefix: 'none', batch: {} }).ready;
-    for (const at of upTo(250)) table.set(`${at}`, at);
-    let [batched, single] = [0, 0];
-    await table.subscribe((all) => (batched += all.length), { local: true, batch: {} }).ready;
-    assert.equal(batched, 250);
-    // Each call causes another change, so this listener overflows, and never catches up.
-    using endless = table.subscribe(() => new Promise(() => table.set('next', (single += 1))), {
-      local: true,
-      buffer: 9,
-      overflow: 'resync',
-    });
-    await endless.ready;
-    assert.equal(single, 250);
-  }));
+slow(
+  'a table subscription is ready when its listener has had the existing entries, and no later change',
+  () =>
+    withPair(async (a) => {
+      const table = a.table('t', json());
+      await table.subscribe(() => assert.fail(), { prefix: 'none', batch: {} }).ready;
+      for (const at of upTo(250)) table.set(`${at}`, at);
+      let [batched, single] = [0, 0];
+      await table.subscribe((all) => (batched += all.length), { local: true, batch: {} }).ready;
+      assert.equal(batched, 250);
+      // Each call causes another change, so this listener overflows, and never catches up.
+      using endless = table.subscribe(() => new Promise(() => table.set('next', (single += 1))), {
+        local: true,
+        buffer: 9,
+        overflow: 'resync',
+      });
+      await endless.ready;
+      assert.equal(single, 250);
+    }),
+);
 
 test('a table subscription that ends early is ready', () =>
   withPair(async (a) => {

@@ -145,26 +145,29 @@ test('a message that the codec cannot read raises a warning, and the next one co
   });
 });
 
-test('what arrives during a join reaches every subscription that is opened right after it', async () => {
-  await simulate({ seed: 1, nodes: 3 }, async (world) => {
-    const sender = await world.node('n1').db.joinNetwork('n');
-    await world.node('n2').db.joinNetwork('n');
-    // A member that does not answer keeps the join waiting.
-    world.node('n2').pause(3_000);
-    const joining = world.node('n3').db.joinNetwork('n');
-    await world.until(() => sender.peers().includes('n3'));
-    for (const topic of ['a', 'b'])
-      await sender.channel('c', utf8()).publish(topic, { topics: [topic] });
-    const channel = (await joining).channel('c', utf8());
-    const listen = (topics?: string[]): string[] => {
-      const heard: string[] = [];
-      channel.subscribe(({ message }) => heard.push(message), { topics });
-      return heard;
-    };
-    const heard = [listen(['a']), listen(['b']), listen()];
-    await world.sleep(100);
-    heard.push(listen());
-    await world.sleep(100);
-    assert.deepEqual(heard, [['a'], ['b'], ['a', 'b'], []]);
-  });
-});
+slow(
+  'what arrives during a join reaches every subscription that is opened right after it',
+  async () => {
+    await simulate({ seed: 1, nodes: 3 }, async (world) => {
+      const sender = await world.node('n1').db.joinNetwork('n');
+      await world.node('n2').db.joinNetwork('n');
+      // A member that does not answer keeps the join waiting.
+      world.node('n2').pause(3_000);
+      const joining = world.node('n3').db.joinNetwork('n');
+      await world.until(() => sender.peers().includes('n3'));
+      for (const topic of ['a', 'b'])
+        await sender.channel('c', utf8()).publish(topic, { topics: [topic] });
+      const channel = (await joining).channel('c', utf8());
+      const listen = (topics?: string[]): string[] => {
+        const heard: string[] = [];
+        channel.subscribe(({ message }) => heard.push(message), { topics });
+        return heard;
+      };
+      const heard = [listen(['a']), listen(['b']), listen()];
+      await world.sleep(100);
+      heard.push(listen());
+      await world.sleep(100);
+      assert.deepEqual(heard, [['a'], ['b'], ['a', 'b'], []]);
+    });
+  },
+);

@@ -213,7 +213,7 @@ describe("Node's transport", () => {
   });
 
   if (hasIpv6) {
-    it('serves IPv4 and IPv6 when bound to ::, and shows IPv4 peers as IPv4', async (t) => {
+    slow('serves IPv4 and IPv6 when bound to ::, and shows IPv4 peers as IPv4', async (t) => {
       const wild = clusterOn(t, harnessOn('::'));
       const dual = await wild.start();
       assert.equal(dual.address.host, '::');

@@ -298,7 +298,7 @@ slow('top and events --follow carry on when their seed stops', async () => {
   }
 });
 
-test('presence lists topics and decodes users, without those who left', async () => {
+slow('presence lists topics and decodes users, without those who left', async () => {
   const shop = await Shop.of(2);
   const room = shop.node(2).db.network('shop')!.presence('room', json());
   room.track('ada', { typing: true });

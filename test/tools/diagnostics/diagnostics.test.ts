@@ -159,7 +159,7 @@ slow(
   },
 );
 
-test('other methods, paths and options are refused with the reason', async () => {
+slow('other methods, paths and options are refused with the reason', async () => {
   await withCluster((handler, _world, db) => {
     const posted = get(handler, '/', { method: 'POST' });
     assert.deepEqual([posted.status, posted.headers['allow']], [405, 'GET, HEAD']);

@@ -69,16 +69,19 @@ slow(
   },
 );
 
-test('a caller that leaves still gets the reply of a short handler that ignores its signal', async () => {
-  await withPair(async (a, b, world) => {
-    b.serve(async () => world.sleep(200).then(() => 'whole'));
-    const outcome = follow(a.call('n2', 1));
-    await world.sleep(50);
-    await world.node('n1').db.leave();
-    await world.sleep(1_000);
-    assert.equal(outcome(), 'whole');
-  });
-});
+slow(
+  'a caller that leaves still gets the reply of a short handler that ignores its signal',
+  async () => {
+    await withPair(async (a, b, world) => {
+      b.serve(async () => world.sleep(200).then(() => 'whole'));
+      const outcome = follow(a.call('n2', 1));
+      await world.sleep(50);
+      await world.node('n1').db.leave();
+      await world.sleep(1_000);
+      assert.equal(outcome(), 'whole');
+    });
+  },
+);
 
 test('a request or a reply above the limit of its receiver fails its call soon', async () => {
   await simulate({ seed: 1, nodes: 1 }, async (world) => {

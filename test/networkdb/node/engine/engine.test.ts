@@ -435,7 +435,7 @@ test('tombstones and hidden entries are reaped after reapEntryMs', () => {
   assert.equal(b.engine.stats().entries, 0);
 });
 
-test('frequent syncs do not keep reaped entries alive', () => {
+slow('frequent syncs do not keep reaped entries alive', () => {
   const tables = { reapEntryMs: 30_000, bulkSyncIntervalMs: 1_000 };
   const cluster = new FakeCluster({ tables });
   const nodes = cluster.startOn('prod', ['a', 'b', 'c', 'd', 'e']);

@@ -79,15 +79,18 @@ test('services that share a key are one cluster as soon as the call resolves', a
   });
 });
 
-test('a restart does not wait for the killed process on its port, which another service still lists', async () => {
-  await play(async (world) => {
-    const old = await readyWorker(world, 'shop');
-    await readyWorker(world, 'blog');
-    await world.sleep(2_000);
-    old.process.crash();
-    await assertPrompt(new Worker(world, 'shop'));
-  });
-});
+slow(
+  'a restart does not wait for the killed process on its port, which another service still lists',
+  async () => {
+    await play(async (world) => {
+      const old = await readyWorker(world, 'shop');
+      await readyWorker(world, 'blog');
+      await world.sleep(2_000);
+      old.process.crash();
+      await assertPrompt(new Worker(world, 'shop'));
+    });
+  },
+);
 
 for (const [when, pausedMs] of [
   ['that it still lists', 0],

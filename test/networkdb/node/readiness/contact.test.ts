@@ -84,21 +84,24 @@ for (const [what, awayMs] of [
   );
 }
 
-test('a restart under the name of a failed member is no rejoin, and neither is a refuted suspicion', async () => {
-  await simulate({ seed: 1, nodes: 3 }, async (world) => {
-    await joinAll(world);
-    let rejoins = 0;
-    const former = world.node('n3');
-    former.crash();
-    await world.sleep(10_000);
-    const node = await world.restart(former, { join: false });
-    node.db.on('rejoin', () => (rejoins += 1));
-    await node.db.join([world.node('n1').host]);
-    node.pause(2_500);
-    await world.sleep(20_000);
-    assert.equal(rejoins, 0);
-  });
-});
+slow(
+  'a restart under the name of a failed member is no rejoin, and neither is a refuted suspicion',
+  async () => {
+    await simulate({ seed: 1, nodes: 3 }, async (world) => {
+      await joinAll(world);
+      let rejoins = 0;
+      const former = world.node('n3');
+      former.crash();
+      await world.sleep(10_000);
+      const node = await world.restart(former, { join: false });
+      node.db.on('rejoin', () => (rejoins += 1));
+      await node.db.join([world.node('n1').host]);
+      node.pause(2_500);
+      await world.sleep(20_000);
+      assert.equal(rejoins, 0);
+    });
+  },
+);
 
 test('draining members gain nothing while another works, and share the keys once all drain', async () => {
   await simulate({ seed: 1, nodes: 3 }, async (world) => {

@@ -221,22 +221,26 @@ for (const [members, fault, awayMs] of [
   );
 }
 
-test('replicas that start together from one list do not warn, and nobody claims to have joined itself', async () => {
-  await simulate({ seed: 1 }, async (world) => {
-    const list = [1, 2, 3].map(hostOf);
-    for (const at of [2, 3]) world.start(`idle ${at}`, () => world.sleep(1), { host: hostOf(at) });
-    await world.sleep(10);
-    const all = [];
-    for (const at of [1, 2, 3]) all.push(await startReplica(world, at, list));
-    for (const { warnings } of all) assert.ok(!warnings.includes('WARN_JOIN_PARTIAL'));
-    const { db } = await startReplica(world, 4, []);
-    const messages: string[] = [];
-    db.on('warning', ({ message }) => messages.push(message));
-    world.partition([[hostOf(4)]]);
-    await db.join([hostOf(4), hostOf(1)]);
-    assert.match(messages.join(), /^met no other member, and could not reach 10.1.0.1/);
-  });
-});
+slow(
+  'replicas that start together from one list do not warn, and nobody claims to have joined itself',
+  async () => {
+    await simulate({ seed: 1 }, async (world) => {
+      const list = [1, 2, 3].map(hostOf);
+      for (const at of [2, 3])
+        world.start(`idle ${at}`, () => world.sleep(1), { host: hostOf(at) });
+      await world.sleep(10);
+      const all = [];
+      for (const at of [1, 2, 3]) all.push(await startReplica(world, at, list));
+      for (const { warnings } of all) assert.ok(!warnings.includes('WARN_JOIN_PARTIAL'));
+      const { db } = await startReplica(world, 4, []);
+      const messages: string[] = [];
+      db.on('warning', ({ message }) => messages.push(message));
+      world.partition([[hostOf(4)]]);
+      await db.join([hostOf(4), hostOf(1)]);
+      assert.match(messages.join(), /^met no other member, and could not reach 10.1.0.1/);
+    });
+  },
+);
 
 slow('the metrics say what a joining member waits for', async () => {
   await simulate({ seed: 1 }, async (world) => {

@@ -1,12 +1,12 @@
 import assert from 'node:assert/strict';
-import { test } from 'node:test';
 
 import type { Interest } from '../../../../src/networkdb/replica/watch/watch-index.ts';
 import { WatchIndex } from '../../../../src/networkdb/replica/watch/watch-index.ts';
 import { keyspacesOf } from '../../../../src/networkdb/store/keyspaces.ts';
 import { randomBelow, SeededRandom } from '../../../../src/runtime/index.ts';
+import { slow } from '../../../support/slow.ts';
 
-test('the index finds exactly the watches that a scan finds, as they come and go', () => {
+slow('the index finds exactly the watches that a scan finds, as they come and go', () => {
   const random = new SeededRandom(1);
   const pick = <T>(items: readonly T[]): T => items[randomBelow(random, items.length)] as T;
   const texts = ['', 'a', 'ab', 'abc', 'b', 'a/', '😀', '😀b'];

@@ -6,6 +6,7 @@ import { encodeNetworkEvent, GOSSIP_TYPE, wrapGossip } from '../../../../src/cod
 import { simulate } from '../../../../src/simulator/index.ts';
 import type { FakeNode } from '../../../../testkit/peers/fake-membership.ts';
 import { view } from '../../../../testkit/peers/fake-membership.ts';
+import { slow } from '../../../support/slow.ts';
 import { count, receiveWrite, twoMembers } from './two-members.ts';
 
 function receiveOldJoin(node: FakeNode): void {
@@ -65,11 +66,14 @@ test('an old delete is kept, unless the others are about to drop it', () => {
   assert.equal(self.engine.stats().tombstones, 1);
 });
 
-test('a restarted node withdraws from a network of its earlier process, and the checkers accept that', async () => {
-  await simulate({ seed: 1, nodes: 2, checks: true }, async (world) => {
-    const [network] = await Promise.all(world.nodes.map(({ db }) => db.joinNetwork('prod')));
-    await world.restart(world.node('n2'));
-    await world.sleep(5_000);
-    assert.deepEqual(network?.peers(), ['n1']);
-  });
-});
+slow(
+  'a restarted node withdraws from a network of its earlier process, and the checkers accept that',
+  async () => {
+    await simulate({ seed: 1, nodes: 2, checks: true }, async (world) => {
+      const [network] = await Promise.all(world.nodes.map(({ db }) => db.joinNetwork('prod')));
+      await world.restart(world.node('n2'));
+      await world.sleep(5_000);
+      assert.deepEqual(network?.peers(), ['n1']);
+    });
+  },
+);

@@ -176,23 +176,26 @@ test('members that keep different tombstones confirm, and evictions of confirmed
   await withMembers(1, run, { ...BULK_ONLY, limits: { maxTombstones: 5 } });
 });
 
-test('a holder no longer serves our earlier value after the member that overwrote our write has left', async () => {
-  await simulate({ seed: 2, nodes: 3 }, async (world) => {
-    const a = await memberOf(world.node('n1'));
-    const b = await memberOf(world.node('n2'));
-    const c = await memberOf(world.node('n3'));
-    await world.sleep(1_000);
-    a.table.set('key', 'earlier');
-    await a.network.flush();
-    world.partition([[c.node]]);
-    a.table.set('key', 'later');
-    await world.sleep(100);
-    b.table.set('key', 'of b');
-    await world.sleep(100);
-    b.network.leave();
-    await world.sleep(2_500);
-    world.heal();
-    assert.deepEqual((await a.network.flush()).holders, [c.node.name]);
-    assert.equal(c.table.get('key'), undefined);
-  });
-});
+slow(
+  'a holder no longer serves our earlier value after the member that overwrote our write has left',
+  async () => {
+    await simulate({ seed: 2, nodes: 3 }, async (world) => {
+      const a = await memberOf(world.node('n1'));
+      const b = await memberOf(world.node('n2'));
+      const c = await memberOf(world.node('n3'));
+      await world.sleep(1_000);
+      a.table.set('key', 'earlier');
+      await a.network.flush();
+      world.partition([[c.node]]);
+      a.table.set('key', 'later');
+      await world.sleep(100);
+      b.table.set('key', 'of b');
+      await world.sleep(100);
+      b.network.leave();
+      await world.sleep(2_500);
+      world.heal();
+      assert.deepEqual((await a.network.flush()).holders, [c.node.name]);
+      assert.equal(c.table.get('key'), undefined);
+    });
+  },
+);

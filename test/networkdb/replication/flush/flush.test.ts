@@ -37,7 +37,7 @@ slow(
   },
 );
 
-test('a flush reports unreachable members as missing, also on timeout', async () => {
+slow('a flush reports unreachable members as missing, also on timeout', async () => {
   const { cluster, nodes, network, table, names } = await memberlistsOf(4);
   const [first, , , last] = nodes;
   assert.ok(first && last);

@@ -166,20 +166,23 @@ for (const when of ['before', 'after'] as const) {
 }
 
 for (const isHeard of [true, false]) {
-  test(`a member that left the network ${isHeard ? 'openly' : 'unnoticed'} and joins again is confirmed anew`, async () => {
-    const run: Parameters<typeof withMembers>[1] = async (world, [a, b]) => {
-      fill(a.lasting, 100, LARGE);
-      await a.network.flush();
-      world.setLinks({ latencyMs: 10 });
-      if (!isHeard) cutPackets(world, b);
-      b.network.leave();
-      const joining = b.node.db.joinNetwork('prod');
-      await a.network.flush({ members: 1 });
-      assert.equal(b.node.db.stats().tables.entries, 100);
-      await joining;
-    };
-    await withMembers(2, run, { tables: NO_REPAIR });
-  });
+  slow(
+    `a member that left the network ${isHeard ? 'openly' : 'unnoticed'} and joins again is confirmed anew`,
+    async () => {
+      const run: Parameters<typeof withMembers>[1] = async (world, [a, b]) => {
+        fill(a.lasting, 100, LARGE);
+        await a.network.flush();
+        world.setLinks({ latencyMs: 10 });
+        if (!isHeard) cutPackets(world, b);
+        b.network.leave();
+        const joining = b.node.db.joinNetwork('prod');
+        await a.network.flush({ members: 1 });
+        assert.equal(b.node.db.stats().tables.entries, 100);
+        await joining;
+      };
+      await withMembers(2, run, { tables: NO_REPAIR });
+    },
+  );
 }
 
 slow(

@@ -22,7 +22,7 @@ slow('lasting writes and deletes made just before leaving reach the others', asy
   });
 });
 
-test('entries of a writer that is gone are handed over too', async () => {
+slow('entries of a writer that is gone are handed over too', async () => {
   await withMembers(3, async (world, [a, b, c]) => {
     world.partition([[c.node]]);
     fill(a.lasting, 50, 'x'.repeat(2_000));
@@ -96,19 +96,22 @@ test('the last members warn even if their link opens too late to say that both a
   });
 });
 
-test('without links, the latest entries of a writer that has crashed are handed over at once', async () => {
-  await withMembers(3, async (world, [writer, leaver, stayer]) => {
-    world.partition([[stayer.node]]);
-    fill(writer.lasting, 5, 'x'.repeat(3_000));
-    await writer.network.flush({ members: 1 });
-    writer.node.crash();
-    world.heal();
-    world.network.refusesLinks = true;
-    const left = leaver.node.db.leave();
-    await world.until(() => stayer.lasting.size === 5, { withinMs: 500 });
-    await left;
-  });
-});
+slow(
+  'without links, the latest entries of a writer that has crashed are handed over at once',
+  async () => {
+    await withMembers(3, async (world, [writer, leaver, stayer]) => {
+      world.partition([[stayer.node]]);
+      fill(writer.lasting, 5, 'x'.repeat(3_000));
+      await writer.network.flush({ members: 1 });
+      writer.node.crash();
+      world.heal();
+      world.network.refusesLinks = true;
+      const left = leaver.node.db.leave();
+      await world.until(() => stayer.lasting.size === 5, { withinMs: 500 });
+      await left;
+    });
+  },
+);
 
 slow('a stop goes on while a slow member that keeps writing answers its checksums', async () => {
   await withMembers(

@@ -8,20 +8,23 @@ import { slow } from '../../../support/slow.ts';
 import type { Member } from '../spread/outboxes/members.ts';
 import { fill, memberOf, withMembers } from '../spread/outboxes/members.ts';
 
-test('only the last member that leaves a network warns of its lasting entries, and none with a file', async () => {
-  for (const hasFile of [false, true]) {
-    const run: Parameters<typeof withMembers>[1] = async (world, [a, b]) => {
-      a.lasting.set('checkout', 'off');
-      await a.network.flush();
-      a.network.leave();
-      await world.until(() => b.network.peers().length === 1);
-      b.network.leave();
-      await world.sleep(10);
-      assert.deepEqual([a.warnings, b.warnings], [[], hasFile ? [] : ['WARN_LASTING_LOST']]);
-    };
-    await withMembers(2, run, hasFile ? { tables: { file: '/tables' } } : {});
-  }
-});
+slow(
+  'only the last member that leaves a network warns of its lasting entries, and none with a file',
+  async () => {
+    for (const hasFile of [false, true]) {
+      const run: Parameters<typeof withMembers>[1] = async (world, [a, b]) => {
+        a.lasting.set('checkout', 'off');
+        await a.network.flush();
+        a.network.leave();
+        await world.until(() => b.network.peers().length === 1);
+        b.network.leave();
+        await world.sleep(10);
+        assert.deepEqual([a.warnings, b.warnings], [[], hasFile ? [] : ['WARN_LASTING_LOST']]);
+      };
+      await withMembers(2, run, hasFile ? { tables: { file: '/tables' } } : {});
+    }
+  },
+);
 
 test('the last member warns if it forgets the entries that its file had kept', async () => {
   const run: Parameters<typeof withMembers>[1] = async (world, [a, b]) => {

@@ -58,7 +58,7 @@ slow('a joiner is sent lasting entries once, although any member may send them',
   });
 });
 
-test('a joiner relays nothing of its first sync', async () => {
+slow('a joiner relays nothing of its first sync', async () => {
   await withMembers(2, async (world, [a]) => {
     fill(a.table, 20);
     await world.sleep(2_000);

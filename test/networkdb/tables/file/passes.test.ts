@@ -181,24 +181,27 @@ function outdatedDisk(): Disk {
 }
 
 for (const event of ['leaves', 'loses its lock'] as const) {
-  test(`a node that ${event} during a long compaction gives it up, and writes nothing more`, async () => {
-    const disk = outdatedDisk();
-    let resume = (): void => undefined;
-    disk.onReplace = () => new Promise<void>((resolve) => (resume = resolve));
-    await withNode(async ({ world, db, table, warnings }) => {
-      const left = event === 'leaves' ? db.leave() : null;
-      if (left === null) {
-        table.set('k', 'v');
-        disk.lockedFrom = 0;
-      }
-      await world.sleep(100);
-      disk.onReplace = null;
-      resume();
-      await (left ?? world.sleep(1_000));
-      assert.equal(disk.steps.at(-1), 'open');
-      if (left !== null) assert.deepEqual(warnings, []);
-    }, disk);
-  });
+  slow(
+    `a node that ${event} during a long compaction gives it up, and writes nothing more`,
+    async () => {
+      const disk = outdatedDisk();
+      let resume = (): void => undefined;
+      disk.onReplace = () => new Promise<void>((resolve) => (resume = resolve));
+      await withNode(async ({ world, db, table, warnings }) => {
+        const left = event === 'leaves' ? db.leave() : null;
+        if (left === null) {
+          table.set('k', 'v');
+          disk.lockedFrom = 0;
+        }
+        await world.sleep(100);
+        disk.onReplace = null;
+        resume();
+        await (left ?? world.sleep(1_000));
+        assert.equal(disk.steps.at(-1), 'open');
+        if (left !== null) assert.deepEqual(warnings, []);
+      }, disk);
+    },
+  );
 }
 
 slow('a node that stays open after leave() finishes the compaction that it gave up', async () => {

@@ -19,7 +19,7 @@ import type { Clock, FileStore, FileStreams } from '../../../../src/runtime/inde
 import { FILE_STREAMS } from '../../../../src/runtime/index.ts';
 import type { World } from '../../../../src/simulator/index.ts';
 import { MemoryFiles, simulate } from '../../../../src/simulator/index.ts';
-import { slow, slowAfterFirst } from '../../../support/slow.ts';
+import { slow } from '../../../support/slow.ts';
 import { entryOf } from './lines.ts';
 
 const PATH = '/data/tables';
@@ -96,9 +96,8 @@ slow('close() does not wait for a compaction', async () => {
   });
 });
 
-const variant = slowAfterFirst();
 for (const ending of ['stop', 'leave', 'close'] as const) {
-  variant(
+  slow(
     `short runs that end with ${ending}() keep the file within three times its entries`,
     async () => {
       await simulate({ nodes: 0 }, async (world) => {
@@ -140,7 +139,7 @@ slow(
   },
 );
 
-test('the file shrinks soon after its values are deleted or expire', async () => {
+slow('the file shrinks soon after its values are deleted or expire', async () => {
   for (const ttlMs of [undefined, 5_000]) {
     await simulate({ nodes: 0 }, async (world) => {
       const files = new MemoryFiles();

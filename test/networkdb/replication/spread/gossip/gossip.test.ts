@@ -285,7 +285,7 @@ slow('comparison repairs the gap that a relay leaves when it crashes', () => {
   }
 });
 
-test('a batch that was delivered is not sent again when its receiver fails', () => {
+slow('a batch that was delivered is not sent again when its receiver fails', () => {
   const cluster = new FakeCluster({ features: FIRST_FEATURES, tables: OFF });
   const [a, b, c] = cluster.startOn('prod', ['a', 'b', 'c']);
   assert.ok(a && b && c);
