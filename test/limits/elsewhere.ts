@@ -41,7 +41,9 @@ export const ELSEWHERE: Readonly<Record<string, readonly Test[]>> = {
   // A file with fewer tables is read.
   'One backup may have 100,000 tables': [['tools/cli/backup', 'too many tables']],
   // When a peer's memory closes the gaps, the ranges merge and the doubt ends.
-  'ranges of serial numbers': [['networkdb/store/version-vectors', 'at the limit of ranges']],
+  'ranges of serial numbers, which record the lasting writes that a member has seen': [
+    ['networkdb/store/version-vectors', 'at the limit of ranges'],
+  ],
   // The latest logout holds at another member, and so does that of a real session.
   'logouts of unknown sessions': [['drivers/express-session/logouts', 'the oldest give way']],
   // With one receiver fewer, the next message has a route.
