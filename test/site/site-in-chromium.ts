@@ -165,7 +165,7 @@ void test('the menu follows the folders', async (t) => {
     .map((group) => [group.querySelector('h2').innerText, [...group.querySelectorAll('a')].map((link) => link.pathname)])`);
   assert.deepEqual(
     groups.map(([title]) => title),
-    ['Start', 'Use', 'Run', 'Reference', 'Internals'],
+    ['Start', 'Use', 'Run', 'Reference'],
   );
   for (const [title, paths] of groups) {
     const ofManual = paths.filter((path) => path.startsWith('/docs/'));
