@@ -65,7 +65,7 @@ export function failureText(
   const shown = smaller?.outcome ?? outcome;
   const { settings, steps } = plan;
   return [
-    `seed ${seed}: ${shown.problem ?? 'not reproduced'}`,
+    `seed ${seed}: ${shown.problem ?? `not reproduced, but it first failed with: ${outcome.problem ?? ''}`}`,
     `${settings.nodes} nodes, ${steps.length} of ${planOf(seed, variant).steps.length} steps: ${JSON.stringify(settings)}`,
     ...steps.map(stepText),
     'end of the trace:',

@@ -124,7 +124,9 @@ async function inspectOf(
 function withKeyspaces(inspector: Inspector, oldName: 'network' | 'space'): Inspector {
   const addKeyspace = (holder: object): void => {
     if ('keyspace' in holder) return;
-    Object.defineProperty(Object.getPrototypeOf(holder), 'keyspace', {
+    // The entries of 0.1 are plain objects. A getter on their prototype would answer for every other release too.
+    const prototype = Object.getPrototypeOf(holder) as object;
+    Object.defineProperty(prototype === Object.prototype ? holder : prototype, 'keyspace', {
       get(this: Record<typeof oldName, string>) {
         return this[oldName];
       },
