@@ -1,4 +1,5 @@
 import assert from 'node:assert/strict';
+import { test } from 'node:test';
 
 import type { Observable } from 'rxjs';
 
@@ -113,14 +114,13 @@ slow('two Nest servers in one process share a pattern, also a long one, until on
   }),
 );
 
-slow("a pattern's only Nest server gets the requests of several patterns in order", () =>
+test("a pattern's only Nest server gets the requests of several patterns in order", () =>
   play(2, async ({ ask, listen, ran }) => {
     await listen(1, 'b', ['create', 'read']);
     const patterns = ['read', 'create', 'create', 'read', 'create'];
     await Promise.all(patterns.map((pattern) => ask(pattern)));
     assert.deepEqual(ran, patterns);
-  }),
-);
+  }));
 
 slow(
   'a frozen member holds the start of a Nest server for 5 s at most, and the close of a client for 2 s',
@@ -208,7 +208,7 @@ slow("a Nest server keeps its share when clients take only its streams' first va
   });
 });
 
-slow('a closing Nest server waits for an Observable, and gives up on an endless one', async () => {
+test('a closing Nest server waits for an Observable, and gives up on an endless one', async () => {
   const rxjs = await import('rxjs');
   const { defer, NEVER } = rxjs;
   await play(2, async ({ ask, client, serve, world }) => {
