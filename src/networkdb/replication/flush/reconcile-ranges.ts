@@ -21,6 +21,9 @@ import { boundsOf, hasChecksum, rangeTo } from '../repair/ranges.ts';
  *     checked, and into one that has passed.
  *   - The checksums include the hidden entries of failed owners, and tombstones that are about to expire. A member that
  *     lacks such a tombstone may still serve the deleted entry, which lies in another range.
+ *
+ * A delta sync (`sync/delta-sync/`) narrows ranges too, but it reads every entry to do so. With that code, a stop that
+ * hands over 200,000 entries takes over three times as long, so the two stay separate.
  */
 
 /** Consecutive entries of one owner, at least one. */
