@@ -11,8 +11,8 @@ import { FAILED, faultCount, warningCodes, warningCount, WRONG } from './tally.t
  */
 
 const FACTOR = 2;
-/** For faults that the manual allows. Redis has them too. */
-const RACE = 10;
+/** For faults that the manual allows. Redis has them too. This is twice the highest count of a calibration. */
+const RACE = 4;
 /** For faults that need a replica to stall for longer than the others wait. */
 const STALL = 2;
 

@@ -28,15 +28,15 @@ function subjects(ours: Result, release: Result): string[] {
 
 test('the verdict names the fault, its event, both counts and the limit', () => {
   assert.deepEqual(regressions(result({ 'overtaken save': 61 }), result({ 'overtaken save': 1 })), [
-    'overtaken save (calm): 61, and 1 on 1.1. The limit is 12.',
-    'overtaken save (all events): 61, and 1 on 1.1. The limit is 12.',
+    'overtaken save (calm): 61, and 1 on 1.1. The limit is 6.',
+    'overtaken save (all events): 61, and 1 on 1.1. The limit is 6.',
   ]);
 });
 
 test("a count passes up to twice the release's plus its allowance, and fails beyond", () => {
   const allowances: Record<Fault, number> & Counts = {
-    'overtaken save': 10,
-    'failed request': 10,
+    'overtaken save': 4,
+    'failed request': 4,
     'missed login': 2,
     'undone change': 2,
     'undone logout, beside a read': 2,
@@ -67,7 +67,7 @@ test('fewer faults of one kind, or in one event, do not excuse more elsewhere', 
 });
 
 test('a few more faults in every event add up to a failure', () => {
-  const few = { 'failed request': 6 };
+  const few = { 'failed request': 3 };
   assert.deepEqual(subjects(result(few, few), result()), ['failed request (all events)']);
 });
 
@@ -100,7 +100,7 @@ test('the calibration shows the largest difference among equal sides, and the al
     result({ 'overtaken save': 5, 'old setting': 3, WARN_MEMBER_BEHIND: 2 }, { 'old setting': 1 }),
   ]);
   const row = (name: string): unknown => rows.find(([subject]) => subject === name)?.slice(1);
-  assert.deepEqual(row('overtaken save'), [7, '3 and 10, in calm', 4, 10, 'yes']);
+  assert.deepEqual(row('overtaken save'), [7, '3 and 10, in calm', 4, 4, 'yes']);
   assert.deepEqual(row('old setting'), [3, '0 and 3, in calm', 3, 2, 'NO']);
   assert.deepEqual(row('WARN_MEMBER_BEHIND'), [2, '0 and 2, in all events', 2, 5, 'yes']);
   assert.deepEqual(row('crash'), [0, null, 0, 0, 'yes']);
