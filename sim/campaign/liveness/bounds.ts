@@ -8,7 +8,8 @@ import type { Liveness, Sickness } from './settings.ts';
  * docs/reference/failures.md states the main bounds for users.
  *
  * A busy core is blocked for up to two thirds of the time in stalls of up to 0.4 s, or for 130 ms in every turn. Beside
- * a stuttering member, a rotation may take 18 of its pauses longer, and a join that fetches large tables from it ten.
+ * a stuttering member, a rotation may take 18 of its pauses longer, and other work six (`PAUSES`). A join that fetches
+ * large tables from it can need ten, which exceeds that bound.
  * If that member has missed the news of a failure, it needs up to ten pauses for each probe interval. `callAny()` may
  * need one repeat for each sick member, and another if a repeat tries a failed server again.
  */
