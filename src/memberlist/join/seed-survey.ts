@@ -78,6 +78,8 @@ export class SeedSurvey {
   /** Why the latest lookup of a name got no answer. A name that does not exist is not listed. */
   readonly #failures = new Map<string, string>();
   readonly #outcomes = new Map<string, Outcome>();
+  /** The addresses whose outcome is older than the latest failure of a member. */
+  #beforeFailure = new Set<string>();
   /** The contacts that are under way, and for each whether its answer listed only unreachable members. */
   readonly #contacting = new Map<string, boolean>();
 
@@ -191,6 +193,7 @@ export class SeedSurvey {
    * advertise the address that we dial.
    */
   memberFailed(): void {
+    this.#beforeFailure = new Set(this.#outcomes.keys());
     for (const [address, outcome] of this.#outcomes)
       if (outcome === 'answered') this.#outcomes.set(address, 'outdated');
   }
@@ -241,7 +244,7 @@ export class SeedSurvey {
     const workers = failedAt
       .filter(({ host, port }) => host === local.address.host && range.includes(port))
       .map(({ port }) => ({ host: workersHost(config), port }))
-      .filter((it) => this.mayHideWorker(it));
+      .filter((it) => this.#mayHideFailedMember(it));
     // A failed lookup is a blocker too, because we then cannot tell whether the failed members' hosts are still seeds.
     return [...this.#failedLookups(), ...ofSeeds, ...workers.map(unheardWorker)];
   }
@@ -298,9 +301,17 @@ export class SeedSurvey {
         return [{ kind: 'unheard', text: `the seed ${seed} answers, but is no member again yet` }];
       // A connection that times out counts too, because a paused process accepts connections only until its backlog is
       // full.
-      if (outcome !== 'silent' && !this.mayHideWorker(dialled)) return [];
+      if (outcome !== 'silent' && !this.#mayHideFailedMember(dialled)) return [];
       return [{ kind: 'silent', text: `the seed ${seed} has not answered${FAILED_THERE}` }];
     });
+  }
+
+  /**
+   * Whether a failed member may still run at its address. Only a contact after the failure can rule that out, because
+   * an earlier one may have found the port closed before the member started.
+   */
+  #mayHideFailedMember(address: Address): boolean {
+    return this.#beforeFailure.has(formatAddress(address)) || this.mayHideWorker(address);
   }
 
   /**
@@ -317,6 +328,7 @@ export class SeedSurvey {
   #record(address: Address, error: GossipError | null, isAstray = false): void {
     const key = formatAddress(address);
     this.#outcomes.delete(key);
+    this.#beforeFailure.delete(key);
     const isEarly = error === null && this.#isFailedWorker(address);
     this.#outcomes.set(key, isEarly ? 'outdated' : isAstray ? 'astray' : outcomeOf(error));
     const [oldest = key] = this.#outcomes.keys();
