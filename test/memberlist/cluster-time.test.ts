@@ -5,6 +5,7 @@ import type { MemberlistOptions } from '../../src/memberlist/index.ts';
 import type { Table } from '../../src/networkdb/index.ts';
 import { utf8 } from '../../src/networkdb/index.ts';
 import type { MemoryRuntime } from '../../src/simulator/index.ts';
+import { simulate } from '../../src/simulator/index.ts';
 import type { ClusterNode } from '../../testkit/cluster.ts';
 import { Cluster } from '../../testkit/cluster.ts';
 import { runtimeAhead, runtimeWithoutDate } from '../support/ports/dates.ts';
@@ -84,6 +85,21 @@ slow(
     await group.close();
   },
 );
+
+slow('members whose machine has slept do not blame its clock when a new one starts', async () => {
+  await simulate({ nodes: 2, config: SEALED }, async (world) => {
+    const warnings: string[] = [];
+    // During a sleep, the date goes on and the monotonic clock stands still.
+    for (const name of ['n1', 'n2']) {
+      world.node(name).setDateOffset(45 * MINUTE);
+      world.node(name).db.on('warning', ({ code }) => warnings.push(code));
+    }
+    const { db } = await world.spawn({ dateOffsetMs: 45 * MINUTE });
+    await world.sleep(10_000);
+    assert.equal(db.members().length, 3);
+    assert.deepEqual(warnings, []);
+  });
+});
 
 slow('members with and without timestamps agree on membership and tables', async () => {
   const cluster = new Cluster();
