@@ -140,6 +140,8 @@ export const EPISODES: Readonly<
 
   /** A worker is killed in the middle of its jobs, and finishes them after a restart. */
   async crash(platform, { ms }, dice) {
+    // A kill loses the last second of changes to a tables file, which may include the last episode's `forget`.
+    await platform.world.sleep(SAVE_MS);
     const worker = dice.oneOf(platform.replicasOf(WORKER));
     const tenants = dice.someOf(platform.tenants, WAVE);
     await platform.join([worker], tenants);
