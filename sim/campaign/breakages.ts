@@ -190,7 +190,7 @@ export const BREAKAGES: readonly Breakage[] = [
     file: 'memberlist/claims/claims.js',
     find: "if (state === 'left')",
     replace: "if (state !== 'suspect')",
-    noticedBy: 191,
+    noticedBy: 22,
   },
   {
     name: 'a close leaves the tickers running',
@@ -218,7 +218,7 @@ export const BREAKAGES: readonly Breakage[] = [
     file: 'networkdb/replication/reaper.js',
     find: 'expiringBy(countdown.after(LAST_SECOND_MS))',
     replace: 'expiringBy(Infinity)',
-    noticedBy: 66,
+    noticedBy: 141,
   },
   {
     name: 'what waits for a neighbour that is gone waits for good',
