@@ -35,6 +35,26 @@ slow('converge() waits for entries that expire, except where the date is past th
   });
 });
 
+slow('converge() waits for an entry that expires, although its writer has crashed', async () => {
+  await simulate({ nodes: 3, checks: true }, async (world) => {
+    const networks = await Promise.all(world.nodes.map(({ db }) => db.joinNetwork('n')));
+    const [written, ...copies] = networks.map((network) =>
+      network.table('t', utf8(), { lifetime: 'network', ttlMs: 3_600_000 }),
+    );
+    await world.converge();
+    world.cut('n1', 'n3');
+    written?.set('k', 'v'.repeat(2_000));
+    await networks[0]?.flush({ members: 1 });
+    world.node('n1').crash();
+    world.heal();
+    await world.converge();
+    assert.deepEqual(
+      copies.map((table) => table.has('k')),
+      [true, true],
+    );
+  });
+});
+
 for (const change of ['delete', 'touch', 'tie', 'expired write', 'short-lived write'] as const) {
   slow(`converge() waits for a flushed ${change} in a table that expires`, async () => {
     await simulate({ nodes: 2, checks: true }, async (world) => {

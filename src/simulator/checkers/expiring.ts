@@ -5,8 +5,8 @@ import { compareVersions } from './version-order.ts';
 
 /*
  * Tells when the entries of tables with `ttlMs` have spread. Each member expires them by its own date, so members
- * need not hold the same ones. But each must have stored what a running member wrote, if it has not expired there.
- * And none may still show a version that another member has deleted, replaced or extended.
+ * need not hold the same ones. But each must have stored what a running member wrote or still shows, if it has not
+ * expired there. And none may still show a version that another member has deleted, replaced or extended.
  */
 
 type Networks = ReadonlyMap<string, readonly string[]>;
@@ -70,9 +70,16 @@ export class ExpiringChecker implements Checker {
   }
 
   #missing(networks: Networks, dateOf: DateOf): string[] {
-    const written = [...this.#stored.values()].flatMap((stored) =>
-      [...stored].filter(([, fact]) => fact.isOwn && fact.deadline > dateOf(fact.life)),
-    );
+    // An entry whose writer has ended still spreads from the members that show it. Many may, so each version is listed once.
+    const versions = new Map<string, [string, ExpiringFact]>();
+    for (const [life, stored] of this.#stored) {
+      for (const [id, fact] of stored) {
+        if (fact.deadline <= dateOf(life)) continue;
+        if (fact.isOwn || fact.held() === 'all')
+          versions.set(`${id} ${fact.time} ${fact.deadline}`, [id, fact]);
+      }
+    }
+    const written = [...versions.values()];
     return [...networks].flatMap(([life, joined]) =>
       written.flatMap(([id, fact]) => {
         const isWanted = joined.includes(fact.network) && fact.deadline > dateOf(life);
