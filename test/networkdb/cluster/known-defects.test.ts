@@ -88,6 +88,27 @@ test('a member without TCP that missed the gossip of a join never lists the new 
   });
 });
 
+test('a join waits 30 s for a member that hears of the joiner over 5 s after its request', async () => {
+  // Probes and push/pulls would each tell the member of the joiner. In a large cluster, both can take this long.
+  const config = { probe: { intervalMs: 600_000 }, pushPull: { intervalMs: 600_000 } };
+  await simulate({ nodes: 2, config }, async (world) => {
+    await joinAll(world);
+    const [seed, uninformed] = [world.node('n1'), world.node('n2')];
+    world.partition([[uninformed]]);
+    const { db, host } = await world.spawn({ join: [seed] });
+    db.on('warning', () => undefined);
+    await world.sleep(20_000);
+    world.heal();
+    const beganAt = world.now;
+    const ready = db.joinNetwork('prod').then((network) => network.ready());
+    await world.sleep(6_000);
+    assert.equal(uninformed.db.member('n3'), undefined);
+    await uninformed.db.join([host]);
+    await ready;
+    assert.equal(Math.round((world.now - beganAt) / 1_000), 30);
+  });
+});
+
 test('a member without TCP gets no value that exceeds a packet, so flushes time out', async () => {
   await simulate({ nodes: 2 }, async (world) => {
     const [writer, blocked] = await joinAll(world);
