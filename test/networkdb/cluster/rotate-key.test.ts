@@ -1,4 +1,5 @@
 import assert from 'node:assert/strict';
+import { test } from 'node:test';
 
 import { simulate } from '../../../src/simulator/index.ts';
 import { slow } from '../../support/slow.ts';
@@ -17,7 +18,7 @@ slow('a rotation names the members behind a partition as missing', async () => {
 
 for (const revoke of [true, false]) {
   const outcome = revoke ? 'with revoke refuses' : 'without revoke takes back';
-  slow(`a rotation ${outcome} a member that missed the new key`, async () => {
+  test(`a rotation ${outcome} a member that missed the new key`, async () => {
     await simulate({ nodes: 3, config }, async (world) => {
       const { db } = world.node('n1');
       world.partition([['n1', 'n2'], ['n3']]);
