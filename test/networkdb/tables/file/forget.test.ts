@@ -176,3 +176,21 @@ test('a shared file loses a network that its saver forgets, and the replica that
     assert.deepEqual([next.lasting.size, saver.warnings, other.warnings], [0, [], []]);
   });
 });
+
+test('a crash soon after a second forget brings that network back from a large file', async () => {
+  await withNode(async ({ world, disk, node, db, table }) => {
+    for (let at = 0; at < 70; at += 1) table.set(`large-${at}`, 'x'.repeat(60_000));
+    const tenants = await Promise.all(['first', 'second'].map((name) => db.joinNetwork(name)));
+    for (const tenant of tenants) open(tenant).set('order', 'v');
+    await world.sleep(2_000);
+    for (const tenant of tenants) {
+      tenant.leave({ forget: true });
+      // Longer than the second within which the node saves other changes.
+      await world.sleep(1_500);
+    }
+    node.crash();
+    const next = await start(world, disk);
+    const sizeOf = async (name: string) => open(await next.db.joinNetwork(name)).size;
+    assert.deepEqual([await sizeOf('first'), await sizeOf('second')], [0, 1]);
+  });
+});
