@@ -109,6 +109,28 @@ test('a join waits 30 s for a member that hears of the joiner over 5 s after its
   });
 });
 
+test('a restart under one name waits 30 s for a member that missed the end of the stop', async () => {
+  await simulate({ seed: 1, nodes: 3, network: { latencyMs: 10 } }, async (world) => {
+    const networks = await joinAll(world);
+    await world.sleep(3_000);
+    const [seed, former, uninformed] = [world.node('n1'), world.node('n2'), world.node('n3')];
+    // A stop announces its leave twice: first to the tables, and then to the membership layer.
+    const stopping = former.stop();
+    await world.until(() => !networks[2]!.peers().includes('n2'));
+    assert.equal(uninformed.db.member('n2')?.state, 'alive');
+    world.partition([[uninformed]]);
+    await stopping;
+    await world.sleep(1_000);
+    const { db } = await world.spawn({ name: 'n2', host: former.host, join: [seed] });
+    db.on('warning', () => undefined);
+    world.heal();
+    const beganAt = world.now;
+    await (await db.joinNetwork('prod')).ready();
+    assert.equal(Math.round((world.now - beganAt) / 1_000), 30);
+    assert.ok(networks[2]!.peers().includes('n2'));
+  });
+});
+
 test('a member without TCP gets no value that exceeds a packet, so flushes time out', async () => {
   await simulate({ nodes: 2 }, async (world) => {
     const [writer, blocked] = await joinAll(world);
