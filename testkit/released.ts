@@ -20,6 +20,7 @@ export const RELEASE_COMMITS = {
   '1.1': '5c51527',
   '1.2': '90f59df',
   '1.3': 'e03c83c',
+  '1.4': '50a8d85',
 } as const;
 
 export type Release = keyof typeof RELEASE_COMMITS;

@@ -19,7 +19,7 @@ const HELP = `  --seeds N       seeds to run (default 300)
   --shop          make every seed a tuned service with sessions, and with flags whose values repeat
   --large         make every seed a busy service with many members, many entries or large values, and not one in 15
   --tenants       make every seed a cluster of several services, with tenants' networks that come and go
-  --release R     run all processes on 1.1 to 1.3, or 0.2 (with --old: 0.4, with --liveness: 1.0), and hold them to today's promises
+  --release R     run all processes on 1.1 to 1.4, or 0.2 (with --old: 0.4, with --liveness: 1.0), and hold them to today's promises
   --skip LIST     do not check these promises: later,reported
   --coverage      also fail if an event came up too rarely; for seeds 101 to 400, because others can miss one by chance
   --history       run one seed, and print all that happened and that callers were told
