@@ -1,6 +1,7 @@
 // Writes docs/reference/options.md from the doc comments of the options. Groups such as `probe` are flattened, which TypeDoc's
 // page for a type does not do. `npm run docs:options` writes the page, and `npm run docs` checks it.
-// The page leaves out `@remarks`, so put there what only the editor and the API reference should show.
+// The page leaves out `@remarks`, so put there what only the editor and the API reference should show. A remark about the default is
+// refused, because the page would then show a default that does not always hold.
 import { existsSync, readFileSync, writeFileSync } from 'node:fs';
 
 import { format, resolveConfig } from 'prettier';
@@ -44,7 +45,7 @@ function prose(parts) {
   return ts.displayPartsToString(parts).replace(/\{@link ([^\s}]+)\s*\}/g, '`$1`');
 }
 
-/** @returns the options by group, and a line for each option without a description or a default */
+/** @returns the options by group, and a line for each fault of their doc comments */
 function readOptions() {
   const { config } = ts.readConfigFile('tsconfig.json', ts.sys.readFile);
   const program = ts.createProgram(
@@ -72,7 +73,8 @@ function readOptions() {
       const path = group === '' ? option.name : `${group}.${option.name}`;
       const value = checker.getNonNullableType(checker.getTypeOfSymbol(option));
       const text = prose(option.getDocumentationComment(checker));
-      const byDefault = prose(tags.find(({ name }) => name === 'defaultValue')?.text);
+      const tag = (wanted) => prose(tags.find(({ name }) => name === wanted)?.text);
+      const byDefault = tag('defaultValue');
       const groups = WHOLE.test(path)
         ? []
         : (value.isUnion() ? value.types : [value]).filter(isGroup);
@@ -80,6 +82,8 @@ function readOptions() {
       if (groups.length > 0 || section.options.has(path)) continue;
       if (text === '') problems.push(`the option ${path} has no description`);
       if (byDefault === '') problems.push(`the option ${path} has no @defaultValue`);
+      if (/\bdefaults?\b/i.test(tag('remarks')))
+        problems.push(`the page omits what the @remarks of ${path} say of a default: move that`);
       const written = option.valueDeclaration ?? option.declarations[0];
       const shown = written.type.getText().replace(/\s+/g, ' ').replace(' | undefined', '');
       section.options.set(path, { path, shown, byDefault, text });
@@ -119,7 +123,7 @@ async function optionsPage() {
   return { text, problems };
 }
 
-/** Returns a line for each option without a description or a default, and one if the page is outdated. */
+/** Returns a line for each fault of an option's doc comment, and one if the page is outdated. */
 export async function optionsProblems() {
   const { text, problems } = await optionsPage();
   const isCurrent = existsSync(PAGE) && readFileSync(PAGE, 'utf8') === text;

@@ -145,7 +145,7 @@ export interface TableTimings {
    *
    * @remarks With `null`, writes go at once until a member sends about 150 times a second. Beyond that they wait up to
    * 15 ms for a link, or until 16 KiB have collected. Writes that are less than 4 ms apart wait that long for a packet.
-   * @defaultValue null
+   * @defaultValue null: only frequent writes wait, for up to 15 ms
    */
   readonly batchMs?: number | null;
   /**

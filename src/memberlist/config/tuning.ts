@@ -22,9 +22,8 @@ export interface ProbeOptions {
   /**
    * Milliseconds to wait for a direct ack. Must be below `intervalMs`; aim for the 99th percentile round-trip time.
    *
-   * @remarks Too short a timeout causes needless indirect probes. If you lower `intervalMs` to this option's default or
-   * below, the default becomes half of `intervalMs`.
-   * @defaultValue lan 500, wan 3000, local 200
+   * @remarks Too short a timeout causes needless indirect probes.
+   * @defaultValue lan 500, wan 3000, local 200; half of `intervalMs` if you lower that to this value or below
    */
   readonly timeoutMs: number;
   /**
@@ -144,10 +143,10 @@ export const awarenessRule: Rule<AwarenessOptions> = rule.group({
 export interface GossipOptions {
   /**
    * Milliseconds between gossip rounds. New updates and writes do not wait for a round, so this sets how soon a lost
-   * one is sent again.
+   * one is sent again. Only a `Memberlist` takes `false`.
    *
-   * @remarks Tables need the rounds, so `NetworkDB` and `joinCluster()` refuse `false`. Only a `Memberlist` takes it,
-   * and then sends each update once.
+   * @remarks Tables need the rounds, so `NetworkDB` and `joinCluster()` refuse `false`. A `Memberlist` then sends each
+   * update once.
    * @defaultValue lan 200, wan 500, local 100
    */
   readonly intervalMs: number | false;
@@ -301,11 +300,11 @@ export interface DnsOptions {
    */
   readonly tcpTimeoutMs: number;
   /**
-   * Milliseconds for a lookup, of which the last `tcpTimeoutMs` are for TCP queries.
+   * Milliseconds for a lookup, of which the last `tcpTimeoutMs` are for TCP queries. Unless you lower it, a silent
+   * system resolver gets 3 s more.
    *
-   * @remarks If the system resolver is still silent and TCP finds nothing, the system gets 3 s more, because it may ask
-   * a second name server only after 5 s. The lookup then fails with `ERR_NAME_LOOKUP`. A value below the default gets
-   * no extra time.
+   * @remarks It gets them if TCP finds nothing, because it may ask a second name server only after 5 s. The lookup then
+   * fails with `ERR_NAME_LOOKUP`.
    * @defaultValue 5000
    */
   readonly timeoutMs: number;
