@@ -49,6 +49,7 @@ export type {
   FailureDetector,
   FlushOptions,
   FlushResult,
+  FollowedMember,
   AddOnReport,
   FailedMember,
   FileTrouble,

@@ -60,6 +60,24 @@ export class MemberInternals {
       silentMembers: () => parts.quorumProbe.silentMembers(),
       overdue: (member) => void parts.prober.probeQuietly(member),
       suspicionOf: (member) => parts.early.reasonFor(member),
+      watchSuspicions: (listener) => {
+        parts.table.watch(({ name }) => listener(name));
+        parts.early.onChange = listener;
+      },
+      answers: (peer, { timeoutMs, byStream }, done) => {
+        const end = (hasAnswered: boolean): void => {
+          for (const cancel of cancels) cancel();
+          done(hasAnswered);
+        };
+        const times = { timeoutMs, tries: 2, retryMs: timeoutMs / 2 };
+        const cancels = [parts.pinger.check(peer, times, end)];
+        if (!byStream || parts.config.probe.streamFallback === false) return;
+        cancels.push(
+          parts.pinger.streamPing(peer, timeoutMs, (outcome) => {
+            if (outcome === 'answered') end(true);
+          }),
+        );
+      },
       accusedSince: (member) => {
         const record = parts.table.get(member);
         return record?.state === 'suspect' ? record.stateChangedAt : Infinity;

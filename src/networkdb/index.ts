@@ -122,4 +122,5 @@ export { endOf, hashIn, isExpiredStub } from './store/expired-stubs.ts';
 export type * from './node/queries/lines.ts';
 export { entryLimit } from './store/headroom.ts';
 export { flushForReaders } from './node/flush-for-readers.ts';
+export type { FollowedMember } from './node/followed-members.ts';
 export type { FailureDetector } from './node/failure-detector.ts';

@@ -18,6 +18,7 @@ import { Leases } from '../../src/coordination/kubernetes/leases.ts';
 import type { MemberlistDelegates } from '../../src/memberlist/public.ts';
 import { BroadcastQueue } from '../../src/memberlist/public.ts';
 import { expressStore } from '../../src/add-ons/rate-limit/index.ts';
+import { registry } from '../../src/add-ons/registry/index.ts';
 import { createAdapter } from '../../src/drivers/socket.io/index.ts';
 import { TestSocket } from '../add-ons/gateway/test-socket.ts';
 import { slow, slowAfterFirst } from '../support/slow.ts';
@@ -142,6 +143,48 @@ const ROWS: Record<string, Row> = {
       const db = await stage.node();
       db.node.beforeLeave(callback);
       return () => db.leave();
+    },
+  },
+  'LocalNode.beforeStop(listener)': {
+    async register(stage, callback) {
+      const db = await stage.node();
+      db.node.beforeStop!(callback);
+      return () => db.stop();
+    },
+  },
+  'LocalNode.onStanding(listener)': {
+    isNotice: true,
+    register({ db }, callback) {
+      db.node.onStanding!(callback);
+      return () => db.drain();
+    },
+  },
+  'LocalNode.follow(listener)': {
+    isNotice: true,
+    async register(stage, callback) {
+      const { db, told, world } = stage;
+      const followed = await stage.node();
+      await followed.join([addressOf(db)]);
+      db.node.follow!(followed.name, callback);
+      return async () => {
+        await followed.close();
+        await world.sleep(10_000);
+        // The failure is logged too.
+        told.splice(0, Infinity, ...told.filter((text) => text.startsWith('WARN_LISTENER')));
+      };
+    },
+  },
+  'RegisterOptions.check': {
+    register({ here }, check) {
+      registry(here, 'orders', json()).register(1, { check });
+      return () => undefined;
+    },
+  },
+  'Registry.subscribe(listener)': {
+    isNotice: true,
+    register({ here, there }, callback) {
+      registry(here, 'orders', json()).subscribe(callback);
+      return () => registry(there, 'orders', json()).register(1);
     },
   },
   'LocalNode.onMessagesLost(listener)': {

@@ -12,6 +12,7 @@ import { serveAgents } from '../../src/add-ons/gateway/index.ts';
 import { NetworkPubSub } from '../../src/drivers/graphql-subscriptions/index.ts';
 import { joinCluster, NetworkDB, utf8 } from '../../src/index.ts';
 import { NetworkStore } from '../../src/drivers/keyv/index.ts';
+import { registry } from '../../src/add-ons/registry/index.ts';
 import { slow } from '../support/slow.ts';
 import { assertComplete } from './assert-complete.ts';
 import { KEY, Stage } from './stage.ts';
@@ -39,6 +40,11 @@ async function firstRead(
 }
 
 const ROWS: Record<string, Row> = {
+  'PickOptions.except': ({ here }) => {
+    const orders = registry(here, 'orders', utf8());
+    orders.register('here');
+    assert.equal(orders.pick({ except: [] }), 'here');
+  },
   'PublishOptions.topics': async (stage) => {
     assert.equal(await firstRead(stage, ['bob'], []), 'public');
     assert.equal(await firstRead(stage, undefined, []), 'public');

@@ -12,6 +12,7 @@ import { bytes, joinCluster, json, protobuf } from '../../src/index.ts';
 import { kubernetes } from '../../src/coordination/kubernetes/index.ts';
 import type { Memberlist } from '../../src/memberlist/public.ts';
 import { expressStore, rateLimiter } from '../../src/add-ons/rate-limit/index.ts';
+import { registry } from '../../src/add-ons/registry/index.ts';
 import { createMemoryRuntime, simulate, VirtualClock } from '../../src/simulator/index.ts';
 import { createAdapter } from '../../src/drivers/socket.io/index.ts';
 import { slow } from '../support/slow.ts';
@@ -90,6 +91,10 @@ const REFUSING: Record<string, Call> = {
   'Kubernetes.lead': (_, o) => kubernetes(NO_API, { namespace: 'default' }).lead('office', o),
   'Kubernetes.withLock': (_, o) =>
     kubernetes(NO_API, { namespace: 'default' }).withLock('office', () => 1, o),
+  'Registry.register': ({ here }, o) => registry(here, 's', bytes).register(ONE, o),
+  'Registry.pick': ({ here }, o) => registry(here, 's', bytes).pick(o),
+  'Registry.subscribe': ({ here }, o) => registry(here, 's', bytes).subscribe(() => 1, o),
+  'Registry.waitForInstance': ({ here }, o) => registry(here, 's', bytes).waitForInstance(o),
   cronCoordinator: ({ here }, o) => cronCoordinator(here, o),
   'CronCoordinator.run': ({ here }, o) => cronCoordinator(here).run('task', () => 1, o),
   createAdapter: ({ here }, o) => createAdapter(here, o),

@@ -11,6 +11,7 @@ import { kubernetes } from '../../src/coordination/kubernetes/index.ts';
 import { Memberlist } from '../../src/memberlist/public.ts';
 import { NetworkThrottlerStorage } from '../../src/drivers/nestjs-throttler/index.ts';
 import { expressStore, rateLimiter } from '../../src/add-ons/rate-limit/index.ts';
+import { registry } from '../../src/add-ons/registry/index.ts';
 import { simulate } from '../../src/simulator/index.ts';
 import { addressOf, KEY, NO_API } from './stage.ts';
 
@@ -102,6 +103,12 @@ export const REAL_CALLS: Record<string, () => Promise<unknown>> = {
     await using gateway = await serveAgents(db, options);
     await gateway.disconnect('ann');
     await gateway.drain();
+  }),
+  'Registry.*': alone(async (network) => {
+    await using orders = registry(network, 'orders', utf8());
+    orders.register('here', { check: () => Promise.resolve() });
+    assert.equal(await orders.waitForInstance(), 'here');
+    await orders.withdraw();
   }),
   'RateLimiter.* ExpressStore.shutdown': alone(async (network) => {
     await using limiter = rateLimiter(network, { name: 'one', windowMs: 60_000 });

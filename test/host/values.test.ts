@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
+import { registry } from '../../src/add-ons/registry/index.ts';
 import { sessionStore } from '../../src/drivers/express-session/index.ts';
 import type { Memberlist } from '../../src/memberlist/public.ts';
 import { NetworkPubSub } from '../../src/drivers/graphql-subscriptions/index.ts';
@@ -92,6 +93,14 @@ const ROWS: Record<string, Row> = {
   'Table.create(value)': write('create'),
   'Table.update(value)': write('update', 60_000),
   'Table.set(value)': write('set'),
+  'Registry.register(value)': {
+    sizes: PACKET,
+    send({ here, there }, pass) {
+      const check = (): Promise<void> => Promise.resolve();
+      pass((buffer) => registry(here, 's', bytes).register(buffer, { check }));
+      return registry(there, 's', bytes).waitForInstance();
+    },
+  },
   'Channel.publish(message)': {
     sizes: STREAM,
     async send({ here, there }, pass) {
@@ -178,6 +187,7 @@ const ROWS: Record<string, Row> = {
 };
 
 const EXCEPTIONS = {
+  'it is only compared, during the call': 'PickOptions.except',
   'these are the methods of Table, with other types':
     'SchemaTable.create(value) SchemaTable.update(value) SchemaTable.set(value)',
   'contextOf() only looks the object up': 'ChannelMessage.message',

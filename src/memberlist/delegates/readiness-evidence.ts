@@ -119,6 +119,19 @@ export interface ReadinessEvidence {
   overdue(member: string): void;
   /** Why this node suspects a member, even if it has not gossiped that. Null if it does not. */
   suspicionOf(member: string): SuspicionReason | null;
+  /** Calls a function, in the middle of an update, whenever a member's state or `suspicionOf` may have changed. @internal */
+  watchSuspicions(listener: (member: string) => void): void;
+  /**
+   * Finds out whether a process answers two pings, even if it has been declared failed. This node's stalls do not count.
+   *
+   * @param byStream - whether to ping over a stream too, for a path without UDP
+   * @internal
+   */
+  answers(
+    peer: { readonly name: string; readonly address: Address },
+    options: { readonly timeoutMs: number; readonly byStream: boolean },
+    done: (hasAnswered: boolean) => void,
+  ): void;
   /** The clock time since which the member table lists a member as suspect, or Infinity if it does not. */
   accusedSince(member: string): number;
   /** Whether the given member, or any member if none is given, has not answered since its link broke. */

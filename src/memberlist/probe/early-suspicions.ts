@@ -27,6 +27,8 @@ interface Entry extends Pick<MemberRecord, 'incarnation' | 'startId'> {
 export class EarlySuspicions {
   /** When this node last learnt that another may have suspected it, with or without gossiping that. */
   suspectedAt: number = -Infinity;
+  /** Called when an early suspicion has begun, or the member has answered. @internal */
+  onChange: ((member: string) => void) | null = null;
   readonly #context: Context;
   readonly #entries = new Map<MemberRecord, Entry>();
   /**
@@ -97,7 +99,9 @@ export class EarlySuspicions {
    */
   answered(record: MemberRecord): void {
     this.#reachedHosts.delete(record);
-    if (this.#entries.delete(record)) this.#tell(record);
+    if (!this.#entries.delete(record)) return;
+    this.#tell(record);
+    this.onChange?.(record.name);
   }
 
   /** Notes that another member may suspect this node. */
@@ -113,6 +117,7 @@ export class EarlySuspicions {
     ports.logger.debug({ node, reason }, 'member is suspected early');
     this.#tell(record);
     delegates.readiness?.onSuspect();
+    this.onChange?.(node);
   }
 
   #tell(record: MemberRecord): void {

@@ -29,7 +29,7 @@ import type { Uplink } from './uplink.ts';
  * which of them arrived, and must report them as lost.
  *
  * An idle link first closes its connection, and ends much later. By then the other end has either reconnected or given
- * up, so an idle link needs no resume point.
+ * up, so an idle link needs no resume point. A link that either end keeps open (`Links.keepOpen`) is never idle.
  */
 
 export type LinkContext = Uses<'clock' | 'counters' | 'life' | 'membership' | 'random' | 'waiters'>;
@@ -58,6 +58,8 @@ export interface LinkOwner {
    */
   flushWithRoom(link: Link): void;
   mayDial(): boolean;
+  /** Whether the link should have a connection even while it has nothing to send. */
+  isKeptOpen(link: Link): boolean;
   /** Whether a link has lately seemed silent although its data was only delayed, which suggests a slow uplink. */
   isUplinkSlow(): boolean;
   opened(link: Link): void;
@@ -151,7 +153,9 @@ export class Link {
       },
       broke: () => owner.broke(this),
       mayDial: () => owner.mayDial(),
-      isNeeded: () => this.#hasWork,
+      isNeeded: () =>
+        this.#hasWork ||
+        (owner.isKeptOpen(this) && this.connections.backoff.dialCount < KEEP_OPEN_DIALS),
     });
     this.#watchdog = new Watchdog(state.clock, {
       isWaiting: () => this.#hasWork,
@@ -333,6 +337,7 @@ export class Link {
       if (isTaking || !outgoing.hasUnacknowledged) this.#progress(hadBacklog);
       // Answer at once, not at the end of the turn, because the member may be unable to send until it has this status.
       if (record.wantsStatus) this.#sendStatus();
+      this.#wasUsed ||= record.wantsStatus;
       if (this.#hasWork || this.#drainers.size > 0) this.#owner.flushSoon(this);
       return;
     }
@@ -405,8 +410,17 @@ export class Link {
     if (incoming.hasPausedLanes) this.#statusWithin(stallMs > 0 ? STATUS_MS : LATE_STATUS_MS);
   }
 
+  /** Asks for a status, so that neither the other end nor a firewall closes the connection as idle. */
+  #keepAlive(): void {
+    this.#wasUsed = true;
+    if (!this.connections.isOpen) return this.connections.connect();
+    this.#wantsStatus = true;
+    this.#statusSoon();
+  }
+
   #checkIdleLater(idleChecks = 0): Timer {
     return this.#state.life.after(IDLE_CHECK_MS, () => {
+      if (this.#owner.isKeptOpen(this)) this.#keepAlive();
       const isIdle = !this.#wasUsed && this.isQuiet;
       this.#wasUsed = false;
       if (!isIdle) this.usedAt = this.#state.clock.now();
@@ -440,3 +454,5 @@ export const LATE_STATUS_MS = 1_000;
 /** A silence is blamed on a slow uplink only if at least this much was queued or unacknowledged. */
 const BACKLOG_BYTES = 16_384;
 const IDLE_CHECK_MS = 60_000;
+/** After this many failed dials, a link that has nothing to send dials only at its idle checks. */
+const KEEP_OPEN_DIALS = 3;

@@ -1,3 +1,4 @@
+import { freezeDeeply } from '../../runtime/index.ts';
 import type { StoredEntry } from '../store/entry.ts';
 import type { TableCodec } from '../replica/values/codecs.ts';
 import type { ValueReader } from '../replica/watch/change.ts';
@@ -25,18 +26,4 @@ export function cached<T>(codec: TableCodec<T>, read: ValueReader<T>): ValueRead
     if (value !== ABSENT) values.set(entry, freezeDeeply(value));
     return value;
   };
-}
-
-/**
- * Freezes a value and all that it contains. It uses no recursion, because a peer chooses how deep a value is nested.
- */
-function freezeDeeply(root: unknown): unknown {
-  const objects = new Set([root]);
-  for (const value of objects) {
-    if (typeof value !== 'object' || value === null || ArrayBuffer.isView(value)) continue;
-    for (const child of Object.values(Object.freeze(value)) as unknown[]) {
-      if (typeof child === 'object') objects.add(child);
-    }
-  }
-  return root;
 }

@@ -49,6 +49,16 @@ const CHECKS = {
     assert.equal(members[1].members().length, 2);
     for (const member of members) await member.close();
   },
+  async './registry'({ registry }) {
+    const codec = {
+      encode: (text) => Buffer.from(text),
+      decode: (bytes) => `${Buffer.from(bytes)}`,
+    };
+    const [here, there] = networks.map((network) => registry(network, 'api', codec));
+    here.register('here', { check: async () => true });
+    assert.equal(await there.waitForInstance({ timeoutMs: 10_000 }), 'here');
+    await Promise.all([here.close(), there.close()]);
+  },
   async './rate-limit'({ rateLimiter }) {
     const [here, there] = networks.map((network) =>
       rateLimiter(network, { name: 'api', windowMs: 2 ** 40 }),

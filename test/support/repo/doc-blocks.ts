@@ -34,6 +34,7 @@ const SUBPATHS: Readonly<Record<string, string>> = {
   'networkdb/gateway': 'src/add-ons/gateway/index',
   'networkdb/agent': 'src/add-ons/agent/index',
   'networkdb/kubernetes': 'src/coordination/kubernetes/index',
+  'networkdb/registry': 'src/add-ons/registry/index',
   'networkdb/rate-limit': 'src/add-ons/rate-limit/index',
   'networkdb/express-session': 'src/drivers/express-session/index',
   'networkdb/keyv': 'src/drivers/keyv/index',

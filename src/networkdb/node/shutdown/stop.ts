@@ -7,6 +7,8 @@ export interface Stoppable {
   drain(): Promise<void>;
   /** Resolves when listeners have received their backlog, or after a timeout. Null if they have no backlog. */
   finishReads(): Promise<unknown> | null;
+  /** Resolves when the add-ons' `beforeStop` listeners have ended, or after a timeout. Null if there are none. */
+  prepareAddOns(): Promise<unknown> | null;
   /** Starts the timer that warns of a callback that does not finish. */
   warnLater(): Timer;
   /** Resolves when no job of an add-on runs, or after a timeout. */
@@ -24,17 +26,18 @@ export class Stop {
   /** Resolves when the node is closed, with the error of its leave if that failed. */
   readonly ended: Promise<{ readonly error: unknown } | null>;
   /**
-   * Resolves when listeners have received their backlog; null if they had none. The callbacks wait for this, because
-   * they close the servers and subscriptions that the backlog is meant for.
+   * Resolves when listeners have received their backlog, and add-ons have turned requests away; null if there is nothing
+   * to wait for. The callbacks wait for this, because they close the servers and subscriptions that both are meant for.
    */
-  readonly #reads: Promise<unknown> | null;
+  readonly #prepared: Promise<unknown> | null;
   readonly #callbacks: Promise<unknown>[] = [];
   /** While code runs inside a callback, this holds the function that ends the stop's wait for that callback. */
   readonly #inside = new CallScope<() => void>();
 
   constructor(node: Stoppable) {
-    this.#reads = node.finishReads();
-    this.ended = this.#run(node, node.drain());
+    const [reads, drained, addOns] = [node.finishReads(), node.drain(), node.prepareAddOns()];
+    this.#prepared = addOns === null ? reads : Promise.all([reads, addOns]);
+    this.ended = this.#run(node, drained);
   }
 
   /**
@@ -48,7 +51,7 @@ export class Stop {
     this.#inside.current?.();
     let endWait: () => void = () => undefined;
     this.#callbacks.push(new Promise<void>((resolve) => (endWait = resolve)));
-    if (this.#reads !== null) await this.#reads;
+    if (this.#prepared !== null) await this.#prepared;
     const result = new Promise((resolve) =>
       resolve(callback && this.#inside.run(endWait, callback)),
     );

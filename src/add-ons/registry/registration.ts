@@ -1,0 +1,173 @@
+import type { Network, Table } from '../../networkdb/index.ts';
+import type { Timer } from '../../runtime/index.ts';
+import { sleep } from '../../runtime/index.ts';
+import type { CheckSettings, Health } from './health-check.ts';
+import { HealthCheck } from './health-check.ts';
+import type { RegistryNode } from './node.ts';
+
+/** How long a withdrawal waits for the members to confirm it. With the grace, it fits the time of `beforeStop`. */
+const CONFIRM_MS = 2_000;
+/** The time for requests that a reader had sent, or was connecting for, when it confirmed. A busy machine needs much. */
+const GRACE_MS = 1_000;
+/** The pause before a write that the table has refused is tried again. */
+const RETRY_MS = 1_000;
+
+/** `listed`, or the reason why this member's instance is left out. */
+export type InstanceState =
+  | 'listed'
+  | 'withdrawn'
+  | 'joining'
+  | 'draining'
+  | 'left'
+  | 'write refused'
+  | Exclude<Health, 'healthy'>;
+
+/** What a registration uses of its service. */
+export interface RegistrationHost {
+  readonly name: string;
+  readonly network: Network;
+  readonly node: RegistryNode;
+  readonly table: Table<Uint8Array>;
+  /** Whether this process has read the list, and so may send requests to itself. */
+  isReadHere(): boolean;
+  /** Called when this member's entry has been written or deleted. */
+  onWritten(): void;
+}
+
+/** This member's instance of a service. Its entry exists exactly while the instance should get requests. */
+export class Registration {
+  readonly #host: RegistrationHost;
+  readonly #check: HealthCheck;
+  readonly #closing = new AbortController();
+  #value: Uint8Array | null = null;
+  #isListed = false;
+  #isStopping = false;
+  #retry: Timer | null = null;
+  #disconnect: (() => void) | null = null;
+  /** Resolves when requests have stopped coming, after the latest time that the entry was deleted. */
+  #quiet: Promise<void> = Promise.resolve();
+
+  constructor(host: RegistrationHost) {
+    this.#host = host;
+    this.#check = new HealthCheck(host.node.clock, (error) => {
+      this.#warnOfCheck(error);
+      this.review();
+    });
+  }
+
+  get state(): InstanceState {
+    const wanted = this.#wantedState();
+    return wanted === 'listed' && !this.#isListed ? 'write refused' : wanted;
+  }
+
+  /** @throws what `Table.set` throws, if the instance is to be listed now */
+  register(value: Uint8Array, settings: CheckSettings): void {
+    const { network, node } = this.#host;
+    // Write before anything else changes, so that a value that is refused leaves the earlier one in place.
+    if (this.#isListed || (settings.check === undefined && this.#mayBeListed())) this.#write(value);
+    this.#value = value;
+    this.#disconnect ??= node.keepConnected(network.name);
+    this.#check.use(settings);
+    this.review();
+  }
+
+  /** Ends the registration. Resolves when requests have stopped coming, and never rejects. */
+  withdraw(): Promise<void> {
+    this.#value = null;
+    this.#check.stop();
+    this.#disconnect?.();
+    this.#disconnect = null;
+    this.review();
+    return this.#quiet;
+  }
+
+  /** Withdraws for good, even if the program resumes or registers again while its node stops. */
+  stop(): Promise<void> {
+    this.#isStopping = true;
+    this.#check.stop();
+    this.review();
+    return this.#quiet;
+  }
+
+  /** Call this when the node has closed, or the last withdrawal has resolved. */
+  close(): void {
+    this.#closing.abort();
+    void this.withdraw();
+  }
+
+  /** Writes or deletes the entry, so that it matches the state. Never throws. */
+  review(): void {
+    const { name, node } = this.#host;
+    this.#retry?.cancel();
+    if (!node.isOpen) return;
+    try {
+      if (this.#value !== null && this.#wantedState() === 'listed') this.#write(this.#value);
+      else if (this.#isListed) this.#delete();
+    } catch (error) {
+      const text = `registry: the table of ${name} has refused a change of this member's instance`;
+      node.warnOfLimit(text, { service: name, error });
+      this.#retry = node.clock.schedule(RETRY_MS, () => this.review());
+    }
+  }
+
+  #mayBeListed(): boolean {
+    return !this.#isStopping && this.#host.network.standing === 'ready';
+  }
+
+  #wantedState(): InstanceState {
+    const { standing } = this.#host.network;
+    const { health } = this.#check;
+    if (this.#value === null) return 'withdrawn';
+    if (standing !== 'ready') return standing;
+    if (this.#isStopping) return 'draining';
+    return health === 'healthy' ? 'listed' : health;
+  }
+
+  /** The table sends nothing if it already has this value from this member. */
+  #write(value: Uint8Array): void {
+    const { node, table } = this.#host;
+    table.set(node.name, value);
+    this.#isListed = true;
+    this.#host.onWritten();
+  }
+
+  #delete(): void {
+    const { name, network, node, table } = this.#host;
+    // A leave has already deleted this member's entries, and its announcement tells the readers.
+    const hasLeft = network.standing === 'left';
+    if (!hasLeft) table.delete(node.name, { ifPresent: true });
+    this.#isListed = false;
+    this.#quiet = this.#untilQuiet(hasLeft);
+    node.logger.info({ service: name, reason: this.state }, 'registry: the instance is left out');
+    this.#host.onWritten();
+  }
+
+  async #untilQuiet(hasLeft: boolean): Promise<void> {
+    const { network, node } = this.#host;
+    const hasReaders = this.#host.isReadHere() || network.peers().some((it) => it !== node.name);
+    if (!hasReaders) return;
+    if (!hasLeft) await this.#confirm();
+    await sleep(node.clock, GRACE_MS, this.#closing.signal).catch(() => undefined);
+  }
+
+  async #confirm(): Promise<void> {
+    const { name, network, node, table } = this.#host;
+    try {
+      await network.flush({ tables: [table.name], timeoutMs: CONFIRM_MS, suspects: 'skip' });
+    } catch (error) {
+      // The flush also ends if this node leaves or closes. The readers then drop all its entries.
+      if (network.standing === 'left') return;
+      const text = `registry: not all members have confirmed in time that this instance of ${name} is withdrawn, so they may still send it requests`;
+      node.warnOfLimit(text, { service: name, error });
+    }
+  }
+
+  /** A check that gives `false` has done its job. One that throws or hangs may have a bug, so its author must see it. */
+  #warnOfCheck(error: unknown): void {
+    const { name, node } = this.#host;
+    const { health } = this.#check;
+    if (health !== 'check threw' && health !== 'check timed out') return;
+    const text = `registry: this instance of ${name} is left out, because its ${health}`;
+    node.warnOfUsage(text, { service: name, ...(health === 'check threw' && { error }) }, true);
+  }
+}

@@ -1,0 +1,196 @@
+import type { Timer } from '../../runtime/index.ts';
+import { sample } from '../../runtime/index.ts';
+import type { Uses } from '../replica/context.ts';
+import { distanceMs } from '../replica/peers/distance.ts';
+import type { NodeRecord } from '../replica/peers/nodes.ts';
+import type { ReturningOwners } from '../replication/returning-owners.ts';
+
+/*
+ * Implements `LocalNode.follow`. A suspicion alone does not show that a member is down. A node that is cut off suspects
+ * all others in turn, and declares them failed. When it returns, it even spreads those suspicions for a moment.
+ *
+ * So a member that is suspected or has failed is only in doubt. It is down if its connection broke and its port is
+ * closed, or if it does not answer this node right after a witness, that is any other member, has answered:
+ *
+ *   doubt ──▶ ping witnesses ── one answers ──▶ ping those in doubt ── no answer ──▶ down, until the doubt ends
+ *                  ▲                │ none                 │ an answer
+ *                  └──── pause ◀────┴──────────────────────┘
+ *
+ * Nothing is sent, and no timer runs, while no followed member is in doubt.
+ */
+
+type Context = Uses<'life' | 'localName' | 'membership' | 'nodes' | 'random'>;
+
+/** What a node knows of a member that an add-on follows. */
+export interface FollowedMember {
+  /**
+   * - `down`: the member is a suspect or has failed, and this node is not to blame: the member's port is closed, or it
+   *   does not answer while another member does.
+   * - `hidden`: it counts as failed, or has only just returned, so its entries are hidden. But it may be running,
+   *   because it answers, or no other member does.
+   * - `known`: the tables show what this node knows of it. That is nothing if it has left.
+   */
+  readonly state: 'known' | 'hidden' | 'down';
+  /** Stops calling the listener. */
+  close(): void;
+}
+
+interface Followed {
+  state: FollowedMember['state'];
+  /** The `state` that the listeners have been told. */
+  told: FollowedMember['state'];
+  readonly listeners: Set<() => void>;
+}
+
+/** How long a member in doubt has to answer on a local network. It gets requests meanwhile. */
+const ANSWER_MS = 80;
+const PAUSE_MS = 500;
+/** A round asks this many of the members that were heard last, and as many others. */
+const WITNESSES = 2;
+
+/** The members that add-ons follow. */
+export class FollowedMembers {
+  readonly #state: Context;
+  readonly #returning: Pick<ReturningOwners, 'isHidden'>;
+  readonly #followed = new Map<string, Followed>();
+  /** The followed members that are in doubt. Each doubt is an object of its own, so that a late verdict misses it. */
+  readonly #doubts = new Map<string, { isDown: boolean }>();
+  readonly #changed = new Set<string>();
+  #review: Timer | null = null;
+  #pause: Timer | null = null;
+  #isAsking = false;
+  /** Whether a doubt has begun since the running round did. */
+  #hasNewDoubt = false;
+  #hasHeardNobody = false;
+
+  constructor(state: Context, returning: Pick<ReturningOwners, 'isHidden'>) {
+    this.#state = state;
+    this.#returning = returning;
+    state.membership.readinessEvidence?.watchSuspicions((member) => this.#reviewSoon(member));
+  }
+
+  /** See `LocalNode.follow`. @param listener - must not throw */
+  follow(member: string, listener: () => void): FollowedMember {
+    const followed = this.#followed.get(member) ?? {
+      state: 'known',
+      told: 'known',
+      listeners: new Set(),
+    };
+    this.#followed.set(member, followed);
+    followed.listeners.add(listener);
+    const judge = (): FollowedMember['state'] =>
+      this.#followed.get(member) === followed ? this.#judge(member, followed) : followed.state;
+    if (judge() !== followed.told || this.#doubts.has(member)) this.#reviewSoon(member);
+    return {
+      // Judge on each read, because a watch may report that an entry is hidden before the review has run.
+      get state() {
+        return judge();
+      },
+      close: () => {
+        if (!followed.listeners.delete(listener) || followed.listeners.size > 0) return;
+        this.#followed.delete(member);
+        this.#doubts.delete(member);
+      },
+    };
+  }
+
+  #judge(member: string, followed: Followed): FollowedMember['state'] {
+    const { membership, nodes } = this.#state;
+    const isHidden = nodes.isFailed(member) || this.#returning.isHidden(member);
+    const reason = membership.readinessEvidence?.suspicionOf(member) ?? null;
+    if (!isHidden && reason === null) {
+      this.#doubts.delete(member);
+      return (followed.state = 'known');
+    }
+    this.#hasNewDoubt ||= !this.#doubts.has(member);
+    const doubt = this.#doubts.get(member) ?? { isDown: false };
+    this.#doubts.set(member, doubt);
+    doubt.isDown ||= reason === 'refused' || reason === 'closed';
+    if (doubt.isDown) return (followed.state = 'down');
+    return (followed.state = isHidden ? 'hidden' : 'known');
+  }
+
+  #reviewSoon(member: string): void {
+    if (!this.#followed.has(member)) return;
+    this.#changed.add(member);
+    this.#review ??= this.#state.life.after(0, () => {
+      this.#review = null;
+      const members = [...this.#changed];
+      this.#changed.clear();
+      for (const name of members) this.#tell(name);
+      if (this.#hasNewDoubt) this.#ask();
+    });
+  }
+
+  #tell(member: string): void {
+    const followed = this.#followed.get(member);
+    if (followed === undefined || this.#judge(member, followed) === followed.told) return;
+    followed.told = followed.state;
+    for (const listener of [...followed.listeners]) listener();
+  }
+
+  /** Begins a round, unless one runs. */
+  #ask(): void {
+    if (this.#isAsking) return;
+    this.#pause?.cancel();
+    // Some doubts end without an event, as when a returned member's entries are shown.
+    for (const member of [...this.#doubts.keys()]) this.#tell(member);
+    this.#hasNewDoubt = false;
+    const open = [...this.#doubts].filter(([, { isDown }]) => !isDown);
+    if (open.length === 0) return this.#endRound();
+    this.#isAsking = true;
+    this.#askWitnesses((hasHeard) => {
+      this.#hasHeardNobody = !hasHeard;
+      if (hasHeard) for (const [member, doubt] of open) this.#askDoubted(member, doubt);
+      this.#endRound();
+    });
+  }
+
+  #endRound(): void {
+    this.#isAsking = false;
+    if (this.#doubts.size === 0) return;
+    const pauseMs = this.#hasNewDoubt ? 0 : PAUSE_MS;
+    this.#pause = this.#state.life.after(pauseMs, () => this.#ask());
+  }
+
+  /** Calls `done` once: at the first answer, or when all have stayed silent. */
+  #askWitnesses(done: (hasHeard: boolean) => void): void {
+    const { life, membership } = this.#state;
+    const witnesses = this.#witnesses();
+    let waiting = witnesses.length;
+    if (waiting === 0 || life.isClosed) return done(false);
+    const options = { timeoutMs: membership.probeTimeoutMs, byStream: this.#hasHeardNobody };
+    for (const witness of witnesses) {
+      membership.readinessEvidence?.answers(witness, options, (hasAnswered) => {
+        if (waiting === 0) return;
+        waiting = hasAnswered ? 0 : waiting - 1;
+        if (waiting === 0) done(hasAnswered && !life.isClosed);
+      });
+    }
+  }
+
+  /** If most members are silent, those that were heard last probably still run. The random ones find any others. */
+  #witnesses(): NodeRecord[] {
+    const { localName, nodes, random } = this.#state;
+    const candidates = nodes
+      .names('active')
+      .filter((name) => name !== localName && !this.#doubts.has(name))
+      .flatMap((name) => nodes.get(name) ?? [])
+      .sort((a, b) => (b.heardAt ?? -1) - (a.heardAt ?? -1));
+    const latest = candidates.splice(0, WITNESSES);
+    const doubted = [...this.#doubts.keys()].flatMap((name) => nodes.get(name) ?? []);
+    return [...latest, ...sample(random, [...candidates, ...doubted], WITNESSES)];
+  }
+
+  #askDoubted(member: string, doubt: { isDown: boolean }): void {
+    const { membership, nodes } = this.#state;
+    const record = nodes.get(member);
+    if (record === undefined) return;
+    // No stream: all followers ask at once, and their dials would burden a member that is only slow.
+    const options = { timeoutMs: ANSWER_MS + 2 * distanceMs(this.#state, member), byStream: false };
+    membership.readinessEvidence?.answers(record, options, (hasAnswered) => {
+      doubt.isDown ||= !hasAnswered;
+      this.#reviewSoon(member);
+    });
+  }
+}
