@@ -4,29 +4,29 @@ import { createServer, request } from 'node:http';
 import { buffer } from 'node:stream/consumers';
 
 import { joinCluster, json } from 'networkdb';
+import { registry } from 'networkdb/registry';
 
-/* An HTTP gateway to replicas that publish their URLs. Killing one of them fails no idempotent request. */
+/* An HTTP gateway to replicas that register their URLs. Killing one of them fails no idempotent request. */
 const REPEATABLE = ['GET', 'HEAD', 'OPTIONS', 'PUT', 'DELETE'];
 const seeds = process.argv.slice(2);
-const { db, network: prod } = await joinCluster('prod', {
+const { network: prod } = await joinCluster('prod', {
   bindAddress: '127.0.0.1',
   bindPort: 0,
   profile: 'local',
   seeds: seeds.length > 0 ? seeds : undefined, // or those in NETWORKDB_SEEDS
 });
-const services = prod.table('services', json<{ url: string }>());
-const isAlive = (name: string): number => Number(db.member(name)?.state === 'alive');
-let turn = 0;
+const web = registry(prod, 'web', json<{ url: string }>());
 
 async function forward(incoming: IncomingMessage, response: ServerResponse): Promise<void> {
   const { method = 'GET', url: path, headers } = incoming;
   const body = await buffer(incoming);
-  const replicas = prod.membersFor(`${(turn += 1)}`).filter((name) => services.has(name));
-  const inOrder = [...replicas].sort((a, b) => isAlive(b) - isAlive(a)); // suspects last
-  for (const name of inOrder.slice(0, 2)) {
+  let target: { url: string } | undefined;
+  for (let tries = 0; tries < 2; tries += 1) {
+    target = web.pick({ except: target });
+    if (target === undefined) break;
     try {
       const options = { method, path, headers, agent: false };
-      const outgoing = request(services.get(name)?.url ?? '', options).end(body);
+      const outgoing = request(target.url, options).end(body);
       outgoing.on('error', () => undefined); // the awaits below report the error
       const [answer] = (await once(outgoing, 'response')) as [IncomingMessage];
       const content = await buffer(answer); // buffer it all, so that a retry is still possible

@@ -4,6 +4,7 @@ import type { AddressInfo } from 'node:net';
 import { parseArgs } from 'node:util';
 
 import { joinCluster, json } from 'networkdb';
+import { registry } from 'networkdb/registry';
 
 /*
  * An HTTP service that stops without failing a request.
@@ -14,7 +15,6 @@ import { joinCluster, json } from 'networkdb';
  * ends by itself. The overall timeout covers requests that never finish.
  */
 
-const TELL_LIMIT_MS = 2_000;
 const STOP_LIMIT_MS = 8_000;
 
 const { values } = parseArgs({
@@ -39,21 +39,14 @@ for (const event of ['join', 'leave', 'fail'] as const) {
 }
 const server = createServer((_request, response) => response.end(`${db.name}\n`));
 await once(server.listen(0, '127.0.0.1'), 'listening');
-const services = prod.table('services', json<{ url: string }>());
 let isStopping = false;
-
-async function finishRequests(): Promise<void> {
-  services.delete(db.name);
-  await prod.flush({ timeoutMs: TELL_LIMIT_MS }).catch(console.error);
-  await once(server.close(), 'close');
-}
 
 async function stop(signal: NodeJS.Signals): Promise<void> {
   if (isStopping) process.exit(1); // a second signal forces the exit
   isStopping = true;
   console.log(`stopping on ${signal}`);
   setTimeout(() => process.exit(1), STOP_LIMIT_MS).unref();
-  await db.stop(finishRequests).catch(console.error);
+  await db.stop(() => once(server.close(), 'close')).catch(console.error);
   console.log('stopped');
 }
 
@@ -61,5 +54,5 @@ process.on('SIGTERM', (signal) => void stop(signal));
 process.on('SIGINT', (signal) => void stop(signal));
 
 const url = `http://127.0.0.1:${(server.address() as AddressInfo).port}`;
-services.set(db.name, { url });
+registry(prod, 'web', json<{ url: string }>()).register({ url });
 console.log(`ready ${db.localMember.port}, serving ${url}`);

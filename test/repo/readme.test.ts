@@ -58,22 +58,35 @@ interface Pasted {
   printed(pattern: RegExp): Promise<string>;
 }
 
+type Start = (...args: string[]) => Pasted;
+
 /**
  * Saves a page's program, with ports that no other test uses. test/manual/ runs the programs unchanged.
  *
  * @param more - further options for `joinCluster()`, as code
- * @returns a function that starts the program
+ * @returns a function that starts the page's first program, whose `second` starts the next in the same cluster
  */
-async function paste(page: string, more = ''): Promise<(...args: string[]) => Pasted> {
+async function paste(page: string, more = ''): Promise<Start & { second: Start }> {
   const text = documents.find(({ path }) => path === page)?.text ?? '';
   const from = Math.min(await freePort(), 65_500);
   const options = JSON.stringify({ bindPorts: { from, to: from + 7 }, label: `pasted-${from}` });
-  const code = /^```js\n([\s\S]*?)^```$/m.exec(text)?.[1] ?? '';
-  assert.ok(CALL.test(code));
-  const path = join(FOLDER, `pasted-${from}.mjs`);
-  mkdirSync(FOLDER, { recursive: true });
-  const module = runnableModule({ where: page, code, isRunnable: true }, '..');
-  writeFileSync(path, module.replace(CALL, `joinCluster('shop', { ...${options}, ${more} $1 })`));
+  const blocks = Array.from(text.matchAll(/^```js\n([\s\S]*?)^```$/gm), ([, code = '']) => code);
+  const save = (at: number): string => {
+    const code = blocks[at] ?? '';
+    assert.ok(CALL.test(code));
+    const path = join(FOLDER, `pasted-${from}-${at}.mjs`);
+    mkdirSync(FOLDER, { recursive: true });
+    const module = runnableModule({ where: page, code, isRunnable: true }, '..');
+    writeFileSync(path, module.replace(CALL, `joinCluster('shop', { ...${options}, ${more} $1 })`));
+    return path;
+  };
+  const first = save(0);
+  return Object.assign(starterOf(first), {
+    second: (...args: string[]) => starterOf(save(1))(...args),
+  });
+}
+
+function starterOf(path: string): Start {
   return (...args) => {
     const child = spawn(process.execPath, ['--no-warnings', path, ...args], {
       stdio: ['ignore', 'pipe', 'inherit'],
@@ -111,6 +124,38 @@ test(
     await interrupt(b, 'SIGTERM');
     assert.equal(await a.printed(/delete (\w+)/), nameOfB);
     await interrupt(a);
+  },
+);
+
+slow(
+  'the gateway of the page on service discovery fails no request in a stop or a kill',
+  NEEDS_UNIX,
+  async (t) => {
+    const [start, port] = [await paste('docs/use/service-discovery.md'), await freePort()];
+    const backends = [start(), start(), start()] as const;
+    const gateway = start.second(`${port}`);
+    t.after(() => [...backends, gateway].forEach(({ child }) => child.kill('SIGKILL')));
+    const names = await Promise.all(backends.map((it) => it.printed(/(\S+) serves/)));
+    await gateway.printed(/is ready/);
+    const ask = async (method: string): Promise<string> =>
+      (await (await fetch(`http://localhost:${port}/`, { method })).text()).trim();
+    const answers = new Set<string>();
+    while (!names.every((name) => answers.has(name))) answers.add(await ask('GET'));
+
+    // The gateway does not repeat a POST that a backend may have got.
+    answers.clear();
+    const stopped = interrupt(backends[0], 'SIGTERM');
+    while (backends[0].child.exitCode === null) answers.add(await ask('POST'));
+    await stopped;
+    backends[1].child.kill('SIGKILL');
+    for (let count = 0; count < 50; count += 1) answers.add(await ask('GET'));
+    assert.deepEqual(
+      [...answers].filter((answer) => !names.includes(answer)),
+      [],
+    );
+    await interrupt(backends[2]);
+    assert.equal(await ask('GET'), 'no instance');
+    await interrupt(gateway);
   },
 );
 

@@ -7,6 +7,9 @@ export interface Instance {
   readonly bytes: Uint8Array;
 }
 
+/** Operators are told of at most this many suspects, and as many failed members. */
+export const MAX_REPORTED = 10;
+
 interface Known {
   instance: Instance;
   /** Null for this node. */
@@ -19,6 +22,8 @@ interface Known {
  * last value stays here for as long as the member may be running.
  */
 export class Instances {
+  /** The latest members whose instances have ended with their failure. */
+  readonly failed: Set<string> = new Set();
   readonly #network: Network;
   readonly #node: RegistryNode;
   readonly #table: Table<Uint8Array>;
@@ -62,11 +67,13 @@ export class Instances {
     // Only a member itself can register. Another's write, as with `networkdb set`, has no health check behind it.
     if (entry?.owner === member) {
       if (known !== undefined && isSame(known.instance.bytes, entry.value)) return;
+      this.failed.delete(member);
       const instance = { member, bytes: entry.value };
       this.#known.set(member, { instance, followed: known?.followed ?? this.#follow(member) });
     } else {
       const isKept = known?.followed?.state === 'hidden' && this.#network.standing !== 'left';
       if (known === undefined || isKept) return;
+      if (known.followed?.state === 'down') this.#noteFailure(member);
       known.followed?.close();
       this.#known.delete(member);
     }
@@ -83,6 +90,11 @@ export class Instances {
     for (const { followed } of this.#known.values()) followed?.close();
     this.#known.clear();
     this.#listed = null;
+  }
+
+  #noteFailure(member: string): void {
+    const [oldest = member] = this.failed.add(member);
+    if (this.failed.size > MAX_REPORTED) this.failed.delete(oldest);
   }
 
   #follow(member: string): FollowedMember | null {

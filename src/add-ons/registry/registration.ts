@@ -55,6 +55,11 @@ export class Registration {
     });
   }
 
+  /** The registered value, or null after a withdrawal. */
+  get value(): Uint8Array | null {
+    return this.#value;
+  }
+
   get state(): InstanceState {
     const wanted = this.#wantedState();
     return wanted === 'listed' && !this.#isListed ? 'write refused' : wanted;

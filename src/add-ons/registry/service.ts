@@ -1,9 +1,10 @@
-import type { AddOnReport, LocalNode, Network, Table } from '../../networkdb/index.ts';
+import type { LocalNode, Network, Table } from '../../networkdb/index.ts';
 import { randomBelow, sharedState } from '../../runtime/index.ts';
 import { Instances } from './instances.ts';
 import type { RegistryNode } from './node.ts';
 import { registryNode } from './node.ts';
 import { Registration } from './registration.ts';
+import { reportsOf } from './reports.ts';
 
 /*
  * What all handles of one service on a node have in common, also those from another copy of this module. A member has
@@ -14,8 +15,6 @@ import { Registration } from './registration.ts';
  */
 
 const TABLE_PREFIX = 'registry:1:';
-/** A report names at most this many members of a kind. */
-const MAX_NAMED = 10;
 
 /** A subscription or a wait. */
 export interface Observer {
@@ -90,7 +89,7 @@ export class Service {
         this.registration.review();
         if (network.standing === 'left') this.instances.refreshAll();
       }),
-      node.report(() => this.#rows()),
+      node.report(() => reportsOf(this)),
     ];
     const follow = async (): Promise<void> => {
       for await (const change of changes) {
@@ -132,21 +131,5 @@ export class Service {
       }
     };
     void Promise.resolve().then(notify);
-  }
-
-  *#rows(): Generator<AddOnReport> {
-    const about = { network: this.network.name, service: this.name };
-    const [down, hidden] = [this.instances.members('down'), this.instances.members('hidden')];
-    yield {
-      kind: 'service',
-      ...about,
-      isRead: this.isRead,
-      listed: this.instances.listed.length,
-      kept: hidden.length,
-      suspects: down.length,
-      suspectNames: down.sort().slice(0, MAX_NAMED).join('\n'),
-    };
-    if (this.registrant !== null)
-      yield { kind: 'instance', ...about, state: this.registration.state };
   }
 }

@@ -18,6 +18,7 @@ import { nodes } from './commands/nodes.ts';
 import { presence } from './commands/presence.ts';
 import { reach } from './commands/reach.ts';
 import { rotateKey } from './commands/rotate-key.ts';
+import { services } from './commands/services.ts';
 import { set } from './commands/set.ts';
 import { status } from './commands/status.ts';
 import { tables } from './commands/tables.ts';
@@ -47,6 +48,7 @@ const COMMANDS: ReadonlyMap<string, Command> = new Map([
   ['watch', watch],
   ['channels', channels],
   ['presence', presence],
+  ['services', services],
   ['cron', cron],
   ['keys', keys],
   ['fingerprint', fingerprint],

@@ -13,6 +13,8 @@ import {
   faultOf,
   groupBy,
   groupNumbers,
+  instancesOf,
+  isFaulty,
   isStuck,
   joiningOf,
   named,
@@ -59,6 +61,7 @@ export function describe(
       ...sample,
     })),
     ...tablesOf(observation),
+    ...servicesOf(survey, showsValues),
     backlogs: backlogsOf(survey)
       .slice(0, MAX_ROWS)
       .map((backlog) => ({ ...backlog, isStuck: isStuck(backlog) })),
@@ -189,6 +192,19 @@ function tablesOf({ tables, tests }: Observation): Pick<View, 'tables' | 'omitte
   return { tables: all.slice(0, MAX_TABLES), omittedTables: Math.max(0, all.length - MAX_TABLES) };
 }
 
+function servicesOf(
+  survey: Survey,
+  showsValues: boolean,
+): Pick<View, 'instances' | 'omittedInstances'> {
+  const all = instancesOf(survey)
+    .map((one) => ({ ...one, isFaulty: isFaulty(one), value: showsValues ? one.value : null }))
+    .sort((a, b) => Number(a.state === 'listed') - Number(b.state === 'listed'));
+  return {
+    instances: all.slice(0, MAX_ROWS),
+    omittedInstances: Math.max(0, all.length - MAX_ROWS),
+  };
+}
+
 const ORDER: readonly ViewMember['state'][] = [
   'failed',
   'cut off',
@@ -204,6 +220,7 @@ const ORDER: readonly ViewMember['state'][] = [
 ];
 const ILLS: Readonly<Record<string, string>> = {
   file: 'cannot write',
+  instance: 'left out',
   joining: 'stuck',
   limit: 'near a limit',
   reader: 'slow reader',

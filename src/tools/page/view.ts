@@ -79,6 +79,18 @@ export interface ViewBacklog {
   readonly isStuck: boolean;
 }
 
+export interface ViewInstance {
+  readonly network: string;
+  readonly service: string;
+  /** Null for a service without instances. */
+  readonly member: string | null;
+  /** `listed`, `no instance`, or why it is left out. */
+  readonly state: string;
+  readonly isFaulty: boolean;
+  /** Null unless the page shows values. */
+  readonly value: string | null;
+}
+
 export interface ViewTask {
   readonly network: string;
   readonly task: string;
@@ -127,6 +139,10 @@ export interface View {
   readonly tables: readonly ViewTable[];
   /** How many more tables there are. */
   readonly omittedTables: number;
+  /** Those that are left out come first. */
+  readonly instances: readonly ViewInstance[];
+  /** How many more instances there are. */
+  readonly omittedInstances: number;
   readonly backlogs: readonly ViewBacklog[];
   readonly tasks: readonly ViewTask[];
   /** Newest first. */

@@ -75,6 +75,27 @@ export interface TaskReport {
   readonly isMissing: boolean;
 }
 
+/** A service of `networkdb/registry`, with the number of its instances as one member sees them. */
+interface ServiceReport {
+  readonly network: string;
+  readonly service: string;
+  /** Whether the member has asked for the list. */
+  readonly isRead: boolean;
+  readonly listed: number;
+  /** Those of the listed ones whose members count as failed. */
+  readonly kept: number;
+  readonly suspect: number;
+}
+
+/** A member's own instance, or one whose member it takes for down. */
+interface InstanceReport {
+  readonly network: string;
+  readonly service: string;
+  readonly member: string;
+  readonly state: string;
+  readonly value: string | null;
+}
+
 /** A member's answer to the query `status`. */
 export interface Status extends Head {
   /** False for a member before 1.3, which does not tell what its key file lists. */
@@ -93,6 +114,8 @@ export interface Status extends Head {
   readonly size: StatusRows['size'] | null;
   readonly backlogs: readonly Backlog[];
   readonly tasks: readonly TaskReport[];
+  readonly services: readonly ServiceReport[];
+  readonly instances: readonly InstanceReport[];
   /** Agents connected to its gateways; null if it has no gateway. */
   readonly agents: number | null;
 }
@@ -134,12 +157,16 @@ export function readStatus([head, ...lines]: readonly AnswerLine[]): Status {
   };
 }
 
-/** Reads the rows that cron and the gateway report. */
-export function readReports(reports: readonly AddOnReport[]): Pick<Status, 'tasks' | 'agents'> {
+/** Reads the rows that cron, the registry and the gateway report. */
+export function readReports(
+  reports: readonly AddOnReport[],
+): Pick<Status, 'tasks' | 'services' | 'instances' | 'agents'> {
   const gateways = reports.filter(({ kind }) => kind === 'gateway');
   const agents = gateways.reduce((sum, report) => sum + number(report['agents']), 0);
   return {
     tasks: reports.filter(({ kind }) => kind === 'task').map(readTask),
+    services: reports.filter(({ kind }) => kind === 'service').map(readService),
+    instances: reports.filter(({ kind }) => kind === 'instance').map(readInstance),
     agents: gateways.length === 0 ? null : agents,
   };
 }
@@ -223,4 +250,21 @@ const readTask = shape<TaskReport>({
   failures: number,
   missed: number,
   isMissing: flag,
+});
+
+const readService = shape<ServiceReport>({
+  network: text,
+  service: text,
+  isRead: flag,
+  listed: number,
+  kept: number,
+  suspect: number,
+});
+
+const readInstance = shape<InstanceReport>({
+  network: text,
+  service: text,
+  member: text,
+  state: text,
+  value: optional(text),
 });

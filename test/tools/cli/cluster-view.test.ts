@@ -31,6 +31,7 @@ slow(
       'get shop flags',
       'presence',
       'presence shop room',
+      'services',
       'cron',
       'channels',
       'keys',

@@ -7,6 +7,7 @@ import { test } from 'node:test';
 import { setTimeout as wait } from 'node:timers/promises';
 
 import { cronCoordinator } from '../../../src/add-ons/cron/index.ts';
+import { registry } from '../../../src/add-ons/registry/index.ts';
 import { diagnostics } from '../../../src/tools/diagnostics/index.ts';
 import { json } from '../../../src/index.ts';
 import { QueryClient } from '../../../src/memberlist/index.ts';
@@ -43,6 +44,11 @@ void test('in Chromium, the page follows a cluster through a split and back', as
   const sessions = network.table('sessions', json(), { lifetime: 'network' });
   for (let at = 100; at < 220; at += 1) sessions.set(`user-${at}`, { cart: at % 7 });
   void cronCoordinator(network).run('send-invoices', () => undefined);
+  for (const at of [2, 3, 4]) {
+    const { db, host } = shop.node(at);
+    registry(db.network('shop')!, 'orders', json()).register({ url: `http://${host}:3000` });
+  }
+  shop.node(4).db.drain();
   await shop.sleep(200_000);
 
   // As `networkdb ui` does, this page asks from a machine that the split does not affect.
@@ -106,6 +112,8 @@ void test('in Chromium, the page follows a cluster through a split and back', as
   await shows('#members tbody', /^api-2 .* api-3 (?!.*api-)/);
   await evaluate('document.activeElement.select(), document.execCommand("delete")');
   await shows('#tasks', /shop\/send-invoices ok api-1/);
+  await shows('#services', /shop\/orders api-4 draining .* api-2 listed \{"url":"http:/);
+  shop.node(4).db.resume();
   await shows('#tables', /<img src=x onerror=.* checkout "v1" api-1/);
   assert.equal(await evaluate('document.images.length'), 0);
   await evaluate('window.isSamePage = true');

@@ -3,6 +3,7 @@ import { test } from 'node:test';
 
 import type { DiagnosticsHandler } from '../../../src/tools/diagnostics/index.ts';
 import { diagnostics } from '../../../src/tools/diagnostics/index.ts';
+import { registry } from '../../../src/add-ons/registry/index.ts';
 import { json } from '../../../src/index.ts';
 import { GossipError } from '../../../src/runtime/index.ts';
 import { createMemoryRuntime, MemoryFiles } from '../../../src/simulator/index.ts';
@@ -195,3 +196,26 @@ slow('the page lists the tables of every service, and counts those beyond its li
   assert.deepEqual([full.tables.length, full.omittedTables], [1_000, 18]);
   await shop.close();
 });
+
+slow(
+  'the page lists the instances that are left out first, and their values only if asked',
+  async () => {
+    const shop = await Shop.of(2);
+    for (const { db } of shop.dbs)
+      registry(db.network('shop')!, 'orders', json()).register('secret', {
+        check: () => db.name === 'd1',
+      });
+    const view = await viewOf(shop, diagnostics(shop.node(1).db));
+    assert.deepEqual(
+      view.instances.map(({ member, state, isFaulty }) => [member, state, isFaulty]),
+      [
+        ['d2', 'check failed', true],
+        ['d1', 'listed', false],
+      ],
+    );
+    assert.doesNotMatch(JSON.stringify(view), /secret/);
+    const open = await viewOf(shop, diagnostics(shop.node(1).db, { showValues: true }));
+    assert.equal(open.instances[0]?.value, '"secret"');
+    await shop.close();
+  },
+);

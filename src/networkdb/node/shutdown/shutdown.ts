@@ -22,15 +22,15 @@ export interface EndingNode {
 /** `stop()` warns if its callbacks take this long. By default Kubernetes kills a pod after 30 s, so warn earlier. */
 const SLOW_STOP_MS = 20_000;
 /*
- * Users size their grace periods by the longest stop, which `docs/use/starting.md` gives as about 55 s. It is the sum
+ * Users size their grace periods by the longest stop, which `docs/use/starting.md` gives as about 50 s. It is the sum
  * of the next three limits, the leave's timeout (5 s), the wait for a dead process's lock on the tables file (11 s),
  * and about a second each to receive the last messages (`last-items.ts`), end the seed source and write the key file.
  */
-const STOP_ADD_ONS_MS = 5_000;
+const STOP_READS_MS = 1_000;
 const STOP_JOBS_MS = 10_000;
 const STOP_SENDING_MS = 20_000;
-/** This wait runs beside that for the add-ons. */
-const STOP_READS_MS = 1_000;
+/** The `beforeStop` listeners add at most this. The registry's own limits add up to 3 s. */
+const STOP_ADD_ONS_MS = 5_000;
 /**
  * The fraction of the leave's timeout that running service calls may use. In `stop()`, their `graceMs` may give them
  * more.

@@ -11,6 +11,7 @@ import { Members } from './members.tsx';
 import { Badge } from './parts.tsx';
 import { usePolled } from './polling.tsx';
 import { Reach } from './reach.tsx';
+import { Services } from './services.tsx';
 import { Tables } from './tables.tsx';
 import { TONES, Verdict } from './verdict.tsx';
 
@@ -67,6 +68,7 @@ function App(): JSX.Element {
             <Reach reach={view.reach} />
             <Charts history={view.history} />
           </div>
+          <Services view={view} />
           <Tables
             tables={view.tables}
             omittedTables={view.omittedTables}
@@ -79,6 +81,6 @@ function App(): JSX.Element {
   );
 }
 
-const SECTIONS = ['Members', 'Traffic', 'Tables', 'Channels', 'Tasks', 'Timeline'];
+const SECTIONS = ['Members', 'Traffic', 'Services', 'Tables', 'Channels', 'Tasks', 'Timeline'];
 
 render(<App />, document.body);
