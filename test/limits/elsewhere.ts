@@ -122,6 +122,8 @@ export const ELSEWHERE: Readonly<Record<string, readonly Test[]>> = {
     ['coordination/etcd/with-etcd/store', 'a lock name is refused if etcd finds it too large'],
     ['coordination/kubernetes/leases', 'a Lease that is too large is refused at once'],
   ],
+  // The file is read once it fits.
+  'a file of seeds or keys': [['runtime/node/files', 'a file above 1 MiB is refused']],
   // The next packet is delivered.
   packet: [['memberlist/cluster/upstream-bugs-unreported', 'a packet inflates to at most 1 MiB']],
   // The join works with a smaller state.

@@ -184,6 +184,21 @@ test(
   },
 );
 
+test('a file above 1 MiB is refused, and is read once it fits', async (context) => {
+  const folder = mkdtempSync(join(tmpdir(), 'networkdb-files-'));
+  context.after(() => rmSync(folder, { recursive: true }));
+  const path = join(folder, 'seeds');
+  const files = nodeFiles();
+  const read = (bytes: number): Promise<string | number | undefined> => {
+    writeFileSync(path, '#'.repeat(bytes), { mode: 0o600 });
+    return new Promise((done) => {
+      files.read(path, (error, text) => done(error?.message ?? text?.length));
+    });
+  };
+  assert.match(String(await read(1_048_577)), /too large \(1048577 bytes\)/);
+  assert.equal(await read(1_048_576), 1_048_576);
+});
+
 test('a device without an end is refused, as a small file and as a log', NEEDS_UNIX, async () => {
   const files = nodeFiles();
   const error = await new Promise<GossipError | null>((done) => {
