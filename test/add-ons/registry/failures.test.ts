@@ -115,6 +115,25 @@ for (const seed of seedsUpTo(3)) {
   );
 }
 
+for (const cutMs of [11_000, 67_000]) {
+  slow(`a distant reader that returns after ${cutMs} ms keeps the members that answer again`, () =>
+    withFleet(
+      { seed: 10, gateways: 2, backends: 4, network: { latencyMs: 20 } },
+      async ({ world, gateway, gateways }) => {
+        const lists = gateways.map(listsOf);
+        // The heal falls at another point of the reader's pings each time.
+        for (let count = 0; count < 3; count += 1) {
+          world.partition([[gateway.node]]);
+          await world.sleep(cutMs + 333 * count);
+          world.heal();
+          await world.sleep(40_000);
+        }
+        assert.deepEqual(lists, [['n3,n4,n5,n6'], ['n3,n4,n5,n6']]);
+      },
+    ),
+  );
+}
+
 slow('a reader that returns drops the instances that have gone meanwhile, and only those', () =>
   withFleet({ gateways: 2, backends: 4 }, async ({ world, gateway, backends }) => {
     const lists = listsOf(gateway);
