@@ -129,7 +129,7 @@ export async function makeCertificate(key: string, cert: string): Promise<void> 
 }
 
 /** Linux counts in nanoseconds per thread. Elsewhere, `ps` gives hundredths of a second. */
-async function cpuMicrosOf(pid: number): Promise<number> {
+export async function cpuMicrosOf(pid: number): Promise<number> {
   if (process.platform !== 'linux') {
     const time = await outputOf('ps', ['-o', 'time=', '-p', `${pid}`], { timeout: LIMIT_MS });
     return 1e6 * time.split(':').reduce((total, part) => 60 * total + Number(part), 0);

@@ -1,4 +1,4 @@
-import { copyFileSync } from 'node:fs';
+import { copyFileSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 
 import { outputOf, temporaryFolder } from './output.ts';
@@ -29,4 +29,12 @@ export async function installPackages(what: string, from: string, npm = 'npm'): 
     throw new Error(text, { cause });
   }
   return folder;
+}
+
+/** Names installed packages with their versions, as in `ioredis 5.9.1`. */
+export function packageVersions(folder: string, names: readonly string[]): string[] {
+  return names.map((name) => {
+    const text = readFileSync(join(folder, 'node_modules', name, 'package.json'), 'utf8');
+    return `${name} ${(JSON.parse(text) as { readonly version: string }).version}`;
+  });
 }

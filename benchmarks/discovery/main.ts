@@ -1,0 +1,126 @@
+import { existsSync } from 'node:fs';
+import { join, resolve } from 'node:path';
+import { fileURLToPath } from 'node:url';
+
+import type { CommandValues } from '../../testkit/report/command.ts';
+import { numberOf, UsageError } from '../../testkit/report/command.ts';
+import { tableText } from '../../testkit/report/report.ts';
+import { chosen, main } from '../framework/command.ts';
+import { installPackages, packageVersions } from '../framework/install.ts';
+import { RUNS, runsOf } from '../framework/runs.ts';
+import type { EventName } from './events.ts';
+import { EVENTS } from './events.ts';
+import { BACKENDS } from './real-fleet.ts';
+import { playReal } from './real-run.ts';
+import { peerVersion } from './servers.ts';
+import type { OurSettings, Side } from './sides.ts';
+import { ourSides, PEER_SIDES, TUNED_PROBE_MS } from './sides.ts';
+import { playSimulated } from './simulated-fleet.ts';
+import type { Outcome } from './tables.ts';
+import { discoveryTables } from './tables.ts';
+
+const CLIENTS = { etcd: 'etcd3', consul: 'consul' };
+const nameOf = ({ name }: Side): string => name;
+
+async function run(values: CommandValues): Promise<number> {
+  const named: readonly string[] = chosen(values, 'events', EVENTS, String) ?? EVENTS;
+  const events = EVENTS.filter((event) => named.includes(event));
+  const ours = ourSides(numberOf(values, 'probe', TUNED_PROBE_MS, { min: 20, max: 60_000 }));
+  const runs = runsOf(values);
+  if (values['simulate'] !== undefined) {
+    const backends = numberOf(values, 'simulate', 0, { min: 2, max: 1_000 });
+    return simulated(chosen(values, 'sides', ours, nameOf) ?? ours, events, runs, backends);
+  }
+  const all = [...ours, ...PEER_SIDES];
+  const library =
+    values['unbundled'] === true
+      ? fileURLToPath(new URL('../../src', import.meta.url))
+      : resolve('dist');
+  return real(chosen(values, 'sides', all, nameOf) ?? all, events, runs, library);
+}
+
+async function real(
+  sides: readonly Side[],
+  events: readonly EventName[],
+  runs: number,
+  library: string,
+): Promise<number> {
+  const systems = new Set(sides.map(({ settings }) => settings.system));
+  if (systems.has('networkdb') && !existsSync(join(library, 'index.js')))
+    throw new UsageError('the package is not built: run npm run build, or pass --unbundled');
+  const peers = [...systems].filter((system) => system !== 'networkdb');
+  const servers = await Promise.all(peers.map(peerVersion));
+  const packages =
+    peers.length > 0
+      ? await installPackages('etcd3 or consul', 'benchmarks/discovery/package')
+      : '';
+  const clients = packageVersions(
+    packages,
+    peers.map((peer) => CLIENTS[peer]),
+  );
+  console.log(
+    [
+      `Node.js ${process.versions.node}`,
+      ...servers,
+      ...clients.map((client) => `the npm package ${client}`),
+    ].join(', '),
+  );
+  const folderOf = ({ settings }: Side): string =>
+    settings.system === 'networkdb' ? library : packages;
+  const outcomes: Outcome[][] = [];
+  while (outcomes.length < runs)
+    outcomes.push(await playReal(sides, events, outcomes.length, folderOf));
+  return report(`${BACKENDS} backends`, sides, outcomes);
+}
+
+/** Each run has its own seed. */
+async function simulated(
+  sides: readonly Side<OurSettings>[],
+  events: readonly EventName[],
+  runs: number,
+  backends: number,
+): Promise<number> {
+  const withoutServer = events.filter((event) => event !== 'outage');
+  if (withoutServer.length === 0) throw new UsageError('the simulator has no server to lose');
+  const outcomes: Outcome[][] = [];
+  for (let seed = 1; seed <= runs; seed += 1) {
+    console.error(`seed ${seed}`);
+    const ofSeed: Outcome[] = [];
+    for (const { settings } of sides)
+      ofSeed.push(await playSimulated(settings, withoutServer, backends, seed));
+    outcomes.push(ofSeed);
+  }
+  return report(`${backends} simulated backends`, sides, outcomes);
+}
+
+/** @returns the exit code */
+function report(title: string, sides: readonly Side[], outcomes: readonly Outcome[][]): number {
+  for (const table of discoveryTables(title, sides, outcomes)) console.log(`\n${tableText(table)}`);
+  const errors = outcomes.flat().flatMap(({ error }) => error ?? []);
+  for (const error of errors) console.log(`A run has failed: ${error}`);
+  return errors.length > 0 ? 1 : 0;
+}
+
+// An exit also ends the child processes, and removes their folders.
+for (const signal of ['SIGINT', 'SIGTERM']) process.once(signal, () => process.exit(1));
+
+await main({
+  name: 'npm run bench:discovery',
+  summary: `Service discovery beside etcd and Consul: what two gateways see while their backends start, stop and fail.
+Needs Linux, etcd, consul, ip, and root or user namespaces. The simulator needs none of them.`,
+  help: `  --events A,B   of ${EVENTS.join(', ')} (default: all)
+  --sides A,B    of ${[...ourSides(TUNED_PROBE_MS), ...PEER_SIDES].map(nameOf).join(', ')} (default: all)
+  --probe MS     probe.intervalMs of the side tuned (default: ${TUNED_PROBE_MS})
+  --simulate N   plays our sides with so many backends in the simulator, instead of ${BACKENDS} real ones
+  --unbundled    imports the compiled modules, which needs no build but slows our start
+  --runs N       runs, each in new processes or with another seed (default: ${RUNS})`,
+  options: {
+    events: { type: 'string' },
+    sides: { type: 'string' },
+    probe: { type: 'string' },
+    simulate: { type: 'string' },
+    unbundled: { type: 'boolean' },
+    runs: { type: 'string' },
+  },
+  run,
+});
