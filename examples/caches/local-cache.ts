@@ -27,6 +27,13 @@ export function localCache<Value>(
     if (to === db.name) cache.clear();
   });
   db.on('rejoin', () => cache.clear());
+  // No `rejoin` comes if a deploy has replaced all members that saw this one fail.
+  let wasAlone = network.peers().length <= 1;
+  db.on('peers', () => {
+    const isAlone = network.peers().length <= 1;
+    if (wasAlone && !isAlone) cache.clear();
+    wasAlone = isAlone;
+  });
 
   const dropped = channel.watch();
   void (async () => {

@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
 import { execFile } from 'node:child_process';
+import { test } from 'node:test';
 import { promisify } from 'node:util';
 
 import { LRUCache } from 'lru-cache';
@@ -85,6 +86,63 @@ slow('the local cache clears itself when it has missed an invalidation', async (
       assert.equal(await b.get('k'), 2, name);
     });
   }
+});
+
+/**
+ * Opens the manual's recipe and the example on n1, with a value in each. A deploy then replaces all members that are not
+ * cut off with n1.
+ *
+ * @returns how many of the two still have their value once n1 is back
+ */
+async function staleAfterDeploy(cutOff: readonly string[]): Promise<number> {
+  const { value } = await simulate({ nodes: 3 }, async (world) => {
+    const [network] = await Promise.all(world.nodes.map(({ db }) => db.joinNetwork('n')));
+    const { db, host } = world.node('n1');
+    let price = 1;
+    const example = localCache(db, network!, 'prices', () => Promise.resolve(price));
+    const scope = { LRUCache, utf8, db, network };
+    const recipe = runRecipe('docs/use/caches.md', 'lru-cache', scope, 'cache');
+    const cache = (await recipe) as Map<string, object>;
+    await world.sleep(3_000);
+    cache.set('k', {});
+    await example.get('k');
+    price = 2;
+    const staleCount = async () => Number(cache.has('k')) + Number((await example.get('k')) === 1);
+    const visitor = await world.spawn();
+    await visitor.db.joinNetwork('n');
+    await visitor.stop();
+    assert.equal(await staleCount(), 2, 'an ordinary join or leave clears nothing');
+
+    const unexpected: string[] = [];
+    db.on('rejoin', () => unexpected.push('rejoin'));
+    db.on('warning', ({ code }) => code === 'WARN_LISTENER' && unexpected.push(code));
+    const old = world.nodes.filter(({ name }) => name !== visitor.name && !cutOff.includes(name));
+    world.partition([cutOff]);
+    await world.sleep(30_000);
+    for (const node of old) await node.stop();
+    const successor = await world.spawn({ join: false });
+    await successor.db.joinNetwork('n');
+    world.heal();
+    await successor.db.join([host]);
+    await world.until(() => network!.peers().includes(successor.name));
+    await world.sleep(10_000);
+    const count = await staleCount();
+    await world.node('n1').stop();
+    assert.deepEqual(unexpected, []);
+    return count;
+  });
+  return value;
+}
+
+slow(
+  'a cache clears after an absence in which a deploy has replaced all other members',
+  async () => {
+    assert.equal(await staleAfterDeploy(['n1']), 0);
+  },
+);
+
+test('two members that are cut off together during a deploy get no rejoin, and keep stale caches', async () => {
+  assert.equal(await staleAfterDeploy(['n1', 'n2']), 2);
 });
 
 slow('the example of caches runs', async () => {
