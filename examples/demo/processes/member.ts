@@ -32,6 +32,8 @@ const handlers: Handlers = {
       bindAddress: '127.0.0.1',
       bindPort: port,
       profile: 'local',
+      // The profile allows a second, which a new process on a busy machine can need for its first answers.
+      limits: { streamTimeoutMs: 10_000 },
       encryption: { keys: [key] },
     });
     node = db;

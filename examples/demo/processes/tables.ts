@@ -86,4 +86,5 @@ export const NO_TABLES: Readonly<Record<TableName, TableView>> = byTable(() => (
   hash: tableHash([]),
 }));
 
-const JOIN_TIMEOUT_MS = 10_000;
+/** The deadline of the stages that join the network. */
+const JOIN_TIMEOUT_MS = 60_000;
