@@ -9,6 +9,7 @@ export { resolvePorts, runtimeOf } from './config/ports.ts';
 export { readMemberlistOptions, resolveMemberlistConfig } from './config/config.ts';
 export type { MemberInternals } from './internals.ts';
 export { MAX_PORTS } from './config/port-range.ts';
+export { isInterfaceName, isSubnet, listOfAddresses, selectHost } from './config/select-address.ts';
 export { Listeners } from './events/events.ts';
 export type { Resource, Raise, WarningTraits } from './warner.ts';
 export { listed, meaningOf, messageOf, resourceFields, Warner } from './warner.ts';
@@ -17,7 +18,12 @@ export type { ListOrigin, Seeds, Seeker } from './join/seed-source.ts';
 export { originOf, withOrigin } from './join/seed-source.ts';
 export type * from './delegates/readiness-evidence.ts';
 export { seedMistake } from './join/seed-mistakes.ts';
-export { hasPort, parseJoinTarget, resolveJoinTarget } from './join/join-targets.ts';
+export {
+  hasPort,
+  parseJoinTarget,
+  resolveJoinTarget,
+  withFallbackResolver,
+} from './join/join-targets.ts';
 export type { MemberSender } from './packets/packet-sender.ts';
 export { parseKeyFile } from './keys/key-file-text.ts';
 export { hidingKeyPaths, shownKeyPath } from './keys/key-path.ts';

@@ -11,7 +11,7 @@ import {
 } from '../runtime/index.ts';
 import { MemberComponents } from './components.ts';
 import type { MemberlistConfig, MemberlistOptions } from './config/config.ts';
-import { resolveMemberlistConfig } from './config/config.ts';
+import { resolveMemberlistConfig, withSelectedAddress } from './config/config.ts';
 import type { Ports } from './config/ports.ts';
 import { resolvePorts, runtimeOf } from './config/ports.ts';
 import type { MemberlistDelegates } from './delegates/delegates.ts';
@@ -103,10 +103,11 @@ export class Memberlist implements AsyncDisposable {
    * @internal
    */
   static async start(
-    config: MemberlistConfig,
+    given: MemberlistConfig,
     ports: Ports,
     delegates: MemberlistDelegates,
   ): Promise<Memberlist> {
+    const config = withSelectedAddress(given, ports.transport);
     const { keyFile } = config.encryption;
     const saved =
       keyFile === null ? null : await openKeyFile(keyFile, { config, delegates, ports });

@@ -1,6 +1,14 @@
 import type { Refusal } from '../codec/index.ts';
-import type { Address, ErrorCode, Exposure, GossipError, Transport } from '../runtime/index.ts';
+import type {
+  Address,
+  ErrorCode,
+  Exposure,
+  GossipError,
+  InterfaceAddress,
+  Transport,
+} from '../runtime/index.ts';
 import { excerpt, exposedVolumeText, formatAddress, NO_DESCRIPTORS } from '../runtime/index.ts';
+import { selectorOf } from './config/select-address.ts';
 import { listed, messageOf, Warner } from './warner.ts';
 
 type Way = 'packets' | 'streams';
@@ -44,9 +52,13 @@ export class Warnings extends Warner {
     this.raise('WARN_ADVERTISE_LOOPBACK', text, { host });
   }
 
-  addressGuessed(host: string, others: readonly string[]): void {
-    const text = `this machine is on several networks, and ${host} is a guess: if other members reach it at ${listed(others)}, set NETWORKDB_ADVERTISE or advertiseAddress to that`;
-    this.raise('WARN_ADVERTISE_GUESSED', text, { host, others });
+  addressGuessed(host: string, rivals: readonly InterfaceAddress[]): void {
+    const others = rivals.map((it) => it.host);
+    const subnets = [...new Set(rivals.map(selectorOf))];
+    const text =
+      `this machine is on several networks, and ${host} is a guess: if other members reach it at ${listed(others)}, ` +
+      `set NETWORKDB_ADVERTISE or advertiseAddress to that address, or on all members to its network (${listed(subnets)})`;
+    this.raise('WARN_ADVERTISE_GUESSED', text, { host, others, subnets });
   }
 
   /** @param route - a seed, and the address from which this machine reaches it */
@@ -116,7 +128,9 @@ export class Warnings extends Warner {
   pathMtu({ name: node, address }: Peer, lostBytes: number, packetBytes: number): void {
     const text =
       `packets of ${lostBytes} bytes do not reach ${node} at ${formatAddress(address)}, so ` +
-      `this node now sends at most ${packetBytes} bytes per packet: set maxPacketBytes to ${packetBytes} on all members, or raise the MTU of the path`;
+      `this node now sends at most ${packetBytes} bytes per packet: TCP needs the right MTU too, or tables may never arrive, ` +
+      `so raise the MTU of the path, or lower that of the members' interfaces to match it; ` +
+      `setting maxPacketBytes to ${packetBytes} on all members helps only UDP`;
     this.raise('WARN_PATH_MTU', text, { node, ...address, lostBytes, packetBytes });
   }
 

@@ -1,7 +1,7 @@
 import type { Seeds } from '../../memberlist/index.ts';
-import { parseJoinTarget, withOrigin } from '../../memberlist/index.ts';
+import { parseJoinTarget, withFallbackResolver, withOrigin } from '../../memberlist/index.ts';
 import { canonicalHost, checkFields, formatAddress, StateError } from '../../runtime/index.ts';
-import { nodeServices } from '../../runtime/node/index.ts';
+import { nodeServices, serverResolver } from '../../runtime/node/index.ts';
 import { checkInterval, every } from './every.ts';
 
 /** Options of {@link srv}. */
@@ -13,7 +13,8 @@ export interface SrvOptions {
    */
   readonly everyMs?: number;
   /**
-   * IP addresses of name servers, with an optional `:port`. Consul listens on `127.0.0.1:8600`.
+   * IP addresses of name servers, with an optional `:port`. Consul listens on `127.0.0.1:8600`. They also resolve
+   * the records' host names that the system does not know.
    *
    * @defaultValue the system's name servers
    */
@@ -21,7 +22,8 @@ export interface SrvOptions {
 }
 
 /**
- * Host names and ports from the SRV records of a name, such as `_gossip._tcp.api.internal`.
+ * Host names and ports from the SRV records of a name, such as `_gossip._tcp.api.internal`. Give the full name,
+ * because search domains do not apply.
  *
  * @throws ConfigError with `ERR_CONFIG_INVALID`; StateError with `ERR_ARGUMENT_INVALID`
  */
@@ -35,7 +37,11 @@ export function srv(name: string, options: SrvOptions = {}): Seeds {
   }
   const asked = servers?.map(serverAddress);
   return every(everyMs, async (signal) => {
-    const targets = await nodeServices(name, asked, signal);
+    const found = await nodeServices(name, asked, signal);
+    const targets =
+      asked === undefined
+        ? found
+        : found.map((target) => withFallbackResolver(target, serverResolver(asked, signal)));
     return withOrigin(targets, { services: [{ name, targets }] });
   });
 }

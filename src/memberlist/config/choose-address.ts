@@ -50,12 +50,11 @@ export function chooseAdvertiseHost(bound: Address, interfaces: Interfaces): str
  * Returns the other addresses at which peers might reach this machine, for the warning that the advertised address is a
  * guess. The list is empty if an interface is known to have the default route, because the choice is then no guess.
  */
-export function rivalsOf(chosen: string, interfaces: Interfaces): string[] {
+export function rivalsOf(chosen: string, interfaces: Interfaces): Interfaces {
   if (interfaces.some(({ hasDefaultRoute }) => hasDefaultRoute === true)) return [];
   return interfaces
     .filter((address) => scopeOf(address) < SCOPE.bridge)
-    .map(({ host }) => host)
-    .filter((host) => host !== chosen && isV6(host) === isV6(chosen));
+    .filter(({ host }) => host !== chosen && isV6(host) === isV6(chosen));
 }
 
 /** Whether a bind address stands for all interfaces. */

@@ -30,6 +30,7 @@ import { delegateVersionRule, PROTOCOL_VERSION } from './compatibility.ts';
 import { isNodeName, nodeNameRule } from './node-name.ts';
 import type { PortRange } from './port-range.ts';
 import { checkNoFixedPort, portRangeRule } from './port-range.ts';
+import { isInterfaceName, isSubnet, selectHost } from './select-address.ts';
 import * as tuning from './tuning.ts';
 
 /** Options for a member. Every field is optional. */
@@ -61,7 +62,8 @@ export interface MemberlistOptions {
    */
   readonly bindPorts?: PortRange | null;
   /**
-   * IP address advertised to peers, in a family that `bindAddress` listens on.
+   * IP address advertised to peers, in a family that `bindAddress` listens on. A subnet such as `10.0.0.0/8`, or an
+   * interface such as `eth1`, stands for the one address that this machine has there at the start.
    *
    * @defaultValue the bound address, or a private address of this machine
    */
@@ -261,7 +263,7 @@ export function readMemberlistOptions(
     bindAddress: hostRule('an IP address', () => true),
     bindPort: rule.nullable(rule.integer(7946, 0, 65_535)),
     bindPorts: portRangeRule,
-    advertiseAddress: hostRule('an IP address that others can send to', isReachableHost),
+    advertiseAddress: advertiseRule,
     advertisePort: rule.nullable(rule.integer(null, 1, 65_535)),
     wire: rule.nullable(rule.oneOf(wire, WIRE_NAMES)),
     protocolVersion: rule.nullable(rule.integer(current, min, max)),
@@ -296,6 +298,22 @@ export function readMemberlistOptions(
   return config;
 }
 
+/**
+ * Replaces a subnet or an interface in `advertiseAddress` with this machine's address there.
+ *
+ * @throws ConfigError with `ERR_CONFIG_INVALID` if none or several match
+ */
+export function withSelectedAddress(
+  config: MemberlistConfig,
+  transport: Transport,
+): MemberlistConfig {
+  const { advertiseAddress: value, bindAddress } = config;
+  if (value === null || canonicalHost(value) !== null) return config;
+  const setting = { path: 'advertiseAddress', value };
+  const advertiseAddress = selectHost(value, bindAddress, transport.interfaceAddresses(), setting);
+  return Object.freeze({ ...config, advertiseAddress });
+}
+
 const PROFILES = ['lan', 'wan', 'local'] as const;
 
 const labelRule: Rule<Uint8Array> = (given = '', path, validator) => {
@@ -314,9 +332,17 @@ function hostRule(text: string, isUsable: (host: string) => boolean): Rule<strin
   };
 }
 
+/** A subnet or an interface stays as it is until the node starts and knows the machine's addresses. */
+const advertiseRule: Rule<string | null> = (given, path, validator) => {
+  if (typeof given === 'string' && (isSubnet(given) || isInterfaceName(given))) return given;
+  const text = 'an IP address that others can send to, a subnet or an interface';
+  return hostRule(text, isReachableHost)(given, path, validator);
+};
+
 function checkFamilies(config: MemberlistConfig, validator: Validator): void {
   const { bindAddress, advertiseAddress } = config;
   if (bindAddress === null || bindAddress === '::' || advertiseAddress === null) return;
+  if (canonicalHost(advertiseAddress) === null) return;
   const isV6 = bindAddress.includes(':');
   const text = `an ${isV6 ? 'IPv6' : 'IPv4'} address, like bindAddress; bindAddress '::' listens on both`;
   const holds = advertiseAddress.includes(':') === isV6;

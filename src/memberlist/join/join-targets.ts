@@ -4,6 +4,7 @@ import {
   excerpt,
   isLinkLocalV6,
   LINK_LOCAL_PROBLEM,
+  sharedState,
   StateError,
 } from '../../runtime/index.ts';
 
@@ -70,6 +71,33 @@ export function resolveJoinTarget(
   const withPort = (host: string): Address => ({ host, port: endpoint.port });
   if (literal !== null) done(null, [withPort(literal)]);
   else resolver.lookup(endpoint.host, (error, hosts) => done(error, hosts.map(withPort)));
+}
+
+/** Keyed by the target object, so that the resolver survives when a user's generator filters or merges lists. */
+const fallbacks = sharedState('fallback resolvers 1', () => new WeakMap<object, Resolver>());
+
+/** Returns a copy of a target whose host name is looked up with `fallback` if the node's resolver finds no address. */
+export function withFallbackResolver(
+  target: JoinTargetObject,
+  fallback: Resolver,
+): JoinTargetObject {
+  const copy = { ...target };
+  fallbacks.set(copy, fallback);
+  return copy;
+}
+
+/** Returns the node's resolver, followed by the target's fallback if it has one. If both fail, the first error counts. */
+export function resolverFor(target: JoinTarget, resolver: Resolver): Resolver {
+  const fallback = typeof target === 'string' ? undefined : fallbacks.get(target);
+  if (fallback === undefined) return resolver;
+  return {
+    lookup: (host, done) => {
+      resolver.lookup(host, (error, hosts) => {
+        if (error === null) done(null, hosts);
+        else fallback.lookup(host, (failure, found) => done(failure && error, found));
+      });
+    },
+  };
 }
 
 function checked(host: unknown, port: number, target: JoinTarget): Address {

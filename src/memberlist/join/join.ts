@@ -2,7 +2,6 @@ import type { Address, Timer } from '../../runtime/index.ts';
 import {
   formatAddress,
   GossipError,
-  randomFraction,
   sameAddress,
   StateError,
   TimeoutError,
@@ -12,6 +11,8 @@ import { isClosedPort } from '../health/refusals.ts';
 import type { Uses } from '../member-context.ts';
 import { commonPort } from '../member-context.ts';
 import type { PushPull, PushPullCallback } from '../push-pull/push-pull.ts';
+import type { RetriesContext } from './contact-retries.ts';
+import { contactWithRetries } from './contact-retries.ts';
 import type { JoinTarget } from './join-targets.ts';
 import {
   checkJoinTargets,
@@ -19,15 +20,17 @@ import {
   joinTargetName,
   parseJoinTarget,
   resolveJoinTarget,
+  resolverFor,
 } from './join-targets.ts';
 import { RankedQueue } from './ranked-queue.ts';
 import type { SeedSurvey } from './seed-survey.ts';
 import { isOwnAddress } from './seed-survey.ts';
 
 /** What a {@link Joiner} uses. */
-export type JoinContext = Uses<'config' | 'counters' | 'local' | 'ports' | 'refusals' | 'table'> & {
-  readonly seeds: SeedSurvey;
-};
+export type JoinContext = RetriesContext &
+  Uses<'listening' | 'local' | 'refusals' | 'table'> & {
+    readonly seeds: SeedSurvey;
+  };
 
 /** Why one target could not be joined. */
 export interface JoinAttempt {
@@ -100,9 +103,6 @@ interface Search {
  *
  * Each step takes one of {@link SLOT_COUNT} slots, for at most {@link SLOT_TIMEOUT_MS}. So a dead address
  * holds up the rest for one second rather than the whole dial timeout.
- *
- * A busy target is retried with jittered backoff. When a whole cluster starts at once, its seeds
- * reject all but the first hundred or so nodes.
  */
 export class Joiner {
   readonly #context: JoinContext;
@@ -157,7 +157,7 @@ export class Joiner {
       this.#slots.set(step, slot);
       this.#running.add(step);
       if (step.to === null) this.#resolve(step);
-      else this.#contact(step, step.to, 0);
+      else this.#contact(step, step.to);
     }
     this.#isStarting = false;
     if (this.#running.size === 0) this.#finish();
@@ -177,7 +177,8 @@ export class Joiner {
 
   #resolve(step: Step): void {
     const endpoint = parseJoinTarget(step.target, commonPort(this.#context));
-    resolveJoinTarget(this.#context.ports.resolver, endpoint, (error, endpoints) => {
+    const resolver = resolverFor(step.target, this.#context.ports.resolver);
+    resolveJoinTarget(resolver, endpoint, (error, endpoints) => {
       if (this.#isOver) return;
       this.#context.seeds.resolved(endpoint.host, endpoints, error);
       const chosen = this.#hooks.choose?.(endpoints) ?? endpoints;
@@ -197,28 +198,25 @@ export class Joiner {
     });
   }
 
-  #contact(step: Step, to: Address, retries: number): void {
-    const { counters, local, ports, seeds, table } = this.#context;
-    seeds.contacting(to);
+  #contact(step: Step, to: Address): void {
+    const { listening, local, seeds, table } = this.#context;
     this.#listsUs ||= isOwnAddress(this.#context, to);
-    step.cancel = this.#hooks.exchange(to, (error) => {
+    const attempt = (done: PushPullCallback): (() => void) => {
+      seeds.contacting(to);
+      return this.#hooks.exchange(to, done);
+    };
+    step.cancel = contactWithRetries(this.#context, to, attempt, (error) => {
       if (error === null) {
         this.#contacted += 1;
         this.#reached.add(step.target);
         // A node may be one of its own seeds. Reaching itself does not count as finding a peer.
         if (!sameAddress(to, local.address) && table.memberCount() > 1) {
-          this.#grace ??= ports.clock.schedule(GRACE_MS, () => this.#finish());
+          this.#grace ??= listening.schedule(GRACE_MS, () => this.#finish());
           if (step.search !== undefined) step.search.hasPeer = true;
         }
       }
-      if (error === null || retries >= retriesAfter(error)) {
-        seeds.contacted(to, error);
-        return this.#end(step, error);
-      }
-      counters.add('joins.retried');
-      const pauseMs = (BUSY_PAUSES_MS[retries] as number) * (0.5 + randomFraction(ports.random));
-      const timer = ports.clock.schedule(pauseMs, () => this.#contact(step, to, retries + 1));
-      step.cancel = () => timer.cancel();
+      seeds.contacted(to, error);
+      this.#end(step, error);
     });
   }
 
@@ -324,20 +322,7 @@ function asAttempt({ target, error: { code, message } }: JoinFailure): JoinAttem
   return { target, code, message };
 }
 
-/**
- * Returns how many times to retry. A peer at its stream limit resets the connection, but so does a Go
- * node with a different label. A reset therefore gets fewer retries than an explicit "busy".
- */
-function retriesAfter({ code, fields }: GossipError): number {
-  if (fields['reason'] === 'busy') return BUSY_PAUSES_MS.length;
-  const isDropped = code === 'ERR_STREAM_CLOSED' && fields['reason'] === 'reset';
-  return isDropped ? MAX_RETRIES_AFTER_RESET : 0;
-}
-
 /** Milliseconds that the other targets have after the first member has answered. */
 const GRACE_MS = 1_000;
 const SLOT_COUNT = 8;
 const SLOT_TIMEOUT_MS = 1_000;
-const MAX_RETRIES_AFTER_RESET = 4;
-/** Mean delays between retries of a busy target. Each is jittered by up to 50% either way. */
-const BUSY_PAUSES_MS = [200, 400, 800, 1_600, 3_200, 3_200, 3_200];

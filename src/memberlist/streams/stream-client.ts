@@ -212,7 +212,12 @@ function closedEarly(stream: MessageStream, address: string, cause?: GossipError
     ? 'without an answer; it may use another label or wire'
     : 'before its answer was complete';
   const fields = { address, isEmpty, ...(cause && { reason: cause.fields['reason'], cause }) };
-  return new TransportError('ERR_STREAM_CLOSED', `${address} closed the stream ${why}`, fields);
+  // An idle stream was closed by our own transport.
+  const text =
+    fields.reason === 'idle'
+      ? `the exchange with ${address} timed out`
+      : `${address} closed the stream ${why}`;
+  return new TransportError('ERR_STREAM_CLOSED', text, fields);
 }
 
 /** Whether the peer shares no key with us. The memberlist wire reports this only in the error text. */

@@ -81,6 +81,8 @@ export interface InterfaceAddress {
   /** Length of the network prefix in bits. */
   readonly prefixBits: number;
   readonly isInternal: boolean;
+  /** The name of its interface, such as `eth0`. Omitted if unknown. */
+  readonly name?: string;
   /** Whether its interface has a default route. Omitted if unknown. */
   readonly hasDefaultRoute?: boolean;
   /** Whether its interface is named like a bridge to containers or virtual machines. Omitted if unknown. */

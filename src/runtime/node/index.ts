@@ -2,7 +2,7 @@ export { nodeClock } from './clock.ts';
 export { nodeHostname } from './hostname.ts';
 export { bareVariable, isBlankVariable, nodeEnvironment } from './environment.ts';
 export { reloadableCaller } from './hot-reload.ts';
-export { nodeServices } from './names/srv.ts';
+export { nodeServices, serverResolver } from './names/srv.ts';
 export { nodeDate, nodeWallClock } from './wall-clock.ts';
 export { nodeFiles } from './files.ts';
 export type { RunningHash } from './hash.ts';

@@ -17,7 +17,7 @@ export function interfaceAddresses(): readonly InterfaceAddress[] {
       if (host === null) continue;
       const fullLength = host.includes(':') ? 128 : 32;
       const prefixBits = cidr === null ? fullLength : Number(cidr.slice(cidr.indexOf('/') + 1));
-      found.push({ host, prefixBits, isInternal: internal, hasDefaultRoute, isVirtual });
+      found.push({ host, name, prefixBits, isInternal: internal, hasDefaultRoute, isVirtual });
     }
   }
   return found;

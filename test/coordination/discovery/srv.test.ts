@@ -4,10 +4,13 @@ import { once } from 'node:events';
 import type { TestContext } from 'node:test';
 import { test } from 'node:test';
 
-import type { Answer, Packet } from 'dns-packet';
+import type { Answer, Packet, Question } from 'dns-packet';
 import { decode, encode } from 'dns-packet';
 
 import { env, srv } from '../../../src/coordination/discovery/index.ts';
+import { NetworkDB } from '../../../src/index.ts';
+import type { Resolver } from '../../../src/runtime/index.ts';
+import { TransportError } from '../../../src/runtime/index.ts';
 import { Asking } from '../../../testkit/peers/seeker.ts';
 
 /*
@@ -19,11 +22,14 @@ const NO_SUCH_NAME = 3;
 const SERVER_FAILED = 2;
 
 /** Starts a name server that replies with the records or the error code that `records` returns. */
-async function nameServer(t: TestContext, records: () => Answer[] | number): Promise<string> {
+async function nameServer(
+  t: TestContext,
+  records: (question: Question) => Answer[] | number,
+): Promise<string> {
   const socket = createSocket('udp4');
   socket.on('message', (bytes, from) => {
     const { id, questions } = decode(bytes);
-    const found = records();
+    const found = records(questions?.[0] ?? assert.fail());
     const answer: Packet = { type: 'response', id: id ?? 0, questions: questions ?? [] };
     if (typeof found === 'number') answer.flags = found;
     else answer.answers = found;
@@ -59,6 +65,43 @@ test('a service resolves to the hosts and ports of its SRV records', async (t) =
   assert.deepEqual(await asking.next(), found, 'the previous list should be kept');
   assert.match(asking.warnings.join(), /cannot look up the service "_gossip.*ESERVFAIL/);
   await asking.end();
+});
+
+test('the given servers resolve the targets that the system does not know, and no others', async (t) => {
+  const start = async (resolver: Resolver): Promise<NetworkDB> => {
+    const db = await NetworkDB.create({
+      bindAddress: '127.0.0.1',
+      bindPort: 0,
+      runtime: { resolver },
+    });
+    t.after(() => db.close());
+    return db;
+  };
+  const system: Resolver = {
+    lookup: (host, done) => {
+      if (host === 'known.internal') done(null, ['127.0.0.1']);
+      else done(new TransportError('ERR_NAME_LOOKUP', `the system does not know ${host}`), []);
+    },
+  };
+  const [known, hidden, joiner] = [await start(system), await start(system), await start(system)];
+  const asked = new Set<string>();
+  const server = await nameServer(t, ({ name, type }) => {
+    if (type === 'SRV')
+      return [
+        record('known.internal', known.localMember.port),
+        record('host.node.consul', hidden.localMember.port),
+        record('gone.node.consul', hidden.localMember.port),
+      ];
+    asked.add(name);
+    if (name !== 'host.node.consul') return NO_SUCH_NAME;
+    return type === 'A' ? [{ type, name, data: '127.0.0.1' }] : SERVER_FAILED;
+  });
+  const warnings: string[] = [];
+  joiner.on('warning', ({ message, fields }) => warnings.push(message + JSON.stringify(fields)));
+  await joiner.join(srv(NAME, { servers: [server] }));
+  await joiner.waitForMembers(3, { timeoutMs: 10_000 });
+  assert.deepEqual([...asked].sort(), ['gone.node.consul', 'host.node.consul']);
+  assert.match(warnings.join(), /the system does not know gone/);
 });
 
 test('a variable with an empty srv: entry still yields its addresses', async (t) => {

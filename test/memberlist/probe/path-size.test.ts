@@ -61,7 +61,10 @@ describe('a path that drops full packets', () => {
       for (const told of warnings.values()) {
         assert.equal(told.length, 1);
         const [{ message, fields } = assert.fail()] = told;
-        assert.match(message, /set maxPacketBytes to 1232 on all members/);
+        assert.match(
+          message,
+          /TCP needs the right MTU too.* maxPacketBytes to 1232 on all members/,
+        );
         assert.equal(fields['packetBytes'], 1_232);
       }
       await cluster.close();

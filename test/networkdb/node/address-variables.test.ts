@@ -4,6 +4,10 @@ import { test } from 'node:test';
 
 import type { JoinClusterOptions, JoinedCluster } from '../../../src/index.ts';
 import { joinCluster } from '../../../src/index.ts';
+import {
+  readAdvertised,
+  withAdvertisedHost,
+} from '../../../src/networkdb/node/one-call/address-variables.ts';
 import { planCluster } from '../../../src/networkdb/node/one-call/cluster-options.ts';
 import { readClusterEnvironment } from '../../../src/networkdb/node/one-call/environment.ts';
 import type { SimProcess, World } from '../../../src/simulator/index.ts';
@@ -71,6 +75,37 @@ slow(
   },
 );
 
+test('NETWORKDB_ADVERTISE takes a subnet or an interface, but a host of that name comes first', async (t) => {
+  useEnvironment(t, { CLUSTER_KEYS });
+  await simulate({ seed: 1 }, async (world) => {
+    const { runtime } = await new Promise<SimProcess>((resolve) => {
+      world.start('machine', (self) => resolve(self), { host: HOST });
+    });
+    runtime.transport.interfaceAddresses = () =>
+      Object.entries({
+        eth0: HOST,
+        eth1: '10.2.0.1',
+        'Wi-Fi 2': '10.3.0.1',
+        gateway: '10.4.0.1',
+      }).map(([name, host]) => ({ name, host, prefixBits: 16, isInternal: false }));
+    const advertised = async (value: string): Promise<string | undefined> => {
+      process.env['NETWORKDB_ADVERTISE'] = value;
+      const options = await withAdvertisedHost({ runtime }, readAdvertised({}) ?? assert.fail());
+      return options.advertiseAddress;
+    };
+    world.names.set('gateway', ['10.9.0.9']);
+    assert.equal(await advertised('10.2.0.0/16'), '10.2.0.1');
+    assert.equal(await advertised('eth1'), '10.2.0.1');
+    assert.equal(await advertised('eth1:9100'), '10.2.0.1');
+    assert.equal(await advertised('Wi-Fi 2'), '10.3.0.1');
+    assert.equal(await advertised('gateway'), '10.9.0.9');
+    for (const value of ['10.0.0.0/8', '10.5.0.0/16', 'eth2'])
+      await assert.rejects(advertised(value), /NETWORKDB_ADVERTISE: .* 10.2.0.1\/16 on eth1/);
+    process.env['NETWORKDB_ADVERTISE'] = '10.0.0.0/8';
+    assert.equal(await advertisedBy(world), `${HOST} 7946`);
+  });
+});
+
 test('behind a mapped port a member binds the one port of NETWORKDB_PORTS', (t) => {
   useEnvironment(t, { CLUSTER_KEYS, NETWORKDB_PORTS: '8100', NETWORKDB_ADVERTISE: '10.9.0.1:91' });
   const { bindPort, bindPorts, advertisePort } = planCluster({}, readClusterEnvironment()).options;
@@ -102,7 +137,15 @@ test('without a key, NETWORKDB_ADVERTISE opens a member to no other machine', as
 const BAD_PORTS = ['0', '65536', '8001-8000', '8000-', '8000-9000', '8000,8001', '8e3', 'many'];
 const BAD_ADDRESSES = [
   ...['0.0.0.0', '::', 'fe80::1', '224.0.0.1', '10.0.0.256', '10.0.5', '8000', ':8000'],
-  ...['10.0.0.5:0', '10.0.0.5:70000', '10.0.0.5:', '10.0.0.5/24', 'http://10.0.0.5'],
+  ...[
+    '10.0.0.5:0',
+    '10.0.0.5:70000',
+    '10.0.0.5:',
+    '10.0.0.5/24',
+    '10.1.0.0/33',
+    '10/8',
+    'http://10.0.0.5',
+  ],
   ...['10.0.0.5 10.0.0.6', '$FLY_PRIVATE_IP', 'unknown.example', 'others.example'],
 ];
 

@@ -237,6 +237,33 @@ describe("Node's transport", () => {
   }
 });
 
+describe('after a stall of this process', () => {
+  const stall = (): void => void Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 600);
+
+  slow('a dial that has succeeded meanwhile does not time out', async (t) => {
+    const cluster = clusterOn(t, harnessOn('127.0.0.1'));
+    const [a, b] = [await cluster.start({ dialTimeoutMs: 500 }), await cluster.start()];
+    const log = a.dial(b.address);
+    await new Promise((resolve) => process.nextTick(resolve));
+    stall();
+    await runReal(() => log.has('open') || log.isClosed);
+    assert.equal(log.outcome, undefined);
+  });
+
+  slow('a stream whose bytes are waiting is not idle, until it falls silent again', async (t) => {
+    const cluster = clusterOn(t, harnessOn('127.0.0.1'));
+    const [a, b] = [await cluster.start(), await cluster.start({ streamIdleMs: 500 })];
+    const log = a.dial(b.address);
+    await runReal(() => log.has('open') && b.accepted.length === 1);
+    await new Promise(setImmediate);
+    log.connection?.write(Uint8Array.of(1));
+    stall();
+    await runReal(() => b.accepted[0]?.isClosed === true);
+    assert.equal(b.accepted[0]?.has('data'), true);
+    assert.equal(b.accepted[0].outcome?.fields['reason'], 'idle');
+  });
+});
+
 /** Runs `body` while the first `count` binds of UDP sockets fail as if the port were taken. */
 async function failingUdpBinds(
   count: number,

@@ -5,6 +5,7 @@ import { untestedNotes } from '../../../src/tools/cli/output.ts';
 import { json } from '../../../src/networkdb/index.ts';
 import type { Surveyed } from '../../../src/tools/survey/index.ts';
 import { chooseForPaths } from '../../../src/tools/survey/index.ts';
+import { findUnanswered } from '../../../src/tools/survey/verdict/reach.ts';
 import { Cluster } from '../../../testkit/cluster.ts';
 import { runCommand } from '../../support/command.ts';
 import { MemberCluster } from '../../../testkit/memberlists.ts';
@@ -149,4 +150,14 @@ test('at most 50 members are probed, from every group, and the command says so',
   assert.deepEqual(chosen, [...names.slice(0, 49), 'm69']);
   assert.match(untestedNotes(survey)[0] ?? '', /^tested 50 of 60 members/);
   assert.deepEqual(untestedNotes({ ...survey, members: members.slice(0, 50) }), []);
+});
+
+test('the MTU is named for a member that answers pings but lets a query time out, and not for a closed port', () => {
+  const fixOf = (queryError: string): string => {
+    const address = { host: '10.1.0.1', port: 7946 };
+    const member = { name: 'd1', address, state: 'alive', canAnswer: true, roundTripMs: 1 };
+    return findUnanswered({ members: [{ ...member, queryError }] } as never)[0]?.fix ?? '';
+  };
+  assert.match(fixOf('10.1.0.1:7946 did not answer in time'), /TCP needs the right MTU too/);
+  assert.match(fixOf('10.1.0.1:7946 refuses connections'), /^allow inbound TCP/);
 });

@@ -1,6 +1,15 @@
 import type { PortRange } from '../../../memberlist/index.ts';
-import { hasPort, MAX_PORTS, parseJoinTarget, resolvePorts } from '../../../memberlist/index.ts';
-import type { Address } from '../../../runtime/index.ts';
+import {
+  hasPort,
+  isInterfaceName,
+  isSubnet,
+  listOfAddresses,
+  MAX_PORTS,
+  parseJoinTarget,
+  resolvePorts,
+  selectHost,
+} from '../../../memberlist/index.ts';
+import type { Address, Resolver } from '../../../runtime/index.ts';
 import { canonicalHost, ConfigError, isReachableHost } from '../../../runtime/index.ts';
 import { bareVariable, nodeEnvironment } from '../../../runtime/node/index.ts';
 import type { NetworkDBOptions } from '../../config.ts';
@@ -22,7 +31,7 @@ export const DEFAULT_PORTS: PortRange = { from: 7946, to: 7977 };
 
 /** The value of `NETWORKDB_ADVERTISE`. */
 export interface Advertised {
-  /** An IP address, or a name for one. */
+  /** An IP address, a host name, a subnet or the name of an interface. */
   readonly host: string;
   readonly port: number | null;
 }
@@ -53,12 +62,12 @@ export function readAdvertised({ advertiseAddress }: NetworkDBOptions): Advertis
   const text = advertiseAddress === undefined ? bareVariable(ADVERTISE_VARIABLE) : null;
   if (text === null) return null;
   const address = addressIn(text);
-  if (address === null)
-    throw refusal(
-      ADVERTISE_VARIABLE,
-      'one address that other members can dial, such as 10.0.0.5, 10.0.0.5:9100, fd00::5, [fd00::5]:9100 or a host name',
-    );
-  return { host: address.host, port: hasPort(text) ? address.port : null };
+  if (address !== null) return { host: address.host, port: hasPort(text) ? address.port : null };
+  if (isSubnet(text) || isInterfaceName(text)) return { host: text, port: null };
+  throw refusal(
+    ADVERTISE_VARIABLE,
+    'one address that other members can dial, such as 10.0.0.5, 10.0.0.5:9100, fd00::5, [fd00::5]:9100 or a host name, or a subnet or interface such as 10.0.0.0/8 or eth1',
+  );
 }
 
 /**
@@ -92,8 +101,8 @@ export function portOptions(
 }
 
 /**
- * Fills in the option `advertiseAddress`. A host name is looked up once. If it has several addresses, those that belong
- * to this machine are preferred, and after that IPv4 is preferred to IPv6.
+ * Fills in the option `advertiseAddress`. A name is looked up once, and counts as an interface only if it is no host's
+ * name.
  *
  * @throws ConfigError with `ERR_CONFIG_INVALID`, which names the variable
  */
@@ -101,10 +110,29 @@ export async function withAdvertisedHost(
   options: NetworkDBOptions,
   { host }: Advertised,
 ): Promise<NetworkDBOptions> {
-  const literal = canonicalHost(host);
-  const found = literal === null ? await addressesOfName(host, options) : [literal];
-  const { bindAddress = '::' } = options;
-  const heard = found.filter((it) => bindAddress === '::' || isV6(it) === isV6(bindAddress));
+  if (canonicalHost(host) !== null) return { ...options, advertiseAddress: oneOf([host], options) };
+  const { bindAddress, dns = {}, runtime } = options;
+  const { memberlist } = resolveNetworkDBConfig({ dns });
+  const { resolver, transport } = resolvePorts(runtime ?? {}, memberlist.dns);
+  const answer = HOST_NAME.test(host) ? await lookUp(resolver, host) : null;
+  const interfaces = transport.interfaceAddresses();
+  if (answer !== null && answer.hosts.length > 0) {
+    const own = answer.hosts.filter((it) => interfaces.some((card) => card.host === it));
+    return { ...options, advertiseAddress: oneOf(own.length > 0 ? own : answer.hosts, options) };
+  }
+  if (answer !== null && !interfaces.some(({ name }) => name === host)) {
+    const reason = answer.error === null ? '' : `, but ${answer.error.message}`;
+    const rule = `an IP address, or the name of a host or interface that has one${reason}`;
+    throw refusal(ADVERTISE_VARIABLE, `${rule}; ${listOfAddresses(interfaces)}`);
+  }
+  const setting = { path: ADVERTISE_VARIABLE, value: nodeEnvironment(ADVERTISE_VARIABLE) };
+  const bound = typeof bindAddress === 'string' ? canonicalHost(bindAddress) : null;
+  return { ...options, advertiseAddress: selectHost(host, bound, interfaces, setting) };
+}
+
+/** Returns the one address in a family that the node listens on. IPv4 is preferred to IPv6. */
+function oneOf(hosts: readonly string[], { bindAddress = '::' }: NetworkDBOptions): string {
+  const heard = hosts.filter((it) => bindAddress === '::' || isV6(it) === isV6(bindAddress));
   const [first, second] = heard.sort((a, b) => Number(isV6(a)) - Number(isV6(b)));
   if (first === undefined)
     throw refusal(
@@ -113,29 +141,24 @@ export async function withAdvertisedHost(
     );
   if (second !== undefined && isV6(second) === isV6(first))
     throw refusal(ADVERTISE_VARIABLE, `one address, but the name has ${first} and ${second}`);
-  return { ...options, advertiseAddress: first };
+  return first;
 }
 
-/**
- * Looks up a host name. Returns those of its addresses that belong to this machine, or all usable ones if none does.
- */
-function addressesOfName(name: string, { dns = {}, runtime }: NetworkDBOptions): Promise<string[]> {
-  const { memberlist } = resolveNetworkDBConfig({ dns });
-  const { resolver, transport } = resolvePorts(runtime ?? {}, memberlist.dns);
-  return new Promise((resolve, reject) => {
-    resolver.lookup(name, (error, hosts) => {
-      const usable = hosts.filter(isReachableHost);
-      const own = transport.interfaceAddresses().filter(({ host }) => usable.includes(host));
-      if (usable.length > 0) return resolve(own.length > 0 ? own.map(({ host }) => host) : usable);
-      const reason = error === null ? '' : `, but ${error.message}`;
-      reject(refusal(ADVERTISE_VARIABLE, `an IP address, or a name that has one${reason}`));
-    });
+/** Returns those addresses of a host name that packets can be sent to. */
+function lookUp(
+  resolver: Resolver,
+  name: string,
+): Promise<{ readonly error: Error | null; readonly hosts: readonly string[] }> {
+  return new Promise((resolve) => {
+    resolver.lookup(name, (error, hosts) =>
+      resolve({ error, hosts: hosts.filter(isReachableHost) }),
+    );
   });
 }
 
 function addressIn(text: string): Address | null {
   // Refuse a slash here, because the parser below would read it as in a seed, which may start with a node's name and a
-  // slash. In this variable a slash is a mistake, such as a URL or a prefix length.
+  // slash. In this variable it belongs to a subnet, or to a mistake such as a URL.
   if (text.includes('/')) return null;
   try {
     const address = parseJoinTarget(text, DEFAULT_PORTS.from);

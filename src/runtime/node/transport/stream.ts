@@ -18,7 +18,7 @@ import type {
   StreamLimits,
 } from '../../network/transport.ts';
 import type { Timer } from '../../time/clock.ts';
-import { realTimeout, soon } from '../timers.ts';
+import { realImmediate, realTimeout, soon } from '../timers.ts';
 import { untraced } from '../untraced.ts';
 
 /*
@@ -157,7 +157,7 @@ export class NodeStream implements StreamConnection {
     const { host, port } = this.remote;
     this.#socket.setNoDelay(true);
     this.#dialTimer = realTimeout(Math.min(dialTimeoutMs, MAX_TIMEOUT_MS), () =>
-      this.#fail(dialFailed(this.remote, `no answer within ${dialTimeoutMs} ms`)),
+      this.#timeOut(dialFailed(this.remote, `no answer within ${dialTimeoutMs} ms`)),
     );
     try {
       untraced(() => this.#socket.connect({ host, port, lookup: refuseName }));
@@ -171,13 +171,25 @@ export class NodeStream implements StreamConnection {
     this.#socket.on('data', (chunk: Buffer) => this.#received(chunk));
     this.#socket.on('end', () => this.#peerEnded());
     this.#socket.on('drain', () => this.#drained());
-    this.#socket.on('timeout', () => this.#fail(streamClosed(this.remote, 'idle')));
+    this.#socket.on('timeout', () => this.#timeOut(streamClosed(this.remote, 'idle')));
     this.#socket.on('error', (cause) => this.#onError(cause));
     this.#socket.on('close', () => this.#closed());
   }
 
   #watchIdle(): void {
     this.#socket.setTimeout(Math.min(this.#owner.limits.streamIdleMs, MAX_TIMEOUT_MS));
+  }
+
+  /**
+   * Fails the stream unless the peer's answer is waiting. After a stall, Node runs the overdue timers before it reads
+   * from sockets. The answer starts the idle timer again.
+   */
+  #timeOut(failure: GossipError): void {
+    const [wasOpen, receivedBytes] = [this.#isOpen, this.#receivedBytes];
+    realImmediate(() => {
+      const isSilent = this.#isOpen === wasOpen && this.#receivedBytes === receivedBytes;
+      if (isSilent && !this.#isOver) this.#fail(failure);
+    });
   }
 
   #opened(): void {

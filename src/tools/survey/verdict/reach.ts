@@ -163,9 +163,15 @@ export function findUnanswered({ members }: Survey): Finding[] {
         'look for long synchronous work in that process (node --cpu-prof), or resume it (kill -CONT)',
       );
     }
+    const openPort =
+      'allow inbound TCP on that port from this machine, or run the command where the members are; if the address is wrong, set its NETWORKDB_ADVERTISE (or advertiseAddress and advertisePort)';
+    // A wrong MTU lets a ping and the handshake pass, and drops the segments of the answer.
+    const mayBeMtu = roundTripMs !== null && queryError.includes('in time');
     return found(
       `could not be queried: ${queryError}`,
-      'allow inbound TCP on that port from this machine, or run the command where the members are; if the address is wrong, set its NETWORKDB_ADVERTISE (or advertiseAddress and advertisePort)',
+      mayBeMtu
+        ? `if the path has a tunnel or VPN, ${CORRECT_MTU}; otherwise ${openPort}`
+        : openPort,
     );
   });
   return findings.slice(0, MAX_NAMED);
@@ -252,6 +258,9 @@ const ABSENCES = {
   ],
 } as const;
 
+const CORRECT_MTU =
+  "raise the MTU of the path, or lower that of the machines' interfaces to match it, because TCP needs the right MTU too and maxPacketBytes helps only UDP";
+
 const TOGETHER_MS = 60_000;
 
 const PATH_FAULTS: Readonly<Record<PairFault, Omit<Finding, 'code'>>> = {
@@ -277,6 +286,6 @@ const PATH_FAULTS: Readonly<Record<PairFault, Omit<Finding, 'code'>>> = {
   },
   'small packets': {
     problem: 'large packets are lost',
-    fix: 'raise the MTU of the path, or set maxPacketBytes of all members to the size that networkdb reach shows',
+    fix: `${CORRECT_MTU}; networkdb reach shows the size of the packets that pass`,
   },
 };
