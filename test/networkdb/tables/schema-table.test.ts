@@ -85,3 +85,16 @@ test('a fake of its writes gets the output type without an annotation', async ()
     set('payouts', { on: true, precent: 5 });
   });
 });
+
+test('a generic call in a write infers the output type, and either of two tables can be written to', async () => {
+  await simulate({}, async (world) => {
+    const network = await (await world.spawn()).db.joinNetwork('shop');
+    const load = <T = unknown>(text: string): Promise<T> => Promise.resolve(JSON.parse(text) as T);
+    const flags = network.table('flags', json(Flag));
+    flags.set('payouts', await load('{ "on": true }'));
+    const Trial = schemaOf((flag: { on: boolean; days?: number }) => ({ days: 7, ...flag }));
+    for (const table of [flags, network.table('trials', json(Trial))])
+      table.set('search', { on: false, percent: 1, days: 1 });
+    assert.deepEqual([...flags.keys()], ['payouts', 'search']);
+  });
+});
