@@ -73,8 +73,10 @@ export interface FileStreams {
   readonly volume?: Volume;
 }
 
-/** Calls for a volume that is full, or that cannot keep a file private. */
+/** Calls for a volume that is full or cannot keep a file private, and for special files. */
 export interface Volume {
+  /** Whether a path is a pipe or a terminal, which gives its text only once. It never rejects. */
+  isPipe(path: string): Promise<boolean>;
   /** Says why a file is not private to this user, or gives null if it is. */
   exposure(path: string): Promise<Exposure | null>;
   /** Opens a file for changes in place, and closes it when `work` has ended. */

@@ -140,7 +140,7 @@ slow('the commands of the page on key files shut the old key out', NEEDS_UNIX, a
   await terminal.run(page.next('sh'));
   const keyFile = (await terminal.run('echo "$NETWORKDB_KEY_FILE"')).trim();
   assert.equal(statSync(keyFile).mode & 0o777, 0o600);
-  await terminal.startMember(t, { encryption: { keyFile } });
+  const { db } = await terminal.startMember(t, { encryption: { keyFile } });
 
   await terminal.run(page.next('sh'));
   const check = page.next('sh');
@@ -151,6 +151,22 @@ slow('the commands of the page on key files shut the old key out', NEEDS_UNIX, a
   await terminal.run(page.next('sh'));
   const fingerprint = await terminal.run('echo "$NEW" | npx networkdb fingerprint --key-file -');
   await terminal.until(check, new RegExp(`can join with ${fingerprint.trim()}$`, 'm'));
+
+  const job = page.next('sh');
+  const warnings: string[] = [];
+  db.on('warning', ({ message }) => warnings.push(message));
+  // The secret store has a key that has not reached the members.
+  const tooEarly = `KEYS=$NEW,$(openssl rand -base64 32)\n${job}`;
+  await assert.rejects(terminal.run(tooEarly), { code: 1, stderr: /not ready/ });
+  await terminal.run('KEYS=$NEW OLD=$NEW');
+  await terminal.until(`${job}\necho "$KEYS"`, /^\S+,\S+\n$/);
+  await terminal.until(`${job}\necho "$KEYS"`, /^[^\s,]+\n$/);
+  await terminal.until(withOldKey, /^exit code 3$/m);
+  await terminal.until('echo "$KEYS" | npx networkdb keys --key-file -', /^next: nothing/m);
+  assert.deepEqual(
+    warnings.filter((message) => message.includes('key file')),
+    [],
+  );
   assert.deepEqual(page.unread, []);
 });
 

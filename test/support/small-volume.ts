@@ -58,6 +58,7 @@ export class SmallVolume extends MemoryFiles {
       write: (path, text, done) => later(done, () => this.#replace(path, text)),
     };
     const volume: Volume = {
+      isPipe: async () => false,
       exposure: async () => this.exposure,
       edit: (path, work) => work(this.#open(path)),
       remove: async (path) => {

@@ -16,7 +16,9 @@ export function shownKeyPath(path: string): string {
 }
 
 /** Wraps a file store, so that its errors and warnings show no path that looks like a key. */
-export function hidingKeyPaths(files: FileStore): Pick<FileStore, 'read' | 'write'> {
+export function hidingKeyPaths(
+  files: Pick<FileStore, 'read' | 'write'>,
+): Pick<FileStore, 'read' | 'write'> {
   return {
     read: (path, done, how) =>
       files.read(

@@ -61,6 +61,11 @@ export function nodeFiles(): FileStore {
         }),
       replace: (path, pieces) => replaceWith(full(path), path, pieces),
       volume: {
+        isPipe: (path) =>
+          stat(full(path)).then(
+            (stats) => stats.isFIFO() || stats.isCharacterDevice(),
+            () => false,
+          ),
         exposure: async (path) => exposureOf(await stat(full(path))),
         edit: (path, work) => editFile(full(path), work),
         remove: (path) =>
@@ -272,12 +277,28 @@ async function replace(
       await file.close();
     }
     if (!(await isOurs())) throw new Error('another process is writing it');
-    await rename(beside, path);
+    await rename(beside, path).catch(async (error: unknown) => {
+      throw await explainBusy(path, error);
+    });
   } catch (error) {
     if (await isOurs().catch(() => false)) await unlink(beside).catch(ignore);
     throw await explainMount(path, error);
   }
   await keepNames(dirname(path)).catch(ignore);
+}
+
+/**
+ * Explains a refused rename. Windows gives EPERM both for a file that is meant to be read-only and for one that another
+ * process has open, such as a virus scanner. Only the first refuses with that code to be opened for writing. Unix gives
+ * EPERM for another user's file in a sticky folder, which lasts too.
+ *
+ * @returns an error that says so if the file is busy, or else `error`
+ */
+async function explainBusy(path: string, error: unknown): Promise<unknown> {
+  if (systemCode(error) !== 'EPERM' || (await stat(path).then(isForeign, () => true))) return error;
+  const refusal = await open(path, 'r+').then((file) => file.close(), systemCode);
+  if (refusal !== undefined && refusal !== 'EBUSY') return error;
+  return new Error('another process has it open', { cause: error });
 }
 
 /**

@@ -4,6 +4,7 @@ import { test } from 'node:test';
 import type { Clock, FileStore } from '../../../src/runtime/index.ts';
 import { GossipError } from '../../../src/runtime/index.ts';
 import { MemoryFiles } from '../../../src/simulator/index.ts';
+import type { KeyNode } from '../../support/key-cluster.ts';
 import { assertRing, countOf, KEY_FILE, KeyCluster, listOf } from '../../support/key-cluster.ts';
 import { NEW, OLD, R1 } from '../../support/key-events.ts';
 import { slow } from '../../support/slow.ts';
@@ -260,3 +261,49 @@ test('a rotation that revokes all keys for a random one begins only if the key f
   assert.equal(copy.member.keyring.list()[0]?.fingerprint, fingerprint);
   await cluster.close();
 });
+
+test('a busy file is written later, even if it already starts with the key in use', async () => {
+  const cluster = new KeyCluster();
+  const files = new Disk(listOf(OLD));
+  const node = await cluster.start([], { files });
+  files.writeFault = 'another process has it open';
+  node.member.keyring.add(NEW.bytes);
+  cluster.runFor(100);
+  files.writeFault = null;
+  cluster.runFor(3000);
+  assert.deepEqual([files.text.includes(listOf(NEW)), node.warnings], [true, []]);
+  await cluster.close();
+});
+
+slow(
+  'an edit that adds a key during a change of key warns that the key will be revoked',
+  async () => {
+    for (const [texts, isWarned] of [
+      [[listOf(NEW, R1)], true],
+      [[listOf(NEW), listOf(NEW, R1)], false],
+      [[listOf(NEW, OLD)], false],
+    ] as const) {
+      for (const size of [1, 3]) {
+        const cluster = new KeyCluster();
+        const disks = Array.from({ length: size }, () => new Disk(listOf(OLD, NEW)));
+        const nodes: KeyNode[] = [];
+        for (const files of disks)
+          nodes.push(await cluster.start([], { files, ...(nodes[0] && { seed: nodes[0] }) }));
+        for (const text of texts) {
+          for (const files of disks) files.set(KEY_FILE, text);
+          cluster.runFor(20_000);
+        }
+        const warnings = nodes.flatMap((node) => node.warnings).join('\n');
+        if (!isWarned) assert.equal(warnings, '');
+        else {
+          assert.match(
+            warnings,
+            new RegExp(`WARN_KEY_FILE .* adds the key ${R1.fingerprint} during`),
+          );
+          for (const node of nodes) assertRing(node, NEW);
+        }
+        await cluster.close();
+      }
+    }
+  },
+);
