@@ -72,6 +72,7 @@ export type {
   NodeGoneChange,
   NodeJoinChange,
   NodeUpdateChange,
+  OptionsInEffect,
   OwnedChange,
   OwnerOptions,
   PeersChanged,

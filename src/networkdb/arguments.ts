@@ -19,7 +19,8 @@ export const TEXT: Rule = [(value) => typeof value === 'string', 'text'];
 export const FLAG: Rule = [(value) => typeof value === 'boolean', 'true or false'];
 export const FUNCTION: Rule = [(value) => typeof value === 'function', 'a function'];
 export const OBJECT: Rule = [(value) => typeof value === 'object' && value !== null, 'an object'];
-export const CODEC: Rule = withMethods('encode', 'decode');
+const [isCodec, CODEC_TEXT] = withMethods('encode', 'decode');
+export const CODEC: Rule = [isCodec, CODEC_TEXT, () => ', such as json() or json(schema)'];
 
 export function integer(least: number, most: number = Infinity): Rule {
   return [

@@ -104,6 +104,7 @@ export type {
 export { resolveNetworkDBConfig } from './config.ts';
 export type { JoinNetworkWait, NetworkDBStats } from './node/networkdb.ts';
 export { NetworkDB } from './node/networkdb.ts';
+export type { OptionsInEffect } from './node/options-in-effect.ts';
 export type {
   JoinClusterOptions,
   JoinedCluster,

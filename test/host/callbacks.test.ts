@@ -505,7 +505,7 @@ const EXCEPTIONS = {
     'NodeEmitter.off(listener) NodeEmitter.removeListener(listener) Memberlist.off(listener)',
   'they run inside TableCodec.encode and TableCodec.decode': 'ProtobufType.*',
   'they run at once, and a failure is thrown to the caller':
-    'nodes(db).members LocalNode.collectTouches(work)',
+    'nodes(db).members LocalNode.collectTouches(work) Table.forEach(callback)',
   'ports stand in for the platform, and their callbacks behave as its do': `Clock.* Random.* Entropy.* Transport.* Resolver.* FileStore.* FileLock.* Memory.* TransportHandlers.* StreamHandlers.*
     ClockView.* VirtualClock.* MemoryResolver.* MemoryTransport.*`,
   'a failure must fail the simulation':

@@ -60,6 +60,11 @@ const REFUSING: Record<string, Call> = {
   'Table.entries': (stage, o) => table(stage).entries(o),
   'Table.keys': (stage, o) => table(stage).keys(o),
   'Table.values': (stage, o) => table(stage).values(o),
+  'Table.count': (stage, o) => table(stage).count(o),
+  'Table.waitFor': (stage, o) => {
+    table(stage).set('key', ONE);
+    return table(stage).waitFor('key', o);
+  },
   'Table.ownEntries': (stage, o) => table(stage).ownEntries(o),
   'Table.watch': (stage, o) => table(stage).watch(o),
   'Table.subscribe': (stage, o) => table(stage).subscribe(() => 1, o),

@@ -40,14 +40,16 @@ export const REAL_CALLS: Record<string, () => Promise<unknown>> = {
       await db.leave();
       await db.close();
     }),
-  'NetworkDB.join NetworkDB.waitForMembers Network.flush': alone(async (here, db) => {
+  'NetworkDB.join NetworkDB.waitForMembers Network.flush Table.waitFor': alone(async (here, db) => {
     await using peer = await NetworkDB.create(LOCAL);
     await peer.join([addressOf(db)]);
     await db.waitForMembers(2);
     const there = await peer.joinNetwork('app');
+    const awaited = here.table('t', utf8(), { ttlMs: 60_000 }).waitFor('key');
     there.table('t', utf8(), { ttlMs: 60_000 }).set('key', 'shared');
     await there.flush();
     assert.equal(here.table('t', utf8(), { ttlMs: 60_000 }).get('key'), 'shared');
+    assert.equal(await awaited, 'shared');
     await Promise.all([peer.close(), db.close()]);
   }),
   'joinCluster Network.ready NetworkDB.stop': async () => {

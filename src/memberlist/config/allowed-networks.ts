@@ -37,5 +37,5 @@ export const allowedNetworksRule: Rule<readonly string[] | null> = (given, path,
   if (given === undefined) return null;
   const holds = Array.isArray(given) && given.length > 0 && given.every(isAddressBlock);
   validator.check(holds, path, given, 'a non-empty list of address blocks such as 10.0.0.0/8');
-  return holds ? given.slice() : null;
+  return holds ? Object.freeze(given.slice()) : null;
 };

@@ -224,7 +224,7 @@ export class Network {
 
   /**
    * Watches all tables of the network, with values as bytes. Yields existing entries as creates, ordered by
-   * table and key, then every change, with no gaps or duplicates. Filter with `table` and `prefix`.
+   * table and key, then every change, with no gaps or duplicates. Filter with `table`, `prefix` or `key`.
    *
    * The watch stays open after a leave and reports changes again after a rejoin.
    *

@@ -21,6 +21,10 @@ export class OwnProfile {
     this.#constants = constants;
   }
 
+  get current(): MemberProfile {
+    return this.#profile;
+  }
+
   /** Encodes the profile and the constants as the metadata that the membership layer gossips. */
   metadata(): Uint8Array {
     const { features, goLevel, startedAt } = this.#constants;

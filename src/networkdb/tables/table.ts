@@ -1,6 +1,13 @@
 import type { Keyspace } from '../../codec/index.ts';
-import type { Feed } from '../../runtime/index.ts';
-import { checkWait, guarded, StateError, tolerateFields } from '../../runtime/index.ts';
+import type { Feed, WaitOptions } from '../../runtime/index.ts';
+import {
+  checkFields,
+  checkWait,
+  guarded,
+  StateError,
+  tolerateFields,
+  WAIT_FIELDS,
+} from '../../runtime/index.ts';
 import { ANY, checkArgument, checkOptions, CODEC, either, FLAG, FUNCTION } from '../arguments.ts';
 import type { Uses } from '../replica/context.ts';
 import { withDeadline } from '../store/deadlines.ts';
@@ -25,8 +32,10 @@ import type { Subscription } from '../replica/watch/subscription.ts';
 import { subscribe } from '../replica/watch/subscription.ts';
 import type { Watch } from '../replica/watch/watch.ts';
 import type { Writer, WritersPolicy } from '../replication/local-writes/writer.ts';
-import { withEntry } from '../warnings.ts';
+import { shortKey, withEntry } from '../warnings.ts';
 import { cached } from './table-cache.ts';
+import type { TablePreview } from './table-preview.ts';
+import { definePreview, firstEntries } from './table-preview.ts';
 import type { KeyRange, TableEntry } from './table-snapshot.ts';
 import { checkRange, GET_FIELDS, readEntry, scan, TableSnapshot } from './table-snapshot.ts';
 import { checkPlainWrite, refuseBareTime, TTL, wholeTtl, WRITE_RULES } from './write-options.ts';
@@ -39,6 +48,7 @@ type Context = Uses<
   | 'localName'
   | 'reloadLeaks'
   | 'store'
+  | 'waiters'
   | 'warn'
   | 'watches'
 >;
@@ -76,8 +86,8 @@ export interface TableOptions {
    */
   readonly cache?: boolean | undefined;
   /**
-   * Whether this node's warnings and error messages, and the findings of `networkdb status`, may name the table's keys.
-   * Turn it off if the keys are secrets, such as session ids.
+   * Whether this node's warnings and error messages, `console.log(table)` and the findings of `networkdb status` may name
+   * the table's keys. Turn it off if the keys are secrets, such as session ids.
    * That then holds for all handles of the table. An error still has its key in `fields`.
    *
    * @defaultValue true
@@ -123,6 +133,8 @@ export interface DeleteOptions {
 export interface TableWatchOptions extends WatchOptions {
   /** Watch only keys with this prefix. */
   readonly prefix?: string | undefined;
+  /** Watch only this key. It cannot be combined with `prefix`. */
+  readonly key?: string | undefined;
 }
 
 /** How to watch a table in batches. */
@@ -301,6 +313,35 @@ export class Table<T> {
   }
 
   /**
+   * Resolves with a key's value as soon as this member has one: at once, or when any member writes it, this one too. A
+   * value that the codec cannot decode does not count. Like a watch, the wait goes on if the node leaves the network.
+   *
+   * @param wait - by default there is no timeout
+   * @throws TimeoutError `ERR_TIMEOUT`; the signal's reason
+   * @throws StateError `ERR_NAME_INVALID`, `ERR_ARGUMENT_INVALID`, `ERR_CLOSED`
+   */
+  async waitFor(key: string, wait: WaitOptions = {}): Promise<T> {
+    checkName('key', key);
+    checkWait(wait);
+    checkFields('waitFor', wait, WAIT_FIELDS);
+    const entry = this.#visible(key);
+    const ended = new AbortController();
+    const what = `${this.#hidesKeys() ? 'a key' : `the key ${shortKey(key)}`} in the table ${this.name}`;
+    const waiter = this.#parts.state.waiters.create<T>(what, wait, () => ended.abort());
+    // Read quietly, because the subscription reports an unreadable value.
+    const value = entry === undefined ? ABSENT : this.#read(entry, true);
+    if (value !== ABSENT) waiter.resolve(value);
+    if (!waiter.isOpen) return waiter.promise;
+    this.subscribe(
+      (change) => {
+        if ('value' in change) waiter.resolve(change.value);
+      },
+      { key, local: true, overflow: 'resync', signal: ended.signal },
+    );
+    return waiter.promise;
+  }
+
+  /**
    * Number of visible entries, including those with unreadable values. Unlike other reads, it counts an expired entry
    * until the node's timer has removed it, which can take a second if the date jumps or is faked.
    *
@@ -339,6 +380,29 @@ export class Table<T> {
    */
   values(range: KeyRange = {}): Generator<T, void> {
     return this.snapshot().values(range);
+  }
+
+  /**
+   * Counts the keys that `keys` would yield.
+   *
+   * @throws StateError `ERR_ARGUMENT_INVALID`, `ERR_CLOSED`
+   * @remarks Linear in the size of the range. For the whole table, `size` is faster.
+   */
+  count(range: KeyRange = {}): number {
+    const keys = this.keys(range);
+    let count = 0;
+    while (keys.next().done !== true) count += 1;
+    return count;
+  }
+
+  /**
+   * Calls a function for each entry, as a `Map` does. Like `entries`, it reads a snapshot, so the function may write.
+   *
+   * @throws StateError `ERR_ARGUMENT_INVALID`, `ERR_CLOSED`; what the function throws
+   */
+  forEach(callback: (value: T, key: string, table: Table<T>) => void, thisArg?: unknown): void {
+    checkArgument('forEach', 'callback', callback, FUNCTION);
+    for (const [key, value] of this) callback.call(thisArg, value, key, this);
   }
 
   /**
@@ -490,9 +554,26 @@ export class Table<T> {
       return encodeMessage(this.#codec, value);
     } catch (error) {
       const entry = { network: networkOf(this.#keyspace), table: this.name, key };
-      const isSecret = this.#parts.state.warn.hidesKeysOf(entry.network, entry.table);
-      throw isSecret ? error : withEntry(error as StateError, entry);
+      throw this.#hidesKeys() ? error : withEntry(error as StateError, entry);
     }
+  }
+
+  #hidesKeys(): boolean {
+    return this.#parts.state.warn.hidesKeysOf(networkOf(this.#keyspace), this.name);
+  }
+
+  static {
+    // A proxy or a test's stub has this prototype, but no private fields.
+    definePreview(this.prototype, (table) => (#parts in table ? table.#preview() : {}));
+  }
+
+  #preview(): TablePreview {
+    const { expiry, life, store } = this.#parts.state;
+    if (life.isClosed || life.death !== null) return {};
+    const { name, size } = this;
+    if (this.#hidesKeys()) return { size };
+    const place = { store, keyspace: this.#keyspace, name };
+    return { size, first: firstEntries(place, this.#read, expiry.now()) };
   }
 
   /** Returns when an entry expires, in milliseconds since 1970. The caller must have checked the options' types. */

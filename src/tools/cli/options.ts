@@ -26,6 +26,7 @@ export interface Options {
   } & {
     readonly new?: string;
     readonly port?: string;
+    readonly prefix?: string;
     readonly 'ttl-ms'?: string;
     readonly etcd?: readonly string[];
   };
@@ -41,6 +42,7 @@ const FLAGS = {
   hex: { type: 'boolean' },
   new: { type: 'string' },
   port: { type: 'string' },
+  prefix: { type: 'string' },
   prune: { type: 'boolean' },
   stale: { type: 'boolean' },
   text: { type: 'boolean' },

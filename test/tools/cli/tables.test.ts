@@ -185,3 +185,30 @@ slow('rotate-key does not report success for a member that nobody can ask', asyn
   assert.equal(exitCode, 1);
   await cluster.close();
 });
+
+slow('get --prefix prints only the matching entries, and counts no others as omitted', async () => {
+  const cluster = await shop();
+  const get = (...args: string[]) =>
+    runCommand(cluster, ['get', 'shop', 'flags', ...args, ...withKey], typed);
+  const { output, told } = await get('--prefix', 'dark-d2', '--json');
+  const { entries, omitted } = JSON.parse(output) as {
+    entries: { key: string }[];
+    omitted?: number;
+  };
+  assert.deepEqual([entries.map(({ key }) => key), omitted, told], [['dark-d2'], undefined, []]);
+  assert.equal((await get('--prefix', 'dark-')).output.match(/^dark-/gm)?.length, 2);
+  const none = await get('--prefix', 'light');
+  assert.equal(none.exitCode, 1);
+  assert.match(none.told.join(), /no key with the prefix "light" in the table "flags"/);
+  assert.equal((await get('dark-d2', '--prefix', 'dark')).exitCode, 2);
+  await cluster.close();
+});
+
+slow('status --json has the options of the member that it has connected to', async () => {
+  const cluster = new Cluster();
+  const { db, host } = (await cluster.spawnJoinedDbs(2, { encryption }))[1]!;
+  const args = ['status', '--json', '--seed', host, '--key-file', '-'];
+  const { output } = await runCommand(cluster, args, typed);
+  assert.deepEqual((JSON.parse(output) as { options: unknown }).options, db.options);
+  await cluster.close();
+});

@@ -3,6 +3,7 @@ import type { TableEngine } from '../engine/engine.ts';
 import type { TableStats } from '../engine/stats.ts';
 import { valueText } from '../../tables/file/tables-file-text.ts';
 import type { Network } from '../network.ts';
+import type { OptionsInEffect } from '../options-in-effect.ts';
 import { isExpiring, keyspacesFor, keyspacesOf } from '../../store/keyspaces.ts';
 import { TableSnapshot } from '../../tables/table-snapshot.ts';
 import { readBytes } from '../../replica/watch/change.ts';
@@ -17,6 +18,7 @@ import type {
   EntryLine,
   ForgetLine,
   FoundLine,
+  OptionsLine,
   TableLine,
   TableStatusLine,
 } from './lines.ts';
@@ -28,6 +30,7 @@ import { walk } from './walk.ts';
 
 /** What the answers need from the `NetworkDB` that owns the engine. */
 interface Node {
+  readonly options: OptionsInEffect;
   network(name: string): Network | undefined;
   stats(): {
     readonly tables: TableStats;
@@ -44,6 +47,7 @@ export function tableAnswers(
 ): AnswersAbove {
   const { state } = engine;
   const answers: Readonly<Record<string, Answerer>> = {
+    options: (): OptionsLine[] => [{ options: node().options }],
     tables: () => tableLines(engine),
     entries: (query) => entryLines(engine, query),
     search: (query, signal) => searchLines(engine, query, signal),

@@ -234,6 +234,7 @@ export function encodeValue<T>(codec: TableCodec<T>, value: T): Uint8Array {
   try {
     const encoded: unknown = refusePromise('encode', codec.encode(value));
     if (isBytes(encoded)) return encoded;
+    if ('~standard' in codec) throw bareSchemaError('encode');
     throw new TypeError(`a codec's encode must return a Uint8Array, got ${typeof encoded}`);
   } catch (error) {
     throw codecError('encode', error);
@@ -245,7 +246,31 @@ export function decodeValue<T>(codec: TableCodec<T>, value: Uint8Array): T {
   try {
     return refusePromise('decode', codec.decode(value));
   } catch (error) {
-    throw codecError('decode', error);
+    throw acceptsAsJson(codec, value) ? bareSchemaError('decode') : codecError('decode', error);
+  }
+}
+
+/*
+ * A schema of zod has `encode` and `decode`, so it passes for a codec. It cannot be refused when a table is opened,
+ * because one that converts to bytes, as `z.codec()` can, is a real codec. So the mistake is named once it fails.
+ */
+
+/** The words for that mistake, after "the codec". */
+export const IS_BARE_SCHEMA = 'is a schema: pass json(schema) instead';
+
+function bareSchemaError(what: 'encode' | 'decode'): StateError {
+  const text = `the codec could not ${what} a value, because it ${IS_BARE_SCHEMA}`;
+  return new StateError('ERR_TABLE_CODEC', text);
+}
+
+/** Whether the codec is a schema with which `json()` could have read the bytes. */
+function acceptsAsJson(codec: object, value: Uint8Array): boolean {
+  if (!('~standard' in codec)) return false;
+  try {
+    checkOf(codec as Schema<unknown>)(JSON.parse(decoder.decode(value)));
+    return true;
+  } catch {
+    return false;
   }
 }
 

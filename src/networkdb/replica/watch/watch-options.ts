@@ -1,12 +1,13 @@
 import type { Keyspace } from '../../../codec/index.ts';
-import { checkFields, checkWait } from '../../../runtime/index.ts';
+import { checkFields, checkWait, StateError } from '../../../runtime/index.ts';
 import { ANY, checkOptions, either, FLAG, integer, OBJECT, TEXT } from '../../arguments.ts';
+import { checkName } from '../../store/names.ts';
 
 /*
  * Watch options: filtering, buffering and batching.
  */
 
-/** Selects the entries to watch. A field that is omitted or empty matches everything. */
+/** Selects the entries to watch. A field that is omitted matches everything, and so does an empty name or prefix. */
 export interface WatchFilter {
   /** The exact network name. */
   readonly network?: string | undefined;
@@ -14,6 +15,8 @@ export interface WatchFilter {
   readonly table?: string | undefined;
   /** The key prefix. */
   readonly prefix?: string | undefined;
+  /** The exact key, which must not be empty. It cannot be combined with `prefix`. */
+  readonly key?: string | undefined;
 }
 
 /** Options for delivering changes in arrays. */
@@ -57,6 +60,13 @@ export interface WatchOptions {
    * @defaultValue false
    */
   readonly local?: boolean | undefined;
+  /**
+   * Whether to begin with the entries that exist already. A `resync` change is followed by the current entries in
+   * either case, because the reader has then missed changes.
+   *
+   * @defaultValue true
+   */
+  readonly existing?: boolean | undefined;
 }
 
 /** How to watch in batches. */
@@ -96,16 +106,18 @@ export interface Scope {
   readonly onOpen?: (feed: { onEnd: () => void }) => void;
 }
 
-/** @throws StateError with `ERR_ARGUMENT_INVALID` */
+/** @throws StateError with `ERR_ARGUMENT_INVALID`, or `ERR_NAME_INVALID` for a key that no entry can have */
 export function checkWatch(options: AnyWatchOptions, scope?: Scope): void {
   const rules = {
     network: scope === undefined ? TEXT : ANY,
     table: scope?.table === undefined ? TEXT : ANY,
     prefix: TEXT,
+    key: TEXT,
     signal: OBJECT,
     buffer: integer(1),
     overflow: either('end', 'resync'),
     local: FLAG,
+    existing: FLAG,
     batch: OBJECT,
   };
   // Check for unknown options first. Otherwise `checkWait` would judge the value of `timeoutMs`, which a watch does not
@@ -114,6 +126,11 @@ export function checkWatch(options: AnyWatchOptions, scope?: Scope): void {
   if (isObject(options)) checkFields('watch', options, Object.keys(rules));
   checkWait(options);
   checkOptions('watch', options, rules);
+  if (options.key !== undefined) checkName('key', options.key);
+  if (options.key !== undefined && options.prefix !== undefined) {
+    const text = 'watch: give key or prefix, not both';
+    throw new StateError('ERR_ARGUMENT_INVALID', text, { argument: 'key' });
+  }
   if (options.batch === undefined) return;
   checkOptions('watch: batch', options.batch, { max: integer(1, 65_536), ms: integer(0, 60_000) });
 }

@@ -281,10 +281,11 @@ export class WatchFeed<T> extends Feed<Change<T> | NodeChange> {
   /** Takes the snapshot and subscribes to the hub. */
   constructor(hub: WatchHub, options: AnyWatchOptions, read: ValueReader<T>, scope?: Scope) {
     super();
-    const { prefix = '', batch, buffer, overflow, local } = options;
+    // A watch of one key is a watch of that prefix which skips the longer keys.
+    const { key, prefix = key ?? '', batch, buffer, overflow, local, existing = true } = options;
     const [network, table] = [nameIn(options.network), nameIn(options.table)];
     this.#hub = hub;
-    this.#options = { table: scope?.table ?? table, prefix, buffer, overflow, local };
+    this.#options = { table: scope?.table ?? table, prefix, key, buffer, overflow, local };
     this.#isBatched = batch !== undefined;
     this.#read = read;
     this.runsHostCode = scope?.runsHostCode ?? false;
@@ -292,7 +293,8 @@ export class WatchFeed<T> extends Feed<Change<T> | NodeChange> {
     // Node changes have their own table and no network or key.
     this.#hasNodes =
       this.#keyspaces === null && (table ?? NODE_TABLE) === NODE_TABLE && prefix === '';
-    this.#restart();
+    if (existing) this.#restart();
+    else this.#startsAfter = hub.sequence;
     hub.feeds.add(this, { keyspaces: this.#keyspaces, table: this.#options.table ?? null, prefix });
     this.onEnd = () => {
       hub.feeds.delete(this);
@@ -315,7 +317,8 @@ export class WatchFeed<T> extends Feed<Change<T> | NodeChange> {
     { sequence, origin }: Pick<ChangeSet, 'sequence' | 'origin'>,
     position: number,
   ): void {
-    const { buffer = DEFAULT_WATCH_BUFFER, overflow, local = false } = this.#options;
+    const { buffer = DEFAULT_WATCH_BUFFER, overflow, local = false, key } = this.#options;
+    if (key !== undefined && 'entry' in notice && notice.entry.key !== key) return;
     if (this.#isStale || sequence <= this.#startsAfter || (origin === 'local' && !local)) return;
     // The reader of another watch may have ended this one since the hub found it.
     if (this.isEnded) return;
@@ -397,11 +400,13 @@ export class WatchFeed<T> extends Feed<Change<T> | NodeChange> {
     tables: readonly FrozenTable[],
   ): Generator<Notice | typeof SKIPPED, undefined> {
     yield* first;
-    const { prefix, local = false } = this.#options;
+    const { prefix, key, local = false } = this.#options;
     let skipped = 0;
     for (const { keyspace, entries, wasVisible } of tables) {
       const omitted = local || isLasting(keyspace) ? null : this.#hub.state.localName;
       for (const entry of entries.range({ prefix })) {
+        // The key itself sorts before all longer ones.
+        if (key !== undefined && entry.key !== key) break;
         if (entry.owner !== omitted && wasVisible(entry)) {
           yield { kind: 'create', entry };
         } else if ((skipped += 1) % SKIPS_PER_READ === 0) yield SKIPPED;

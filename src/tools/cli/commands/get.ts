@@ -11,20 +11,28 @@ export const get: Command = {
   summary: 'prints the value of a key, or the entries of a table',
   words: 'NETWORK TABLE [KEY]',
   wordCount: [2, 3],
+  flags: { prefix: 'TEXT: prints only the entries whose keys start with this' },
   run: async (context) => {
     const { options, terminal } = context;
-    const session = await context.session();
     const [network = '', table = '', key] = options.words;
+    const { prefix } = options.flags;
+    if (key !== undefined && prefix !== undefined)
+      throw new Failure(EXIT.usage, 'give a key or --prefix, not both');
+    const session = await context.session();
     const holder = await findOnNetwork(session, network, table);
     await context.clusterView.readsFrom(holder);
     const rows = new Spool<Entry>(terminal);
     let entries = 0;
-    for await (const line of askEntries(session, holder, { network, table, key })) {
+    // A member counts only whole tables, so it could not say how many matches of a prefix its limit has cut off.
+    const about = { network, table, key, ...(prefix !== undefined && { prefix, isWhole: true }) };
+    for await (const line of askEntries(session, holder, about)) {
       if (typeof line.key === 'string') rows.add(line as unknown as Entry);
-      else if (key === undefined) entries = Number(line.entries);
+      else if (key === undefined && prefix === undefined) entries = Number(line.entries);
     }
     if (rows.length === 0) {
-      const what = key === undefined ? 'entry' : `key ${JSON.stringify(key)}`;
+      const entry =
+        prefix === undefined ? 'entry' : `key with the prefix ${JSON.stringify(prefix)}`;
+      const what = key === undefined ? entry : `key ${JSON.stringify(key)}`;
       throw new Failure(EXIT.problem, `there is no ${what} in the table ${JSON.stringify(table)}`);
     }
     const omitted = entries - rows.length;

@@ -1,6 +1,9 @@
-import { printable } from '../../../runtime/index.ts';
-import { describeSize, tablesSizeOf } from '../../survey/index.ts';
+import type { OptionsLine } from '../../../networkdb/index.ts';
+import { printable, sameAddress } from '../../../runtime/index.ts';
+import type { Survey } from '../../survey/index.ts';
+import { answeredOf, collect, describeSize, tablesSizeOf } from '../../survey/index.ts';
 import type { Command } from '../command.ts';
+import type { Cluster } from '../connect.ts';
 import { examine } from '../examine.ts';
 import { EXIT } from '../failure.ts';
 import { printResult } from '../output.ts';
@@ -9,12 +12,15 @@ import { printResult } from '../output.ts';
 export const status: Command = {
   summary: 'says whether the cluster is healthy, and if not, what is wrong',
   details:
-    'The verdict is OK, UNKNOWN, DEGRADED, CUT OFF or SPLIT.\nnetworkdb doctor adds a fix to each problem.',
+    'The verdict is OK, UNKNOWN, DEGRADED, CUT OFF or SPLIT.\nnetworkdb doctor adds a fix to each problem.\nWith --json it also prints the options of the member that it has connected to.',
   run: async (context) => {
     const { survey, ...diagnosis } = await examine(context);
     const { name, summary, findings, keys } = diagnosis;
     const size = tablesSizeOf(survey);
-    await printResult(context, { ...diagnosis, groups: survey.groups, size }, [
+    const options = context.options.isJson
+      ? await optionsOf(await context.session(), survey)
+      : null;
+    await printResult(context, { ...diagnosis, groups: survey.groups, size, options }, [
       `${name}: ${summary}`,
       ...findings.map(({ problem }) => `  ${problem}`),
       ...keys.map((line) => `keys: ${line}`),
@@ -25,3 +31,15 @@ export const status: Command = {
     return findings.length === 0 ? EXIT.fine : EXIT.problem;
   },
 };
+
+/** The options of the seed, or else of another member that has answered. Null if that member does not tell them. */
+async function optionsOf({ client, seed }: Cluster, survey: Survey): Promise<unknown> {
+  const members = answeredOf(survey);
+  const member = members.find(({ via }) => sameAddress(via, seed)) ?? members[0];
+  if (member === undefined) return null;
+  const answer = client.ask(member.via, { ask: 'options' }, OPTIONS_MS);
+  const [line] = await collect<OptionsLine>(answer).catch(() => []);
+  return line?.options ?? null;
+}
+
+const OPTIONS_MS = 2_000;
