@@ -145,6 +145,7 @@ export class Replica {
    * Stores a winning write and notifies watchers of the visible change.
    *
    * @param known - the current entry (null for none), if the caller has just looked it up
+   * @returns false if the write left a tombstone or an expired stub that a limit has evicted at once
    */
   write(
     address: EntryLocation,
@@ -152,7 +153,7 @@ export class Replica {
     expiresAt: number,
     origin: Origin,
     known?: StoredEntry | null,
-  ): void {
+  ): boolean {
     const { keyspace, table, key } = address;
     const held = known === undefined ? this.store.get(keyspace, table, key) : (known ?? undefined);
     const previous = isVisible(held) ? held : undefined;
@@ -167,12 +168,13 @@ export class Replica {
     if (origin === 'local' && this.store.occupied > this.#services.options.limits.maxEntries) {
       this.#services.limits.reached('maxEntries', { entries: this.store.occupied });
     }
-    if (lasts && previous !== undefined && isRepeatOf(entry, previous)) return;
+    if (lasts && previous !== undefined && isRepeatOf(entry, previous)) return true;
     // Lasting entries belong to the network and not to their writer, so watches never treat them as local.
     const reported = lasts ? 'remote' : origin;
     if (previous !== undefined && !entry.isLive && !entry.isDeleted)
       this.watches.notifyExpiry(previous, reported);
     else this.watches.notifyWrite(previous, isVisible(entry) ? entry : undefined, reported);
+    return entry.page !== null;
   }
 
   /**
@@ -194,7 +196,7 @@ export class Replica {
     if (isMissed && this.versionVectors.judge(address, version) === 'deleted') return;
     this.tableClock.witness(version.time);
     const expiresAt = version.isDeleted ? NEVER : 0;
-    if (isJoined) return this.write(address, version, expiresAt, 'remote', held ?? null);
+    if (isJoined) return void this.write(address, version, expiresAt, 'remote', held ?? null);
     const group = this.store.group(keyspace, version.owner, 'hidden');
     group.hiddenUntil = NEVER;
     this.#put(group, address, version, expiresAt, held);

@@ -2,7 +2,7 @@ import type { LaneId } from '../../../codec/index.ts';
 import { decodeMessageBatch, LANE, laneId, NO_TOPICS, slabCopy } from '../../../codec/index.ts';
 import { OlderMembers } from '../../older/index.ts';
 import type { Uses } from '../../replica/context.ts';
-import type { GateFor } from '../../links/lane.ts';
+import type { GateFor, LaneFilter } from '../../links/lane.ts';
 import type { Links } from '../../links/links.ts';
 import type { MessagesLost } from './losses.ts';
 import { Losses } from './losses.ts';
@@ -94,13 +94,15 @@ export class Channels {
    * Acknowledges what has arrived, then waits up to a second until all that was sent is acknowledged or lost. It then
    * drops what is still unsent. It does so now, because this node can still tell the receivers of the loss. It also
    * discards the messages that were kept during a join for a watch that has not been opened.
+   *
+   * @param isAwaited - the lanes to wait for
    */
-  async finish(): Promise<void> {
+  async finish(isAwaited: LaneFilter): Promise<void> {
     this.senders.closeAll();
     this.#losses.flushDrops();
     this.readers.early.end();
     const wait = { timeoutMs: DRAIN_MS };
-    await Promise.all([this.#links.drained(wait), this.older.drained(wait)]);
+    await Promise.all([this.#links.drained(wait, isAwaited), this.older.drained(wait)]);
     this.#links.dropUnsent(LANE.channel);
   }
 

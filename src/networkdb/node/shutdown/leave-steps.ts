@@ -1,6 +1,7 @@
 import { LANE } from '../../../codec/index.ts';
 import type { LaneFilter } from '../../links/lane.ts';
 import { handOver, hasJoiner, lastingNetworks } from '../../replication/leave/hand-over.ts';
+import { carriesQuestions } from '../../replication/spread/outboxes/outbox.ts';
 import type { TableEngine } from '../engine/engine.ts';
 import type { LeaveTime, StepLimit } from './leave-time.ts';
 
@@ -14,7 +15,7 @@ import type { LeaveTime, StepLimit } from './leave-time.ts';
 
 type Parts = Pick<
   TableEngine,
-  'bulkSync' | 'channels' | 'confirmations' | 'gates' | 'links' | 'state'
+  'bulkSync' | 'channels' | 'confirmations' | 'gates' | 'lastHolder' | 'links' | 'state'
 >;
 
 /** The fractions of the leave's timeout by which these steps end. The rest is kept for announcing the leave. */
@@ -50,13 +51,21 @@ function orWriteAcks(isPreferred: LaneFilter): LaneFilter {
   return (lane) => lane.id.kind === LANE.confirmations || isPreferred(lane);
 }
 
-/** On each network with lasting entries, starts to wait until a member that stays holds them all (a hand-over). */
+/**
+ * On each network with lasting entries, starts to wait until a member that stays holds them all (a hand-over). That
+ * includes the networks that this node has just left, whose searches warn instead of rejecting.
+ */
 export function handOverLasting(parts: Parts, time: LeaveTime): Promise<void>[] {
-  const { confirmations, links, state } = parts;
+  const { confirmations, lastHolder, links, state } = parts;
   links.prefer(orWriteAcks(carriesWrites));
   const usualMs = time.within(HAND_OVER_SHARE).timeoutMs;
   const endsAt = Math.max(state.clock.now() + usualMs, time.sendingEndsAt(HAND_OVER_SHARE));
-  return lastingNetworks(state).map((network) => {
+  const searches = lastHolder.urgentSearches.map((search) => {
+    const waiter = time.waiter('the last writes', { usualMs, endsAt }, () => search.giveUp());
+    void search.ended.then(() => waiter.resolve(undefined));
+    return waiter.promise.catch(() => undefined);
+  });
+  const handOvers = lastingNetworks(state).map((network) => {
     // Two kinds of progress do not show in the links' acknowledged bytes. A joining member fetches the tables over
     // streams, perhaps from another member. And comparing checksums takes several round trips, but hardly any bytes.
     const movedAt = (): number =>
@@ -64,6 +73,7 @@ export function handOverLasting(parts: Parts, time: LeaveTime): Promise<void>[] 
     const limit = { usualMs, endsAt, movedAt };
     return handOver(parts, network, (what, onEnd) => time.waiter(what, limit, onEnd));
   });
+  return [...handOvers, ...searches];
 }
 
 /**
@@ -89,7 +99,8 @@ export function deliverBacklog(parts: Parts, time: LeaveTime): Promise<void> | n
  */
 export async function finishMessages(parts: Parts, time: LeaveTime): Promise<void> {
   const { channels, links, state } = parts;
-  await channels.finish();
+  // The answers to this node's questions no longer matter.
+  await channels.finish(({ id }) => !carriesQuestions(id));
   links.prefer(carriesLastWords);
   const endsAt = state.clock.now() + Math.max(NOTICES_MS, time.within(1).timeoutMs);
   await untilAcknowledged(parts, carriesLastWords, time, { usualMs: NOTICES_MS, endsAt });

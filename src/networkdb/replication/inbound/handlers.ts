@@ -32,6 +32,7 @@ import { isExpiring, isLasting, networkOf, NEVER } from '../../store/keyspaces.t
 import type { BulkSync } from '../sync/bulk-sync.ts';
 import type { RepairScheduler } from '../repair/scheduler.ts';
 import type { VersionVectorExchange, SyncedChunk } from '../repair/version-vector-exchange.ts';
+import type { LastHolder } from '../leave/last-holder.ts';
 import type { Writer } from '../local-writes/writer.ts';
 import type { EarlyEvents } from './early-events.ts';
 
@@ -78,6 +79,7 @@ export interface HandlerParts {
   readonly repairs: RepairScheduler;
   readonly vectorExchange: VersionVectorExchange;
   readonly links: Links;
+  readonly lastHolder: LastHolder;
   /**
    * Reports that a peer has been ready on a network for at least `readyMs`. `isNew` is true if we did not know before
    * that the peer is on that network.
@@ -126,6 +128,7 @@ export function handleNodeEvent(parts: HandlerParts, event: NodeEvent, inner: Ui
   if (record === undefined) return state.drop('nodeUnknown');
   if ((record.time ?? 0) >= time) return state.drop('stale');
   record.time = time;
+  if (event.keepsTables === true) parts.lastHolder.copyKept(node, null);
   if (record.state !== 'active' || event.kind === 'join') return;
   state.replica.depart(record);
   clusterGossip.relayNodeEvent(inner);
@@ -180,6 +183,8 @@ export function handleNetworkEvent(
   const hasBecomeReady = known?.isJoining === true && !isJoining;
   const isLinked = parts.links.heardAt(node) > state.clock.now() - (event.readyMs ?? 0);
   if (kind === 'join' && !isNew && !hasBecomeReady && !isLinked) parts.links.redial(node);
+  const checksum = event.keptChecksum;
+  if (checksum !== undefined) parts.lastHolder.copyKept(node, { network, checksum });
   if (kind === 'join') state.replica.attach(node, network, time, event);
   else state.replica.detach(node, network, time);
   hear(isNew);
@@ -292,7 +297,8 @@ function mergeOwned(parts: HandlerParts, write: Write, source: Source, network: 
   // Only values from a bulk sync are packed into shared buffers (`store/value-pages.ts`).
   const version =
     source.path === 'bulk-sync' ? write : { time, owner, isDeleted, value: write.value, outlasts };
-  state.replica.write(write, version, expiresAt, 'remote', held ?? null);
+  const isKept = state.replica.write(write, version, expiresAt, 'remote', held ?? null);
+  if (!isNews(held, isKept)) return refuse(state, 'stale');
   countAccepted(parts, source);
   // Relay the delete of a key that we do not hold only while its tombstone is young, because it may have overtaken a
   // create that peers hold. (Go leaves that case to the next sync.) An old tombstone was probably reaped here already,
@@ -334,13 +340,23 @@ function mergeLasting(parts: HandlerParts, write: Write, source: Source): boolea
     if (source.chunk !== undefined) tally(source.chunk.counts, keyspace, Infinity);
     return refuseAtLimit(parts, write);
   }
-  state.replica.write(write, version, isDeleted ? NEVER : 0, 'remote', held ?? null);
+  const isKept = state.replica.write(write, version, isDeleted ? NEVER : 0, 'remote', held ?? null);
   noteSeen(parts, write, source);
   // Peers may have seen versions of this key that we have missed, so ask for their version vectors.
   if (isCatchingUp(source) || (isDeleted && held === undefined))
     parts.vectorExchange.want(keyspace);
+  if (!isNews(held, isKept)) return refuse(state, 'stale');
   countAccepted(parts, source);
   return true;
+}
+
+/**
+ * Whether a winning write has changed the store. At `maxTombstones`, the stub of an expired write can be evicted at
+ * once. Unless it has replaced something, the write would be new each time that it arrives, so gossip would pass it
+ * around forever, and repairs would never slow down. Any other expired write is relayed, to keep older values away.
+ */
+function isNews(replaced: StoredEntry | undefined, isKept: boolean): boolean {
+  return isKept || replaced !== undefined;
 }
 
 /**

@@ -26,7 +26,7 @@ import { addressOf } from './peers.ts';
 import type { SyncContent, SyncScope, SyncWishes } from './sync-content.ts';
 import { SyncWalk } from './sync-content.ts';
 import type { Selection } from './sync-selection.ts';
-import { coversLasting, select, summaryFor } from './sync-selection.ts';
+import { select, summaryFor } from './sync-selection.ts';
 import { PeerSyncs } from './sync-stats.ts';
 import { SyncStreams } from './sync-streams.ts';
 import { errorOfNotice, rateCheck, reportUnfinished, slowRateOf } from './unfinished-answers.ts';
@@ -90,8 +90,6 @@ interface Pending extends SyncContent {
 
 /** Requests and answers of bulk syncs. */
 export class BulkSync {
-  /** Set by the engine. Called when a peer has been sent all lasting entries of a network. */
-  onLastingSent: ((network: string, peer: string) => void) | null = null;
   /** Sync statistics per peer. */
   readonly peerSyncs: PeerSyncs = new PeerSyncs();
   /** The received messages that are being applied, by sender. */
@@ -368,14 +366,9 @@ export class BulkSync {
     });
   }
 
-  #send(content: SyncContent, ended: SyncDone): void {
+  #send(content: SyncContent, done: SyncDone): void {
     const state = this.#state;
     const { peer, isRequest = false, wantsOffer = false } = content;
-    const whole = coversLasting(state, content) ? content.networks : [];
-    const done: SyncDone = (error) => {
-      if (error === null) for (const network of whole) this.onLastingSent?.(network, peer);
-      ended(error);
-    };
     if (addressOf(state, peer) === undefined) {
       const error = new StateError('ERR_MEMBER_UNKNOWN', `cannot sync with ${peer}`, { peer });
       state.life.after(0, () => done(error));

@@ -4,7 +4,7 @@ import type { Uses } from '../../replica/context.ts';
 import type { Position } from '../../store/entry-pages.ts';
 import { comparePositions, countLeading } from '../../store/entry-pages.ts';
 import type { StoredEntry } from '../../store/entry.ts';
-import { isLasting, keyspacesFor } from '../../store/keyspaces.ts';
+import { isLasting } from '../../store/keyspaces.ts';
 import {
   boundsOf,
   hasChecksum,
@@ -98,13 +98,6 @@ export function select(state: Context, content: SyncContent): Selection {
     return isEqual ? [] : ofAll(keyspace);
   });
   return { lists: [...ownedLists, ...lastingLists], memories };
-}
-
-/** Whether a sync covers all lasting entries of its networks. */
-export function coversLasting({ store }: Context, content: SyncContent): boolean {
-  if (content.entries !== undefined || content.owners !== undefined) return false;
-  const lasting = content.networks.flatMap((network) => keyspacesFor(network, 'network'));
-  return lastingWriters(content, store.sizeOf(lasting)) === 'all';
 }
 
 /** Whose lasting entries a sync covers. @param count - how many this node holds */

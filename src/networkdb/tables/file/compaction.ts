@@ -14,7 +14,8 @@ import { NeededSize } from './needed-size.ts';
  * otherwise never finish one.
  *
  * A compaction also removes the networks that the node has forgotten. A worker may forget a network every second, and
- * rewriting a large file that often would cost too much. So the pause between such compactions grows with the file.
+ * rewriting a large file that often would cost too much. So the pause between such compactions grows with the file. One
+ * that fails is repeated after a further pause, and when the node stops, or the next start would have the network again.
  */
 
 /** The file may exceed twice the size of its entries by this much. */
@@ -27,6 +28,8 @@ const SMALL_BYTES = 1_048_576;
 
 /** The bytes that compactions for forgotten networks may write per millisecond, on average. */
 const FORGETTING_BYTES_PER_MS = 1_024;
+/** The further pause before such a compaction is repeated. Each failure raises a warning. */
+const FORGETTING_RETRY_MS = 60_000;
 
 /** What reading a file has shown. */
 export interface FileCondition {
@@ -46,7 +49,7 @@ export class Compaction {
   #outdatedBytes = 0;
   /**
    * `count` is how often the node has forgotten a network. `atBegin` is its value when the latest rewrite began, and
-   * `done` its value when the latest finished rewrite began.
+   * `done` its value when the latest rewrite began that is not to be repeated.
    */
   readonly #forgets = { count: 0, atBegin: 0, done: 0 };
   #forgetsFrom = -Infinity;
@@ -77,7 +80,9 @@ export class Compaction {
 
   /** Whether to compact now for a forgotten network. If so, the pause before the next time begins. */
   takeTurnToForget(now: number, isStopping: boolean): boolean {
-    if (!this.hasForgotten || (now < this.#forgetsFrom && !isStopping)) return false;
+    const isRetry = this.#forgets.count === this.#forgets.atBegin;
+    const from = this.#forgetsFrom + (isRetry ? FORGETTING_RETRY_MS : 0);
+    if (!this.hasForgotten || (now < from && !isStopping)) return false;
     this.#forgetsFrom = now + this.needed.bytes / FORGETTING_BYTES_PER_MS;
     return true;
   }
@@ -98,11 +103,15 @@ export class Compaction {
     this.#forgets.atBegin = this.#forgets.count;
   }
 
-  rewriteEnded(isDone: boolean): void {
-    if (isDone) this.#isRequested = false;
-    // Count the forgotten networks as removed even if the rewrite has failed. The failure is reported, but is not
-    // retried for their sake, because the next successful compaction leaves them out anyway.
+  rewriteSucceeded(): void {
+    this.#isRequested = false;
     this.#forgets.done = this.#forgets.atBegin;
+    this.#retriesAbove = this.#doubled(this.#file.bytes);
+  }
+
+  /** `isRepeated` says whether to try again for the networks that the rewrite was to remove. */
+  rewriteFailed({ isRepeated }: { readonly isRepeated: boolean }): void {
+    if (!isRepeated) this.#forgets.done = this.#forgets.atBegin;
     this.#retriesAbove = this.#doubled(this.#file.bytes);
   }
 

@@ -5,9 +5,13 @@ import { keyspacesFor } from '../../store/keyspaces.ts';
  * Replicas may share one file, as workers on a host or pods on a volume do. The one with the lock saves it. That saves
  * the entries of the others too, as long as the holder of the lock is a member of every network in which they have
  * lasting entries (those with `lifetime: 'network'`).
+ *
+ * When all replicas stop, the lock passes from one to the next in any order. A replica that was still on our networks
+ * when we stopped writing has our changes, and saves them. One that had left by then lacks the latest, so we wait for
+ * its lock and save them ourselves.
  */
 
-type Context = Uses<'attachments' | 'clock' | 'localName' | 'store'>;
+type Context = Uses<'attachments' | 'clock' | 'localName' | 'nodes' | 'store'>;
 
 /** How long a member needs to receive a change and to save it. */
 const SAVING_MS = 2_000;
@@ -16,6 +20,8 @@ const SAVING_MS = 2_000;
  * together need some time to find each other.
  */
 const MEETING_MS = 4_000;
+/** A process first creates the lock, and then writes its name into it. A busy one can need this long in between. */
+const NAMING_MS = 1_000;
 
 /** Tells a node without the lock whether the holder saves its entries. */
 export class Sharing {
@@ -23,14 +29,14 @@ export class Sharing {
   /** When each network last changed. A network is removed once the lock's holder has had time to save that change. */
   readonly #unsaved = new Map<string, number>();
   #unservedSince: number | null = null;
+  #namelessSince: number | null = null;
   /** The latest holder that was a member of our networks. */
   #saver: string | null = null;
+  /** Whether that one has gone from our networks but still has the lock. It may have crashed before it saved. */
   #isOrphaned = false;
-  /**
-   * Whether this node is leaving, and other members have confirmed that they hold its entries. It writes nothing
-   * afterwards, and other members see to it that their own later changes are saved.
-   */
-  #isHandedOver = false;
+  #isHeldByLeaver = false;
+  /** The members of each of our networks when this node had handed its entries over. Null until then. */
+  #lastMembers: readonly (readonly string[])[] | null = null;
 
   constructor(state: Context) {
     this.#state = state;
@@ -44,60 +50,84 @@ export class Sharing {
     return this.#state.clock.now() - (this.#unservedSince ?? Infinity) >= MEETING_MS;
   }
 
-  /**
-   * Whether the holder has gone from our networks but still has the lock, as after a crash. This node then cannot know
-   * which changes the holder has saved.
-   */
-  get isOrphaned(): boolean {
-    return this.#isOrphaned;
-  }
-
   /** Whether every change can be taken as saved, because the holder was in our networks for long enough after it. */
   get isSaved(): boolean {
     return !this.#isOrphaned && this.#unsaved.size === 0;
   }
 
+  /**
+   * Whether a stopping node should wait for the lock: it has changes to save, and the holder is a replica that has gone,
+   * so the lock will soon be free. A holder that has not written its name yet may be such a replica.
+   */
+  get isWorthWaiting(): boolean {
+    const isBeingNamed = this.#state.clock.now() - (this.#namelessSince ?? -Infinity) < NAMING_MS;
+    return !this.isSaved && (this.#namelessSince === null ? this.#isHeldByLeaver : isBeingNamed);
+  }
+
   changed(network: string): void {
-    if (!this.#isHandedOver) this.#unsaved.set(network, this.#state.clock.now());
+    if (this.#lastMembers === null) this.#unsaved.set(network, this.#state.clock.now());
   }
 
   /**
-   * Notes who has the lock.
-   *
-   * @param holder - null if the lock does not tell
-   * @param isHandedOver - whether the members have just confirmed that they hold our entries
+   * Notes that this node is leaving, and has handed its entries over. It writes nothing afterwards, and other members
+   * see to it that their own later changes are saved.
    */
-  found(holder: string | null, isHandedOver: boolean): void {
-    const now = this.#state.clock.now();
+  handedOver(): void {
+    this.#lastMembers = this.#networks().map((it) => this.#state.attachments.participants(it));
+  }
+
+  /** Notes who has the lock. @param holder - null if the lock does not tell */
+  found(holder: string | null): void {
+    const { attachments, clock } = this.#state;
+    const now = clock.now();
+    this.#namelessSince = holder === null ? (this.#namelessSince ?? now) : null;
     if (holder === null || !this.#serves(holder)) {
       this.#unservedSince ??= now;
-      this.#isOrphaned = holder !== null && holder === this.#saver;
+      if (holder === null) return;
+      this.#isOrphaned = holder === this.#saver;
+      this.#isHeldByLeaver = this.#isOrphaned || this.#hasLeft(holder);
       return;
     }
-    const { attachments } = this.#state;
     if (attachments.joinedNetworks().some((one) => attachments.isParticipant(one, holder)))
       this.#saver = holder;
-    this.#isOrphaned = false;
+    this.#isOrphaned = this.#isHeldByLeaver = false;
     this.#unservedSince = null;
-    this.#isHandedOver ||= isHandedOver;
     for (const [network, changedAt] of this.#unsaved) {
-      if (isHandedOver || now - changedAt >= SAVING_MS) this.#unsaved.delete(network);
+      if (this.#lastMembers !== null || now - changedAt >= SAVING_MS) this.#unsaved.delete(network);
     }
   }
 
   /** Notes that this node has the lock. */
   taken(): void {
-    this.#isOrphaned = false;
-    this.#unservedSince = null;
+    this.#isOrphaned = this.#isHeldByLeaver = false;
+    this.#unservedSince = this.#namelessSince = null;
     this.#unsaved.clear();
   }
 
-  #serves(holder: string): boolean {
-    const { attachments, localName, store } = this.#state;
+  /** The networks that the holder must be on. */
+  #networks(): string[] {
+    const { attachments, store } = this.#state;
     const kept = attachments
       .joinedNetworks()
       .filter((one) => store.sizeOf(keyspacesFor(one, 'network')) > 0);
-    const isOn = (network: string): boolean => attachments.isParticipant(network, holder);
-    return holder !== localName && kept.every(isOn) && [...this.#unsaved.keys()].every(isOn);
+    return [...kept, ...this.#unsaved.keys()];
+  }
+
+  #serves(holder: string): boolean {
+    const { attachments, localName } = this.#state;
+    if (holder === localName) return false;
+    return (
+      this.#lastMembers?.every((members) => members.includes(holder)) ??
+      this.#networks().every((network) => attachments.isParticipant(network, holder))
+    );
+  }
+
+  /** Whether the holder has left the cluster, or a network whose changes are unsaved. */
+  #hasLeft(holder: string): boolean {
+    const { attachments, nodes } = this.#state;
+    return (
+      nodes.get(holder)?.state === 'left' ||
+      [...this.#unsaved.keys()].some((it) => attachments.peer(holder, it)?.isLeaving === true)
+    );
   }
 }

@@ -48,6 +48,7 @@ type Context = Uses<
   | 'expiry'
   | 'versionVectors'
   | 'localName'
+  | 'nodes'
   | 'options'
   | 'replica'
   | 'store'
@@ -89,7 +90,7 @@ export class TablesFile {
   #isFlushing = false;
   #isCompacting = false;
   /**
-   * When a stopping node gives up waiting for a dead process's lock. It is set once, so that the node waits only once.
+   * When a stopping node gives up waiting for the lock. It is set once, so that the node waits only once.
    */
   #waitEndsAt: number | null = null;
   #pass: Promise<void> | null = null;
@@ -169,7 +170,7 @@ export class TablesFile {
   async flush(waiters: Waiters, wait: WaitOptions): Promise<void> {
     const waiter = waiters.create<undefined>('the tables file', wait);
     const before = this.#pass;
-    if (this.#obstacle === 'locked') this.#sharing.found(this.#file.holder, true);
+    this.#sharing.handedOver();
     this.#isFlushing = true;
     const pass = (async () => {
       await before;
@@ -226,18 +227,18 @@ export class TablesFile {
   }
 
   /**
-   * Runs a pass. If the lock's holder seems dead, retries until its lock expires, because no other process may be left
-   * to save the entries after this node has stopped.
+   * Runs a pass. If the lock's holder has left or seems dead, retries until the lock is free, because no other process
+   * may be left to save the entries after this node has stopped.
    */
   async #saveOrTakeOver(): Promise<Obstacle | null> {
     const { clock } = this.#state;
     for (;;) {
       const obstacle = await this.#save();
-      if (obstacle !== 'locked' || !this.#sharing.isOrphaned) return obstacle;
-      // Another replica may have taken over.
-      this.#sharing.found(this.#file.holder, false);
+      if (obstacle !== 'locked') return obstacle;
+      this.#sharing.found(this.#file.holder);
+      if (!this.#sharing.isWorthWaiting) return obstacle;
       if (clock.now() >= (this.#waitEndsAt ??= clock.now() + ORPHANED_MS)) return obstacle;
-      await sleep(clock, LOCKED_MS);
+      await sleep(clock, QUEUED_MS);
     }
   }
 
@@ -294,7 +295,7 @@ export class TablesFile {
   #passEnded(obstacle: Obstacle | null): void {
     const { warn } = this.#state;
     this.#report();
-    if (obstacle === 'locked') this.#sharing.found(this.#file.holder, false);
+    if (obstacle === 'locked') this.#sharing.found(this.#file.holder);
     const { isUnserved } = this.#sharing;
     if (isUnserved && !this.#hasWarnedOfLock)
       warn.tablesFileLocked(this.#file.path, this.#file.holder);
@@ -429,9 +430,11 @@ export class TablesFile {
     this.#isCompacting = true;
     await this.#rewrite(pace).catch(async (error: unknown) => {
       if (isOutOfSpace(error)) await this.#diskSpace.shrink(isWanted);
-      if (this.#file.bytes >= bytes)
-        this.#reports.push((warn) => warn.tablesFileNotCompacted(path, error as Error));
-      this.#compaction.rewriteEnded(false);
+      const hasShrunk = this.#file.bytes < bytes;
+      if (!hasShrunk)
+        this.#reports.push((warn) => warn.tablesFileNotCompacted(path, error as Error, forgets));
+      // Shrinking removes forgotten networks too. And a stop has two passes, which must not both wait for a failure.
+      this.#compaction.rewriteFailed({ isRepeated: !hasShrunk && !this.#isStopping });
     });
     this.#isCompacting = false;
   }
@@ -443,7 +446,7 @@ export class TablesFile {
     this.#isIncomplete = false;
     try {
       if (await this.#contents.rewrite(pace, () => this.#confirmLock()))
-        this.#compaction.rewriteEnded(true);
+        this.#compaction.rewriteSucceeded();
     } catch (error) {
       this.#isIncomplete ||= wasIncomplete;
       throw error;
@@ -463,5 +466,7 @@ const DELAY_MS = 500;
 const LOCKED_MS = 500;
 const RETRY_MS = 5_000;
 const FULL_MS = 60_000;
-/** How long a stopping node waits for the lock of a dead process. It is a little longer than such a lock lasts. */
+/** How often a stopping node tries the lock. Replicas that stop together may each need a turn. */
+const QUEUED_MS = 100;
+/** How long a stopping node waits for the lock. It is a little longer than the lock of a dead process lasts. */
 const ORPHANED_MS = 11_000;

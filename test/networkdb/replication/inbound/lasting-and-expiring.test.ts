@@ -145,6 +145,17 @@ test('a write that expired longer ago than the retention is neither stored nor r
   }
 });
 
+test('an expired write whose stub is evicted at once is neither accepted nor relayed', () => {
+  for (const network of [OWNED_EXPIRING, LASTING_EXPIRING]) {
+    const { self } = start();
+    receive(self, tableEvent({ network, key: 'fills', value: endingIn(-1_000) }));
+    receive(self, tableEvent({ network, time: 2, value: endingIn(-5_000) }));
+    const { counters, entries, queued } = self.engine.stats();
+    assert.deepEqual([entries, queued.relay, counters['tables.accepted']], [1, 1, 1]);
+    self.kill();
+  }
+});
+
 test('a peer whose repair brings a replaced value is sent the expired stub that has left the checksums', () => {
   const node = start();
   const { cluster, self } = node;

@@ -101,56 +101,127 @@ slow(
 );
 
 const ENTRIES = 1_500;
+const LOST = ['WARN_LASTING_LOST'];
+const WITH_FILE = { config: { tables: { file: '/tables' } } };
 
-/**
- * Lets the only ready member leave beside one that is still joining.
- *
- * @returns the entries that the warnings count, and those that the joiner ends up without
- */
-async function leaveBesideJoiner(
-  before: (world: World, leaver: Member) => Promise<unknown>,
-): Promise<{ reported: unknown[]; missing: number }> {
-  const { value } = await simulate({ seed: 1, network: { latencyMs: 5 } }, async (world) => {
+const losses = (...members: Member[]): string[] =>
+  members.flatMap(({ warnings }) => warnings.filter((code) => code === 'WARN_LASTING_LOST'));
+
+slow('a member that leaves beside a joiner sends it the lasting entries', async () => {
+  await simulate({ seed: 1, network: { latencyMs: 5 } }, async (world) => {
     const leaver = await memberOf(await world.spawn());
     const [next, busy] = [await world.spawn(), await world.spawn()];
-    const reported: unknown[] = [];
-    leaver.node.db.on('warning', ({ code, fields }) => {
-      if (code === 'WARN_LASTING_LOST') reported.push(fields['entries']);
-    });
     fill(leaver.lasting, ENTRIES);
     await world.sleep(3_000);
     // The join waits for this member, so the joiner does not become ready as soon as it has the tables.
     busy.pause(1_500);
     const joining = next.db.joinNetwork('prod');
     await world.until(() => leaver.network.peers().length === 2);
-    await before(world, leaver);
     assert.ok(leaver.network.isJoining(next.name));
     leaver.network.leave();
+    await leaver.node.db.stop();
     const settings = (await joining).table('settings', utf8(), { lifetime: 'network' });
-    await world.sleep(5_000);
-    return { reported, missing: ENTRIES - settings.size };
+    assert.deepEqual([settings.size, leaver.warnings], [ENTRIES, []]);
   });
-  return value;
+});
+
+test('the last members warn if they leave a network at once, also if they stop right after', async () => {
+  for (const [count, stops] of [
+    [2, false],
+    [5, true],
+  ] as const) {
+    await withMembers(count, async (world, members) => {
+      members[0].lasting.set('checkout', 'off');
+      await members[0].network.flush();
+      for (const { network } of members) network.leave();
+      if (stops) await Promise.all(members.map(({ node }) => node.db.stop()));
+      else await world.sleep(100);
+      assert.equal(losses(...members).length, count);
+    });
+  }
+});
+
+for (const [end, isFlushed] of [
+  ['leaves', false],
+  ['stops', true],
+] as const) {
+  test(`a leave is quiet if the only member with a file ${end} at the same moment`, async () => {
+    await simulate({ seed: 1 }, async (world) => {
+      const saver = await memberOf(await world.spawn(WITH_FILE));
+      const leaver = await memberOf(await world.spawn());
+      leaver.lasting.set('checkout', 'off');
+      await (isFlushed ? leaver.network.flush() : world.sleep(500));
+      leaver.network.leave();
+      if (end === 'leaves') saver.network.leave();
+      else await saver.node.db.stop();
+      await world.sleep(1_000);
+      assert.deepEqual(losses(saver, leaver), []);
+    });
+  });
 }
 
-slow(
-  'a member that leaves before a joiner has its lasting entries warns, although it has flushed',
-  async () => {
-    const { reported, missing } = await leaveBesideJoiner((_, { network }) => network.flush());
-    assert.ok(missing > 0);
-    assert.deepEqual(reported, [ENTRIES]);
-  },
-);
+test('a leave warns if the member with the file has left without its last write', async () => {
+  await simulate({ seed: 1 }, async (world) => {
+    const saver = await memberOf(await world.spawn(WITH_FILE));
+    const leaver = await memberOf(await world.spawn());
+    leaver.lasting.set('checkout', 'off');
+    for (const { network } of [leaver, saver]) network.leave();
+    await world.sleep(1_000);
+    assert.deepEqual(losses(leaver), LOST);
+  });
+});
 
-slow(
-  'a member that leaves beside a joiner is quiet if that has fetched or confirmed the entries',
-  async () => {
-    const ways: Parameters<typeof leaveBesideJoiner>[0][] = [
-      (world) => world.sleep(400),
-      (_, { network }) => network.flush({ members: 1 }),
-      (_, { network }) => network.flush({ members: 1, tables: ['settings'] }),
-    ];
-    for (const way of ways)
-      assert.deepEqual(await leaveBesideJoiner(way), { reported: [], missing: 0 });
-  },
-);
+slow('a stop after a leave waits for the last writes on a slow uplink', async () => {
+  const run: Parameters<typeof withMembers>[1] = async (world, [job, service]) => {
+    world.network.setBandwidth(job.node.host, 250_000);
+    fill(job.lasting, 1_000, 'x'.repeat(1_000));
+    job.network.leave();
+    await job.node.db.stop();
+    assert.deepEqual([service.lasting.size, losses(job)], [1_000, []]);
+  };
+  await withMembers(2, run, { compression: false });
+});
+
+test("a leave passes on what the member that stays has missed, also another writer's entry", async () => {
+  await withMembers(3, async (world, [leaver, heir, writer]) => {
+    world.partition([[heir.node]]);
+    writer.lasting.set('theirs', 'v');
+    await world.sleep(20);
+    writer.node.crash();
+    leaver.lasting.set('ours', 'v');
+    leaver.network.leave();
+    await world.sleep(2_000);
+    world.heal();
+    await leaver.node.db.stop();
+    assert.deepEqual([[...heir.lasting.keys()], losses(leaver)], [['ours', 'theirs'], []]);
+  });
+});
+
+test('a stop after a leave waits for a frozen member only with unconfirmed writes, and then warns', async () => {
+  for (const isFlushed of [true, false]) {
+    await withMembers(2, async (world, [leaver, frozen]) => {
+      leaver.lasting.set('checkout', 'off');
+      if (isFlushed) await leaver.network.flush();
+      await world.sleep(500);
+      frozen.node.pause(4_500);
+      leaver.network.leave();
+      const beganAt = world.now;
+      await leaver.node.db.stop().catch(() => undefined);
+      assert.deepEqual(
+        [losses(leaver), world.now - beganAt > 1_000],
+        [isFlushed ? [] : LOST, !isFlushed],
+      );
+    });
+  }
+});
+
+slow('a leave warns if the member that stays has no room for the entries', async () => {
+  await simulate({ seed: 1 }, async (world) => {
+    await memberOf(await world.spawn({ config: { limits: { maxEntries: 5 } } }));
+    const leaver = await memberOf(await world.spawn());
+    fill(leaver.lasting, 50);
+    leaver.network.leave();
+    await world.sleep(31_000);
+    assert.deepEqual(losses(leaver), LOST);
+  });
+});

@@ -6,7 +6,7 @@ import type { Network, NetworkDB, Table } from '../../../../src/index.ts';
 import { utf8 } from '../../../../src/index.ts';
 import { MemoryFiles, simulate } from '../../../../src/simulator/index.ts';
 import { slow } from '../../../support/slow.ts';
-import { memberOf, withMembers } from '../../replication/spread/outboxes/members.ts';
+import { memberOf } from '../../replication/spread/outboxes/members.ts';
 import { churn, Disk, PATH, saved, start, withNode } from './disk.ts';
 
 const NOTHING = { keys: [], seenCount: 0 };
@@ -51,6 +51,35 @@ test('a full volume loses a forgotten network too', async () => {
     await world.sleep(2_000);
     assert.deepEqual(saved(disk), { keys: ['kept'], seenCount: 1 });
   });
+});
+
+test('a rewrite that fails to remove a forgotten network is repeated after a minute', async () => {
+  await withNode(async ({ world, disk, network, save, warnings }) => {
+    await save('a');
+    disk.canReplace = false;
+    network.leave({ forget: true });
+    await world.sleep(50_000);
+    assert.equal(warnings.filter((it) => it.includes('still has a forgotten network')).length, 1);
+    disk.canReplace = true;
+    await world.sleep(12_000);
+    assert.deepEqual(saved(disk), NOTHING);
+  });
+});
+
+test('a stop repeats a rewrite that failed to remove a forgotten network, but only once', async () => {
+  for (const canReplace of [true, false]) {
+    await withNode(async ({ world, disk, db, network, save }) => {
+      await save('a');
+      disk.canReplace = false;
+      network.leave({ forget: true });
+      await world.sleep(2_000);
+      disk.canReplace = canReplace;
+      const before = disk.count('replace');
+      await db.stop();
+      const keys = canReplace ? [] : ['a'];
+      assert.deepEqual([saved(disk).keys, disk.count('replace') - before], [keys, 1]);
+    });
+  }
 });
 
 test('a rewrite during which a network is forgotten saves no serial numbers without their entries', async () => {
@@ -146,18 +175,6 @@ test('the warning at the limit names the networks that were left, and the cure',
 });
 
 // The tests below show faults that "Known defects" in `docs/reference/guarantees.md` lists.
-
-test('the last two members forget a network at once, and neither warns of the loss', async () => {
-  const run: Parameters<typeof withMembers>[1] = async (world, [a, b]) => {
-    a.lasting.set('checkout', 'off');
-    await a.network.flush();
-    for (const { network } of [a, b]) network.leave({ forget: true });
-    await world.sleep(10_000);
-    for (const { node } of [a, b]) await node.db.joinNetwork('prod');
-    assert.deepEqual([a.lasting.size, b.lasting.size, a.warnings, b.warnings], [0, 0, [], []]);
-  };
-  await withMembers(2, run, { tables: { file: PATH } });
-});
 
 test('a shared file loses a network that its saver forgets, and the replica that leaves it last does not warn', async () => {
   await simulate({ seed: 1 }, async (world) => {

@@ -4,36 +4,77 @@ import { test } from 'node:test';
 
 import { Sharing } from '../../../../src/networkdb/tables/file/sharing.ts';
 
-/** A node with lasting entries on one network, whose member `holder` had the lock and has gone. */
-function orphan(): { sharing: Sharing; members: Set<string> } {
-  const members = new Set(['holder']);
+/** A node with an unsaved change on one network, whose member `holder` has the lock. */
+function replica(): { sharing: Sharing; members: Set<string>; clock: { ms: number } } {
+  const members = new Set(['holder', 'second', 'third']);
+  const known = new Set(members);
+  const clock = { ms: 0, now: () => clock.ms };
   const state = {
     localName: 'self',
-    clock: { now: () => 0 },
+    clock,
     store: { sizeOf: () => 1 },
+    nodes: {
+      get: (name: string) =>
+        known.has(name) ? { state: members.has(name) ? 'active' : 'left' } : undefined,
+    },
     attachments: {
       joinedNetworks: () => ['n'],
+      participants: () => [...members],
       isParticipant: (_: string, name: string) => members.has(name),
+      peer: () => undefined,
     },
   };
   const sharing = new Sharing(state as unknown as ConstructorParameters<typeof Sharing>[0]);
-  sharing.found('holder', false);
+  sharing.found('holder');
   sharing.changed('n');
-  members.clear();
-  sharing.found('holder', false);
-  assert.deepEqual([sharing.isOrphaned, sharing.isSaved], [true, false]);
-  return { sharing, members };
+  return { sharing, members, clock };
 }
 
-test('a node stops waiting for the lock of a holder that has gone once another member saves its entries', () => {
-  const { sharing, members } = orphan();
-  members.add('heir');
-  sharing.found('heir', true);
-  assert.deepEqual([sharing.isOrphaned, sharing.isSaved], [false, true]);
+/** The same node as it stops, after `holder` and `second` have left. */
+function stopping(): ReturnType<typeof replica> {
+  const started = replica();
+  for (const name of ['holder', 'second']) started.members.delete(name);
+  started.sharing.handedOver();
+  return started;
+}
+
+function verdict(sharing: Sharing, holder: string | null): 'waits' | 'saved' | 'warns' {
+  sharing.found(holder);
+  if (sharing.isWorthWaiting) return 'waits';
+  return sharing.isSaved ? 'saved' : 'warns';
+}
+
+test('a stopping node waits for the lock of each replica that left before it, but not of a stranger', () => {
+  const { sharing } = stopping();
+  assert.deepEqual(
+    ['holder', 'second', 'stranger'].map((name) => verdict(sharing, name)),
+    ['waits', 'waits', 'warns'],
+  );
+});
+
+test('a replica that was there when a node stopped writing saves its entries, even if it has left since', () => {
+  const { sharing, members } = stopping();
+  assert.equal(verdict(sharing, 'holder'), 'waits');
+  members.clear();
+  assert.equal(verdict(sharing, 'third'), 'saved');
+});
+
+test('a replica that has joined since a node stopped writing does not save its entries', () => {
+  const { sharing, members } = stopping();
+  members.add('newcomer');
+  assert.equal(verdict(sharing, 'newcomer'), 'warns');
+});
+
+test('a stopping node gives a new holder a second to write its name into the lock', () => {
+  const { sharing, clock } = stopping();
+  assert.equal(verdict(sharing, null), 'waits');
+  clock.ms += 1_000;
+  assert.equal(verdict(sharing, null), 'warns');
 });
 
 test('a node that takes the lock itself no longer depends on the former holder', () => {
-  const { sharing } = orphan();
+  const { sharing } = stopping();
+  sharing.found('holder');
   sharing.taken();
-  assert.deepEqual([sharing.isOrphaned, sharing.isSaved], [false, true]);
+  assert.deepEqual([sharing.isWorthWaiting, sharing.isSaved], [false, true]);
 });

@@ -8,6 +8,7 @@ import type { Clock, FileStore } from '../../../../src/runtime/index.ts';
 import { TransportError } from '../../../../src/runtime/index.ts';
 import type { SimNode, World } from '../../../../src/simulator/index.ts';
 import { MemoryFiles, simulate } from '../../../../src/simulator/index.ts';
+import { SlowDisk } from '../../../../testkit/slow-disk.ts';
 import { slow } from '../../../support/slow.ts';
 
 const PATH = '/data/tables';
@@ -249,5 +250,45 @@ test('a replica that shares a file stops without a warning while the others keep
     await world.sleep(100);
     await leaver.node.db.stop();
     assert.deepEqual(leaver.warnings, []);
+  });
+});
+
+test('the last replica waits for the lock of one that has left, and saves its flushed writes', async () => {
+  await simulate({ nodes: 0 }, async (world) => {
+    const files = new SlowDisk(500);
+    const replicas: Started[] = [];
+    while (replicas.length < 3) replicas.push(await start(world, files, 'prod'));
+    await world.sleep(1_000);
+    const [holder, second, last] = replicas as [Started, Started, Started];
+    holder.table.set('first', 'v');
+    await world.sleep(100);
+    await holder.node.db.stop();
+    const stopped = second.node.db.stop();
+    await world.sleep(100);
+    assert.equal(files.holder, second.node.name);
+    last.table.set('last', 'v');
+    await last.node.db.network('prod')?.flush();
+    await Promise.all([stopped, last.node.db.stop()]);
+    assert.match(files.get(PATH) ?? '', /"last"/);
+    assert.deepEqual([second.warnings, last.warnings], [[], []]);
+  });
+});
+
+test('replicas that write, leave the network and stop together all reach the shared file', async () => {
+  await simulate({ nodes: 0 }, async (world) => {
+    const files = new MemoryFiles();
+    const replicas: Started[] = [];
+    while (replicas.length < 3) replicas.push(await start(world, files, 'prod'));
+    await world.sleep(2_000);
+    for (const { node, table } of replicas) {
+      table.set(node.name, 'v');
+      node.db.network('prod')?.leave();
+    }
+    await Promise.all(replicas.map(({ node }) => node.db.stop()));
+    assert.deepEqual(
+      replicas.flatMap(({ warnings }) => warnings),
+      [],
+    );
+    assert.equal((await start(world, files)).table.size, 3);
   });
 });

@@ -58,12 +58,24 @@ export class ClusterGossip {
     return this.#events.length;
   }
 
-  /** Tells the cluster that we joined or left a network. */
-  announceNetwork(kind: 'join' | 'leave', network: string, time: number): void {
+  /** Tells the cluster that we joined or left a network. @param keptChecksum - see `NetworkEvent` */
+  announceNetwork(
+    kind: 'join' | 'leave',
+    network: string,
+    time: number,
+    keptChecksum?: Uint8Array,
+  ): void {
     const { attachments, joinPackets, localName, pacer, random } = this.#state;
     const own = attachments.joined(network);
     const standing = own && asSent(own, this.#state.clock.now());
-    const inner = encodeNetworkEvent({ ...standing, kind, time, node: localName, network });
+    const inner = encodeNetworkEvent({
+      ...standing,
+      kind,
+      time,
+      node: localName,
+      network,
+      keptChecksum,
+    });
     this.relayNetworkEvent(network, localName, inner);
     // Also notify the members directly, because gossip takes a tick or two to reach a few dozen. Until then,
     // they keep showing our entries after a leave, and buffer or reject our writes after a join.
@@ -83,8 +95,9 @@ export class ClusterGossip {
 
   /** Tells the cluster that we joined or are leaving. Calls `finished` after the last transmission. */
   announceNode(kind: 'join' | 'leave', time: number, finished?: () => void): void {
-    const { attachments, localName, membership, random } = this.#state;
-    const inner = encodeNodeEvent({ kind, time, node: localName });
+    const { attachments, localName, membership, options, random } = this.#state;
+    const keepsTables = kind === 'leave' && options.file !== null;
+    const inner = encodeNodeEvent({ kind, time, node: localName, keepsTables });
     this.relayNodeEvent(inner, finished);
     if (kind === 'join') return;
     // Also tell the members directly, so that they stop sending calls and messages while this node can still take the

@@ -1,4 +1,4 @@
-import type { WriteAck, Recipients, WritesKind } from '../../../../codec/index.ts';
+import type { LaneId, WriteAck, Recipients, WritesKind } from '../../../../codec/index.ts';
 import { encodeWritesItem, LANE, laneId, NO_BYTES, WRITES_KIND } from '../../../../codec/index.ts';
 import { PendingMap } from '../../../../runtime/index.ts';
 import type { Links } from '../../../links/links.ts';
@@ -84,6 +84,11 @@ const PROMPT_BYTES = 32_768;
 
 /** Large writes have a lane of their own. Its name is this prefix, followed by the name of the usual lane. */
 const LARGE = 'L';
+
+/** Whether a lane is one of `Outbox.ask`. */
+export function carriesQuestions({ kind, name }: LaneId): boolean {
+  return kind === LANE.writes && name.startsWith('?');
+}
 
 /** The lanes to one member on one network. */
 export class Outbox implements LaneOwner {

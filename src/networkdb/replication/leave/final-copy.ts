@@ -1,0 +1,147 @@
+import type { WriteAck, WritesKind } from '../../../codec/index.ts';
+import {
+  encodeTableEventMessage,
+  equalBytes,
+  MAX_ITEM_EVENTS,
+  WRITES_KIND,
+} from '../../../codec/index.ts';
+import type { Uses } from '../../replica/context.ts';
+import { eventOf, messageOf } from '../../replica/write.ts';
+import type { StoredEntry } from '../../store/entry.ts';
+import { isLasting, keyspacesFor } from '../../store/keyspaces.ts';
+import { checksumFor } from '../flush/reconcile.ts';
+import type { SnapshotRange } from '../flush/reconcile-ranges.ts';
+import { encodeRanges, narrow, rangesOf } from '../flush/reconcile-ranges.ts';
+import type { Outbox } from '../spread/outboxes/outbox.ts';
+import type { OnAck } from '../spread/outboxes/table-lane.ts';
+import { countSent } from '../spread/outboxes/table-lane.ts';
+
+/*
+ * A node that leaves a network drops its lasting entries at once, and only then learns whether a member holds them. So
+ * it takes a snapshot first. It asks the questions of a hand-over (`flush/reconcile.ts`) about that snapshot, and sends
+ * the entries of the ranges that differ. A hand-over itself reads the store, so every member would now pass it.
+ */
+
+/** The shared state that a final copy uses. */
+export type CopyContext = Uses<
+  'countdown' | 'counters' | 'life' | 'localName' | 'options' | 'pacer' | 'slices' | 'store'
+>;
+
+/**
+ * How an offer ended. A member refuses if it has left the network, is leaving the cluster, or has no room. If the link
+ * has failed, the result is unknown, and the offer can be repeated.
+ */
+export type Reply = 'holds' | 'refuses' | 'unknown';
+
+const BATCH_RANGES = 1_024;
+const BATCH_BYTES = 262_144;
+
+/** Returns the checksum of a network's lasting entries. */
+export function lastingChecksum(state: Uses<'store'>, network: string): Uint8Array {
+  return checksumFor(state, network, WRITES_KIND.checksumOfLasting);
+}
+
+/** The lasting entries of a network as they were when this node left it. */
+export class FinalCopy {
+  readonly #state: CopyContext;
+  readonly #checksum: Uint8Array;
+  readonly #ranges: readonly SnapshotRange[];
+
+  /** Takes the snapshot. */
+  constructor(state: CopyContext, network: string) {
+    this.#state = state;
+    this.#checksum = lastingChecksum(state, network);
+    this.#ranges = keyspacesFor(network, 'network')
+      .flatMap((keyspace) => state.store.groupsOf(keyspace))
+      .flatMap(rangesOf);
+  }
+
+  hasChecksum(checksum: Uint8Array): boolean {
+    return equalBytes(checksum, this.#checksum);
+  }
+
+  /**
+   * Makes sure that a member holds the copy. Never rejects.
+   *
+   * @param goesOn - called after each answer of the member. If it returns false, the offer ends as `unknown`
+   */
+  async offer(outbox: Outbox, goesOn: () => boolean): Promise<Reply> {
+    const exchange = new Exchange(outbox, goesOn);
+    // Let the queued writes arrive first, so that they are not sent twice.
+    const lanes = [...outbox.lanes.values()].filter(
+      (lane) => isLasting(lane.kind.keyspace) && lane.needsBarrier,
+    );
+    if (lanes.length > 0)
+      await Promise.all(
+        lanes.map((lane) => exchange.require((it) => outbox.sendBarrier(lane, it))),
+      );
+    if ((await exchange.ask(WRITES_KIND.checksumOfLasting, this.#checksum)).length > 0) {
+      // Everything differs for a member that has left the network, so rule that out before the search.
+      await exchange.require((onAck) => outbox.ping(onAck));
+      await this.#send(exchange, await this.#differing(exchange));
+    }
+    return exchange.failure ?? 'holds';
+  }
+
+  async #differing(exchange: Exchange): Promise<StoredEntry[]> {
+    const { localName, slices } = this.#state;
+    const found = { ranges: [...this.#ranges], entries: [] };
+    while (found.ranges.length > 0 && exchange.failure === null) {
+      const asked = found.ranges.splice(-BATCH_RANGES);
+      const lacking = await exchange.ask(WRITES_KIND.ranges, encodeRanges(localName, asked));
+      const differing = lacking.flatMap((position) => asked[position] ?? []);
+      const steps = narrow(differing, () => true, found);
+      await new Promise<void>((done) => slices.start(steps, done));
+    }
+    return found.entries;
+  }
+
+  async #send(exchange: Exchange, entries: StoredEntry[]): Promise<void> {
+    const state = this.#state;
+    while (entries.length > 0 && exchange.failure === null) {
+      if (state.options.pacesLinks && !state.pacer.hasCredit())
+        await new Promise<void>((done) => state.life.after(state.pacer.msUntilCredit(), done));
+      const batch: { readonly message: Uint8Array }[] = [];
+      let bytes = 0;
+      while (entries.length > 0 && bytes < BATCH_BYTES && batch.length < MAX_ITEM_EVENTS) {
+        const message = encodeTableEventMessage(eventOf(state, entries.pop() as StoredEntry));
+        bytes += message.length;
+        batch.push({ message });
+      }
+      const body = messageOf(batch);
+      countSent(state, batch.length, body.length);
+      if ((await exchange.ask(WRITES_KIND.direct, body)).length > 0) exchange.failure = 'refuses';
+    }
+  }
+}
+
+/** The questions of one offer. After a failure it sends no more, and each finds nothing lacking. */
+class Exchange {
+  failure: Exclude<Reply, 'holds'> | null = null;
+  readonly #outbox: Outbox;
+  readonly #goesOn: () => boolean;
+
+  constructor(outbox: Outbox, goesOn: () => boolean) {
+    this.#outbox = outbox;
+    this.#goesOn = goesOn;
+  }
+
+  /** @returns the positions of what the member lacks */
+  async ask(kind: WritesKind, body: Uint8Array): Promise<readonly number[]> {
+    return this.#answerTo((onAck) => this.#outbox.ask('', kind, body, onAck));
+  }
+
+  /** Sends an empty question, of which only a member that has left the network lacks anything. */
+  async require(send: (onAck: OnAck) => void): Promise<void> {
+    if ((await this.#answerTo(send)).length > 0) this.failure = 'refuses';
+  }
+
+  async #answerTo(send: (onAck: OnAck) => void): Promise<readonly number[]> {
+    if (this.failure !== null) return [];
+    const ack = await new Promise<WriteAck | null>(send);
+    if (ack === null || !this.#goesOn()) this.failure ??= 'unknown';
+    else if (ack.isLeaving) this.failure = 'refuses';
+    else return ack.lacking;
+    return [];
+  }
+}

@@ -1,0 +1,138 @@
+import type { Timer } from '../../../runtime/index.ts';
+import { checksRanges } from '../../older/index.ts';
+import type { Uses } from '../../replica/context.ts';
+import { inTurn } from '../flush/hand-over-order.ts';
+import type { Outboxes } from '../spread/outboxes/outboxes.ts';
+import { othersOn } from '../sync/peers.ts';
+import type { CopyContext } from './final-copy.ts';
+import { FinalCopy } from './final-copy.ts';
+
+/*
+ * After this node has left a network, it offers its lasting entries (`final-copy.ts`) to the members until one holds
+ * them. Any answer comes after this node has left. So of several members that leave together, the last one gets only
+ * refusals, and knows that the entries are lost.
+ */
+
+/** The shared state that a search uses. */
+export type SearchContext = CopyContext & Uses<'attachments' | 'clock' | 'nodes'>;
+
+/** One more member is asked at this interval, while none of those that were asked has answered. */
+const WIDEN_MS = 250;
+/** The membership layer can report the last member's stop just before the leave arrives that says what it keeps. */
+const LAST_WORD_MS = 50;
+
+/** Whether a member's release can answer an offer. */
+export function takesOffers(state: SearchContext, outboxes: Outboxes, member: string): boolean {
+  return outboxes.links.supports(member) && checksRanges(state, member);
+}
+
+/** Looks for a member that stays on a network, and holds the entries with which this node left it. */
+export class HeirSearch {
+  readonly network: string;
+  /** Resolves when the search has ended, with whether the entries live on. */
+  readonly ended: Promise<boolean>;
+  readonly #state: SearchContext;
+  readonly #outboxes: Outboxes;
+  readonly #copy: FinalCopy;
+  readonly #informed: ReadonlySet<string>;
+  readonly #endsAt: number;
+  readonly #asked = new Map<string, 'silent' | 'answering' | 'refuses'>();
+  #onEnd: ((isHeld: boolean) => void) | null = null;
+  #timer: Timer | null = null;
+
+  /**
+   * Call this while the store still has the entries.
+   *
+   * @param informed - the ready members that have confirmed all lasting writes of this node
+   */
+  constructor(
+    state: SearchContext,
+    outboxes: Outboxes,
+    network: string,
+    informed: ReadonlySet<string>,
+  ) {
+    this.network = network;
+    this.#state = state;
+    this.#outboxes = outboxes;
+    this.#copy = new FinalCopy(state, network);
+    this.#informed = informed;
+    this.#endsAt = state.clock.now() + state.options.bulkSyncTimeoutMs;
+    this.ended = new Promise((resolve) => (this.#onEnd = resolve));
+    this.#round();
+  }
+
+  /** Whether a member had all entries when this node left, and has shown no sign of leaving too. */
+  get hasLikelyHeir(): boolean {
+    return this.#members().some(
+      (it) => this.#informed.has(it) && this.#asked.get(it) !== 'refuses',
+    );
+  }
+
+  /**
+   * Call this when a member has left too, but keeps the entries in its tables file.
+   *
+   * @param checksum - that of its entries, if it has sent one
+   */
+  copyKept(member: string, checksum: Uint8Array | null): void {
+    if (this.#informed.has(member) || (checksum !== null && this.#copy.hasChecksum(checksum)))
+      this.#end(true);
+  }
+
+  /**
+   * Call this when the network's members have changed. A member that has refused is awaited until it has gone, because
+   * its leave may say that it keeps a copy.
+   */
+  membersChanged(): void {
+    if (this.#onEnd === null || this.#members().length > 0) return;
+    this.#timer?.cancel();
+    this.#timer = this.#state.life.after(LAST_WORD_MS, () => {
+      if (this.#members().length === 0) this.#end(false);
+      else this.#round();
+    });
+  }
+
+  /** Ends the search with what is known so far. */
+  giveUp(): void {
+    this.#end(this.hasLikelyHeir);
+  }
+
+  #round(): void {
+    if (this.#state.clock.now() >= this.#endsAt) return this.giveUp();
+    this.#timer = this.#state.life.after(WIDEN_MS, () => this.#round());
+    this.#askNext();
+  }
+
+  #askNext(): void {
+    const { attachments, localName } = this.#state;
+    const members = inTurn(localName, this.#members());
+    if (members.some((name) => this.#asked.get(name) === 'answering')) return;
+    const open = members.filter((it) => !this.#asked.has(it) && this.#outboxes.links.isUsable(it));
+    const member = open.find((name) => attachments.isReady(this.network, name)) ?? open[0];
+    if (member !== undefined) void this.#offerTo(member);
+  }
+
+  async #offerTo(member: string): Promise<void> {
+    this.#asked.set(member, 'silent');
+    const reply = await this.#copy.offer(this.#outboxes.of(this.network, member), () => {
+      this.#asked.set(member, 'answering');
+      return this.#onEnd !== null;
+    });
+    if (reply === 'holds') this.#end(true);
+    else if (reply === 'unknown') this.#asked.delete(member);
+    else if (this.#onEnd !== null) {
+      this.#asked.set(member, 'refuses');
+      this.#askNext();
+    }
+  }
+
+  #members(): string[] {
+    const state = this.#state;
+    return othersOn(state, this.network).filter((it) => takesOffers(state, this.#outboxes, it));
+  }
+
+  #end(isHeld: boolean): void {
+    this.#timer?.cancel();
+    this.#onEnd?.(isHeld);
+    this.#onEnd = null;
+  }
+}
