@@ -117,10 +117,11 @@ async function inspectOf(
   if (release < '0.3') return (db) => withKeyspaces(inspectorOfHooks(db), 'network');
   const path = release === '0.3' ? 'networkdb/inspector.js' : 'networkdb/node/inspector.js';
   const { inspect } = await loadRelease<typeof Inspectors>(release, path);
+  if (release >= '1.4') return inspect;
   return (db) => withKeyspaces(inspect(db), release === '0.3' ? 'network' : 'space');
 }
 
-/** The stores of earlier releases say `oldName` where today's says `keyspace`. */
+/** The stores of releases before 1.4 say `oldName` where today's says `keyspace`. */
 function withKeyspaces(inspector: Inspector, oldName: 'network' | 'space'): Inspector {
   const addKeyspace = (holder: object): void => {
     if ('keyspace' in holder) return;
