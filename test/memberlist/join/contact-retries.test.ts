@@ -46,6 +46,7 @@ test('a frozen seed costs one timeout, also if the joiner stalls briefly, and is
     const { cluster, seed, joiner } = await pair(profile);
     seed.runtime.pause(60_000);
     const joining = joiner.member.join([seed.host]);
+    cluster.runFor(20);
     if (stallMs > 0) joiner.runtime.pause(stallMs);
     await assert.rejects(cluster.settle(joining), /the exchange with \S+ timed out$/);
     assert.equal(retriesOf(joiner), 0);
