@@ -154,7 +154,7 @@ slow(
       [],
     );
     await interrupt(backends[2]);
-    assert.equal(await ask('GET'), 'no instance');
+    assert.equal(await ask('GET'), 'no instance answered');
     await interrupt(gateway);
   },
 );

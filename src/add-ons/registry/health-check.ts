@@ -4,8 +4,8 @@ import { inContext, isThenable, rule, Validator } from '../../runtime/index.ts';
 /** Options of `Registry.register`. */
 export interface RegisterOptions {
   /**
-   * The instance is left out while this throws, rejects, takes longer than `timeoutMs`, or gives `false` or a response
-   * whose `ok` is false. Any other result passes. The signal aborts when the time is up.
+   * The instance is left out while this throws, rejects, takes longer than `timeoutMs`, or gives `false` or an HTTP
+   * response with an error status, from `fetch` or `node:http`. Any other result passes. The signal aborts when the time is up.
    *
    * @defaultValue the instance is always healthy
    */
@@ -63,15 +63,15 @@ export function readCheckOptions(options: RegisterOptions): CheckSettings {
 export class HealthCheck {
   health: Health = 'checking';
   readonly #clock: Clock;
-  readonly #onResult: (error: unknown) => void;
+  readonly #onResult: (hasChanged: boolean, error: unknown) => void;
   #settings: CheckSettings | null = null;
   /** The running check. Its result counts only while it is still here. */
   #running: AbortController | null = null;
   #startedAt = -Infinity;
   #timer: Timer | null = null;
 
-  /** @param onResult - called after each check, with what it threw */
-  constructor(clock: Clock, onResult: (error: unknown) => void) {
+  /** @param onResult - called after each check, with whether `health` has changed, and what the check threw */
+  constructor(clock: Clock, onResult: (hasChanged: boolean, error: unknown) => void) {
     this.#clock = clock;
     this.#onResult = onResult;
   }
@@ -134,13 +134,15 @@ export class HealthCheck {
   #end(run: AbortController, health: Health, error?: unknown): void {
     if (this.#running !== run) return;
     this.#running = null;
+    const hasChanged = this.health !== health;
     this.health = health;
     this.#runWhenDue();
-    this.#onResult(error);
+    this.#onResult(hasChanged, error);
   }
 }
 
 function healthOf(result: unknown): Health {
-  const isFailure = result === false || (result as { ok?: unknown } | null)?.ok === false;
+  const { ok, statusCode } = Object(result) as { ok?: unknown; statusCode?: unknown };
+  const isFailure = result === false || ok === false || Number(statusCode) >= 400;
   return isFailure ? 'check failed' : 'healthy';
 }

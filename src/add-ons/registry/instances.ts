@@ -7,7 +7,7 @@ export interface Instance {
   readonly bytes: Uint8Array;
 }
 
-/** Operators are told of at most this many suspects, and as many failed members. */
+/** Operators are told of at most this many other members' instances in each state. */
 export const MAX_REPORTED = 10;
 
 interface Known {

@@ -49,8 +49,8 @@ export class Registration {
 
   constructor(host: RegistrationHost) {
     this.#host = host;
-    this.#check = new HealthCheck(host.node.clock, (error) => {
-      this.#warnOfCheck(error);
+    this.#check = new HealthCheck(host.node.clock, (hasChanged, error) => {
+      this.#warnOfCheck(hasChanged, error);
       this.review();
     });
   }
@@ -167,12 +167,14 @@ export class Registration {
     }
   }
 
-  /** A check that gives `false` has done its job. One that throws or hangs may have a bug, so its author must see it. */
-  #warnOfCheck(error: unknown): void {
+  /** A check that gives `false` has done its job, so it is only logged. One that throws or hangs may have a bug, so its author must see it. */
+  #warnOfCheck(hasChanged: boolean, error: unknown): void {
     const { name, node } = this.#host;
     const { health } = this.#check;
-    if (health !== 'check threw' && health !== 'check timed out') return;
+    if (health === 'healthy') return;
     const text = `registry: this instance of ${name} is left out, because its ${health}`;
-    node.warnOfUsage(text, { service: name, ...(health === 'check threw' && { error }) }, true);
+    if (health !== 'check failed')
+      node.warnOfUsage(text, { service: name, ...(health === 'check threw' && { error }) }, true);
+    else if (hasChanged) node.logger.warn({ service: name }, text);
   }
 }

@@ -18,22 +18,33 @@ interface Reported {
 
 /**
  * The rows for the operators' tools: the service as this member sees it, its own instance, and the instances whose
- * members are down and so cannot report themselves.
+ * members may be unable to report themselves.
  */
 export function* reportsOf(service: Reported): Generator<AddOnReport> {
   const { instances, isRead, node, registration } = service;
   const about = { network: service.network.name, service: service.name };
-  const suspects = instances.members('down');
-  const [listed, kept] = [instances.listed.length, instances.members('hidden').length];
-  yield { kind: 'service', ...about, isRead, listed, kept, suspect: suspects.length };
+  const others = {
+    kept: instances.members('hidden'),
+    suspect: instances.members('down'),
+    failed: [...instances.failed],
+  };
+  const [kept, suspect] = [others.kept.length, others.suspect.length];
+  yield {
+    kind: 'service',
+    ...about,
+    isRead,
+    listed: instances.listed.length - kept,
+    kept,
+    suspect,
+  };
   if (service.registrant !== null) {
     const { state, value } = registration;
     yield { kind: 'instance', ...about, member: node.name, state, value: value && textOf(value) };
   }
-  for (const member of suspects.slice(0, MAX_REPORTED))
-    yield { kind: 'instance', ...about, member, state: 'suspect' };
-  for (const member of instances.failed)
-    yield { kind: 'instance', ...about, member, state: 'failed' };
+  for (const [state, members] of Object.entries(others)) {
+    for (const member of members.slice(0, MAX_REPORTED))
+      yield { kind: 'instance', ...about, member, state };
+  }
 }
 
 function textOf(value: Uint8Array): string {

@@ -2,6 +2,7 @@ import type { Timer } from '../../runtime/index.ts';
 import { sample } from '../../runtime/index.ts';
 import type { Uses } from '../replica/context.ts';
 import { distanceMs } from '../replica/peers/distance.ts';
+import { isSuspectedHere } from '../replica/peers/membership.ts';
 import type { NodeRecord } from '../replica/peers/nodes.ts';
 import type { ReturningOwners } from '../replication/returning-owners.ts';
 
@@ -25,7 +26,7 @@ type Context = Uses<'life' | 'localName' | 'membership' | 'nodes' | 'random'>;
 export interface FollowedMember {
   /**
    * - `down`: the member is a suspect or has failed, and this node is not to blame: the member's port is closed, or it
-   *   does not answer while another member does.
+   *   does not answer while another member does. A member that is a suspect when `follow()` is called is down too.
    * - `hidden`: it counts as failed, or has only just returned, so its entries are hidden. But it may be running,
    *   because it answers, or no other member does.
    * - `known`: the tables show what this node knows of it. That is nothing if it has left.
@@ -76,6 +77,9 @@ export class FollowedMembers {
       told: 'known',
       listeners: new Set(),
     };
+    // The benefit of the doubt keeps what works. A member that is already a suspect has shown this caller nothing yet.
+    if (!this.#followed.has(member) && isSuspectedHere(this.#state.membership, member))
+      this.#beginDoubt(member).isDown = true;
     this.#followed.set(member, followed);
     followed.listeners.add(listener);
     const judge = (): FollowedMember['state'] =>
@@ -102,12 +106,17 @@ export class FollowedMembers {
       this.#doubts.delete(member);
       return (followed.state = 'known');
     }
-    this.#hasNewDoubt ||= !this.#doubts.has(member);
-    const doubt = this.#doubts.get(member) ?? { isDown: false };
-    this.#doubts.set(member, doubt);
+    const doubt = this.#doubts.get(member) ?? this.#beginDoubt(member);
     doubt.isDown ||= reason === 'refused' || reason === 'closed';
     if (doubt.isDown) return (followed.state = 'down');
     return (followed.state = isHidden ? 'hidden' : 'known');
+  }
+
+  #beginDoubt(member: string): { isDown: boolean } {
+    const doubt = { isDown: false };
+    this.#doubts.set(member, doubt);
+    this.#hasNewDoubt = true;
+    return doubt;
   }
 
   #reviewSoon(member: string): void {

@@ -1,45 +1,37 @@
 import type { Status } from '../survey/index.ts';
-import { groupBy } from '../survey/index.ts';
 import type { Metric } from './metric.ts';
 
 /** The most services that get series. */
 const MAX_SERVICES = 100;
 
-/** The metrics of `networkdb/registry`. Services of one name on several networks are added up. */
+/** The metrics of `networkdb/registry`. */
 export function registryMetrics(
   { instances, services }: Pick<Status, 'instances' | 'services'>,
   localName: string,
 ): Metric[] {
-  const named = [...groupBy(services, ({ service }) => service)].slice(0, MAX_SERVICES);
-  const own = groupBy(
-    instances.filter(({ member }) => member === localName),
-    ({ service }) => service,
-  );
-  const labelNames = ['service', 'state'];
+  const labelNames = ['network', 'service', 'state'];
+  const own = instances.filter(({ member }) => member === localName);
   return [
     {
       name: 'networkdb_registry_instances',
-      help: 'Instances that this node lists, keeps listed although their members count as failed, or leaves out as suspect.',
+      help: 'Instances that this node lists, keeps using although their members count as failed, or leaves out as suspect.',
       type: 'gauge',
       labelNames,
-      samples: named.flatMap(([service, reports]) =>
+      samples: services.slice(0, MAX_SERVICES).flatMap(({ network, service, ...counts }) =>
         (['listed', 'kept', 'suspect'] as const).map((state) => ({
-          labels: { service, state },
-          value: reports.reduce((sum, report) => sum + report[state], 0),
+          labels: { network, service, state },
+          value: counts[state],
         })),
       ),
     },
     {
       name: 'networkdb_registry_own_instances',
-      help: "This node's own instances, by whether they are listed or why they are left out.",
+      help: "1 for each of this node's own instances. The state says that it is listed, or why it is left out.",
       type: 'gauge',
       labelNames,
-      samples: named.flatMap(([service]) =>
-        [...groupBy(own.get(service) ?? [], ({ state }) => state)].map(([state, { length }]) => ({
-          labels: { service, state },
-          value: length,
-        })),
-      ),
+      samples: own
+        .slice(0, MAX_SERVICES)
+        .map(({ network, service, state }) => ({ labels: { network, service, state }, value: 1 })),
     },
   ];
 }

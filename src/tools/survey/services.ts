@@ -8,7 +8,7 @@ export interface ServiceInstance {
   readonly service: string;
   /** Null in the row of a service that members read, and that has no instance. */
   readonly member: string | null;
-  /** `listed`, `no instance`, or the reason why it is left out. */
+  /** `listed`, `kept`, `no instance`, or the reason why it is left out. */
   readonly state: string;
   /** The start of its value. Null if its member has not answered. */
   readonly value: string | null;
@@ -24,12 +24,12 @@ export function isSick({ state }: ServiceInstance): boolean {
 
 /** Whether a row shows a fault, rather than a step of a start or a stop. */
 export function isFaulty(instance: ServiceInstance): boolean {
-  return isSick(instance) || ['suspect', 'failed', 'no instance'].includes(instance.state);
+  return isSick(instance) || ['kept', 'suspect', 'failed', 'no instance'].includes(instance.state);
 }
 
 /**
  * The instances of all services, by network, service and member. A member reports its own instance, and the readers
- * report those of members that are down.
+ * report those of members that they cannot reach.
  */
 export function instancesOf(survey: Survey): readonly ServiceInstance[] {
   const members = answeredOf(survey);

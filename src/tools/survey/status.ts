@@ -82,12 +82,12 @@ interface ServiceReport {
   /** Whether the member has asked for the list. */
   readonly isRead: boolean;
   readonly listed: number;
-  /** Those of the listed ones whose members count as failed. */
+  /** Instances that still get requests, although their members count as failed. `listed` does not include them. */
   readonly kept: number;
   readonly suspect: number;
 }
 
-/** A member's own instance, or one whose member it takes for down. */
+/** A member's own instance, or one whose member it cannot reach. */
 interface InstanceReport {
   readonly network: string;
   readonly service: string;

@@ -1,6 +1,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
+import { registry } from '../../../src/add-ons/registry/index.ts';
+import { json } from '../../../src/index.ts';
 import { simulate } from '../../../src/simulator/index.ts';
 import { quickOr, seedsUpTo, slow, slowAfterFirst } from '../../support/slow.ts';
 import type { Replica } from './fleet.ts';
@@ -97,6 +99,17 @@ test('a subscription reports a suspect, and its return before it is declared fai
     assert.deepEqual(lists, ['n3', '', 'n3']);
     assert.ok(world.now - thawsAt < 100);
   }));
+
+slow('a list that is opened beside a suspect does not have it', () =>
+  withFleet({ gateways: 2, backends: 2 }, async ({ world, gateway, backend }) => {
+    await gateway.orders.close();
+    backend.node.pause(3_500);
+    await world.until(() => gateway.db.node.isSuspect('n3'));
+    const lists = listsOf({ ...gateway, orders: registry(gateway.network, 'orders', json()) });
+    await world.sleep(4_000);
+    assert.deepEqual(lists, ['n4', 'n3,n4']);
+  }),
+);
 
 const cutTest = slowAfterFirst();
 for (const seed of seedsUpTo(3)) {

@@ -17,6 +17,7 @@ function stateOf({ db }: Pick<Replica, 'db'>): unknown {
 const FAILURES: [how: string, state: string, fail: () => unknown][] = [
   ['gives false', 'check failed', () => Promise.resolve(false)],
   ['gives a response that is not ok', 'check failed', () => ({ ok: false, status: 503 })],
+  ['gives a response of node:http with 503', 'check failed', () => ({ statusCode: 503 })],
   ['throws', 'check threw', () => assert.fail('no database')],
   ['rejects', 'check threw', () => Promise.reject(new Error('no database'))],
   ['hangs', 'check timed out', () => new Promise(() => undefined)],

@@ -54,10 +54,10 @@ slow('services, status and the metrics say why an instance is left out', async (
     /d3 is left out of the service shop\/orders: check failed/,
   );
   assert.deepEqual(seriesOf(shop, 3), [
-    'instances orders,listed 1',
-    'instances orders,kept 0',
-    'instances orders,suspect 0',
-    'own_instances orders,check failed 1',
+    'instances shop,orders,listed 1',
+    'instances shop,orders,kept 0',
+    'instances shop,orders,suspect 0',
+    'own_instances shop,orders,check failed 1',
   ]);
   await shop.close();
 });
@@ -93,15 +93,21 @@ slow(
     open(shop, 1);
     await shop.sleep(1_000);
     shop.split(2);
-    while (!seriesOf(shop, 1).includes('instances orders,suspect 1')) await shop.sleep(100);
+    while (!seriesOf(shop, 1).includes('instances shop,orders,suspect 1')) await shop.sleep(100);
     shop.split(2, 'mend');
     await shop.sleep(30_000);
     shop.split(1);
     await shop.sleep(120_000);
     assert.deepEqual(seriesOf(shop, 1).slice(0, 2), [
-      'instances orders,listed 2',
-      'instances orders,kept 2',
+      'instances shop,orders,listed 0',
+      'instances shop,orders,kept 2',
     ]);
+    await Promise.all([shop.kill(2), shop.kill(3)]);
+    const { exitCode, output } = await shop.run(['services']);
+    assert.deepEqual(
+      [exitCode, rowsOf(output)],
+      [1, ['shop | orders | d2 | kept | -', 'shop | orders | d3 | kept | -']],
+    );
     await shop.close();
   },
 );
