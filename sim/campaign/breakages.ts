@@ -1,6 +1,7 @@
 import { register } from 'node:module';
 
 import type { Breakage } from './break-hooks.ts';
+import { REGISTRY_BREAKAGES } from './registry-breakages.ts';
 
 /*
  * Mutation tests. Each entry disables one rule of the tables, the membership or an add-on, by patching the compiled
@@ -367,6 +368,7 @@ export const BREAKAGES: readonly Breakage[] = [
     replace: 'throw error;',
     noticedBy: 15,
   },
+  ...REGISTRY_BREAKAGES,
 ];
 
 /**

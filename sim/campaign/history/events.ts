@@ -42,6 +42,9 @@ interface Ended {
   readonly error: string | null;
 }
 
+/** What a health check does. */
+export type CheckResult = 'passes' | 'fails' | 'throws' | 'hangs';
+
 /** The fields of each kind of event. */
 export interface EventFields {
   /** `release` says whose promises the process must keep. `disk` is set if it has a tables file. */
@@ -113,6 +116,9 @@ export interface EventFields {
     bySlowWatch?: readonly string[];
     /** The same table, as the listener of a subscription has rebuilt it. */
     bySubscription?: readonly string[];
+    /** The registry's values, from `list()` and from the latest call of a subscription's listener. */
+    instances?: readonly string[];
+    instancesBySubscription?: readonly string[];
     /** The rate limit's count of each client. */
     hits?: Readonly<Record<string, number>>;
     /** The tag of each peer. */
@@ -183,6 +189,15 @@ export interface EventFields {
   /** The work takes a step, and its signal has not aborted. */
   worked: { id: string; lock: string; step: number; revision: number };
   unlocked: Ended & { id: string };
+
+  /** What a backend has registered, if anything, and what its check does, if it has one. */
+  offered: OnNetwork & { value: string | null; check: CheckResult | null; isJoining: boolean };
+  /** It calls `withdraw()` or `db.stop()`. */
+  withdrawing: OnNetwork & { id: string };
+  /** The wait has ended. `contacts` have been its peers, and no suspects, since its instance was left out. */
+  withdrew: OnNetwork & { id: string; contacts: readonly string[] };
+  /** A subscription of the registry reports a list. It has just dropped `suspected`, whose members it doubts. */
+  listed: OnNetwork & { values: readonly string[]; suspected: readonly string[] };
 
   /** `networkdb status` has ended. `apart` names the pairs within its reach that were no members to each other meanwhile. */
   surveyed: {
@@ -285,6 +300,15 @@ export const SHARDS: readonly string[] = Array.from({ length: 12 }, (_, i) => `s
 /** One entry of presence, as reads list it. */
 export function presenceLine(member: string, id: string, state: string, status = 'up'): string {
   return `${id} at ${member}: ${state}, ${status}`;
+}
+
+/** The value of an instance in the registry. */
+export function instanceValue(member: string, label: string): string {
+  return `${member}: ${label}`;
+}
+
+export function memberOfInstance(value: string): string {
+  return value.slice(0, value.indexOf(':'));
 }
 
 /** What a member answers to a request. */

@@ -27,6 +27,7 @@ export const DUTIES = [
   'rotates',
   'traffic',
   'avoids',
+  'lists',
 ] as const;
 
 export type Duty = (typeof DUTIES)[number];

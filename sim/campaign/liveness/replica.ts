@@ -1,3 +1,5 @@
+import type { Registry } from '../../../src/add-ons/registry/index.ts';
+import { registry } from '../../../src/add-ons/registry/index.ts';
 import type { Network, Service, Table } from '../../../src/networkdb/index.ts';
 import { utf8 } from '../../../src/networkdb/index.ts';
 import type { SimNode } from '../../../src/simulator/index.ts';
@@ -10,6 +12,8 @@ export class Replica {
   readonly network: Network;
   readonly table: Table<string>;
   readonly service: Service<string, string>;
+  /** Lists the names of the replicas. Null if the run or the release has no registry. */
+  readonly instances: Registry<string> | null;
   /** The shards that `watchOwned()` has given to it. */
   readonly shards = new Set<string>();
   /** How often it has called `service.callAny()`. */
@@ -22,6 +26,8 @@ export class Replica {
     this.table = network.table('work', utf8(), { lifetime: 'network' });
     this.service = network.service('work', utf8());
     this.service.serve((request) => request);
+    this.instances = service.caller.has('registry') ? registry(network, 'work', utf8()) : null;
+    this.instances?.register(node.name);
     const cron = service.caller.cronCoordinator?.(network, { majorityOf });
     node.every(everyMs, () => cron?.run('work', onRun, { everyMs }));
     this.#followShards(majorityOf).catch(() => this.shards.clear());

@@ -10,6 +10,7 @@ import { boundsOf } from './bounds.ts';
 import { avoidBrokenServer } from './broken-server.ts';
 import { Cluster } from './cluster.ts';
 import { Duties } from './duties.ts';
+import { Lists } from './lists.ts';
 import type { Liveness } from './settings.ts';
 import { Referee } from './referee.ts';
 import { meterTraffic } from './traffic.ts';
@@ -97,6 +98,7 @@ async function work(cluster: Cluster, referee: Referee): Promise<void> {
   world.note(`the core begins to work: ${cluster.core.map(({ node }) => node.name).join(' ')}`);
   cluster.compareContents();
   const duties = new Duties(cluster, referee);
+  const lists = new Lists(cluster, referee);
   await world.sleep(2 * intervalMs);
   if (!plan.isEarly) cluster.sicken();
   const beganAt = world.now;
@@ -114,6 +116,7 @@ async function work(cluster: Cluster, referee: Referee): Promise<void> {
   while (!isOver()) {
     await world.sleep(intervalMs / CHECKS_PER_INTERVAL);
     duties.inspect();
+    lists.inspect();
     referee.check();
   }
   await avoided;

@@ -10,6 +10,7 @@ import { MESSAGE_RULES } from './messages.ts';
 import { OPERATOR_RULES } from './operators.ts';
 import { ORDER_RULES } from './order.ts';
 import { OWNED_RULES } from './owned.ts';
+import { REGISTRY_RULES } from './registry.ts';
 import type { Rule } from './rule.ts';
 import { SESSION_RULES } from './sessions.ts';
 import { STANDING_RULES } from './standing.ts';
@@ -33,6 +34,7 @@ export const RULES: readonly Rule[] = [
   ...LIMIT_RULES,
   ...SESSION_RULES,
   ...LOCK_RULES,
+  ...REGISTRY_RULES,
   ...KEY_RULES,
   ...OPERATOR_RULES,
 ];

@@ -1,4 +1,5 @@
 import type { Feature } from '../service/caller.ts';
+import { nth } from '../service/caller.ts';
 import type { Below, Step, StepKind } from './script.ts';
 import { CALM_KINDS } from './script.ts';
 import type { Plan, Settings } from './settings.ts';
@@ -77,6 +78,21 @@ const ADDITIONS: readonly Addition[] = [
     scene: (node) => [
       { kind: 'announce', node },
       { kind: 'announce', node: node + 1 },
+    ],
+  },
+  {
+    feature: 'registry',
+    share: 7,
+    most: 10,
+    // A change is still on its way when the next one comes, or the fault.
+    scene: (node, key) => [
+      { kind: nth(['register', 'register', 'ail', 'standBy'] as const, key) ?? 'ail', node },
+      { kind: 'sleep', ms: nth([1, 30, 300, 1_200], key >> 2) ?? 0 },
+      {
+        kind:
+          nth(['withdraw', 'withdraw', 'register', 'ail', 'standBy'] as const, key >> 4) ?? 'ail',
+        node,
+      },
     ],
   },
 ];

@@ -17,6 +17,7 @@ import { Fleet } from './fleet.ts';
 import { introduceForger } from './forger.ts';
 import type { Outcome, RunOptions } from './outcome.ts';
 import type { Plan } from './settings.ts';
+import { registryRound } from './registry-round.ts';
 import { programsOf } from './released.ts';
 import { CALM_KINDS } from './script.ts';
 import { take } from './steps.ts';
@@ -54,6 +55,7 @@ export async function run(plan: Plan, o: RunOptions = {}): Promise<Outcome> {
       await rest(fleet);
       await finalRound(fleet);
       await rest(fleet);
+      if (fleet.has('registry')) await registryRound(fleet);
       await quiet(fleet);
       for (const step of plan.steps) if (CALM_KINDS.includes(step.kind)) await take(fleet, step);
       await close(fleet);

@@ -36,6 +36,7 @@ const LARGE = 256;
 const TTLS_MS = [2_000, 3_600_000, 8_000];
 const BURSTS = [30, 30, 120, 400];
 const SESSIONS = ['ann', 'bob'];
+const CHECK_RESULTS = ['passes', 'passes', 'fails', 'throws', 'hangs'] as const;
 const LOCKS = ['migration', 'migration', 'report'];
 const LOCK_WAITS_MS = [null, null, 0, 0, 30, 1_500, 8_000];
 
@@ -66,6 +67,10 @@ const ACTS = {
   visit: ['sessions', visit],
   lock: ['locks', lock],
   announce: ['order', announce],
+  register: ['registry', register],
+  ail: ['registry', ail],
+  standBy: ['registry', drain],
+  withdraw: ['registry', withdraw],
 } as const satisfies Record<string, readonly [Feature | null, Perform]>;
 
 export type Act = keyof typeof ACTS;
@@ -305,6 +310,18 @@ function tag(_: Site, __: Draws, { db, record, nextLabel }: Caller): void {
   const zone = nextLabel();
   db.setTags({ zone });
   record({ kind: 'tagged', tag: zone });
+}
+
+function register({ directory }: Site, { other }: Draws): void {
+  directory?.register(other % 3 !== 0);
+}
+
+function ail({ directory }: Site, { other }: Draws): void {
+  directory?.setResult(nth(CHECK_RESULTS, other) ?? 'passes');
+}
+
+function withdraw({ directory }: Site): void {
+  void directory?.withdraw();
 }
 
 function announce({ bulletins, calls }: Site, { key, other }: Draws, caller: Caller): void {

@@ -4,6 +4,7 @@ import type { sessionStore } from '../../../src/drivers/express-session/index.ts
 import type { NetworkDB } from '../../../src/index.ts';
 import type { rateLimiter } from '../../../src/add-ons/rate-limit/index.ts';
 import type { Release, Told } from '../history/events.ts';
+import { TODAY } from '../history/events.ts';
 
 /** The parts of the product that a run may leave unused. */
 export const FEATURES = [
@@ -21,7 +22,14 @@ export const FEATURES = [
 ] as const;
 
 /** Further parts, whose steps are inserted into a finished plan. So they leave the other steps of a seed as they are. */
-export const ADDED_FEATURES = ['listeners', 'drop', 'sessions', 'locks', 'order'] as const;
+export const ADDED_FEATURES = [
+  'listeners',
+  'drop',
+  'sessions',
+  'locks',
+  'order',
+  'registry',
+] as const;
 
 export type Feature = (typeof FEATURES)[number] | (typeof ADDED_FEATURES)[number];
 
@@ -44,6 +52,7 @@ export const SINCE: Readonly<Record<Feature, Release>> = {
   // The stores need no node, so a process of any release uses today's.
   locks: '0.1',
   order: '1.1',
+  registry: TODAY,
 };
 
 /** What all members of a run agree on. */

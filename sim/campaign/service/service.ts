@@ -136,8 +136,25 @@ export class Service {
     if (keys.length > 0) record({ kind: 'keyring', keys });
   }
 
-  /** Leaves the cluster. */
+  /** Leaves the cluster. A backend does that in the callback of `db.stop()`, once its instances are withdrawn. */
   async leave(): Promise<void> {
+    const { db, record } = this.caller;
+    const directories = [...this.#sites.values()].flatMap((site) => site?.directory ?? []);
+    if (!directories.some(({ isRegistered }) => isRegistered)) return this.#leave();
+    record({ kind: 'drained', isDraining: true });
+    const withdrawals = directories.map((directory) => directory.beginWithdrawal());
+    await new Promise<void>((resolve) => {
+      const callback = async (): Promise<void> => {
+        for (const ended of withdrawals) ended();
+        await this.#leave();
+        resolve();
+      };
+      // The stop repeats the error of the leave, which is recorded.
+      void outcomeOf(db.stop(callback));
+    });
+  }
+
+  async #leave(): Promise<void> {
     const { db, record } = this.caller;
     this.read();
     this.#isStopping = true;

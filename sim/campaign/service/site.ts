@@ -5,6 +5,7 @@ import { TICKER } from '../history/events.ts';
 import { Bulletins } from './bulletins.ts';
 import type { Caller } from './caller.ts';
 import { Calls } from './calls.ts';
+import { Directory } from './directory.ts';
 import { Limits } from './limits.ts';
 import { Logins } from './logins.ts';
 import { AUDIT, Messages } from './messages.ts';
@@ -24,6 +25,7 @@ export class Site {
   readonly bulletins: Bulletins | null;
   readonly limits: Limits | null;
   readonly logins: Logins | null;
+  readonly directory: Directory | null;
   readonly #subscribedCopy: SubscribedCopy | null;
   readonly #slowWatch: SlowWatch | null;
   readonly #shards: Shards | null;
@@ -45,6 +47,8 @@ export class Site {
     this.#shards = has('shards') ? new Shards(caller, network, signal) : null;
     this.limits = has('limits') ? new Limits(caller, network, signal) : null;
     this.logins = has('sessions') ? new Logins(caller, network) : null;
+    this.directory = has('registry') ? new Directory(caller, network, signal) : null;
+    if (draw % 5 !== 0) this.directory?.register(draw % 3 !== 0);
     this.#subscribedCopy = has('listeners') ? new SubscribedCopy(network, signal) : null;
     const overflow = draw % 8 === 0 ? 'end' : 'resync';
     const isSlow = has('burst') && draw % 4 === 0;
@@ -73,7 +77,14 @@ export class Site {
     const { network, tables } = this;
     const parts =
       why === 'rest'
-        ? [this.visitors, this.#shards, this.limits, this.#slowWatch, this.#subscribedCopy]
+        ? [
+            this.visitors,
+            this.#shards,
+            this.limits,
+            this.#slowWatch,
+            this.#subscribedCopy,
+            this.directory,
+          ]
         : [];
     this.#caller.record({
       ...{ kind: 'read', network: network.name, why },

@@ -155,6 +155,32 @@ class Story {
     this.tell(life, { kind: 'worked', id: life, lock: 'job', step, revision });
   }
 
+  /** The member a registers a value, or none. */
+  offer(value: string | null, check: EventFields['offered']['check'] = null): void {
+    this.tell('a', { kind: 'offered', network, value, check, isJoining: false });
+  }
+
+  /** The subscriptions of some members report a list. */
+  list(lives: string[], values: string[], suspected: string[] = []): void {
+    for (const life of lives) this.tell(life, { kind: 'listed', network, values, suspected });
+  }
+
+  /** All members agree, and list the instance `v` of a. */
+  listEverywhere(check: EventFields['offered']['check'] = null): void {
+    this.offer('v', check);
+    this.list(ALL, ['v']);
+    this.tell('', { kind: 'rest' });
+    this.wait(5_000);
+  }
+
+  /** The member a withdraws, and b drops its instance in time. */
+  withdraw(contacts: string[]): void {
+    this.offer(null);
+    this.tell('a', { kind: 'withdrawing', network, id: 'w' });
+    this.list(['a', 'b'], []);
+    this.tell('a', { kind: 'withdrew', network, id: 'w', contacts });
+  }
+
   attemptJoin(key: string, isAdmitted: boolean): void {
     this.tell('', { kind: 'keysChanged', valid: ['new'], revoked: ['old'] });
     this.start('d');
@@ -723,6 +749,80 @@ const STORIES: Readonly<Record<string, (s: Story, isKept: boolean) => void>> = {
     s.lock('a');
     if (isKept) s.tell('a', { kind: 'paused', forMs: 9_000 });
     s.tell('a', { kind: 'unlocked', id: 'a', error: 'ERR_LOCK_LOST' });
+  },
+  'withdrawn: a reader in contact still lists the instance': (s, isKept) => {
+    s.listEverywhere();
+    s.withdraw(isKept ? ['b'] : ['b', 'c']);
+  },
+  'withdrawn: the backend does not warn that it gave up': (s, isKept) => {
+    s.listEverywhere();
+    if (isKept) s.tell('a', { kind: 'warned', code: 'WARN_LIMIT' });
+    s.withdraw(['b', 'c']);
+  },
+  'withdrawn: the instance returns later': (s, isKept) => {
+    s.listEverywhere();
+    s.withdraw(['b']);
+    s.offer('w');
+    s.list(['b'], [isKept ? 'w' : 'v']);
+  },
+  'dropped: a value returns that was not dropped for a suspicion': (s, isKept) => {
+    s.listEverywhere();
+    s.offer(null);
+    s.list(['b'], [], isKept ? ['v'] : []);
+    s.list(['b'], ['v']);
+  },
+  'dropped: a value returns that its backend had not listed again': (s, isKept) => {
+    s.listEverywhere();
+    if (isKept) for (const values of [[], ['v']]) s.list(['a'], values);
+    s.offer(null);
+    for (const values of [[], ['v']]) s.list(['b'], values);
+  },
+  'dropped: a value follows its successor': (s, isKept) => {
+    s.listEverywhere();
+    s.offer('w');
+    for (const value of isKept ? ['v', 'w'] : ['w', 'v']) s.list(['b'], [value]);
+  },
+  'relisted: an instance is listed late': (s, isKept) => {
+    s.listEverywhere();
+    s.offer('w');
+    s.wait(isKept ? 900 : 1_100);
+    s.list(ALL, ['w']);
+  },
+  'relisted: a healthy instance is left out for a moment': (s, isKept) => {
+    s.listEverywhere();
+    if (!isKept) s.list(['b'], []);
+    s.list(ALL, ['v']);
+  },
+  'unlisted: an instance whose check hangs stays': (s, isKept) => {
+    s.listEverywhere('passes');
+    s.offer('v', 'hangs');
+    s.wait(isKept ? 2_900 : 3_100);
+    s.list(ALL, []);
+  },
+  'unlisted: a draining instance stays': (s, isKept) => {
+    s.listEverywhere();
+    s.tell('a', { kind: 'drained', isDraining: true });
+    s.wait(isKept ? 900 : 1_100);
+    s.list(ALL, []);
+  },
+  'killed: a killed instance stays': (s, isKept) => {
+    s.listEverywhere();
+    s.tell('a', { kind: 'end', isKilled: true });
+    s.wait(isKept ? 400 : 600);
+    s.list(['b', 'c'], []);
+  },
+  'instances: list() has an instance whose check fails': (s, isKept) => {
+    s.offer('v', 'fails');
+    s.rest(() => ({ instances: isKept ? [] : ['v'], instancesBySubscription: [] }));
+  },
+  'instances: a reader keeps a dead instance, although it hears another member': (s, isKept) => {
+    s.offer('v');
+    for (const life of isKept ? ['a', 'c'] : ['a']) s.tell(life, { kind: 'end', isKilled: true });
+    s.rest((life) => (life === 'b' ? { instances: ['v'] } : {}));
+  },
+  'instances: a subscription lacks an instance': (s, isKept) => {
+    s.offer('v');
+    s.rest(() => ({ instances: ['v'], instancesBySubscription: isKept ? ['v'] : [] }));
   },
   'rotated: two sides keep their keys': (s, isKept) => {
     s.rest(() => ({}));

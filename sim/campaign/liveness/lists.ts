@@ -1,0 +1,41 @@
+import type { Cluster } from './cluster.ts';
+import type { Referee } from './referee.ts';
+
+/** Watches the core's lists of `networkdb/registry`. They must have the healthy instances, and lose the dead ones. */
+export class Lists {
+  readonly #cluster: Cluster;
+  readonly #referee: Referee;
+  /** By reader and backend: since when the list has been wrong. */
+  readonly #wrongSince = new Map<string, number>();
+
+  constructor(cluster: Cluster, referee: Referee) {
+    this.#cluster = cluster;
+    this.#referee = referee;
+  }
+
+  inspect(): void {
+    const { dead, fleet, healthy } = this.#cluster;
+    for (const { node, instances } of healthy) {
+      if (instances === null) continue;
+      fleet.count('liveness: lists');
+      const listed = instances.list();
+      for (const backend of healthy) {
+        const { name } = backend.node;
+        const isMissing = backend.instances !== null && !listed.includes(name);
+        this.#note(`${node.name} to list ${name}`, isMissing);
+      }
+      // A reader that hears nobody keeps its list.
+      for (const name of healthy.length > 1 ? dead.keys() : []) {
+        const isDropped = node.db.members().every((member) => member.name !== name);
+        this.#note(`${node.name} to unlist ${name}`, isDropped && listed.includes(name));
+      }
+    }
+  }
+
+  #note(what: string, isWrong: boolean): void {
+    if (!isWrong) return void this.#wrongSince.delete(what);
+    const since = this.#wrongSince.get(what) ?? this.#cluster.fleet.world.now;
+    this.#wrongSince.set(what, since);
+    this.#referee.waited({ duty: 'lists', what, needsEverybody: false }, since);
+  }
+}
