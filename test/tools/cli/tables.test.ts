@@ -209,6 +209,8 @@ slow('status --json has the options of the member that it has connected to', asy
   const { db, host } = (await cluster.spawnJoinedDbs(2, { encryption }))[1]!;
   const args = ['status', '--json', '--seed', host, '--key-file', '-'];
   const { output } = await runCommand(cluster, args, typed);
-  assert.deepEqual((JSON.parse(output) as { options: unknown }).options, db.options);
+  const { options } = JSON.parse(output) as { options: { nodeName: string } };
+  assert.equal(options.nodeName, db.name);
+  assert.deepEqual(options, db.options);
   await cluster.close();
 });

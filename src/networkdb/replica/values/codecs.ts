@@ -255,12 +255,9 @@ export function decodeValue<T>(codec: TableCodec<T>, value: Uint8Array): T {
  * because one that converts to bytes, as `z.codec()` can, is a real codec. So the mistake is named once it fails.
  */
 
-/** The words for that mistake, after "the codec". */
-export const IS_BARE_SCHEMA = 'is a schema: pass json(schema) instead';
-
 function bareSchemaError(what: 'encode' | 'decode'): StateError {
-  const text = `the codec could not ${what} a value, because it ${IS_BARE_SCHEMA}`;
-  return new StateError('ERR_TABLE_CODEC', text);
+  const text = `the codec could not ${what} a value, because it is a schema: pass json(schema) instead`;
+  return new StateError('ERR_TABLE_CODEC', text, { isSchema: true });
 }
 
 /** Whether the codec is a schema with which `json()` could have read the bytes. */
