@@ -76,7 +76,10 @@ const SHAPES: Readonly<Record<string, Shape>> = {
   },
 };
 
-/** In a statement, `table` is opened with `schema`, whose types are `Input` and `Output`. */
+/**
+ * In a statement, `table` is opened with `schema`, whose types are `Input` and `Output`, and `read` is a value of it.
+ * That is an `Output`, except that with ArkType its type also includes `ArkErrors`, because such a schema is a function.
+ */
 function statementsOf({ input, output }: Shape): Record<string, string> {
   return {
     'literal of the input': `table.set('k', ${input});`,
@@ -88,20 +91,20 @@ function statementsOf({ input, output }: Shape): Record<string, string> {
     'input as a type argument': `table.set<Input>('k', ${input});`,
     'result of a generic loader': "table.set('k', await load());",
     'loader with a fallback': `table.set('k', table.get('k') ?? (await load()));`,
-    'value that was read': "table.set('k', table.get('k')!);",
+    'value that was read': "table.set('k', read);",
     'union with a plain table':
       "(some<boolean>() ? table : some<Table<Output>>()).set('k', some<Output>());",
     'generic helper':
       "(<T,>(to: Table<T>, value: T) => to.set('k', value))(table, some<Output>());",
-    fake: 'const fake: typeof table.set = (_key, value) => void some<Output[]>().push(value);',
-    'Parameters<>': 'some<Parameters<typeof table.set>[1]>() satisfies Output;',
+    fake: 'const fake: typeof table.set = (_key, value) => void some<(typeof read)[]>().push(value);',
+    'Parameters<>': 'some<Parameters<typeof table.set>[1]>() satisfies typeof read;',
   };
 }
 
 function usesWith(statements: (shape: Shape) => Record<string, string>): Use[] {
   return Object.entries(SHAPES).flatMap(([what, shape]) =>
     Object.entries(shape.schemas).flatMap(([library, schema]) => {
-      const given = `const schema = ${schema}; type Types = NonNullable<(typeof schema)['~standard']['types']>; type Input = Types['input']; type Output = Types['output']; const table = some<Network>().table('t', json(schema));`;
+      const given = `const schema = ${schema}; type Types = NonNullable<(typeof schema)['~standard']['types']>; type Input = Types['input']; type Output = Types['output']; const table = some<Network>().table('t', json(schema)); const read = table.get('k')!;`;
       return Object.entries(statements(shape)).map(([form, code]) => ({
         name: `${library} with ${what}`,
         form,
