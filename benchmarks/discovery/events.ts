@@ -79,7 +79,7 @@ async function underRequests(fleet: Fleet, work: () => Promise<Figures>): Promis
   await fleet.sleep(MARGIN_MS);
   const figures = await work();
   await fleet.sleep(MARGIN_MS);
-  const { sent, failed } = await fleet.endRequests();
+  const { sent, failed, timedOut } = await fleet.endRequests();
   if (failed === sent) throw new Error(`none of ${sent} requests has succeeded`);
-  return { ...figures, failed };
+  return { ...figures, failed, timedOut };
 }

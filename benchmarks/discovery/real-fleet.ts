@@ -77,7 +77,11 @@ export class RealFleet extends Fleet {
 
   async endRequests(): Promise<Tally> {
     const tallies = await Promise.all(this.#gateways.map((gateway) => gateway.call('endRequests')));
-    return tallies.reduce((a, b) => ({ sent: a.sent + b.sent, failed: a.failed + b.failed }));
+    return tallies.reduce((a, b) => ({
+      sent: a.sent + b.sent,
+      failed: a.failed + b.failed,
+      timedOut: a.timedOut + b.timedOut,
+    }));
   }
 
   async killServer(): Promise<() => Promise<void>> {

@@ -1,3 +1,4 @@
+import { cellText } from '../../testkit/report/report.ts';
 import type { Figures } from '../framework/bench.ts';
 import { rotated } from '../framework/runs.ts';
 import type { EventName } from './events.ts';
@@ -36,11 +37,12 @@ export async function playReal(
     }
     await all('the set-up', ({ fleet }) => fleet.open());
     for (const event of events) {
-      console.error(`run ${run + 1}: ${event}`);
       const count = event === 'start' ? BACKENDS - 1 : BACKENDS;
       await all(`before ${event}`, ({ fleet }) => fleet.fill(count));
-      const play = async ({ fleet, figures }: Player): Promise<void> => {
-        figures[event] = await PLAY[event](fleet);
+      const play = async ({ side, fleet, figures }: Player): Promise<void> => {
+        const found = (figures[event] = await PLAY[event](fleet));
+        const texts = Object.entries(found).map(([name, value]) => `${name} ${cellText(value)}`);
+        console.error(`run ${run + 1}, ${event}, ${side.name}: ${texts.join(', ')}`);
       };
       if (event !== 'start') await all(event, play);
       else for (const player of rotated(players, run)) await attempt(player, event, play);

@@ -11,4 +11,6 @@ export const TIMEOUT_MS = 1_000;
 export interface Tally {
   sent: number;
   failed: number;
+  /** How many of the failed ones got no answer in time. A machine that is short of processor time causes those too. */
+  timedOut: number;
 }

@@ -56,7 +56,7 @@ class SimulatedFleet extends Fleet {
   readonly #gateways: { readonly self: SimProcess; readonly pick: () => number | undefined }[] = [];
   /** The backends that would answer a request now. */
   readonly #answering = new Set<number | undefined>();
-  #tally: Tally = { sent: 0, failed: 0 };
+  #tally: Tally = { sent: 0, failed: 0, timedOut: NaN };
   #cancels: (() => void)[] = [];
 
   constructor(world: World, settings: OurSettings, backends: number) {
@@ -98,7 +98,7 @@ class SimulatedFleet extends Fleet {
   }
 
   beginRequests(): Promise<void> {
-    const tally = (this.#tally = { sent: 0, failed: 0 });
+    const tally = (this.#tally = { sent: 0, failed: 0, timedOut: NaN });
     const perBurst = (this.#backends * REQUESTS_PER_SECOND * BURST_MS) / (1_000 * GATEWAYS);
     this.#cancels = this.#gateways.map(({ self, pick }) => {
       let due = 0;

@@ -22,6 +22,8 @@ export interface News {
 
 export type Commands = typeof commands;
 
+type Answer = 'good' | 'failed' | 'timed out';
+
 /** It closes an idle connection before the backend does, so that no request meets a closing one. */
 const agent = new Agent({ keepAlive: true, timeout: 4_000 });
 
@@ -29,22 +31,24 @@ let connect: Connect;
 let isHealthy = true;
 let pick: () => number | undefined;
 let traffic: NodeJS.Timeout | undefined;
-const answers: Promise<boolean>[] = [];
+const answers: Promise<Answer>[] = [];
 
 function importLibrary(settings: Settings, place: Place): Promise<Connect> | Connect {
   if (settings.system === 'networkdb') return importOurs(settings, place);
   return settings.system === 'etcd' ? importEtcd(settings, place) : importConsul(settings, place);
 }
 
-/** @returns whether the request succeeded */
-function request(port: number | undefined): Promise<boolean> {
-  if (port === undefined) return Promise.resolve(false);
+function request(port: number | undefined): Promise<Answer> {
+  if (port === undefined) return Promise.resolve('failed');
   return new Promise((resolve) => {
-    get({ host: HOST, port, agent, signal: AbortSignal.timeout(TIMEOUT_MS) }, (response) => {
-      response
-        .resume()
-        .on('close', () => resolve(response.complete && response.statusCode === 200));
-    }).on('error', () => resolve(false));
+    const signal = AbortSignal.timeout(TIMEOUT_MS);
+    const fail = (): void => resolve(signal.aborted ? 'timed out' : 'failed');
+    get({ host: HOST, port, agent, signal }, (response) => {
+      response.resume().on('close', () => {
+        if (response.complete && response.statusCode === 200) resolve('good');
+        else fail();
+      });
+    }).on('error', fail);
   });
 }
 
@@ -94,7 +98,11 @@ const commands = {
   async endRequests(): Promise<Tally> {
     clearInterval(traffic);
     const results = await Promise.all(answers.splice(0));
-    return { sent: results.length, failed: results.filter((isGood) => !isGood).length };
+    return {
+      sent: results.length,
+      failed: results.filter((answer) => answer !== 'good').length,
+      timedOut: results.filter((answer) => answer === 'timed out').length,
+    };
   },
 };
 
