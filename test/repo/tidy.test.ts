@@ -3,7 +3,7 @@ import { test } from 'node:test';
 
 import { ERROR_CODES } from '../../src/runtime/errors.ts';
 import type { SourceFile } from '../support/repo/source-files.ts';
-import { readFiles } from '../support/repo/source-files.ts';
+import { importsOf, readFiles } from '../support/repo/source-files.ts';
 import {
   checkAmbient,
   checkCycles,
@@ -96,6 +96,18 @@ for (const layer of ['memberlist', 'networkdb', ...GROUPS].map((name) => `src/${
     assert.deepEqual(checkFolderCycles(sources, layer), []);
   });
 }
+
+test('spreading writes does not depend on flushing them', () => {
+  const root = 'src/networkdb/replication';
+  const imports = sources
+    .filter(({ path }) => path.startsWith(`${root}/spread/`))
+    .flatMap(importsOf);
+  assert.ok(imports.length > 0);
+  assert.deepEqual(
+    imports.filter(({ to }) => to.startsWith(`${root}/flush/`)),
+    [],
+  );
+});
 
 test('two folders that import each other are found, even if no two files do', () => {
   const files = [

@@ -15,7 +15,7 @@ export interface Write extends EntryLocation {
   readonly at: number;
   /**
    * The write's sequence number among this node's own writes to the network. Undefined for another node's write. See
-   * `replication/flush/ack-progress.ts`.
+   * `replication/spread/outboxes/ack-progress.ts`.
    */
   readonly number?: number | undefined;
   /** Whether this node forwards it for a writer that cannot reach the recipient directly. */

@@ -1,7 +1,7 @@
 import type { Uses } from '../../replica/context.ts';
 import type { StoredEntry } from '../../store/entry.ts';
 import { networkOf } from '../../store/keyspaces.ts';
-import type { Outcome } from './ack-progress.ts';
+import type { Outcome } from '../spread/outboxes/ack-progress.ts';
 import type { RepairScheduler } from '../repair/scheduler.ts';
 import type { MemberEpoch } from './member-epochs.ts';
 

@@ -4,7 +4,7 @@ import type { Uses } from '../../replica/context.ts';
 import type { StoreContext, Write } from '../../replica/write.ts';
 import { currentWrite, eventOf, messageOf } from '../../replica/write.ts';
 import type { StoredEntry } from '../../store/entry.ts';
-import type { Outcome } from './ack-progress.ts';
+import type { Outcome } from '../spread/outboxes/ack-progress.ts';
 import type { Outbox } from '../spread/outboxes/outbox.ts';
 import { countSent } from '../spread/outboxes/table-lane.ts';
 

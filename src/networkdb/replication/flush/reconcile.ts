@@ -8,7 +8,7 @@ import type { FrozenTable } from '../../store/store.ts';
 import { addChecksum, encodeChecksum, emptyChecksum } from '../../store/checksums.ts';
 import type { SnapshotRange } from './reconcile-ranges.ts';
 import { encodeRanges, narrow, rangesOf } from './reconcile-ranges.ts';
-import type { Outcome } from './ack-progress.ts';
+import type { Outcome } from '../spread/outboxes/ack-progress.ts';
 import type { HaveWantContext } from './have-want.ts';
 import { HaveWant } from './have-want.ts';
 import type { Outbox } from '../spread/outboxes/outbox.ts';

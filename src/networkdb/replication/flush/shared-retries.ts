@@ -1,7 +1,7 @@
 import { PendingSet } from '../../../runtime/index.ts';
 import type { Links } from '../../links/links.ts';
 import type { Uses } from '../../replica/context.ts';
-import type { Outcome } from './ack-progress.ts';
+import type { Outcome } from '../spread/outboxes/ack-progress.ts';
 
 /*
  * A confirmation (`confirmations.ts`) asks members whether they hold our writes. This file asks one member on behalf of

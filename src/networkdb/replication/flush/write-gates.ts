@@ -5,7 +5,7 @@ import { stallTimeoutMs } from '../../replica/peers/stall-timeout.ts';
 import type { Uses } from '../../replica/context.ts';
 import type { Attachment } from '../../replica/peers/attachments.ts';
 import { tupleKey } from '../../store/map-keys.ts';
-import type { AckProgress } from './ack-progress.ts';
+import type { AckProgress } from '../spread/outboxes/ack-progress.ts';
 import { othersOn } from '../sync/peers.ts';
 import type { Router } from '../spread/router.ts';
 import type { Confirmations } from './confirmations.ts';
@@ -33,7 +33,7 @@ type Context = Uses<'attachments' | 'life' | 'localName' | 'membership' | 'nodes
  * joins the network anew.
  */
 interface Confirmed {
-  /** The member has confirmed the local writes up to this number (`write-numbers.ts`). */
+  /** The member has confirmed the local writes up to this number (`spread/write-numbers.ts`). */
   readonly upTo: number;
   readonly process: number | undefined;
   readonly attachment: Attachment | undefined;

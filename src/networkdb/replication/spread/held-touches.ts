@@ -1,6 +1,6 @@
 import type { Timer } from '../../../runtime/index.ts';
 import type { Uses } from '../../replica/context.ts';
-import type { KeptWrite } from '../flush/write-numbers.ts';
+import type { KeptWrite } from './write-numbers.ts';
 
 /*
  * A touch moves the deadline of an entry without a new write. This file collects the touches that are stored here, but

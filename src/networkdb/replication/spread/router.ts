@@ -20,8 +20,8 @@ import { groupsOf, isOneMember, membersAmong, oneMember } from './groups.ts';
 import { HeldTouches } from './held-touches.ts';
 import { Outboxes } from './outboxes/outboxes.ts';
 import type { DeliveryMode } from './outboxes/table-lane.ts';
-import type { KeptWrite } from '../flush/write-numbers.ts';
-import { WriteNumbers } from '../flush/write-numbers.ts';
+import type { KeptWrite } from './write-numbers.ts';
+import { WriteNumbers } from './write-numbers.ts';
 
 /*
  * Chooses the transport and the recipients of every write. There are two transports: gossip in packets (`gossip/`) and
@@ -59,7 +59,7 @@ import { WriteNumbers } from '../flush/write-numbers.ts';
  * writes that a member should have passed on when it crashed, is left to the periodic comparison of tables (`repair/`).
  *
  * A flush (`flush/`) counts only what a member confirms over its own link, and reconciles with the member if a write is
- * not accounted for (`flush/ack-progress.ts`). To spare it that reconciliation, the router keeps the keys of writes
+ * not accounted for (`outboxes/ack-progress.ts`). To spare it that reconciliation, the router keeps the keys of writes
  * that went another way.
  *
  * Members that run Go or an earlier release change three things, with the help of `older/`. First, a member without a

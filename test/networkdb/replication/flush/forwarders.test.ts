@@ -3,8 +3,8 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
 import { asKeyspace } from '../../../../src/codec/index.ts';
-import { ForwardedWrites } from '../../../../src/networkdb/replication/flush/forwarded-writes.ts';
-import { MAX_KEPT_WRITES } from '../../../../src/networkdb/replication/flush/write-numbers.ts';
+import { ForwardedWrites } from '../../../../src/networkdb/replication/spread/outboxes/forwarded-writes.ts';
+import { MAX_KEPT_WRITES } from '../../../../src/networkdb/replication/spread/write-numbers.ts';
 import { slow } from '../../../support/slow.ts';
 import { counted, withMembers } from '../spread/outboxes/members.ts';
 

@@ -6,7 +6,7 @@ import type { Uses } from '../../../replica/context.ts';
 import type { OwnAttachment } from '../../../replica/peers/attachments.ts';
 import type { Write } from '../../../replica/write.ts';
 import type { EntryLocation } from '../../../store/entry.ts';
-import { AckProgress } from '../../flush/ack-progress.ts';
+import { AckProgress } from './ack-progress.ts';
 import type { LaneKeys } from './unanswered-writes.ts';
 import {
   ACKNOWLEDGEMENT_MS,
@@ -17,8 +17,8 @@ import {
 } from './unanswered-writes.ts';
 import type { DeliveryMode, LaneKind, LaneOwner, OnAck } from './table-lane.ts';
 import { ITEM_BYTES, TableLane } from './table-lane.ts';
-import type { KeptWrite } from '../../flush/write-numbers.ts';
-import { MAX_KEPT_WRITES } from '../../flush/write-numbers.ts';
+import type { KeptWrite } from '../write-numbers.ts';
+import { MAX_KEPT_WRITES } from '../write-numbers.ts';
 
 /*
  * An outbox holds the writes that this node sends to one member on one network, over their link (a connection). There

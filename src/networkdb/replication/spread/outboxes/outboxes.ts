@@ -156,7 +156,7 @@ export class Outboxes implements OutboxOwner {
   /**
    * Resets the acknowledgement progress of a member that has joined a network anew, because it may have dropped our
    * writes. This is needed for earlier releases only: a current member reports it with an unrequested acknowledgement
-   * (`receiver.ts`).
+   * (`inbound/receiver.ts`).
    */
   participantAdded(network: string, member: string): void {
     this.find(network, member)?.resetProgress();

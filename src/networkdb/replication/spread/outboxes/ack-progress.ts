@@ -1,11 +1,11 @@
 import { ForwardedWrites } from './forwarded-writes.ts';
-import { MAX_KEPT_WRITES } from './write-numbers.ts';
+import { MAX_KEPT_WRITES } from '../write-numbers.ts';
 
 /*
  * Tracks which local writes one member is known to hold, as a Raft leader tracks the progress of a follower. Each local
- * write has a number (`write-numbers.ts`), and only three things show that the member holds it:
+ * write has a number (`spread/write-numbers.ts`), and only three things show that the member holds it:
  *
- *   - A reconciliation (`reconcile.ts`) covers all writes up to the number that was the latest when it began.
+ *   - A reconciliation (`flush/reconcile.ts`) covers all writes up to the number that was the latest when it began.
  *   - A write that was queued on the member's own link is covered once the member answers a barrier (a request for
  *     an acknowledgement) that was queued behind it, or behind a later write to its key.
  *   - A large write that another member was to forward is covered once the member confirms its key and version
@@ -49,7 +49,7 @@ export class AckProgress {
   /**
    * The router keeps only a limited number of keys of the writes that bypassed this link. Until the local writes pass
    * this number, it queues those writes on the link before it forgets their keys. That leaves no gap, so the next
-   * `afterWrites` needs no reconciliation (`write-gates.ts`).
+   * `afterWrites` needs no reconciliation (`flush/write-gates.ts`).
    */
   keptCompleteUpTo = 0;
   readonly forwarded: ForwardedWrites = new ForwardedWrites();

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
-import type { KeptTableEvent, WritesItem } from '../../../../../src/codec/index.ts';
+import type { KeptTableEvent, WritesItem } from '../../../../src/codec/index.ts';
 import {
   encodeTableEventMessage,
   encodeWritesItem,
@@ -14,17 +14,17 @@ import {
   NO_BYTES,
   wrapGossip,
   WRITES_KIND,
-} from '../../../../../src/codec/index.ts';
-import type { TablesOptions } from '../../../../../src/networkdb/index.ts';
-import { DEFAULT_TABLES_OPTIONS } from '../../../../../src/networkdb/index.ts';
-import { messageOf } from '../../../../../src/networkdb/replica/write.ts';
-import { checksumFor } from '../../../../../src/networkdb/replication/flush/reconcile.ts';
-import { digestOf } from '../../../../../src/networkdb/replication/flush/have-want.ts';
-import { WriteReceiver } from '../../../../../src/networkdb/replication/spread/outboxes/receiver.ts';
-import { withDeadline } from '../../../../../src/networkdb/store/deadlines.ts';
-import type { StoredEntry } from '../../../../../src/networkdb/store/entry.ts';
-import { NEVER, keyspaceOf } from '../../../../../src/networkdb/store/keyspaces.ts';
-import { BareOutboxes } from './bare-outboxes.ts';
+} from '../../../../src/codec/index.ts';
+import type { TablesOptions } from '../../../../src/networkdb/index.ts';
+import { DEFAULT_TABLES_OPTIONS } from '../../../../src/networkdb/index.ts';
+import { messageOf } from '../../../../src/networkdb/replica/write.ts';
+import { checksumFor } from '../../../../src/networkdb/replication/flush/reconcile.ts';
+import { digestOf } from '../../../../src/networkdb/replication/flush/have-want.ts';
+import { WriteReceiver } from '../../../../src/networkdb/replication/inbound/receiver.ts';
+import { withDeadline } from '../../../../src/networkdb/store/deadlines.ts';
+import type { StoredEntry } from '../../../../src/networkdb/store/entry.ts';
+import { NEVER, keyspaceOf } from '../../../../src/networkdb/store/keyspaces.ts';
+import { BareOutboxes } from '../spread/outboxes/bare-outboxes.ts';
 
 type Fields = Partial<KeptTableEvent>;
 

@@ -1,4 +1,4 @@
-import type { LaneId, Recipients, WritesItem } from '../../../../codec/index.ts';
+import type { LaneId, Recipients, WritesItem } from '../../../codec/index.ts';
 import {
   compareKept,
   CompoundReader,
@@ -13,20 +13,20 @@ import {
   MAX_ITEM_EVENTS,
   TableEventReader,
   WRITES_KIND,
-} from '../../../../codec/index.ts';
-import { CodecError } from '../../../../runtime/index.ts';
-import type { Uses } from '../../../replica/context.ts';
-import type { OwnAttachment } from '../../../replica/peers/attachments.ts';
-import type { Links } from '../../../links/links.ts';
-import type { EntryVersion } from '../../../store/entry.ts';
-import { tupleKey } from '../../../store/map-keys.ts';
-import { isExpiring, isLasting, networkOf, NEVER } from '../../../store/keyspaces.ts';
-import { compareText } from '../../../store/text-order.ts';
-import type { LinkWatermarks } from './link-watermarks.ts';
-import { checkRanges } from '../../flush/reconcile-ranges.ts';
-import { checksumFor } from '../../flush/reconcile.ts';
-import { digestOf } from '../../flush/have-want.ts';
-import type { Outboxes } from './outboxes.ts';
+} from '../../../codec/index.ts';
+import { CodecError } from '../../../runtime/index.ts';
+import type { Uses } from '../../replica/context.ts';
+import type { OwnAttachment } from '../../replica/peers/attachments.ts';
+import type { Links } from '../../links/links.ts';
+import type { EntryVersion } from '../../store/entry.ts';
+import { tupleKey } from '../../store/map-keys.ts';
+import { isExpiring, isLasting, networkOf, NEVER } from '../../store/keyspaces.ts';
+import { compareText } from '../../store/text-order.ts';
+import type { LinkWatermarks } from '../spread/outboxes/link-watermarks.ts';
+import { checkRanges } from '../flush/reconcile-ranges.ts';
+import { checksumFor } from '../flush/reconcile.ts';
+import { digestOf } from '../flush/have-want.ts';
+import type { Outboxes } from '../spread/outboxes/outboxes.ts';
 
 /*
  * Applies the writes that arrive over links, and answers with acknowledgements. An item is one message on a link, and a
@@ -77,7 +77,7 @@ const TURN_BYTES = 32_768;
 /** Slice budget charged per event, on top of its size. */
 const EVENT_BYTES = 32;
 
-/** The receiving side of `outboxes/outboxes.ts`. */
+/** The receiving side of `spread/outboxes/outboxes.ts`. */
 export class WriteReceiver {
   readonly #state: Context;
   readonly #links: Links;
@@ -231,7 +231,7 @@ export class WriteReceiver {
 
   /**
    * A touch (a later deadline for an entry) has the time of the write that it renews, so it says nothing about how far
-   * the link has got with its owner's writes (`link-watermarks.ts`).
+   * the link has got with its owner's writes (`outboxes/link-watermarks.ts`).
    */
   #isTouch({ keyspace, table, key, time }: TableEventReader): boolean {
     return isExpiring(keyspace) && this.#state.store.get(keyspace, table, key)?.time === time;

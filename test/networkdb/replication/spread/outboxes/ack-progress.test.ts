@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
-import { AckProgress } from '../../../../src/networkdb/replication/flush/ack-progress.ts';
-import { MAX_KEPT_WRITES } from '../../../../src/networkdb/replication/flush/write-numbers.ts';
-import { randomBelow, SeededRandom } from '../../../../src/runtime/index.ts';
+import { AckProgress } from '../../../../../src/networkdb/replication/spread/outboxes/ack-progress.ts';
+import { MAX_KEPT_WRITES } from '../../../../../src/networkdb/replication/spread/write-numbers.ts';
+import { randomBelow, SeededRandom } from '../../../../../src/runtime/index.ts';
 
 test('the last gap is the highest number that was never queued, in whatever order the others came', () => {
   const random = new SeededRandom(1);

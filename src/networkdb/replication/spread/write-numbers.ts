@@ -4,10 +4,10 @@ import { networkOf } from '../../store/keyspaces.ts';
 
 /*
  * Numbers the local writes of each network: 1, 2, 3 and so on. The numbers never leave this node. A flush uses them to
- * tell which writes a member's link has carried (`ack-progress.ts`).
+ * tell which writes a member's link has carried (`outboxes/ack-progress.ts`).
  *
  * This file also keeps the keys of the latest writes that did not go over every link. A flush confirms just those
- * writes over the links. That is cheaper than a reconciliation, which compares the tables (`reconcile.ts`).
+ * writes over the links. That is cheaper than a reconciliation, which compares the tables (`flush/reconcile.ts`).
  */
 
 /** The key of a write that a flush can send again. */

@@ -1,11 +1,11 @@
-import type { EntryLocation } from '../../store/entry.ts';
-import { MAX_KEPT_WRITES } from './write-numbers.ts';
+import type { EntryLocation } from '../../../store/entry.ts';
+import { MAX_KEPT_WRITES } from '../write-numbers.ts';
 
 /*
  * In a large network, a write reaches most members through a forwarder: a member that passes it on for the writer
  * (`spread/groups.ts`). A flush must still hear from each member that the write has arrived, and a second copy of a
- * large one would be wasteful. So the flush sends only its key and version, in a have list (`have-want.ts`). This file
- * keeps the writes that one member has not confirmed in that way yet.
+ * large one would be wasteful. So the flush sends only its key and version, in a have list (`flush/have-want.ts`).
+ * This file keeps the writes that one member has not confirmed in that way yet.
  */
 
 type OnAnswer = (isHeld: boolean) => void;

@@ -6,7 +6,7 @@ import { writeOf } from '../../../../src/networkdb/replica/write.ts';
 import {
   MAX_KEPT_WRITES,
   WriteNumbers,
-} from '../../../../src/networkdb/replication/flush/write-numbers.ts';
+} from '../../../../src/networkdb/replication/spread/write-numbers.ts';
 
 test('a node that never flushes keeps a bounded number of writes, and nothing of a closed network', () => {
   const numbers = new WriteNumbers();
