@@ -3,6 +3,8 @@ import type { StoredEntry } from '../../store/entry.ts';
 import { networkOf } from '../../store/keyspaces.ts';
 import type { Outcome } from '../spread/outboxes/ack-progress.ts';
 import type { RepairScheduler } from '../repair/scheduler.ts';
+import type { Steps } from '../steps.ts';
+import { wait } from '../steps.ts';
 import type { MemberEpoch } from './member-epochs.ts';
 
 /*
@@ -83,30 +85,24 @@ export class EvictedDeletes {
   }
 
   /**
-   * Adds the check of evicted deletes to a reconciliation or a poll.
+   * Checks the evicted deletes, after a reconciliation or a poll has succeeded.
    *
    * @param time - from `timeOfCheck()` at the start of the reconciliation or poll. Pass 0 if that covers only some of
    * our writes to the network
-   * @returns a function that takes the outcome of the reconciliation or poll, and calls `done` once the evicted deletes
-   * are checked too
    */
-  checkAfter(
+  *checkAfter(
     kind: 'reconciliation' | 'poll',
     { network, member, epoch }: Asked,
     time: number,
-    done: (outcome: Outcome) => void,
-  ): (outcome: Outcome) => void {
-    const finish = (isDeleted: boolean): void => {
-      if (isDeleted) epoch.deletedUpTo = Math.max(epoch.deletedUpTo, time);
-      done(isDeleted ? 'holds' : 'unknown');
-    };
-    return (outcome) => {
-      const departed = kind === 'reconciliation' ? (this.#newestDeparted.get(network) ?? 0) : 0;
-      const newest = Math.max(departed, this.#newest.get(network) ?? 0);
-      if (outcome !== 'holds') done(outcome);
-      else if (newest <= epoch.deletedUpTo) finish(true);
-      else this.#repairs.searchForDeleted(member, finish);
-    };
+  ): Steps<Outcome> {
+    const departed = kind === 'reconciliation' ? (this.#newestDeparted.get(network) ?? 0) : 0;
+    const newest = Math.max(departed, this.#newest.get(network) ?? 0);
+    if (newest > epoch.deletedUpTo) {
+      const hasNone = yield* wait<boolean>((done) => this.#repairs.searchForDeleted(member, done));
+      if (!hasNone) return 'unknown';
+    }
+    epoch.deletedUpTo = Math.max(epoch.deletedUpTo, time);
+    return 'holds';
   }
 
   leaveNetwork(network: string): void {

@@ -14,7 +14,7 @@ import type { Writer } from '../local-writes/writer.ts';
 import type { OutgrownMajorities } from '../../replica/outgrown-majorities.ts';
 import type { QuorumSize } from './quorum-size.ts';
 import { othersOn } from '../sync/peers.ts';
-import type { Confirmations } from './confirmations.ts';
+import type { Confirmation, Confirmations } from './confirmations.ts';
 import type { FlusherSide } from './join-barrier/flusher.ts';
 
 /*
@@ -124,97 +124,41 @@ const RULES = {
  * and `fields.missing`; the signal's reason
  */
 export async function flush(
-  { state, confirmations, joinBarrier, unknown, quorumSize, outgrown, writer }: FlushParts,
+  parts: FlushParts,
   network: string,
   options: FlushOptions = {},
 ): Promise<FlushResult> {
   checkFlush(options);
-  const { members = 'all', majorityOf, signal, suspects, timeoutMs = TIMEOUT_MS } = options;
+  const { state, confirmations, joinBarrier, unknown, quorumSize, outgrown, writer } = parts;
+  const { members = 'all', majorityOf, signal, timeoutMs = TIMEOUT_MS } = options;
   const { attachments, clock, operations, waiters } = state;
   attachments.requireJoined(network);
   writer.writeRepeats(network, options.tables);
   const startedAt = clock.now();
-  const expiring = expiringKeyspaces(state, network, options.tables);
-
-  const hasConfirmed = (name: string): boolean => confirmation.outcomes.get(name) === 'holds';
-  // A leaving member serves reads until it closes, so it needs the writes. It will not keep them, so it is not listed
-  // in `holders`.
-  const isServedLeaver = (name: string): boolean => confirmation.outcomes.get(name) === 'leaving';
-  const canDoWithout = (name: string): boolean =>
-    members === 'all' && joinBarrier.spare(network, name);
-  const result = (): FlushResult => {
-    const others = othersOn(state, network).filter((name) => !isServedLeaver(name));
-    // A member that runs release 0.2 confirms only the keyspaces that it knows, so it can have confirmed and still be
-    // missing.
-    const hasAll = (name: string): boolean =>
-      hasConfirmed(name) && expiring.every((keyspace) => knowsKeyspace(state, name, keyspace));
-    const [holders, missing] = [others.filter(hasAll), others.filter((name) => !hasAll(name))];
-    missing.push(...unknown.mayBeOn(network));
-    return Object.freeze({ holders, missing, tookMs: clock.now() - startedAt });
-  };
-  const isEstimated = members === 'majority' && majorityOf === undefined;
-  if (isEstimated) quorumSize.noteUse(network);
   if (majorityOf !== undefined) outgrown.noteCall(network, majorityOf);
-  // The size of the network as this node lists it. It includes leaving members, and members that have not yet said
-  // whether they are on the network.
-  const listedSize = ({ holders, missing }: FlushResult): number =>
-    1 + holders.length + missing.length + othersOn(state, network).filter(isServedLeaver).length;
-  const fullSize = (now: FlushResult): number =>
-    majorityOf ??
-    Math.max(listedSize(now), quorumSize.fullSize(network), confirmation.reportedSize());
-  const isLatecomer = (name: string): boolean =>
-    attachments.isParticipant(network, name)
-      ? joinBarrier.hasAnnounced(network, name, startedAt + LATECOMER_MS)
-      : unknown.isListedAfter(name, startedAt + LATECOMER_MS);
-  const isAwaited = (name: string): boolean =>
-    !hasConfirmed(name) &&
-    !canDoWithout(name) &&
-    !isLatecomer(name) &&
-    !(suspects === 'skip' && isSuspectedHere(state.membership, name)) &&
-    confirmations.canConfirm(name);
-  const isEnough = (now: FlushResult): boolean => {
-    const { holders, missing } = now;
-    if (members === 'majority') return 2 * (holders.length + 1) > fullSize(now);
-    return members === 'all' ? !missing.some(isAwaited) : holders.length >= members;
-  };
-  const whyNotEnough = (now: FlushResult): string => {
-    const { holders, missing } = now;
-    const awaited = members === 'all' ? missing.filter(isAwaited) : missing;
-    const reasons = awaited.length === 0 ? [] : [`no confirmation from ${listed(awaited)}`];
-    if (members === 'all') return reasons.join();
-    const leavers = othersOn(state, network).filter(isServedLeaver);
-    if (leavers.length > 0)
-      reasons.push(`members that are leaving do not count (${listed(leavers)})`);
-    if (members !== 'majority')
-      return [`${holders.length} of ${members} other members have them`, ...reasons].join('; ');
-    const size = fullSize(now);
-    reasons.unshift(
-      `only ${holders.length + 1} of ${size} members have them, which is no majority`,
-    );
-    if (isEstimated && 2 * listedSize(now) <= size)
-      reasons.push(failedStillCount(quorumSize.count(network).blockers));
-    return reasons.join('; ');
-  };
+  else if (members === 'majority') quorumSize.noteUse(network);
+
   const confirmation = confirmations.create({
     network,
     scope: { tables: options.tables?.slice() },
     members: () => othersOn(state, network),
-    canDoWithout,
+    canDoWithout: (name) => tally.canDoWithout(name),
     checksLeavers: true,
     onProgress: () => {
-      const now = result();
-      if (isEnough(now)) waiter.resolve(now);
+      const now = tally.result();
+      if (tally.isEnough(now)) waiter.resolve(now);
     },
     onLeft: () => {
-      const { holders, missing } = result();
+      const { holders, missing } = tally.result();
       const text = `this node left network ${network} before its writes had reached enough members`;
       waiter.reject(new StateError('ERR_NETWORK_NOT_JOINED', text, { network, holders, missing }));
     },
   });
+  const tally: Tally = new Tally(parts, network, options, confirmation, startedAt);
   const limit = clock.schedule(timeoutMs, () => {
-    const now = result();
+    const now = tally.result();
     const { holders, missing } = now;
-    const text = `writes to ${network} did not reach enough members within ${timeoutMs} ms: ${whyNotEnough(now)}`;
+    const text = `writes to ${network} did not reach enough members within ${timeoutMs} ms: ${tally.whyNotEnough(now)}`;
     waiter.reject(new TimeoutError('ERR_TIMEOUT', text, { timeoutMs, holders, missing }));
   });
   const waiter = waiters.create<FlushResult>(`a flush of ${network}`, { signal }, () => {
@@ -225,12 +169,137 @@ export async function flush(
     () => operations.flushed('ok', startedAt),
     (error: unknown) => operations.flushed(interruptionOf(error, signal) ?? 'failed', startedAt),
   );
+
   if (waiter.isOpen) {
     if (members === 'all') joinBarrier.ask(network);
     unknown.askNow();
     confirmation.start();
   }
   return waiter.promise;
+}
+
+/** Counts the members that have confirmed one flush, and decides whether they are enough. */
+class Tally {
+  readonly #parts: FlushParts;
+  readonly #network: string;
+  readonly #members: 'all' | 'majority' | number;
+  readonly #majorityOf: number | undefined;
+  readonly #skipsSuspects: boolean;
+  readonly #confirmation: Confirmation;
+  readonly #startedAt: number;
+  readonly #expiring: readonly Keyspace[];
+
+  constructor(
+    parts: FlushParts,
+    network: string,
+    { members = 'all', majorityOf, suspects, tables }: FlushOptions,
+    confirmation: Confirmation,
+    startedAt: number,
+  ) {
+    this.#parts = parts;
+    this.#network = network;
+    this.#members = members;
+    this.#majorityOf = majorityOf;
+    this.#skipsSuspects = suspects === 'skip';
+    this.#confirmation = confirmation;
+    this.#startedAt = startedAt;
+    this.#expiring = expiringKeyspaces(parts.state, network, tables);
+  }
+
+  result(): FlushResult {
+    const { state, unknown } = this.#parts;
+    const holders: string[] = [];
+    const missing: string[] = [];
+    for (const name of othersOn(state, this.#network)) {
+      const outcome = this.#confirmation.outcomes.get(name);
+      // A leaving member serves reads until it closes, so it needs the writes. It will not keep them, so it is not
+      // listed in `holders`.
+      if (outcome === 'leaving') continue;
+      // A member that runs release 0.2 confirms only the keyspaces that it knows, so it can have confirmed and still be
+      // missing.
+      const hasAll =
+        outcome === 'holds' &&
+        this.#expiring.every((keyspace) => knowsKeyspace(state, name, keyspace));
+      (hasAll ? holders : missing).push(name);
+    }
+    missing.push(...unknown.mayBeOn(this.#network));
+    return Object.freeze({ holders, missing, tookMs: state.clock.now() - this.#startedAt });
+  }
+
+  isEnough(now: FlushResult): boolean {
+    const { holders, missing } = now;
+    if (this.#members === 'all') return !missing.some((name) => this.#isAwaited(name));
+    if (this.#members === 'majority') return 2 * (holders.length + 1) > this.#fullSize(now);
+    return holders.length >= this.#members;
+  }
+
+  whyNotEnough(now: FlushResult): string {
+    const { holders, missing } = now;
+    const members = this.#members;
+    const awaited = members === 'all' ? missing.filter((name) => this.#isAwaited(name)) : missing;
+    const reasons = awaited.length === 0 ? [] : [`no confirmation from ${listed(awaited)}`];
+    if (members === 'all') return reasons.join();
+    const leavers = this.#servedLeavers();
+    if (leavers.length > 0)
+      reasons.push(`members that are leaving do not count (${listed(leavers)})`);
+    if (members !== 'majority')
+      return [`${holders.length} of ${members} other members have them`, ...reasons].join('; ');
+    const size = this.#fullSize(now);
+    reasons.unshift(
+      `only ${holders.length + 1} of ${size} members have them, which is no majority`,
+    );
+    if (this.#majorityOf === undefined && 2 * this.#listedSize(now) <= size)
+      reasons.push(failedStillCount(this.#parts.quorumSize.count(this.#network).blockers));
+    return reasons.join('; ');
+  }
+
+  canDoWithout(name: string): boolean {
+    return this.#members === 'all' && this.#parts.joinBarrier.spare(this.#network, name);
+  }
+
+  #isAwaited(name: string): boolean {
+    const { confirmations, state } = this.#parts;
+    return (
+      this.#confirmation.outcomes.get(name) !== 'holds' &&
+      !this.canDoWithout(name) &&
+      !this.#isLatecomer(name) &&
+      !(this.#skipsSuspects && isSuspectedHere(state.membership, name)) &&
+      confirmations.canConfirm(name)
+    );
+  }
+
+  #isLatecomer(name: string): boolean {
+    const { joinBarrier, state, unknown } = this.#parts;
+    const lateAt = this.#startedAt + LATECOMER_MS;
+    return state.attachments.isParticipant(this.#network, name)
+      ? joinBarrier.hasAnnounced(this.#network, name, lateAt)
+      : unknown.isListedAfter(name, lateAt);
+  }
+
+  #fullSize(now: FlushResult): number {
+    return (
+      this.#majorityOf ??
+      Math.max(
+        this.#listedSize(now),
+        this.#parts.quorumSize.fullSize(this.#network),
+        this.#confirmation.reportedSize(),
+      )
+    );
+  }
+
+  /**
+   * The size of the network as this node lists it. It includes leaving members, and members that have not yet said
+   * whether they are on the network.
+   */
+  #listedSize({ holders, missing }: FlushResult): number {
+    return 1 + holders.length + missing.length + this.#servedLeavers().length;
+  }
+
+  #servedLeavers(): string[] {
+    return othersOn(this.#parts.state, this.#network).filter(
+      (name) => this.#confirmation.outcomes.get(name) === 'leaving',
+    );
+  }
 }
 
 /**

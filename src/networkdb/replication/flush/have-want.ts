@@ -7,6 +7,8 @@ import type { StoredEntry } from '../../store/entry.ts';
 import type { Outcome } from '../spread/outboxes/ack-progress.ts';
 import type { Outbox } from '../spread/outboxes/outbox.ts';
 import { countSent } from '../spread/outboxes/table-lane.ts';
+import type { Steps } from '../steps.ts';
+import { wait } from '../steps.ts';
 
 /*
  * A have/want exchange, as in Git. This node sends a have list: the keys and versions of some entries, without their
@@ -28,9 +30,10 @@ interface Terms {
   readonly includes: (entry: StoredEntry) => boolean;
   /** Whether to give up once the member says that it is leaving. */
   readonly skipsLeaver: boolean;
-  /** Called when a step fails. That step's `next` is then never called. */
-  readonly onFailed: (outcome: Exclude<Outcome, 'holds'>) => void;
 }
+
+/** Why an exchange has ended before the member held the entries. */
+export type Failure = Exclude<Outcome, 'holds'>;
 
 interface Have {
   readonly entry: StoredEntry;
@@ -50,6 +53,10 @@ export function digestOf({ hashA }: StoredEntry): Uint8Array {
   return Uint8Array.of(hashA >>> 24, hashA >>> 16, hashA >>> 8, hashA);
 }
 
+export function isFailure(answer: object | Failure): answer is Failure {
+  return typeof answer === 'string';
+}
+
 /** Sends have lists and other questions to one member, over its link. */
 export class HaveWant {
   readonly #state: HaveWantContext;
@@ -62,30 +69,26 @@ export class HaveWant {
     this.#terms = terms;
   }
 
-  /**
-   * Lists entries a batch at a time, and sends those that the member wants.
-   *
-   * @param next - called once the member holds them all
-   */
-  list(rest: Iterator<StoredEntry, void>, next: () => void): void {
-    const haves: Have[] = [];
-    this.#state.slices.start(this.#collect(rest, haves), () => {
-      if (haves.length === 0) return next();
-      this.ask(WRITES_KIND.have, messageOf(haves), ({ lacking }) => {
-        const entries = lacking.flatMap((position) => haves[position]?.entry ?? []);
-        this.#send(entries, () => this.list(rest, next));
-      });
-    });
+  /** Lists entries a batch at a time, and sends those that the member wants. */
+  *list(rest: Iterator<StoredEntry, void>): Steps<Outcome> {
+    for (;;) {
+      const haves: Have[] = [];
+      yield* wait((done) => this.#state.slices.start(this.#collect(rest, haves), done));
+      if (haves.length === 0) return 'holds';
+      const answer = yield* this.ask(WRITES_KIND.have, messageOf(haves));
+      if (isFailure(answer)) return answer;
+      const wanted = answer.lacking.flatMap((position) => haves[position]?.entry ?? []);
+      const outcome = yield* this.#send(wanted);
+      if (outcome !== 'holds') return outcome;
+    }
   }
 
-  /** Sends one message over the link, and calls `next` with the member's acknowledgement. */
-  ask(kind: WritesKind, body: Uint8Array, next: (ack: WriteAck) => void): void {
-    const { table = '', skipsLeaver, onFailed } = this.#terms;
-    this.#outbox.ask(table, kind, body, (ack) => {
-      if (ack === null) onFailed('unknown');
-      else if (ack.isLeaving && skipsLeaver) onFailed('leaving');
-      else next(ack);
-    });
+  /** Sends one message over the link, and waits for the member's acknowledgement. */
+  *ask(kind: WritesKind, body: Uint8Array): Steps<WriteAck | Failure> {
+    const { table = '', skipsLeaver } = this.#terms;
+    const ack = yield* wait<WriteAck | null>((done) => this.#outbox.ask(table, kind, body, done));
+    if (ack === null) return 'unknown';
+    return ack.isLeaving && skipsLeaver ? 'leaving' : ack;
   }
 
   *#collect(rest: Iterator<StoredEntry, void>, haves: Have[]): Generator<number, void> {
@@ -105,13 +108,21 @@ export class HaveWant {
   }
 
   /** Sends the current versions of some entries, a batch at a time. */
-  #send(entries: StoredEntry[], next: () => void): void {
+  *#send(entries: StoredEntry[]): Steps<Outcome> {
     const state = this.#state;
-    if (entries.length === 0) return next();
-    if (state.options.pacesLinks && !state.pacer.hasCredit()) {
-      state.life.after(state.pacer.msUntilCredit(), () => this.#send(entries, next));
-      return;
+    while (entries.length > 0) {
+      while (state.options.pacesLinks && !state.pacer.hasCredit())
+        yield* wait((done) => state.life.after(state.pacer.msUntilCredit(), done));
+      const answer = yield* this.ask(WRITES_KIND.direct, this.#takeBatch(entries));
+      if (isFailure(answer)) return answer;
+      if (answer.lacking.length > 0) return 'unknown';
     }
+    return 'holds';
+  }
+
+  /** Removes a batch from the end of `entries`, and counts it as sent. @returns its message */
+  #takeBatch(entries: StoredEntry[]): Uint8Array {
+    const state = this.#state;
     const writes: Write[] = [];
     for (let bytes = 0; bytes < BATCH_BYTES && entries.length > 0;) {
       const write = currentWrite(state, entries.pop() as StoredEntry, state.clock.now());
@@ -120,9 +131,6 @@ export class HaveWant {
     }
     const body = messageOf(writes);
     countSent(state, writes.length, body.length);
-    this.ask(WRITES_KIND.direct, body, ({ lacking }) => {
-      if (lacking.length === 0) this.#send(entries, next);
-      else this.#terms.onFailed('unknown');
-    });
+    return body;
   }
 }

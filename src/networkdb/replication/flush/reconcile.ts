@@ -6,12 +6,13 @@ import type { OwnerGroup, StoredEntry } from '../../store/entry.ts';
 import { isLasting, keyspacesOf } from '../../store/keyspaces.ts';
 import type { FrozenTable } from '../../store/store.ts';
 import { addChecksum, encodeChecksum, emptyChecksum } from '../../store/checksums.ts';
-import type { SnapshotRange } from './reconcile-ranges.ts';
 import { encodeRanges, narrow, rangesOf } from './reconcile-ranges.ts';
 import type { Outcome } from '../spread/outboxes/ack-progress.ts';
-import type { HaveWantContext } from './have-want.ts';
-import { HaveWant } from './have-want.ts';
+import type { Failure, HaveWantContext } from './have-want.ts';
+import { HaveWant, isFailure } from './have-want.ts';
 import type { Outbox } from '../spread/outboxes/outbox.ts';
+import type { Steps } from '../steps.ts';
+import { wait } from '../steps.ts';
 
 /*
  * A reconciliation makes sure that a member holds some of our entries, however they were sent so far. Every step uses
@@ -69,71 +70,68 @@ export function checksumFor(
   return encodeChecksum(checksum);
 }
 
-/** One reconciliation with one member. */
-export class Reconciliation {
-  readonly #state: Context;
-  readonly #haveWant: HaveWant;
-  readonly #includes: (entry: StoredEntry) => boolean;
-  readonly #pass: () => void;
-  readonly #onNarrowed: (() => void) | undefined;
+/** Reconciles with one member. */
+export function* reconcile(
+  state: Context,
+  outbox: Outbox,
+  covered: ReconciliationScope,
+): Steps<Outcome> {
+  const { isHandOver, table, includes } = covered;
+  const { member, network } = outbox;
+  const haveWant = new HaveWant(state, outbox, { table, includes, skipsLeaver: isHandOver });
+  state.counters.add('tables.audits');
 
-  /** Starts the reconciliation. @param done - called once, in a later turn */
-  constructor(
-    state: Context,
-    outbox: Outbox,
-    covered: ReconciliationScope,
-    done: (outcome: Outcome) => void,
-  ) {
-    const { isHandOver, table, includes } = covered;
-    this.#state = state;
-    this.#haveWant = new HaveWant(state, outbox, {
-      table,
-      includes,
-      skipsLeaver: isHandOver,
-      onFailed: done,
-    });
-    this.#includes = (entry) => (table === undefined || entry.table === table) && includes(entry);
-    this.#pass = () => done('holds');
-    this.#onNarrowed = covered.onNarrowed;
-    state.counters.add('tables.audits');
-    const kind = isHandOver ? WRITES_KIND.checksumOfLasting : WRITES_KIND.checksumOfAll;
-    this.#haveWant.ask(kind, checksumFor(state, outbox.network, kind), ({ lacking }) => {
-      if (lacking.length === 0) this.#pass();
-      else this.#search(outbox, covered);
-    });
-  }
+  const kind = isHandOver ? WRITES_KIND.checksumOfLasting : WRITES_KIND.checksumOfAll;
+  const answer = yield* haveWant.ask(kind, checksumFor(state, network, kind));
+  if (isFailure(answer)) return answer;
+  if (answer.lacking.length === 0) return 'holds';
 
-  #search(
-    { member, network }: Outbox,
-    { isHandOver, table, mayInclude }: ReconciliationScope,
-  ): void {
-    const { store } = this.#state;
-    const isCovered = (keyspace: Keyspace): boolean =>
-      (!isHandOver || isLasting(keyspace)) &&
-      (table === undefined || store.hasTable(keyspace, table));
-    const keyspaces = keyspacesOf(network).filter(isCovered);
-    const tables = keyspaces.flatMap((keyspace) => store.snapshot({ keyspace, table }));
-    if (!checksRanges(this.#state, member) || hasFewEntries(tables))
-      return this.#haveWant.list(entriesOf(tables), this.#pass);
-    const groups = keyspaces.flatMap((keyspace) => store.groupsOf(keyspace));
-    this.#compare(groups.filter((group) => mayInclude?.(group) ?? true).flatMap(rangesOf), []);
-  }
+  const keyspaces = keyspacesOf(network)
+    .filter((keyspace) => !isHandOver || isLasting(keyspace))
+    .filter((keyspace) => table === undefined || state.store.hasTable(keyspace, table));
+  const entries =
+    entriesToListWhole(state, member, keyspaces, table) ??
+    (yield* compareRanges(state, haveWant, keyspaces, covered));
+  if (isFailure(entries)) return entries;
 
-  /**
-   * Asks about ranges until none is left, and then sends have lists of the entries in those that differed. The lists
-   * come last, because they can take long, and each write meanwhile makes the member differ more from the snapshot.
-   */
-  #compare(ranges: SnapshotRange[], entries: StoredEntry[]): void {
-    const { localName, slices } = this.#state;
-    this.#onNarrowed?.();
-    if (ranges.length === 0) return this.#haveWant.list(entries.values(), this.#pass);
+  // The lists come last, because they can take long, and each write meanwhile makes the member differ more from the
+  // snapshot.
+  return yield* haveWant.list(entries);
+}
+
+/** Returns a snapshot of all entries if step 2 is skipped, or else null. */
+function entriesToListWhole(
+  state: Context,
+  member: string,
+  keyspaces: readonly Keyspace[],
+  table: string | undefined,
+): Iterator<StoredEntry, void> | null {
+  const tables = keyspaces.flatMap((keyspace) => state.store.snapshot({ keyspace, table }));
+  return !checksRanges(state, member) || hasFewEntries(tables) ? entriesOf(tables) : null;
+}
+
+/** Asks about ranges until none is left. @returns the entries in those that differed */
+function* compareRanges(
+  { localName, slices, store }: Context,
+  haveWant: HaveWant,
+  keyspaces: readonly Keyspace[],
+  { table, includes, mayInclude, onNarrowed }: ReconciliationScope,
+): Steps<Iterator<StoredEntry, void> | Failure> {
+  const isCovered = (entry: StoredEntry): boolean =>
+    (table === undefined || entry.table === table) && includes(entry);
+  const groups = keyspaces.flatMap((keyspace) => store.groupsOf(keyspace));
+  const ranges = groups.filter((group) => mayInclude?.(group) ?? true).flatMap(rangesOf);
+  const entries: StoredEntry[] = [];
+  onNarrowed?.();
+  while (ranges.length > 0) {
     const asked = ranges.splice(-BATCH_RANGES);
-    this.#haveWant.ask(WRITES_KIND.ranges, encodeRanges(localName, asked), ({ lacking }) => {
-      const differing = lacking.flatMap((position) => asked[position] ?? []);
-      const steps = narrow(differing, this.#includes, { ranges, entries });
-      slices.start(steps, () => this.#compare(ranges, entries));
-    });
+    const answer = yield* haveWant.ask(WRITES_KIND.ranges, encodeRanges(localName, asked));
+    if (isFailure(answer)) return answer;
+    const differing = answer.lacking.flatMap((position) => asked[position] ?? []);
+    yield* wait((done) => slices.start(narrow(differing, isCovered, { ranges, entries }), done));
+    onNarrowed?.();
   }
+  return entries.values();
 }
 
 function* entriesOf(tables: readonly FrozenTable[]): Generator<StoredEntry, void> {

@@ -4,6 +4,7 @@ import { test } from 'node:test';
 
 import { asKeyspace } from '../../../../src/codec/index.ts';
 import { ForwardedWrites } from '../../../../src/networkdb/replication/spread/outboxes/forwarded-writes.ts';
+import { runSteps, wait } from '../../../../src/networkdb/replication/steps.ts';
 import { MAX_KEPT_WRITES } from '../../../../src/networkdb/replication/spread/write-numbers.ts';
 import { slow } from '../../../support/slow.ts';
 import { counted, withMembers } from '../spread/outboxes/members.ts';
@@ -65,9 +66,8 @@ test('forwarded writes stay in have lists until the member has confirmed them, a
   assert.equal(writes.add(location), false);
   const results: boolean[] = [];
   for (const answer of [false, false, true, false])
-    writes.confirm(
-      undefined,
-      (_table, _locations, done) => done(answer),
+    runSteps(
+      writes.confirm(undefined, () => wait((done) => done(answer))),
       (isHeld) => results.push(isHeld),
     );
   assert.deepEqual(results, [false, false, true, true]);

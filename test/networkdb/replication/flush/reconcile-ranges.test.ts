@@ -4,7 +4,8 @@ import { test } from 'node:test';
 
 import { WRITES_KIND } from '../../../../src/codec/index.ts';
 import { checkRanges } from '../../../../src/networkdb/replication/flush/reconcile-ranges.ts';
-import { Reconciliation } from '../../../../src/networkdb/replication/flush/reconcile.ts';
+import { reconcile } from '../../../../src/networkdb/replication/flush/reconcile.ts';
+import { runSteps } from '../../../../src/networkdb/replication/steps.ts';
 import type { StoredEntry } from '../../../../src/networkdb/store/entry.ts';
 import { NEVER, keyspaceOf } from '../../../../src/networkdb/store/keyspaces.ts';
 import { randomBelow, SeededRandom } from '../../../../src/runtime/index.ts';
@@ -55,7 +56,7 @@ class Pair {
     const { links, outbox, state } = this.node;
     const outcomes: string[] = [];
     const includes = (): boolean => (this.readCount += 1) > 0;
-    new Reconciliation(state, outbox, { isHandOver: false, table, includes }, (it) =>
+    runSteps(reconcile(state, outbox, { isHandOver: false, table, includes }), (it) =>
       outcomes.push(it),
     );
     this.node.run(1_000);

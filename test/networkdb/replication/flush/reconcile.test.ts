@@ -5,7 +5,8 @@ import { test } from 'node:test';
 import { WRITES_KIND } from '../../../../src/codec/index.ts';
 import { FEATURE, LOCAL_FEATURES } from '../../../../src/networkdb/older/capabilities.ts';
 import type { ReconciliationScope } from '../../../../src/networkdb/replication/flush/reconcile.ts';
-import { Reconciliation } from '../../../../src/networkdb/replication/flush/reconcile.ts';
+import { reconcile as stepsOfReconciliation } from '../../../../src/networkdb/replication/flush/reconcile.ts';
+import { runSteps } from '../../../../src/networkdb/replication/steps.ts';
 import { keyspaceOf } from '../../../../src/networkdb/store/keyspaces.ts';
 import { slow } from '../../../support/slow.ts';
 import { BareOutboxes } from '../spread/outboxes/bare-outboxes.ts';
@@ -40,12 +41,9 @@ function reconcile(
 ): string[] {
   const outcomes: string[] = [];
   const all = { isHandOver: false, includes: () => true };
-  new Reconciliation(
-    node.state,
-    node.outboxes.of('prod', member),
-    { ...all, ...covered },
-    (outcome) => outcomes.push(outcome),
-  );
+  const outbox = node.outboxes.of('prod', member);
+  const steps = stepsOfReconciliation(node.state, outbox, { ...all, ...covered });
+  runSteps(steps, (outcome) => outcomes.push(outcome));
   return outcomes;
 }
 

@@ -1,4 +1,6 @@
 import type { EntryLocation } from '../../../store/entry.ts';
+import type { Steps } from '../../steps.ts';
+import { runSteps, waitForEach } from '../../steps.ts';
 import { MAX_KEPT_WRITES } from '../write-numbers.ts';
 
 /*
@@ -23,6 +25,10 @@ export class ForwardedWrites {
   #batches: Batch[] = [];
   #size = 0;
 
+  get isEmpty(): boolean {
+    return this.#size === 0;
+  }
+
   /** @returns false if the list is full */
   add(location: EntryLocation): boolean {
     if (this.#size === MAX_KEPT_WRITES) return false;
@@ -39,23 +45,16 @@ export class ForwardedWrites {
    *
    * @param tables - undefined for all
    */
-  confirm(
+  *confirm(
     tables: readonly string[] | undefined,
-    list: (table: string, locations: readonly EntryLocation[], done: OnAnswer) => void,
-    done: OnAnswer,
-  ): void {
+    list: (table: string, locations: readonly EntryLocation[]) => Steps<boolean>,
+  ): Steps<boolean> {
     const due = this.#batches.filter(({ table }) => tables?.includes(table) ?? true);
-    if (due.length === 0) return done(true);
-    let [left, areHeld] = [due.length, true];
-    const collect: OnAnswer = (isHeld) => {
-      areHeld &&= isHeld;
-      left -= 1;
-      if (left === 0) done(areHeld);
-    };
-    for (const batch of due) {
-      if (batch.waiting.push(collect) === 1)
-        list(batch.table, batch.locations, (isHeld) => this.#answered(batch, isHeld));
-    }
+    const answers = yield* waitForEach(due, (batch, done: OnAnswer) => {
+      if (batch.waiting.push(done) === 1)
+        runSteps(list(batch.table, batch.locations), (isHeld) => this.#answered(batch, isHeld));
+    });
+    return !answers.includes(false);
   }
 
   #answered(batch: Batch, isHeld: boolean): void {
