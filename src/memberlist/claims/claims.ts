@@ -21,7 +21,9 @@ import {
   refutingIncarnation,
   hasSameContent,
   matchesRecord,
+  mayBePredecessor,
 } from '../members/precedence.ts';
+import { NameChecks } from './name-checks.ts';
 import { RejoinNotices } from './rejoin-notices.ts';
 import { CrashLoops } from './crash-loops.ts';
 import { FalsePositiveGuard } from './false-positives.ts';
@@ -78,8 +80,9 @@ export class ClaimHandler {
   readonly #context: Context;
   readonly #broadcasts: ClaimBroadcaster;
   readonly #suspicions = new Map<string, Suspicion>();
-  /** The names that a second process has claimed, while one of the two is being pinged. Bounded by the table's size. */
-  readonly #verifying = new Set<string>();
+  readonly #holderChecks: NameChecks;
+  /** Apart from `#holderChecks`, so that the ping of a dead predecessor does not hold up the claim of a successor. */
+  readonly #predecessorChecks: NameChecks;
   readonly #falsePositives: FalsePositiveGuard;
   readonly #rejoinNotices: RejoinNotices;
   readonly #crashLoops: CrashLoops;
@@ -88,6 +91,8 @@ export class ClaimHandler {
   constructor(context: Context) {
     this.#context = context;
     this.#broadcasts = new ClaimBroadcaster(context);
+    this.#holderChecks = new NameChecks(context);
+    this.#predecessorChecks = new NameChecks(context);
     this.#falsePositives = new FalsePositiveGuard(context);
     this.#rejoinNotices = new RejoinNotices(context);
     this.#crashLoops = new CrashLoops(context);
@@ -127,7 +132,12 @@ export class ClaimHandler {
     this.announce(local.metadata);
   }
 
-  alive(incoming: AliveMessage, path: ClaimPath = 'exchange'): void {
+  alive(claim: AliveMessage, path: ClaimPath = 'exchange'): void {
+    this.#alive(claim, path, path === 'newcomer');
+  }
+
+  /** @param isRunning - whether we have just heard from the process that the claim is about */
+  #alive(incoming: AliveMessage, path: ClaimPath, isRunning: boolean): void {
     const { table, config, counters, local, ports } = this.#context;
     const record = table.get(incoming.node);
     if (record !== undefined && record !== local && this.#isStale(record, incoming)) {
@@ -156,7 +166,15 @@ export class ClaimHandler {
     // A dead node's name may move to another address at once if a start id (a random id of each process) shows a
     // restart. On a wire without start ids, it can move only after a timeout.
     const isOld = ports.clock.now() - record.stateChangedAt > RECLAIM_MS;
-    switch (judgeAlive(record, claim, endpoint, isOld && !hasStartIds(config))) {
+    const decision = judgeAlive(record, claim, endpoint, isOld && !hasStartIds(config));
+    const wouldWin = decision === 'accept' || decision === 'verify';
+    // A name goes back to an earlier process only if that process answers. The holder's silence is not enough: it may
+    // be waiting for this very name, and we would ignore its start id from then on.
+    if (wouldWin && !isRunning && mayBePredecessor(record, claim, endpoint))
+      return this.#predecessorChecks.run(claim.node, endpoint, (answers) => {
+        if (answers) this.#alive(claim, path, true);
+      });
+    switch (decision) {
       case 'stale':
         return this.#aliveStale(record, claim, endpoint, path);
       case 'accept':
@@ -413,7 +431,7 @@ export class ClaimHandler {
     }
     // Either another process uses our name or the claim is from our previous run. A ping tells the two apart, because
     // only a live process answers.
-    this.#pingHolder(local.name, endpoint, (answers) => {
+    this.#holderChecks.run(local.name, endpoint, (answers) => {
       if (!answers) return;
       this.#reportConflict(local, claim, endpoint);
       this.#context.nameConflicts.claimedBy(endpoint);
@@ -470,7 +488,7 @@ export class ClaimHandler {
   #verify(record: MemberRecord, claim: AliveMessage, facts: MemberFacts, path: ClaimPath): void {
     const { events, table } = this.#context;
     const { name, address, startId } = record;
-    this.#pingHolder(name, address, (answers) => {
+    this.#holderChecks.run(name, address, (answers) => {
       if (table.get(name) !== record || !equalBytes(record.startId, startId)) return;
       if (answers) return this.#reportConflict(record, claim, facts.address);
       // The old process vanished without leaving. Report it gone first, so that its state is cleaned up.
@@ -480,26 +498,6 @@ export class ClaimHandler {
       }
       this.#accept(record, claim, facts, path);
     });
-  }
-
-  /** Checks whether an address answers to a name. Does nothing while the name is being checked. */
-  #pingHolder(name: string, address: Address, done: (answers: boolean) => void): void {
-    const { config, pinger } = this.#context;
-    if (this.#verifying.has(name)) return;
-    this.#verifying.add(name);
-    const end = (answers: boolean): void => {
-      for (const cancel of cancels) cancel();
-      this.#verifying.delete(name);
-      done(answers);
-    };
-    const { timeoutMs } = config.probe;
-    const cancels = [pinger.check({ name, address }, { timeoutMs }, end)];
-    // One lost packet must not give a live process's name away, so a `NetworkDB` also pings over a stream.
-    if (this.#context.delegates.readiness === undefined) return;
-    const byStream = pinger.streamPing({ name, address }, timeoutMs, (outcome) => {
-      if (outcome === 'answered') end(true);
-    });
-    cancels.push(byStream);
   }
 
   /** Conflicting claims are not gossiped, so we notify the current holder of the name directly. */

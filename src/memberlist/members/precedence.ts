@@ -1,5 +1,5 @@
 import type { AliveMessage } from '../../codec/index.ts';
-import { equalBytes } from '../../codec/index.ts';
+import { equalBytes, startOf } from '../../codec/index.ts';
 import type { Address } from '../../runtime/index.ts';
 import { sameAddress } from '../../runtime/index.ts';
 import type { MemberRecord } from './member.ts';
@@ -50,6 +50,20 @@ export function judgeAlive(
   if (record.state === 'left') return hasStartId && !isNewStart ? 'stale' : 'accept';
   if (record.state === 'dead') return isNewStart || isReclaimable ? 'accept' : 'conflict';
   return isNewStart ? 'verify' : 'conflict';
+}
+
+/**
+ * Whether a claim may be about a process that had the record's name earlier, at another address. This is only a hint:
+ * the two start times are whole seconds, and come from different clocks. Go members give none.
+ */
+export function mayBePredecessor(
+  record: MemberRecord,
+  claim: AliveMessage,
+  endpoint: Address,
+): boolean {
+  if (sameAddress(record.address, endpoint)) return false;
+  const [claimed, listed] = [startOf(claim.metadata), startOf(record.metadata)];
+  return claimed !== null && listed !== null && claimed <= listed;
 }
 
 /** Whether an alive claim matches the record. For the local record, that means it is our own echo. */

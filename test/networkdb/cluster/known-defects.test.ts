@@ -12,13 +12,13 @@ import { counted, fill, memberOf } from '../replication/spread/outboxes/members.
  * has been fixed, remove it from that page, and its allowance from `sim/campaign/`.
  */
 
-test('a new member goes back to the dead address of a restarted one, which is not told of lost messages', async () => {
+test('a restarted member whose clock is behind is taken for its predecessor, and is not told of lost messages', async () => {
   await simulate({ nodes: 3 }, async (world) => {
     await joinAll(world);
     const [seed, former, outdated] = [world.node('n1'), world.node('n2'), world.node('n3')];
     world.partition([[outdated]]);
     former.crash();
-    const receiver = await world.spawn({ name: 'n2', join: [seed] });
+    const receiver = await world.spawn({ name: 'n2', join: [seed], dateOffsetMs: -60_000 });
     const received: string[] = [];
     const joined = await receiver.db.joinNetwork('prod', { waitForSync: false });
     joined.channel('news', utf8()).subscribe(({ message }) => void received.push(message));
@@ -85,49 +85,6 @@ test('a member without TCP that missed the gossip of a join never lists the new 
     assert.equal(blocked.db.member('n3'), undefined);
     network.table('t', utf8()).set('k', 'v');
     await assert.rejects(network.flush(), { code: 'ERR_TIMEOUT', message: /n2/ });
-  });
-});
-
-test('a join waits 30 s for a member that hears of the joiner over 5 s after its request', async () => {
-  // Probes and push/pulls would each tell the member of the joiner. In a large cluster, both can take this long.
-  const config = { probe: { intervalMs: 600_000 }, pushPull: { intervalMs: 600_000 } };
-  await simulate({ nodes: 2, config }, async (world) => {
-    await joinAll(world);
-    const [seed, uninformed] = [world.node('n1'), world.node('n2')];
-    world.partition([[uninformed]]);
-    const { db, host } = await world.spawn({ join: [seed] });
-    db.on('warning', () => undefined);
-    await world.sleep(20_000);
-    world.heal();
-    const beganAt = world.now;
-    const ready = db.joinNetwork('prod').then((network) => network.ready());
-    await world.sleep(6_000);
-    assert.equal(uninformed.db.member('n3'), undefined);
-    await uninformed.db.join([host]);
-    await ready;
-    assert.equal(Math.round((world.now - beganAt) / 1_000), 30);
-  });
-});
-
-test('a restart under one name waits 30 s for a member that missed the end of the stop', async () => {
-  await simulate({ seed: 1, nodes: 3, network: { latencyMs: 10 } }, async (world) => {
-    const networks = await joinAll(world);
-    await world.sleep(3_000);
-    const [seed, former, uninformed] = [world.node('n1'), world.node('n2'), world.node('n3')];
-    // A stop announces its leave twice: first to the tables, and then to the membership layer.
-    const stopping = former.stop();
-    await world.until(() => !networks[2]!.peers().includes('n2'));
-    assert.equal(uninformed.db.member('n2')?.state, 'alive');
-    world.partition([[uninformed]]);
-    await stopping;
-    await world.sleep(1_000);
-    const { db } = await world.spawn({ name: 'n2', host: former.host, join: [seed] });
-    db.on('warning', () => undefined);
-    world.heal();
-    const beganAt = world.now;
-    await (await db.joinNetwork('prod')).ready();
-    assert.equal(Math.round((world.now - beganAt) / 1_000), 30);
-    assert.ok(networks[2]!.peers().includes('n2'));
   });
 });
 

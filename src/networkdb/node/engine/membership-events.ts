@@ -4,6 +4,7 @@ import {
   NO_BYTES,
   profileOf,
   sharedBytes,
+  startOf,
 } from '../../../codec/index.ts';
 import type { Member, MemberlistDelegates, UserDelegate } from '../../../memberlist/index.ts';
 import type { Address } from '../../../runtime/index.ts';
@@ -88,12 +89,7 @@ export function membershipHandler(parts: EngineParts): MembershipHandler {
   return {
     nodeJoined: (node) => nodeJoined(parts, node),
     nodeGone: (node) => nodeGone(parts, node),
-    nodeUpdated: (node) => {
-      const record = state.nodes.get(node.name);
-      if (record !== undefined) state.replica.renew(record, node);
-      if (parts.refused.has(node.name)) parts.refused.set(node.name, node);
-      parts.channels.older.memberUpdated(node.name);
-    },
+    nodeUpdated: (node) => nodeUpdated(parts, node),
     probedBy: (node) => {
       state.nodes.heardFrom(node, state.clock.now());
       return state.life.isClosed ? NO_BYTES : repairs.checksumFor(node);
@@ -131,8 +127,10 @@ export function delegatesOf(
       onSeeds: () => standings.reviewSoon(),
       onNameHolder: () => {
         standings.nameHolderChanged();
+        if (isNameHeld(state.membership)) return;
         // While another process had our name, `hasBroadcasts` returned false. Gossip asks again only if we wake it.
-        if (!isNameHeld(state.membership)) state.membership.nudge();
+        state.membership.nudge();
+        parts.bulkSync.nameFreed();
       },
       onPredecessor: () => parts.refuter.predecessorEnded(),
       onSilence: (heard) => ownership.reviewAll(heard),
@@ -170,12 +168,13 @@ function described({ name, metadata }: ClusterNode): { node: string; hostname: s
   return { node: name, hostname: profileOf(metadata).hostname };
 }
 
-function nodeJoined(parts: EngineParts, node: ClusterNode): void {
+/** @param isSuccessor - whether the node is known to be another process than the one on record */
+function nodeJoined(parts: EngineParts, node: ClusterNode, isSuccessor = false): void {
   const { state, rounds } = parts;
   if (state.life.isClosed) return;
   forgetFailedAt(parts, node);
   const known = state.nodes.get(node.name);
-  const isRestart = known !== undefined && isOtherProcess(known, node);
+  const isRestart = known !== undefined && (isSuccessor || isOtherProcess(known, node));
   if (known !== undefined) {
     state.replica.renew(known, node);
     known.isMember = true;
@@ -204,6 +203,21 @@ function nodeJoined(parts: EngineParts, node: ClusterNode): void {
   parts.bulkSync.nodeJoined(node.name);
   parts.channels.memberBack(node.name, isRestart);
   parts.services.memberBack();
+}
+
+function nodeUpdated(parts: EngineParts, node: ClusterNode): void {
+  const { channels, refused, state } = parts;
+  const record = state.nodes.get(node.name);
+  // A stop is announced to the tables first, and then to the membership layer. If that layer has missed its part, it
+  // reports the next process at the same address as an update. Only the start time tells that from a late change of tags.
+  if (record?.state === 'left' && startOf(node.metadata) !== startOf(record.metadata)) {
+    const { name, address, metadata } = record;
+    nodeGone(parts, { name, address, metadata, hasLeft: true });
+    return nodeJoined(parts, node, true);
+  }
+  if (record !== undefined) state.replica.renew(record, node);
+  if (refused.has(node.name)) refused.set(node.name, node);
+  channels.older.memberUpdated(node.name);
 }
 
 /** Admits the members that were refused because of `limits.maxNodes`, for as long as there is room. */

@@ -2,6 +2,7 @@ import type { Address, Timer } from '../../../runtime/index.ts';
 import { sameAddress } from '../../../runtime/index.ts';
 import { absentNetworks } from '../../older/index.ts';
 import type { Uses } from '../../replica/context.ts';
+import { isNameHeld } from '../../replica/peers/membership.ts';
 import type { ChunkPace } from './chunk-pace.ts';
 import { addressOf } from './peers.ts';
 import type { SyncContent, SyncWishes } from './sync-content.ts';
@@ -12,15 +13,28 @@ import type { SyncContent, SyncWishes } from './sync-content.ts';
  * A request often arrives before the gossip that announces its sender. We then know no process of that name, or only
  * the former one. A lost answer would make the sender wait for its timeout. So an answer waits until the name has an
  * address, and it is sent again when gossip announces the requester, if the first attempt failed or went to another
- * address.
+ * address. An answer also waits while another process has this node's name, because the node can send nothing then.
+ *
+ * An answer that has not been delivered is kept for as long as its requester waits: `bulkSyncTimeoutMs`.
  */
 
 type Context = Uses<
-  'attachments' | 'clock' | 'counters' | 'life' | 'limits' | 'localName' | 'nodes' | 'options'
+  | 'attachments'
+  | 'clock'
+  | 'counters'
+  | 'life'
+  | 'limits'
+  | 'localName'
+  | 'membership'
+  | 'nodes'
+  | 'options'
 >;
 
-/** How long an answer is kept while we wait for gossip to announce the requester. */
-const ANNOUNCEMENT_MS = 5_000;
+/**
+ * How long a delivered answer is kept, in case it went to the requester's predecessor. This is short, because a process
+ * that restarts within this time is sent its predecessor's answer as well as its own.
+ */
+const DELIVERED_MS = 5_000;
 
 /**
  * A queued answer keeps the numbers of at most this many requests, and drops the oldest. A joiner sends one request per
@@ -32,7 +46,7 @@ const MAX_NUMBERS = 4_096;
 interface Queued extends Omit<SyncContent, 'networks' | 'numbers'> {
   readonly networks: Set<string>;
   readonly numbers: Set<number>;
-  /** Runs while the receiver has no address, and drops the answer if none becomes known. */
+  /** Runs while the answer cannot be sent, and drops it once its requester has given up. */
   expiry?: Timer;
 }
 
@@ -40,7 +54,7 @@ interface Started {
   readonly answer: SyncContent;
   readonly address: Address;
   readonly at: number;
-  hasFailed: boolean;
+  state: 'running' | 'delivered' | 'failed';
 }
 
 type Pace = Pick<ChunkPace, 'answersAtOnce'>;
@@ -112,12 +126,17 @@ export class AnswerQueue {
     const queued = this.#queued.get(node);
     if (queued?.expiry !== undefined) return this.add(contentOf(queued));
     const [recent, address] = [this.#recent.get(node), addressOf(this.#state, node)];
-    if (recent === undefined || this.#state.clock.now() - recent.at >= ANNOUNCEMENT_MS) return;
-    if (address === undefined || (sameAddress(recent.address, address) && !recent.hasFailed))
-      return;
+    if (recent === undefined || address === undefined || !this.#isKept(recent)) return;
+    if (sameAddress(recent.address, address) && recent.state !== 'failed') return;
     this.running.delete(node);
     // Drop the summary of what the requester holds, because it may describe an earlier process of that name.
     this.add({ ...recent.answer, summary: [] });
+  }
+
+  /** Call when this node's name is free again. */
+  resume(): void {
+    for (const peer of new Set([...this.#queued.keys(), ...this.#recent.keys()]))
+      this.nodeJoined(peer);
   }
 
   stop(): void {
@@ -125,15 +144,20 @@ export class AnswerQueue {
     this.#recent.clear();
   }
 
+  #isKept({ at, state }: Started): boolean {
+    const { clock, options } = this.#state;
+    return clock.now() - at < (state === 'delivered' ? DELIVERED_MS : options.bulkSyncTimeoutMs);
+  }
+
   #pumpAnswers(): void {
-    const { counters, life } = this.#state;
+    const { counters, life, membership, options } = this.#state;
     for (const [peer, answer] of this.#queued) {
       if (this.running.size >= this.#pace.answersAtOnce) return;
       if (this.running.has(peer) || answer.expiry !== undefined) continue;
       const address = addressOf(this.#state, peer);
-      if (address !== undefined) this.#start(contentOf(answer), address);
+      if (address !== undefined && !isNameHeld(membership)) this.#start(contentOf(answer), address);
       else {
-        answer.expiry = life.after(ANNOUNCEMENT_MS, () => {
+        answer.expiry = life.after(options.bulkSyncTimeoutMs, () => {
           this.#queued.delete(peer);
           counters.add('tables.sync.unanswered');
         });
@@ -144,18 +168,18 @@ export class AnswerQueue {
   #start(answer: SyncContent, address: Address): void {
     const { clock, options } = this.#state;
     const { peer } = answer;
-    const started = { answer, address, at: clock.now(), hasFailed: false };
+    const started: Started = { answer, address, at: clock.now(), state: 'running' };
     this.#queued.delete(peer);
     this.#recent.delete(peer);
-    for (const [name, { at }] of this.#recent) {
+    for (const [name, earlier] of this.#recent) {
       const hasRoom = this.#recent.size < options.limits.maxWaitingAnswers;
-      if (started.at - at < ANNOUNCEMENT_MS && hasRoom) break;
+      if (this.#isKept(earlier) && hasRoom) break;
       this.#recent.delete(name);
     }
     this.#recent.set(peer, started);
     this.running.set(peer, answer);
     this.#send(answer, (isSent) => {
-      started.hasFailed = !isSent;
+      started.state = isSent ? 'delivered' : 'failed';
       if (this.running.get(peer) === answer) this.running.delete(peer);
       this.#pumpAnswers();
     });

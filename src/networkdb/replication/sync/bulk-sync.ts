@@ -276,6 +276,11 @@ export class BulkSync {
     this.#deltaReceiver.nodeJoined(node);
   }
 
+  /** Answers the requests that arrived while another process had this node's name. */
+  nameFreed(): void {
+    this.#answers.resume();
+  }
+
   /** Stops syncing and fails all pending requests. */
   stop(): void {
     this.#answers.stop();

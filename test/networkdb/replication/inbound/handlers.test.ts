@@ -404,7 +404,7 @@ test('a sync request from an unknown node is answered once the node joins', () =
     self,
     wrapGossip(GOSSIP_TYPE.bulkSync, encodeBulkSync({ ...body, node: 'never', payload })),
   );
-  cluster.clock.runFor(6_000);
+  cluster.clock.runFor(31_000);
   assert.equal(self.engine.stats().counters['tables.sync.unanswered'], 1);
   self.kill();
 });

@@ -41,7 +41,8 @@ test('requests of senders that stay unknown are dropped, counted and limited', (
   for (const peer of names(3)) ask(node, peer);
   const seen = (): number[] => [node.bulkSync.waitingAnswers, node.count('sync.unanswered')];
   assert.deepEqual([seen(), node.warnings], [[2, 1], ['WARN_LIMIT']]);
-  assert.deepEqual([node.syncs(5_000), seen()], [[], [0, 3]]);
+  assert.deepEqual([node.syncs(29_000), seen()], [[], [2, 1]]);
+  assert.deepEqual([node.syncs(1_000), seen()], [[], [0, 3]]);
 });
 
 test('eight members are answered at once, each with one answer at a time', () => {
@@ -67,13 +68,23 @@ test('a closed node starts none of the answers that were waiting', () => {
   assert.deepEqual(node.syncs(), []);
 });
 
-test('an answer of the last 5 s is repeated if its member has moved, although the first one still hangs', () => {
+test('an answer that still hangs is repeated if its member has moved within 30 s', () => {
   const node = nodeWith(['a', 'b', 'late', 'silent']);
   for (const peer of ['a', 'b', 'late']) ask(node, peer);
-  node.syncs(4_000);
+  node.syncs(29_000);
   node.bulkSync.nodeJoined('b');
   assert.deepEqual(node.syncs(), []);
   assert.deepEqual([move(node, 'a'), move(node, 'silent')], [['a'], []]);
+  node.run(1_000);
+  assert.deepEqual(move(node, 'late'), []);
+});
+
+test('a delivered answer is repeated only if its member has moved within 5 s', () => {
+  const node = nodeWith(['a', 'late']);
+  for (const peer of ['a', 'late']) ask(node, peer);
+  for (const { end } of node.syncs()) end(null);
+  node.run(4_000);
+  assert.deepEqual(move(node, 'a'), ['a']);
   node.run(1_000);
   assert.deepEqual(move(node, 'late'), []);
 });
