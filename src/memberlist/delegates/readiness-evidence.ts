@@ -22,6 +22,9 @@ export interface BootstrapBlocker {
    * - `timedOut`: a host that is given by its address has let a connection time out, or a seed advertises a wrong address.
    * - `recheck`: a host had answered before a member failed, and has not been asked since.
    * - `otherFamily`: a host has refused the connection over an IP version on which this node does not listen either.
+   * - `closed`: a host that DNS lists has refused the connection, and no connection of this node has reached another host.
+   * - `intercepted`: such a host answers a ping, so a member runs there.
+   * - `silentFamily`: DNS lists an address of the IP version that this node does not advertise, and it has not answered.
    */
   readonly kind:
     | 'refused'
@@ -33,10 +36,15 @@ export interface BootstrapBlocker {
     | 'unregistered'
     | 'timedOut'
     | 'recheck'
-    | 'otherFamily';
+    | 'otherFamily'
+    | 'closed'
+    | 'intercepted'
+    | 'silentFamily';
   readonly text: string;
   /** The host that has not answered, if the blocker concerns one. */
   readonly silentHost?: string;
+  /** Whether `silentHost` seems to be only the second address of a machine that the seeds also list under its first. */
+  readonly mayBeTwin?: boolean;
 }
 
 /** What the layer above knows of a network that this node is joining. */

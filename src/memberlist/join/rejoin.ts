@@ -156,6 +156,7 @@ export class Rejoin {
   askAgain(): void {
     const { localProcesses, seeds } = this.#context;
     if (this.#retries.size >= MAX_RETRIES_AT_ONCE) return;
+    seeds.pingRefusingHosts();
     const targets = [...this.#searchTargets(), ...localProcesses.awaited];
     const retry: Joiner = new Joiner(this.#context, targets, {
       isWanted: (to) => seeds.isWorthAsking(to),

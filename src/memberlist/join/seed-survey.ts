@@ -14,8 +14,12 @@ import { isClosedPort, isRefusal } from '../health/refusals.ts';
 import type { Uses } from '../member-context.ts';
 import { commonPort } from '../member-context.ts';
 import { isMember } from '../members/member.ts';
+import type { PingContext } from '../packets/pinger.ts';
+import type { Listing } from './ip-families.ts';
+import { closedFamilyBlocker, silentFamilyBlocker, withoutTwins } from './ip-families.ts';
 import type { JoinTarget } from './join-targets.ts';
 import { hasPort, parseJoinTarget } from './join-targets.ts';
+import { RefusingSeeds } from './refusing-seeds.ts';
 import { seedMistake } from './seed-mistakes.ts';
 import type { ListOrigin } from './seed-source.ts';
 
@@ -28,9 +32,10 @@ import type { ListOrigin } from './seed-source.ts';
  * blocker. A worker is one of several processes that share the ports of `bindPorts` on a host.
  */
 
-type Context = Uses<'config' | 'delegates' | 'local' | 'ports' | 'table' | 'warn'> & {
-  readonly seedChecks: { seedsChanged(): void };
-};
+type Context = Uses<'config' | 'delegates' | 'local' | 'ports' | 'table' | 'warn'> &
+  Pick<PingContext, 'pinger'> & {
+    readonly seedChecks: { seedsChanged(): void };
+  };
 
 /** One address of a seed. */
 export interface SeedHost extends Address {
@@ -82,9 +87,11 @@ export class SeedSurvey {
   #beforeFailure = new Set<string>();
   /** The contacts that are under way, and for each whether its answer listed only unreachable members. */
   readonly #contacting = new Map<string, boolean>();
+  readonly #refusing: RefusingSeeds;
 
   constructor(context: Context) {
     this.#context = context;
+    this.#refusing = new RefusingSeeds(context);
   }
 
   get targets(): readonly JoinTarget[] {
@@ -171,6 +178,7 @@ export class SeedSurvey {
     const { local, table, warn } = this.#context;
     if (!this.isContacting(address)) return;
     const others = nodes.filter((node) => isMember(node) && node.name !== local.name);
+    if (others.length > 0 && !this.#isOnThisMachine(address.host)) this.#refusing.connected();
     const records = others.flatMap(({ name }) => table.get(name) ?? []);
     const isTwin = (it: { readonly address: Address }): boolean =>
       sameAddress(it.address, local.address);
@@ -205,6 +213,17 @@ export class SeedSurvey {
     return !isOwnAddress(this.#context, address);
   }
 
+  /** Pings the hosts whose refusal of connections may not be their own (`refusing-seeds.ts`). */
+  pingRefusingHosts(): void {
+    const seeds = this.#targets.flatMap((target) => {
+      const { port } = this.#endpointOf(target);
+      const hosts = this.#isFromDns(target) ? this.#hostsOf(target) : [];
+      return hosts.map((host) => ({ host, port }));
+    });
+    const isClosed = (it: Address): boolean => this.#outcomes.get(formatAddress(it)) === 'closed';
+    this.#refusing.ping(seeds.filter((it) => isClosed(it) && !this.#isOnThisMachine(it.host)));
+  }
+
   /** Whether a process at one of a seed's addresses has refused the latest contact, or replied without a member list. */
   hasTurnedUsAway(target: JoinTarget): boolean {
     return this.#hostsOf(target).some((host) =>
@@ -222,9 +241,7 @@ export class SeedSurvey {
       const refusal = this.refusalAt(address);
       return refusal === null ? [] : refusedBy(formatAddress(address), refusal, !isAlone);
     });
-    const ofHosts = this.#targets.flatMap((target) =>
-      this.#hostsOf(target).flatMap((host) => this.#hostBlocker(target, host, localPorts) ?? []),
-    );
+    const ofHosts = this.#targets.flatMap((target) => this.#targetBlockers(target, localPorts));
     const ofWorkers = localPorts.filter((it) => this.mayHideWorker(it)).map(unheardWorker);
     const ofNames = [...this.#failedLookups(), ...this.#staleNames()];
     const text = this.#origin.unregistered?.();
@@ -386,6 +403,18 @@ export class SeedSurvey {
       }));
   }
 
+  #targetBlockers(target: JoinTarget, localPorts: readonly Address[]): BootstrapBlocker[] {
+    const hosts = this.#hostsOf(target);
+    const blockers = hosts.flatMap((host) => this.#hostBlocker(target, host, localPorts) ?? []);
+    if (!blockers.some(({ kind }) => kind === 'silentFamily')) return blockers;
+    const hasAnswered = (host: string): boolean =>
+      isOwnHost(this.#context, host) ||
+      this.#portsOf(target).some(
+        (port) => this.#outcomes.get(formatAddress({ host, port })) === 'answered',
+      );
+    return withoutTwins(blockers, { ...this.#listing(target), hasAnswered });
+  }
+
   #hostBlocker(
     target: JoinTarget,
     host: string,
@@ -418,27 +447,40 @@ export class SeedSurvey {
         silentHost: host,
       };
     const isOpen = outcomes.some((it) => it === undefined || it === 'frozen' || it === 'unclear');
-    if (!isOpen && outcomes.includes('closed')) return this.#ipFamilyBlocker(target, host);
+    if (!isOpen && outcomes.includes('closed')) return this.#closedBlocker(target, host);
+    const isUnreached = outcomes.every((it) => it === undefined || it === 'silent');
+    if (isUnreached && isDnsName(written) && isV6(host) !== isV6(local.address.host))
+      return silentFamilyBlocker(host);
     const kind = isOpen || isDnsName(written) ? 'silent' : 'timedOut';
     return { kind, text: `the seed ${host} has not answered`, silentHost: host };
   }
 
-  /**
-   * Returns a blocker if a closed port proves nothing because of its IP version. If this node listens on IPv4 alone,
-   * its replicas do too, so one may be running on a machine whose IPv6 address refuses connections. There is no blocker
-   * if the seeds also have the machines' IPv4 addresses.
-   */
-  #ipFamilyBlocker(target: JoinTarget, host: string): BootstrapBlocker | null {
+  /** Returns a blocker if a host's closed ports do not prove that no member runs there. */
+  #closedBlocker(target: JoinTarget, host: string): BootstrapBlocker | null {
     const { config, local } = this.#context;
-    const isOurs = (it: string): boolean => isLocalScope(it) || isOwnHost(this.#context, it);
-    if (!isV6(host) || isV6(config.bindAddress ?? local.address.host) || isOurs(host)) return null;
-    const all = this.#targets.flatMap((each) => this.#hostsOf(each));
-    // If the seeds list this machine with both an IPv4 and an IPv6 address, we assume that they list the others so too.
-    const hasBoth = all.includes(local.address.host) && all.some((it) => isV6(it) && isOurs(it));
-    const aliases = hasBoth ? all : this.#hostsOf(target);
-    if (aliases.some((it) => !isV6(it) && !isOurs(it))) return null;
-    const text = `the seed ${host} has only an IPv6 address, where a replica that listens on IPv4 alone, as this one does, cannot answer (set NETWORKDB_ADVERTISE to each replica's IPv6 address)`;
-    return { kind: 'otherFamily', text };
+    if (this.#isOnThisMachine(host)) return null;
+    const isUnheard = isV6(host) && !isV6(config.bindAddress ?? local.address.host);
+    const ofFamily = isUnheard ? closedFamilyBlocker(host, this.#listing(target)) : null;
+    return ofFamily ?? (this.#isFromDns(target) ? this.#refusing.blockerAt(host) : null);
+  }
+
+  #listing(target: JoinTarget): Listing {
+    const { local, table } = this.#context;
+    return {
+      ownHost: local.address.host,
+      hosts: this.#hostsOf(target),
+      allHosts: this.#targets.flatMap((each) => this.#hostsOf(each)),
+      memberHosts: table.all().map(({ address }) => address.host),
+      isOurs: (host) => this.#isOnThisMachine(host),
+    };
+  }
+
+  #isOnThisMachine(host: string): boolean {
+    return isLocalScope(host) || isOwnHost(this.#context, host);
+  }
+
+  #isFromDns(target: JoinTarget): boolean {
+    return isDnsName(this.#endpointOf(target).host);
   }
 
   /** @param isOwnRange - whether the address is one of the `bindPorts` of this node's host */

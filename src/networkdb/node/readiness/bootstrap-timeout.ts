@@ -15,10 +15,14 @@ import type { SilentSeeds } from '../../config.ts';
  *
  * - `always`: the member stays joining while the blocker lasts.
  * - `cache`: it becomes ready alone after `dns.cacheMs`.
+ * - `brief`: the blocker counts only during the first {@link BRIEF_MS} of the search, and its end raises no warning.
  * - `over`: it has already waited for a connection's timeout, and becomes ready alone.
  * - `none`: the blocker does not count.
  */
-export type Wait = 'always' | 'cache' | 'over' | 'none';
+export type Wait = 'always' | 'cache' | 'brief' | 'over' | 'none';
+
+/** Long enough for a sidecar proxy or a network policy to catch up, and over before `WARN_JOINING` is due. */
+export const BRIEF_MS = 9_000;
 
 /** The blocker that keeps a member joining longest. */
 export interface SeedWait {
@@ -37,6 +41,9 @@ const WAITS: Readonly<Record<Kind, Readonly<Record<SilentSeeds | 'unset', Wait>>
   unregistered: { ignore: 'none', unset: 'none', wait: 'always' },
   timedOut: { ignore: 'over', unset: 'over', wait: 'always' },
   otherFamily: { ignore: 'none', unset: 'none', wait: 'always' },
+  closed: { ignore: 'none', unset: 'none', wait: 'brief' },
+  intercepted: { ignore: 'none', unset: 'cache', wait: 'always' },
+  silentFamily: { ignore: 'cache', unset: 'cache', wait: 'always' },
   recheck: { ignore: 'none', unset: 'none', wait: 'always' },
 };
 
@@ -45,7 +52,7 @@ const WAITS: Readonly<Record<Kind, Readonly<Record<SilentSeeds | 'unset', Wait>>
  *
  * @param blockers - those of the kind `refused` are ignored, because the caller handles them
  * @param hasSavedEntries - whether a tables file gave the member entries. It would then not start empty, so an unset
- * `silentSeeds` counts as `ignore`
+ * `silentSeeds` counts as `ignore`, and there is no `brief` wait
  */
 export function longestSeedWait(
   blockers: readonly BootstrapBlocker[],
@@ -53,15 +60,13 @@ export function longestSeedWait(
   hasSavedEntries: boolean,
 ): SeedWait | null {
   const column = silentSeeds ?? (hasSavedEntries ? 'ignore' : 'unset');
-  for (const wait of ['always', 'cache', 'over'] as const) {
+  for (const wait of ['always', 'cache', 'brief', 'over'] as const) {
+    if (wait === 'brief' && hasSavedEntries) continue;
     const blocker = blockers.find(({ kind }) => kind !== 'refused' && WAITS[kind][column] === wait);
     if (blocker === undefined) continue;
     if (blocker.kind === 'disputed') return { wait, text: `${blocker.text}; ${REFUSAL_CURE}` };
     if (wait !== 'always') return { wait, text: blocker.text };
-    if (blocker.kind === 'unregistered')
-      return { wait, text: `${blocker.text}; ${AFTER_UNREGISTERED}` };
-    const wayOut = blocker.kind === 'outage' ? AFTER_OUTAGE : AFTER_SILENCE;
-    return { wait, text: `${blocker.text}; ${wayOut}` };
+    return { wait, text: `${blocker.text}; ${WAYS_OUT[blocker.kind] ?? AFTER_SILENCE}` };
   }
   return null;
 }
@@ -73,28 +78,45 @@ export function longestSeedWait(
  * the deploy does go on, and writes that only the other side has are lost with `WARN_LASTING_LOST`.
  *
  * @param readyHosts - the hosts of the ready members that this node lists. It may list some that it cannot reach
+ * @param failedHosts - the hosts on which members of the network have failed. None of them is a mere second address
  * @returns the reason to wait, or null if there is none
  */
 export function minorityWait(
   blockers: readonly BootstrapBlocker[],
   readyHosts: readonly string[],
+  failedHosts: ReadonlySet<string>,
 ): SeedWait | null {
-  const silent = new Set(blockers.flatMap(({ silentHost }) => silentHost ?? []));
+  const counted = blockers.filter(
+    ({ mayBeTwin, silentHost = '' }) => mayBeTwin !== true || failedHosts.has(silentHost),
+  );
+  const silent = new Set(counted.flatMap(({ silentHost }) => silentHost ?? []));
   const inReach = new Set(readyHosts.filter((host) => !silent.has(host)));
   // At least one host counts as ready: that of the member which sent the tables, even if it has left since.
   if (silent.size <= Math.max(1, inReach.size)) return null;
-  const text = `more seeds are silent (${listed([...silent])}) than ready, so this may be the smaller side of a partition; ${AFTER_OUTNUMBERED}`;
+  const hasOtherFamily = counted.some(({ kind }) => kind === 'silentFamily');
+  const wayOut = `silentSeeds is 'wait', so it waits until they answer (${hasOtherFamily ? FAMILY_CURE : OUTNUMBERED_CURE})`;
+  const text = `more seeds are silent (${listed([...silent])}) than ready, so this may be the smaller side of a partition; ${wayOut}`;
   return { wait: 'always', text };
 }
 
-const AFTER_OUTNUMBERED =
-  "silentSeeds is 'wait', so it waits until they answer (if they are gone for good, delete their pods or take them off the seeds)";
+const OUTNUMBERED_CURE = 'if they are gone for good, delete their pods or take them off the seeds';
+const FAMILY_CURE =
+  'if the replicas have addresses of both IP versions, let both through, or use a name that lists only the version that they advertise';
 const AFTER_UNREGISTERED =
   "silentSeeds is 'wait', so it waits until members can register, or a ready one answers";
 const AFTER_OUTAGE =
   "it waits until a lookup works (repair that, or set silentSeeds to 'ignore' to start without the cluster's tables)";
 const AFTER_SILENCE =
   "silentSeeds is 'wait', so it waits until that seed answers or a ready member does (if the seed is gone for good, delete its pod or take it off the seeds)";
+
+/** How the operator ends a wait without a limit, where `AFTER_SILENCE` would be wrong. */
+const WAYS_OUT: Readonly<Partial<Record<BootstrapBlocker['kind'], string>>> = {
+  outage: AFTER_OUTAGE,
+  unregistered: AFTER_UNREGISTERED,
+  intercepted:
+    "silentSeeds is 'wait', so it waits until a connection works (start the sidecar first, or open the TCP port)",
+  silentFamily: `silentSeeds is 'wait', so it waits until that seed answers or a ready member does (${FAMILY_CURE})`,
+};
 
 /** What to do about a seed that refuses this member. */
 export const REFUSAL_CURE =

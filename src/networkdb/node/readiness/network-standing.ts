@@ -10,7 +10,7 @@ import { isPortClosed, MAX_OTHERS } from '../../replication/sync/join-sync.ts';
 import { othersOn } from '../../replication/sync/peers.ts';
 import { keyspacesFor } from '../../store/keyspaces.ts';
 import type { SeedWait } from './bootstrap-timeout.ts';
-import { longestSeedWait, minorityWait } from './bootstrap-timeout.ts';
+import { BRIEF_MS, longestSeedWait, minorityWait } from './bootstrap-timeout.ts';
 
 /*
  * Decides this node's standing on a network, which says whether it may own keys and run tasks there:
@@ -118,6 +118,8 @@ export class NetworkStanding {
    * because time during which the process was frozen must not count as waiting.
    */
   #silentMs: number;
+  /** How long this node has had seeds to try, counted like `#silentMs`. It never starts again. */
+  #triedMs: number;
   #joiningSince: number;
   #retry: Timer | null = null;
   #review: Timer | null = null;
@@ -127,7 +129,8 @@ export class NetworkStanding {
     this.#parts = parts;
     this.#own = own;
     this.#joiningSince = clock.now();
-    this.#silentMs = this.#leavingRetries(membership.readinessEvidence?.searchedMs() ?? 0);
+    this.#triedMs = membership.readinessEvidence?.searchedMs() ?? 0;
+    this.#silentMs = this.#leavingRetries(this.#triedMs);
     this.#hasSavedEntries =
       options.file !== null && store.sizeOf(keyspacesFor(own.network, 'network')) > 0;
   }
@@ -281,10 +284,13 @@ export class NetworkStanding {
     const seedWait = longestSeedWait(blockers, state.options.silentSeeds, this.#hasSavedEntries);
     const [lost] =
       [...this.#seen].find(([it, hasEnded]) => !hasEnded && state.nodes.isFailed(it)) ?? [];
-    if (lost === undefined || seedWait?.wait === 'always')
-      return seedWait && { cause: 'seeds', ...seedWait };
-    const text = `${lost} fell silent before it had sent the tables`;
-    return { cause: 'seeds', wait: 'cache', text };
+    if (lost !== undefined && seedWait?.wait !== 'always') {
+      const text = `${lost} fell silent before it had sent the tables`;
+      return { cause: 'seeds', wait: 'cache', text };
+    }
+    const hasTried = this.#triedMs >= Math.min(BRIEF_MS, state.options.dnsCacheMs);
+    if (seedWait === null || (seedWait.wait === 'brief' && hasTried)) return null;
+    return { cause: 'seeds', ...seedWait };
   }
 
   #obstacleOnSmallerSide(): Obstacle | null {
@@ -296,12 +302,13 @@ export class NetworkStanding {
     const ownHost = membership.readinessEvidence?.ownAddress().host;
     // Also ignore hosts that are known to have run only members of other networks. They hold no writes of this one.
     const ignored = new Set(replica.failureReports.addresses().map(({ host }) => host));
-    for (const { host } of this.#noteFailedMembers()) ignored.delete(host);
+    const failedHosts = new Set(this.#noteFailedMembers().map(({ host }) => host));
+    for (const host of failedHosts) ignored.delete(host);
     for (const name of this.#others()) ignored.delete(nodes.get(name)?.address.host ?? '');
     const blockers = membership.readinessEvidence
       ?.bootstrapBlockers()
       .filter(({ silentHost = '' }) => silentHost !== ownHost && !ignored.has(silentHost));
-    const seedWait = minorityWait(blockers ?? [], readyHosts);
+    const seedWait = minorityWait(blockers ?? [], readyHosts, failedHosts);
     return seedWait && { cause: 'seeds', ...seedWait };
   }
 
@@ -411,6 +418,7 @@ export class NetworkStanding {
     // would end the wait before any of its hosts had been asked.
     else if (wait === 'always') this.#silentMs = this.#leavingRetries(this.#silentMs);
     else this.#silentMs += RETRY_MS;
+    if (wait !== 'always') this.#triedMs += RETRY_MS;
     this.review();
     const isAboutSeeds = cause === 'seeds' || cause === 'refused';
     if (isAboutSeeds && this.#own.readyAt === null) this.#parts.askSeedsAgain();

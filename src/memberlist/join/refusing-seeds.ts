@@ -1,0 +1,69 @@
+import type { Address } from '../../runtime/index.ts';
+import type { BootstrapBlocker } from '../delegates/readiness-evidence.ts';
+import type { Uses } from '../member-context.ts';
+import type { PingContext } from '../packets/pinger.ts';
+
+/*
+ * A refused connection usually shows that no member runs on a host. But a sidecar proxy that is still starting, or a
+ * network policy that has yet to learn this node's address, refuses in just the same way. Both occur on platforms whose
+ * DNS lists the replicas. Two facts can settle the doubt:
+ *
+ * - A member on another host answers our connection. Our connections then get through, and the refusals are real.
+ * - The refusing host answers a ping, which no sidecar intercepts. A member then runs there.
+ *
+ * Without either, the layer above doubts the refusals for a few seconds.
+ */
+
+type Context = Uses<'config'> & Pick<PingContext, 'pinger'>;
+
+/** A host that has answered stops counting only after this many pings in a row are lost. */
+const PING_TRIES = 4;
+
+/** Judges the other hosts that DNS lists as seeds, and that refuse connections. */
+export class RefusingSeeds {
+  readonly #context: Context;
+  /** The member table cannot tell this, because we also learn of members through gossip and their own connections. */
+  #hasConnected = false;
+  #answering = new Set<string>();
+  readonly #pinging = new Set<string>();
+
+  constructor(context: Context) {
+    this.#context = context;
+  }
+
+  /** A member on another host has answered a connection of this node. */
+  connected(): void {
+    this.#hasConnected = true;
+  }
+
+  /** Finds out which of the refusing hosts run a member. @param seeds - all of them, each at its first port */
+  ping(seeds: readonly Address[]): void {
+    const { config, pinger } = this.#context;
+    const retryMs = config.probe.timeoutMs;
+    const times = { timeoutMs: PING_TRIES * retryMs, tries: PING_TRIES, retryMs };
+    this.#answering = new Set(
+      seeds.map(({ host }) => host).filter((it) => this.#answering.has(it)),
+    );
+    for (const address of seeds) {
+      const { host } = address;
+      if (this.#pinging.has(host) || (this.#hasConnected && !this.#answering.has(host))) continue;
+      this.#pinging.add(host);
+      pinger.check({ name: '', address }, times, (hasAnswered) => {
+        this.#pinging.delete(host);
+        if (hasAnswered) this.#answering.add(host);
+        else this.#answering.delete(host);
+      });
+    }
+  }
+
+  /** Why a member may run on a host that refuses connections, or null if the refusal is proof that none does. */
+  blockerAt(host: string): BootstrapBlocker | null {
+    if (this.#answering.has(host)) {
+      const text = `the seed ${host} answers over UDP, but connections to it are refused, as by a sidecar proxy that has not started or by a firewall`;
+      return { kind: 'intercepted', text };
+    }
+    if (this.#hasConnected) return null;
+    const text = `the seed ${host} refuses connections, which a sidecar proxy or a network policy may do for a few seconds`;
+    return { kind: 'closed', text };
+  }
+}

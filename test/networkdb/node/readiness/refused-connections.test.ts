@@ -1,0 +1,138 @@
+// A sidecar proxy that starts late, or a network policy that lags, refuses connections just as an empty host does.
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+
+import type { NetworkDBOptions } from '../../../../src/index.ts';
+import type { World } from '../../../../src/simulator/index.ts';
+import { MemoryFiles, simulate } from '../../../../src/simulator/index.ts';
+import { slow } from '../../../support/slow.ts';
+import type { Replica } from './replicas.ts';
+import { hostOf, reasonOf, startReplica } from './replicas.ts';
+
+/** The periodic check of the seeds is off, so that only the new member makes contact. */
+const WAITING: NetworkDBOptions = { silentSeeds: 'wait', rejoin: { bootstrapIntervalMs: false } };
+const SEEDS = ['members'];
+
+function list(world: World, ...hosts: number[]): void {
+  world.names.set('members', hosts.map(hostOf));
+}
+
+/** Starts a replica with a setting on host 1, and refuses the connections from host 2 to it. */
+async function startOldReplica(world: World): Promise<Replica> {
+  list(world, 1);
+  const old = await startReplica(world, 1, SEEDS, WAITING);
+  await old.network.ready();
+  old.settings.set('vat', '19');
+  list(world, 1, 2);
+  world.network.dropDial = (from, to) => from === hostOf(2) && to.host !== from && 'refuse';
+  return old;
+}
+
+async function expectTablesOnceConnected(world: World, replica: Replica): Promise<void> {
+  assert.equal(replica.network.standing, 'joining');
+  world.network.dropDial = world.network.dropPacket = null;
+  await world.until(() => replica.network.standing === 'ready', { withinMs: 1_500 });
+  assert.equal(replica.settings.get('vat'), '19');
+}
+
+test('a new member whose connections and packets are rejected for 7 s is ready only with the tables', async () => {
+  await simulate({}, async (world) => {
+    await startOldReplica(world);
+    world.network.dropPacket = () => true;
+    const fresh = await startReplica(world, 2, SEEDS, WAITING);
+    await world.sleep(7_000);
+    assert.match(reasonOf(fresh), /10\.1\.0\.1 refuses connections/);
+    await expectTablesOnceConnected(world, fresh);
+    assert.deepEqual(fresh.warnings, []);
+  });
+});
+
+slow(
+  'a new member waits without a limit while a seed that refuses it answers pings, even if some are lost',
+  async () => {
+    await simulate({}, async (world) => {
+      await startOldReplica(world);
+      const fresh = await startReplica(world, 2, SEEDS, WAITING);
+      await world.sleep(20_000);
+      world.network.dropPacket = () => true;
+      await world.sleep(1_200);
+      world.network.dropPacket = null;
+      await world.sleep(40_000);
+      assert.match(reasonOf(fresh), /answers over UDP.*start the sidecar first/);
+      await expectTablesOnceConnected(world, fresh);
+    });
+  },
+);
+
+test('the wait for a seed that answered pings ends within seconds of its process', async () => {
+  await simulate({}, async (world) => {
+    const old = await startOldReplica(world);
+    const fresh = await startReplica(world, 2, SEEDS, WAITING);
+    await world.sleep(12_000);
+    assert.equal(fresh.network.standing, 'joining');
+    old.process.crash();
+    await world.until(() => fresh.network.standing === 'ready', { withinMs: 13_000 });
+  });
+});
+
+test('a worker on the same host does not show that connections get through', async () => {
+  await simulate({}, async (world) => {
+    await startOldReplica(world);
+    const options = { ...WAITING, bindPorts: { from: 7946, to: 7947 } };
+    const workers = [];
+    for (const nodeName of ['a', 'b'])
+      workers.push(await startReplica(world, 2, SEEDS, { ...options, nodeName }));
+    await world.sleep(4_000);
+    assert.deepEqual(workers[0]!.network.peers(), ['a', 'b']);
+    await expectTablesOnceConnected(world, workers[1]!);
+  });
+});
+
+/** Lets the name list three hosts on which nothing listens. */
+function listEmptyHosts(world: World): void {
+  list(world, 1, 2, 3);
+  for (const at of [2, 3]) world.start(`idle ${at}`, async () => undefined, { host: hostOf(at) });
+}
+
+for (const [what, seeds, options, seconds] of [
+  ["a DNS name and 'wait'", SEEDS, WAITING, 9],
+  ['a short DNS cache', SEEDS, { ...WAITING, dns: { cacheMs: 5_000 } }, 5],
+  ['the default options', SEEDS, {}, 0],
+  ['a list of addresses', [1, 2, 3].map(hostOf), WAITING, 0],
+] as const) {
+  test(`with ${what}, a first member doubts closed ports for ${seconds} s, once and without a warning`, async () => {
+    await simulate({}, async (world) => {
+      listEmptyHosts(world);
+      const { db, network, warnings } = await startReplica(world, 1, seeds, options);
+      await network.ready();
+      await (await db.joinNetwork('other')).ready();
+      assert.deepEqual([Math.round(world.now / 1_000), warnings], [seconds, []]);
+    });
+  });
+}
+
+test('the first member stops doubting closed ports when the second one runs', async () => {
+  await simulate({}, async (world) => {
+    listEmptyHosts(world);
+    const first = await startReplica(world, 1, SEEDS, WAITING);
+    await world.sleep(2_000);
+    const second = await startReplica(world, 2, SEEDS, WAITING);
+    await Promise.all([first.network.ready(), second.network.ready()]);
+    assert.ok(world.now < 3_000, `${world.now} ms`);
+  });
+});
+
+test('a member with saved entries does not doubt closed ports', async () => {
+  await simulate({}, async (world) => {
+    const [options, files] = [{ ...WAITING, tables: { file: 'tables' } }, new MemoryFiles()];
+    list(world, 1);
+    const before = await startReplica(world, 1, SEEDS, options, { files });
+    before.settings.set('vat', '19');
+    await before.db.stop();
+    listEmptyHosts(world);
+    const beganAt = world.now;
+    const after = await startReplica(world, 1, SEEDS, { ...options, nodeName: 'next' }, { files });
+    await after.network.ready();
+    assert.ok(world.now - beganAt < 1_000, `${world.now - beganAt} ms`);
+  });
+});
