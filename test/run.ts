@@ -11,7 +11,7 @@ import { runGroup } from './runner/run-group.ts';
 /*
  * Runs the tests, and prints progress, failures and totals.
  *
- *   npm test                                   the library's quick tests, with one or more for each guarantee
+ *   npm test                                   quick tests, one or more for each guarantee, and the guards of structure
  *   npm test -- --all                          also slow tests (test/support/slow.ts), and those of our tooling
  *   npm test -- radix simulator/               only files whose path contains one of the words
  *   npm test -- --except e2e/                  no file whose path contains the word

@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 
 import type { PublicApi } from './public-api.ts';
+import { publicApi } from './public-api.ts';
 
 /**
  * Requires that the table and the exceptions together name exactly what the API has of a kind.
@@ -8,13 +9,11 @@ import type { PublicApi } from './public-api.ts';
  * @param rows - a row's name may list several, separated by spaces
  * @param exceptions - by reason. `Clock.*` stands for all members of `Clock`
  */
-export async function assertComplete(
+export function assertComplete(
   kind: keyof PublicApi,
   rows: object,
   exceptions: Readonly<Record<string, string>>,
-): Promise<void> {
-  // The compiler takes a second to load, and a quick run does not need it.
-  const { publicApi } = await import('./public-api.ts');
+): void {
   const listed = [...Object.keys(rows), ...Object.values(exceptions)].join(' ').trim().split(/\s+/);
   const covers = (row: string, name: string): boolean =>
     row === name || (row.endsWith('.*') && name.startsWith(row.slice(0, -1)));

@@ -569,8 +569,8 @@ for (const [name, row] of Object.entries(ROWS)) {
   });
 }
 
-slow('every callback of the public API has a row', async () => {
-  await assertComplete('callbacks', ROWS, EXCEPTIONS);
+test('every callback of the public API has a row', () => {
+  assertComplete('callbacks', ROWS, EXCEPTIONS);
 });
 
 test('a store that one call of a handler enters is not seen by the next', (t) =>

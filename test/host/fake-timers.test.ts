@@ -26,8 +26,8 @@ for (const [name, call] of Object.entries(REAL_CALLS)) {
   });
 }
 
-slow('every call that returns a promise has a row', async () => {
-  await assertComplete('promises', REAL_CALLS, EXCEPTIONS);
+test('every call that returns a promise has a row', () => {
+  assertComplete('promises', REAL_CALLS, EXCEPTIONS);
 });
 
 slow('timers may be fake before the package is loaded', async () => {

@@ -155,6 +155,6 @@ test(`an empty list does not mean all in ${ORIGINS}`, async (t) => {
   assert.match(String(errors), /403/);
 });
 
-slow('every list of the public API has a row', async () => {
-  await assertComplete('lists', { ...ROWS, [ORIGINS]: true }, EXCEPTIONS);
+test('every list of the public API has a row', () => {
+  assertComplete('lists', { ...ROWS, [ORIGINS]: true }, EXCEPTIONS);
 });

@@ -198,8 +198,8 @@ for (const [name, call] of Object.entries(WARNING)) {
   );
 }
 
-slow('every call that takes options has a row', async () => {
-  await assertComplete('options', { ...REFUSING, ...WARNING }, EXCEPTIONS);
+test('every call that takes options has a row', () => {
+  assertComplete('options', { ...REFUSING, ...WARNING }, EXCEPTIONS);
 });
 
 const WRITES =

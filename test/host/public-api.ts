@@ -2,6 +2,8 @@ import { readFileSync } from 'node:fs';
 
 import ts from 'typescript';
 
+import { sourceProgram } from '../support/repo/source-files.ts';
+
 /*
  * Reads from the declarations what the public API takes from an application. The tests of this folder compare their
  * tables with it, so a new call, option or callback fails them until it has a row, or a reason why it needs none.
@@ -183,8 +185,7 @@ export function publicApi(): PublicApi {
       ? []
       : target.default.replace('./dist/', 'src/').replace(/\.js$/, '.ts'),
   );
-  const options = { module: ts.ModuleKind.NodeNext, allowImportingTsExtensions: true };
-  const program = ts.createProgram(paths, { ...options, noEmit: true, noLib: true, types: [] });
+  const program = sourceProgram();
   const checker = program.getTypeChecker();
   const walker = new Walker(checker);
   for (const path of paths) {

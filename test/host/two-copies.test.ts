@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { cpSync, mkdtempSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
-import { after } from 'node:test';
+import { after, test } from 'node:test';
 import { fileURLToPath, pathToFileURL } from 'node:url';
 
 import { sessionStore } from '../../src/drivers/express-session/index.ts';
@@ -10,6 +10,7 @@ import * as ours from '../../src/index.ts';
 import { rateLimiter } from '../../src/add-ons/rate-limit/index.ts';
 import { createAdapter } from '../../src/drivers/socket.io/index.ts';
 import { TestSocket } from '../add-ons/gateway/test-socket.ts';
+import { readFiles } from '../support/repo/source-files.ts';
 import { slow } from '../support/slow.ts';
 import { KEY, Stage } from './stage.ts';
 
@@ -123,6 +124,7 @@ slow("socket.io adapters of two copies know each other's servers", async () => {
 /** State that may exist once per copy, by file. Anything else belongs in `sharedState()`. */
 const PRIVATE_STATE = {
   'caches and spare buffers': [
+    'add-ons/registry/values.ts',
     'codec/ciphers/secretbox.ts',
     'codec/lzw/encoder.ts',
     'codec/node-metadata.ts',
@@ -150,9 +152,7 @@ const PRIVATE_STATE = {
   'the simulator looks only into nodes of its own copy': ['networkdb/node/inspector.ts'],
 };
 
-slow('every module that keeps state is shared between copies, or listed as harmless', async () => {
-  // This loads the compiler, which a quick run does not need.
-  const { readFiles } = await import('../support/repo/source-files.ts');
+test('every module that keeps state is shared between copies, or listed as harmless', () => {
   const state = /^(?:export )?(?:let |const \w+(?::.*)? = new (?:Weak)?(?:Map|Set)(?:<.*>)?\(\))/m;
   const files = readFiles(['src'], ['.ts']).filter(({ text }) =>
     state.test(text.replace(/: Readonly(Map|Set)<.*/g, '')),

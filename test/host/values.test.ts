@@ -6,7 +6,7 @@ import { sessionStore } from '../../src/drivers/express-session/index.ts';
 import type { Memberlist } from '../../src/memberlist/public.ts';
 import { NetworkPubSub } from '../../src/drivers/graphql-subscriptions/index.ts';
 import { bytes } from '../../src/index.ts';
-import { slow, slowAfterFirst } from '../support/slow.ts';
+import { slowAfterFirst } from '../support/slow.ts';
 import { assertComplete } from './assert-complete.ts';
 import { addressOf, KEY, Stage } from './stage.ts';
 
@@ -223,8 +223,8 @@ for (const [name, row] of Object.entries(ROWS)) {
   variant(`what is passed to ${name} is what is sent`, () => assertArrives(row));
 }
 
-slow('every call that takes bytes or a value has a row', async () => {
-  await assertComplete('values', ROWS, EXCEPTIONS);
+test('every call that takes bytes or a value has a row', () => {
+  assertComplete('values', ROWS, EXCEPTIONS);
 });
 
 test('a key that is passed to create() is copied', () =>

@@ -6,8 +6,7 @@ import { test } from 'node:test';
 
 import ts from 'typescript';
 
-import { readFiles } from '../support/repo/source-files.ts';
-import { slow } from '../support/slow.ts';
+import { readFiles, sourceProgram } from '../support/repo/source-files.ts';
 
 interface PublicNames {
   /** Names that exist at run time. */
@@ -54,15 +53,9 @@ function isTypeExport(specifier: ts.ExportSpecifier): boolean {
   return specifier.isTypeOnly || specifier.parent.parent.isTypeOnly;
 }
 
-slow('every subpath exports exactly the listed names', () => {
+test('every subpath exports exactly the listed names', () => {
   const entries = entryFiles();
-  const { config } = ts.readConfigFile('tsconfig.json', (path) => readFileSync(path, 'utf8')) as {
-    config: { compilerOptions: object };
-  };
-  const { options } = ts.convertCompilerOptionsFromJson(config.compilerOptions, '.');
-  // Names need neither the standard library nor the types of Node.
-  const bare = { ...options, noEmit: true, noLib: true, types: [] };
-  const program = ts.createProgram([...entries.values()], bare);
+  const program = sourceProgram();
   const checker = program.getTypeChecker();
   const found = Object.fromEntries(
     [...entries].map(([subpath, path]) => {

@@ -18,7 +18,8 @@ function declarer(isSlow: () => boolean): Declare {
 
 /**
  * Declares a test that a quick run skips. Use it for a test that takes more than a tenth of a second of processor time
- * even with a smaller size from {@link quickOr}, unless it is the only one that shows a guarantee.
+ * even with a smaller size from {@link quickOr}, unless it guards the structure, or is the only one that shows a
+ * guarantee.
  */
 export const slow: Declare = declarer(() => true);
 

@@ -37,14 +37,43 @@ export function readFiles(roots: readonly string[], endings: readonly string[]):
     .map((path) => ({ path, text: readFileSync(path, 'utf8') }));
 }
 
-const trees = new WeakMap<SourceFile, ts.SourceFile>();
+/** By path, so that the tests of one process parse each file once. */
+const trees = new Map<string, ts.SourceFile>();
+const imports = new WeakMap<ts.SourceFile, readonly ImportEdge[]>();
+
+const PARSING = {
+  languageVersion: ts.ScriptTarget.ES2023,
+  jsDocParsingMode: ts.JSDocParsingMode.ParseNone,
+};
 
 /** Parses a file without type checking, and caches the tree. */
-export function parse(file: SourceFile): ts.SourceFile {
-  const tree =
-    trees.get(file) ?? ts.createSourceFile(file.path, file.text, ts.ScriptTarget.ES2023, true);
-  trees.set(file, tree);
+export function parse({ path, text }: SourceFile): ts.SourceFile {
+  const known = trees.get(path);
+  const tree = known?.text === text ? known : ts.createSourceFile(path, text, PARSING, true);
+  trees.set(path, tree);
   return tree;
+}
+
+let program: ts.Program | undefined;
+
+/** The program of src/. It follows names within the source, and loads neither the standard library nor packages. */
+export function sourceProgram(): ts.Program {
+  if (program !== undefined) return program;
+  const files = new Map(readFiles(['src'], ['.ts']).map((file) => [file.path, parse(file)]));
+  const options = {
+    module: ts.ModuleKind.ESNext,
+    moduleResolution: ts.ModuleResolutionKind.Bundler,
+    allowImportingTsExtensions: true,
+    noEmit: true,
+    noLib: true,
+    noResolve: true,
+    types: [],
+  };
+  const host = {
+    ...ts.createCompilerHost(options),
+    getSourceFile: (path: string) => files.get(path),
+  };
+  return (program = ts.createProgram([...files.keys()], options, host));
 }
 
 /** Calls `visit` for every node of a tree, parents first. */
@@ -59,9 +88,11 @@ export function walkNodes(root: ts.Node, visit: (node: ts.Node) => void): void {
 }
 
 /** Every static, dynamic and type import, and every re-export of a file. */
-export function importsOf(file: SourceFile): ImportEdge[] {
-  const edges: ImportEdge[] = [];
+export function importsOf(file: SourceFile): readonly ImportEdge[] {
   const tree = parse(file);
+  const known = imports.get(tree);
+  if (known !== undefined) return known;
+  const edges: ImportEdge[] = [];
   walkNodes(tree, (node) => {
     const found = specifierOf(node);
     if (found === null) return;
@@ -73,6 +104,7 @@ export function importsOf(file: SourceFile): ImportEdge[] {
       line: tree.getLineAndCharacterOfPosition(node.getStart(tree)).line + 1,
     });
   });
+  imports.set(tree, edges);
   return edges;
 }
 

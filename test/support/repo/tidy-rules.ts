@@ -302,7 +302,10 @@ export function checkLeftovers(files: readonly SourceFile[]): string[] {
 export function checkSwitchedOff(files: readonly SourceFile[]): string[] {
   const runner = new Set(['test', 'it', 'describe', 'suite', 't']);
   const switches = new Set(['skip', 'todo', 'only']);
+  // Parsing all tests takes seconds, so a search of the text comes first.
+  const pattern = new RegExp(`\\.\\s*(${[...switches].join('|')})\\b`);
   return files.flatMap((file) => {
+    if (!pattern.test(file.text)) return [];
     const findings: string[] = [];
     walkNodes(parse(file), (node) => {
       if (!ts.isPropertyAccessExpression(node) || !switches.has(node.name.text)) return;
