@@ -1,7 +1,5 @@
-import {
-  compressMessage,
-  inflateMessage,
-} from '../../src/codec/memberlist-wire/compressed-message.ts';
+import { inflateMessage } from '../../src/codec/memberlist-wire/compressed-message.ts';
+import { compressMessage } from '../../testkit/peers/compress.ts';
 import type { AnyBench } from '../framework/bench.ts';
 import { benchOf, checkSame } from '../framework/bench.ts';
 import { nanosPer } from '../framework/timing.ts';

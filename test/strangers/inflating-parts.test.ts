@@ -4,12 +4,12 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
 import { encodeCompound, MAX_INFLATED_PACKET_BYTES, MESSAGE_TYPE } from '../../src/codec/index.ts';
-import { compressMessage } from '../../src/codec/memberlist-wire/compressed-message.ts';
 import { MemberComponents } from '../../src/memberlist/components.ts';
 import { resolvePorts } from '../../src/memberlist/config/ports.ts';
 import { resolveMemberlistConfig } from '../../src/memberlist/index.ts';
 import { SeededRandom } from '../../src/runtime/index.ts';
 import { createMemoryRuntime, MemoryNetwork, VirtualClock } from '../../src/simulator/index.ts';
+import { compressMessage } from '../../testkit/peers/compress.ts';
 
 const FROM = { host: '10.0.0.2', port: 7946 };
 

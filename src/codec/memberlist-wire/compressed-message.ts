@@ -35,11 +35,6 @@ const MAX_ENTRIES = 15;
 /** Size limit for a key, or for any value except the compressed bytes. */
 const MAX_VALUE_BYTES = 1024;
 
-/** Compresses a message, even if that makes it larger. */
-export function compressMessage(message: Uint8Array): Uint8Array {
-  return wrap(compressLzw(message) as Uint8Array);
-}
-
 /** Compresses a packet's message, or returns it unchanged if it would not shrink. */
 export function compressIfSmaller(message: Uint8Array): Uint8Array {
   if (message.length < MIN_PACKET_BYTES) return message;

@@ -45,7 +45,6 @@ export interface ConnectionEvents {
   broke(): void;
   /** Whether the link has something to send. */
   isNeeded(): boolean;
-  mayDial(): boolean;
 }
 
 /** Dials, accepts and replaces the connections of one link. */
@@ -182,7 +181,7 @@ export class Connections {
   }
 
   #dial(): void {
-    const { clock, counters, life, membership } = this.#state;
+    const { clock, counters, membership } = this.#state;
     const { from, to } = this.#own;
     const known = this.#peer;
     this.backoff.dialled(clock.now());
@@ -196,11 +195,6 @@ export class Connections {
       if (!mayBeBusy) this.#events.dialFailed();
       this.#reconnect();
     };
-    if (!this.#events.mayDial()) {
-      const timer = life.after(0, onFailed);
-      this.#cancelDial = () => timer.cancel();
-      return;
-    }
     this.#cancelDial = membership.openStream(to, this.#greeting(), {
       onAnswer: (answer, stream) => {
         const peer = decodeLinkGreeting(answer);

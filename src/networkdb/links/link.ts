@@ -57,7 +57,6 @@ export interface LinkOwner {
    * then.
    */
   flushWithRoom(link: Link): void;
-  mayDial(): boolean;
   /** Whether the link should have a connection even while it has nothing to send. */
   isKeptOpen(link: Link): boolean;
   /** Whether a link has lately seemed silent although its data was only delayed, which suggests a slow uplink. */
@@ -152,7 +151,6 @@ export class Link {
         if (!this.connections.isOpen || !owner.isUplinkSlow()) owner.dialFailed(this);
       },
       broke: () => owner.broke(this),
-      mayDial: () => owner.mayDial(),
       isNeeded: () =>
         this.#hasWork ||
         (owner.isKeptOpen(this) && this.connections.backoff.dialCount < KEEP_OPEN_DIALS),

@@ -28,11 +28,6 @@ export interface Inspector {
   pushPullSums(): Readonly<Record<'records' | 'state', Uint8Array>>;
   /** Counts leaked resources by name. All should be 0 after closing. */
   leftBehind(): Readonly<Record<string, number>>;
-  /**
-   * With `true`, breaks this node's links (its persistent connections) and refuses new ones. With `false`, allows links
-   * again. The inspectors of earlier releases lack this method.
-   */
-  refuseLinks?(isRefusing: boolean): void;
   /** Sets a callback for when closing finishes. */
   hearClosed(onClosed: () => void): void;
   /** Marks the process as dead. Every call throws, and every promise rejects with, the error from `death`. */
@@ -76,7 +71,6 @@ export function inspectorOf(
       const events = queued.own + queued.relay;
       return { listeners: engine.listeners.size, watchers, pendingSyncs, waitingBytes, events };
     },
-    refuseLinks: (isRefusing) => engine.links.refuse(isRefusing),
     hearClosed(onClosed) {
       life.onClosed = onClosed;
     },

@@ -12,11 +12,11 @@ import { LzwDecoder } from '../../../src/codec/lzw/decoder.ts';
 import { LzwEncoder } from '../../../src/codec/lzw/encoder.ts';
 import {
   compressedHeader,
-  compressMessage,
   INFLATE_STEP_BYTES,
   inflateStream,
 } from '../../../src/codec/memberlist-wire/compressed-message.ts';
 import { MESSAGE_TYPE } from '../../../src/codec/messages.ts';
+import { compressMessage } from '../../../testkit/peers/compress.ts';
 import { slow } from '../../support/slow.ts';
 import { encodeBody, GO_SHAPES } from '../go-bodies.ts';
 import { countingEntropy, fromHex, joinBytes, noise, openAll } from '../support.ts';

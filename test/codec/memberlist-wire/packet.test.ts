@@ -14,13 +14,11 @@ import {
   readEnvelope,
   sealEnvelope,
 } from '../../../src/codec/ciphers/aes-gcm.ts';
-import {
-  compressIfSmaller,
-  compressMessage,
-} from '../../../src/codec/memberlist-wire/compressed-message.ts';
+import { compressIfSmaller } from '../../../src/codec/memberlist-wire/compressed-message.ts';
 import { GoPacketCodec } from '../../../src/codec/memberlist-wire/packet.ts';
 import { encodeGoPacketMessage } from '../../../src/codec/memberlist-wire/messages.ts';
 import { Refusal } from '../../../src/codec/errors.ts';
+import { compressMessage } from '../../../testkit/peers/compress.ts';
 import {
   countingEntropy,
   decodesOrRefuses,

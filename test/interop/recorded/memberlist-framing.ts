@@ -17,12 +17,12 @@ import {
 } from '../../../src/codec/ciphers/aes-gcm.ts';
 import {
   compressIfSmaller,
-  compressMessage,
   inflateMessage,
 } from '../../../src/codec/memberlist-wire/compressed-message.ts';
 import { GoPacketCodec } from '../../../src/codec/memberlist-wire/packet.ts';
 import { AES_KEY_LENGTHS } from '../../../src/codec/keys/keyring.ts';
 import { accepted } from '../../../src/codec/errors.ts';
+import { compressMessage } from '../../../testkit/peers/compress.ts';
 import type { Comparison, Outcome, Vector } from './check.ts';
 import { bytesOf, compare, hexOf, vectorsOf } from './check.ts';
 

@@ -2,7 +2,6 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
 import { sealEnvelope } from '../../../src/codec/ciphers/aes-gcm.ts';
-import { compressMessage } from '../../../src/codec/memberlist-wire/compressed-message.ts';
 import {
   createWire,
   encodeCompound,
@@ -15,6 +14,7 @@ import { resolveMemberlistConfig } from '../../../src/memberlist/index.ts';
 import { MAX_INCARNATION } from '../../../src/memberlist/members/precedence.ts';
 import { hostToBytes, SeededRandom } from '../../../src/runtime/index.ts';
 import { seededEntropy } from '../../../src/simulator/index.ts';
+import { compressMessage } from '../../../testkit/peers/compress.ts';
 import { RawPeer } from '../../../testkit/peers/raw-peer.ts';
 import { MemberCluster } from '../../../testkit/memberlists.ts';
 import { ClaimsBench, suspect } from '../../support/claims-bench.ts';

@@ -2,7 +2,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
-import { inspect } from '../../../../src/networkdb/node/inspector.ts';
 import type { World } from '../../../../src/simulator/index.ts';
 import { atMost, costOf, timeUntil } from '../../../support/costs.ts';
 import { slow } from '../../../support/slow.ts';
@@ -102,7 +101,8 @@ for (const count of [2, 4]) {
     async () => {
       await withMembers(count, async (world, [writer, cutOff]) => {
         await confirm(world, writer, 2);
-        inspect(cutOff.node.db).refuseLinks?.(true);
+        world.network.refusesLinks = true;
+        cutOff.node.runtime.transport.resetStreams();
         writer.table.set('key', 'x');
         writer.network.flush().catch(() => undefined);
         atMost(await timeUntil(world, () => cutOff.table.has('key'), 300), 20, 'ms');
