@@ -1,6 +1,7 @@
 import type { ReaperClock } from '../store/clocks.ts';
 import { startOfClocks } from '../store/clocks.ts';
 import type { StoredEntry } from '../store/entry.ts';
+import { Tombstone } from '../store/entry.ts';
 import type { VersionVectors } from '../store/version-vectors.ts';
 import { isLasting, networkOf } from '../store/keyspaces.ts';
 import type { EntryStore } from '../store/store.ts';
@@ -51,13 +52,19 @@ export class Evictions {
       );
   }
 
-  /** Call this after a tombstone was stored. */
-  makeRoom(): void {
+  /** Call this after a tombstone was stored. @param added - that tombstone, if it comes from a write */
+  makeRoom(added?: StoredEntry): void {
     const { limits, options, store } = this.#state;
     const { maxTombstones } = options.limits;
     if (store.tombstoneCount > maxTombstones) limits.reached('maxTombstones');
     const surplus = store.tombstones.surplus(maxTombstones);
     if (surplus !== undefined) this.#evict(surplus);
+    // A tombstone that cannot stay must not push out others first. Repairs would fetch them all again, without end.
+    if (
+      added instanceof Tombstone &&
+      store.tombstones.budget?.wouldEvict(added, MAX_AT_ONCE) === true
+    )
+      this.#evictForBytes(added);
     for (let count = 0; count < MAX_AT_ONCE; count += 1) if (!this.#evictForBytes()) return;
   }
 
@@ -66,9 +73,8 @@ export class Evictions {
     while (this.#evictForBytes()) yield REMOVAL_BYTES;
   }
 
-  #evictForBytes(): boolean {
-    const { clock, limits, store } = this.#state;
-    const next = store.tombstones.budget?.surplus;
+  #evictForBytes(next = this.#state.store.tombstones.budget?.surplus): boolean {
+    const { clock, limits } = this.#state;
     if (next === undefined) return false;
     // Warn only if the eviction could let an entry return. Once the deadlines of all of a key's writes have passed,
     // none of them can return, so its expired stub is no loss.

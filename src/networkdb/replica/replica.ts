@@ -443,7 +443,7 @@ export class Replica {
       : this.store.put(group, at, version, expiresAt);
     if (replaced?.isLive === true && isLasting(group.keyspace))
       this.versionVectors.seeReplaced(replaced);
-    if (!entry.isLive) this.evictions.makeRoom();
+    if (!entry.isLive) this.evictions.makeRoom(entry);
     return entry;
   }
 

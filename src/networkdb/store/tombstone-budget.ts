@@ -70,6 +70,19 @@ export class TombstoneBudget {
     this.#byBytes.delete(share);
   }
 
+  /** Whether a stored tombstone is among the next `count` that are evicted to meet the budget. */
+  wouldEvict(tombstone: Tombstone, count: number): boolean {
+    const before: Tombstone[] = [];
+    let next = this.surplus;
+    while (next !== undefined && next !== tombstone && before.length < count) {
+      this.delete(next);
+      before.push(next);
+      next = this.surplus;
+    }
+    for (const each of before) this.add(each);
+    return next === tombstone;
+  }
+
   /** Whether a new tombstone fits, or another would be evicted before it. */
   hasRoomFor(offered: Ranked): boolean {
     const bytes = bytesOf(offered);

@@ -127,3 +127,20 @@ test('dropping an expired entry warns only while an older value of its key could
     }
   });
 });
+
+test('a tombstone that the budget evicts at once pushes out no other', async () => {
+  await simulate({ nodes: 1, config: { limits: { maxBytes: 1_000 } } }, async (world) => {
+    const { db } = world.node('n1');
+    const network = await db.joinNetwork('prod');
+    for (const [name, key] of [
+      ['a', '1'.repeat(450)],
+      ['a', '2'.repeat(450)],
+      ['b', '3'.repeat(600)],
+    ] as const) {
+      const table = network.table(name, utf8(), { lifetime: 'network' });
+      table.set(key, '');
+      table.delete(key);
+    }
+    assert.equal(db.stats().tables.tombstones, 2);
+  });
+});

@@ -155,11 +155,13 @@ export class Shutdown {
 
   async #announceLeave(time: LeaveTime): Promise<void> {
     const limited = time.within(1);
+    const save = (): Promise<void> | undefined =>
+      this.#file?.flush(this.#waiters, limited, this.#stop !== null);
     if (isNameHeld(this.#engine.state.membership)) {
       // Another process holds our name. If we gossiped a leave, the cluster would think that that process had left.
       this.#memberlist.internals.giveUpName();
       this.#engine.announceLeave(ignore);
-      await Promise.all([this.#node.endSeeds(), this.#file?.flush(this.#waiters, limited)]);
+      await Promise.all([this.#node.endSeeds(), save()]);
       return;
     }
     const told = this.#memberlist.internals.untilGossiped(limited, {
@@ -169,7 +171,7 @@ export class Shutdown {
       },
     });
     const sent = finishMessages(this.#engine, time);
-    const saved = this.#file?.flush(this.#waiters, limited);
+    const saved = save();
     await Promise.all([this.#memberlist.leave(limited), told, sent, this.#node.endSeeds(), saved]);
     await takeLastItems(this.#engine.state, this.#engine.links);
   }

@@ -64,6 +64,12 @@ export class Sharing {
     return !this.isSaved && (this.#namelessSince === null ? this.#isHeldByLeaver : isBeingNamed);
   }
 
+  /** Whether no other member was left when this node had handed its entries over. */
+  get isLast(): boolean {
+    const { localName } = this.#state;
+    return this.#lastMembers?.every((names) => names.every((it) => it === localName)) ?? false;
+  }
+
   changed(network: string): void {
     if (this.#lastMembers === null) this.#unsaved.set(network, this.#state.clock.now());
   }

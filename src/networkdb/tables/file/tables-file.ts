@@ -165,9 +165,10 @@ export class TablesFile {
    * Writes pending changes now. Warns if that fails or does not finish in time. Call it once during a leave, after
    * other members have confirmed that they hold this node's entries.
    *
+   * @param isCloseNext - whether `close` follows, which waits for the write to end
    * @throws the signal's reason
    */
-  async flush(waiters: Waiters, wait: WaitOptions): Promise<void> {
+  async flush(waiters: Waiters, wait: WaitOptions, isCloseNext: boolean): Promise<void> {
     const waiter = waiters.create<undefined>('the tables file', wait);
     const before = this.#pass;
     this.#sharing.handedOver();
@@ -187,6 +188,8 @@ export class TablesFile {
       if (!(error instanceof TimeoutError)) throw error;
       // Do not warn if all changes are saved and only an overdue compaction is still running. `close` waits for that.
       if (this.#isCompacting && !this.#hasUnsaved && !this.#compaction.hasForgotten) return;
+      // Waiting for the lock has its own limit and warning, and the time that it took says nothing about the disk.
+      if (isCloseNext && this.#waitEndsAt !== null) return;
       this.#state.warn.tablesFileUnsaved(this.#file.path, 'the write has not finished');
     });
   }
@@ -238,7 +241,7 @@ export class TablesFile {
       this.#sharing.found(this.#file.holder);
       if (!this.#sharing.isWorthWaiting) return obstacle;
       if (clock.now() >= (this.#waitEndsAt ??= clock.now() + ORPHANED_MS)) return obstacle;
-      await sleep(clock, QUEUED_MS);
+      await sleep(clock, this.#sharing.isLast ? LAST_MS : LOCKED_MS);
     }
   }
 
@@ -466,7 +469,10 @@ const DELAY_MS = 500;
 const LOCKED_MS = 500;
 const RETRY_MS = 5_000;
 const FULL_MS = 60_000;
-/** How often a stopping node tries the lock. Replicas that stop together may each need a turn. */
-const QUEUED_MS = 100;
+/**
+ * How often the last replica to stop tries the lock. It should get it before the others that wait: it has their changes
+ * too, so they then need no turn, each of which costs a rewrite.
+ */
+const LAST_MS = 50;
 /** How long a stopping node waits for the lock. It is a little longer than the lock of a dead process lasts. */
 const ORPHANED_MS = 11_000;

@@ -292,3 +292,26 @@ test('replicas that write, leave the network and stop together all reach the sha
     assert.equal((await start(world, files)).table.size, 3);
   });
 });
+
+slow(
+  'replicas that stop in turn on a slow disk let the last one save, and none warns',
+  async () => {
+    await simulate({ nodes: 0 }, async (world) => {
+      const files = new SlowDisk(1_500);
+      const replicas: Started[] = [];
+      while (replicas.length < 6) replicas.push(await start(world, files, 'prod'));
+      await world.sleep(3_000);
+      const beganAt = world.now;
+      const stops = replicas.map(async ({ node, table }, at) => {
+        await world.sleep(60 * at);
+        table.set(node.name, 'v');
+        await node.db.stop();
+      });
+      await Promise.all(stops);
+      assert.ok(world.now - beganAt < 7_000, 'more than two of them have rewritten the file');
+      const warnings = replicas.flatMap((replica) => replica.warnings);
+      assert.doesNotMatch(warnings.join(), /changes are not in/);
+      assert.equal((await start(world, files)).table.size, 6);
+    });
+  },
+);
