@@ -2,6 +2,8 @@ import type { CommandValues } from '../../testkit/report/command.ts';
 import { numberOf, UsageError } from '../../testkit/report/command.ts';
 import type { Breakage } from './break-hooks.ts';
 import { BREAKAGES } from './breakages.ts';
+import { ENDING_PROMISES } from './endings/cluster.ts';
+import { FULL_PROMISES } from './full/cluster.ts';
 import { LARGE_PROMISES } from './large/cluster.ts';
 import { DUTIES } from './liveness/bounds.ts';
 import { RULES } from './promises/index.ts';
@@ -98,11 +100,11 @@ function partOf(values: CommandValues, seed: number, variant: Variant): Part | n
 }
 
 function variantOf(values: CommandValues): Variant {
-  const { large, liveness, mixed, old, release, shop, skip, tenants } = values;
+  const { endings, full, large, liveness, mixed, old, release, shop, skip, tenants } = values;
   const oldest = old === true ? '0.4' : liveness === true ? '1.0' : '0.2';
   const only = isRecentRelease(release)
     ? release
-    : (shop ?? large ?? tenants) === true
+    : (shop ?? large ?? tenants ?? endings ?? full) === true
       ? '1.4'
       : oldest;
   if (release !== undefined && (release !== only || mixed === true)) {
@@ -110,9 +112,16 @@ function variantOf(values: CommandValues): Variant {
       '--release accepts 0.2, or 0.4 with --old, or 1.0 with --liveness, or 1.1 to 1.4 in each mode, and cannot be combined with --mixed',
     );
   }
-  const [mode, other] = Object.entries({ large, liveness, old, shop, tenants, mixed }).flatMap(
-    ([name, isOn]) => (isOn === true ? name : []),
-  );
+  const [mode, other] = Object.entries({
+    large,
+    liveness,
+    old,
+    shop,
+    tenants,
+    endings,
+    full,
+    mixed,
+  }).flatMap(([name, isOn]) => (isOn === true ? name : []));
   if (other !== undefined && !((large ?? liveness) === true && other === 'mixed'))
     throw new UsageError(`--${mode} cannot be combined with --${other}`);
   const releases = release === undefined ? (mixed === true ? 'mixed' : 'today') : only;
@@ -121,6 +130,8 @@ function variantOf(values: CommandValues): Variant {
     ...(old === true && { isAllOld: true }),
     ...(shop === true && { isAllShops: true }),
     ...(tenants === true && { isAllTenants: true }),
+    ...(endings === true && { isAllEndings: true }),
+    ...(full === true && { isAllFull: true }),
     ...(large === true && { isAllLarge: true }),
     ...(liveness === true && { isLiveness: true }),
   } as const;
@@ -137,6 +148,8 @@ function variantOf(values: CommandValues): Variant {
               ...SHOP_PROMISES,
               ...LARGE_PROMISES,
               ...TENANT_PROMISES,
+              ...ENDING_PROMISES,
+              ...FULL_PROMISES,
             ]),
           ];
   const unknown = names.find((name) => !known.includes(name));

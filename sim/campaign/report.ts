@@ -19,6 +19,8 @@ export function replayLine(plan: Plan, broken: string | null = null): string {
   if (settings.variant.isAllShops === true) parts.push('--shop');
   if (settings.variant.isAllTenants === true) parts.push('--tenants');
   if (settings.variant.isAllLarge === true) parts.push('--large');
+  if (settings.variant.isAllEndings === true) parts.push('--endings');
+  if (settings.variant.isAllFull === true) parts.push('--full');
   if (isLiveness) parts.push('--liveness');
   if (skip.length > 0) parts.push(`--skip ${skip.join(',')}`);
   if (settings.nodes !== whole.settings.nodes) parts.push(`--nodes ${settings.nodes}`);

@@ -19,6 +19,8 @@ const HELP = `  --seeds N       seeds to run (default 300)
   --shop          make every seed a tuned service with sessions, and with flags whose values repeat
   --large         make every seed a busy service with many members, many entries or large values, and not one in 15
   --tenants       make every seed a cluster of several services, with tenants' networks that come and go
+  --endings       make every seed end whole clusters, whose members all stop within a second
+  --full          make every seed take clusters to their limits, where they must fall quiet
   --release R     run all processes on 1.1 to 1.4, or 0.2 (with --old: 0.4, with --liveness: 1.0), and hold them to today's promises
   --skip LIST     do not check these promises: later,reported
   --coverage      also fail if an event came up too rarely; for seeds 101 to 400, because others can miss one by chance
@@ -48,6 +50,8 @@ export const campaignCommand: Command = {
     shop: { type: 'boolean' },
     large: { type: 'boolean' },
     tenants: { type: 'boolean' },
+    endings: { type: 'boolean' },
+    full: { type: 'boolean' },
     release: { type: 'string' },
     skip: { type: 'string' },
     coverage: { type: 'boolean' },

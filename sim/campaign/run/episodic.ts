@@ -2,8 +2,10 @@ import type { SimulateOptions, World } from '../../../src/simulator/index.ts';
 import { simulate } from '../../../src/simulator/index.ts';
 import { History } from '../history/history.ts';
 import type { Outcome, RunOptions } from './outcome.ts';
+import type { Program } from './released.ts';
+import type { Settings } from './settings.ts';
 
-/* Runs the kinds of seed that check their own promises: `old/`, `host/`, `turnover/`, `shop/`, `tenants/` and `liveness/`. */
+/* Runs the kinds of seed that check their own promises: `old/`, `host/`, `turnover/`, `shop/`, `tenants/`, `endings/`, `full/` and `liveness/`. */
 
 const TRACE_LINES = 60;
 
@@ -23,6 +25,29 @@ interface Cast {
   readonly world: World;
   readonly counts: Record<string, number>;
   count(what: string): void;
+}
+
+/** The cast of a run whose episodes each start their own processes. */
+export class Stage implements Cast {
+  readonly world: World;
+  readonly settings: Settings;
+  readonly counts: Record<string, number> = {};
+
+  constructor(world: World, settings: Settings, program: Program) {
+    this.world = world;
+    this.settings = settings;
+    world.createDb = program.create;
+  }
+
+  count(what: string, times = 1): void {
+    this.counts[what] = (this.counts[what] ?? 0) + times;
+  }
+
+  /** @throws BrokenPromise unless the promise is kept or skipped */
+  check(promise: string, isKept: boolean, breach: string): void {
+    if (!isKept && !this.settings.variant.skip.includes(promise))
+      throw new BrokenPromise(promise, breach);
+  }
 }
 
 /** How to play one seed. */

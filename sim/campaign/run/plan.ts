@@ -1,5 +1,7 @@
 import type { TableRoute } from '../../../src/networkdb/index.ts';
 import { randomBelow, SeededRandom } from '../../../src/runtime/index.ts';
+import { endingsPlanOf, isEndingsSeed } from '../endings/plan.ts';
+import { fullPlanOf, isFullSeed } from '../full/plan.ts';
 import { hostPlanOf } from '../host/plan.ts';
 import { isLargeSeed, largePlanOf } from '../large/plan.ts';
 import { NOT_IN_LIVENESS, shortened, withLiveness } from '../liveness/plan.ts';
@@ -128,12 +130,16 @@ export function planOf(seed: number, variant: Variant = PLAIN): Plan {
   if (variant.isAllShops === true) return shopPlanOf(settings, below, faultOf);
   if (variant.isAllLarge === true) return largePlanOf(settings, below, faultOf);
   if (variant.isAllTenants === true) return tenantsPlanOf(settings, below, faultOf);
+  if (variant.isAllEndings === true) return endingsPlanOf(settings, below);
+  if (variant.isAllFull === true) return fullPlanOf(settings, below);
   const isOld = variant.releases === 'today' && seed % OLD_EVERY === FIRST_OLD_SEED;
   if (isOld || variant.isAllOld === true) return oldPlanOf(settings, below, faultOf);
   if (variant.releases === 'today' && seed % HOST_EVERY === FIRST_HOST_SEED)
     return hostPlanOf(settings, below, faultOf);
   if (variant.releases === 'today' && seed % TURNOVER_EVERY === FIRST_TURNOVER_SEED)
     return turnoverPlanOf(settings, below, faultOf);
+  if (variant.releases === 'today' && isEndingsSeed(seed)) return endingsPlanOf(settings, below);
+  if (variant.releases === 'today' && isFullSeed(seed)) return fullPlanOf(settings, below);
   const isRecent = variant.releases === 'today' || isRecentRelease(variant.releases);
   if (isRecent && seed % SHOP_EVERY === FIRST_SHOP_SEED)
     return shopPlanOf(settings, below, faultOf);

@@ -1,5 +1,7 @@
 import { CheckError, simulate } from '../../../src/simulator/index.ts';
 import type { World } from '../../../src/simulator/index.ts';
+import { runEndings } from '../endings/run.ts';
+import { runFull } from '../full/run.ts';
 import { runSharedHost } from '../host/run.ts';
 import { runLarge } from '../large/run.ts';
 import { runLiveness } from '../liveness/run.ts';
@@ -37,6 +39,8 @@ export async function run(plan: Plan, o: RunOptions = {}): Promise<Outcome> {
   if (settings.isOld) return runOld(plan, o);
   if (settings.isSharedHost) return runSharedHost(plan, o);
   if (settings.isTurnover === true) return runTurnover(plan, o);
+  if (settings.isEndings === true) return runEndings(plan, o);
+  if (settings.isFull === true) return runFull(plan, o);
   if (settings.shop !== undefined) return runShop(plan, o);
   if (settings.tenants !== undefined) return runTenants(plan, settings.tenants, o);
   if (settings.large !== undefined)

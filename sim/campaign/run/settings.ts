@@ -69,6 +69,10 @@ export interface Variant {
   readonly isAllLarge?: boolean;
   /** Whether every seed has several services, and tenants that come and go (`tenants/plan.ts`). */
   readonly isAllTenants?: boolean;
+  /** Whether every seed ends whole clusters (`endings/plan.ts`). */
+  readonly isAllEndings?: boolean;
+  /** Whether every seed takes clusters to their limits (`full/plan.ts`). */
+  readonly isAllFull?: boolean;
   /** Whether every seed is a liveness run. */
   readonly isLiveness?: boolean;
   /** Names of promises that are not checked. */
@@ -88,6 +92,10 @@ export interface Settings {
   readonly isSharedHost: boolean;
   /** Whether the run only replaces and loses members (`turnover/plan.ts`). It uses only some of the other settings. */
   readonly isTurnover?: true;
+  /** Whether the run ends whole clusters (`endings/plan.ts`). It uses few of the other settings. */
+  readonly isEndings?: true;
+  /** Whether the run takes clusters to their limits (`full/plan.ts`). It uses few of the other settings. */
+  readonly isFull?: true;
   /** How the nodes and session stores are tuned, if the run is a shop (`shop/plan.ts`). It uses few of the other settings. */
   readonly shop?: { readonly options: NetworkDBOptions; readonly waitMs: number };
   /** The size of the table, if this is a large run (`large/plan.ts`). It uses few of the other settings. */

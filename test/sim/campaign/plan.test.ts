@@ -16,7 +16,7 @@ test('every fault and feature is on in some runs and off in others, and every se
   const plans = Array.from({ length: 300 }, (_, i) => planOf(i + 1).settings);
   const all = plans.filter(({ isPrompt }) => !isPrompt);
   const prompt = plans.length - all.length;
-  // A third of the 220 ordinary seeds. The other kinds are never prompt.
+  // A third of the 205 ordinary seeds. The other kinds are never prompt.
   assert.ok(prompt > 55 && prompt < 95, `${prompt} prompt runs`);
   for (const fault of FAULTS) {
     const share = all.filter(({ faults }) => faults.includes(fault)).length / all.length;
