@@ -216,7 +216,8 @@ function spansOf(history: History, stay: Stay): readonly Span[] {
   }
   if (over === null || (spans.at(-1)?.value ?? null) === null) return spans;
   const isKilled = over.kind === 'end' && over.isKilled && history.isCalmAt(over);
-  const boundMs = isKilled ? KILLED_MS : KNOWN_MS;
+  // A close without a leave tells nobody, and has no bound of its own: the others must detect a failure.
+  const boundMs = isKilled ? KILLED_MS : over.kind === 'closing' ? Infinity : KNOWN_MS;
   return [...spans, { n: over.n, atMs: over.atMs, value: null, boundMs, isKilled }];
 }
 
