@@ -111,6 +111,8 @@ export class NetworkStanding {
    * failed member after a day, and the wait may last longer.
    */
   readonly #failedAt = new Map<string, Address>();
+  /** The members that have left the network while this node joined, and are still offering their lasting entries. */
+  readonly #handingOver = new Set<string>();
   #fetchingFrom: string | null = null;
   #mayFetch = true;
   /**
@@ -214,6 +216,16 @@ export class NetworkStanding {
     this.#olderMember = member;
   }
 
+  /** Notes whether a member that has left the network is still offering its lasting entries. */
+  heardOfHandOver(member: string, isRunning: boolean): void {
+    if (this.value !== 'joining') return;
+    if (isRunning && this.#handingOver.size < MAX_SEEN) this.#handingOver.add(member);
+    if (isRunning || !this.#handingOver.delete(member)) return;
+    // Another joiner may have been given the entries, so ask them all again.
+    this.#asked = new Set();
+    this.reviewSoon();
+  }
+
   /** Returns to `joining`, and forgets the tables received and the time waited so far. */
   joinAgain(): void {
     this.#hasBootstrapped = this.#hasReadyTables = false;
@@ -265,6 +277,9 @@ export class NetworkStanding {
     const ready = this.#readyMembers();
     const sources = this.#fetchingFrom === null ? ready : [this.#fetchingFrom];
     if (sources.length > 0) return waitingFor(sources);
+    const leaver = [...this.#handingOver].find((member) => state.nodes.isActive(member));
+    if (leaver !== undefined)
+      return { cause: 'tables', text: `${leaver} has left, and is still handing its entries over` };
     if (this.lacksTables) return { cause: 'tables', text: 'no member has sent the tables' };
     if (this.#parts.isSyncing(network)) return { cause: 'tables', text: 'a sync is running' };
     const unasked = this.#others().filter((member) => !this.#asked.has(member));
@@ -432,6 +447,7 @@ export class NetworkStanding {
     this.#hasBeenReady = true;
     this.#asked = new Set();
     this.#seen.clear();
+    this.#handingOver.clear();
     this.#failedAt.clear();
     this.#olderMember = null;
     this.#change(clock.now());

@@ -85,6 +85,8 @@ export interface HandlerParts {
    * that the peer is on that network.
    */
   heardOfReady(network: string, node: string, readyMs: number, isNew: boolean): void;
+  /** Reports whether a peer is still offering the lasting entries of a network that it has left. */
+  heardOfHandOver(network: string, node: string, isRunning: boolean): void;
 }
 
 /** How an event arrived. */
@@ -185,6 +187,7 @@ export function handleNetworkEvent(
   if (kind === 'join' && !isNew && !hasBecomeReady && !isLinked) parts.links.redial(node);
   const checksum = event.keptChecksum;
   if (checksum !== undefined) parts.lastHolder.copyKept(node, { network, checksum });
+  parts.heardOfHandOver(network, node, event.isHandingOver === true);
   if (kind === 'join') state.replica.attach(node, network, time, event);
   else state.replica.detach(node, network, time);
   hear(isNew);

@@ -1,5 +1,6 @@
 import { knowsKeyspace } from '../../older/index.ts';
 import type { Uses } from '../../replica/context.ts';
+import { isSuspectedHere } from '../../replica/peers/membership.ts';
 import { isLasting, keyspacesFor } from '../../store/keyspaces.ts';
 import type { Router } from '../spread/router.ts';
 import { othersOn } from '../sync/peers.ts';
@@ -13,7 +14,7 @@ import { HeirSearch, takesOffers } from './heir-search.ts';
  * release cannot be asked is taken on trust.
  */
 
-type Context = SearchContext & Uses<'warn'>;
+type Context = SearchContext & Uses<'membership' | 'warn'>;
 
 /** Passes on the lasting entries of the networks that this node leaves, or warns. */
 export class LastHolder {
@@ -35,30 +36,40 @@ export class LastHolder {
    * Call this before this node drops or hides the lasting entries of a network.
    *
    * @param isSaved - whether its tables file keeps them. It then only delivers them, and does not warn
+   * @returns a promise for the end of the search, if a joining member may need these entries. Otherwise null
    */
-  leave(network: string, isSaved: boolean): void {
+  leave(network: string, isSaved: boolean): Promise<unknown> | null {
     const state = this.#state;
     const { attachments, store } = state;
     const { outboxes } = this.#router;
     const keyspaces = keyspacesFor(network, 'network');
-    if (store.sizeOf(keyspaces) === 0) return;
+    if (store.sizeOf(keyspaces) === 0) return null;
     const others = othersOn(state, network);
     const ready = others.filter((name) => attachments.isReady(network, name));
     const trusted = ready.filter((name) => !takesOffers(state, outboxes, name));
-    const atRisk = keyspaces
+    const groups = keyspaces
       .filter((keyspace) => !isSaved && !trusted.some((it) => knowsKeyspace(state, it, keyspace)))
-      .flatMap((keyspace) => store.groupsOf(keyspace))
-      .reduce((sum, group) => sum + group.entries.size - group.tombstoneCount, 0);
-    if (!others.some((name) => takesOffers(state, outboxes, name)))
-      return this.#report(network, atRisk);
+      .flatMap((keyspace) => store.groupsOf(keyspace));
+    const deletes = groups.reduce((sum, group) => sum + group.tombstoneCount, 0);
+    const atRisk = groups.reduce((sum, group) => sum + group.entries.size, 0) - deletes;
+    if (!others.some((name) => takesOffers(state, outboxes, name))) {
+      this.#report(network, atRisk, []);
+      return null;
+    }
     const informed = new Set(ready.filter((name) => this.#hasConfirmedWrites(network, name)));
-    if (atRisk === 0 && informed.size > 0) return;
+    if (atRisk === 0 && informed.size > 0) return null;
     const search = new HeirSearch(state, outboxes, network, informed);
     this.#searches.add(search);
-    void search.ended.then((isHeld) => {
+    const ended = search.ended.then((isHeld) => {
       this.#searches.delete(search);
-      if (!isHeld) this.#report(network, atRisk);
+      if (isHeld) return;
+      // A delete is lost only if a member that lacks it may still be running.
+      const silent = others.filter(
+        (name) => state.nodes.isFailed(name) || isSuspectedHere(state.membership, name),
+      );
+      this.#report(network, atRisk === 0 && silent.length > 0 ? deletes : atRisk, silent);
     });
+    return ready.length < others.length ? ended : null;
   }
 
   /**
@@ -82,10 +93,11 @@ export class LastHolder {
     for (const search of this.#searches) search.giveUp();
   }
 
-  #report(network: string, entries: number): void {
+  /** @param silent - the members that have stopped answering since the leave */
+  #report(network: string, entries: number, silent: readonly string[]): void {
     if (entries === 0) return;
     const { options, warn } = this.#state;
-    const others = othersOn(this.#state, network);
+    const others = [...new Set([...othersOn(this.#state, network), ...silent])];
     if (others.length > 0) warn.lastingEntriesUnconfirmed(network, entries, others);
     else warn.lastingEntriesLost(network, entries, options.file !== null);
   }

@@ -1,3 +1,4 @@
+import type { NetworkEvent } from '../../../../codec/index.ts';
 import {
   compoundMessageBytes,
   compoundPartBytes,
@@ -58,12 +59,12 @@ export class ClusterGossip {
     return this.#events.length;
   }
 
-  /** Tells the cluster that we joined or left a network. @param keptChecksum - see `NetworkEvent` */
+  /** Tells the cluster that we joined or left a network. */
   announceNetwork(
     kind: 'join' | 'leave',
     network: string,
     time: number,
-    keptChecksum?: Uint8Array,
+    ofLeave: Pick<NetworkEvent, 'isHandingOver' | 'keptChecksum'> = {},
   ): void {
     const { attachments, joinPackets, localName, pacer, random } = this.#state;
     const own = attachments.joined(network);
@@ -74,7 +75,7 @@ export class ClusterGossip {
       time,
       node: localName,
       network,
-      keptChecksum,
+      ...ofLeave,
     });
     this.relayNetworkEvent(network, localName, inner);
     // Also notify the members directly, because gossip takes a tick or two to reach a few dozen. Until then,
