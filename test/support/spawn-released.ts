@@ -16,7 +16,7 @@ export async function releasedSpawner(): Promise<SpawnReleased> {
       // In 0.2, the node itself has the inspector's methods.
       const hooks = db as unknown as Omit<Inspector, 'isOpen'> & { readonly isOpen: boolean };
       const get = (_: object, key: keyof Inspector): unknown =>
-        key === 'isOpen' ? () => hooks.isOpen : hooks[key]?.bind(hooks);
+        key === 'isOpen' ? () => hooks.isOpen : (hooks as Partial<Inspector>)[key]?.bind(hooks);
       setInspector(db, new Proxy({}, { get }) as Inspector);
       return db;
     };

@@ -1,10 +1,9 @@
 import assert from 'node:assert/strict';
-import { test } from 'node:test';
 
 import type { Network, Table } from '../../../../src/index.ts';
 import { utf8 } from '../../../../src/index.ts';
 import { simulate } from '../../../../src/simulator/index.ts';
-import { slow, slowAfterFirst } from '../../../support/slow.ts';
+import { slowAfterFirst } from '../../../support/slow.ts';
 
 function settingsOf(network: Network): Table<string> {
   return network.table('settings', utf8(), { lifetime: 'network' });
@@ -41,7 +40,7 @@ for (const joinerCount of [1, 3]) {
 }
 
 for (const ending of ['stays', 'stops'] as const) {
-  (ending === 'stays' ? test : slow)(
+  variant(
     `a member that leaves in a partition and ${ending} warns of its delete of the last entry`,
     async () => {
       await simulate({ nodes: 2 }, async (world) => {
