@@ -14,9 +14,11 @@ export async function releasedSpawner(): Promise<SpawnReleased> {
       world.createDb = undefined;
       const db = await NetworkDB.create(options);
       // In 0.2, the node itself has the inspector's methods.
-      const hooks = db as unknown as Omit<Inspector, 'isOpen'> & { readonly isOpen: boolean };
+      const hooks = db as unknown as Partial<Omit<Inspector, 'isOpen'>> & {
+        readonly isOpen: boolean;
+      };
       const get = (_: object, key: keyof Inspector): unknown =>
-        key === 'isOpen' ? () => hooks.isOpen : (hooks as Partial<Inspector>)[key]?.bind(hooks);
+        key === 'isOpen' ? () => hooks.isOpen : hooks[key]?.bind(hooks);
       setInspector(db, new Proxy({}, { get }) as Inspector);
       return db;
     };
