@@ -136,3 +136,25 @@ test('a member with saved entries does not doubt closed ports', async () => {
     assert.ok(world.now - beganAt < 1_000, `${world.now - beganAt} ms`);
   });
 });
+
+// A known defect. These starts look like first starts, which must not wait.
+for (const [what, seeds, hosts] of [
+  ['its seeds are addresses', [1, 2].map(hostOf), [2]],
+  ['it reaches another new member', SEEDS, [2, 3]],
+] as const) {
+  test(`a new member whose connections are refused is ready with empty tables if ${what}`, async () => {
+    await simulate({}, async (world) => {
+      await startOldReplica(world);
+      list(world, 1, ...hosts);
+      for (const at of hosts)
+        world.start(`idle ${at}`, async () => undefined, { host: hostOf(at) });
+      world.network.dropDial = (from, to) => to.host === hostOf(1) && from !== to.host && 'refuse';
+      world.network.dropPacket = () => true;
+      const fresh = await Promise.all(hosts.map((at) => startReplica(world, at, seeds, WAITING)));
+      for (const { network, settings } of fresh) {
+        await network.ready({ timeoutMs: 3_000 });
+        assert.equal(settings.size, 0);
+      }
+    });
+  });
+}
