@@ -12,7 +12,7 @@ export interface ClusterNode {
 }
 
 /** A cluster of NetworkDB nodes in virtual time: membership, codec and tables all real. */
-export class Cluster extends MemberCluster {
+export class DbCluster extends MemberCluster {
   readonly dbs: ClusterNode[] = [];
   #spawned = 0;
 

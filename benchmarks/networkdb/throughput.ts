@@ -6,7 +6,7 @@ import {
   createBurst,
   entryCounts,
 } from '../../testkit/burst.ts';
-import { Cluster } from '../../testkit/cluster.ts';
+import { DbCluster } from '../../testkit/cluster.ts';
 
 /*
  * How fast a burst of creates on one member reaches all members.
@@ -32,7 +32,7 @@ interface Row {
 }
 
 async function virtualRun(members: number, creates: number): Promise<Row> {
-  const cluster = new Cluster({ seed: 3 });
+  const cluster = new DbCluster({ seed: 3 });
   const dbs: NetworkDB[] = [];
   for (let i = 1; i <= members; i += 1) {
     cluster.network.setBandwidth(`10.1.0.${i}`, BYTES_PER_SECOND);

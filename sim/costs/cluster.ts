@@ -24,7 +24,7 @@ const AFTERMATH_MS = 1_000;
 const BUSY_EVERY_MS = 5;
 
 /** A simulated service whose traffic is measured. */
-export class Cluster {
+export class MeteredCluster {
   readonly world: World;
   /** The running replicas, oldest first. */
   readonly replicas: Replica[] = [];
@@ -124,6 +124,6 @@ export interface Series {
   readonly unit: string;
   readonly sizes: readonly [number, number];
   readonly config?: NetworkDBOptions;
-  setUp(cluster: Cluster, size: number): Promise<void>;
-  readonly events: Readonly<Record<string, (cluster: Cluster, size: number) => Promise<Cost>>>;
+  setUp(cluster: MeteredCluster, size: number): Promise<void>;
+  readonly events: Readonly<Record<string, (cluster: MeteredCluster, size: number) => Promise<Cost>>>;
 }

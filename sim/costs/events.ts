@@ -1,6 +1,6 @@
 import { utf8 } from '../../src/networkdb/index.ts';
 import type { SpawnOptions } from '../../src/simulator/index.ts';
-import type { Cluster, Cost, Series } from './cluster.ts';
+import type { MeteredCluster, Cost, Series } from './cluster.ts';
 
 /*
  * The everyday events whose costs are recorded. Each waits for its effect, so none gets cheaper by doing less.
@@ -81,30 +81,30 @@ export const SERIES: Readonly<Record<string, Series>> = {
   values: VALUES,
 };
 
-async function startMany(cluster: Cluster, count: number): Promise<void> {
+async function startMany(cluster: MeteredCluster, count: number): Promise<void> {
   for (let n = 0; n < count; n += 1) await cluster.start({}, n);
   await untilListed(cluster);
 }
 
 /** Waits until the replicas list each other, and nobody else. */
-async function untilListed(cluster: Cluster): Promise<void> {
+async function untilListed(cluster: MeteredCluster): Promise<void> {
   await cluster.untilAll(({ network }) => network.peers().length === cluster.replicas.length);
 }
 
 /** Writes new sessions on one replica, and waits until all have them. */
-async function write(cluster: Cluster, writer: number, count: number): Promise<void> {
+async function write(cluster: MeteredCluster, writer: number, count: number): Promise<void> {
   const keys = Array.from({ length: count }, () => cluster.text(32));
   for (const key of keys) cluster.at(writer).sessions.set(key, cluster.text(SESSION_BYTES));
   for (const key of keys) await cluster.untilAll(({ sessions }) => sessions.has(key));
 }
 
-async function save(cluster: Cluster, bytes: number): Promise<void> {
+async function save(cluster: MeteredCluster, bytes: number): Promise<void> {
   const { network, sessions } = cluster.at(0);
   sessions.set(cluster.text(32), cluster.text(bytes));
   await network.flush();
 }
 
-async function touch(cluster: Cluster): Promise<Cost> {
+async function touch(cluster: MeteredCluster): Promise<Cost> {
   const { network, sessions } = cluster.at(0);
   const keys = [...sessions.keys()].slice(0, 200);
   return cluster.measure(() => {
@@ -113,7 +113,7 @@ async function touch(cluster: Cluster): Promise<Cost> {
   });
 }
 
-async function remove(cluster: Cluster): Promise<Cost> {
+async function remove(cluster: MeteredCluster): Promise<Cost> {
   const { network, sessions } = cluster.at(0);
   const keys = [...sessions.keys()];
   return cluster.measure((n) => {
@@ -122,7 +122,7 @@ async function remove(cluster: Cluster): Promise<Cost> {
   }, 50);
 }
 
-async function publish(cluster: Cluster, size: number): Promise<Cost> {
+async function publish(cluster: MeteredCluster, size: number): Promise<Cost> {
   let received = 0;
   for (const { network } of cluster.replicas.slice(1))
     network.channel('news', utf8()).subscribe(() => void (received += 1));
@@ -135,7 +135,7 @@ async function publish(cluster: Cluster, size: number): Promise<Cost> {
   return cluster.measure(send, 20, 50);
 }
 
-async function call(cluster: Cluster): Promise<Cost> {
+async function call(cluster: MeteredCluster): Promise<Cost> {
   const { network, node } = cluster.at(1);
   network.service('echo', utf8()).serve((request) => request);
   await cluster.world.sleep(3_000);
@@ -143,7 +143,7 @@ async function call(cluster: Cluster): Promise<Cost> {
   return cluster.measure(() => service.call(node.name, cluster.text(100)), 100, 5);
 }
 
-async function track(cluster: Cluster): Promise<Cost> {
+async function track(cluster: MeteredCluster): Promise<Cost> {
   const lists = cluster.replicas.map(({ network }) => network.presence('online', utf8()));
   const comeOnline = async (n: number): Promise<void> => {
     lists[n % lists.length]?.track(`user-${n}`, '/cart');
@@ -152,17 +152,17 @@ async function track(cluster: Cluster): Promise<Cost> {
   return cluster.measure(comeOnline, 20, 50);
 }
 
-async function join(cluster: Cluster, options?: SpawnOptions): Promise<void> {
+async function join(cluster: MeteredCluster, options?: SpawnOptions): Promise<void> {
   const { size } = cluster.at(0).sessions;
   const { node, sessions } = await cluster.start(options);
   if (sessions.size < size) throw new Error(`${node.name} is ready without all sessions`);
 }
 
-async function stop(cluster: Cluster): Promise<Cost> {
+async function stop(cluster: MeteredCluster): Promise<Cost> {
   return cluster.measureBusy(() => cluster.retire().db.stop());
 }
 
-async function saveBesideStop(cluster: Cluster): Promise<Cost> {
+async function saveBesideStop(cluster: MeteredCluster): Promise<Cost> {
   let stopped: Promise<void> | undefined;
   const cost = await cluster.measureBusy(async () => {
     stopped = cluster.retire().db.stop();
@@ -173,7 +173,7 @@ async function saveBesideStop(cluster: Cluster): Promise<Cost> {
 }
 
 /** Measures until most replicas know of the failure. The time until the last one knows varies too much. */
-async function kill(cluster: Cluster): Promise<Cost> {
+async function kill(cluster: MeteredCluster): Promise<Cost> {
   const { replicas, world } = cluster;
   const informed = (): number =>
     replicas.filter(({ network }) => network.peers().length === replicas.length).length;
@@ -185,7 +185,7 @@ async function kill(cluster: Cluster): Promise<Cost> {
   return cost;
 }
 
-async function restartWithFile(cluster: Cluster): Promise<Cost> {
+async function restartWithFile(cluster: MeteredCluster): Promise<Cost> {
   await cluster.start({ config: WITH_FILE });
   await cluster.world.sleep(3_000);
   const { db, files, host, name } = cluster.retire();
@@ -196,7 +196,7 @@ async function restartWithFile(cluster: Cluster): Promise<Cost> {
 }
 
 /** Each replica also has a new presence entry, so the others must ask it for its own entries when it returns. */
-async function heal(cluster: Cluster): Promise<Cost> {
+async function heal(cluster: MeteredCluster): Promise<Cost> {
   const { replicas, world } = cluster;
   const lists = replicas.map(({ network }) => network.presence('online', utf8()));
   const expected = cluster.at(0).sessions.size + 6;

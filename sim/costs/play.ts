@@ -1,7 +1,7 @@
 import { simulate } from '../../src/simulator/index.ts';
 import type { Program } from '../campaign/run/released.ts';
 import type { Cost, Series } from './cluster.ts';
-import { Cluster } from './cluster.ts';
+import { MeteredCluster } from './cluster.ts';
 
 /** Costs by the size and the name of their event. */
 export type Costs = ReadonlyMap<string, Cost>;
@@ -20,7 +20,7 @@ export async function playSeries(
     { seed, config: series.config ?? {}, network: { latencyMs: 5 } },
     async (world) => {
       world.network.onPacket = null;
-      const cluster = new Cluster(world, programs);
+      const cluster = new MeteredCluster(world, programs);
       await series.setUp(cluster, size);
       for (const [name, play] of Object.entries(series.events)) {
         await world.sleep(REST_MS);

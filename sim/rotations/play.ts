@@ -66,12 +66,12 @@ export async function playRotations(
       maxVirtualMs: 30 * 86_400_000,
       trace: { maxLines: 200, logLevel: 'none' },
     },
-    async (world) => new Cluster(world, play).run(goesOn),
+    async (world) => new RotatingCluster(world, play).run(goesOn),
   );
   return { ...value, virtualMs };
 }
 
-class Cluster {
+class RotatingCluster {
   readonly #world: World;
   readonly #play: RotationPlay;
   /** The last write of each member that runs, by name. */

@@ -414,9 +414,6 @@ function splitLimits(limits: object): [tables: object, memberlist: object] {
   ];
 }
 
-/** The engine's options when none is given. */
-export const DEFAULT_TABLES_OPTIONS: TablesOptions = resolveNetworkDBConfig({}).tables;
-
 /** Milliseconds that a failed or left node is remembered. */
 export const NODE_RETENTION_MS = 86_400_000;
 

@@ -1,4 +1,4 @@
-export { decodeCapabilities, operatorAbilities } from './older/index.ts';
+export { operatorAbilities } from './older/index.ts';
 export { encodeCapabilities } from '../codec/index.ts';
 export type { ChannelMessage } from './messages/channels/channel-feed.ts';
 export type { MessagesLost } from './messages/channels/losses.ts';
@@ -63,7 +63,6 @@ export type { PresenceEntry } from './tables/presence/roster.ts';
 export type { Tracked } from './tables/presence/topic.ts';
 export type { NodeState } from './replica/peers/nodes.ts';
 export type { TableLimits, TablesOptions } from './config.ts';
-export { DEFAULT_TABLES_OPTIONS } from './config.ts';
 export type { TableStats } from './node/engine/stats.ts';
 export type { OperationStats } from './replica/operations.ts';
 export type { TraceEvents } from './tracing/events.ts';

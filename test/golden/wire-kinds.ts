@@ -39,7 +39,8 @@ import { decodeKeyBody, encodeKeyBody } from '../../src/memberlist/key-state/key
 import type { KeyMessage } from '../../src/memberlist/key-state/key-message.ts';
 import type { Body1 } from '../../src/memberlist/older/key-body-1.ts';
 import { decodeKeys, encodeKeys } from '../../src/memberlist/older/key-body-1.ts';
-import { decodeCapabilities, encodeCapabilities } from '../../src/networkdb/index.ts';
+import { encodeCapabilities } from '../../src/networkdb/index.ts';
+import { decodeCapabilities } from '../../testkit/capabilities.ts';
 
 /*
  * Encoders and decoders for each kind of value that a release has sent. Keep a kind while any golden

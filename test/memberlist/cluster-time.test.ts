@@ -7,7 +7,7 @@ import { utf8 } from '../../src/networkdb/index.ts';
 import type { MemoryRuntime } from '../../src/simulator/index.ts';
 import { simulate } from '../../src/simulator/index.ts';
 import type { ClusterNode } from '../../testkit/cluster.ts';
-import { Cluster } from '../../testkit/cluster.ts';
+import { DbCluster } from '../../testkit/cluster.ts';
 import { runtimeAhead, runtimeWithoutDate } from '../support/ports/dates.ts';
 import type { MemberNode } from '../../testkit/memberlists.ts';
 import { MemberCluster } from '../../testkit/memberlists.ts';
@@ -102,7 +102,7 @@ slow('members whose machine has slept do not blame its clock when a new one star
 });
 
 slow('members with and without timestamps agree on membership and tables', async () => {
-  const cluster = new Cluster();
+  const cluster = new DbCluster();
   const nodes: ClusterNode[] = [];
   for (let i = 0; i < 6; i += 1) {
     const host = `10.1.5.${i + 1}`;

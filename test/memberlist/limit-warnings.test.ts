@@ -5,7 +5,7 @@ import { encodeNodeEvent, GOSSIP_TYPE, wrapGossip } from '../../src/codec/index.
 import type { MemberlistDelegates, Warning } from '../../src/memberlist/index.ts';
 import { watchStateSize } from '../../src/memberlist/push-pull/state-size.ts';
 import { createMemoryRuntime } from '../../src/simulator/index.ts';
-import { Cluster } from '../../testkit/cluster.ts';
+import { DbCluster } from '../../testkit/cluster.ts';
 import { RawPeer } from '../../testkit/peers/raw-peer.ts';
 import { recordingLogger } from '../support/ports/recording-logger.ts';
 import { MemberCluster } from '../../testkit/memberlists.ts';
@@ -145,7 +145,7 @@ test('exceeding the push/pull or relayed probe cap causes a warning', async () =
 });
 
 test('a hostile Lamport time causes a warning that is emitted, counted and logged', async () => {
-  const cluster = new Cluster();
+  const cluster = new DbCluster();
   const logger = recordingLogger();
   const host = '10.1.0.50';
   const memory = createMemoryRuntime({ network: cluster.network, host, seed: 5 });

@@ -19,7 +19,7 @@ import { forecast } from '../../sim/experiments/forecast/index.ts';
 import type { ForecastInput } from '../../sim/experiments/forecast/play.ts';
 import { playForecast } from '../../sim/experiments/forecast/play.ts';
 import { forecastReport } from '../../sim/experiments/forecast/report.ts';
-import { MemberCluster } from '../../sim/clusters/member-cluster.ts';
+import { RecordingCluster } from '../../sim/clusters/recording-cluster.ts';
 import { slow } from '../support/slow.ts';
 
 const CALM = {
@@ -186,7 +186,7 @@ test('no profile gets a retransmit hint at low loss', () => {
 /** Simulates the average number of members that miss an alive update. */
 async function missedClaims(lossRate: number, retransmitMult: number): Promise<number> {
   const config = { gossip: { retransmitMult }, pushPull: { intervalMs: 3_600_000 } };
-  const cluster = new MemberCluster({ seed: 1, config });
+  const cluster = new RecordingCluster({ seed: 1, config });
   await cluster.startJoined(20);
   cluster.clock.runFor(5_000);
   cluster.network.setLoss(lossRate);

@@ -5,7 +5,7 @@ import { countFalseAlarms, playDistress } from '../../sim/experiments/lifeguard/
 import { playCrash } from '../../sim/experiments/lifeguard/crash.ts';
 import { lifeguard } from '../../sim/experiments/lifeguard/index.ts';
 import { UsageError } from '../../testkit/report/command.ts';
-import type { ClusterEvent } from '../../sim/clusters/member-cluster.ts';
+import type { ClusterEvent } from '../../sim/clusters/recording-cluster.ts';
 import { slow } from '../support/slow.ts';
 
 const CELL = {

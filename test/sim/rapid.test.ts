@@ -5,7 +5,7 @@ import { countRemovals, playFault } from '../../sim/experiments/rapid/faults.ts'
 import { rapid } from '../../sim/experiments/rapid/index.ts';
 import { playStartup } from '../../sim/experiments/rapid/startup.ts';
 import { UsageError } from '../../testkit/report/command.ts';
-import type { ClusterEvent } from '../../sim/clusters/member-cluster.ts';
+import type { ClusterEvent } from '../../sim/clusters/recording-cluster.ts';
 import { slow } from '../support/slow.ts';
 
 const ONE_DEAF = {

@@ -26,7 +26,7 @@ const ANSWER_MS = 60_000;
 const CRASH_NEWS_MS = 90_000;
 
 /** The processes of a soak, and their history. */
-export class Cluster {
+export class SoakCluster {
   readonly members: Member[] = [];
   /** What went wrong outside the history. */
   readonly faults: string[] = [];

@@ -12,7 +12,7 @@ import { isAct } from '../../sim/campaign/service/acts.ts';
 import { nth } from '../../sim/campaign/service/caller.ts';
 import { randomBelow, SeededRandom } from '../../src/runtime/index.ts';
 import type { Member } from './cluster.ts';
-import { Cluster } from './cluster.ts';
+import { SoakCluster } from './cluster.ts';
 
 /*
  * The campaign with real processes, sockets and files. Members use every feature while they are killed, leave, restart
@@ -45,7 +45,7 @@ const random = new SeededRandom(seed);
 const below = (n: number): number => randomBelow(random, n);
 const folder = mkdtempSync(join(tmpdir(), 'networkdb-soak-'));
 process.on('exit', () => rmSync(folder, { recursive: true, force: true }));
-const cluster = new Cluster(folder);
+const cluster = new SoakCluster(folder);
 const counts = { kill: 0, close: 0, leave: 0, rotations: 0 };
 const rows: string[] = [];
 let names = 0;

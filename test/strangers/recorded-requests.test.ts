@@ -6,7 +6,7 @@ import type { WireName } from '../../src/codec/index.ts';
 import { bytes } from '../../src/networkdb/index.ts';
 import { createMemoryRuntime } from '../../src/simulator/index.ts';
 import { noise } from '../codec/support.ts';
-import { Cluster } from '../../testkit/cluster.ts';
+import { DbCluster } from '../../testkit/cluster.ts';
 import { RawPeer } from '../../testkit/peers/raw-peer.ts';
 import { recordedTransport } from '../../testkit/peers/recorder.ts';
 import { slow } from '../support/slow.ts';
@@ -18,7 +18,7 @@ async function playBack(
   servedAfterMs?: number,
 ): Promise<void> {
   const sealed = { wire, encryption: { keys: [new Uint8Array(32).fill(9)] } };
-  const cluster = new Cluster();
+  const cluster = new DbCluster();
   const owner = await cluster.spawnDb(sealed);
   const table = (await cluster.settle(owner.db.joinNetwork('n'))).table('t', bytes);
   for (let i = 0; i < 200; i += 1) table.set(`k${i}`, noise(1000, i));

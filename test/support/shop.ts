@@ -1,14 +1,14 @@
 import type { NetworkDBOptions, Table } from '../../src/index.ts';
 import { json } from '../../src/index.ts';
 import type { ClusterNode } from '../../testkit/cluster.ts';
-import { Cluster } from '../../testkit/cluster.ts';
+import { DbCluster } from '../../testkit/cluster.ts';
 import type { CommandOptions, CommandResult } from './command.ts';
 import { runCommand, settleFully } from './command.ts';
 
 export const KEY = '07'.repeat(32);
 
 /** A simulated, encrypted cluster whose members are on the network `shop`, and its operator. */
-export class Shop extends Cluster {
+export class Shop extends DbCluster {
   readonly #killed = new Set<ClusterNode>();
 
   static async of(count: number, options: NetworkDBOptions = {}): Promise<Shop> {

@@ -9,11 +9,7 @@ import type {
   WatchFilter,
   WatchOptions,
 } from '../../src/networkdb/index.ts';
-import {
-  DEFAULT_TABLES_OPTIONS,
-  encodeCapabilities,
-  TableEngine,
-} from '../../src/networkdb/index.ts';
+import { encodeCapabilities, TableEngine } from '../../src/networkdb/index.ts';
 import { FEATURE, LOCAL_FEATURES } from '../../src/networkdb/older/capabilities.ts';
 import { keyspacesOf } from '../../src/networkdb/store/keyspaces.ts';
 import { readEntry, TableSnapshot } from '../../src/networkdb/tables/table-snapshot.ts';
@@ -28,6 +24,7 @@ import {
   Ticker,
 } from '../../src/runtime/index.ts';
 import { VirtualClock } from '../../src/simulator/index.ts';
+import { DEFAULT_TABLES_OPTIONS } from '../default-options.ts';
 import { dial } from './fake-connection.ts';
 
 /*

@@ -40,7 +40,7 @@ const RAPID_WRITES = 30;
 const RARE_EVERY_MS = 500;
 
 /** The replicas of a large run, and their writes. */
-export class Cluster {
+export class LargeCluster {
   readonly world: World;
   readonly size: Size;
   /** The replicas that take requests. */

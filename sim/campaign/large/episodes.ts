@@ -1,10 +1,10 @@
 import type { Step } from '../run/script.ts';
-import type { Cluster, Replica } from './cluster.ts';
+import type { LargeCluster, Replica } from './cluster.ts';
 import type { Episode } from './plan.ts';
 
 /* What happens in a large run. Each episode starts with replicas that agree, so any can be left out. */
 
-export const EPISODES: Readonly<Record<Episode, (cluster: Cluster, step: Step) => Promise<void>>> =
+export const EPISODES: Readonly<Record<Episode, (cluster: LargeCluster, step: Step) => Promise<void>>> =
   {
     /** A new replica starts, and an old one stops. */
     async deploy(cluster, { node }) {
@@ -63,7 +63,7 @@ export const EPISODES: Readonly<Record<Episode, (cluster: Cluster, step: Step) =
     },
   };
 
-async function writeAndStop(cluster: Cluster, replica: Replica): Promise<void> {
+async function writeAndStop(cluster: LargeCluster, replica: Replica): Promise<void> {
   await cluster.retire(replica);
   cluster.create(replica, cluster.size.burst);
   cluster.change(replica);

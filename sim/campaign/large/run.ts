@@ -2,7 +2,7 @@ import { runEpisodes } from '../run/episodic.ts';
 import type { Outcome, RunOptions } from '../run/outcome.ts';
 import { programsOf } from '../run/released.ts';
 import type { Plan } from '../run/settings.ts';
-import { Cluster } from './cluster.ts';
+import { LargeCluster } from './cluster.ts';
 import { EPISODES } from './episodes.ts';
 import type { Episode } from './plan.ts';
 import type { Size } from './thresholds.ts';
@@ -22,7 +22,7 @@ export async function runLarge(
     {
       simulation: { seed, checks: true, network: { jitterMs, latencyMs } },
       reapEntryMs,
-      cast: (world) => new Cluster(world, settings, size, programs),
+      cast: (world) => new LargeCluster(world, settings, size, programs),
       async live(cluster) {
         for (let at = 0; at < size.members; at += 1) await cluster.start();
         for (let at = 0; at < FIRST_WRITERS; at += 1) {

@@ -1,5 +1,5 @@
 import { utf8 } from '../../../src/networkdb/index.ts';
-import type { Cluster } from './cluster.ts';
+import type { LivenessCluster } from './cluster.ts';
 import type { Referee } from './referee.ts';
 
 /*
@@ -16,7 +16,7 @@ const MOST_FAILURES = 5;
 const LONGEST_PAUSE_ROUNDS = 16;
 
 /** Breaks a server, mends it, and has the referee count its calls. */
-export async function avoidBrokenServer(cluster: Cluster, referee: Referee): Promise<void> {
+export async function avoidBrokenServer(cluster: LivenessCluster, referee: Referee): Promise<void> {
   const { fleet, healthy, plan } = cluster;
   const { seed } = fleet.settings;
   const { intervalMs, promptMs } = referee.bounds;

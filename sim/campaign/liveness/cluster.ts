@@ -24,7 +24,7 @@ const SPARE_STEPS = 8;
 const FOR_EVER_MS = 24 * 3_600_000;
 
 /** The processes of a liveness run after its random faults: a healthy core, and sick members. */
-export class Cluster {
+export class LivenessCluster {
   readonly fleet: Fleet;
   readonly plan: Liveness;
   readonly core: Instance[] = [];

@@ -1,6 +1,6 @@
 import { SHARDS } from '../history/events.ts';
 import { nth } from '../service/caller.ts';
-import type { Cluster, Dead } from './cluster.ts';
+import type { LivenessCluster, Dead } from './cluster.ts';
 import { primaryOf } from './cluster.ts';
 import type { Referee } from './referee.ts';
 import type { Replica } from './replica.ts';
@@ -13,7 +13,7 @@ const STALLS_PER_INTERVAL = 10;
 
 /** Gives the core its work, and has the referee time it. */
 export class Duties {
-  readonly #cluster: Cluster;
+  readonly #cluster: LivenessCluster;
   readonly #referee: Referee;
   readonly #beganAt: number;
   /** When each shard last had an owner that is not dead. */
@@ -24,7 +24,7 @@ export class Duties {
   /** When a stuttering member last listed a process that had ended during the random faults. */
   leftoverListedAt = 0;
 
-  constructor(cluster: Cluster, referee: Referee) {
+  constructor(cluster: LivenessCluster, referee: Referee) {
     this.#cluster = cluster;
     this.#referee = referee;
     this.#beganAt = cluster.fleet.world.now;

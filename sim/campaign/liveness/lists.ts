@@ -1,14 +1,14 @@
-import type { Cluster } from './cluster.ts';
+import type { LivenessCluster } from './cluster.ts';
 import type { Referee } from './referee.ts';
 
 /** Watches the core's lists of `networkdb/registry`. They must have the healthy instances, and lose the dead ones. */
 export class Lists {
-  readonly #cluster: Cluster;
+  readonly #cluster: LivenessCluster;
   readonly #referee: Referee;
   /** By reader and backend: since when the list has been wrong. */
   readonly #wrongSince = new Map<string, number>();
 
-  constructor(cluster: Cluster, referee: Referee) {
+  constructor(cluster: LivenessCluster, referee: Referee) {
     this.#cluster = cluster;
     this.#referee = referee;
   }

@@ -8,7 +8,7 @@ import { programsOf } from '../run/released.ts';
 import type { Plan } from '../run/settings.ts';
 import { boundsOf } from './bounds.ts';
 import { avoidBrokenServer } from './broken-server.ts';
-import { Cluster } from './cluster.ts';
+import { LivenessCluster } from './cluster.ts';
 import { Duties } from './duties.ts';
 import { Lists } from './lists.ts';
 import type { Liveness } from './settings.ts';
@@ -46,7 +46,7 @@ export async function runLiveness(plan: Plan, liveness: Liveness, o: RunOptions)
         await playFaults(fleet, plan);
         await endFaults(fleet);
         fleet.world.network.refusesLinks = false;
-        const cluster = new Cluster(fleet, liveness, bounds.intervalMs);
+        const cluster = new LivenessCluster(fleet, liveness, bounds.intervalMs);
         await cluster.pickCore();
         if (liveness.isEarly) {
           // A core that has no tables must not become ready without those of a sick member.
@@ -65,7 +65,7 @@ export async function runLiveness(plan: Plan, liveness: Liveness, o: RunOptions)
 
 /** Waits until these members are ready, and are each other's peers. */
 async function regroup(
-  cluster: Cluster,
+  cluster: LivenessCluster,
   group: readonly Instance[],
   referee: Referee,
 ): Promise<void> {
@@ -91,7 +91,7 @@ async function regroup(
   }
 }
 
-async function work(cluster: Cluster, referee: Referee): Promise<void> {
+async function work(cluster: LivenessCluster, referee: Referee): Promise<void> {
   const { fleet, plan } = cluster;
   const { world } = fleet;
   const { intervalMs } = referee.bounds;

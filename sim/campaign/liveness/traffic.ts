@@ -1,5 +1,5 @@
 import { TRAFFIC } from './bounds.ts';
-import type { Cluster } from './cluster.ts';
+import type { LivenessCluster } from './cluster.ts';
 import type { Referee } from './referee.ts';
 
 type Totals = Readonly<Record<keyof typeof TRAFFIC | 'starts', number>>;
@@ -8,7 +8,7 @@ const WINDOW_MS = 10_000;
 const TABLE_COPIES = 3;
 
 /** Checks in one window after another that traffic does not run away. `sim/costs/` catches smaller growth. */
-export async function meterTraffic(cluster: Cluster, referee: Referee): Promise<never> {
+export async function meterTraffic(cluster: LivenessCluster, referee: Referee): Promise<never> {
   const { fleet, plan } = cluster;
   const members = plan.core + plan.sick.length + 1;
   for (;;) {
@@ -25,7 +25,7 @@ export async function meterTraffic(cluster: Cluster, referee: Referee): Promise<
   }
 }
 
-function totalsOf({ fleet, starts }: Cluster): Totals {
+function totalsOf({ fleet, starts }: LivenessCluster): Totals {
   const counters = fleet.world.network.counters();
   const count = (name: string): number => counters[name] ?? 0;
   return {

@@ -55,18 +55,18 @@ interface Status {
 }
 
 /** What a command needs to know of a cluster. */
-interface Cluster extends Pick<Fleet, 'world' | 'settings' | 'keys'> {
+interface OperatedCluster extends Pick<Fleet, 'world' | 'settings' | 'keys'> {
   readonly instances: readonly Pick<Instance, 'node'>[];
 }
 
 /** Runs `networkdb status`. @param name - of its process @returns null if it printed nothing */
-export async function askStatus(cluster: Cluster, name: string): Promise<Status | null> {
+export async function askStatus(cluster: OperatedCluster, name: string): Promise<Status | null> {
   return (await command<Status>(cluster, name, ['status'])).result;
 }
 
 /** Runs `networkdb WORDS --json` with all members as seeds. `result` is null if it printed nothing. */
 async function command<Result>(
-  { world, instances, settings, keys }: Cluster,
+  { world, instances, settings, keys }: OperatedCluster,
   name: string,
   words: readonly string[],
 ): Promise<{ readonly exitCode: number; readonly result: Result | null }> {

@@ -1,6 +1,6 @@
 import { randomBelow, SeededRandom } from '../../../src/runtime/index.ts';
 import { loseHosts } from '../../clusters/lost-hosts.ts';
-import { MemberCluster, nameOfPlace } from '../../clusters/member-cluster.ts';
+import { RecordingCluster, nameOfPlace } from '../../clusters/recording-cluster.ts';
 import type { OnProgress } from '../../framework/progress.ts';
 import { stage, ignoreProgress } from '../../framework/progress.ts';
 import { configurationOf } from './configurations.ts';
@@ -28,7 +28,7 @@ export async function playCrash(
   onProgress: OnProgress = ignoreProgress,
 ): Promise<CrashOutcome> {
   const { nodes, crashes, seed } = input;
-  const cluster = new MemberCluster({ seed, config: configurationOf(input.configuration).options });
+  const cluster = new RecordingCluster({ seed, config: configurationOf(input.configuration).options });
   await cluster.startJoined(nodes, stage(onProgress, 0, FORMED_SHARE));
   const telling = stage(onProgress, FORMED_SHARE, 1);
   const random = new SeededRandom(seed * 3 + 1);

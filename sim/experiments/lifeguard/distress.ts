@@ -1,8 +1,8 @@
 import { SeededRandom, shuffle } from '../../../src/runtime/index.ts';
 import type { BlockedRuntime } from '../../clusters/blocked-runtime.ts';
 import { blockedRuntime } from '../../clusters/blocked-runtime.ts';
-import type { ClusterEvent } from '../../clusters/member-cluster.ts';
-import { MemberCluster } from '../../clusters/member-cluster.ts';
+import type { ClusterEvent } from '../../clusters/recording-cluster.ts';
+import { RecordingCluster } from '../../clusters/recording-cluster.ts';
 import type { OnProgress } from '../../framework/progress.ts';
 import { stage, ignoreProgress } from '../../framework/progress.ts';
 import { configurationOf } from './configurations.ts';
@@ -60,7 +60,7 @@ export async function playDistress(
   const { fault, nodes, distressed, stillMs, runMs, forMs, seed } = input;
   const { options } = configurationOf(input.configuration);
   const blocked: BlockedRuntime[] = [];
-  const cluster = new MemberCluster({
+  const cluster = new RecordingCluster({
     seed,
     config: options,
     portsOf: (runtime, place) =>

@@ -1,7 +1,7 @@
 import { randomFraction, SeededRandom, shuffle } from '../../../src/runtime/index.ts';
 import { loseHosts } from '../../clusters/lost-hosts.ts';
-import type { ClusterEvent } from '../../clusters/member-cluster.ts';
-import { hostOfPlace, MemberCluster } from '../../clusters/member-cluster.ts';
+import type { ClusterEvent } from '../../clusters/recording-cluster.ts';
+import { hostOfPlace, RecordingCluster } from '../../clusters/recording-cluster.ts';
 import { losing } from '../../framework/loss.ts';
 import type { OnProgress } from '../../framework/progress.ts';
 import { stage, ignoreProgress } from '../../framework/progress.ts';
@@ -57,7 +57,7 @@ export async function playFault(
 ): Promise<FaultOutcome> {
   const { nodes, forMs, seed, fault } = input;
   const go = { config: configurationOf('Lifeguard-4').options };
-  const cluster = new MemberCluster({ seed, ...(input.rules === 'go' && go) });
+  const cluster = new RecordingCluster({ seed, ...(input.rules === 'go' && go) });
   await cluster.startJoined(nodes, stage(onProgress, 0, FORMED_SHARE));
   const telling = stage(onProgress, FORMED_SHARE, 1);
   cluster.clock.runFor(REST_MS);
@@ -127,7 +127,7 @@ export function countRemovals(
   };
 }
 
-function setDeaf(cluster: MemberCluster, faulty: ReadonlySet<number>, isDeaf: boolean): void {
+function setDeaf(cluster: RecordingCluster, faulty: ReadonlySet<number>, isDeaf: boolean): void {
   for (const place of faulty) {
     for (const other of cluster.nodes.keys()) {
       if (other === place) continue;
@@ -139,7 +139,7 @@ function setDeaf(cluster: MemberCluster, faulty: ReadonlySet<number>, isDeaf: bo
 }
 
 function makeLossy(
-  cluster: MemberCluster,
+  cluster: RecordingCluster,
   fault: 'lossyOut' | 'lossyIn',
   faulty: ReadonlySet<number>,
   random: SeededRandom,

@@ -1,7 +1,7 @@
 import { Memberlist } from '../../../src/memberlist/index.ts';
 import { randomFraction, SeededRandom } from '../../../src/runtime/index.ts';
 import { createMemoryRuntime, MemoryNetwork, VirtualClock } from '../../../src/simulator/index.ts';
-import { hostOfPlace, nameOfPlace } from '../../clusters/member-cluster.ts';
+import { hostOfPlace, nameOfPlace } from '../../clusters/recording-cluster.ts';
 import { turn } from '../../clusters/settle.ts';
 import type { OnProgress } from '../../framework/progress.ts';
 import { ignoreProgress } from '../../framework/progress.ts';

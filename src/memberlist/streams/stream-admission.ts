@@ -18,19 +18,15 @@ export interface StreamAdmissionLimits {
  */
 export class StreamAdmission<Stream> {
   readonly #limits: StreamAdmissionLimits;
-  /** The bytes that each open stream adds to `heldBytes`. */
+  /** The bytes that each open stream adds to `#heldBytes`. */
   readonly #usage = new Map<Stream, number>();
   /** Streams without a valid frame so far, oldest first. */
   readonly #unproven = new Set<Stream>();
+  /** Bytes that all requests together hold beyond the first {@link ADMITTED_BYTES} of each. */
   #heldBytes = 0;
 
   constructor(limits: StreamAdmissionLimits) {
     this.#limits = limits;
-  }
-
-  /** Bytes that all requests together hold beyond the first {@link ADMITTED_BYTES} of each. */
-  get heldBytes(): number {
-    return this.#heldBytes;
   }
 
   get size(): number {

@@ -13,18 +13,6 @@ import { readFeatures } from '../../codec/index.ts';
  * has none of our features.
  */
 
-/** Decoded node metadata. */
-export interface Capabilities {
-  /** Feature bits, a uint32; 0 for none. */
-  readonly features: number;
-  /** The Go NetworkDB level that the node implements, 0 to 255, or 0 if it announces none. */
-  readonly goLevel: number;
-  /** The user's bytes, or the whole metadata if the node does not run this library. */
-  readonly user: Uint8Array;
-  /** Whether the node runs this library. */
-  readonly isOurs: boolean;
-}
-
 /**
  * Feature bits. Each comment says what a node that sets the bit does. Append only: an assigned bit must keep its
  * meaning.
@@ -103,12 +91,4 @@ export const LOCAL_GO_LEVEL = 1;
 /** Whether metadata announces a feature, a bit of {@link FEATURE}. */
 export function announces(metadata: Uint8Array, feature: number): boolean {
   return ((readFeatures(metadata)?.features ?? 0) & feature) !== 0;
-}
-
-/** Decodes any metadata. Never throws. */
-export function decodeCapabilities(metadata: Uint8Array): Capabilities {
-  const read = readFeatures(metadata);
-  const goLevel = read?.startsAt === 0 ? 0 : (metadata[0] ?? 0);
-  const user = new Uint8Array(metadata.subarray(read?.endsAt));
-  return { features: read?.features ?? 0, goLevel, user, isOurs: read !== null };
 }

@@ -5,7 +5,7 @@
  */
 
 export * from './abilities.ts';
-export { decodeCapabilities, LOCAL_FEATURES, LOCAL_GO_LEVEL } from './capabilities.ts';
+export { LOCAL_FEATURES, LOCAL_GO_LEVEL } from './capabilities.ts';
 export { OlderMembers } from './channels/older-members.ts';
 export { RingRelay } from './ring-relay.ts';
 export { resolveCollision } from './equal-times.ts';

@@ -5,7 +5,7 @@ import { cronCoordinator } from '../../../src/add-ons/cron/index.ts';
 import { json } from '../../../src/index.ts';
 import type { World } from '../../../src/simulator/index.ts';
 import { simulate } from '../../../src/simulator/index.ts';
-import { Cluster } from '../../../testkit/cluster.ts';
+import { DbCluster } from '../../../testkit/cluster.ts';
 import { PERIOD_MS, Schedule } from './schedule.ts';
 import { slow } from '../../support/slow.ts';
 
@@ -133,7 +133,7 @@ slow('a job runs on one member, and the others skip it', async () => {
 });
 
 slow('a node that has left or closed runs nothing, even if it closes while waiting', async () => {
-  const cluster = new Cluster({ seed: 1 });
+  const cluster = new DbCluster({ seed: 1 });
   const [first, second] = await cluster.spawnJoinedDbs(2);
   const coordinators = [];
   for (const { db } of [first!, second!]) {

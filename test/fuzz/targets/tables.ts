@@ -32,9 +32,10 @@ import {
   WRITES_KIND,
 } from '../../../src/codec/index.ts';
 import { parseJoinTarget } from '../../../src/memberlist/join/join-targets.ts';
-import { decodeCapabilities, encodeCapabilities } from '../../../src/networkdb/index.ts';
+import { encodeCapabilities } from '../../../src/networkdb/index.ts';
 import { expiredStubOf } from '../../../src/networkdb/store/expired-stubs.ts';
 import { withDeadline } from '../../../src/networkdb/store/deadlines.ts';
+import { decodeCapabilities } from '../../../testkit/capabilities.ts';
 import { NETWORK_PUSH_PULL, TABLE_EVENTS, utf8 } from '../samples.ts';
 import type { FuzzTarget } from '../target.ts';
 

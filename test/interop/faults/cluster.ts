@@ -18,7 +18,7 @@ export const RING_KEY: Uint8Array = new Uint8Array(32).fill(7);
 const START_LIMIT_MS = 60_000;
 
 /** A cluster, and the machines it runs on. */
-export interface Cluster {
+export interface MachineCluster {
   readonly members: readonly RemoteMember[];
   readonly machines: readonly Machine[];
 }
@@ -29,7 +29,7 @@ export function fact(key: string): EntryPlace {
 }
 
 /** Starts a sealed cluster on the wire that the mode names; each member publishes its name. */
-export async function startCluster(context: ScenarioContext, count: number): Promise<Cluster> {
+export async function startCluster(context: ScenarioContext, count: number): Promise<MachineCluster> {
   const wire = context.mode === 'memberlist' ? 'memberlist' : 'protobuf';
   const machines = createMachines(context, count);
   const keys = [Buffer.from(RING_KEY).toString('hex')];
@@ -54,7 +54,7 @@ export async function startCluster(context: ScenarioContext, count: number): Pro
  * @returns the elapsed milliseconds and the common state
  */
 export async function allEqual(
-  { members }: Cluster,
+  { members }: MachineCluster,
   entries: number,
   limitMs: number,
 ): Promise<{ tookMs: number; state: MemberState }> {

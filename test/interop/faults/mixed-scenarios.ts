@@ -6,7 +6,7 @@ import { ABOUT_THE_DEAD } from '../live/judge.ts';
 import type { ListedMember } from '../live/lines.ts';
 import type { Mode } from '../live/modes.ts';
 import type { Kind } from '../live/peer.ts';
-import type { Cluster, MemberNode, StartOptions } from '../live/cluster.ts';
+import type { InteropCluster, MemberNode, StartOptions } from '../live/cluster.ts';
 import type { Scenario } from '../live/scenario.ts';
 import { otherKind, shown } from '../live/scenario.ts';
 import type { Machine } from '../system/namespaces.ts';
@@ -41,16 +41,16 @@ const LAN: StartOptions = {
 
 /** A cluster with one machine per member, and its write workload. */
 class Field {
-  readonly cluster: Cluster;
+  readonly cluster: InteropCluster;
   readonly nodes: MemberNode[] = [];
   #rounds = 0;
 
-  private constructor(cluster: Cluster) {
+  private constructor(cluster: InteropCluster) {
     this.cluster = cluster;
   }
 
   /** Starts members of alternating kinds. Members with tables join a network. */
-  static async start(cluster: Cluster, acting: Kind): Promise<Field> {
+  static async start(cluster: InteropCluster, acting: Kind): Promise<Field> {
     const field = new Field(cluster);
     for (let at = 0; at < COUNT; at += 1) {
       field.nodes.push(await cluster.add(at % 2 === 0 ? acting : otherKind(acting), LAN));
@@ -115,7 +115,7 @@ function machineOf(node: MemberNode): Machine {
 }
 
 /** Throws unless every member of `side` lists all the others. */
-async function isWhole(cluster: Cluster, side: readonly MemberNode[]): Promise<void> {
+async function isWhole(cluster: InteropCluster, side: readonly MemberNode[]): Promise<void> {
   await Promise.all(
     side.map(async (node) => {
       const { members } = await cluster.ask(node, { do: 'members' });
@@ -129,7 +129,7 @@ async function isWhole(cluster: Cluster, side: readonly MemberNode[]): Promise<v
 }
 
 /** Returns the membership events reported about `those`. */
-function doubtsOf(cluster: Cluster, those: readonly MemberNode[]): string[] {
+function doubtsOf(cluster: InteropCluster, those: readonly MemberNode[]): string[] {
   return cluster.peers.flatMap(({ events }) =>
     events
       .filter(({ event, name }) => {
@@ -141,7 +141,7 @@ function doubtsOf(cluster: Cluster, those: readonly MemberNode[]): string[] {
 
 /** Waits until no member in `of` lists a member in `those`. */
 async function loseSight(
-  cluster: Cluster,
+  cluster: InteropCluster,
   of: readonly MemberNode[],
   those: readonly MemberNode[],
 ): Promise<void> {
@@ -159,7 +159,7 @@ async function loseSight(
   }
 }
 
-async function losesPackets(cluster: Cluster, acting: Kind): Promise<string> {
+async function losesPackets(cluster: InteropCluster, acting: Kind): Promise<string> {
   const field = await Field.start(cluster, acting);
   for (const node of field.nodes) await machineOf(node).lose(0.2);
   await field.write(LOSS_MS, [field.nodes]);
@@ -168,7 +168,7 @@ async function losesPackets(cluster: Cluster, acting: Kind): Promise<string> {
 }
 
 /** The first member drops traffic from the second, which is of the other kind. */
-async function hearsNotAll(cluster: Cluster, acting: Kind): Promise<string> {
+async function hearsNotAll(cluster: InteropCluster, acting: Kind): Promise<string> {
   const field = await Field.start(cluster, acting);
   const [first, second] = field.nodes as [MemberNode, MemberNode];
   await machineOf(first).dropFrom(machineOf(second));
@@ -178,7 +178,7 @@ async function hearsNotAll(cluster: Cluster, acting: Kind): Promise<string> {
 }
 
 /** The first member can send but not receive. It accuses all others, and they refute. */
-async function hearsNobody(cluster: Cluster, acting: Kind): Promise<string> {
+async function hearsNobody(cluster: InteropCluster, acting: Kind): Promise<string> {
   const field = await Field.start(cluster, acting);
   const [sick, ...well] = field.nodes as [MemberNode, ...MemberNode[]];
   for (const other of well) await machineOf(sick).dropFrom(machineOf(other));
@@ -190,7 +190,7 @@ async function hearsNobody(cluster: Cluster, acting: Kind): Promise<string> {
 }
 
 /** Partitions two members, one of each kind, from the other three. */
-async function areApart(cluster: Cluster, acting: Kind): Promise<string> {
+async function areApart(cluster: InteropCluster, acting: Kind): Promise<string> {
   const field = await Field.start(cluster, acting);
   const [left, right] = [field.nodes.slice(0, 2), field.nodes.slice(2)];
   for (const one of left) {

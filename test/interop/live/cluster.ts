@@ -32,7 +32,7 @@ export interface StartOptions extends Partial<NodeOptions> {
 
 export type Counters = Readonly<Record<string, number>>;
 
-/** What {@link Cluster.agreeOnAny} found. */
+/** What {@link InteropCluster.agreeOnAny} found. */
 export interface AnyAgreement {
   /** The first few entries, as `key=value`. */
   readonly first: readonly string[];
@@ -51,7 +51,7 @@ const BUDGET_FACTOR = 2;
  * The members of one row, ours and Go's. The cluster keeps a model of the expected members and live
  * entries, and members must agree with the model, not only with each other.
  */
-export class Cluster {
+export class InteropCluster {
   readonly build: Build;
   readonly mode: Mode;
   readonly #program: string;

@@ -1,6 +1,6 @@
 import type { Generation } from './builds.ts';
 import type { Peer } from './peer.ts';
-import type { Cluster, MemberNode } from './cluster.ts';
+import type { InteropCluster, MemberNode } from './cluster.ts';
 
 /*
  * Checks logs, counters and warnings after a scenario. Go logs a warning or error when it cannot
@@ -85,7 +85,7 @@ const LATE_COUNTER = 'streams.failed';
 const GIVEN_UP_COUNTER = 'streams.rejected.ERR_CODEC_TRUNCATED';
 
 /** Counts late probes. They are not protocol errors, so the report only notes them. */
-export async function countLate(cluster: Cluster): Promise<number> {
+export async function countLate(cluster: InteropCluster): Promise<number> {
   const logs = cluster.peers.flatMap(linesOf);
   let count = logs.filter((line) => LATE.some((one) => one.test(line))).length;
   for (const node of cluster.started.filter(isOurs)) {
@@ -95,7 +95,7 @@ export async function countLate(cluster: Cluster): Promise<number> {
 }
 
 /** Returns the diagnostics of members and outsiders that the scenario does not allow. */
-export async function findTrouble(cluster: Cluster, allowed: Allowed): Promise<string[]> {
+export async function findTrouble(cluster: InteropCluster, allowed: Allowed): Promise<string[]> {
   const { generation } = cluster.build;
   const flaws = generation === undefined ? [] : (FLAWS[generation] ?? []);
   const strangers = cluster.started.filter((node) => !cluster.wasMember(node));

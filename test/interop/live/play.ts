@@ -3,7 +3,7 @@ import { createMachines } from '../system/namespaces.ts';
 import type { UndoList } from '../system/undo.ts';
 import { countLate, findTrouble } from './judge.ts';
 import type { Row } from './matrix.ts';
-import { Cluster } from './cluster.ts';
+import { InteropCluster } from './cluster.ts';
 
 const SHOWN = 6;
 
@@ -16,7 +16,7 @@ export async function playLive(row: Row, program: string, undo: UndoList): Promi
   try {
     const machines =
       scenario.machines === undefined ? null : createMachines(context, scenario.machines);
-    const cluster = new Cluster({ build, mode, program, machines });
+    const cluster = new InteropCluster({ build, mode, program, machines });
     undo.add(() => cluster.end());
     try {
       note = (await scenario.run(cluster, acting)) ?? '';

@@ -3,7 +3,7 @@ import type { Build, Family } from './builds.ts';
 import type { Allowed } from './judge.ts';
 import type { Mode } from './modes.ts';
 import type { Kind } from './peer.ts';
-import type { Cluster, MemberNode } from './cluster.ts';
+import type { InteropCluster, MemberNode } from './cluster.ts';
 
 /** A test in a mixed cluster of our members and Go's. Afterwards all must agree. */
 export interface Scenario {
@@ -24,7 +24,7 @@ export interface Scenario {
    * @param acting - the kind of node that performs the scenario's action
    * @returns an optional note for the report
    */
-  readonly run: (cluster: Cluster, acting: Kind) => Promise<string | undefined>;
+  readonly run: (cluster: InteropCluster, acting: Kind) => Promise<string | undefined>;
 }
 
 export function otherKind(kind: Kind): Kind {
@@ -32,7 +32,7 @@ export function otherKind(kind: Kind): Kind {
 }
 
 /** Adds members of alternating kinds, starting with `acting`, and waits until all agree. */
-export async function grow(cluster: Cluster, acting: Kind, size: number): Promise<MemberNode[]> {
+export async function grow(cluster: InteropCluster, acting: Kind, size: number): Promise<MemberNode[]> {
   for (let at = 0; at < size; at += 1) {
     await cluster.add(at % 2 === 0 ? acting : otherKind(acting));
   }

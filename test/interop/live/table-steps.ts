@@ -1,5 +1,5 @@
 import type { Kind } from './peer.ts';
-import type { Cluster, MemberNode } from './cluster.ts';
+import type { InteropCluster, MemberNode } from './cluster.ts';
 import { grow } from './scenario.ts';
 
 /*
@@ -11,7 +11,7 @@ export const table = 'tab';
 
 /** Writes at a node, and into the model. */
 export async function write(
-  cluster: Cluster,
+  cluster: InteropCluster,
   at: MemberNode,
   key: string,
   value: string,
@@ -23,14 +23,14 @@ export async function write(
 }
 
 /** Deletes at a node, and from the model. */
-export async function remove(cluster: Cluster, at: MemberNode, key: string): Promise<void> {
+export async function remove(cluster: InteropCluster, at: MemberNode, key: string): Promise<void> {
   await cluster.ask(at, { do: 'deleteEntry', network, table, key });
   cluster.expected(network, table).delete(key);
 }
 
 /** A cluster whose members are all on the network. */
 export async function growAttached(
-  cluster: Cluster,
+  cluster: InteropCluster,
   acting: Kind,
   size: number,
 ): Promise<MemberNode[]> {

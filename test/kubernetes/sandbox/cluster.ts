@@ -26,7 +26,7 @@ import { runInSandbox } from './sandbox.ts';
 /** As in most clusters. It also holds for the answer that a name does not exist. */
 const DNS_CACHE_SECONDS = 30;
 
-export interface Cluster {
+export interface KubernetesCluster {
   readonly dns: Server;
   readonly nodes: readonly Node[];
 }
@@ -107,7 +107,7 @@ export class Node {
 }
 
 /** @param images - an archive from `docker save`, with the image `pause:1` */
-export async function startCluster(home: string, images: string): Promise<Cluster> {
+export async function startCluster(home: string, images: string): Promise<KubernetesCluster> {
   await startControlPlane();
   await shell(`ip route add ${SERVICE_NETWORK} dev ${BRIDGE}
     ${routesToPods(NODE_NUMBERS)}

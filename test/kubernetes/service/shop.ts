@@ -5,7 +5,7 @@ import { join } from 'node:path';
 
 import { Child } from '../../../testkit/child.ts';
 import { until } from '../../interop/system/until.ts';
-import type { Cluster, Node } from '../sandbox/cluster.ts';
+import type { KubernetesCluster, Node } from '../sandbox/cluster.ts';
 import { startCluster } from '../sandbox/cluster.ts';
 import { apply, CONTROL_HOST, kubectl, writeConfig } from '../sandbox/control-plane.ts';
 import { LIMIT_MS, shell } from '../sandbox/programs.ts';
@@ -43,7 +43,7 @@ export interface Pod {
 /** The example in a cluster of its own. */
 export class Shop {
   readonly change: Change;
-  readonly cluster: Cluster;
+  readonly cluster: KubernetesCluster;
   readonly #workload: string;
   #service = '';
   #key = newKey();
@@ -52,7 +52,7 @@ export class Shop {
   readonly #killed = new Set<string>();
   #image = 'shop:1';
 
-  private constructor(stage: Stage, kind: string, cluster: Cluster) {
+  private constructor(stage: Stage, kind: string, cluster: KubernetesCluster) {
     this.cluster = cluster;
     this.#workload = `${kind}/shop`;
     const replicas = async () =>

@@ -6,7 +6,7 @@ import { Memberlist } from '../../../src/memberlist/index.ts';
 import type { NetworkDBOptions, TableCodec } from '../../../src/networkdb/index.ts';
 import { NetworkDB } from '../../../src/networkdb/index.ts';
 import { createMemoryRuntime } from '../../../src/simulator/index.ts';
-import { Cluster } from '../../../testkit/cluster.ts';
+import { DbCluster } from '../../../testkit/cluster.ts';
 import { MemberCluster } from '../../../testkit/memberlists.ts';
 
 /*
@@ -91,7 +91,7 @@ test('null options are rejected as an invalid configuration', async () => {
 });
 
 test('a codec that does not return bytes fails the write, and nothing is stored', async () => {
-  const cluster = new Cluster();
+  const cluster = new DbCluster();
   const { db } = await cluster.spawnDb();
   const network = await cluster.settle(db.joinNetwork('prod'));
   for (const encoded of ['text', undefined]) {

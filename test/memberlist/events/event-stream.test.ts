@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
 import type { MemberEvent } from '../../../src/memberlist/index.ts';
-import { Cluster } from '../../../testkit/cluster.ts';
+import { DbCluster } from '../../../testkit/cluster.ts';
 import { MemberCluster } from '../../../testkit/memberlists.ts';
 import { slow } from '../../support/slow.ts';
 
@@ -121,7 +121,7 @@ test('a long backlog is read completely and in order', async () => {
 });
 
 test('NetworkDB provides the same event stream', async () => {
-  const cluster = new Cluster();
+  const cluster = new DbCluster();
   const [a, b] = [await cluster.spawnDb(), await cluster.spawnDb()];
   const stream = a.db.events({ buffer: 1 });
   const kinds: string[] = [];

@@ -4,7 +4,7 @@ import { test } from 'node:test';
 import type { NetworkDBOptions } from '../../../src/index.ts';
 import { NetworkDB } from '../../../src/index.ts';
 import { createMemoryRuntime } from '../../../src/simulator/index.ts';
-import { Cluster } from '../../../testkit/cluster.ts';
+import { DbCluster } from '../../../testkit/cluster.ts';
 import { slow } from '../../support/slow.ts';
 
 const bindPorts = { from: 7946, to: 7953 };
@@ -13,7 +13,7 @@ const [ONE, TWO] = ['10.3.0.1', '10.3.0.2'];
 slow(
   'workers take the first free ports, and find each other on their host and on seeds without a port',
   async () => {
-    const cluster = new Cluster();
+    const cluster = new DbCluster();
     const warnings: string[] = [];
     const start = async (host: string): Promise<NetworkDB> => {
       const { db } = await cluster.spawnDb({ bindPorts }, host);
@@ -43,7 +43,7 @@ slow(
 );
 
 test('workers that start at the same moment form one cluster', async () => {
-  const cluster = new Cluster();
+  const cluster = new DbCluster();
   const starts = [1, 2, 3, 4].map((seed) => {
     const runtime = createMemoryRuntime({ network: cluster.network, host: ONE, seed });
     return NetworkDB.create({ bindAddress: ONE, bindPorts, runtime });
@@ -54,7 +54,7 @@ test('workers that start at the same moment form one cluster', async () => {
 });
 
 test('a seed on which no port answers fails once, not once for each port', async () => {
-  const cluster = new Cluster();
+  const cluster = new DbCluster();
   const { db } = await cluster.spawnDb({ bindPorts }, ONE);
   await cluster.spawnDb({ bindPort: 9000 }, TWO);
   await assert.rejects(cluster.settle(db.join([TWO])), (error: { fields: { attempts: [] } }) => {
@@ -66,7 +66,7 @@ test('a seed on which no port answers fails once, not once for each port', async
 });
 
 test('a shared name, a full range and a fixed port each get a clear error', async () => {
-  const cluster = new Cluster();
+  const cluster = new DbCluster();
   const narrow = { from: 7946, to: 7947 };
   const start = (options: NetworkDBOptions) =>
     cluster.spawnDb({ bindPorts: narrow, ...options }, ONE);
@@ -96,7 +96,7 @@ test('a shared name, a full range and a fixed port each get a clear error', asyn
 slow(
   'a worker whose fellow workers refuse its key stays joining, until they have gone',
   async () => {
-    const cluster = new Cluster();
+    const cluster = new DbCluster();
     const start = async (digit: string): Promise<NetworkDB> => {
       const encryption = { keys: [digit.repeat(64)] };
       return (await cluster.spawnDb({ bindPorts, encryption }, ONE)).db;
@@ -120,7 +120,7 @@ slow(
 );
 
 test('the other ports of a host are not tried once one of its workers has answered', async () => {
-  const cluster = new Cluster();
+  const cluster = new DbCluster();
   const wide = { bindPorts: { from: 7946, to: 7977 } };
   await cluster.spawnDb(wide, ONE);
   const { db } = await cluster.spawnDb(wide, TWO);

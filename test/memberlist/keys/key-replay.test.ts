@@ -4,7 +4,7 @@ import type { WireName } from '../../../src/codec/index.ts';
 import { isKeyMessage, keyFingerprint } from '../../../src/codec/index.ts';
 import { NetworkDB } from '../../../src/index.ts';
 import { createMemoryRuntime, simulate } from '../../../src/simulator/index.ts';
-import { Cluster } from '../../../testkit/cluster.ts';
+import { DbCluster } from '../../../testkit/cluster.ts';
 import { loadRelease, RELEASES } from '../../../testkit/released.ts';
 import { settleFully } from '../../support/command.ts';
 import { needs } from '../../support/releases.ts';
@@ -79,7 +79,7 @@ for (const release of RELEASES) {
     needs(release),
     async () => {
       const { NetworkDB: Earlier } = await loadRelease(release);
-      const cluster = new Cluster();
+      const cluster = new DbCluster();
       const stayer = await cluster.spawnDb({ encryption });
       const host = '10.2.0.1';
       let [key, next] = [KEY, NEXT];

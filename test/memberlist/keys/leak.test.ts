@@ -4,7 +4,7 @@ import { Wiretap } from '../../../sim/rotations/wiretap.ts';
 import { keyFingerprint, toHex } from '../../../src/codec/index.ts';
 import { NetworkDB, utf8 } from '../../../src/networkdb/index.ts';
 import { createMemoryRuntime, MemoryFiles } from '../../../src/simulator/index.ts';
-import { Cluster } from '../../../testkit/cluster.ts';
+import { DbCluster } from '../../../testkit/cluster.ts';
 import { loadRelease } from '../../../testkit/released.ts';
 import { needs } from '../../support/releases.ts';
 import { seedsUpTo, slow } from '../../support/slow.ts';
@@ -44,7 +44,7 @@ async function play(
   Outsider: typeof NetworkDB,
   seed: number,
 ): Promise<void> {
-  const cluster = new Cluster({ seed });
+  const cluster = new DbCluster({ seed });
   const tap = new Wiretap();
   cluster.network.onPacket = (_from, _to, bytes) => tap.hear(bytes);
   tap.watch(LEAKED);

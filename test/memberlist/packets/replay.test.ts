@@ -8,7 +8,7 @@ import { isKeyMessage } from '../../../src/codec/index.ts';
 import type { Table } from '../../../src/networkdb/index.ts';
 import { utf8 } from '../../../src/networkdb/index.ts';
 import { randomBelow, SeededRandom } from '../../../src/runtime/index.ts';
-import { Cluster } from '../../../testkit/cluster.ts';
+import { DbCluster } from '../../../testkit/cluster.ts';
 import { RawPeer } from '../../../testkit/peers/raw-peer.ts';
 import { MemberCluster } from '../../../testkit/memberlists.ts';
 import { slow } from '../../support/slow.ts';
@@ -191,7 +191,7 @@ test('a replayed request changes nothing and gets an encrypted rejection bound t
 });
 
 slow('replaying all table traffic leaves the tables unchanged', async () => {
-  const cluster = new Cluster();
+  const cluster = new DbCluster();
   const nodes = await cluster.spawnJoinedDbs(3, SEALED);
   const recorded = record(cluster);
   const tables: Table<string>[] = [];

@@ -7,13 +7,13 @@ import type { MemberContext } from '../../../src/memberlist/member-context.ts';
 import { QueryServer } from '../../../src/memberlist/queries/query-server.ts';
 import { Counters } from '../../../src/runtime/index.ts';
 import { createMemoryRuntime, VirtualClock } from '../../../src/simulator/index.ts';
-import { Cluster } from '../../../testkit/cluster.ts';
+import { DbCluster } from '../../../testkit/cluster.ts';
 import { slow } from '../../support/slow.ts';
 
 const encryption = { keys: ['05'.repeat(32)] };
 const MEMBER = { host: '10.1.0.1', port: 7946 };
 
-async function visit(cluster: Cluster, seed: number): Promise<QueryClient> {
+async function visit(cluster: DbCluster, seed: number): Promise<QueryClient> {
   const runtime = createMemoryRuntime({ network: cluster.network, host: `10.8.0.${seed}`, seed });
   return cluster.settle(QueryClient.open({ encryption, runtime }));
 }
@@ -25,7 +25,7 @@ async function answerTo(client: QueryClient, query: Query): Promise<readonly Ans
 }
 
 test('unknown or malformed queries are rejected and change nothing', async () => {
-  const cluster = new Cluster();
+  const cluster = new DbCluster();
   const { db } = await cluster.spawnDb({ encryption });
   const client = await visit(cluster, 1);
   const junk: unknown[] = [{ ask: 'nonsense' }, { ask: 5 }, {}, { ask: 'x'.repeat(40_000) }];
@@ -45,7 +45,7 @@ test('unknown or malformed queries are rejected and change nothing', async () =>
 });
 
 slow('at most sixteen queries are open at once, and silent clients are dropped', async () => {
-  const cluster = new Cluster();
+  const cluster = new DbCluster();
   const { db } = await cluster.spawnDb({ encryption });
   await cluster.settle(db.joinNetwork('shop'));
   const client = await visit(cluster, 1);

@@ -8,6 +8,14 @@ import {
 } from '../../../src/memberlist/streams/stream-admission.ts';
 import { VirtualClock } from '../../../src/simulator/index.ts';
 
+/** Asserts that a new stream may hold exactly this many bytes beyond those that are always admitted. */
+function assertFree(room: StreamAdmission<string>, bytes: number): void {
+  room.enter('probe');
+  assert.equal(room.hold('probe', ADMITTED_BYTES + bytes), true);
+  assert.equal(room.hold('probe', ADMITTED_BYTES + bytes + 1), false);
+  room.leave('probe');
+}
+
 test('at the stream limit, the oldest silent stream is evicted and active streams are kept', () => {
   const room = new StreamAdmission<string>({ maxStreams: 3, maxBytes: 100 });
   for (const name of ['a', 'b', 'c']) assert.equal(room.enter(name), null);
@@ -29,17 +37,17 @@ test('a stream is charged the larger of its received and inflated size until it 
   room.enter('b');
   assert.equal(room.hold('a', ADMITTED_BYTES + 40), true);
   room.hold('a', ADMITTED_BYTES + 30);
-  assert.equal(room.heldBytes, 40);
+  assertFree(room, 60);
   room.hold('a', ADMITTED_BYTES + 60);
-  assert.equal(room.heldBytes, 60);
+  assertFree(room, 40);
   assert.equal(room.hold('b', ADMITTED_BYTES + 40), true);
   assert.equal(room.hold('b', ADMITTED_BYTES + 41), false);
   room.leave('a');
-  assert.equal(room.heldBytes, 41);
+  assertFree(room, 59);
   assert.equal(room.hold('b', ADMITTED_BYTES + 50), true);
   room.leave('b');
   room.leave('b');
-  assert.equal(room.heldBytes, 0);
+  assertFree(room, 100);
 });
 
 test('the first 64 KiB of a stream is always admitted', () => {

@@ -4,12 +4,12 @@ import { test } from 'node:test';
 import type { Table } from '../../../src/networkdb/index.ts';
 import { utf8 } from '../../../src/networkdb/index.ts';
 import { createMemoryRuntime } from '../../../src/simulator/index.ts';
-import { Cluster } from '../../../testkit/cluster.ts';
+import { DbCluster } from '../../../testkit/cluster.ts';
 import { MovingTransport } from '../../support/ports/moving-transport.ts';
 import { slow } from '../../support/slow.ts';
 
 slow('a node whose address changes keeps its entries and can still write', async () => {
-  const cluster = new Cluster();
+  const cluster = new DbCluster();
   const others = await cluster.spawnJoinedDbs(3);
   const host = '10.2.0.1';
   const runtime = createMemoryRuntime({ network: cluster.network, host, seed: 9 });
@@ -41,7 +41,7 @@ slow('a node whose address changes keeps its entries and can still write', async
 });
 
 test('two processes on one machine find each other after its address changes', async () => {
-  const cluster = new Cluster();
+  const cluster = new DbCluster();
   const start = async (seed: number) => {
     const runtime = createMemoryRuntime({ network: cluster.network, host: '10.2.0.1', seed });
     const transport = new MovingTransport(runtime.transport);

@@ -5,7 +5,7 @@ import type { Network } from '../../../src/networkdb/index.ts';
 import { utf8 } from '../../../src/networkdb/index.ts';
 import type { Address } from '../../../src/runtime/index.ts';
 import type { ClusterNode } from '../../../testkit/cluster.ts';
-import { Cluster } from '../../../testkit/cluster.ts';
+import { DbCluster } from '../../../testkit/cluster.ts';
 import { slow } from '../../support/slow.ts';
 
 /*
@@ -39,14 +39,14 @@ function tableOf(network: Network) {
   return network.table('services', utf8());
 }
 
-async function joinAll(cluster: Cluster, nodes: readonly ClusterNode[]): Promise<Network[]> {
+async function joinAll(cluster: DbCluster, nodes: readonly ClusterNode[]): Promise<Network[]> {
   const networks: Network[] = [];
   for (const { db } of nodes) networks.push(await cluster.settle(db.joinNetwork('prod')));
   return networks;
 }
 
 async function liveThrough(seed: number): Promise<Trace> {
-  const cluster = new Cluster({ seed, lossRate: 0.05, jitterMs: 3, duplicateRate: 0.02 });
+  const cluster = new DbCluster({ seed, lossRate: 0.05, jitterMs: 3, duplicateRate: 0.02 });
   const hash = createHash('sha256');
   let packetCount = 0;
   let largestBytes = 0;

@@ -8,7 +8,7 @@ import { utf8 } from '../../../src/networkdb/index.ts';
 import type { NetworkDBOptions } from '../../../src/networkdb/index.ts';
 import { hostToBytes, SeededRandom } from '../../../src/runtime/index.ts';
 import { seededEntropy } from '../../../src/simulator/index.ts';
-import { Cluster } from '../../../testkit/cluster.ts';
+import { DbCluster } from '../../../testkit/cluster.ts';
 import type { FakeNode } from '../../../testkit/peers/fake-membership.ts';
 import {
   encode,
@@ -21,7 +21,7 @@ import { quickOr, slow } from '../../support/slow.ts';
 
 /** Writes on both sides of a partition, heals it, and returns each node's keys some minutes later. */
 async function afterPartition(options: NetworkDBOptions): Promise<readonly (readonly string[])[]> {
-  const cluster = new Cluster();
+  const cluster = new DbCluster();
   const nodes = await cluster.spawnJoinedDbs(6, options);
   const tables = [];
   for (const { db } of nodes) {
@@ -79,7 +79,7 @@ slow('one alive without versions breaks all push/pulls in Go but is ignored here
   go.alive([]);
   assert.ok(!go.takesPushPull(), 'refused from here on, whoever sends it');
 
-  const cluster = new Cluster();
+  const cluster = new DbCluster();
   const [a, b] = await cluster.spawnJoinedDbs(2, { wire: 'memberlist' });
   assert.ok(a && b);
   const wire = createWire('memberlist', {

@@ -1,13 +1,13 @@
 // Tables over the memberlist wire, in virtual time.
 import assert from 'node:assert/strict';
 
-import { Cluster } from '../../../testkit/cluster.ts';
+import { DbCluster } from '../../../testkit/cluster.ts';
 import { slow } from '../../support/slow.ts';
 
 for (const length of [0, 16, 24, 32]) {
   const name = length === 0 ? 'in the clear' : `under a key of ${length} bytes`;
   slow(`tables replicate on the memberlist wire ${name}`, async () => {
-    const cluster = new Cluster();
+    const cluster = new DbCluster();
     const key = new Uint8Array(length).fill(5);
     const encryption = length === 0 ? {} : { encryption: { keys: [key] } };
     const nodes = await cluster.spawnJoinedDbs(4, { wire: 'memberlist', ...encryption });

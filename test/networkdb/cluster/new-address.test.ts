@@ -5,13 +5,13 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
 import { utf8 } from '../../../src/networkdb/index.ts';
-import { Cluster } from '../../../testkit/cluster.ts';
+import { DbCluster } from '../../../testkit/cluster.ts';
 import { slow } from '../../support/slow.ts';
 
 for (const isAddressTaken of [false, true]) {
   const where = isAddressTaken ? 'an old address where another node is now' : 'a dead old address';
   slow(`a joiner whose peers know ${where} has its tables within 1.5 s`, async () => {
-    const cluster = new Cluster();
+    const cluster = new DbCluster();
     const [a, b, c] = await cluster.spawnJoinedDbs(3);
     assert.ok(a && b && c);
     for (const { db } of [a, b, c]) {
@@ -35,7 +35,7 @@ for (const isAddressTaken of [false, true]) {
 }
 
 test('a process on no network sends the gossip that it queued while it waited for its name', async () => {
-  const cluster = new Cluster();
+  const cluster = new DbCluster();
   const [a, b, c] = await cluster.spawnJoinedDbs(3);
   assert.ok(a && b && c);
   cluster.runFor(5_000);

@@ -4,7 +4,7 @@ import assert from 'node:assert/strict';
 import type { Network, NetworkDBOptions } from '../../../src/networkdb/index.ts';
 import { NetworkDB, utf8 } from '../../../src/networkdb/index.ts';
 import { createMemoryRuntime, MemoryFiles } from '../../../src/simulator/index.ts';
-import { Cluster } from '../../../testkit/cluster.ts';
+import { DbCluster } from '../../../testkit/cluster.ts';
 import { loadRelease, RELEASES } from '../../../testkit/released.ts';
 import { needs } from '../../support/releases.ts';
 import { slow } from '../../support/slow.ts';
@@ -12,7 +12,7 @@ import { slow } from '../../support/slow.ts';
 const LASTING = { lifetime: 'network' } as const;
 
 /** Starts members of any release in one simulated network. Each joins the first. */
-class Mixed extends Cluster {
+class Mixed extends DbCluster {
   readonly started: NetworkDB[] = [];
 
   async add(Class: typeof NetworkDB, options: NetworkDBOptions = {}, files = new MemoryFiles()) {

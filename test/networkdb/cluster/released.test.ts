@@ -4,7 +4,7 @@ import type { Table } from '../../../src/networkdb/index.ts';
 import { NetworkDB, utf8 } from '../../../src/networkdb/index.ts';
 import { randomBelow, SeededRandom } from '../../../src/runtime/index.ts';
 import { createMemoryRuntime } from '../../../src/simulator/index.ts';
-import { Cluster } from '../../../testkit/cluster.ts';
+import { DbCluster } from '../../../testkit/cluster.ts';
 import { loadRelease, RELEASES } from '../../../testkit/released.ts';
 import { needs } from '../../support/releases.ts';
 import { slow } from '../../support/slow.ts';
@@ -28,7 +28,7 @@ for (const { release, wire } of CASES) {
       needs(release),
       async () => {
         const released = await loadRelease(release);
-        const cluster = new Cluster({ seed });
+        const cluster = new DbCluster({ seed });
         const random = new SeededRandom(seed);
         const tables = new Map<string, Table<string>>();
         const dbs = new Map<string, NetworkDB>();

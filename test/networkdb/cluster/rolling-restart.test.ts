@@ -4,7 +4,7 @@ import { test } from 'node:test';
 import type { Table } from '../../../src/index.ts';
 import { json } from '../../../src/index.ts';
 import type { ClusterNode } from '../../../testkit/cluster.ts';
-import { Cluster } from '../../../testkit/cluster.ts';
+import { DbCluster } from '../../../testkit/cluster.ts';
 import { slow } from '../../support/slow.ts';
 
 /*
@@ -28,14 +28,14 @@ const LOOK_MS = 20;
 
 /** A cluster that restarts its members and records violations. */
 class Rollout {
-  readonly cluster: Cluster;
+  readonly cluster: DbCluster;
   readonly running = new Map<string, Running>();
   readonly faults = new Set<string>();
   restarting = '';
   #hosts = 0;
 
   constructor(o: { readonly seed: number; readonly lossRate: number }) {
-    this.cluster = new Cluster(o);
+    this.cluster = new DbCluster(o);
     const look = (): void => {
       this.#look();
       this.cluster.clock.schedule(LOOK_MS, look);

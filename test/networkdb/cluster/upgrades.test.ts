@@ -19,12 +19,9 @@ import {
   wrapGossip,
 } from '../../../src/codec/index.ts';
 import { FEATURE, LOCAL_FEATURES } from '../../../src/networkdb/older/capabilities.ts';
-import {
-  decodeCapabilities,
-  encodeCapabilities,
-  utf8 as text,
-} from '../../../src/networkdb/index.ts';
-import { Cluster } from '../../../testkit/cluster.ts';
+import { encodeCapabilities, utf8 as text } from '../../../src/networkdb/index.ts';
+import { decodeCapabilities } from '../../../testkit/capabilities.ts';
+import { DbCluster } from '../../../testkit/cluster.ts';
 import { FakeCluster } from '../../../testkit/peers/fake-membership.ts';
 import { joinBytes } from '../../codec/support.ts';
 import { slow } from '../../support/slow.ts';
@@ -38,7 +35,7 @@ const ALL_FEATURES = 0xffff_ffff - FEATURE.forwarding;
 
 /** Two nodes of this version on network `prod`, and one that announces every feature bit there is. */
 async function mixedCluster() {
-  const cluster = new Cluster();
+  const cluster = new DbCluster();
   const [a, b] = await cluster.spawnJoinedDbs(2);
   assert.ok(a && b);
   const tables = [];
@@ -258,7 +255,7 @@ test('an ownOnly request from a peer that has not announced support gets a full 
 });
 
 test('a node announces the features of this version', async () => {
-  const cluster = new Cluster();
+  const cluster = new DbCluster();
   const [a, b] = await cluster.spawnJoinedDbs(2);
   const metadata = a?.db.member(b?.db.name ?? '')?.metadata ?? new Uint8Array(0);
   const { user, ...read } = decodeCapabilities(metadata);

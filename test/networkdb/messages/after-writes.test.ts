@@ -5,7 +5,7 @@ import type { Network } from '../../../src/index.ts';
 import { json, NetworkDB } from '../../../src/index.ts';
 import type { SimNode, World } from '../../../src/simulator/index.ts';
 import { createMemoryRuntime, simulate } from '../../../src/simulator/index.ts';
-import { Cluster } from '../../../testkit/cluster.ts';
+import { DbCluster } from '../../../testkit/cluster.ts';
 import { loadRelease } from '../../../testkit/released.ts';
 import { needs } from '../../support/releases.ts';
 import { slow } from '../../support/slow.ts';
@@ -251,7 +251,7 @@ for (const release of ['0.2', '0.3', '1.0'] as const) {
   const outcome =
     release === '0.2' ? 'is reported as lost' : 'follows its write, and callAny() finds it';
   slow(`a message to a member of ${release} ${outcome}`, needs(release), async () => {
-    const cluster = new Cluster({ seed: 1 });
+    const cluster = new DbCluster({ seed: 1 });
     const start = async (Class: typeof NetworkDB, seed: number) => {
       const host = `10.2.0.${seed}`;
       const runtime = createMemoryRuntime({ network: cluster.network, host, seed });

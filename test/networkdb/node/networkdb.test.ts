@@ -3,7 +3,7 @@ import { test } from 'node:test';
 
 import type { GossipError } from '../../../src/index.ts';
 import { json, NetworkDB } from '../../../src/index.ts';
-import { Cluster } from '../../../testkit/cluster.ts';
+import { DbCluster } from '../../../testkit/cluster.ts';
 import { slow } from '../../support/slow.ts';
 
 /*
@@ -18,7 +18,7 @@ interface Service {
 const KEY_A = new Uint8Array(32).fill(1);
 const KEY_B = new Uint8Array(32).fill(2);
 
-async function servicesOf(cluster: Cluster, count: number, options = {}) {
+async function servicesOf(cluster: DbCluster, count: number, options = {}) {
   const nodes = await cluster.spawnJoinedDbs(count, options);
   const tables = [];
   for (const { db } of nodes) {
@@ -29,7 +29,7 @@ async function servicesOf(cluster: Cluster, count: number, options = {}) {
 }
 
 slow('the initial sync still runs with waitForSync off', async () => {
-  const cluster = new Cluster();
+  const cluster = new DbCluster();
   const { nodes } = await servicesOf(cluster, 12);
   cluster.runFor(2_000);
   const late = await cluster.spawnDb();
@@ -46,7 +46,7 @@ slow('the initial sync still runs with waitForSync off', async () => {
 });
 
 void test('a write is readable on all other nodes within 50 ms', async () => {
-  const cluster = new Cluster();
+  const cluster = new DbCluster();
   const { tables } = await servicesOf(cluster, 5, { encryption: { keys: [KEY_A] } });
   tables[0]?.create('api-1', { port: 8080 });
   assert.ok(cluster.runUntil(() => tables.every((t) => t.get('api-1')?.port === 8080), 50));
@@ -54,7 +54,7 @@ void test('a write is readable on all other nodes within 50 ms', async () => {
 });
 
 void test('every node lists a network until its last member leaves', async () => {
-  const cluster = new Cluster();
+  const cluster = new DbCluster();
   const nodes = await cluster.spawnJoinedDbs(3);
   const [a, b, c] = nodes.map(({ db }) => db);
   assert.deepEqual(a?.knownNetworks(), []);
@@ -79,7 +79,7 @@ void test('every node lists a network until its last member leaves', async () =>
 });
 
 void test('a write right after joining a network reaches every member', async () => {
-  const cluster = new Cluster({ lossRate: 0.05 });
+  const cluster = new DbCluster({ lossRate: 0.05 });
   const { tables, nodes } = await servicesOf(cluster, 4);
   const late = await cluster.spawnDb();
   await cluster.settle(late.db.join([nodes[0]?.host ?? '']));
@@ -91,7 +91,7 @@ void test('a write right after joining a network reaches every member', async ()
 });
 
 test('a key rotates under writes without losing a member or a write', async () => {
-  const cluster = new Cluster({ lossRate: 0.02 });
+  const cluster = new DbCluster({ lossRate: 0.02 });
   const { nodes, tables } = await servicesOf(cluster, 5, { encryption: { keys: [KEY_A] } });
   let failures = 0;
   for (const { db } of nodes) db.on('fail', () => (failures += 1));
@@ -126,7 +126,7 @@ test('a key rotates under writes without losing a member or a write', async () =
 });
 
 void test('seeds and keys are replaced while nodes run', async () => {
-  const cluster = new Cluster();
+  const cluster = new DbCluster();
   const [old, next] = [new Uint8Array(32).fill(1), new Uint8Array(32).fill(2)];
   const [a, b] = await cluster.spawnJoinedDbs(2, { encryption: { keys: [old] } });
   const late = await cluster.spawnDb({ encryption: { keys: [next] } });
@@ -146,7 +146,7 @@ void test('seeds and keys are replaced while nodes run', async () => {
 slow(
   'a crash removes the entries of a node, and only new writes appear after its restart',
   async () => {
-    const cluster = new Cluster();
+    const cluster = new DbCluster();
     const { nodes, tables } = await servicesOf(cluster, 4, { profile: 'local' });
     tables[3]?.create('doomed', { port: 4 });
     const rest = tables.slice(0, 3);
@@ -174,7 +174,7 @@ slow(
 );
 
 void test('a graceful leave emits a leave event and removes the entries immediately', async () => {
-  const cluster = new Cluster();
+  const cluster = new DbCluster();
   const { nodes, tables } = await servicesOf(cluster, 4);
   tables[3]?.create('mine', { port: 4 });
   cluster.runFor(1000);
@@ -220,7 +220,7 @@ void test('one error lists the invalid options of both layers', async () => {
 });
 
 void test('after close every call fails with ERR_CLOSED, and closing again is harmless', async () => {
-  const cluster = new Cluster();
+  const cluster = new DbCluster();
   const { nodes, tables } = await servicesOf(cluster, 2);
   const [node] = nodes;
   const [table] = tables;
@@ -250,7 +250,7 @@ void test('after close every call fails with ERR_CLOSED, and closing again is ha
 });
 
 void test('close leaves no timer, even when it interrupts a leave', async () => {
-  const cluster = new Cluster();
+  const cluster = new DbCluster();
   const { nodes, tables } = await servicesOf(cluster, 3);
   tables[0]?.create('k', { port: 1 });
   const [one, two, three] = nodes.map(({ db }) => db);
@@ -266,7 +266,7 @@ void test('close leaves no timer, even when it interrupts a leave', async () => 
 });
 
 slow('joinNetwork waits for the tables, and rejects on abort or if already joined', async () => {
-  const cluster = new Cluster();
+  const cluster = new DbCluster();
   const { nodes, tables } = await servicesOf(cluster, 3);
   for (let i = 0; i < 500; i += 1) tables[0]?.create(`k${i}`, { port: i });
   const late = await cluster.spawnDb();
@@ -283,7 +283,7 @@ slow('joinNetwork waits for the tables, and rejects on abort or if already joine
 });
 
 test('two processes with the same name are reported and do not fight over entries', async () => {
-  const cluster = new Cluster();
+  const cluster = new DbCluster();
   const { nodes, tables } = await servicesOf(cluster, 3);
   tables[1]?.create('mine', { port: 2 });
   cluster.runFor(1000);
@@ -304,7 +304,7 @@ test('two processes with the same name are reported and do not fight over entrie
 });
 
 slow('nodes that leave at the same moment do not wait for one another', async () => {
-  const cluster = new Cluster();
+  const cluster = new DbCluster();
   const { nodes } = await servicesOf(cluster, 4);
   const start = cluster.clock.now();
   await cluster.settle(Promise.all(nodes.map(({ db }) => db.leave())));
@@ -313,7 +313,7 @@ slow('nodes that leave at the same moment do not wait for one another', async ()
 });
 
 void test('after a leave, writes fail with ERR_LEFT and reads still work', async () => {
-  const cluster = new Cluster();
+  const cluster = new DbCluster();
   const { nodes, tables } = await servicesOf(cluster, 2);
   tables[0]?.create('a', { port: 1 });
   await cluster.settle(nodes[0]?.db.leave() ?? assert.fail());
@@ -324,7 +324,7 @@ void test('after a leave, writes fail with ERR_LEFT and reads still work', async
 });
 
 void test('invalid arguments are rejected and change nothing', async () => {
-  const cluster = new Cluster();
+  const cluster = new DbCluster();
   const { nodes, tables } = await servicesOf(cluster, 2);
   const { db } = nodes[0] ?? assert.fail();
   const table = tables[0] ?? assert.fail();
@@ -363,7 +363,7 @@ void test('invalid arguments are rejected and change nothing', async () => {
 });
 
 void test('names may contain a slash on the protobuf wire but not on the memberlist wire', async () => {
-  const cluster = new Cluster();
+  const cluster = new DbCluster();
   const isRefused = { code: 'ERR_NAME_INVALID' };
   const go = await cluster.spawnDb({ wire: 'memberlist' });
   await assert.rejects(go.db.joinNetwork('a/b'), isRefused);

@@ -12,12 +12,12 @@ import {
 } from '../../../src/codec/index.ts';
 import type { Member } from '../../../src/index.ts';
 import { NetworkDB } from '../../../src/index.ts';
-import { Cluster } from '../../../testkit/cluster.ts';
+import { DbCluster } from '../../../testkit/cluster.ts';
 import { slow } from '../../support/slow.ts';
 
 for (const wire of ['protobuf', 'memberlist'] as const) {
   test(`hostname and tags are known when a member appears, and a change is an update: ${wire}`, async () => {
-    const cluster = new Cluster();
+    const cluster = new DbCluster();
     const a = await cluster.spawnDb({ wire });
     const seen: Member[] = [];
     a.db.on('join', (member) => seen.push(member)).on('update', (member) => seen.push(member));
@@ -37,7 +37,7 @@ for (const wire of ['protobuf', 'memberlist'] as const) {
 }
 
 test('tags that are too large or no texts are refused, and the old ones stay', async () => {
-  const cluster = new Cluster();
+  const cluster = new DbCluster();
   const { db } = await cluster.spawnDb({ tags: { role: 'web' } });
   for (const tags of [
     { a: 1 },

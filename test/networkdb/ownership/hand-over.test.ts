@@ -8,7 +8,7 @@ import type {
   WatchOwnedOptions,
 } from '../../../src/index.ts';
 import { createMemoryRuntime } from '../../../src/simulator/index.ts';
-import { Cluster } from '../../../testkit/cluster.ts';
+import { DbCluster } from '../../../testkit/cluster.ts';
 import { loadRelease } from '../../../testkit/released.ts';
 import { needs } from '../../support/releases.ts';
 import { slow } from '../../support/slow.ts';
@@ -25,7 +25,7 @@ interface Worker {
 }
 
 async function startWorker(
-  cluster: Cluster,
+  cluster: DbCluster,
   options: NetworkDBOptions = {},
   watch: WatchOwnedOptions = {},
 ): Promise<Worker> {
@@ -44,7 +44,7 @@ async function startWorker(
 }
 
 /** Lets virtual time pass while readers run. */
-async function pass(cluster: Cluster, ms: number): Promise<void> {
+async function pass(cluster: DbCluster, ms: number): Promise<void> {
   await cluster.settle(new Promise<void>((resolve) => cluster.network.clock.schedule(ms, resolve)));
 }
 
@@ -53,7 +53,7 @@ function assertOneOwner(workers: readonly Worker[]): void {
 }
 
 test('every key has one owner after a join, a drain, a resume, a leave and a close', async () => {
-  const cluster = new Cluster();
+  const cluster = new DbCluster();
   const [a, b, c] = [
     await startWorker(cluster),
     await startWorker(cluster),
@@ -78,7 +78,7 @@ test('every key has one owner after a join, a drain, a resume, a leave and a clo
 });
 
 test('draining never empties the list, and leaves the majority alone', async () => {
-  const cluster = new Cluster();
+  const cluster = new DbCluster();
   const workers = [
     await startWorker(cluster),
     await startWorker(cluster),
@@ -98,7 +98,7 @@ test('draining never empties the list, and leaves the majority alone', async () 
 });
 
 slow('a member that is cut off loses its keys to the majority, and gets them back', async () => {
-  const cluster = new Cluster();
+  const cluster = new DbCluster();
   const start = (): Promise<Worker> => startWorker(cluster, {}, { majorityOf: 3 });
   const workers = [await start(), await start(), await start()] as const;
   const [a, b, c] = workers;
@@ -114,7 +114,7 @@ slow('a member that is cut off loses its keys to the majority, and gets them bac
 });
 
 test('tags choose the owners, and a change of tags moves the keys', async () => {
-  const cluster = new Cluster();
+  const cluster = new DbCluster();
   const tags = { role: 'worker' };
   const web = await startWorker(cluster, { tags: { role: 'web' } }, { tags });
   const worker = await startWorker(cluster, { tags: { ...tags, zone: 'a' } }, { tags });
@@ -129,7 +129,7 @@ test('tags choose the owners, and a change of tags moves the keys', async () => 
 });
 
 test('the peers event follows each change on a joined network, and no other', async () => {
-  const cluster = new Cluster();
+  const cluster = new DbCluster();
   const a = await startWorker(cluster);
   const seen: string[] = [];
   a.db.on('peers', ({ network, peers }) => seen.push(`${network}: ${peers.join(' ')}`));
@@ -151,7 +151,7 @@ test('the peers event follows each change on a joined network, and no other', as
 slow(
   'a slow reader of many keys gets the net change, and wrong arguments are refused',
   async () => {
-    const cluster = new Cluster();
+    const cluster = new DbCluster();
     const a = await startWorker(cluster);
     const keys = Array.from({ length: 50_000 }, (_, at) => String(at));
     const watch = a.network.watchOwned([...keys, '0']);
@@ -176,7 +176,7 @@ slow(
   'beside a member of 0.2, a draining member keeps its keys until that member has gone',
   needs('0.2'),
   async () => {
-    const cluster = new Cluster();
+    const cluster = new DbCluster();
     const [a, b] = [
       await startWorker(cluster, { hostname: 'web-1', tags: { a: 'b' } }),
       await startWorker(cluster),
@@ -202,7 +202,7 @@ slow(
 );
 
 test('a member that has left ranks the others as they do, and says so with a peers event', async () => {
-  const cluster = new Cluster();
+  const cluster = new DbCluster();
   const [a, b] = [await startWorker(cluster), await startWorker(cluster)];
   await pass(cluster, 1_000);
   const seen: (readonly string[])[] = [];
@@ -217,7 +217,7 @@ test('a member that has left ranks the others as they do, and says so with a pee
 
 test('if all members drain, each keeps working on its share, whether they begin together or apart', async () => {
   for (const apartMs of [0, 1_000]) {
-    const cluster = new Cluster();
+    const cluster = new DbCluster();
     const workers = [
       await startWorker(cluster),
       await startWorker(cluster),

@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 
 import type { NetworkDB, Table } from '../../../src/index.ts';
 import { createMemoryRuntime, simulate } from '../../../src/simulator/index.ts';
-import { Cluster } from '../../../testkit/cluster.ts';
+import { DbCluster } from '../../../testkit/cluster.ts';
 import { loadRelease } from '../../../testkit/released.ts';
 import { needs } from '../../support/releases.ts';
 import { slow, slowAfterFirst } from '../../support/slow.ts';
@@ -125,7 +125,7 @@ for (const [how, shorten] of Object.entries(SHORTENINGS)) {
 }
 
 /** Starts a member of 0.3 that has joined the first node. */
-async function spawnOld(cluster: Cluster): Promise<NetworkDB> {
+async function spawnOld(cluster: DbCluster): Promise<NetworkDB> {
   const host = '10.9.0.1';
   const runtime = createMemoryRuntime({ network: cluster.network, host, seed: 1 });
   const { NetworkDB: Old } = await loadRelease('0.3');
@@ -137,7 +137,7 @@ async function spawnOld(cluster: Cluster): Promise<NetworkDB> {
 
 for (const lifetime of LIFETIMES) {
   slow(`members of 0.3 cause no lasting repairs: ${lifetime}`, needs('0.3'), async () => {
-    const cluster = new Cluster();
+    const cluster = new DbCluster();
     const all: Table<string>[] = [];
     for (const { db } of await cluster.spawnJoinedDbs(2))
       all.push(await cluster.settle(open(db, { lifetime })));
@@ -159,7 +159,7 @@ for (const lifetime of LIFETIMES) {
   });
 
   slow(`members of 0.3 follow a touch: ${lifetime}`, needs('0.3'), async () => {
-    const cluster = new Cluster();
+    const cluster = new DbCluster();
     const [node] = await cluster.spawnJoinedDbs(1);
     const ours = await cluster.settle(open(node!.db, { lifetime }));
     const theirs = await cluster.settle(open(await spawnOld(cluster), { lifetime }));

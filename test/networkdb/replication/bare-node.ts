@@ -1,6 +1,5 @@
 import { encodeCapabilities, encodeProfile, NO_BYTES } from '../../../src/codec/index.ts';
 import type { Membership, TablesOptions } from '../../../src/networkdb/index.ts';
-import { DEFAULT_TABLES_OPTIONS } from '../../../src/networkdb/index.ts';
 import { LOCAL_FEATURES } from '../../../src/networkdb/older/capabilities.ts';
 import type { TableContext } from '../../../src/networkdb/replica/context.ts';
 import { tableContext } from '../../../src/networkdb/replica/context.ts';
@@ -9,6 +8,7 @@ import type { NodeRecord } from '../../../src/networkdb/replica/peers/nodes.ts';
 import { GossipRings } from '../../../src/networkdb/replication/spread/gossip-ring.ts';
 import { SeededRandom } from '../../../src/runtime/index.ts';
 import { VirtualClock } from '../../../src/simulator/index.ts';
+import { DEFAULT_TABLES_OPTIONS } from '../../../testkit/default-options.ts';
 
 export const PACKET_ROOM_BYTES = 1_398;
 

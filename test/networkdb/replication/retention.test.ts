@@ -2,9 +2,9 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
 import { asKeyspace } from '../../../src/codec/index.ts';
-import { DEFAULT_TABLES_OPTIONS } from '../../../src/networkdb/index.ts';
 import type { TableContext } from '../../../src/networkdb/replica/context.ts';
 import { VirtualClock } from '../../../src/simulator/index.ts';
+import { DEFAULT_TABLES_OPTIONS } from '../../../testkit/default-options.ts';
 import { idleEngine } from '../../../testkit/peers/fake-membership.ts';
 import { slow } from '../../support/slow.ts';
 

@@ -2,11 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
 import { compareKept } from '../../../src/codec/index.ts';
-import {
-  decodeCapabilities,
-  encodeCapabilities,
-  MAX_NAME_BYTES,
-} from '../../../src/networkdb/index.ts';
+import { encodeCapabilities, MAX_NAME_BYTES } from '../../../src/networkdb/index.ts';
 import { PACKETS_PER_WINDOW, TablePacing } from '../../../src/networkdb/replica/peers/pacing.ts';
 import {
   LamportClock,
@@ -23,6 +19,7 @@ import { compareText } from '../../../src/networkdb/store/text-order.ts';
 import { utf8Length } from '../../../src/runtime/index.ts';
 import { SliceScheduler } from '../../../src/runtime/time/slices.ts';
 import { VirtualClock } from '../../../src/simulator/index.ts';
+import { decodeCapabilities } from '../../../testkit/capabilities.ts';
 import { encode, idleEngine } from '../../../testkit/peers/fake-membership.ts';
 
 /*

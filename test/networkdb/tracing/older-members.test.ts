@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import type { Network } from '../../../src/index.ts';
 import { bytes, json, NetworkDB } from '../../../src/index.ts';
 import { createMemoryRuntime } from '../../../src/simulator/index.ts';
-import { Cluster } from '../../../testkit/cluster.ts';
+import { DbCluster } from '../../../testkit/cluster.ts';
 import { loadRelease } from '../../../testkit/released.ts';
 import { needs } from '../../support/releases.ts';
 import { slow } from '../../support/slow.ts';
@@ -13,7 +13,7 @@ const LIMIT_BYTES = 1_048_576;
 const SIZES = { request: bytes, reply: json<string>() };
 
 /** Members of any release, which note the size of each message and request, and the header `id` with it. */
-class Scene extends Cluster {
+class Scene extends DbCluster {
   readonly connections: { destroy(): void }[] = [];
   readonly #idOf: () => string | undefined;
   #seed = 0;

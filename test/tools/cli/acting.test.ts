@@ -7,7 +7,7 @@ import { promisify } from 'node:util';
 
 import { sessionStore } from '../../../src/drivers/express-session/index.ts';
 import { bytes, json } from '../../../src/index.ts';
-import { Cluster } from '../../../testkit/cluster.ts';
+import { DbCluster } from '../../../testkit/cluster.ts';
 import { readExport, runCommand } from '../../support/command.ts';
 import { KEY, Shop } from '../../support/shop.ts';
 import { slow } from '../../support/slow.ts';
@@ -159,7 +159,7 @@ slow('an export that is empty or of one side of a split does not pass for a back
 });
 
 test('without a key, nobody on another machine can change anything', async () => {
-  const cluster = new Cluster();
+  const cluster = new DbCluster();
   const { db } = await cluster.spawnDb();
   const network = await cluster.settle(db.joinNetwork('shop'));
   const { exitCode, told } = await runCommand(cluster, [
@@ -305,7 +305,7 @@ slow('the JSON of get says how many entries it leaves out', async () => {
 });
 
 test('every command has help of its own, and the manual lists it', async () => {
-  const cluster = new Cluster();
+  const cluster = new DbCluster();
   const names = (await runCommand(cluster, [])).output.match(/(?<=^ {2})[a-z][a-z-]+/gm) ?? [];
   assert.equal(names.length, 23);
   const manual = readFileSync('docs/reference/cli.md', 'utf8');

@@ -6,7 +6,7 @@ import { json } from '../../../src/networkdb/index.ts';
 import type { Surveyed } from '../../../src/tools/survey/index.ts';
 import { chooseForPaths } from '../../../src/tools/survey/index.ts';
 import { findUnanswered } from '../../../src/tools/survey/verdict/reach.ts';
-import { Cluster } from '../../../testkit/cluster.ts';
+import { DbCluster } from '../../../testkit/cluster.ts';
 import { runCommand } from '../../support/command.ts';
 import { MemberCluster } from '../../../testkit/memberlists.ts';
 import { slow } from '../../support/slow.ts';
@@ -25,13 +25,13 @@ interface Finding {
   readonly fix: string;
 }
 
-async function findings(cluster: Cluster): Promise<readonly Finding[]> {
+async function findings(cluster: DbCluster): Promise<readonly Finding[]> {
   const { output } = await runCommand(cluster, ['doctor', '--json', ...withKey], typed);
   return (JSON.parse(output) as { findings: Finding[] }).findings;
 }
 
 slow('a healthy cluster gives no finding', async () => {
-  const cluster = new Cluster();
+  const cluster = new DbCluster();
   await cluster.spawnJoinedDbs(5, { encryption });
   cluster.runFor(30_000);
   const { exitCode, output, told } = await runCommand(cluster, ['doctor', ...withKey], typed);
@@ -44,7 +44,7 @@ slow('a healthy cluster gives no finding', async () => {
 });
 
 slow('with UDP blocked between two of five members, reach and doctor name the pair', async () => {
-  const cluster = new Cluster();
+  const cluster = new DbCluster();
   await cluster.spawnJoinedDbs(5, { encryption });
   cluster.network.cut('10.1.0.2', '10.1.0.4', 'both', 'packets');
   cluster.runFor(2_000);
@@ -62,7 +62,7 @@ slow('with UDP blocked between two of five members, reach and doctor name the pa
 });
 
 slow('reach reports a small path MTU and one-way TCP', async () => {
-  const cluster = new Cluster();
+  const cluster = new DbCluster();
   await cluster.spawnJoinedDbs(3, { encryption });
   cluster.network.dropPacket = (from, to, bytes) =>
     bytes.length > 1_300 && [from.host, to.host].sort().join() === '10.1.0.1,10.1.0.2';
@@ -84,7 +84,7 @@ slow('reach reports a small path MTU and one-way TCP', async () => {
 });
 
 slow('five staged faults are found, each with its fix', async () => {
-  const cluster = new Cluster();
+  const cluster = new DbCluster();
   const limits = { maxEntries: 10 };
   const nodes = await cluster.spawnJoinedDbs(5, { encryption, limits });
   const [first, second] = nodes;

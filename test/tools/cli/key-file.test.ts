@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
-import { Cluster } from '../../../testkit/cluster.ts';
+import { DbCluster } from '../../../testkit/cluster.ts';
 import { runCommand } from '../../support/command.ts';
 import { slow } from '../../support/slow.ts';
 
@@ -14,7 +14,7 @@ const FOREIGN = '5e'.repeat(32);
 const MEMBERS = ['members', '--seed', '10.1.0.1', '--key-file', '-'];
 
 slow('the key is found in an ordinary environment file', async () => {
-  const cluster = new Cluster();
+  const cluster = new DbCluster();
   await cluster.spawnDb({ encryption: { keys: [KEY] } });
   const pem = `TLS_KEY="-----BEGIN PRIVATE KEY-----\n${FOREIGN}\n-----END PRIVATE KEY-----"`;
   const files = [
@@ -37,7 +37,7 @@ slow('the key is found in an ordinary environment file', async () => {
 });
 
 test('an environment file without a key is refused with the cause and without its values', async () => {
-  const cluster = new Cluster();
+  const cluster = new DbCluster();
   const cases = [
     [`CLUSTER_KEY=hunter2\nOTHER_KEY=${KEY}`, [], /CLUSTER_KEY is not a key: it must be 16, 24/],
     ['PORT=1\nAPI_KEY=hunter2', [], /set CLUSTER_KEYS, or name one with --key-variable/],

@@ -3,7 +3,7 @@ import { test } from 'node:test';
 
 import { json } from '../../../src/networkdb/index.ts';
 import { VERSION } from '../../../src/runtime/index.ts';
-import { Cluster } from '../../../testkit/cluster.ts';
+import { DbCluster } from '../../../testkit/cluster.ts';
 import { runCommand } from '../../support/command.ts';
 import { RawPeer } from '../../../testkit/peers/raw-peer.ts';
 import { MemberCluster } from '../../../testkit/memberlists.ts';
@@ -23,7 +23,7 @@ interface Shown {
 }
 
 slow('members report their status, and the command does not join the cluster', async () => {
-  const cluster = new Cluster();
+  const cluster = new DbCluster();
   const nodes = await cluster.spawnJoinedDbs(3, { encryption });
   const [first] = nodes;
   for (const { db } of nodes) {
@@ -59,7 +59,7 @@ slow('members report their status, and the command does not join the cluster', a
 });
 
 slow('an unreachable member is listed with its accusers, and the exit code is 1', async () => {
-  const cluster = new Cluster();
+  const cluster = new DbCluster();
   const nodes = await cluster.spawnJoinedDbs(4, { encryption });
   const lost = nodes[3];
   assert.ok(lost !== undefined);
@@ -85,7 +85,7 @@ test('the memberlist wire is detected, and unknown fields show dashes', async ()
 });
 
 test('without a key, members answer only their own machine, and the command says so', async () => {
-  const cluster = new Cluster();
+  const cluster = new DbCluster();
   await cluster.spawnJoinedDbs(2);
   const result = await runCommand(cluster, ['members', '-s', '10.1.0.1']);
   assert.match(result.output, /^d1 +10\.1\.0\.1:7946 +alive/m);
@@ -96,7 +96,7 @@ test('without a key, members answer only their own machine, and the command says
 
 slow('with a key, members answer only a command that has the key', async () => {
   for (const wire of ['protobuf', 'memberlist'] as const) {
-    const cluster = new Cluster();
+    const cluster = new DbCluster();
     await cluster.spawnJoinedDbs(2, { wire, encryption });
     const keyless = await runCommand(cluster, ['members', '-s', '10.1.0.1']);
     const wrong = await runCommand(cluster, ['members', ...withKey], { input: '08'.repeat(32) });
@@ -111,7 +111,7 @@ slow('with a key, members answer only a command that has the key', async () => {
 slow(
   'a usage or configuration error prints its cause on one line and sets the exit code',
   async () => {
-    const cluster = new Cluster();
+    const cluster = new DbCluster();
     await cluster.spawnDb({ encryption });
     await cluster.spawnDb({ label: 'prod' });
     const cases: readonly [args: string[], input: string, exitCode: number, told: RegExp][] = [
@@ -145,7 +145,7 @@ slow(
 );
 
 test('keys are read from every key file format and from an environment file', async () => {
-  const cluster = new Cluster();
+  const cluster = new DbCluster();
   await cluster.spawnDb({ encryption, label: 'prod' });
   const files = [
     `networkdb-keys 1\r\ncluster "prod"\r\nhex:${KEY.toUpperCase()}\r\n`,

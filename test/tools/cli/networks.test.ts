@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 
 import type { NetworkDB, Table } from '../../../src/networkdb/index.ts';
 import { utf8 } from '../../../src/networkdb/index.ts';
-import { Cluster } from '../../../testkit/cluster.ts';
+import { DbCluster } from '../../../testkit/cluster.ts';
 import { runCommand, settleFully, startCommand } from '../../support/command.ts';
 import { slow } from '../../support/slow.ts';
 
@@ -15,7 +15,7 @@ const withKey = ['--seed', '10.1.0.1', '--key-file', '-'];
 const typed = { input: KEY };
 
 async function start(count: number) {
-  const cluster = new Cluster();
+  const cluster = new DbCluster();
   const members = await cluster.spawnJoinedDbs(count, { encryption: { keys: [KEY] } });
   const join = async (db: NetworkDB, network: string): Promise<Table<string>> =>
     (await settleFully(cluster, db.joinNetwork(network))).table('t', utf8(), {
@@ -28,7 +28,7 @@ async function start(count: number) {
 }
 
 /** Starts `watch` without a name. `next()` returns the lines since its last call. */
-function watchAll(cluster: Cluster) {
+function watchAll(cluster: DbCluster) {
   const command = startCommand(cluster, ['watch', ...withKey], typed);
   let read = 0;
   const next = (): string[] => {

@@ -5,7 +5,7 @@ import type * as Cron from '../../../src/add-ons/cron/index.ts';
 import { NetworkDB } from '../../../src/networkdb/index.ts';
 import { VERSION } from '../../../src/runtime/index.ts';
 import { createMemoryRuntime } from '../../../src/simulator/index.ts';
-import { Cluster } from '../../../testkit/cluster.ts';
+import { DbCluster } from '../../../testkit/cluster.ts';
 import { loadRelease } from '../../../testkit/released.ts';
 import { recordingTerminal, runCommand, settleFully } from '../../support/command.ts';
 import { needs } from '../../support/releases.ts';
@@ -21,7 +21,7 @@ const KEY = '07'.repeat(32);
 for (const wire of ['protobuf', 'memberlist'] as const) {
   slow(`members of 0.1 are shown and not disturbed: ${wire}`, needs('0.1'), async () => {
     const released = await loadRelease('0.1');
-    const cluster = new Cluster();
+    const cluster = new DbCluster();
     const dbs: NetworkDB[] = [];
     for (const [at, Class] of [released.NetworkDB, released.NetworkDB, NetworkDB].entries()) {
       const host = `10.2.0.${at + 1}`;

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
 import { bytes, json, utf8 } from '../../../src/networkdb/index.ts';
-import { Cluster } from '../../../testkit/cluster.ts';
+import { DbCluster } from '../../../testkit/cluster.ts';
 import { runCommand } from '../../support/command.ts';
 import { MemberCluster } from '../../../testkit/memberlists.ts';
 import { slow } from '../../support/slow.ts';
@@ -17,8 +17,8 @@ const withKey = ['--seed', '10.1.0.1', '--key-file', '-'];
 const typed = { input: KEY };
 
 /** Three members, of which the last two are on the network `shop`. */
-async function shop(): Promise<Cluster> {
-  const cluster = new Cluster();
+async function shop(): Promise<DbCluster> {
+  const cluster = new DbCluster();
   const [, ...others] = await cluster.spawnJoinedDbs(3, { encryption });
   for (const { db } of others) {
     const network = await cluster.settle(db.joinNetwork('shop'));
@@ -125,7 +125,7 @@ slow('keys shows fingerprints and reports differences between members', async ()
 });
 
 slow('top shows totals and rates within 100 columns and 30 lines', async () => {
-  const cluster = new Cluster();
+  const cluster = new DbCluster();
   await cluster.spawnJoinedDbs(30, { encryption });
   const { output, exitCode } = await runCommand(cluster, ['top', ...withKey], typed);
   const lines = output.trimEnd().split('\n');
@@ -205,7 +205,7 @@ slow('get --prefix prints only the matching entries, and counts no others as omi
 });
 
 slow('status --json has the options of the member that it has connected to', async () => {
-  const cluster = new Cluster();
+  const cluster = new DbCluster();
   const { db, host } = (await cluster.spawnJoinedDbs(2, { encryption }))[1]!;
   const args = ['status', '--json', '--seed', host, '--key-file', '-'];
   const { output } = await runCommand(cluster, args, typed);

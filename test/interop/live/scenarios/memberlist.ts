@@ -4,7 +4,7 @@ import type { Allowed } from '../judge.ts';
 import { ABOUT_THE_DEAD, ABOUT_THE_KILLED } from '../judge.ts';
 import { keyOf } from '../modes.ts';
 import type { Kind } from '../peer.ts';
-import type { Cluster, MemberNode } from '../cluster.ts';
+import type { InteropCluster, MemberNode } from '../cluster.ts';
 import type { Scenario } from '../scenario.ts';
 import { actorAndRest, grow, otherKind, shown } from '../scenario.ts';
 
@@ -15,7 +15,7 @@ import { actorAndRest, grow, otherKind, shown } from '../scenario.ts';
 const LARGE_BYTES = 200_000;
 const VERSION_ONE_MODES: readonly string[] = ['plain', 'aes128', 'aes256', 'compressed'];
 
-async function joins(cluster: Cluster, acting: Kind): Promise<string> {
+async function joins(cluster: InteropCluster, acting: Kind): Promise<string> {
   const [first, second] = actorAndRest([
     await cluster.add(otherKind(acting)),
     await cluster.add(acting),
@@ -26,12 +26,12 @@ async function joins(cluster: Cluster, acting: Kind): Promise<string> {
   return shown(await cluster.agree());
 }
 
-async function eightJoin(cluster: Cluster, acting: Kind): Promise<string> {
+async function eightJoin(cluster: InteropCluster, acting: Kind): Promise<string> {
   const nodes = await grow(cluster, acting, 8);
   return `${nodes.length} members`;
 }
 
-async function tellsMetadata(cluster: Cluster, acting: Kind): Promise<string> {
+async function tellsMetadata(cluster: InteropCluster, acting: Kind): Promise<string> {
   const [actor, second, third] = actorAndRest(await grow(cluster, acting, 3));
   actor.metadata = 'told anew';
   await cluster.ask(actor, { do: 'metadata', text: actor.metadata });
@@ -41,7 +41,7 @@ async function tellsMetadata(cluster: Cluster, acting: Kind): Promise<string> {
   return shown(await cluster.agree());
 }
 
-async function sendsMessages(cluster: Cluster, acting: Kind): Promise<undefined> {
+async function sendsMessages(cluster: InteropCluster, acting: Kind): Promise<undefined> {
   const [actor, second] = actorAndRest(await grow(cluster, acting, 3));
   for (const [from, to] of [
     [actor, second],
@@ -56,7 +56,7 @@ async function sendsMessages(cluster: Cluster, acting: Kind): Promise<undefined>
   await cluster.agree();
 }
 
-async function handsOverLargeState(cluster: Cluster, acting: Kind): Promise<undefined> {
+async function handsOverLargeState(cluster: InteropCluster, acting: Kind): Promise<undefined> {
   const first = await cluster.add(otherKind(acting), { stateBytes: 300_000 });
   const second = await cluster.add(acting, { stateBytes: 300_001 });
   await cluster.expectEvent(first, 'state', { bytes: 300_001 });
@@ -64,7 +64,7 @@ async function handsOverLargeState(cluster: Cluster, acting: Kind): Promise<unde
   await cluster.agree();
 }
 
-async function refutes(cluster: Cluster, acting: Kind): Promise<string> {
+async function refutes(cluster: InteropCluster, acting: Kind): Promise<string> {
   const [actor, ...rest] = actorAndRest(await grow(cluster, acting, 4));
   const witness = rest.find((node) => node.kind === 'ours') as MemberNode;
   actor.peer.pause();
@@ -79,7 +79,7 @@ async function refutes(cluster: Cluster, acting: Kind): Promise<string> {
   return shown(tookMs);
 }
 
-async function leaves(cluster: Cluster, acting: Kind): Promise<string> {
+async function leaves(cluster: InteropCluster, acting: Kind): Promise<string> {
   const [actor, ...rest] = actorAndRest(await grow(cluster, acting, 4));
   await cluster.ask(actor, { do: 'leave' });
   cluster.drop(actor);
@@ -92,7 +92,7 @@ async function leaves(cluster: Cluster, acting: Kind): Promise<string> {
   return shown(tookMs);
 }
 
-async function crashes(cluster: Cluster, acting: Kind): Promise<string> {
+async function crashes(cluster: InteropCluster, acting: Kind): Promise<string> {
   const [actor, ...rest] = actorAndRest(await grow(cluster, acting, 4));
   await cluster.crash(actor);
   cluster.drop(actor);
@@ -104,7 +104,7 @@ async function crashes(cluster: Cluster, acting: Kind): Promise<string> {
   return shown(tookMs);
 }
 
-async function comesBack(cluster: Cluster, acting: Kind): Promise<string> {
+async function comesBack(cluster: InteropCluster, acting: Kind): Promise<string> {
   const [actor] = actorAndRest(await grow(cluster, acting, 4));
   actor.peer.pause();
   cluster.drop(actor);
@@ -114,7 +114,7 @@ async function comesBack(cluster: Cluster, acting: Kind): Promise<string> {
   return shown(await cluster.agree());
 }
 
-async function startsAgain(cluster: Cluster, acting: Kind): Promise<string> {
+async function startsAgain(cluster: InteropCluster, acting: Kind): Promise<string> {
   const [actor, second] = actorAndRest(await grow(cluster, acting, 4));
   await cluster.ask(actor, { do: 'leave' });
   await cluster.ask(actor, { do: 'close' });
@@ -125,7 +125,7 @@ async function startsAgain(cluster: Cluster, acting: Kind): Promise<string> {
   return shown(await cluster.agree());
 }
 
-async function changesKeys(cluster: Cluster, acting: Kind): Promise<string> {
+async function changesKeys(cluster: InteropCluster, acting: Kind): Promise<string> {
   const nodes = await grow(cluster, acting, 4);
   const [actor, second] = actorAndRest(nodes);
   const [old = ''] = cluster.mode.options.keys ?? [];
@@ -158,7 +158,7 @@ async function changesKeys(cluster: Cluster, acting: Kind): Promise<string> {
   return `${3 * sent} messages through the change`;
 }
 
-async function hundredJoin(cluster: Cluster, acting: Kind): Promise<string> {
+async function hundredJoin(cluster: InteropCluster, acting: Kind): Promise<string> {
   await cluster.add(acting);
   const hosts = [cluster.host('go'), cluster.host('go')];
   for (let at = 0; at < 95; at += 1) {
@@ -174,7 +174,7 @@ async function hundredJoin(cluster: Cluster, acting: Kind): Promise<string> {
   return `joined ${shown(joinedMs)}, news ${shown(await cluster.agree(60_000))}`;
 }
 
-async function speaksEachVersion(cluster: Cluster, acting: Kind): Promise<undefined> {
+async function speaksEachVersion(cluster: InteropCluster, acting: Kind): Promise<undefined> {
   for (const protocolVersion of [2, 3, 4, 5]) {
     await cluster.add(acting, { protocolVersion });
     await cluster.add(otherKind(acting), { protocolVersion: 7 - protocolVersion });
@@ -183,7 +183,7 @@ async function speaksEachVersion(cluster: Cluster, acting: Kind): Promise<undefi
 }
 
 /** Version 1 packets carry no ports, so all members use the same port on different addresses. */
-async function speaksVersionOne(cluster: Cluster, acting: Kind): Promise<undefined> {
+async function speaksVersionOne(cluster: InteropCluster, acting: Kind): Promise<undefined> {
   const protocolVersion = 1;
   const { port } = await cluster.add(acting, { protocolVersion, address: '127.0.1.1' });
   for (const [at, kind] of [otherKind(acting), acting, otherKind(acting)].entries()) {

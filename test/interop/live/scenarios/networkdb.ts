@@ -4,7 +4,7 @@ import type { Allowed } from '../judge.ts';
 import { ABOUT_THE_DEAD, ABOUT_THE_KILLED } from '../judge.ts';
 import { keyOf } from '../modes.ts';
 import type { Kind } from '../peer.ts';
-import type { Cluster, MemberNode } from '../cluster.ts';
+import type { InteropCluster, MemberNode } from '../cluster.ts';
 import type { Scenario } from '../scenario.ts';
 import { actorAndRest, otherKind, shown } from '../scenario.ts';
 import { growAttached, network, remove, table, write } from '../table-steps.ts';
@@ -17,7 +17,7 @@ const MANY = 10_000;
 const PART = 500;
 const SWARM_CHANGES = 4;
 
-async function joins(cluster: Cluster, acting: Kind): Promise<string> {
+async function joins(cluster: InteropCluster, acting: Kind): Promise<string> {
   await cluster.add(otherKind(acting));
   await cluster.add(acting);
   const membersMs = await cluster.agree();
@@ -25,7 +25,7 @@ async function joins(cluster: Cluster, acting: Kind): Promise<string> {
   return `members ${shown(membersMs)}, network ${shown(await cluster.agree())}`;
 }
 
-async function writes(cluster: Cluster, acting: Kind): Promise<string> {
+async function writes(cluster: InteropCluster, acting: Kind): Promise<string> {
   const [actor, second] = actorAndRest(await growAttached(cluster, acting, 3));
   await write(cluster, actor, 'one', 'of the actor');
   await write(cluster, second, 'two', 'of the other');
@@ -42,7 +42,7 @@ async function writes(cluster: Cluster, acting: Kind): Promise<string> {
   return `create ${shown(createdMs)}, update ${shown(updatedMs)}, delete ${shown(deletedMs)}`;
 }
 
-async function joinsLate(cluster: Cluster, acting: Kind): Promise<string> {
+async function joinsLate(cluster: InteropCluster, acting: Kind): Promise<string> {
   const [holder] = actorAndRest(await growAttached(cluster, otherKind(acting), 2));
   const value = 'v'.repeat(40);
   const entries = cluster.expected(network, table);
@@ -57,7 +57,7 @@ async function joinsLate(cluster: Cluster, acting: Kind): Promise<string> {
   return `${MANY} entries in ${shown(await cluster.agree())}`;
 }
 
-async function leavesNetwork(cluster: Cluster, acting: Kind): Promise<string> {
+async function leavesNetwork(cluster: InteropCluster, acting: Kind): Promise<string> {
   const [actor, second] = actorAndRest(await growAttached(cluster, acting, 3));
   await write(cluster, actor, 'mine', 'x');
   await write(cluster, second, 'stays', 'y');
@@ -67,7 +67,7 @@ async function leavesNetwork(cluster: Cluster, acting: Kind): Promise<string> {
   return shown(await cluster.agree());
 }
 
-async function leavesAndJoinsAgain(cluster: Cluster, acting: Kind): Promise<string> {
+async function leavesAndJoinsAgain(cluster: InteropCluster, acting: Kind): Promise<string> {
   const [actor, second] = actorAndRest(await growAttached(cluster, acting, 3));
   await write(cluster, actor, 'before', 'x');
   await write(cluster, second, 'stays', 'y');
@@ -79,7 +79,7 @@ async function leavesAndJoinsAgain(cluster: Cluster, acting: Kind): Promise<stri
   return shown(await cluster.agree());
 }
 
-async function leaves(cluster: Cluster, acting: Kind): Promise<string> {
+async function leaves(cluster: InteropCluster, acting: Kind): Promise<string> {
   const [actor, second] = actorAndRest(await growAttached(cluster, acting, 4));
   await write(cluster, actor, 'mine', 'x');
   await write(cluster, second, 'stays', 'y');
@@ -90,7 +90,7 @@ async function leaves(cluster: Cluster, acting: Kind): Promise<string> {
   return shown(await cluster.agree());
 }
 
-async function crashes(cluster: Cluster, acting: Kind): Promise<string> {
+async function crashes(cluster: InteropCluster, acting: Kind): Promise<string> {
   const [actor, second] = actorAndRest(await growAttached(cluster, acting, 4));
   await write(cluster, actor, 'mine', 'x');
   await write(cluster, second, 'stays', 'y');
@@ -105,7 +105,7 @@ async function crashes(cluster: Cluster, acting: Kind): Promise<string> {
  * A hung member's entries are hidden everywhere and reappear when it returns. By then Go, as of
  * Docker 29.7.2, has forgotten the entries and the member's networks, so our members resend them.
  */
-async function hidesAndRestores(cluster: Cluster, acting: Kind): Promise<string> {
+async function hidesAndRestores(cluster: InteropCluster, acting: Kind): Promise<string> {
   const [actor, second] = actorAndRest(await growAttached(cluster, acting, 4));
   await write(cluster, actor, 'mine', 'x');
   await write(cluster, second, 'stays', 'y');
@@ -123,7 +123,7 @@ async function hidesAndRestores(cluster: Cluster, acting: Kind): Promise<string>
   return `hidden ${shown(hiddenMs)}, restored ${shown(restoredMs)}`;
 }
 
-async function changesKeys(cluster: Cluster, acting: Kind): Promise<string> {
+async function changesKeys(cluster: InteropCluster, acting: Kind): Promise<string> {
   const nodes = await growAttached(cluster, acting, 4);
   const [actor, second] = actorAndRest(nodes);
   const [old = ''] = cluster.mode.options.keys ?? [];
@@ -154,7 +154,7 @@ async function changesKeys(cluster: Cluster, acting: Kind): Promise<string> {
  * Rotates keys as a swarm does. Every member holds three keys and uses the second. Each rotation adds
  * a key, switches to the next and removes the oldest, one member at a time, as Docker's agent does.
  */
-async function changesKeysAsSwarm(cluster: Cluster, acting: Kind): Promise<string> {
+async function changesKeysAsSwarm(cluster: InteropCluster, acting: Kind): Promise<string> {
   const [first = ''] = cluster.mode.options.keys ?? [];
   const keyAt = (at: number): string => keyOf(first.length / 2, 100 + at);
   const keys = (from: number): string[] => [keyAt(from + 1), keyAt(from), keyAt(from + 2)];
@@ -184,7 +184,7 @@ async function changesKeysAsSwarm(cluster: Cluster, acting: Kind): Promise<strin
 }
 
 /** Our extensions: Go members receive no lasting entries, and are named as blocking `rotateKey`. */
-async function keepsSettings(cluster: Cluster, acting: Kind): Promise<string> {
+async function keepsSettings(cluster: InteropCluster, acting: Kind): Promise<string> {
   await growAttached(cluster, acting, 4);
   const [first, second] = actorAndRest(cluster.ofKind('ours'));
   const flag = { network, table: 'flags', key: 'dark-mode' };
@@ -207,7 +207,7 @@ async function keepsSettings(cluster: Cluster, acting: Kind): Promise<string> {
  * Values larger than a packet. We send them over streams. Go leaves them to its bulk sync, which first
  * runs after 30 to 60 s, then every 30 s with a random peer. Our own syncs fetch and relay them.
  */
-async function writesLarge(cluster: Cluster, acting: Kind): Promise<string> {
+async function writesLarge(cluster: InteropCluster, acting: Kind): Promise<string> {
   const [actor] = actorAndRest(await growAttached(cluster, acting, 3));
   await write(cluster, actor, 'large', 'L'.repeat(5_000));
   await write(cluster, actor, 'huge', 'H'.repeat(200_000));
@@ -215,7 +215,7 @@ async function writesLarge(cluster: Cluster, acting: Kind): Promise<string> {
 }
 
 /** Two members write one key at once. Either may win, but all members must agree. */
-async function writesAtOnce(cluster: Cluster, acting: Kind): Promise<string> {
+async function writesAtOnce(cluster: InteropCluster, acting: Kind): Promise<string> {
   const [actor, second] = actorAndRest(await growAttached(cluster, acting, 4));
   await write(cluster, actor, 'key', 'first');
   await cluster.agree();
@@ -229,7 +229,7 @@ async function writesAtOnce(cluster: Cluster, acting: Kind): Promise<string> {
 }
 
 /** Three members write so fast that consecutive writes are in flight together. */
-async function writesQuickly(cluster: Cluster, acting: Kind): Promise<string> {
+async function writesQuickly(cluster: InteropCluster, acting: Kind): Promise<string> {
   const [actor, second, third] = actorAndRest(await growAttached(cluster, acting, 4));
   for (let at = 0; at < 200; at += 1) {
     for (const node of [actor, second, third as MemberNode]) {

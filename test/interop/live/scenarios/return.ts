@@ -5,7 +5,7 @@ import type { Allowed } from '../judge.ts';
 import { ABOUT_THE_KILLED } from '../judge.ts';
 import type { Mode } from '../modes.ts';
 import type { Kind } from '../peer.ts';
-import type { Cluster, MemberNode } from '../cluster.ts';
+import type { InteropCluster, MemberNode } from '../cluster.ts';
 import type { Scenario } from '../scenario.ts';
 import { actorAndRest, grow, shown } from '../scenario.ts';
 import { growAttached, network, table, write } from '../table-steps.ts';
@@ -24,7 +24,7 @@ const UNTIL_FORGOTTEN_MS = 45_000;
 type Place = 'there' | 'elsewhere';
 
 /** Restarts a killed member under the same name and joins it to the cluster. */
-async function startAnew(cluster: Cluster, dead: MemberNode, place: Place): Promise<MemberNode> {
+async function startAnew(cluster: InteropCluster, dead: MemberNode, place: Place): Promise<MemberNode> {
   const port = place === 'there' ? dead.port : 0;
   const again = await cluster.start(dead.kind, { name: dead.name, port });
   await cluster.admit(again);
@@ -32,7 +32,7 @@ async function startAnew(cluster: Cluster, dead: MemberNode, place: Place): Prom
 }
 
 /** Checks that updates flow to and from `node`. */
-async function tellsAndHears(cluster: Cluster, node: MemberNode): Promise<void> {
+async function tellsAndHears(cluster: InteropCluster, node: MemberNode): Promise<void> {
   const other = cluster.nodes.find(({ name }) => name !== node.name) as MemberNode;
   for (const each of [node, other]) {
     each.metadata = `told by ${each.name} on port ${node.port}`;
@@ -44,7 +44,7 @@ async function tellsAndHears(cluster: Cluster, node: MemberNode): Promise<void> 
   await cluster.expectEvent(node, 'message', { bytes: text.length });
 }
 
-async function memberReturns(cluster: Cluster, acting: Kind): Promise<string> {
+async function memberReturns(cluster: InteropCluster, acting: Kind): Promise<string> {
   const [actor] = actorAndRest(await grow(cluster, acting, 4));
   await cluster.crash(actor);
   cluster.drop(actor);
@@ -61,7 +61,7 @@ async function memberReturns(cluster: Cluster, acting: Kind): Promise<string> {
   return `rejoined in ${shown(afterDeathMs)}, in ${shown(atOnceMs)} after an undetected crash`;
 }
 
-async function memberReturnsElsewhere(cluster: Cluster, acting: Kind): Promise<string> {
+async function memberReturnsElsewhere(cluster: InteropCluster, acting: Kind): Promise<string> {
   const [actor] = actorAndRest(await grow(cluster, acting, 4));
   await cluster.crash(actor);
   cluster.drop(actor);
@@ -73,7 +73,7 @@ async function memberReturnsElsewhere(cluster: Cluster, acting: Kind): Promise<s
 }
 
 /** Writes this run's keys at `node`, and one key at another member. */
-async function writesAnew(cluster: Cluster, node: MemberNode, life: string): Promise<void> {
+async function writesAnew(cluster: InteropCluster, node: MemberNode, life: string): Promise<void> {
   const other = cluster.nodes.find(({ name }) => name !== node.name) as MemberNode;
   for (const key of keysOf(node, life)) await write(cluster, node, key, `of the ${life} life`);
   await write(cluster, other, 'stays', `at the ${life} life`);
@@ -89,13 +89,13 @@ function keysOf(node: MemberNode, life: string): string[] {
 }
 
 /** Kills the owner and removes its entries from the model. */
-async function crash(cluster: Cluster, node: MemberNode, life: string): Promise<void> {
+async function crash(cluster: InteropCluster, node: MemberNode, life: string): Promise<void> {
   await cluster.crash(node);
   cluster.drop(node);
   for (const key of keysOf(node, life)) cluster.expected(network, table).delete(key);
 }
 
-async function ownerReturns(cluster: Cluster, acting: Kind): Promise<string> {
+async function ownerReturns(cluster: InteropCluster, acting: Kind): Promise<string> {
   const [actor] = actorAndRest(await growAttached(cluster, acting, 4));
   await writesAnew(cluster, actor, 'first');
   await cluster.agree();
@@ -113,7 +113,7 @@ async function ownerReturns(cluster: Cluster, acting: Kind): Promise<string> {
   return `converged in ${shown(afterDeathMs)}, in ${shown(atOnceMs)} after an undetected crash`;
 }
 
-async function ownerReturnsElsewhere(cluster: Cluster, acting: Kind): Promise<string> {
+async function ownerReturnsElsewhere(cluster: InteropCluster, acting: Kind): Promise<string> {
   const [actor] = actorAndRest(await growAttached(cluster, acting, 4));
   await writesAnew(cluster, actor, 'first');
   await cluster.agree();

@@ -8,7 +8,7 @@ import type { Mode } from '../modes.ts';
 import { keyOf } from '../modes.ts';
 import type { Kind } from '../peer.ts';
 import { RequestFailed } from '../peer.ts';
-import type { Cluster, MemberNode } from '../cluster.ts';
+import type { InteropCluster, MemberNode } from '../cluster.ts';
 import type { Scenario } from '../scenario.ts';
 import { grow } from '../scenario.ts';
 
@@ -124,7 +124,7 @@ const STRANGERS: readonly Stranger[] = [
 
 /** Checks that a join fails, with `code` if the joiner is ours. */
 async function refusedJoin(
-  cluster: Cluster,
+  cluster: InteropCluster,
   from: MemberNode,
   to: MemberNode,
   code: string,
@@ -143,7 +143,7 @@ async function refusedJoin(
   throw new Error(`${tries}: the join succeeded`);
 }
 
-async function isRefused(stranger: Stranger, cluster: Cluster, acting: Kind): Promise<undefined> {
+async function isRefused(stranger: Stranger, cluster: InteropCluster, acting: Kind): Promise<undefined> {
   const members = await grow(cluster, 'ours', 3);
   const odd = await cluster.start(acting, stranger.options(cluster.mode));
   for (const member of members) {
@@ -157,7 +157,7 @@ async function isRefused(stranger: Stranger, cluster: Cluster, acting: Kind): Pr
 }
 
 async function isReported(
-  cluster: Cluster,
+  cluster: InteropCluster,
   member: MemberNode,
   cause: string | null,
 ): Promise<void> {
@@ -169,7 +169,7 @@ async function isReported(
 }
 
 /** Waits until our node's counter is above zero. A timeout comes late on a busy machine, because stalls do not count. */
-async function isCounted(cluster: Cluster, node: MemberNode, counter: string): Promise<void> {
+async function isCounted(cluster: InteropCluster, node: MemberNode, counter: string): Promise<void> {
   const until = performance.now() + 9 * cluster.budgetMs;
   while (performance.now() < until) {
     const { counters } = await cluster.ask(node, { do: 'stats' });
@@ -207,7 +207,7 @@ function openStream(port: number, bytes: Buffer): () => void {
   return () => socket.destroy();
 }
 
-async function breaksOff(cluster: Cluster): Promise<undefined> {
+async function breaksOff(cluster: InteropCluster): Promise<undefined> {
   const [first] = await grow(cluster, 'ours', 3);
   const { port } = first as MemberNode;
   const ends = Array.from({ length: 20 }, () => openStream(port, BROKEN_OFF));
@@ -220,7 +220,7 @@ async function breaksOff(cluster: Cluster): Promise<undefined> {
   await cluster.agree();
 }
 
-async function compressesOddly(cluster: Cluster): Promise<undefined> {
+async function compressesOddly(cluster: InteropCluster): Promise<undefined> {
   const [first] = await grow(cluster, 'ours', 3);
   const { port } = first as MemberNode;
   const packets = createSocket('udp4');
@@ -233,7 +233,7 @@ async function compressesOddly(cluster: Cluster): Promise<undefined> {
   await cluster.agree();
 }
 
-async function speaksLaterVersion(cluster: Cluster): Promise<undefined> {
+async function speaksLaterVersion(cluster: InteropCluster): Promise<undefined> {
   const [first] = await grow(cluster, 'ours', 3);
   const end = openStream((first as MemberNode).port, LATER_VERSION);
   await isCounted(cluster, first as MemberNode, 'pushPulls.incompatible');
@@ -279,7 +279,7 @@ const BYTES: readonly Pick<Scenario, 'name' | 'run' | 'allowed'>[] = [
 
 export const STRANGER_SCENARIOS: readonly Scenario[] = [
   ...STRANGERS.map((stranger): Scenario => {
-    const run = (cluster: Cluster, acting: Kind): Promise<undefined> =>
+    const run = (cluster: InteropCluster, acting: Kind): Promise<undefined> =>
       isRefused(stranger, cluster, acting);
     const name = `stranger: ${stranger.name}`;
     return { name, run, fits: stranger.fits, family, allowed: foreign(stranger) };

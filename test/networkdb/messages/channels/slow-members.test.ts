@@ -7,7 +7,7 @@ import { bytes } from '../../../../src/index.ts';
 import { encodeNetworkEvent, GOSSIP_TYPE, wrapGossip } from '../../../../src/codec/index.ts';
 import { encodeCapabilities } from '../../../../src/networkdb/index.ts';
 import { simulate } from '../../../../src/simulator/index.ts';
-import { Cluster } from '../../../../testkit/cluster.ts';
+import { DbCluster } from '../../../../testkit/cluster.ts';
 import { gather, talkers } from '../../../support/channels.ts';
 import { slow } from '../../../support/slow.ts';
 
@@ -20,7 +20,7 @@ for (const [who, metadata] of [
   slow(
     `a member running ${who} is reported and not dialled, and all others get the message`,
     async () => {
-      const cluster = new Cluster();
+      const cluster = new DbCluster();
       const [a, b] = await cluster.spawnJoinedDbs(2);
       assert.ok(a && b);
       const networks: Network[] = [];

@@ -5,12 +5,12 @@ import { test } from 'node:test';
 import type { Member, Warning } from '../../../../src/index.ts';
 import { NetworkDB, utf8 } from '../../../../src/index.ts';
 import { inspect } from '../../../../src/networkdb/index.ts';
-import { Cluster } from '../../../../testkit/cluster.ts';
+import { DbCluster } from '../../../../testkit/cluster.ts';
 import { recordingLogger } from '../../../support/ports/recording-logger.ts';
 import { slow } from '../../../support/slow.ts';
 
 test('once() and the helpers of node:events deliver the next event and leave no listener', async () => {
-  const cluster = new Cluster();
+  const cluster = new DbCluster();
   const [a, b] = [await cluster.spawnDb(), await cluster.spawnDb()];
   const events = on(a.db, 'join');
   const waits = [
@@ -32,7 +32,7 @@ test('once() and the helpers of node:events deliver the next event and leave no 
 });
 
 test('a listener that throws raises a warning, and disturbs no other listener', async () => {
-  const cluster = new Cluster();
+  const cluster = new DbCluster();
   const logger = recordingLogger();
   const [a, b] = [await cluster.spawnDb({ logger }), await cluster.spawnDb()];
   const error = new Error('the pool is exhausted');
@@ -78,7 +78,7 @@ test('a warning that nobody hears is printed once, whatever its numbers, and one
 });
 
 test('an add-on can write as a leave begins, and one that throws does not stop it', async () => {
-  const cluster = new Cluster();
+  const cluster = new DbCluster();
   const [leaver, stayer] = [await cluster.spawnDb(), await cluster.spawnDb()];
   await cluster.settle(leaver.db.join([stayer.host]));
   const open = async ({ db }: typeof leaver) =>
@@ -98,7 +98,7 @@ test('an add-on can write as a leave begins, and one that throws does not stop i
 slow(
   'statistics are logged for each network, and the health score only while it is not 0',
   async () => {
-    const cluster = new Cluster();
+    const cluster = new DbCluster();
     const logger = recordingLogger();
     const logging = { statsIntervalMs: 10_000, healthIntervalMs: 1_000 };
     const { db, host } = await cluster.spawnDb({ logger, logging, hostname: 'web-1' });
@@ -133,7 +133,7 @@ slow(
 );
 
 test('a signal removes its own listeners, and is released by those that end otherwise', async () => {
-  const cluster = new Cluster();
+  const cluster = new DbCluster();
   const [a, b] = [await cluster.spawnDb(), await cluster.spawnDb()];
   const heard: string[] = [];
   const hear = (word: string) => (): number => heard.push(word);
@@ -155,7 +155,7 @@ test('a signal removes its own listeners, and is released by those that end othe
 });
 
 test('a listener that was added several times stays until all of its signals have aborted', async () => {
-  const cluster = new Cluster();
+  const cluster = new DbCluster();
   const { db } = await cluster.spawnDb();
   const [first, second] = [new AbortController(), new AbortController()];
   const [shared, lasting, bare] = [() => 1, () => 2, () => 3];

@@ -5,11 +5,11 @@ import { test } from 'node:test';
 import type { NetworkDB } from '../../../../src/index.ts';
 import { utf8 } from '../../../../src/index.ts';
 import { MAX_OTHERS } from '../../../../src/networkdb/replication/sync/join-sync.ts';
-import { Cluster } from '../../../../testkit/cluster.ts';
+import { DbCluster } from '../../../../testkit/cluster.ts';
 import { quickOr, slow } from '../../../support/slow.ts';
 
 void test('after joinNetwork times out, the network stays joined and its initial sync continues', async () => {
-  const cluster = new Cluster();
+  const cluster = new DbCluster();
   const [a, b] = await cluster.spawnJoinedDbs(2);
   assert.ok(a && b);
   assert.equal(a.db.network('prod'), undefined);
@@ -40,7 +40,7 @@ slow(
       // This name sorts after the dead member's, so its record arrives later.
       ['z-new', 'later'],
     ] as const) {
-      const cluster = new Cluster();
+      const cluster = new DbCluster();
       // A seed that probes would notice the restart before the joiner comes.
       const [seed, old] = await cluster.spawnJoinedDbs(2, { probe: { intervalMs: false } });
       assert.ok(seed && old);
@@ -63,7 +63,7 @@ slow(
 );
 
 /** Each node joins right after the previous one has written. @returns the keys that joiners lacked */
-async function joinInTurn(cluster: Cluster, dbs: readonly NetworkDB[]): Promise<string[]> {
+async function joinInTurn(cluster: DbCluster, dbs: readonly NetworkDB[]): Promise<string[]> {
   const lacks: string[] = [];
   for (const [at, db] of dbs.entries()) {
     const table = (await cluster.settle(db.joinNetwork('prod'))).table('t', utf8());
@@ -76,7 +76,7 @@ async function joinInTurn(cluster: Cluster, dbs: readonly NetworkDB[]): Promise<
 
 test('a joiner gets the writes of a member that joined the network just before', async () => {
   for (const count of quickOr([2, 5], [2, 5, 12])) {
-    const cluster = new Cluster({ seed: count, lossRate: 0.1 });
+    const cluster = new DbCluster({ seed: count, lossRate: 0.1 });
     const dbs = (await cluster.spawnJoinedDbs(count)).map(({ db }) => db);
     assert.deepEqual(await joinInTurn(cluster, dbs), []);
     await cluster.close();
@@ -84,14 +84,14 @@ test('a joiner gets the writes of a member that joined the network just before',
 });
 
 slow('a joiner gets recent writes even in a cluster too large to ask every node', async () => {
-  const cluster = new Cluster({ seed: 3 });
+  const cluster = new DbCluster({ seed: 3 });
   const dbs = (await cluster.spawnJoinedDbs(MAX_OTHERS + 8)).map(({ db }) => db);
   assert.deepEqual(await joinInTurn(cluster, dbs.slice(0, 12)), []);
   await cluster.close();
 });
 
 void test('a node that is not on the network delays a join by 2 s at most, however long it hangs', async () => {
-  const cluster = new Cluster();
+  const cluster = new DbCluster();
   const [a, b, hung] = await cluster.spawnJoinedDbs(3);
   assert.ok(a && b && hung);
   (await cluster.settle(a.db.joinNetwork('prod'))).table('t', utf8()).set('k', 'v');
@@ -107,7 +107,7 @@ slow(
   'members that join a network at nearly the same moment do not wait for each other',
   async () => {
     for (let apartMs = 0; apartMs <= 12; apartMs += 0.5) {
-      const cluster = new Cluster({ seed: 1 + 2 * apartMs });
+      const cluster = new DbCluster({ seed: 1 + 2 * apartMs });
       const nodes = await cluster.spawnJoinedDbs(4);
       const startedAt = cluster.clock.now();
       const joins = [];

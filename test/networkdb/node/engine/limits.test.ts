@@ -11,8 +11,8 @@ import {
   wrapGossip,
 } from '../../../../src/codec/index.ts';
 import type { TableLimits, TableStats } from '../../../../src/networkdb/index.ts';
-import { DEFAULT_TABLES_OPTIONS } from '../../../../src/networkdb/index.ts';
 import type { CountedLimit } from '../../../../src/networkdb/node/engine/stats.ts';
+import { DEFAULT_TABLES_OPTIONS } from '../../../../testkit/default-options.ts';
 import type { FakeNode } from '../../../../testkit/peers/fake-membership.ts';
 import { encode, FakeCluster, view } from '../../../../testkit/peers/fake-membership.ts';
 import { slow } from '../../../support/slow.ts';

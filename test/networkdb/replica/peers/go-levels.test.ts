@@ -13,8 +13,9 @@ import {
   GOSSIP_TYPE,
 } from '../../../../src/codec/index.ts';
 import { LOCAL_FEATURES } from '../../../../src/networkdb/older/capabilities.ts';
-import { decodeCapabilities, encodeCapabilities } from '../../../../src/networkdb/index.ts';
-import { Cluster } from '../../../../testkit/cluster.ts';
+import { encodeCapabilities } from '../../../../src/networkdb/index.ts';
+import { decodeCapabilities } from '../../../../testkit/capabilities.ts';
+import { DbCluster } from '../../../../testkit/cluster.ts';
 import { encode } from '../../../../testkit/peers/fake-membership.ts';
 import { MixedCluster } from '../../../../testkit/peers/go-node.ts';
 
@@ -77,7 +78,7 @@ test('on the memberlist wire the level precedes our feature bits, so Go reads 1 
     ['memberlist', 1],
     ['protobuf', 0xf7],
   ] as const) {
-    const cluster = new Cluster();
+    const cluster = new DbCluster();
     const [a, b] = await cluster.spawnJoinedDbs(2, { wire });
     const metadata = a?.db.member(b?.db.name ?? '')?.metadata ?? NO_BYTES;
     assert.equal(metadata[0], first, wire);

@@ -5,7 +5,7 @@ import { asKeyspace } from '../../../../src/codec/index.ts';
 import type { ClusterChange, Watch } from '../../../../src/networkdb/index.ts';
 import { json, NODE_TABLE, utf8 } from '../../../../src/networkdb/index.ts';
 import { readBytes } from '../../../../src/networkdb/replica/watch/change.ts';
-import { Cluster } from '../../../../testkit/cluster.ts';
+import { DbCluster } from '../../../../testkit/cluster.ts';
 import { decode, encode, FakeCluster } from '../../../../testkit/peers/fake-membership.ts';
 
 /*
@@ -31,7 +31,7 @@ const told = (change: ClusterChange | undefined): string => {
   }
 };
 
-async function takeAll(cluster: Cluster, watch: Watch<ClusterChange>, count: number) {
+async function takeAll(cluster: DbCluster, watch: Watch<ClusterChange>, count: number) {
   const seen: string[] = [];
   for (let i = 0; i < count; i += 1) {
     seen.push(told((await cluster.settle(watch.next())).value));
@@ -40,7 +40,7 @@ async function takeAll(cluster: Cluster, watch: Watch<ClusterChange>, count: num
 }
 
 void test('a watch over everything starts with nodes, then entries, each in byte order', async () => {
-  const cluster = new Cluster();
+  const cluster = new DbCluster();
   const [a, b] = await cluster.spawnJoinedDbs(3);
   assert.ok(a && b);
   for (const name of ['n2', 'n1']) {
@@ -65,7 +65,7 @@ void test('a watch over everything starts with nodes, then entries, each in byte
 });
 
 test('an empty name of a network or table matches all, as in Docker', async () => {
-  const cluster = new Cluster();
+  const cluster = new DbCluster();
   const [a] = await cluster.spawnJoinedDbs(2);
   assert.ok(a);
   const write = async (network: string, table: string): Promise<void> => {
@@ -97,7 +97,7 @@ test('an empty name of a network or table matches all, as in Docker', async () =
 });
 
 void test('node joins, leaves and failures are reported with their addresses', async () => {
-  const cluster = new Cluster();
+  const cluster = new DbCluster();
   const [a] = await cluster.spawnJoinedDbs(2);
   assert.ok(a);
   const watch = a.db.watch();
@@ -169,7 +169,7 @@ test('node events precede the entry changes they cause, and report address chang
 });
 
 void test('filters exclude node events and select entries by whole name and prefix', async () => {
-  const cluster = new Cluster();
+  const cluster = new DbCluster();
   const [a, b] = await cluster.spawnJoinedDbs(2);
   assert.ok(a && b);
   for (const name of ['n', 'n2']) {
@@ -204,7 +204,7 @@ void test('filters exclude node events and select entries by whole name and pref
 });
 
 void test('a network handle watches its own tables', async () => {
-  const cluster = new Cluster();
+  const cluster = new DbCluster();
   const [a, b] = await cluster.spawnJoinedDbs(2);
   assert.ok(a && b);
   const [ours, theirs] = [

@@ -4,11 +4,11 @@ import { test } from 'node:test';
 
 import type { Network, Table } from '../../../../src/networkdb/index.ts';
 import { utf8 } from '../../../../src/networkdb/index.ts';
-import { Cluster } from '../../../../testkit/cluster.ts';
+import { DbCluster } from '../../../../testkit/cluster.ts';
 import { slow } from '../../../support/slow.ts';
 
 async function memberlistsOf(count: number) {
-  const cluster = new Cluster();
+  const cluster = new DbCluster();
   const nodes = await cluster.spawnJoinedDbs(count);
   const networks: Network[] = [];
   for (const { db } of nodes) networks.push(await cluster.settle(db.joinNetwork('prod')));

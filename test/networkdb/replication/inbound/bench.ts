@@ -10,7 +10,8 @@ import {
   wrapGossip,
 } from '../../../../src/codec/index.ts';
 import type { TablesOptions } from '../../../../src/networkdb/index.ts';
-import { DEFAULT_TABLES_OPTIONS, encodeCapabilities } from '../../../../src/networkdb/index.ts';
+import { encodeCapabilities } from '../../../../src/networkdb/index.ts';
+import { DEFAULT_TABLES_OPTIONS } from '../../../../testkit/default-options.ts';
 import type { FakeClusterOptions, FakeNode } from '../../../../testkit/peers/fake-membership.ts';
 import { encode, FakeCluster } from '../../../../testkit/peers/fake-membership.ts';
 

@@ -11,8 +11,8 @@ import {
   MAX_USER_STATE_BYTES,
   wrapGossip,
 } from '../../../../src/codec/index.ts';
-import { DEFAULT_TABLES_OPTIONS } from '../../../../src/networkdb/index.ts';
-import { Cluster } from '../../../../testkit/cluster.ts';
+import { DEFAULT_TABLES_OPTIONS } from '../../../../testkit/default-options.ts';
+import { DbCluster } from '../../../../testkit/cluster.ts';
 import { encode, FakeCluster } from '../../../../testkit/peers/fake-membership.ts';
 import type { FakeNode } from '../../../../testkit/peers/fake-membership.ts';
 import { slow } from '../../../support/slow.ts';
@@ -158,7 +158,7 @@ test('attachment checksums differ after a missed join or leave, and ignore faile
 });
 
 slow('periodic push/pulls carry no attachments while members agree', async () => {
-  const cluster = new Cluster();
+  const cluster = new DbCluster();
   const dbs = (await cluster.spawnJoinedDbs(3)).map(({ db }) => db);
   for (const db of dbs) await cluster.settle(db.joinNetwork('prod'));
   cluster.runFor(60_000);

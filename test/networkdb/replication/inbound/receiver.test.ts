@@ -16,7 +16,6 @@ import {
   WRITES_KIND,
 } from '../../../../src/codec/index.ts';
 import type { TablesOptions } from '../../../../src/networkdb/index.ts';
-import { DEFAULT_TABLES_OPTIONS } from '../../../../src/networkdb/index.ts';
 import { messageOf } from '../../../../src/networkdb/replica/write.ts';
 import { checksumFor } from '../../../../src/networkdb/replication/flush/reconcile.ts';
 import { digestOf } from '../../../../src/networkdb/replication/flush/have-want.ts';
@@ -24,6 +23,7 @@ import { WriteReceiver } from '../../../../src/networkdb/replication/inbound/rec
 import { withDeadline } from '../../../../src/networkdb/store/deadlines.ts';
 import type { StoredEntry } from '../../../../src/networkdb/store/entry.ts';
 import { NEVER, keyspaceOf } from '../../../../src/networkdb/store/keyspaces.ts';
+import { DEFAULT_TABLES_OPTIONS } from '../../../../testkit/default-options.ts';
 import { BareOutboxes } from '../spread/outboxes/bare-outboxes.ts';
 
 type Fields = Partial<KeptTableEvent>;

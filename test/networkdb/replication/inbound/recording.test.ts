@@ -7,7 +7,7 @@ import { asKeyspace } from '../../../../src/codec/index.ts';
 import type { Network, Table } from '../../../../src/networkdb/index.ts';
 import { utf8 } from '../../../../src/networkdb/index.ts';
 import type { ClusterNode } from '../../../../testkit/cluster.ts';
-import { Cluster } from '../../../../testkit/cluster.ts';
+import { DbCluster } from '../../../../testkit/cluster.ts';
 import { FakeCluster, encode, view } from '../../../../testkit/peers/fake-membership.ts';
 import { RawPeer } from '../../../../testkit/peers/raw-peer.ts';
 import { slow } from '../../../support/slow.ts';
@@ -21,7 +21,7 @@ interface Life {
   stop(): Promise<void>;
 }
 
-async function startAll(cluster: Cluster): Promise<Life> {
+async function startAll(cluster: DbCluster): Promise<Life> {
   const encryption = { keys: [new Uint8Array(32).fill(9)] };
   const nodes: ClusterNode[] = [];
   for (const nodeName of NAMES) {
@@ -43,7 +43,7 @@ async function startAll(cluster: Cluster): Promise<Life> {
 slow(
   'traffic replayed after a full cluster restart overwrites no live entry and leaves no trace',
   async () => {
-    const cluster = new Cluster();
+    const cluster = new DbCluster();
     const earlier = await startAll(cluster);
     const [, b] = earlier.tables as [Table<string>, Table<string>];
     for (let i = 0; i < 200; i += 1) b.set('busy', `x${i}`);

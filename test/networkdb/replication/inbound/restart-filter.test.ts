@@ -5,7 +5,7 @@ import { test } from 'node:test';
 import type { Table } from '../../../../src/index.ts';
 import { utf8 } from '../../../../src/index.ts';
 import type { ClusterNode } from '../../../../testkit/cluster.ts';
-import { Cluster } from '../../../../testkit/cluster.ts';
+import { DbCluster } from '../../../../testkit/cluster.ts';
 import { slow } from '../../../support/slow.ts';
 
 /** A reading member and the stale values it has seen. */
@@ -19,7 +19,7 @@ interface Reader {
 const hostOf = (life: number): string => `10.3.0.${life}`;
 
 /** Checks every millisecond that no reader sees a run older than one it already knows or has read. */
-function follow(cluster: Cluster, readers: readonly Reader[]): void {
+function follow(cluster: DbCluster, readers: readonly Reader[]): void {
   const look = (): void => {
     for (const reader of readers) {
       const life = Number(reader.table.get('api') ?? Infinity);
@@ -35,7 +35,7 @@ function follow(cluster: Cluster, readers: readonly Reader[]): void {
 
 /** Starts `api` on a new host and publishes its run number, before joining if `isEarly` is set. */
 async function live(
-  cluster: Cluster,
+  cluster: DbCluster,
   o: { life: number; seed: string; isEarly: boolean; wire: 'protobuf' | 'memberlist' },
 ): Promise<ClusterNode> {
   const { life, seed, isEarly, wire } = o;
@@ -80,7 +80,7 @@ const plays = {
 for (const [title, { count, aliveMs, isEarly, wire }] of Object.entries(plays)) {
   const declare = wire === 'memberlist' || count > 4 || isEarly ? slow : test;
   void declare(title, async () => {
-    const cluster = new Cluster({ lossRate: 0.1 });
+    const cluster = new DbCluster({ lossRate: 0.1 });
     const readers: Reader[] = [];
     for (const node of await cluster.spawnJoinedDbs(count, { wire })) {
       const table = (await cluster.settle(node.db.joinNetwork('prod'))).table('t', utf8());

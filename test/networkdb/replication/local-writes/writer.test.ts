@@ -2,10 +2,10 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
-import { DEFAULT_TABLES_OPTIONS } from '../../../../src/networkdb/index.ts';
 import { withDeadline } from '../../../../src/networkdb/store/deadlines.ts';
 import type { EntryLocation, StoredEntry } from '../../../../src/networkdb/store/entry.ts';
 import { keyspaceOf } from '../../../../src/networkdb/store/keyspaces.ts';
+import { DEFAULT_TABLES_OPTIONS } from '../../../../testkit/default-options.ts';
 import { BareRouter, LARGE, locationOf } from '../spread/bare-router.ts';
 
 const OWNED = locationOf('k');

@@ -4,12 +4,9 @@ import { test } from 'node:test';
 
 import { asKeyspace } from '../../../../src/codec/index.ts';
 import type { Converged } from '../../../../src/networkdb/index.ts';
-import {
-  DEFAULT_TABLES_OPTIONS,
-  encodeCapabilities,
-  utf8,
-} from '../../../../src/networkdb/index.ts';
-import { Cluster } from '../../../../testkit/cluster.ts';
+import { encodeCapabilities, utf8 } from '../../../../src/networkdb/index.ts';
+import { DEFAULT_TABLES_OPTIONS } from '../../../../testkit/default-options.ts';
+import { DbCluster } from '../../../../testkit/cluster.ts';
 import type { FakeNode } from '../../../../testkit/peers/fake-membership.ts';
 import { encode, FakeCluster, FIRST_FEATURES } from '../../../../testkit/peers/fake-membership.ts';
 import { slow } from '../../../support/slow.ts';
@@ -25,7 +22,7 @@ function listen({ engine }: FakeNode): Converged[] {
 slow(
   'converged comes once per change, and costs traffic only while it has a listener',
   async () => {
-    const cluster = new Cluster();
+    const cluster = new DbCluster();
     const dbs = (await cluster.spawnJoinedDbs(3)).map(({ db }) => db);
     for (const db of dbs) await cluster.settle(db.joinNetwork('prod'));
     const tables = dbs.map((db) => db.network('prod')?.table('t', utf8()));

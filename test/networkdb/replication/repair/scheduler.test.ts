@@ -10,7 +10,8 @@ import {
   GOSSIP_TYPE,
   wrapGossip,
 } from '../../../../src/codec/index.ts';
-import { DEFAULT_TABLES_OPTIONS, encodeCapabilities } from '../../../../src/networkdb/index.ts';
+import { encodeCapabilities } from '../../../../src/networkdb/index.ts';
+import { DEFAULT_TABLES_OPTIONS } from '../../../../testkit/default-options.ts';
 import type { FakeNode } from '../../../../testkit/peers/fake-membership.ts';
 import {
   encode,

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
-import { DEFAULT_TABLES_OPTIONS } from '../../../../src/networkdb/index.ts';
+import { DEFAULT_TABLES_OPTIONS } from '../../../../testkit/default-options.ts';
 import type { ScriptedNode } from './scripted-node.ts';
 import { names, nodeWith, only, peersOf, UNREACHABLE } from './scripted-node.ts';
 

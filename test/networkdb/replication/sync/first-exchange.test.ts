@@ -15,8 +15,8 @@ import {
   wrapGossip,
 } from '../../../../src/codec/index.ts';
 import type { TablesOptions } from '../../../../src/networkdb/index.ts';
-import { DEFAULT_TABLES_OPTIONS } from '../../../../src/networkdb/index.ts';
 import { randomBelow, SeededRandom, StateError } from '../../../../src/runtime/index.ts';
+import { DEFAULT_TABLES_OPTIONS } from '../../../../testkit/default-options.ts';
 import type { FakeNode } from '../../../../testkit/peers/fake-membership.ts';
 import { encode, FakeCluster, FIRST_FEATURES } from '../../../../testkit/peers/fake-membership.ts';
 import { quickOr, seedsUpTo, slow } from '../../../support/slow.ts';

@@ -2,13 +2,13 @@ import assert from 'node:assert/strict';
 
 import type { Table } from '../../../../../src/networkdb/index.ts';
 import { utf8 } from '../../../../../src/networkdb/index.ts';
-import { Cluster } from '../../../../../testkit/cluster.ts';
+import { DbCluster } from '../../../../../testkit/cluster.ts';
 import { slow } from '../../../../support/slow.ts';
 
 slow(
   'small and nearly packet-sized writes replicate promptly on paths that drop full packets',
   async () => {
-    const cluster = new Cluster({ maxPacketBytes: 1_252 });
+    const cluster = new DbCluster({ maxPacketBytes: 1_252 });
     const nodes = await cluster.spawnJoinedDbs(8);
     const tables: Table<string>[] = [];
     for (const { db } of nodes) {

@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
-import { DEFAULT_TABLES_OPTIONS } from '../../../../../src/networkdb/index.ts';
 import { keyspaceOf } from '../../../../../src/networkdb/store/keyspaces.ts';
+import { DEFAULT_TABLES_OPTIONS } from '../../../../../testkit/default-options.ts';
 import { BareGossip } from './bare-gossip.ts';
 
 for (const [list, pauseMs] of [

@@ -8,7 +8,7 @@ import {
   createBurst,
   entryCounts,
 } from '../../../../../testkit/burst.ts';
-import { Cluster } from '../../../../../testkit/cluster.ts';
+import { DbCluster } from '../../../../../testkit/cluster.ts';
 import { slow } from '../../../../support/slow.ts';
 
 /*
@@ -26,7 +26,7 @@ interface Outcome {
 
 /** Creates `creates` entries in a row on one member and measures their replication. */
 async function burst(members: number, creates: number): Promise<Outcome> {
-  const cluster = new Cluster({ seed: members });
+  const cluster = new DbCluster({ seed: members });
   const dbs: NetworkDB[] = [];
   for (let i = 1; i <= members; i += 1) {
     const { db, host } = await cluster.spawnDb({ nodeName: burstName(i) });

@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { queryObjects } from 'node:v8';
 
-import { DEFAULT_TABLES_OPTIONS } from '../../../../../src/networkdb/index.ts';
+import { DEFAULT_TABLES_OPTIONS } from '../../../../../testkit/default-options.ts';
 import { slow } from '../../../../support/slow.ts';
 import { BareOutboxes } from './bare-outboxes.ts';
 

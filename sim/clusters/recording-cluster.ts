@@ -40,7 +40,7 @@ export interface MemberNode {
 }
 
 /** Options of a cluster. */
-export interface MemberClusterOptions {
+export interface RecordingClusterOptions {
   /** The random seed. */
   readonly seed: number;
   /** Options of every member. */
@@ -51,17 +51,17 @@ export interface MemberClusterOptions {
 }
 
 /** A simulated network and the members on it. */
-export class MemberCluster {
+export class RecordingCluster {
   readonly clock: VirtualClock = new VirtualClock();
   readonly network: MemoryNetwork;
   readonly nodes: MemberNode[] = [];
   /** The events of all members, in time order. */
   readonly events: ClusterEvent[] = [];
-  readonly #options: MemberClusterOptions;
+  readonly #options: RecordingClusterOptions;
   readonly #placeOf = new Map<string, number>();
   #lives = 0;
 
-  constructor(options: MemberClusterOptions) {
+  constructor(options: RecordingClusterOptions) {
     this.#options = options;
     this.network = new MemoryNetwork({
       clock: this.clock,
