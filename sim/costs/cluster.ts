@@ -125,5 +125,7 @@ export interface Series {
   readonly sizes: readonly [number, number];
   readonly config?: NetworkDBOptions;
   setUp(cluster: MeteredCluster, size: number): Promise<void>;
-  readonly events: Readonly<Record<string, (cluster: MeteredCluster, size: number) => Promise<Cost>>>;
+  readonly events: Readonly<
+    Record<string, (cluster: MeteredCluster, size: number) => Promise<Cost>>
+  >;
 }

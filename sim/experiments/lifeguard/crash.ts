@@ -28,7 +28,10 @@ export async function playCrash(
   onProgress: OnProgress = ignoreProgress,
 ): Promise<CrashOutcome> {
   const { nodes, crashes, seed } = input;
-  const cluster = new RecordingCluster({ seed, config: configurationOf(input.configuration).options });
+  const cluster = new RecordingCluster({
+    seed,
+    config: configurationOf(input.configuration).options,
+  });
   await cluster.startJoined(nodes, stage(onProgress, 0, FORMED_SHARE));
   const telling = stage(onProgress, FORMED_SHARE, 1);
   const random = new SeededRandom(seed * 3 + 1);

@@ -32,7 +32,7 @@ slow('memory grows with the bytes received, not with the declared length', () =>
   for (let arrived = piece.length; arrived < 20_000_000; arrived += piece.length) {
     growing.take(piece);
     const allocated = growing.bytes.buffer.byteLength;
-assert.ok(allocated <= Math.max(65_536, 4 * arrived), `${allocated}`);
+    assert.ok(allocated <= Math.max(65_536, 4 * arrived), `${allocated}`);
   }
 });
 

@@ -29,7 +29,10 @@ export function fact(key: string): EntryPlace {
 }
 
 /** Starts a sealed cluster on the wire that the mode names; each member publishes its name. */
-export async function startCluster(context: ScenarioContext, count: number): Promise<MachineCluster> {
+export async function startCluster(
+  context: ScenarioContext,
+  count: number,
+): Promise<MachineCluster> {
   const wire = context.mode === 'memberlist' ? 'memberlist' : 'protobuf';
   const machines = createMachines(context, count);
   const keys = [Buffer.from(RING_KEY).toString('hex')];

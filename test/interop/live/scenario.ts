@@ -32,7 +32,11 @@ export function otherKind(kind: Kind): Kind {
 }
 
 /** Adds members of alternating kinds, starting with `acting`, and waits until all agree. */
-export async function grow(cluster: InteropCluster, acting: Kind, size: number): Promise<MemberNode[]> {
+export async function grow(
+  cluster: InteropCluster,
+  acting: Kind,
+  size: number,
+): Promise<MemberNode[]> {
   for (let at = 0; at < size; at += 1) {
     await cluster.add(at % 2 === 0 ? acting : otherKind(acting));
   }

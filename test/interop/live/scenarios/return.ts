@@ -24,7 +24,11 @@ const UNTIL_FORGOTTEN_MS = 45_000;
 type Place = 'there' | 'elsewhere';
 
 /** Restarts a killed member under the same name and joins it to the cluster. */
-async function startAnew(cluster: InteropCluster, dead: MemberNode, place: Place): Promise<MemberNode> {
+async function startAnew(
+  cluster: InteropCluster,
+  dead: MemberNode,
+  place: Place,
+): Promise<MemberNode> {
   const port = place === 'there' ? dead.port : 0;
   const again = await cluster.start(dead.kind, { name: dead.name, port });
   await cluster.admit(again);

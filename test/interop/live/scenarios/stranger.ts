@@ -143,7 +143,11 @@ async function refusedJoin(
   throw new Error(`${tries}: the join succeeded`);
 }
 
-async function isRefused(stranger: Stranger, cluster: InteropCluster, acting: Kind): Promise<undefined> {
+async function isRefused(
+  stranger: Stranger,
+  cluster: InteropCluster,
+  acting: Kind,
+): Promise<undefined> {
   const members = await grow(cluster, 'ours', 3);
   const odd = await cluster.start(acting, stranger.options(cluster.mode));
   for (const member of members) {
@@ -169,7 +173,11 @@ async function isReported(
 }
 
 /** Waits until our node's counter is above zero. A timeout comes late on a busy machine, because stalls do not count. */
-async function isCounted(cluster: InteropCluster, node: MemberNode, counter: string): Promise<void> {
+async function isCounted(
+  cluster: InteropCluster,
+  node: MemberNode,
+  counter: string,
+): Promise<void> {
   const until = performance.now() + 9 * cluster.budgetMs;
   while (performance.now() < until) {
     const { counters } = await cluster.ask(node, { do: 'stats' });
