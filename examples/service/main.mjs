@@ -5,6 +5,7 @@ import { createServer } from 'node:http';
 import { joinCluster, utf8 } from 'networkdb';
 import { cronCoordinator } from 'networkdb/cron';
 import { diagnostics } from 'networkdb/diagnostics';
+import { registry } from 'networkdb/registry';
 import cron from 'node-cron';
 
 const MAX_VALUE_BYTES = 64 * 1024;
@@ -22,13 +23,16 @@ const { db, network } = await joinCluster('shop', {
   limits: { maxBytes: 8_000_000 }, // every replica holds all settings in memory
 });
 const settings = network.table('settings', utf8(), { lifetime: 'network' });
+const instances = registry(network, 'shop', utf8()); // the URLs of the replicas that take requests
 
 // /ready for probes, /metrics for Prometheus, and the operators' page. They also say why a replica is still joining.
 const ops = createServer(diagnostics(db)).listen(OPS_PORT);
 
 // PUT /NAME stores a setting, and GET /NAME reads it. A real service checks who asks.
 async function answer(request) {
-  const [name] = request.url.split('?');
+  const [name, query] = request.url.split('?');
+  if (request.method === 'GET' && name === '/-/instances')
+    return [200, instances.list().join('\n')];
   if (!/^\/[\w.-]{1,200}$/.test(name)) return [400, 'a name has 1 to 200 of a-z A-Z 0-9 _ . -'];
   if (request.method === 'PUT') {
     const body = await readBody(request);
@@ -37,8 +41,24 @@ async function answer(request) {
     settings.set(name, body.toString());
     await confirm(); // after a 503, the setting may or may not take effect
   }
+  if (query === 'remote') return askInstance(name);
   const value = settings.get(name);
   return value === undefined ? [404, 'no such setting'] : [200, value];
+}
+
+// GET /NAME?remote asks an instance from the registry, as another service would. To outlast a crash, add a retry.
+async function askInstance(name) {
+  const url = await instances.waitForInstance({ timeoutMs: 2_000 });
+  const response = await fetch(url + name, { signal: AbortSignal.timeout(5_000) });
+  return [response.status, await response.bytes()];
+}
+
+// This replica is listed while its server answers the check. db.stop() withdraws it before the server closes.
+function register(port) {
+  const { host } = db.localMember; // the address of the pod or container
+  const url = `http://${host.includes(':') ? `[${host}]` : host}:${port}`;
+  const check = ({ signal }) => fetch(`${url}/-/instances`, { signal });
+  instances.register(url, { check, timeoutMs: 5_000 });
 }
 
 // All replicas in reach must have the write, since the next request may go to any. They must also be a majority,
@@ -88,6 +108,8 @@ let task;
 try {
   await network.ready({ signal }); // until this replica has the tables
   app.listen(PORT);
+  await once(app, 'listening');
+  register(app.address().port);
   task = cron.schedule('*/5 * * * * *', report, { name: 'report', distributed: true });
   if (!signal.aborted) await once(signal, 'abort');
 } catch (error) {

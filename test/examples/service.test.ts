@@ -6,7 +6,7 @@ import { simulate } from '../../src/simulator/index.ts';
 import { slow } from '../support/slow.ts';
 import { ESTIMATE_MS, Service } from './simulated-service.ts';
 
-/* What examples/service confirms, and what it refuses. */
+/* What examples/service confirms, what it refuses, and whom it calls. */
 
 const MINUTE_MS = 60_000;
 
@@ -84,6 +84,39 @@ slow('the service confirms writes through a rollout, and scaled to 8 and to 1', 
       await service.scaleTo(count);
       await assertConfirmed(service, `scaled to ${count}`);
     }
+  });
+});
+
+async function assertAllListAll({ replicas }: Service): Promise<void> {
+  const urls = replicas.map(({ url }) => url).join('\n');
+  for (const replica of replicas) assert.equal((await replica.get('/-/instances')).body, urls);
+}
+
+slow('calls through the registry reach every replica, and none fails while scaling', async () => {
+  await withService(3, async (service, world) => {
+    await assertConfirmed(service, 'on');
+    const answers = new Set<string>();
+    const changes = { areOver: false };
+    const call = async (): Promise<void> => {
+      while (!changes.areOver) {
+        const round = service.serving.map((replica) => replica.get('/mode?remote'));
+        for (const { body } of await Promise.all(round)) answers.add(body);
+      }
+    };
+    const calls = call();
+    for (const count of [6, 3, 1, 3]) {
+      await service.scaleTo(count);
+      await world.sleep(1_000);
+      await assertAllListAll(service);
+    }
+    changes.areOver = true;
+    await calls;
+    assert.deepEqual([...answers], ['on']);
+    assert.equal([...service.fetched].filter((url) => url.endsWith('/mode')).length, 8);
+
+    service.killOldest();
+    await world.sleep(5_000);
+    await assertAllListAll(service);
   });
 });
 

@@ -4,6 +4,7 @@ import { readFileSync } from 'node:fs';
 import { runInThisContext } from 'node:vm';
 
 import * as cron from '../../src/add-ons/cron/index.ts';
+import * as registry from '../../src/add-ons/registry/index.ts';
 import * as diagnostics from '../../src/tools/diagnostics/index.ts';
 import type { JoinClusterOptions } from '../../src/index.ts';
 import { joinCluster, utf8 } from '../../src/index.ts';
@@ -12,7 +13,7 @@ import type { SimProcess, World } from '../../src/simulator/index.ts';
 /*
  * Runs examples/service/main.mjs in the simulator, where replicas can be cut off for minutes. The example must stay one
  * file that readers can copy, so it has no hooks for tests. Instead, its text becomes a function, which receives
- * stand-ins for the process, the HTTP server and node-cron. `npm run test:kubernetes` runs it with the real ones.
+ * stand-ins for the process, the HTTP server, `fetch` and node-cron. `npm run test:kubernetes` runs it with the real ones.
  */
 
 const filename = 'examples/service/main.mjs';
@@ -20,7 +21,7 @@ const body = readFileSync(filename, 'utf8').replace(
   /^import (.+) from ('.+');/gm,
   'const $1 = modules[$2];',
 );
-const main = runInThisContext(`async ({ modules, process, setTimeout }) => {${body}\n}`, {
+const main = runInThisContext(`async ({ modules, process, setTimeout, fetch }) => {${body}\n}`, {
   filename,
 }) as (surroundings: object) => Promise<void>;
 
@@ -28,9 +29,12 @@ const main = runInThisContext(`async ({ modules, process, setTimeout }) => {${bo
 export const ESTIMATE_MS = 90_000;
 const SEED = 'shop-members';
 const PORT = 3000;
+/** Longer than a packet, so that a request can arrive after its instance has been withdrawn. */
+const REQUEST_TRAVELS_MS = 50;
 const CHUNK_BYTES = 16 * 1024;
 
 type Env = Readonly<Record<string, string>>;
+type Fetch = (url: string) => Promise<object>;
 type Handler = (request: object, response: object) => unknown;
 
 export interface Answer {
@@ -47,7 +51,7 @@ export class Replica {
   readonly #listening = new Map<number, Handler>();
   hasEnded = false;
 
-  constructor(world: World, name: string, host: string, env: Env) {
+  constructor(world: World, name: string, host: string, env: Env, fetch: Fetch) {
     this.host = host;
     const run = async ({ runtime }: SimProcess): Promise<void> => {
       const deployed = {
@@ -71,14 +75,20 @@ export class Replica {
           networkdb: { joinCluster: join, utf8 },
           'networkdb/cron': cron,
           'networkdb/diagnostics': diagnostics,
+          'networkdb/registry': registry,
           'node-cron': { setRunCoordinator: () => undefined, schedule: () => undefined },
         },
         process: Object.assign(this.#signals, { env: { ...env, POD_NAME: name, PORT } }),
         setTimeout: () => ({ unref: () => undefined }),
+        fetch,
       });
       this.hasEnded = true;
     };
     this.process = world.start(name, run, { host });
+  }
+
+  get url(): string {
+    return `http://${this.host}:${PORT}`;
   }
 
   get isServing(): boolean {
@@ -106,7 +116,7 @@ export class Replica {
       this.#listening.get(PORT)!(Object.assign(chunks, { method, url }), {
         setHeader: (name: string, value: string) => (headers[name] = value),
         writeHead: (status: number) => ({
-          end: (text = '') => resolve({ status, headers, body: text }),
+          end: (text: string | Buffer = '') => resolve({ status, headers, body: text.toString() }),
         }),
       });
     });
@@ -120,8 +130,10 @@ export class Replica {
         port = wanted;
         this.#listening.set(port, handler);
         server.listening = true;
+        queueMicrotask(() => server.emit('listening'));
         return server;
       },
+      address: () => ({ port }),
       close: () => {
         this.#listening.delete(port);
         server.listening = false;
@@ -138,6 +150,10 @@ export class Replica {
 export class Service {
   /** Oldest first. */
   readonly replicas: Replica[] = [];
+  /** The URLs that replicas have fetched. */
+  readonly fetched = new Set<string>();
+  /** By origin. */
+  readonly #reachable = new Map<string, Replica>();
   readonly #world: World;
   readonly #env: Env;
   #started = 0;
@@ -147,13 +163,21 @@ export class Service {
     this.#env = env;
   }
 
+  /** The replicas that answer requests, among them those that have begun to stop. */
+  get serving(): Replica[] {
+    return [...this.#reachable.values()].filter(({ isServing }) => isServing);
+  }
+
   /** Starts all missing replicas at once, or sends SIGTERM to all surplus ones, which are the oldest. */
   async scaleTo(count: number): Promise<void> {
     const surplus = this.replicas.splice(0, Math.max(0, this.replicas.length - count));
     for (const replica of surplus) replica.terminate();
     while (this.replicas.length < count) {
       const number = (this.#started += 1);
-      this.replicas.push(new Replica(this.#world, `shop-${number}`, `10.1.0.${number}`, this.#env));
+      const [name, host] = [`shop-${number}`, `10.1.0.${number}`];
+      const replica = new Replica(this.#world, name, host, this.#env, (url) => this.#fetch(url));
+      this.replicas.push(replica);
+      this.#reachable.set(replica.url, replica);
     }
     this.#publish();
     await this.#world.until(
@@ -164,8 +188,20 @@ export class Service {
   }
 
   killOldest(): void {
-    this.replicas.shift()!.process.crash();
+    const oldest = this.replicas.shift()!;
+    oldest.process.crash();
+    this.#reachable.delete(oldest.url);
     this.#publish();
+  }
+
+  async #fetch(url: string): Promise<object> {
+    this.fetched.add(url);
+    await this.#world.sleep(REQUEST_TRAVELS_MS);
+    const { origin, pathname } = new URL(url);
+    const replica = this.#reachable.get(origin);
+    if (replica?.isServing !== true) throw new Error(`${origin} refuses the connection`);
+    const { status, body } = await replica.get(pathname);
+    return { status, ok: status < 300, bytes: () => Buffer.from(body) };
   }
 
   #publish(): void {

@@ -1,12 +1,13 @@
 import assert from 'node:assert/strict';
 import { randomBytes } from 'node:crypto';
 import { setTimeout as delay } from 'node:timers/promises';
+import { isDeepStrictEqual } from 'node:util';
 
 import { until } from '../../interop/system/until.ts';
 import { LIMIT_MS, run } from '../sandbox/programs.ts';
 import type { Stage } from '../stage.ts';
 import type { Upstreams } from './customers.ts';
-import { Customers } from './customers.ts';
+import { Customers, instancesAt } from './customers.ts';
 import type { Logs } from './logs.ts';
 
 /** Where the service runs. */
@@ -19,7 +20,7 @@ export interface Platform {
 
 /**
  * What a change may cost, beside which no setting is ever lost:
- * - `orderly`: nothing.
+ * - `orderly`: nothing, not even a call through the registry.
  * - `outage`: requests and runs of the task, since no replica runs for a while.
  * - `crash`: requests, and missed or repeated runs of the task. And the others need a moment to notice.
  */
@@ -35,7 +36,7 @@ export function changesOn(platform: Platform, { step, isShort }: Stage): Change 
     const startedAt = Date.now();
     let remark = '';
     let replicas: Awaited<ReturnType<Platform['replicas']>> = [];
-    const { count, failures } = await customers.during(async () => {
+    const { count, calls, failures } = await customers.during(async () => {
       await act();
       // The runs that an outage or a crash has cost must not be counted against the next change.
       const runsFrom = kind === 'orderly' ? startedAt : Date.now();
@@ -46,6 +47,7 @@ export function changesOn(platform: Platform, { step, isShort }: Stage): Change 
         isShort,
         mayTakeTime: kind === 'crash',
       });
+      await untilAllListAll(replicas.map(({ address }) => address));
       await until(
         'a run of the task',
         () => logs.runsSince(runsFrom).length > 0,
@@ -56,11 +58,12 @@ export function changesOn(platform: Platform, { step, isShort }: Stage): Change 
     });
     await customers.assertNothingLost(replicas.map(({ address }) => address));
     if (kind === 'orderly') assert.deepEqual(failures, [], `of ${count} requests, some failed`);
+    assert.ok(calls > 0, 'no request was answered through the registry');
     if (kind !== 'crash')
       assert.deepEqual(logs.repeatedRunsSince(startedAt), [], 'the task ran twice');
     const missed = logs.missedRunsSince(startedAt);
     if (kind === 'orderly') assert.deepEqual(missed, [], 'nobody ran the task');
-    return `${failures.length} of ${count} requests failed, ${missed.length} runs missed${remark && `; ${remark}`}`;
+    return `${failures.length} of ${count} requests failed, ${calls} went through the registry, ${missed.length} runs missed${remark && `; ${remark}`}`;
   };
   return (name, kind, act) =>
     step(name, () =>
@@ -69,6 +72,21 @@ export function changesOn(platform: Platform, { step, isShort }: Stage): Change 
         throw error;
       }),
     );
+}
+
+/** The cluster is already whole, so this only covers a first health check, or a stall of the test machine. */
+const LISTED_MS = 10_000;
+
+/** Waits until each replica's registry lists exactly these replicas. */
+async function untilAllListAll(addresses: readonly string[]): Promise<void> {
+  const running = addresses.map((address) => `http://${address}`).sort();
+  let lists: string[][] = [];
+  const areRight = async (): Promise<boolean> => {
+    lists = await Promise.all(addresses.map(instancesAt));
+    return lists.every((list) => isDeepStrictEqual(list, running));
+  };
+  const describe = () => ({ running, lists });
+  await until('every list to equal the running replicas', areRight, LISTED_MS, describe, 250);
 }
 
 /**

@@ -11,6 +11,8 @@ const REQUEST_MS = 10_000;
 const CONNECT_MS = 2_000;
 /** One request in this many stores a new setting. The others read the latest. */
 const WRITE_EVERY = 10;
+/** For one request in this many, if it reads, the replica calls an instance that it picks from the registry. It does not retry. */
+const CALL_EVERY = 3;
 const MAX_REQUESTS = 20_000;
 /**
  * Customers take these ports in turn, which lie below those that Linux hands out. Linux remembers an unanswered
@@ -19,19 +21,29 @@ const MAX_REQUESTS = 20_000;
  */
 const PORTS = { first: 12_000, count: 18_000 };
 
+interface Served {
+  readonly count: number;
+  /** How many of the requests were answered through the registry. */
+  readonly calls: number;
+  /** Why requests failed. */
+  readonly failures: readonly string[];
+}
+
 /** Steady requests to the service. They remember every setting that it has confirmed. */
 export class Customers {
   readonly #upstreams: Upstreams;
   readonly #confirmed: string[] = [];
   #sent = 0;
+  #calls = 0;
   #connections = 0;
 
   constructor(upstreams: Upstreams) {
     this.#upstreams = upstreams;
   }
 
-  /** Sends requests while `act` runs. @returns their number, and why any failed */
-  async during(act: () => Promise<unknown>): Promise<{ count: number; failures: string[] }> {
+  /** Sends requests while `act` runs. */
+  async during(act: () => Promise<unknown>): Promise<Served> {
+    const callsBefore = this.#calls;
     const requests: Promise<string | null>[] = [];
     const timer = setInterval(() => {
       if (requests.length < MAX_REQUESTS) requests.push(this.#visit().then(() => null, describe));
@@ -43,7 +55,7 @@ export class Customers {
       clearInterval(timer);
     }
     const failures = (await Promise.all(requests)).filter((failure) => failure !== null);
-    return { count: requests.length, failures };
+    return { count: requests.length, calls: this.#calls - callsBefore, failures };
   }
 
   /** Asserts that each of these replicas has every confirmed setting. */
@@ -62,22 +74,32 @@ export class Customers {
     const latest = this.#confirmed.at(-1);
     const isWrite = latest === undefined || number % WRITE_EVERY === 0;
     const [method, path] = isWrite ? ['PUT', `/setting-${number}`] : ['GET', latest];
+    const isCall = !isWrite && number % CALL_EVERY === 0;
+    const target = isCall ? `${path}?remote` : path;
     const all = this.#upstreams();
     for (const offset of all.keys()) {
       const isLast = offset === all.length - 1;
       this.#connections += 1;
-      const sent = send(all[(number + offset) % all.length]!, method, path, {
+      const sent = send(all[(number + offset) % all.length]!, method, target, {
         connectMs: isLast ? REQUEST_MS : CONNECT_MS,
         localPort: PORTS.first + (this.#connections % PORTS.count),
       });
       const answer = await (isLast ? sent : sent.catch(() => null));
       if (answer === null) continue;
-      if (answer !== `200 ${path}`) throw new Error(`${method} ${path}: ${answer}`);
+      if (answer !== `200 ${path}`) throw new Error(`${method} ${target}: ${answer}`);
       if (isWrite) this.#confirmed.push(path);
+      if (isCall) this.#calls += 1;
       return;
     }
     throw new Error('no replica runs');
   }
+}
+
+/** The URLs in a replica's list of instances, sorted. */
+export async function instancesAt(replica: string): Promise<string[]> {
+  const answer = await send(replica, 'GET', '/-/instances');
+  assert.match(answer, /^200 /);
+  return answer.slice('200 '.length).split('\n').sort();
 }
 
 function describe(error: unknown): string {
