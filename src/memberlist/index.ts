@@ -16,7 +16,10 @@ export { listed, meaningOf, messageOf, resourceFields, Warner } from './warner.t
 export type { LocalService } from './delegates/local-service.ts';
 export type { ListOrigin, Seeds, Seeker } from './join/seed-source.ts';
 export { originOf, withOrigin } from './join/seed-source.ts';
+export type * from './delegates/identity.ts';
+export type * from './delegates/pings.ts';
 export type * from './delegates/readiness-evidence.ts';
+export type * from './delegates/suspicions.ts';
 export { seedMistake } from './join/seed-mistakes.ts';
 export {
   hasPort,

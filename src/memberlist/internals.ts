@@ -1,7 +1,10 @@
 import { equalBytes } from '../codec/index.ts';
 import type { Address, GossipError, StateError, WaitOptions } from '../runtime/index.ts';
 import type { MemberComponents } from './components.ts';
+import type { Identity } from './delegates/identity.ts';
+import type { Pings } from './delegates/pings.ts';
 import type { ReadinessEvidence } from './delegates/readiness-evidence.ts';
+import type { Suspicions } from './delegates/suspicions.ts';
 import type { LocalUpdate } from './gossip/until-gossiped.ts';
 import { untilGossiped } from './gossip/until-gossiped.ts';
 import { awaitedLocalProcess, bootstrapBlockers } from './join/bootstrap-blockers.ts';
@@ -24,7 +27,10 @@ export class MemberInternals {
   /** Asks members about themselves. */
   readonly queries: MemberQueries;
   /** The evidence from which the layer above decides whether this node is ready. */
-  readonly readinessEvidence: ReadinessEvidence;
+  readonly readiness: ReadinessEvidence;
+  readonly identity: Identity;
+  readonly pings: Pings;
+  readonly suspicions: Suspicions;
   readonly #parts: MemberComponents;
   readonly #openState: OpenState;
 
@@ -34,7 +40,7 @@ export class MemberInternals {
     this.sender = parts.sender;
     this.longLived = parts.longLived;
     this.queries = QueryClient.of(parts);
-    this.readinessEvidence = {
+    this.readiness = {
       bootstrapBlockers: (joining) => bootstrapBlockers(parts, joining),
       addServiceName: (name) => parts.localProcesses.addName(name),
       enterNetwork: (network) => parts.networkMarkers.enter(network),
@@ -44,9 +50,13 @@ export class MemberInternals {
       isOnlySeed: () => parts.seeds.listsOnlyUs(),
       searchedMs: () => parts.seeds.searchedMs,
       askSeedsAgain: () => parts.rejoin.askAgain(),
-      ownAddress: () => parts.local.address,
+    };
+    this.identity = {
+      address: () => parts.local.address,
       nameHolder: () => parts.nameConflicts.holder,
       afterNameCheck: (done) => parts.nameConflicts.afterCheck(done),
+    };
+    this.pings = {
       roundTrip: (member, timeoutMs, done) => {
         const record = parts.table.get(member);
         if (record === undefined) done(false);
@@ -55,14 +65,6 @@ export class MemberInternals {
       roundTripMsTo: (member) => {
         const measuredMs = parts.roundTrips.msTo(parts.table.get(member)?.address.host ?? '');
         return Math.min(measuredMs ?? parts.prober.roundTripMs, parts.config.probe.timeoutMs);
-      },
-      pushPull: (member, done) => parts.pushPull.runNow(member, done),
-      silentMembers: () => parts.quorumProbe.silentMembers(),
-      overdue: (member) => void parts.prober.probeQuietly(member),
-      suspicionOf: (member) => parts.early.reasonFor(member),
-      watchSuspicions: (listener) => {
-        parts.table.watch(({ name }) => listener(name));
-        parts.early.onChange = listener;
       },
       answers: (peer, { timeoutMs, byStream }, done) => {
         const end = (hasAnswered: boolean): void => {
@@ -77,6 +79,15 @@ export class MemberInternals {
             if (outcome === 'answered') end(true);
           }),
         );
+      },
+      overdue: (member) => void parts.prober.probeQuietly(member),
+    };
+    this.suspicions = {
+      silentMembers: () => parts.quorumProbe.silentMembers(),
+      reasonFor: (member) => parts.early.reasonFor(member),
+      watch: (listener) => {
+        parts.table.watch(({ name }) => listener(name));
+        parts.early.onChange = listener;
       },
       accusedSince: (member) => {
         const record = parts.table.get(member);
@@ -107,6 +118,11 @@ export class MemberInternals {
   /** Records where the list of seeds comes from (`join/seed-source.ts`). */
   setSeedOrigin(origin: ListOrigin): void {
     this.#parts.seeds.setOrigin(origin);
+  }
+
+  /** Runs a push/pull with a member now. `done` is told whether the member's state has been merged. */
+  pushPull(member: string, done: (hasSucceeded: boolean) => void): void {
+    this.#parts.pushPull.runNow(member, done);
   }
 
   /** Ends the retries of a failed join. */

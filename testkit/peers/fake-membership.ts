@@ -1,5 +1,13 @@
 import { asKeyspace } from '../../src/codec/index.ts';
-import type { MemberSender, LongLivedDialler, WarningCode } from '../../src/memberlist/index.ts';
+import type {
+  Identity,
+  MemberSender,
+  LongLivedDialler,
+  Pings,
+  ReadinessEvidence,
+  Suspicions,
+  WarningCode,
+} from '../../src/memberlist/index.ts';
 import type {
   ClusterNode,
   EntryLocation,
@@ -13,6 +21,7 @@ import { encodeCapabilities, TableEngine } from '../../src/networkdb/index.ts';
 import { FEATURE, LOCAL_FEATURES } from '../../src/networkdb/older/capabilities.ts';
 import { keyspacesOf } from '../../src/networkdb/store/keyspaces.ts';
 import { readEntry, TableSnapshot } from '../../src/networkdb/tables/table-snapshot.ts';
+import { LONE_MEMBER } from '../../src/networkdb/replica/peers/lone-member.ts';
 import { readBytes } from '../../src/networkdb/replica/watch/change.ts';
 import type { Watch } from '../../src/networkdb/replica/watch/watch.ts';
 import type { Address, Clock, LogFields } from '../../src/runtime/index.ts';
@@ -67,6 +76,10 @@ export class FakeNode implements Membership {
     packetRoomBytes: PACKET_ROOM_BYTES,
     sendToMembers: (names, message) => this.sendPackets(names, message),
   };
+  readonly identity: Identity = { ...LONE_MEMBER.identity, address: () => this.address };
+  readonly pings: Pings = LONE_MEMBER.pings;
+  readonly readiness: ReadinessEvidence = LONE_MEMBER.readiness;
+  readonly suspicions: Suspicions = LONE_MEMBER.suspicions;
   readonly sent = { packets: 0, streams: 0, largestPacket: 0 };
   /** Names that this node believes alive. */
   readonly known = new Set<string>();
@@ -189,6 +202,10 @@ export class FakeNode implements Membership {
     return this.#cluster.dial(this, node, greeting, dialler);
   }
 
+  pushPull(_member: string, done: (hasSucceeded: boolean) => void): void {
+    done(false);
+  }
+
   nudge(): void {
     if (this.#isNudged) return;
     this.#isNudged = true;
@@ -297,6 +314,26 @@ export class FakeCluster {
     for (const node of nodes) node.engine.joinNetwork(network);
     this.clock.runFor(2_000);
     return nodes;
+  }
+
+  /**
+   * Like `clock.runUntil()`, but lets promises settle between the clock's calls. A test that waits for the end of a join
+   * needs that, because the join's last step is a promise.
+   */
+  async until(condition: () => boolean, maxMs: number): Promise<boolean> {
+    const end = this.clock.now() + maxMs;
+    for (;;) {
+      await new Promise((resolve) => process.nextTick(resolve));
+      if (condition()) return true;
+      if ((this.clock.nextTime() ?? Infinity) > end) break;
+      this.clock.runNext();
+    }
+    return this.clock.runUntil(condition, end - this.clock.now());
+  }
+
+  /** Like `clock.runFor()`, but lets promises settle: see {@link FakeCluster.until}. */
+  async sleep(durationMs: number): Promise<void> {
+    await this.until(() => false, durationMs);
   }
 
   introduce(a: FakeNode, b: FakeNode): void {

@@ -1,8 +1,9 @@
 import type { Address } from '../../runtime/index.ts';
 
 /*
- * What the membership layer knows about this node's seeds, its name and its silent peers. The layer above decides from
- * it whether the node is ready to act for the cluster. None of it is gathered without a `ReadinessDelegate`.
+ * What the membership layer knows about this node's seeds and the other processes on its host. The layer above
+ * decides from it whether the node is ready to act for the cluster. None of it is gathered without a
+ * `ReadinessDelegate`.
  */
 
 /**
@@ -64,14 +65,6 @@ export interface Joining {
   readonly failedAt?: readonly Address[];
 }
 
-/**
- * Why a member is suspected. `silent`: it missed a probe, although its host accepted the connection. `unreachable`: it
- * missed a probe, and its host accepted no connection. `refused`: its link (the long-lived stream between it and this
- * node) broke, and a new connection was refused. `closed`: its link broke, and a new connection was accepted and then
- * closed.
- */
-export type SuspicionReason = 'silent' | 'unreachable' | 'refused' | 'closed';
-
 /** What the layer above can ask. */
 export interface ReadinessEvidence {
   /**
@@ -100,65 +93,17 @@ export interface ReadinessEvidence {
   searchedMs(): number;
   /** Looks the seeds up again, and contacts those that have not answered. */
   askSeedsAgain(): void;
-  /** The address that this node advertises now. */
-  ownAddress(): Address;
-  /** The other process that the cluster lists under this node's name, or null. */
-  nameHolder(): Address | null;
-  /**
-   * Calls back once it is known whether the process that `nameHolder()` returns still runs. If there is no such
-   * process, it calls back at once.
-   */
-  afterNameCheck(done: () => void): void;
-  /** Pings a member. `done` is called when it has answered or the time is up. */
-  roundTrip(member: string, timeoutMs: number, done: (isAnswered: boolean) => void): void;
-  /**
-   * The estimated round trip to a member, in milliseconds. It is capped at `probe.timeoutMs`, so that timeouts which
-   * are derived from it stay bounded.
-   */
-  roundTripMsTo(member: string): number;
-  /** Runs a push/pull with a member now. `done` is told whether the member's state has been merged. */
-  pushPull(member: string, done: (hasSucceeded: boolean) => void): void;
-  /**
-   * The members that missed the latest quorum probe, in which this node pings all members to count those that it can
-   * reach (`quorum-probe.ts`). Once this method has been called, every suspicion starts a quorum probe.
-   */
-  silentMembers(): ReadonlySet<string>;
-  /** Probes a member out of turn, because it is late in acknowledging writes. */
-  overdue(member: string): void;
-  /** Why this node suspects a member, even if it has not gossiped that. Null if it does not. */
-  suspicionOf(member: string): SuspicionReason | null;
-  /** Calls a function, in the middle of an update, whenever a member's state or `suspicionOf` may have changed. @internal */
-  watchSuspicions(listener: (member: string) => void): void;
-  /**
-   * Finds out whether a process answers two pings, even if it has been declared failed. This node's stalls do not count.
-   *
-   * @param byStream - whether to ping over a stream too, for a path without UDP
-   * @internal
-   */
-  answers(
-    peer: { readonly name: string; readonly address: Address },
-    options: { readonly timeoutMs: number; readonly byStream: boolean },
-    done: (hasAnswered: boolean) => void,
-  ): void;
-  /** The clock time since which the member table lists a member as suspect, or Infinity if it does not. */
-  accusedSince(member: string): number;
-  /** Whether the given member, or any member if none is given, has not answered since its link broke. */
-  hasBrokenLink(member?: string): boolean;
-  /** The clock time at which this node last learnt that another member may have suspected it; -Infinity if never. */
-  suspectedAt(): number;
-  /** The probe interval, or Infinity without probes. */
-  suspectAfterMs(): number;
 }
 
 /** What the layer above is told. */
 export interface ReadinessDelegate {
   /** `bootstrapBlockers()` may have changed. */
   onSeeds(): void;
-  /** `nameHolder()` has changed. */
+  /** `Identity.nameHolder()` has changed. */
   onNameHolder(): void;
   /** The cluster still lists an earlier process with this node's name and address as a member. */
   onPredecessor(): void;
-  /** `silentMembers()` has changed. @param heard - the member that answers again, if that is the change */
+  /** `Suspicions.silentMembers()` has changed. @param heard - the member that answers again, if that is the change */
   onSilence(heard?: string): void;
   /** This node has begun to suspect a member, even if it has not gossiped that. */
   onSuspect(): void;

@@ -1,5 +1,5 @@
 import { equalBytes } from '../../codec/index.ts';
-import type { SuspicionReason } from '../delegates/readiness-evidence.ts';
+import type { SuspicionReason } from '../delegates/suspicions.ts';
 import type { Uses } from '../member-context.ts';
 import type { MemberRecord } from '../members/member.ts';
 import { isMember, suspectClaim } from '../members/member.ts';

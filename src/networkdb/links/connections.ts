@@ -176,8 +176,8 @@ export class Connections {
   }
 
   #greeting(): Uint8Array {
-    const address = this.#state.membership.readinessEvidence?.ownAddress();
-    return encodeLinkGreeting({ ...this.#own, address: address && formatAddress(address) });
+    const address = this.#state.membership.identity.address();
+    return encodeLinkGreeting({ ...this.#own, address: formatAddress(address) });
   }
 
   #dial(): void {

@@ -45,14 +45,14 @@ export function failureDetector(
   const { membership } = state;
   return {
     get suspectAfterMs() {
-      return membership.readinessEvidence?.suspectAfterMs() ?? Infinity;
+      return membership.suspicions.suspectAfterMs();
     },
     get suspectedAt() {
-      return membership.readinessEvidence?.suspectedAt() ?? -Infinity;
+      return membership.suspicions.suspectedAt();
     },
-    reasonFor: (member) => membership.readinessEvidence?.suspicionOf(member) ?? null,
-    accusedSince: (member) => membership.readinessEvidence?.accusedSince(member) ?? Infinity,
-    hasBrokenLink: (member) => membership.readinessEvidence?.hasBrokenLink(member) ?? false,
+    reasonFor: (member) => membership.suspicions.reasonFor(member),
+    accusedSince: (member) => membership.suspicions.accusedSince(member),
+    hasBrokenLink: (member) => membership.suspicions.hasBrokenLink(member),
     runsOn: (member) => hearsOfSuspicion(state, member),
   };
 }

@@ -67,7 +67,7 @@ export class FollowedMembers {
   constructor(state: Context, returning: Pick<ReturningOwners, 'isHidden'>) {
     this.#state = state;
     this.#returning = returning;
-    state.membership.readinessEvidence?.watchSuspicions((member) => this.#reviewSoon(member));
+    state.membership.suspicions.watch((member) => this.#reviewSoon(member));
   }
 
   /** See `LocalNode.follow`. @param listener - must not throw */
@@ -101,7 +101,7 @@ export class FollowedMembers {
   #judge(member: string, followed: Followed): FollowedMember['state'] {
     const { membership, nodes } = this.#state;
     const isHidden = nodes.isFailed(member) || this.#returning.isHidden(member);
-    const reason = membership.readinessEvidence?.suspicionOf(member) ?? null;
+    const reason = membership.suspicions.reasonFor(member);
     if (!isHidden && reason === null) {
       this.#doubts.delete(member);
       return (followed.state = 'known');
@@ -170,7 +170,7 @@ export class FollowedMembers {
     if (waiting === 0 || life.isClosed) return done(false);
     const options = { timeoutMs: membership.probeTimeoutMs, byStream: this.#hasHeardNobody };
     for (const witness of witnesses) {
-      membership.readinessEvidence?.answers(witness, options, (hasAnswered) => {
+      membership.pings.answers(witness, options, (hasAnswered) => {
         if (waiting === 0) return;
         waiting = hasAnswered ? 0 : waiting - 1;
         if (waiting === 0) done(hasAnswered && !life.isClosed);
@@ -197,7 +197,7 @@ export class FollowedMembers {
     if (record === undefined) return;
     // No stream: all followers ask at once, and their dials would burden a member that is only slow.
     const options = { timeoutMs: ANSWER_MS + 2 * distanceMs(this.#state, member), byStream: false };
-    membership.readinessEvidence?.answers(record, options, (hasAnswered) => {
+    membership.pings.answers(record, options, (hasAnswered) => {
       doubt.isDown ||= !hasAnswered;
       this.#reviewSoon(member);
     });

@@ -84,7 +84,7 @@ export function isDraining(context: Uses<'nodes'>, node: string): boolean {
 /** How many members of a network are in contact: this one, and those that answered when it last pinged them all. */
 export function inContact({ attachments, membership }: Context, network: string): number {
   let count = attachments.participantCount(network);
-  for (const name of membership.readinessEvidence?.silentMembers() ?? []) {
+  for (const name of membership.suspicions.silentMembers()) {
     if (attachments.isParticipant(network, name)) count -= 1;
   }
   return count;

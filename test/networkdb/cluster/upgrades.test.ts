@@ -172,7 +172,7 @@ function syncsIn(messages: readonly Uint8Array[]): ReturnType<typeof decodeBulkS
     .map(({ data }) => decodeBulkSync(data));
 }
 
-slow('the ownOnly extension is sent only to peers that announce support', () => {
+slow('the ownOnly extension is sent only to peers that announce support', async () => {
   const cases = [
     { metadata: new Uint8Array(0), isTold: false },
     { metadata: utf8('of a user'), isTold: false },
@@ -212,7 +212,7 @@ slow('the ownOnly extension is sent only to peers that announce support', () => 
     cluster.join(joiner);
     let isDone = false;
     joiner.engine.joinNetwork('prod', { done: () => (isDone = true) });
-    cluster.clock.runFor(1_000);
+    await cluster.sleep(1_000);
     assert.ok(isDone);
     assert.deepEqual([...joiner.entries('prod', 't')].map(({ key }) => key).join(), 'a,b,c');
     const ours = sent.filter(({ from }) => from === 'joiner').map(({ message }) => message);

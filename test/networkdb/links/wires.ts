@@ -6,6 +6,7 @@ import type {
   LongLivedStream,
 } from '../../../src/memberlist/index.ts';
 import type { TableContext } from '../../../src/networkdb/replica/context.ts';
+import { LONE_MEMBER } from '../../../src/networkdb/replica/peers/lone-member.ts';
 import { Lifecycle } from '../../../src/networkdb/replica/lifecycle.ts';
 import { Links } from '../../../src/networkdb/links/links.ts';
 import { LOCAL_FEATURES } from '../../../src/networkdb/older/capabilities.ts';
@@ -69,6 +70,7 @@ export class Wires {
       waiters: new Waiters(clock),
       nodes: { get: () => ({ features: LOCAL_FEATURES }), isActive: () => false, isFailed },
       membership: {
+        ...LONE_MEMBER,
         maxStreamMessageBytes: 4_000_000,
         probeTimeoutMs: 500,
         toleratedSilenceMs: 0,

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
 import { compoundParts, decodeGossip } from '../../../src/codec/index.ts';
-import type { ReadinessEvidence } from '../../../src/memberlist/index.ts';
+import type { Pings } from '../../../src/memberlist/index.ts';
 import { BareNode, PACKET_ROOM_BYTES } from '../replication/bare-node.ts';
 
 const messages = (count: number): Uint8Array[] =>
@@ -34,11 +34,11 @@ test('callers share one ping, which follows the messages that wait', () => {
   const node = new BareNode();
   const { joinPackets, membership } = node.state;
   const packetsAtPing: number[] = [];
-  const roundTrip: ReadinessEvidence['roundTrip'] = (_, __, done) => {
+  const roundTrip: Pings['roundTrip'] = (_, __, done) => {
     packetsAtPing.push(node.packets.length);
     done(true);
   };
-  membership.readinessEvidence = { roundTrip } as ReadinessEvidence;
+  membership.pings = { ...membership.pings, roundTrip };
   let answered = 0;
   for (const message of messages(20)) joinPackets.send(['a'], message);
   for (let call = 0; call < 5; call += 1) joinPackets.roundTrip('a', 100, () => (answered += 1));

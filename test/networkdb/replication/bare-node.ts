@@ -4,6 +4,7 @@ import { LOCAL_FEATURES } from '../../../src/networkdb/older/capabilities.ts';
 import type { TableContext } from '../../../src/networkdb/replica/context.ts';
 import { tableContext } from '../../../src/networkdb/replica/context.ts';
 import { nodeServices } from '../../../src/networkdb/replica/node-services.ts';
+import { LONE_MEMBER } from '../../../src/networkdb/replica/peers/lone-member.ts';
 import type { NodeRecord } from '../../../src/networkdb/replica/peers/nodes.ts';
 import { GossipRings } from '../../../src/networkdb/replication/spread/gossip-ring.ts';
 import { SeededRandom } from '../../../src/runtime/index.ts';
@@ -43,6 +44,7 @@ export class BareNode {
   constructor(options: Partial<TablesOptions> = {}) {
     const { clock } = this;
     const membership: Membership = {
+      ...LONE_MEMBER,
       localName: 'self',
       maxStreamMessageBytes: 67_108_864,
       probeTimeoutMs: 500,
@@ -60,6 +62,7 @@ export class BareNode {
         this.streams.push({ to: to as string, at: clock.now(), message: message.slice() });
       },
       openStream: () => () => undefined,
+      pushPull: (_member, done) => done(false),
       isSuspect: () => false,
       nudge: () => void (this.nudgeCount += 1),
       warn: (code) => void this.warnings.push(code),

@@ -114,9 +114,7 @@ export class Balancer {
     const answered = waiters.create<boolean>('a ping', { signal, timeoutMs });
     // The ping also calls back when it times out. So give it a longer timeout than the waiter, or that call would be
     // taken for an answer.
-    membership.readinessEvidence?.roundTrip(member, 2 * timeoutMs + 1, () =>
-      answered.resolve(true),
-    );
+    membership.pings.roundTrip(member, 2 * timeoutMs + 1, () => answered.resolve(true));
     return answered.promise.catch(() => false);
   }
 

@@ -71,7 +71,7 @@ export class JoiningWarnings {
       wait.mayNameLocalProcess &&
       Math.round(clock.now() - wait.since) >= LOCAL_PROCESS_AFTER_MS
     ) {
-      const reason = membership.readinessEvidence?.awaitedLocalProcess(network) ?? null;
+      const reason = membership.readiness.awaitedLocalProcess(network);
       wait.mayNameLocalProcess = reason === null;
       if (reason !== null) warn.stillJoining(network, reason);
     }

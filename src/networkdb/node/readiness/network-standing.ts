@@ -131,7 +131,7 @@ export class NetworkStanding {
     this.#parts = parts;
     this.#own = own;
     this.#joiningSince = clock.now();
-    this.#triedMs = membership.readinessEvidence?.searchedMs() ?? 0;
+    this.#triedMs = membership.readiness.searchedMs();
     this.#silentMs = this.#leavingRetries(this.#triedMs);
     this.#hasSavedEntries =
       options.file !== null && store.sizeOf(keyspacesFor(own.network, 'network')) > 0;
@@ -267,9 +267,9 @@ export class NetworkStanding {
    */
   #obstacle(): Obstacle | null {
     const { state } = this.#parts;
-    const { readinessEvidence } = state.membership;
+    const { identity, readiness } = state.membership;
     const { isSynced, network } = this.#own;
-    const holder = readinessEvidence?.nameHolder() ?? null;
+    const holder = identity.nameHolder();
     if (holder !== null)
       return { cause: 'name', text: `the process at ${formatAddress(holder)} has its name` };
     if (!isSynced) return { cause: 'tables', text: 'its first sync is running' };
@@ -292,8 +292,7 @@ export class NetworkStanding {
     const back = this.#returningMember();
     if (back !== undefined)
       return { cause: 'tables', text: `${back} has not yet said whether it has the tables` };
-    const blockers =
-      readinessEvidence?.bootstrapBlockers({ network, isAlone, knowsReadyMember, failedAt }) ?? [];
+    const blockers = readiness.bootstrapBlockers({ network, isAlone, knowsReadyMember, failedAt });
     const refusal = blockers.find(({ kind }) => kind === 'refused');
     if (refusal !== undefined) return { cause: 'refused', text: refusal.text };
     const seedWait = longestSeedWait(blockers, state.options.silentSeeds, this.#hasSavedEntries);
@@ -314,16 +313,16 @@ export class NetworkStanding {
     const readyHosts = this.#readyOthers().flatMap((name) => nodes.get(name)?.address.host ?? []);
     // Ignore silent seeds on this node's own host. They may not have answered yet, but they cannot be behind a
     // partition.
-    const ownHost = membership.readinessEvidence?.ownAddress().host;
+    const ownHost = membership.identity.address().host;
     // Also ignore hosts that are known to have run only members of other networks. They hold no writes of this one.
     const ignored = new Set(replica.failureReports.addresses().map(({ host }) => host));
     const failedHosts = new Set(this.#noteFailedMembers().map(({ host }) => host));
     for (const host of failedHosts) ignored.delete(host);
     for (const name of this.#others()) ignored.delete(nodes.get(name)?.address.host ?? '');
-    const blockers = membership.readinessEvidence
-      ?.bootstrapBlockers()
+    const blockers = membership.readiness
+      .bootstrapBlockers()
       .filter(({ silentHost = '' }) => silentHost !== ownHost && !ignored.has(silentHost));
-    const seedWait = minorityWait(blockers ?? [], readyHosts, failedHosts);
+    const seedWait = minorityWait(blockers, readyHosts, failedHosts);
     return seedWait && { cause: 'seeds', ...seedWait };
   }
 
@@ -382,10 +381,10 @@ export class NetworkStanding {
    */
   #others(): readonly string[] {
     const { state } = this.#parts;
-    const own = state.membership.readinessEvidence?.ownAddress();
+    const own = state.membership.identity.address();
     return othersOn(state, this.#own.network).filter((name) => {
       const address = state.nodes.get(name)?.address;
-      return own === undefined || address === undefined || !sameAddress(address, own);
+      return address === undefined || !sameAddress(address, own);
     });
   }
 

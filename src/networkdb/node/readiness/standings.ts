@@ -65,7 +65,7 @@ export class Standings {
   begin(own: OwnAttachment): NetworkStanding {
     const standing = new NetworkStanding(this.#shared, own);
     this.#byNetwork.set(own.network, standing);
-    this.#parts.state.membership.readinessEvidence?.enterNetwork(own.network);
+    this.#parts.state.membership.readiness.enterNetwork(own.network);
     this.#warnings.watch(own.network);
     return standing;
   }
@@ -74,14 +74,14 @@ export class Standings {
   addServiceName(name: string): void {
     const { life, membership } = this.#parts.state;
     if (life.isClosed) return;
-    membership.readinessEvidence?.addServiceName(name);
+    membership.readiness.addServiceName(name);
     this.#warnings.watch(name, { isCalledFor: true });
   }
 
   /** Call after the node has left a network. */
   end(network: string): void {
     this.#warnings.end(network);
-    this.#parts.state.membership.readinessEvidence?.leaveNetwork(network);
+    this.#parts.state.membership.readiness.leaveNetwork(network);
     this.#byNetwork.get(network)?.review();
     this.#byNetwork.delete(network);
   }
@@ -118,7 +118,7 @@ export class Standings {
   afterFirstSync(network: string, done: (reason: Error | null) => void): void {
     const { membership, waiters } = this.#parts.state;
     this.of(network)?.review();
-    if (membership.readinessEvidence?.afterMarkerReads(() => read.resolve(null)) !== true)
+    if (!membership.readiness.afterMarkerReads(() => read.resolve(null)))
       return this.#whenHeard(network, done);
     const read = waiters.create<null>('the networks of the processes on this host');
     read.promise.then(() => this.afterFirstSync(network, done), done);
@@ -130,10 +130,9 @@ export class Standings {
    */
   #whenHeard(network: string, done: (reason: Error | null) => void): void {
     const { state } = this.#parts;
-    const { readinessEvidence } = state.membership;
     const listening = othersOn(state, network).filter((member) => knowsStanding(state, member));
     const isReady = (state.attachments.joined(network)?.readyAt ?? null) !== null;
-    if (readinessEvidence === undefined || !isReady || listening.length === 0) return done(null);
+    if (!isReady || listening.length === 0) return done(null);
     const open = new Set(sample(state.random, listening, MAX_ROUND_TRIPS));
     const heard = state.waiters.create<null>('the members to hear that this one is ready');
     heard.promise.then(done, done);
@@ -155,6 +154,6 @@ export class Standings {
     const { clock, membership } = this.#parts.state;
     if (clock.now() - this.#askedSeedsAt < RETRY_MS / 2) return;
     this.#askedSeedsAt = clock.now();
-    membership.readinessEvidence?.askSeedsAgain();
+    membership.readiness.askSeedsAgain();
   }
 }

@@ -176,10 +176,10 @@ export class SeedFollower {
     while (this.#isJoining()) await this.#sleep(FIRST_PAUSE_MS);
     // Do not warn if the node knows another member, even one that has since failed or left. Nor if DNS lists only this
     // node, because a service with one replica is meant to be alone.
-    const { readinessEvidence } = this.#memberlist.internals;
-    if (this.#memberlist.nodes().length > 1 || readinessEvidence.isOnlySeed()) return;
+    const { readiness } = this.#memberlist.internals;
+    if (this.#memberlist.nodes().length > 1 || readiness.isOnlySeed()) return;
     const fields = { seeds: this.#latest?.slice(0, MAX_SHOWN) ?? [], error: this.#failure };
-    this.#warn.alone(ALONE_WARNING_MS, readinessEvidence.bootstrapBlockers()[0]?.text, fields);
+    this.#warn.alone(ALONE_WARNING_MS, readiness.bootstrapBlockers()[0]?.text, fields);
   }
 
   #seeker(): Seeker {

@@ -17,14 +17,13 @@ export async function takeLastItems(
   { membership, waiters }: Uses<'membership' | 'waiters'>,
   links: Pick<Links, 'drained' | 'hasSentMessages' | 'isOpen' | 'stats'>,
 ): Promise<void> {
-  const { readinessEvidence } = membership;
   const members = Object.keys(links.stats()).filter((member) => links.isOpen(member));
-  if (readinessEvidence === undefined || members.length === 0) return;
+  if (members.length === 0) return;
   const stepMs = (member: string): number =>
     links.hasSentMessages(member) ? oneWayMs({ membership }, member, STEP_MS) : STEP_MS;
   const roundTrip = (member: string): Promise<undefined> => {
     const answered = waiters.create<undefined>('an answer');
-    readinessEvidence.roundTrip(member, stepMs(member), () => answered.resolve(undefined));
+    membership.pings.roundTrip(member, stepMs(member), () => answered.resolve(undefined));
     return answered.promise;
   };
   // Ping each member twice. The first round trip gives the member time to hear of the leave. The second gives the

@@ -19,12 +19,12 @@ const ONE_WAY_SHARE = 0.6;
 
 /** What to add to a wait for each round trip to a member. It is 0 on a local network. */
 export function distanceMs({ membership }: Context, member: string): number {
-  const roundTripMs = membership.readinessEvidence?.roundTripMsTo(member) ?? 0;
+  const roundTripMs = membership.pings.roundTripMsTo(member);
   return Math.round(ANSWER_MARGIN * Math.max(0, roundTripMs - LOCAL_MS));
 }
 
 /** The time in which something that is sent now reaches a member, or comes from it. At least `usualMs`. */
 export function oneWayMs({ membership }: Context, member: string, usualMs: number): number {
-  const roundTripMs = membership.readinessEvidence?.roundTripMsTo(member) ?? 0;
+  const roundTripMs = membership.pings.roundTripMsTo(member);
   return Math.max(usualMs, Math.round(ONE_WAY_SHARE * roundTripMs));
 }

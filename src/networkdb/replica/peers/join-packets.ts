@@ -26,12 +26,12 @@ interface Batch {
 /** Sends the packets about this node's joins and leaves, and its answers to those of others. */
 export class JoinPackets {
   readonly #clock: Clock;
-  readonly #membership: Pick<Membership, 'readinessEvidence' | 'sender'>;
+  readonly #membership: Pick<Membership, 'pings' | 'sender'>;
   readonly #batches = new Map<string, Batch>();
   #countInTurn = 0;
   #endOfTurn: Timer | null = null;
 
-  constructor(clock: Clock, membership: Pick<Membership, 'readinessEvidence' | 'sender'>) {
+  constructor(clock: Clock, membership: Pick<Membership, 'pings' | 'sender'>) {
     this.#clock = clock;
     this.#membership = membership;
   }
@@ -54,7 +54,7 @@ export class JoinPackets {
    */
   roundTrip(member: string, timeoutMs: number, done: () => void): void {
     const batch = this.#batches.get(member);
-    if (batch === undefined) return this.#ping(member, timeoutMs, done);
+    if (batch === undefined) return this.#membership.pings.roundTrip(member, timeoutMs, done);
     batch.pings.push(done);
     batch.pingTimeoutMs = Math.max(batch.pingTimeoutMs, timeoutMs);
   }
@@ -71,14 +71,10 @@ export class JoinPackets {
       for (const packet of packed(messages, sender.packetRoomBytes))
         sender.sendToMembers([member], packet);
       if (pings.length > 0)
-        this.#ping(member, pingTimeoutMs, () => pings.forEach((done) => done()));
+        this.#membership.pings.roundTrip(member, pingTimeoutMs, () =>
+          pings.forEach((done) => done()),
+        );
     }
-  }
-
-  #ping(member: string, timeoutMs: number, done: () => void): void {
-    const { readinessEvidence } = this.#membership;
-    if (readinessEvidence === undefined) done();
-    else readinessEvidence.roundTrip(member, timeoutMs, done);
   }
 }
 

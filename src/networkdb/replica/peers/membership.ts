@@ -1,13 +1,17 @@
 import type {
-  ReadinessEvidence,
+  Identity,
   Memberlist,
   MemberSender,
   LongLivedDialler,
+  Pings,
+  ReadinessEvidence,
+  Suspicions,
   WarningCode,
   WarningTraits,
 } from '../../../memberlist/index.ts';
 import type { Address, Clock, LogFields } from '../../../runtime/index.ts';
 import { StateError } from '../../../runtime/index.ts';
+import { LONE_MEMBER } from './lone-member.ts';
 
 /** Calls from the tables to the membership layer. Tests use a small fake. */
 export type Membership = Omit<MembershipBridge, 'attach'>;
@@ -24,8 +28,10 @@ export class MembershipBridge {
   readonly localName: string;
   /** The memberlist's own packet sender. */
   sender: MemberSender = { packetRoomBytes: 0, sendToMembers: () => undefined };
-  /** What the membership layer knows of seeds, name conflicts and silent members. Unset until `attach`. */
-  readinessEvidence?: ReadinessEvidence;
+  identity: Identity = LONE_MEMBER.identity;
+  pings: Pings = LONE_MEMBER.pings;
+  readiness: ReadinessEvidence = LONE_MEMBER.readiness;
+  suspicions: Suspicions = LONE_MEMBER.suspicions;
   readonly #clock: Clock;
   #memberlist: Memberlist | null = null;
 
@@ -37,8 +43,11 @@ export class MembershipBridge {
   /** Forwards all later calls to the running memberlist. */
   attach(memberlist: Memberlist): void {
     this.#memberlist = memberlist;
-    this.readinessEvidence = memberlist.internals.readinessEvidence;
-    const { sender } = memberlist.internals;
+    const { identity, pings, readiness, sender, suspicions } = memberlist.internals;
+    this.identity = identity;
+    this.pings = pings;
+    this.readiness = readiness;
+    this.suspicions = suspicions;
     this.sender = {
       get packetRoomBytes() {
         return sender.packetRoomBytes;
@@ -114,6 +123,12 @@ export class MembershipBridge {
     };
   }
 
+  /** Runs a push/pull with a member now. `done` is told whether the member's state has been merged. */
+  pushPull(member: string, done: (hasSucceeded: boolean) => void): void {
+    if (this.#memberlist === null) done(false);
+    else this.#memberlist.internals.pushPull(member, done);
+  }
+
   /** Signals new broadcasts, so that gossip runs within 5 ms instead of at the next tick. */
   nudge(): void {
     this.#memberlist?.internals.nudge();
@@ -130,8 +145,8 @@ export class MembershipBridge {
 }
 
 /** Whether the cluster lists another process under this node's name. */
-export function isNameHeld({ readinessEvidence }: Pick<Membership, 'readinessEvidence'>): boolean {
-  return (readinessEvidence?.nameHolder() ?? null) !== null;
+export function isNameHeld({ identity }: Pick<Membership, 'identity'>): boolean {
+  return identity.nameHolder() !== null;
 }
 
 /**
@@ -139,6 +154,5 @@ export function isNameHeld({ readinessEvidence }: Pick<Membership, 'readinessEvi
  * which counts only gossiped suspicions.
  */
 export function isSuspectedHere(membership: Membership, member: string): boolean {
-  const reason = membership.readinessEvidence?.suspicionOf(member);
-  return reason === undefined ? membership.isSuspect(member) : reason !== null;
+  return membership.suspicions.reasonFor(member) !== null;
 }

@@ -179,7 +179,7 @@ function encodedOwn({ attachments, clock, localName }: Context): Uint8Array {
 
 function encodedFailures({ membership, replica }: FailureContext): Uint8Array[] {
   const isSuspect = (member: string): boolean =>
-    (membership.readinessEvidence?.accusedSince(member) ?? Infinity) < Infinity;
+    membership.suspicions.accusedSince(member) < Infinity;
   return encodeFailedMembers(replica.failureReports.list(isSuspect));
 }
 

@@ -268,8 +268,8 @@ export class UnknownMembers {
 
   #pushPull(member: string, done: (isMerged: boolean) => void): void {
     const { life, membership } = this.#state;
-    if (membership.readinessEvidence === undefined || isNameHeld(membership)) return done(false);
-    membership.readinessEvidence.pushPull(member, (hasSucceeded) => {
+    if (isNameHeld(membership)) return done(false);
+    membership.pushPull(member, (hasSucceeded) => {
       this.#hooks.whenMerged(() => done(hasSucceeded && !life.isClosed));
     });
   }

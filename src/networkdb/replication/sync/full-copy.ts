@@ -101,7 +101,7 @@ export class FullCopy {
     if (rates.has(peer) || rates.size >= MAX_SOURCES) return undefined;
     const hasNext = this.#untried(usable).some((other) => other !== peer);
     if (hasNext && rates.size + 1 < MAX_SOURCES) {
-      const roundTripMs = this.#state.membership.readinessEvidence?.roundTripMsTo(peer) ?? 0;
+      const roundTripMs = this.#state.membership.pings.roundTripMsTo(peer);
       return Math.min(MIN_RATE, Math.ceil((1_000 * MIN_BYTES_PER_ROUND_TRIP) / roundTripMs));
     }
     // This is the last member to be tried. Keep it unless it is less than half as fast as the best earlier one.

@@ -175,7 +175,7 @@ export class SyncStreams {
     const { life, membership } = this.#state;
     const { peer, sentCount } = queue;
     if (queue.hasAnsweredPing) return;
-    membership.readinessEvidence?.roundTrip(peer, membership.probeTimeoutMs, (isAnswered) => {
+    membership.pings.roundTrip(peer, membership.probeTimeoutMs, (isAnswered) => {
       queue.hasAnsweredPing ||= isAnswered;
       if (queue.hasAnsweredPing || queue.sentCount > sentCount || life.isClosed) return;
       this.#failWaiting(queue, error);

@@ -280,7 +280,7 @@ slow('a burst of 2,500 entries reaches five nodes within about a second', () => 
   for (const node of nodes) assert.ok(node.engine.stats().slices.largestItems <= 128);
 });
 
-slow('a late joiner gets 5,000 entries in slices of at most 128', () => {
+slow('a late joiner gets 5,000 entries in slices of at most 128', async () => {
   const cluster = new FakeCluster();
   const [a] = cluster.startOn('prod', ['a']);
   assert.ok(a);
@@ -294,7 +294,7 @@ slow('a late joiner gets 5,000 entries in slices of at most 128', () => {
       reason = given;
     },
   });
-  cluster.clock.runFor(1_000);
+  await cluster.sleep(1_000);
   assert.equal(reason, null);
   assert.equal(Object.keys(view(late)).length, 5_000);
   for (const node of [a, late]) {
@@ -307,7 +307,7 @@ slow('a late joiner gets 5,000 entries in slices of at most 128', () => {
   }
 });
 
-slow('a multi-chunk sync arrives completely before the join finishes', () => {
+slow('a multi-chunk sync arrives completely before the join finishes', async () => {
   const cluster = new FakeCluster({ tables: { oversize: 'bulk-only' } });
   const a = cluster.start('a');
   a.engine.joinNetwork('prod');
@@ -323,7 +323,7 @@ slow('a multi-chunk sync arrives completely before the join finishes', () => {
       seen = late.engine.stats().entries;
     },
   });
-  cluster.clock.runFor(1_000);
+  await cluster.sleep(1_000);
   assert.equal(seen, 12);
   assert.equal(late.get(at('key-11'))?.value[0], 11);
 });

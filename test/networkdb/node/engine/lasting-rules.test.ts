@@ -7,9 +7,11 @@ import type { CreateChange, Table } from '../../../../src/networkdb/index.ts';
 import { readBytes, toChange } from '../../../../src/networkdb/replica/watch/change.ts';
 import { encodeCapabilities, Network, utf8 } from '../../../../src/networkdb/index.ts';
 import { FEATURE } from '../../../../src/networkdb/older/capabilities.ts';
+import { simulate } from '../../../../src/simulator/index.ts';
 import type { FakeNode } from '../../../../testkit/peers/fake-membership.ts';
 import { FakeCluster } from '../../../../testkit/peers/fake-membership.ts';
 import { slow } from '../../../support/slow.ts';
+import { joinAll } from '../readiness/replicas.ts';
 
 const LASTS = { lifetime: 'network' } as const;
 const NO_BYTES = new Uint8Array(0);
@@ -64,7 +66,7 @@ slow('members of 0.1 and Go members receive no lasting entries and keep working'
     assert.equal(engine.stats().counters['tables.dropped.type'], undefined);
 });
 
-slow('a joiner gets every lasting entry even if nearly all other members are new too', () => {
+slow('a joiner gets every lasting entry even if nearly all other members are new too', async () => {
   const cluster = new FakeCluster({ tables: { bulkSyncIntervalMs: false } });
   const [admin, old] = cluster.startAll(['admin', 'old']);
   assert.ok(admin && old);
@@ -91,28 +93,22 @@ slow('a joiner gets every lasting entry even if nearly all other members are new
       },
     });
   }
-  cluster.clock.runFor(5_000);
+  await cluster.sleep(5_000);
   assert.equal(joined, fresh.length);
 });
 
-test('a join waits for thousands of lasting entries whose writer has gone', () => {
-  const cluster = new FakeCluster({ tables: { bulkSyncIntervalMs: false } });
-  const [admin, old] = cluster.startAll(['admin', 'old']);
-  assert.ok(admin && old);
-  const [written] = [flagsOf(admin), flagsOf(old)];
-  cluster.clock.runFor(1_000);
-  for (let at = 0; at < 2_000; at += 1) written.set(`flag-${at}`, 'on');
-  cluster.clock.runFor(2_000);
-  cluster.crash(admin);
-  cluster.clock.runFor(5_000);
-  const late = cluster.start('late');
-  cluster.join(late);
-  let heldAtJoin = 0;
-  late.engine.joinNetwork('prod', {
-    done: () => (heldAtJoin = late.engine.state.store.sizeOf([asKeyspace('prod\0')])),
+test('a join waits for thousands of lasting entries whose writer has gone', async () => {
+  const config = { tables: { bulkSyncIntervalMs: false } } as const;
+  await simulate({ seed: 1, nodes: 2, config }, async (world) => {
+    const [admin] = await joinAll(world);
+    const written = admin!.table('flags', utf8(), LASTS);
+    for (let at = 0; at < 2_000; at += 1) written.set(`flag-${at}`, 'on');
+    await world.sleep(2_000);
+    world.node('n1').crash();
+    await world.until(() => world.hasOneView());
+    const { db } = await world.spawn();
+    assert.equal((await db.joinNetwork('prod')).table('flags', utf8(), LASTS).size, 2_000);
   });
-  cluster.clock.runFor(5_000);
-  assert.equal(heldAtJoin, 2_000);
 });
 
 test('a table has one lifetime per network, and lasting tables reject owner-only writes', () => {

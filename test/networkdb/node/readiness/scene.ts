@@ -1,5 +1,6 @@
 import { Standings } from '../../../../src/networkdb/node/readiness/standings.ts';
 import type { OwnAttachment } from '../../../../src/networkdb/replica/peers/attachments.ts';
+import { LONE_MEMBER } from '../../../../src/networkdb/replica/peers/lone-member.ts';
 import type { JoinResult } from '../../../../src/networkdb/replication/sync/join-sync.ts';
 import type { BootstrapBlocker } from '../../../../src/memberlist/index.ts';
 import { SeededRandom, Waiters } from '../../../../src/runtime/index.ts';
@@ -47,14 +48,13 @@ export function scene() {
       networkClock: { increment: () => 1 },
       nodes: { get: () => undefined, isFailed: (name: string) => cluster.failed.has(name) },
       membership: {
-        readinessEvidence: {
-          searchedMs: () => 0,
-          ownAddress: () => ({ host: '10.0.0.1', port: 1 }),
+        identity: {
+          address: () => ({ host: '10.0.0.1', port: 1 }),
           nameHolder: () => (cluster.isNameHeld ? { host: '10.0.0.9', port: 1 } : null),
+        },
+        readiness: {
+          ...LONE_MEMBER.readiness,
           bootstrapBlockers: () => cluster.blockers,
-          enterNetwork: () => undefined,
-          leaveNetwork: () => undefined,
-          awaitedLocalProcess: () => null,
           askSeedsAgain: () => (did.searches += 1),
         },
       },

@@ -45,7 +45,7 @@ function told(node: FakeNode): readonly AttachmentEntry[] {
   return decodeNetworkPushPull(decodeGossip(node.engine.events.localState(false)).data).networks;
 }
 
-slow('thousands of attachments are merged in slices, and a join waits for them', () => {
+slow('thousands of attachments are merged in slices, and a join waits for them', async () => {
   const cluster = new FakeCluster();
   const [self, seed] = cluster.startAll(['self', 'seed']);
   assert.ok(self !== undefined && seed !== undefined);
@@ -64,8 +64,8 @@ slow('thousands of attachments are merged in slices, and a join waits for them',
     },
   });
   assert.ok(self.engine.peers('n3').length < 1_001);
-  assert.ok(cluster.clock.runUntil(() => self.engine.peers('n3').length === 1_002, 1_000));
-  assert.ok(cluster.clock.runUntil(() => isJoined, 1_000));
+  assert.ok(await cluster.until(() => self.engine.peers('n3').length === 1_002, 1_000));
+  assert.ok(await cluster.until(() => isJoined, 1_000));
   assert.notEqual(self.get({ keyspace: asKeyspace('n3'), table: 't', key: 'k' }), undefined);
   const { slices, largestItems } = self.engine.stats().slices;
   assert.ok(slices >= 3_003 / 128 && largestItems <= 128, `${slices} of ${largestItems}`);

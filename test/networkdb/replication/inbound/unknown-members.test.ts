@@ -10,12 +10,7 @@ function start(...names: string[]) {
   const node = new BareNode();
   const known: [member: string, missed: readonly string[]][] = [];
   const pushPulls: { member: string; end: (hasSucceeded: boolean) => void }[] = [];
-  const readinessEvidence = {
-    nameHolder: () => null,
-    pushPull: (member: string, end: (hasSucceeded: boolean) => void) =>
-      pushPulls.push({ member, end }),
-  };
-  Object.assign(node.state.membership, { readinessEvidence });
+  node.state.membership.pushPull = (member, end) => void pushPulls.push({ member, end });
   const unknown = new UnknownMembers(node.state, {
     whenMerged: (run) => run(),
     hasAnnounced: () => false,

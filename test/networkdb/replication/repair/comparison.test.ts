@@ -147,14 +147,14 @@ test('requests that are resent on a slow path get their entries once', () => {
   assert.deepEqual([total('fetched'), total('sent')], [1, 1]);
 });
 
-slow('a joiner opens one stream if the other members confirm its copy', () => {
+slow('a joiner opens one stream if the other members confirm its copy', async () => {
   const { cluster, nodes } = scene(12);
   for (const node of nodes) node.engine.writer.set(at(node.localName), encode('x'));
   cluster.clock.runFor(5_000);
   const late = joinLate(cluster);
   const sizes: number[] = [];
   late.engine.joinNetwork('prod', { done: () => sizes.push(late.engine.stats().entries) });
-  cluster.clock.runFor(100);
+  await cluster.sleep(100);
   assert.deepEqual([sizes, late.sent.streams], [[12], 1]);
 });
 
@@ -223,7 +223,7 @@ test('copies of a request that is still being compared take no further slots', (
   assert.equal(total('sent'), 1_000);
 });
 
-test('the entries of a repair do not end the join of another network', () => {
+test('the entries of a repair do not end the join of another network', async () => {
   const { cluster, nodes } = scene(2, { delayMs: 10 });
   const [a, b] = nodes;
   // Nothing tells `a` that `b` is on the second network.
@@ -240,7 +240,7 @@ test('the entries of a repair do not end the join of another network', () => {
   b.engine.repairs.server.send(a.localName, [missed]);
   const seen: unknown[] = [];
   a.engine.joinNetwork('second', { done: () => seen.push(view(a, 'second')) });
-  cluster.clock.runFor(100);
+  await cluster.sleep(100);
   assert.deepEqual(seen, [{ k: 'x' }]);
 });
 

@@ -263,7 +263,7 @@ test('false checksums cost one comparison at a time and change no entry', () => 
   for (const node of nodes) assert.deepEqual(view(node), { k: 'x' });
 });
 
-slow('a joiner receives one copy of the tables, plus the ranges that the copy lacked', () => {
+slow('a joiner receives one copy of the tables, plus the ranges that the copy lacked', async () => {
   for (const hasUnspreadWrites of [false, true]) {
     const cluster = new FakeCluster({ ...NO_LINKS, tables: { bulkSyncIntervalMs: false } });
     const nodes = cluster.startOn('prod', ['a', 'b', 'c', 'd']);
@@ -281,7 +281,7 @@ slow('a joiner receives one copy of the tables, plus the ranges that the copy la
     cluster.join(late);
     let isSynced = false;
     late.engine.joinNetwork('prod', { done: () => (isSynced = true) });
-    assert.ok(cluster.clock.runUntil(() => isSynced, 500));
+    assert.ok(await cluster.until(() => isSynced, 500));
     assert.equal(late.engine.stats().entries, 804);
     const updated = Object.values(view(late)).filter((value) => value === 'y');
     assert.equal(updated.length, hasUnspreadWrites ? 4 : 0);

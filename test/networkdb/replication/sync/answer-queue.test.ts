@@ -25,7 +25,7 @@ test("requests that arrive while another process has this node's name get one an
   const node = new BareNode();
   node.add(['a']);
   let holder: Address | null = { host: '10.0.0.9', port: 7946 };
-  const membership = { readinessEvidence: { nameHolder: () => holder } };
+  const membership = { identity: { nameHolder: () => holder } };
   const state = { ...node.state, membership } as unknown as typeof node.state;
   const answered: (readonly number[] | undefined)[] = [];
   const queue = new AnswerQueue(state, { answersAtOnce: 4 }, (it) => answered.push(it.numbers));

@@ -15,11 +15,14 @@ import {
   wrapGossip,
 } from '../../../../src/codec/index.ts';
 import type { TablesOptions } from '../../../../src/networkdb/index.ts';
+import { utf8 } from '../../../../src/networkdb/index.ts';
 import { randomBelow, SeededRandom, StateError } from '../../../../src/runtime/index.ts';
+import { simulate } from '../../../../src/simulator/index.ts';
 import { DEFAULT_TABLES_OPTIONS } from '../../../../testkit/default-options.ts';
 import type { FakeNode } from '../../../../testkit/peers/fake-membership.ts';
 import { encode, FakeCluster, FIRST_FEATURES } from '../../../../testkit/peers/fake-membership.ts';
 import { quickOr, seedsUpTo, slow } from '../../../support/slow.ts';
+import { joinAll } from '../../node/readiness/replicas.ts';
 
 /* The initial sync on joining a network: peer selection, completeness and chunking. */
 
@@ -33,11 +36,6 @@ const at = (key: string): { keyspace: Keyspace; table: string; key: string } => 
 });
 
 const entries = (node: FakeNode): number => node.engine.stats().networks['prod']?.entries ?? 0;
-
-const ownKeys = (node: FakeNode): string[] =>
-  [...node.entries('prod', 't')]
-    .filter(({ owner }) => owner === node.localName)
-    .map(({ key }) => key);
 
 const killAll = (cluster: FakeCluster): void => {
   for (const node of cluster.nodes.values()) if (node.isUp) node.kill();
@@ -56,49 +54,54 @@ function watchRequests(node: FakeNode): () => readonly number[] {
 }
 
 /** Joins and runs until the join is done. */
-function joinWhole(cluster: FakeCluster, node: FakeNode): void {
+async function joinWhole(cluster: FakeCluster, node: FakeNode): Promise<void> {
   let isDone = false;
   node.engine.joinNetwork('prod', {
     done: () => {
       isDone = true;
     },
   });
-  assert.ok(cluster.clock.runUntil(() => isDone, 120_000));
+  assert.ok(await cluster.until(() => isDone, 120_000));
 }
 
-slow('a joiner fetches a full table from one peer and only their own writes from the rest', () => {
-  const cluster = new FakeCluster({ tables: OFF, features: FIRST_FEATURES });
-  const nodes = cluster.startOn('prod', ['a', 'b', 'c', 'd', 'e']);
-  for (const node of nodes) {
-    for (let i = 0; i < 200; i += 1)
-      node.engine.writer.create(at(`${node.localName}${i}`), encode('v'));
-  }
-  cluster.clock.runFor(5_000);
-  const late = cluster.start('late');
-  cluster.join(late);
-  joinWhole(cluster, late);
-  assert.equal(entries(late), 1_000);
-  const { counters } = late.engine.stats();
-  const known = counters['tables.dropped.stale'] ?? 0;
-  assert.ok(known >= 200 && known <= 1_000, `${known} came though they were known`);
-  assert.equal(counters['tables.sync.ok'], 5);
-  killAll(cluster);
+slow(
+  'a joiner fetches a full table from one peer and only their own writes from the rest',
+  async () => {
+    const cluster = new FakeCluster({ tables: OFF, features: FIRST_FEATURES });
+    const nodes = cluster.startOn('prod', ['a', 'b', 'c', 'd', 'e']);
+    for (const node of nodes) {
+      for (let i = 0; i < 200; i += 1)
+        node.engine.writer.create(at(`${node.localName}${i}`), encode('v'));
+    }
+    cluster.clock.runFor(5_000);
+    const late = cluster.start('late');
+    cluster.join(late);
+    await joinWhole(cluster, late);
+    assert.equal(entries(late), 1_000);
+    const { counters } = late.engine.stats();
+    const known = counters['tables.dropped.stale'] ?? 0;
+    assert.ok(known >= 200 && known <= 1_000, `${known} came though they were known`);
+    assert.equal(counters['tables.sync.ok'], 5);
+    killAll(cluster);
+  },
+);
+
+test('a joiner receives entries that only their writer has', async () => {
+  await simulate({ seed: 1, nodes: 5, config: { tables: OFF } }, async (world) => {
+    const writers = [...world.nodes];
+    const tables = (await joinAll(world)).map((network) => network.table('t', utf8()));
+    const late = await world.spawn();
+    await world.until(() => world.hasOneView());
+    for (const [i, writer] of writers.entries())
+      for (const other of writers.slice(0, i)) world.cut(writer, other);
+    for (const [i, table] of tables.entries()) table.set(`k${i}`, 'v');
+    await world.sleep(100);
+    assert.ok(tables.every(({ size }) => size === 1));
+    assert.equal((await late.db.joinNetwork('prod')).table('t', utf8()).size, 5);
+  });
 });
 
-test('a joiner receives entries that only their writer has', () => {
-  const cluster = new FakeCluster({ tables: OFF });
-  const nodes = cluster.startOn('prod', ['a', 'b', 'c', 'd', 'e']);
-  cluster.packet = () => undefined;
-  for (const node of nodes) node.engine.writer.create(at(node.localName), encode('v'));
-  cluster.clock.runFor(100);
-  const late = cluster.start('late');
-  cluster.join(late);
-  joinWhole(cluster, late);
-  assert.equal(entries(late), 5);
-  killAll(cluster);
-});
-
-slow('a failed full sync is retried with another member', () => {
+slow('a failed full sync is retried with another member', async () => {
   for (const failing of [0, 1, 2, 3]) {
     const cluster = new FakeCluster({ tables: OFF });
     const nodes = cluster.startOn('prod', ['a', 'b', 'c', 'd', 'far']);
@@ -121,38 +124,36 @@ slow('a failed full sync is retried with another member', () => {
         done(new StateError('ERR_DIAL_FAILED', 'nobody answers'));
       });
     };
-    joinWhole(cluster, late);
+    await joinWhole(cluster, late);
     assert.equal(refused, failing);
     assert.equal(entries(late), 1, `after ${failing} failures`);
     killAll(cluster);
   }
 });
 
-test('a joiner receives every write of live members despite crashes and packet loss', () => {
+test('a joiner receives every write of live members despite crashes and packet loss', async () => {
   for (const seed of seedsUpTo(8)) {
-    const tables = { bulkSyncTimeoutMs: 3_000 };
-    const cluster = new FakeCluster({ seed, loss: 0.3, detectMs: 1_000, tables });
-    const random = new SeededRandom(seed);
-    const nodes = cluster.startOn('prod', ['a', 'b', 'c', 'd', 'e', 'f', 'g']);
-    for (let i = 0; i < 100; i += 1) {
-      nodes[randomBelow(random, nodes.length)]?.engine.writer.set(at(`k${i}`), encode(`${i}`));
-    }
-    cluster.clock.runFor(randomBelow(random, 20));
-    const late = cluster.start('late');
-    cluster.join(late);
-    const written = new Map(nodes.map((node) => [node, ownKeys(node)]));
-    const victims = [nodes[randomBelow(random, 7)], nodes[randomBelow(random, 7)]];
-    cluster.clock.schedule(randomBelow(random, 6), () => {
-      for (const victim of new Set(victims)) if (victim?.isUp === true) cluster.crash(victim);
+    const config = { tables: { bulkSyncTimeoutMs: 3_000 } };
+    await simulate({ seed, nodes: 7, config }, async (world) => {
+      const random = new SeededRandom(seed);
+      const writers = [...world.nodes];
+      const tables = (await joinAll(world)).map((network) => network.table('t', utf8()));
+      const late = await world.spawn();
+      late.db.on('warning', () => undefined);
+      await world.until(() => world.hasOneView());
+      world.setLinks({ lossRate: 0.3 });
+      const writerOf = Array.from({ length: 100 }, () => randomBelow(random, writers.length));
+      for (const [key, writer] of writerOf.entries()) tables[writer]!.set(`k${key}`, 'v');
+      await world.sleep(randomBelow(random, 20));
+      const victims = new Set([randomBelow(random, 7), randomBelow(random, 7)]);
+      const missing = late.db.joinNetwork('prod').then((network) => {
+        const copy = network.table('t', utf8());
+        return writerOf.filter((writer, key) => !victims.has(writer) && !copy.has(`k${key}`));
+      });
+      await world.sleep(randomBelow(random, 6));
+      for (const victim of victims) writers[victim]!.crash();
+      assert.deepEqual(await missing, [], `seed ${seed}`);
     });
-    joinWhole(cluster, late);
-    for (const [node, keys] of written) {
-      if (!node.isUp) continue;
-      for (const key of keys) {
-        assert.ok(late.get(at(key)) !== undefined, `${key} of ${node.localName}, seed ${seed}`);
-      }
-    }
-    killAll(cluster);
   }
 });
 
@@ -198,7 +199,7 @@ test('a reply with less than was requested does not complete a sync, but one wit
   killAll(cluster);
 });
 
-test('each chunk of a reply restarts the sync timeout', () => {
+test('each chunk of a reply restarts the sync timeout', async () => {
   const cluster = new FakeCluster({ tables: { ...OFF, bulkSyncTimeoutMs: 1_000 } });
   const self = cluster.start('self');
   let asked = 0;
@@ -232,12 +233,14 @@ test('each chunk of a reply restarts the sync timeout', () => {
     self.engine.events.onUserMessage(wrapGossip(GOSSIP_TYPE.bulkSync, encodeBulkSync(message)));
   };
   for (let chunk = 0; chunk < 5; chunk += 1) {
-    cluster.clock.runFor(900);
+    await cluster.sleep(900);
     send(0);
+    await cluster.sleep(0);
     assert.equal(isDone, false);
   }
-  cluster.clock.runFor(900);
+  await cluster.sleep(900);
   send(1_000);
+  await cluster.sleep(0);
   assert.equal(isDone, true);
   assert.equal(asked, 1);
   assert.equal(self.engine.stats().counters['tables.sync.ok'], 1);
@@ -277,25 +280,29 @@ function asking(tables: Partial<TablesOptions> = {}) {
   return { cluster, self, ends, answer };
 }
 
-slow('a join waits until all chunks are applied, even if the last one is the shortest', () => {
-  const { cluster, ends, answer } = asking();
-  answer(
-    0,
-    Array.from({ length: 2_000 }, (_, i) => `k${i}`),
-  );
-  answer(1_000, ['last']);
-  cluster.clock.runFor(10);
-  assert.deepEqual(ends, [2_001]);
-  killAll(cluster);
-});
+slow(
+  'a join waits until all chunks are applied, even if the last one is the shortest',
+  async () => {
+    const { cluster, ends, answer } = asking();
+    answer(
+      0,
+      Array.from({ length: 2_000 }, (_, i) => `k${i}`),
+    );
+    answer(1_000, ['last']);
+    await cluster.sleep(10);
+    assert.deepEqual(ends, [2_001]);
+    killAll(cluster);
+  },
+);
 
-test('only the answer that names a request ends it, however late its time', () => {
+test('only the answer that names a request ends it, however late its time', async () => {
   const { cluster, ends, answer } = asking();
   answer(1_000_000, ['a'], []);
   answer(2_000_000, ['b'], [7]);
-  cluster.clock.runFor(10);
+  await cluster.sleep(10);
   assert.deepEqual(ends, []);
   answer(1, ['c']);
+  await cluster.sleep(0);
   assert.deepEqual(ends, [3]);
   killAll(cluster);
 });
@@ -315,7 +322,7 @@ test('a sync fails if one of its chunks exceeds the buffer limit', () => {
   killAll(cluster);
 });
 
-test('a reply with endless chunks times out', () => {
+test('a reply with endless chunks times out', async () => {
   const cluster = new FakeCluster({ tables: { ...OFF, bulkSyncTimeoutMs: 1_000 } });
   const [self, peer] = cluster.startAll(['self', 'p']);
   assert.ok(self && peer);
@@ -335,20 +342,20 @@ test('a reply with endless chunks times out', () => {
   const chunk = { time: 0, isRequest: false, node: 'p', networks: ['prod'], payload: EMPTY };
   const message = wrapGossip(GOSSIP_TYPE.bulkSync, encodeBulkSync(chunk));
   for (let i = 0; i < 38; i += 1) {
-    cluster.clock.runFor(500);
+    await cluster.sleep(500);
     self.engine.events.onUserMessage(message);
   }
   assert.equal(isDone, false);
-  cluster.clock.runFor(500);
+  await cluster.sleep(500);
   self.engine.events.onUserMessage(message);
   // Less than the per-chunk timeout.
-  cluster.clock.runFor(600);
+  await cluster.sleep(600);
   assert.equal(isDone, true);
   assert.equal(self.engine.stats().counters['tables.sync.timedOut'], 1);
   killAll(cluster);
 });
 
-slow('a periodic sync skips a peer that is still receiving a reply', () => {
+slow('a periodic sync skips a peer that is still receiving a reply', async () => {
   const cluster = new FakeCluster({ tables: { bulkSyncIntervalMs: 2_000 } });
   const [holder] = cluster.startOn('prod', ['holder']);
   assert.ok(holder);
@@ -368,13 +375,13 @@ slow('a periodic sync skips a peer that is still receiving a reply', () => {
   const late = cluster.start('late');
   cluster.join(late);
   const before = cluster.clock.now();
-  joinWhole(cluster, late);
+  await joinWhole(cluster, late);
   assert.ok(cluster.clock.now() - before > 4_000, 'two rounds were due');
   assert.deepEqual(asked, ['late']);
   killAll(cluster);
 });
 
-test('a peer that joins the network right after its empty reply is asked again without delay', () => {
+test('a peer that joins the network right after its empty reply is asked again without delay', async () => {
   const cluster = new FakeCluster({ tables: OFF });
   const [self, peer] = cluster.startAll(['self', 'p']);
   assert.ok(self && peer);
@@ -396,19 +403,19 @@ test('a peer that joins the network right after its empty reply is asked again w
       isDone = true;
     },
   });
-  cluster.clock.runFor(10);
+  await cluster.sleep(10);
   assert.deepEqual([isDone, askedForOwn], [false, [true]]);
   const event = { kind: 'join', time: 500, node: 'p', network: 'prod' } as const;
   self.engine.events.onUserMessage(wrapGossip(GOSSIP_TYPE.networkEvent, encodeNetworkEvent(event)));
   const answer = { time: 1_000, isRequest: false, node: 'p', networks: ['prod'], payload: EMPTY };
   const inner = encodeBulkSync({ ...answer, ownOnly: true, numbers: latest() });
   self.engine.events.onUserMessage(wrapGossip(GOSSIP_TYPE.bulkSync, inner));
-  cluster.clock.runFor(10);
+  await cluster.sleep(10);
   // The peer is now a known member, so it gets a full request.
   assert.deepEqual([isDone, askedForOwn], [false, [true, false]]);
   const all = { ...answer, time: 2_000, numbers: latest() };
   self.engine.events.onUserMessage(wrapGossip(GOSSIP_TYPE.bulkSync, encodeBulkSync(all)));
-  cluster.clock.runFor(10);
+  await cluster.sleep(10);
   assert.equal(isDone, true);
   killAll(cluster);
 });
@@ -474,7 +481,7 @@ test('peers that appear while a lone node catches up are each asked once', () =>
   killAll(cluster);
 });
 
-slow('a lone node with many entries waits for the newcomer to request the sync', () => {
+slow('a lone node with many entries waits for the newcomer to request the sync', async () => {
   const count = 5_000;
   const cluster = new FakeCluster({ tables: OFF });
   const [holder] = cluster.startOn('prod', ['holder']);
@@ -495,7 +502,7 @@ slow('a lone node with many entries waits for the newcomer to request the sync',
   };
   const late = cluster.start('late');
   cluster.join(late);
-  joinWhole(cluster, late);
+  await joinWhole(cluster, late);
   cluster.clock.runFor(5_000);
   assert.equal(entries(late), count);
   assert.equal(holder.engine.stats().counters['tables.sync.ok'] ?? 0, 0, 'it asked nobody');
@@ -560,7 +567,7 @@ slow('leaving with 100,000 entries hides them immediately and deletes them in sl
   killAll(cluster);
 });
 
-slow('many push/pull attachments are merged in slices, and a join waits for them', () => {
+slow('many push/pull attachments are merged in slices, and a join waits for them', async () => {
   const cluster = new FakeCluster({ tables: OFF });
   const self = cluster.start('self');
   const peers = Array.from({ length: 300 }, (_, i) => `peer${i}`);
@@ -578,7 +585,7 @@ slow('many push/pull attachments are merged in slices, and a join waits for them
   const view = encodeNetworkPushPull({ time: 9, node: 'peer0', networks });
   self.engine.events.mergeRemoteState(wrapGossip(GOSSIP_TYPE.pushPull, view));
   assert.ok(self.engine.peers('prod').length <= 128);
-  joinWhole(cluster, self);
+  await joinWhole(cluster, self);
   assert.equal(self.engine.stats().counters['tables.sync.failed'], 300);
   assert.equal(self.engine.peers('prod').length, 301);
   killAll(cluster);

@@ -72,16 +72,16 @@ function unknownMember(options: FakeClusterOptions = {}) {
   cluster.heal();
   b.engine.state.tableClock.witness(10_000);
   /** Returns what `a` sees at the moment when its join ends. */
-  const join = (network = 'second'): unknown => {
+  const join = async (network = 'second'): Promise<unknown> => {
     let seen: unknown;
     a.engine.joinNetwork(network, { done: () => (seen = view(a, network)) });
-    cluster.clock.runFor(100);
+    await cluster.sleep(100);
     return seen;
   };
   return { cluster, a, b, join };
 }
 
-test('a repair whose last chunk has no entries does not end the join of another network', () => {
+test('a repair whose last chunk has no entries does not end the join of another network', async () => {
   const { cluster, a, b, join } = unknownMember();
   const { repairs, state } = b.engine;
   // The last of these entries fills the first chunk.
@@ -92,7 +92,7 @@ test('a repair whose last chunk has no entries does not end the join of another 
   });
   repairs.server.send('a', entries);
   cluster.clock.runFor(5);
-  assert.deepEqual(join(), { k: 'x' });
+  assert.deepEqual(await join(), { k: 'x' });
   assert.equal(a.engine.state.counters.get('tables.dropped.malformed'), 0);
 });
 
@@ -100,15 +100,15 @@ for (const [release, options] of [
   ['this release', {}],
   ['0.1', { features: FIRST_FEATURES }],
 ] as const) {
-  test(`a request for another network does not end a join, with the features of ${release}`, () => {
+  test(`a request for another network does not end a join, with the features of ${release}`, async () => {
     const { b, join } = unknownMember(options);
     b.engine.joinNetwork('third');
-    assert.deepEqual(join(), { k: 'x' });
+    assert.deepEqual(await join(), { k: 'x' });
     b.engine.joinNetwork('fourth');
-    assert.deepEqual(join('empty'), {});
+    assert.deepEqual(await join('empty'), {});
   });
 
-  test(`an answer about another network does not end a join, with the features of ${release}`, () => {
+  test(`an answer about another network does not end a join, with the features of ${release}`, async () => {
     for (const isOnThird of [false, true]) {
       const { cluster, a, b } = unknownMember(options);
       if (isOnThird) b.engine.joinNetwork('third');
@@ -117,28 +117,28 @@ for (const [release, options] of [
       for (const network of ['third', 'second', 'empty'])
         a.engine.joinNetwork(network, { done: () => (seen[network] = view(a, network)) });
       b.engine.state.tableClock.witness(20_000);
-      cluster.clock.runFor(500);
+      await cluster.sleep(500);
       assert.deepEqual(seen, { third: {}, second: { k: 'x' }, empty: {} });
     }
   });
 }
 
-slow('a join waits for a slow answer that follows the answer about another network', () => {
+slow('a join waits for a slow answer that follows the answer about another network', async () => {
   const { cluster, a, b } = unknownMember();
   const send = b.sendStream.bind(b);
   b.sendStream = (...message) => void cluster.clock.schedule(600, () => send(...message));
   let seen: unknown;
   a.engine.joinNetwork('empty');
   a.engine.joinNetwork('second', { done: () => (seen = view(a, 'second')) });
-  cluster.clock.runFor(3_000);
+  await cluster.sleep(3_000);
   assert.deepEqual(seen, { k: 'x' });
 });
 
-test('a join ends at once although a non-member has not heard of the upgrade of the joiner', () => {
+test('a join ends at once although a non-member has not heard of the upgrade of the joiner', async () => {
   const { a, b, join } = unknownMember();
   const metadata = encodeCapabilities(FIRST_FEATURES, new Uint8Array(0));
   b.engine.events.nodeUpdated({ ...a.asClusterNode(), metadata });
-  assert.deepEqual(join('empty'), {});
+  assert.deepEqual(await join('empty'), {});
 });
 
 test('an answer to 0.2 repeats only a limited amount of unknown network names', () => {

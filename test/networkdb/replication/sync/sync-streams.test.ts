@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
 import { compoundParts, decodeGossip } from '../../../../src/codec/index.ts';
-import type { ReadinessEvidence } from '../../../../src/memberlist/index.ts';
+import type { Pings } from '../../../../src/memberlist/index.ts';
 import { SyncStreams } from '../../../../src/networkdb/replication/sync/sync-streams.ts';
 import { TimeoutError } from '../../../../src/runtime/index.ts';
 import { dialRefused, dialReset, streamClosed } from '../../../../src/runtime/network/transport.ts';
@@ -29,9 +29,9 @@ function queues(announced: Announced = {}) {
   const connections: Connection[] = [];
   const results: (Error | null)[] = [];
   const peer = { answersPings: true };
-  const roundTrip: ReadinessEvidence['roundTrip'] = (_, timeoutMs, done) =>
+  const roundTrip: Pings['roundTrip'] = (_, timeoutMs, done) =>
     void clock.schedule(peer.answersPings ? 1 : timeoutMs, () => done(peer.answersPings));
-  state.membership.readinessEvidence = { roundTrip } as ReadinessEvidence;
+  state.membership.pings = { ...state.membership.pings, roundTrip };
   state.membership.sendStream = (to, bytes, end) => void connections.push({ to, bytes, end });
   const send = (count: number, { to = 'a', sizeBytes = 100, isAnswer = false } = {}): void => {
     for (let at = 0; at < count; at += 1) {

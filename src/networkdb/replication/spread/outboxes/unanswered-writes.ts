@@ -164,7 +164,7 @@ export class UnansweredWrites {
   }
 
   #probe(): void {
-    this.#state.membership.readinessEvidence?.overdue(this.#member);
+    this.#state.membership.pings.overdue(this.#member);
   }
 
   #forgetUnanswered(): void {

@@ -1,0 +1,14 @@
+import type { Address } from '../../runtime/index.ts';
+
+/** Where this node runs, and whether its name is its own. */
+export interface Identity {
+  /** The address that this node advertises now. */
+  address(): Address;
+  /** The other process that the cluster lists under this node's name, or null. */
+  nameHolder(): Address | null;
+  /**
+   * Calls back once it is known whether the process that `nameHolder()` returns still runs. If there is no such
+   * process, it calls back at once.
+   */
+  afterNameCheck(done: () => void): void;
+}

@@ -1,0 +1,24 @@
+import type { Address } from '../../runtime/index.ts';
+
+/** The pings that the layer above can send, and what they have measured. */
+export interface Pings {
+  /** Pings a member. `done` is called when it has answered or the time is up. */
+  roundTrip(member: string, timeoutMs: number, done: (isAnswered: boolean) => void): void;
+  /**
+   * The estimated round trip to a member, in milliseconds. It is capped at `probe.timeoutMs`, so that timeouts which
+   * are derived from it stay bounded.
+   */
+  roundTripMsTo(member: string): number;
+  /**
+   * Finds out whether a process answers two pings, even if it has been declared failed. This node's stalls do not count.
+   *
+   * @param byStream - whether to ping over a stream too, for a path without UDP
+   */
+  answers(
+    peer: { readonly name: string; readonly address: Address },
+    options: { readonly timeoutMs: number; readonly byStream: boolean },
+    done: (hasAnswered: boolean) => void,
+  ): void;
+  /** Probes a member out of turn, because it is late in acknowledging writes. */
+  overdue(member: string): void;
+}

@@ -1,0 +1,39 @@
+import type { MemberInternals } from '../../../memberlist/index.ts';
+
+const nothing = (): void => undefined;
+
+/** What the membership layer would answer for a node that has no socket, no seeds and no peers. */
+export const LONE_MEMBER: Pick<MemberInternals, 'identity' | 'pings' | 'readiness' | 'suspicions'> =
+  {
+    identity: {
+      address: () => ({ host: '0.0.0.0', port: 0 }),
+      nameHolder: () => null,
+      afterNameCheck: (done) => done(),
+    },
+    pings: {
+      roundTrip: (_member, _timeoutMs, done) => done(false),
+      roundTripMsTo: () => 0,
+      answers: (_peer, _options, done) => done(false),
+      overdue: nothing,
+    },
+    readiness: {
+      bootstrapBlockers: () => [],
+      addServiceName: nothing,
+      enterNetwork: nothing,
+      leaveNetwork: nothing,
+      afterMarkerReads: () => false,
+      awaitedLocalProcess: () => null,
+      isOnlySeed: () => false,
+      searchedMs: () => 0,
+      askSeedsAgain: nothing,
+    },
+    suspicions: {
+      silentMembers: () => new Set(),
+      reasonFor: () => null,
+      watch: nothing,
+      accusedSince: () => Infinity,
+      hasBrokenLink: () => false,
+      suspectedAt: () => -Infinity,
+      suspectAfterMs: () => Infinity,
+    },
+  };
