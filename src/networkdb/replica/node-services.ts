@@ -7,6 +7,7 @@ import {
   Waiters,
 } from '../../runtime/index.ts';
 import type { TablesOptions } from '../config.ts';
+import { NetworkStates } from '../network-states.ts';
 import { Failures } from './failures.ts';
 import { Lifecycle } from './lifecycle.ts';
 import { Operations } from './operations.ts';
@@ -54,6 +55,8 @@ export interface NodeServices {
   readonly membership: Membership;
   readonly joinPackets: JoinPackets;
   readonly life: Lifecycle;
+  /** What the components keep for each network. */
+  readonly networks: NetworkStates;
   readonly slices: SliceScheduler;
   readonly waiters: Waiters;
   readonly counters: Counters;
@@ -80,6 +83,7 @@ export function nodeServices(
   const { clock, random, logger = silentLogger, onListenerThrow } = ports;
   const counters = new Counters();
   const operations = new Operations(clock);
+  const networks = new NetworkStates();
   const warn = new TableWarnings(clock, (...warning) => membership.warn(...warning));
   return {
     localName: membership.localName,
@@ -91,6 +95,7 @@ export function nodeServices(
     membership,
     joinPackets: new JoinPackets(clock, membership),
     life: new Lifecycle(clock),
+    networks,
     slices: new SliceScheduler(clock),
     waiters: new Waiters(clock),
     counters,

@@ -64,7 +64,7 @@ const FORMER_ENTRIES_MS = 10_000;
 
 type Services = Pick<
   NodeServices,
-  'clock' | 'counters' | 'life' | 'limits' | 'localName' | 'options' | 'slices'
+  'clock' | 'counters' | 'life' | 'limits' | 'localName' | 'networks' | 'options' | 'slices'
 >;
 
 /** The parts of a replica's state. */
@@ -84,10 +84,10 @@ export type ReplicaState = Pick<
 /** The nodes, attachments and entries that one node knows. */
 export class Replica {
   readonly store: EntryStore;
-  readonly attachments: Attachments = new Attachments();
+  readonly attachments: Attachments;
   readonly nodes: NodeTable = new NodeTable();
   readonly countdown: ReaperClock = new ReaperClock();
-  readonly failureReports: FailureReports = new FailureReports(this);
+  readonly failureReports: FailureReports;
   readonly versionVectors: VersionVectors = new VersionVectors();
   /**
    * By owner: a snapshot of the entries that were dropped when it restarted a moment ago. Peers may still send those
@@ -119,6 +119,8 @@ export class Replica {
   constructor(services: Services) {
     const { clock, life, localName, slices } = services;
     this.#services = services;
+    this.attachments = new Attachments(services.networks);
+    this.failureReports = new FailureReports(this);
     this.store = new EntryStore(slices);
     const start = startOfClocks(clock);
     this.networkClock = new LamportClock(start);

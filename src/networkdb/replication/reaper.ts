@@ -6,7 +6,6 @@ import type { NodeRecord } from '../replica/peers/nodes.ts';
 import type { StoredEntry } from '../store/entry.ts';
 import { keyspacesFor } from '../store/keyspaces.ts';
 import { REMOVAL_BYTES } from '../store/store.ts';
-import type { Router } from './spread/router.ts';
 
 /*
  * Removes four things once their retention has ended: tombstones, the entries of failed nodes, the records that a node
@@ -53,14 +52,12 @@ interface ReaperHooks {
 /** The periodic clean-up. */
 export class Reaper {
   readonly #state: Context;
-  readonly #router: Router;
   readonly #hooks: ReaperHooks;
   readonly #ticker: Ticker;
   #isReaping = false;
 
-  constructor(state: Context, router: Router, hooks: ReaperHooks) {
+  constructor(state: Context, hooks: ReaperHooks) {
     this.#state = state;
-    this.#router = router;
     this.#hooks = hooks;
     this.#ticker = new Ticker(state, {
       intervalMs: () => state.options.reapPeriodMs,
@@ -136,7 +133,6 @@ export class Reaper {
     for (const own of attachments.ownLeaving()) {
       if (countdown.leftMs(own.expiresAt) > 0) continue;
       attachments.dropOwn(own.network);
-      this.#router.closeNetwork(own.network);
       for (const keyspace of keyspacesFor(own.network, 'owner'))
         for (const group of state.store.groupsOf(keyspace)) state.store.setState(group, 'gone');
     }

@@ -1,5 +1,6 @@
 import type { Keyspace } from '../../codec/index.ts';
 import { StateError } from '../../runtime/index.ts';
+import type { PerNetwork } from '../network-states.ts';
 import type { Uses } from '../replica/context.ts';
 import { isExpiring, isLasting, networkOf, keyspacesOf } from '../store/keyspaces.ts';
 
@@ -10,7 +11,7 @@ import { isExpiring, isLasting, networkOf, keyspacesOf } from '../store/keyspace
  * at that time. So each warns later, once it has received the other's entries.
  */
 
-type Context = Uses<'slices' | 'store' | 'warn'>;
+type Context = Uses<'networks' | 'slices' | 'store' | 'warn'>;
 
 /**
  * The cost of checking one table. The scheduler limits the work in one turn of the event loop, and measures it in
@@ -21,8 +22,8 @@ const LOOK_BYTES = 128;
 /** The kind of each table that this process has opened. */
 export class TableKinds {
   readonly #state: Context;
-  /** By network, the keyspace of each table. */
-  readonly #opened = new Map<string, Map<string, Keyspace>>();
+  /** The keyspace of each table. */
+  readonly #opened: PerNetwork<Map<string, Keyspace>>;
   readonly #changedKeyspaces: () => readonly Keyspace[];
   /**
    * The networks in which the last check found an opened table with entries of another kind. They are checked again
@@ -32,6 +33,7 @@ export class TableKinds {
 
   constructor(state: Context) {
     this.#state = state;
+    this.#opened = state.networks.untilLeave(() => new Map<string, Keyspace>());
     this.#changedKeyspaces = state.store.changes.reader();
   }
 
@@ -42,9 +44,9 @@ export class TableKinds {
 
   /** Fixes the kind of a table. @throws StateError `ERR_TABLE_LIFETIME` if it has another */
   open(network: string, table: string, wanted: Keyspace): void {
-    const opened = this.#opened.get(network) ?? new Map<string, Keyspace>();
+    const opened = this.#opened.of(network);
     const known = opened.get(table) ?? this.#keyspaceWithEntries(network, table, wanted) ?? wanted;
-    if (known === wanted) return void this.#opened.set(network, opened.set(table, wanted));
+    if (known === wanted) return void opened.set(table, wanted);
     const text = `the table ${JSON.stringify(table)} has ${kindText(known, wanted)} in this network: open it ${optionsText(known, wanted)}, also if you only read it. To change the table instead, use another name, or restart all members without its entries`;
     const lifetime = isLasting(known) ? 'network' : 'owner';
     const fields = { network, table, lifetime, ...(isExpiring(known) && { isExpiring: true }) };
@@ -59,11 +61,6 @@ export class TableKinds {
     const networks = new Set([...this.#clashing, ...this.#changedKeyspaces().map(networkOf)]);
     this.#clashing.clear();
     if (networks.size > 0) this.#state.slices.start(this.#findClashes(networks));
-  }
-
-  /** Forgets which tables were opened in a network. Call this when the node has left that network. */
-  forget(network: string): void {
-    this.#opened.delete(network);
   }
 
   #keyspaceWithEntries(network: string, table: string, except?: Keyspace): Keyspace | undefined {

@@ -16,7 +16,7 @@ function withEntries(count: number) {
   const node = new BareRouter({ reapPeriodMs: PERIOD_MS, reapEntryMs: 6 * PERIOD_MS }, ['a']);
   for (let at = 0; at < count; at += 1) node.received(`${at}`);
   const calls: string[] = [];
-  const reaper = new Reaper(node.state, node.router, {
+  const reaper = new Reaper(node.state, {
     onTick: () => calls.push('tick'),
     onReinstated: (name) => calls.push(name),
   });

@@ -1,6 +1,7 @@
 import type { AttachmentStanding } from '../../../codec/index.ts';
 import { asKeyspace } from '../../../codec/index.ts';
 import { StateError } from '../../../runtime/index.ts';
+import type { NetworkStates } from '../../network-states.ts';
 import { ChangeLog } from '../../store/change-log.ts';
 import { tally } from '../../store/map-keys.ts';
 import type { Checksum } from '../../store/checksums.ts';
@@ -88,6 +89,12 @@ export class Attachments {
   #summedCount = 0;
   /** The cached checksum of our own attachments. Reset to null when one of them changes. */
   #ownChecksum: Checksum | null = null;
+  readonly #networks: NetworkStates;
+
+  /** @param networks - a network's state there begins and ends with our own attachment */
+  constructor(networks: NetworkStates) {
+    this.#networks = networks;
+  }
 
   /** Number of networks that we are on. */
   get joinedCount(): number {
@@ -140,12 +147,14 @@ export class Attachments {
 
   setOwn(attachment: OwnAttachment): void {
     this.#own.set(attachment.network, attachment);
+    this.#networks.join(attachment.network);
     this.#ownChanged(attachment.network);
     this.watcher?.announced(attachment.network, attachment);
   }
 
   /** Gives our attachment a new Lamport time. */
   stampOwn(own: OwnAttachment, time: number, isLeaving: boolean = own.isLeaving): void {
+    if (isLeaving && !own.isLeaving) this.#networks.leave(own.network);
     own.time = time;
     own.isLeaving = isLeaving;
     this.#ownChanged(own.network);
@@ -178,6 +187,7 @@ export class Attachments {
   dropOwn(network: string): void {
     this.#own.delete(network);
     this.#ownChanged(network);
+    this.#networks.reap(network);
   }
 
   /** A peer's attachment to a network, leaving or not. */

@@ -1,4 +1,5 @@
 import type { Timer } from '../../../runtime/index.ts';
+import type { PerNetwork } from '../../network-states.ts';
 import type { Uses } from '../../replica/context.ts';
 import type { NodeRecord } from '../../replica/peers/nodes.ts';
 import type { StoredEntry } from '../../store/entry.ts';
@@ -21,7 +22,9 @@ import { FIRST_ASKED, inTurn } from './hand-over-order.ts';
  * A process that joins gets its tables from the members, so it inherits the latest confirmation that any of them gave.
  */
 
-type Context = Uses<'attachments' | 'life' | 'localName' | 'nodes' | 'store' | 'tableClock'>;
+type Context = Uses<
+  'attachments' | 'life' | 'localName' | 'networks' | 'nodes' | 'store' | 'tableClock'
+>;
 
 /** How to ask a member whether it holds this node's writes. */
 export interface Asker {
@@ -60,12 +63,16 @@ export class ConfirmedDeletes {
   readonly #state: Context;
   readonly #evicted: EvictedDeletes;
   readonly #asker: Asker;
-  readonly #ledgers = new Map<string, Ledger>();
+  readonly #ledgers: PerNetwork<Ledger>;
 
   constructor(state: Context, evicted: EvictedDeletes, asker: Asker) {
     this.#state = state;
     this.#evicted = evicted;
     this.#asker = asker;
+    this.#ledgers = state.networks.untilLeave<Ledger>(
+      () => ({ evicted: 0, ownEvicted: 0, confirmedUpTo: 0, members: new WeakMap(), timer: null }),
+      ({ timer }) => timer?.cancel(),
+    );
   }
 
   /** Whether this node has evicted the tombstone of a delete that the member has not confirmed. */
@@ -76,10 +83,10 @@ export class ConfirmedDeletes {
 
   /** Must be called for every evicted tombstone, whoever wrote it. */
   evicted(tombstone: StoredEntry): void {
-    if (!isLasting(tombstone.keyspace)) return;
-    const { life, localName } = this.#state;
+    const { life, localName, networks } = this.#state;
     const network = networkOf(tombstone.keyspace);
-    const ledger = this.#ledgers.get(network) ?? this.#open(network);
+    if (!isLasting(tombstone.keyspace) || !networks.has(network)) return;
+    const ledger = this.#ledgers.of(network);
     const time = this.#evicted.timeOf(tombstone);
     ledger.evicted = Math.max(ledger.evicted, time);
     if (tombstone.owner === localName) ledger.ownEvicted = Math.max(ledger.ownEvicted, time);
@@ -94,11 +101,6 @@ export class ConfirmedDeletes {
     if (ledger === undefined || this.#state.attachments.isReady(network, member)) return;
     const progress = this.#of(ledger, member);
     progress.confirmedUpTo = progress.askedUpTo = ledger.confirmedUpTo;
-  }
-
-  leaveNetwork(network: string): void {
-    this.#ledgers.get(network)?.timer?.cancel();
-    this.#ledgers.delete(network);
   }
 
   #askDue(network: string, ledger: Ledger): void {
@@ -126,13 +128,6 @@ export class ConfirmedDeletes {
         ledger.confirmedUpTo = Math.max(ledger.confirmedUpTo, time);
       });
     }
-  }
-
-  #open(network: string): Ledger {
-    const members = new WeakMap<NodeRecord, Progress>();
-    const ledger = { evicted: 0, ownEvicted: 0, confirmedUpTo: 0, members, timer: null };
-    this.#ledgers.set(network, ledger);
-    return ledger;
   }
 
   #of({ members }: Ledger, member: string): Progress {

@@ -1,3 +1,4 @@
+import type { PerNetwork } from '../../network-states.ts';
 import type { Uses } from '../../replica/context.ts';
 import type { StoredEntry } from '../../store/entry.ts';
 import { networkOf } from '../../store/keyspaces.ts';
@@ -26,7 +27,7 @@ import type { MemberEpoch } from './member-epochs.ts';
  * seems to cover it, such a delete counts here with a time just after the latest check.
  */
 
-type Context = Uses<'localName' | 'tableClock'>;
+type Context = Uses<'localName' | 'networks' | 'tableClock'>;
 
 /** The member that a reconciliation or a poll asks. */
 export interface Asked {
@@ -35,14 +36,19 @@ export interface Asked {
   readonly epoch: MemberEpoch;
 }
 
+/** The newest Lamport times of what this node no longer stores of one network. */
+interface Newest {
+  /** Of our deletes whose tombstones were evicted. */
+  evicted: number;
+  /** Of the entries that overwrote a write of ours, and have left with their owner. */
+  departed: number;
+}
+
 /** The deletes of this node that it no longer has a tombstone for. */
 export class EvictedDeletes {
   readonly #state: Context;
   readonly #repairs: RepairScheduler;
-  /** By network: the Lamport time of our newest delete whose tombstone was evicted. */
-  readonly #newest = new Map<string, number>();
-  /** By network: the Lamport time of the newest entry that overwrote a write of ours, and has left with its owner. */
-  readonly #newestDeparted = new Map<string, number>();
+  readonly #newest: PerNetwork<Newest>;
   /**
    * Our tombstones that were written after a check began, but whose Lamport time is not above that check's time. Each
    * is mapped to the later time that it counts with here.
@@ -54,6 +60,7 @@ export class EvictedDeletes {
   constructor(state: Context, repairs: RepairScheduler) {
     this.#state = state;
     this.#repairs = repairs;
+    this.#newest = state.networks.untilLeave(() => ({ evicted: 0, departed: 0 }));
   }
 
   /** Returns the time for a check that begins now. It covers all our deletes so far, and no later one. */
@@ -75,13 +82,14 @@ export class EvictedDeletes {
 
   /** Records the eviction of a tombstone that stood for a write of this node. */
   add(tombstone: StoredEntry): void {
-    const [network, time] = [networkOf(tombstone.keyspace), this.timeOf(tombstone)];
-    this.#newest.set(network, Math.max(time, this.#newest.get(network) ?? 0));
+    const newest = this.#newest.of(networkOf(tombstone.keyspace));
+    newest.evicted = Math.max(newest.evicted, this.timeOf(tombstone));
   }
 
   /** Records that entries which overwrote writes of this node, up to a Lamport time, have left with their owner. */
   addDeparted(network: string, time: number): void {
-    this.#newestDeparted.set(network, Math.max(time, this.#newestDeparted.get(network) ?? 0));
+    const newest = this.#newest.of(network);
+    newest.departed = Math.max(newest.departed, time);
   }
 
   /**
@@ -95,18 +103,13 @@ export class EvictedDeletes {
     { network, member, epoch }: Asked,
     time: number,
   ): Steps<Outcome> {
-    const departed = kind === 'reconciliation' ? (this.#newestDeparted.get(network) ?? 0) : 0;
-    const newest = Math.max(departed, this.#newest.get(network) ?? 0);
+    const { evicted, departed } = this.#newest.of(network);
+    const newest = kind === 'reconciliation' ? Math.max(evicted, departed) : evicted;
     if (newest > epoch.deletedUpTo) {
       const hasNone = yield* wait<boolean>((done) => this.#repairs.searchForDeleted(member, done));
       if (!hasNone) return 'unknown';
     }
     epoch.deletedUpTo = Math.max(epoch.deletedUpTo, time);
     return 'holds';
-  }
-
-  leaveNetwork(network: string): void {
-    this.#newest.delete(network);
-    this.#newestDeparted.delete(network);
   }
 }

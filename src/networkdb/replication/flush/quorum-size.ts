@@ -1,3 +1,4 @@
+import type { PerNetwork } from '../../network-states.ts';
 import type { Uses } from '../../replica/context.ts';
 
 /*
@@ -20,7 +21,7 @@ import type { Uses } from '../../replica/context.ts';
  * joins.
  */
 
-type Context = Uses<'attachments' | 'clock' | 'nodes' | 'options'>;
+type Context = Uses<'attachments' | 'clock' | 'networks' | 'nodes' | 'options'>;
 
 /** An arrival and a leave that are at most this far apart count as one restart. */
 const RESTART_MS = 300_000;
@@ -70,10 +71,16 @@ export type MajorityCount = Readonly<{
 /** Counts the members of each network that this node is on, including the failed ones that nobody has replaced. */
 export class QuorumSize {
   readonly #state: Context;
-  readonly #networks = new Map<string, MemberChanges>();
+  readonly #changes: PerNetwork<MemberChanges>;
 
   constructor(state: Context) {
     this.#state = state;
+    this.#changes = state.networks.untilLeave<MemberChanges>(() => ({
+      failures: new Map(),
+      leaves: new Map(),
+      joinTimes: [],
+      isUsed: false,
+    }));
   }
 
   /** Call this while the failed member still is a participant of its networks. */
@@ -125,10 +132,6 @@ export class QuorumSize {
     changes.leaves.set(member, { at: now, isReplaced });
     const [oldest = member] = changes.leaves.keys();
     if (changes.leaves.size > MAX_REMEMBERED) changes.leaves.delete(oldest);
-  }
-
-  leaveNetwork(network: string): void {
-    this.#networks.delete(network);
   }
 
   /** The number of members on the network, this node included, plus the failed ones that still count. */
@@ -192,11 +195,7 @@ export class QuorumSize {
   #current(network: string): MemberChanges | undefined {
     const { attachments, clock, options } = this.#state;
     if (attachments.joined(network) === undefined) return undefined;
-    let changes = this.#networks.get(network);
-    if (changes === undefined) {
-      changes = { failures: new Map(), leaves: new Map(), joinTimes: [], isUsed: false };
-      this.#networks.set(network, changes);
-    }
+    const changes = this.#changes.of(network);
     const now = clock.now();
     for (const [name, { endsAt }] of changes.failures) {
       if (endsAt > now) break;

@@ -1,3 +1,6 @@
+import type { PerNetwork } from '../../network-states.ts';
+import type { Uses } from '../../replica/context.ts';
+
 /** A flush that comes within this time of a write counts as following it. */
 const FOLLOWS_MS = 1_000;
 
@@ -19,26 +22,26 @@ interface History {
  * links, so the router then sends no packets, which would only be a second copy.
  */
 export class FlushPredictor {
-  readonly #networks = new Map<string, History>();
+  readonly #histories: PerNetwork<History>;
+
+  constructor({ networks }: Uses<'networks'>) {
+    this.#histories = networks.untilReaped<History>(() => ({
+      unflushedSince: null,
+      flushCount: 0,
+    }));
+  }
 
   /** Notes a local write. @returns whether a flush will probably follow it */
   wrote(network: string, now: number): boolean {
-    let history = this.#networks.get(network);
-    if (history === undefined) {
-      this.#networks.set(network, (history = { unflushedSince: now, flushCount: 0 }));
-    }
+    const history = this.#histories.of(network);
     history.unflushedSince ??= now;
     return history.flushCount >= MIN_FLUSHES && now - history.unflushedSince < FOLLOWS_MS;
   }
 
   flushed(network: string, now: number): void {
-    const history = this.#networks.get(network);
+    const history = this.#histories.get(network);
     if (history === undefined || history.unflushedSince === null) return;
     history.flushCount = now - history.unflushedSince < FOLLOWS_MS ? history.flushCount + 1 : 0;
     history.unflushedSince = null;
-  }
-
-  closeNetwork(network: string): void {
-    this.#networks.delete(network);
   }
 }

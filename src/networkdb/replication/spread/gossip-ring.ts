@@ -1,5 +1,6 @@
 import type { Keyspace } from '../../../codec/index.ts';
 import { profileOf } from '../../../codec/index.ts';
+import type { PerNetwork } from '../../network-states.ts';
 import { compares, forwards, hasLinks, knowsKeyspace } from '../../older/index.ts';
 import type { Uses } from '../../replica/context.ts';
 import { networkOf } from '../../store/keyspaces.ts';
@@ -15,7 +16,7 @@ import { networkOf } from '../../store/keyspaces.ts';
  * their neighbours.
  */
 
-type Context = Uses<'attachments' | 'clock' | 'localName' | 'nodes'>;
+type Context = Uses<'attachments' | 'clock' | 'localName' | 'networks' | 'nodes'>;
 
 /** One of the two neighbours. */
 export type Side = 'next' | 'previous';
@@ -52,31 +53,28 @@ export interface GossipRing {
 /** The gossip rings of a node. Each is rebuilt only when its members change. */
 export class GossipRings {
   readonly #state: Context;
-  readonly #networks = new Map<string, { grewAt: number; rings: Map<Keyspace, GossipRing> }>();
+  readonly #networks: PerNetwork<{ grewAt: number; readonly rings: Map<Keyspace, GossipRing> }>;
 
   constructor(state: Context) {
     this.#state = state;
+    this.#networks = state.networks.untilReaped(() => ({ grewAt: -Infinity, rings: new Map() }));
   }
 
   of(keyspace: Keyspace): GossipRing {
     const network = networkOf(keyspace);
     const participants = this.#state.attachments.participants(network);
-    const known = this.#networks.get(network);
-    const last = known?.rings.get(keyspace);
+    const { grewAt, rings } = this.#networks.of(network);
+    const last = rings.get(keyspace);
     if (last?.participants === participants) return last;
-    const ring = build(this.#state, keyspace, participants, known?.grewAt ?? -Infinity);
-    known?.rings.set(keyspace, ring);
+    const ring = build(this.#state, keyspace, participants, grewAt);
+    rings.set(keyspace, ring);
     return ring;
   }
 
   participantAdded(network: string): void {
-    const { attachments, clock } = this.#state;
-    if (attachments.own(network) === undefined) return;
-    this.#networks.set(network, { grewAt: clock.now(), rings: new Map() });
-  }
-
-  closeNetwork(network: string): void {
-    this.#networks.delete(network);
+    const known = this.#networks.of(network);
+    known.grewAt = this.#state.clock.now();
+    known.rings.clear();
   }
 }
 

@@ -81,6 +81,7 @@ type Context = Uses<
   | 'limits'
   | 'localName'
   | 'membership'
+  | 'networks'
   | 'nodes'
   | 'options'
   | 'pacer'
@@ -135,13 +136,13 @@ export class Router {
   readonly outboxes: Outboxes;
   readonly streams: OneWayStreams;
   readonly touches: HeldTouches;
-  readonly numbers: WriteNumbers = new WriteNumbers();
+  readonly numbers: WriteNumbers;
   readonly #state: Context;
   readonly #links: Links;
   readonly #lateJoiners: LateJoiners;
   readonly #rings: GossipRings;
   readonly #busy: BusyKeyspaces;
-  readonly #predictor = new FlushPredictor();
+  readonly #predictor: FlushPredictor;
   readonly #ringRelay: RingRelay;
 
   constructor(state: Context, links: Links, lateJoiners: LateJoiners) {
@@ -150,6 +151,8 @@ export class Router {
     this.#lateJoiners = lateJoiners;
     this.#rings = new GossipRings(state);
     this.#busy = new BusyKeyspaces(state);
+    this.#predictor = new FlushPredictor(state);
+    this.numbers = new WriteNumbers(state);
     this.gossip = new GossipSender(
       state,
       this.#rings,
@@ -291,18 +294,6 @@ export class Router {
 
   memberGone(member: string): void {
     for (const part of [this.gossip, this.outboxes, this.streams]) part.memberGone(member);
-  }
-
-  closeNetwork(network: string): void {
-    const parts = [
-      this.gossip,
-      this.outboxes,
-      this.numbers,
-      this.#rings,
-      this.#busy,
-      this.#predictor,
-    ];
-    for (const part of parts) part.closeNetwork(network);
   }
 
   // The two transports

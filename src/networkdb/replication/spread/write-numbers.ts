@@ -1,3 +1,5 @@
+import type { PerNetwork } from '../../network-states.ts';
+import type { Uses } from '../../replica/context.ts';
 import type { Write } from '../../replica/write.ts';
 import type { EntryLocation } from '../../store/entry.ts';
 import { networkOf } from '../../store/keyspaces.ts';
@@ -25,11 +27,15 @@ export const MAX_KEPT_WRITES = 256;
 
 /** The numbers of a node's writes. */
 export class WriteNumbers {
-  readonly #networks = new Map<string, { latest: number; kept: KeptWrite[] }>();
+  readonly #networks: PerNetwork<{ latest: number; readonly kept: KeptWrite[] }>;
+
+  constructor({ networks }: Uses<'networks'>) {
+    this.#networks = networks.untilReaped(() => ({ latest: 0, kept: [] }));
+  }
 
   /** Returns the number for a new local write. */
   next(network: string): number {
-    return (this.#of(network).latest += 1);
+    return (this.#networks.of(network).latest += 1);
   }
 
   /** The number of the latest local write, or 0 if there is none. */
@@ -48,7 +54,7 @@ export class WriteNumbers {
     forwarded?: KeptWrite['forwarded'],
   ): readonly KeptWrite[] | null {
     if (number === undefined) return null;
-    const { kept } = this.#of(networkOf(keyspace));
+    const { kept } = this.#networks.of(networkOf(keyspace));
     // When the list is full, drop all of it. A single missing write forces a reconciliation, which covers the others
     // too.
     return kept.push({ keyspace, table, key, number, forwarded }) > MAX_KEPT_WRITES
@@ -63,15 +69,5 @@ export class WriteNumbers {
   /** Removes and returns the kept writes. */
   takeKept(network: string): readonly KeptWrite[] {
     return this.#networks.get(network)?.kept.splice(0) ?? [];
-  }
-
-  closeNetwork(network: string): void {
-    this.#networks.delete(network);
-  }
-
-  #of(network: string): { latest: number; kept: KeptWrite[] } {
-    let numbers = this.#networks.get(network);
-    if (numbers === undefined) this.#networks.set(network, (numbers = { latest: 0, kept: [] }));
-    return numbers;
   }
 }

@@ -10,6 +10,7 @@ import {
   MAX_FAILED_MEMBERS_BYTES,
   readPushPull,
 } from '../../../../src/codec/index.ts';
+import { NetworkStates } from '../../../../src/networkdb/network-states.ts';
 import { Attachments } from '../../../../src/networkdb/replica/peers/attachments.ts';
 import { FailureReports } from '../../../../src/networkdb/replica/peers/failure-reports.ts';
 import { NodeTable } from '../../../../src/networkdb/replica/peers/nodes.ts';
@@ -25,7 +26,7 @@ function entry(at: number, changes: Partial<FailedMemberEntry> = {}): FailedMemb
 
 function create(): { reports: FailureReports; countdown: ReaperClock } {
   const state = {
-    attachments: new Attachments(),
+    attachments: new Attachments(new NetworkStates()),
     nodes: new NodeTable(),
     countdown: new ReaperClock(),
   };

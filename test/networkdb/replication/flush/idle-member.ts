@@ -23,6 +23,12 @@ export class IdleMember {
     replica.joinNetwork(network);
   }
 
+  /** Marks this member's attachment as left, which drops what its components keep for the join. */
+  leave(network: string): void {
+    const { attachments } = this.engine.state;
+    attachments.stampOwn(attachments.requireJoined(network), 2, true);
+  }
+
   /** Lets a peer join a network at Lamport time 1. By default it has not said yet that it is ready. */
   add(name: string, { network = 'prod', features = LOCAL_FEATURES, isJoining = true } = {}): void {
     const { nodes, replica } = this.engine.state;

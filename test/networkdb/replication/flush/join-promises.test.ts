@@ -110,12 +110,8 @@ const ENDS: [(typeof WAYS)[number], string, (flusher: ScriptedJoins) => void][] 
       flusher.joinBarrier.ask('prod');
     },
   ],
-  ['link', 'the flusher leaves the network', ({ joinBarrier }) => joinBarrier.leaveNetwork('prod')],
-  [
-    'packet',
-    'the flusher leaves the network',
-    ({ joinBarrier }) => joinBarrier.leaveNetwork('prod'),
-  ],
+  ['link', 'the flusher leaves the network', (flusher) => flusher.leave('prod')],
+  ['packet', 'the flusher leaves the network', (flusher) => flusher.leave('prod')],
   ['packet', 'the member takes it back', (flusher) => flusher.byPacket('j', 'joined')],
   ['packet', 'the member closes its join', (flusher) => flusher.byPacket('j', 'closing')],
   [

@@ -39,13 +39,14 @@ test('a member that left has one successor, and the next new member replaces a f
 });
 
 test('failures count only if they happened since this node last joined the network', () => {
-  const { member, quorumSize, fail, failedCount } = memberWith('a');
+  const { member, fail, failedCount } = memberWith('a');
   member.add('a', { network: 'other' });
   fail('a');
   member.engine.state.replica.onParticipant = null;
   member.join('other');
   assert.deepEqual([failedCount('prod'), failedCount('other')], [1, 0]);
-  quorumSize.leaveNetwork('prod');
+  member.leave('prod');
+  member.join('prod');
   assert.equal(failedCount('prod'), 0);
 });
 

@@ -31,7 +31,7 @@ test('nothing is kept of a network that this node has closed or never joined', (
   node.add(['a']);
   node.attach('a', 'foreign');
   assert.equal(node.rings.of(PROD).grewAt, 0);
-  node.rings.closeNetwork('prod');
+  node.state.attachments.dropOwn('prod');
   for (const keyspace of [PROD, asKeyspace('foreign')])
     assert.equal(node.rings.of(keyspace).grewAt, -Infinity);
 });

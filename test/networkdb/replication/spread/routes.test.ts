@@ -352,7 +352,7 @@ test('of the backlogs of other members, one from packets is relayed and one from
 test('nothing queued is sent after a stop, after the network is closed, or to a member that is gone', () => {
   const endings: Record<string, (node: BareRouter) => void> = {
     stop: ({ router }) => router.stop(),
-    close: ({ router }) => router.closeNetwork('prod'),
+    close: ({ state }) => state.attachments.dropOwn('prod'),
     gone: ({ router }) => router.memberGone('a'),
   };
   for (const [what, end] of Object.entries(endings)) {

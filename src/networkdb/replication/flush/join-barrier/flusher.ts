@@ -1,6 +1,7 @@
 import type { JoinNote } from '../../../../codec/index.ts';
 import { JOIN_NOTE, LANE, laneId } from '../../../../codec/index.ts';
 import type { Links } from '../../../links/links.ts';
+import type { PerNetwork } from '../../../network-states.ts';
 import { tellsOfJoining } from '../../../older/index.ts';
 import type { Uses } from '../../../replica/context.ts';
 import { othersOn } from '../../sync/peers.ts';
@@ -35,6 +36,7 @@ type Context = Uses<
   | 'life'
   | 'localName'
   | 'membership'
+  | 'networks'
   | 'nodes'
   | 'options'
   | 'random'
@@ -57,6 +59,18 @@ interface AnnouncedJoin {
   isOpen: boolean;
 }
 
+/** What a flusher knows of the joins on one network. */
+interface Joiners {
+  /** By member. */
+  readonly known: Map<string, Known>;
+  /** By member. */
+  readonly announced: Map<string, AnnouncedJoin>;
+  /** The joiners that a flush has not waited for. Each stays here until it has confirmed our writes. */
+  readonly spared: Set<string>;
+  /** When the latest flush began. */
+  flushedAt: number | null;
+}
+
 /**
  * A joiner's packet can overtake the news that it is a member. So the joins of up to this many senders that are not in
  * the member list are remembered.
@@ -76,14 +90,7 @@ export class FlusherSide {
   readonly #state: Context;
   readonly #links: Links;
   readonly #confirmations: Confirmations;
-  /** By network, then by member. */
-  readonly #known = new Map<string, Map<string, Known>>();
-  /** By network: when the latest flush began. */
-  readonly #flushedAt = new Map<string, number>();
-  /** By network, then by member. */
-  readonly #announced = new Map<string, Map<string, AnnouncedJoin>>();
-  /** By network: the joiners that a flush has not waited for. Each stays here until it has confirmed our writes. */
-  readonly #spared = new Map<string, Set<string>>();
+  readonly #joiners: PerNetwork<Joiners>;
   /** The members for which `#reconcileAhead` has run. */
   readonly #reconciledAhead = new Set<string>();
 
@@ -91,11 +98,17 @@ export class FlusherSide {
     this.#state = state;
     this.#links = links;
     this.#confirmations = confirmations;
+    this.#joiners = state.networks.untilLeave<Joiners>(() => ({
+      known: new Map(),
+      announced: new Map(),
+      spared: new Set(),
+      flushedAt: null,
+    }));
     this.own = new JoinerSide(state, (...note) => this.#send(...note));
     links.handle(LANE.joins, {
       receive: (from, { network }, [note]) => this.#receive(from, network, note),
       reset: (member) => {
-        for (const members of this.#known.values()) members.delete(member);
+        for (const [, { known }] of this.#joiners.entries()) known.delete(member);
       },
     });
   }
@@ -106,7 +119,7 @@ export class FlusherSide {
    */
   spare(network: string, member: string): boolean {
     if (!this.#hasPromised(network, member)) return false;
-    this.#spared.set(network, (this.#spared.get(network) ?? new Set<string>()).add(member));
+    this.#joiners.of(network).spared.add(member);
     return true;
   }
 
@@ -116,7 +129,7 @@ export class FlusherSide {
    * @param after - only a join that we first heard of after this clock time counts
    */
   hasAnnounced(network: string, member: string, after: number = -Infinity): boolean {
-    return (this.#announced.get(network)?.get(member)?.heardAt ?? -Infinity) > after;
+    return (this.#joiners.get(network)?.announced.get(member)?.heardAt ?? -Infinity) > after;
   }
 
   /**
@@ -132,10 +145,10 @@ export class FlusherSide {
   /** Asks each member that may still be joining whether it is. Call this when a flush begins. */
   ask(network: string): void {
     const { attachments, clock } = this.#state;
-    const members = this.#membersOf(network);
-    this.#flushedAt.set(network, clock.now());
-    for (const member of members.keys()) {
-      if (!attachments.isParticipant(network, member)) members.delete(member);
+    const joiners = this.#joiners.of(network);
+    joiners.flushedAt = clock.now();
+    for (const member of joiners.known.keys()) {
+      if (!attachments.isParticipant(network, member)) joiners.known.delete(member);
     }
     for (const member of othersOn(this.#state, network)) this.#ask(network, member);
   }
@@ -146,8 +159,9 @@ export class FlusherSide {
    */
   participantAdded(network: string, member: string): void {
     this.own.participantAdded(network, member);
-    this.#known.get(network)?.delete(member);
-    const idleMs = this.#state.clock.now() - (this.#flushedAt.get(network) ?? -Infinity);
+    const joiners = this.#joiners.get(network);
+    joiners?.known.delete(member);
+    const idleMs = this.#state.clock.now() - (joiners?.flushedAt ?? -Infinity);
     if (idleMs < RECENT_MS) this.#ask(network, member);
   }
 
@@ -158,16 +172,10 @@ export class FlusherSide {
   memberGone(member: string): void {
     const { attachments } = this.#state;
     this.#reconciledAhead.delete(member);
-    for (const joins of this.#announced.values()) joins.delete(member);
-    for (const [network, members] of this.#spared) {
-      for (const name of members) if (!attachments.peer(name, network)) members.delete(name);
+    for (const [network, { announced, spared }] of this.#joiners.entries()) {
+      announced.delete(member);
+      for (const name of spared) if (!attachments.peer(name, network)) spared.delete(name);
     }
-  }
-
-  leaveNetwork(network: string): void {
-    for (const map of [this.#known, this.#flushedAt, this.#announced, this.#spared])
-      map.delete(network);
-    this.own.release(network);
   }
 
   /** Handles a note that came in a packet. */
@@ -179,7 +187,7 @@ export class FlusherSide {
     if (note === JOIN_NOTE.catchingUp) return this.own.catchingUp(network, node, time);
     if (attachments.joined(network) === undefined) return;
     const isClosing = note === JOIN_NOTE.closing;
-    if (isClosing && this.#spared.get(network)?.has(node) === true) {
+    if (isClosing && this.#joiners.get(network)?.spared.has(node) === true) {
       sendNotePacket(this.#state, [node], { network, time }, JOIN_NOTE.catchingUp);
       return this.#catchUp(network, node);
     }
@@ -192,8 +200,8 @@ export class FlusherSide {
   }
 
   #hasPromised(network: string, member: string): boolean {
-    if (this.#known.get(network)?.get(member)?.stage === 'joining') return true;
-    const join = this.#announced.get(network)?.get(member);
+    if (this.#joiners.get(network)?.known.get(member)?.stage === 'joining') return true;
+    const join = this.#joiners.get(network)?.announced.get(member);
     const attachment = this.#state.attachments.peer(member, network);
     return join?.isOpen === true && attachment?.isJoining === true && attachment.time >= join.time;
   }
@@ -204,27 +212,26 @@ export class FlusherSide {
    */
   #noteJoin(network: string, member: string, time: number, isOpen: boolean): void {
     const { clock, nodes } = this.#state;
-    const joins = this.#announced.get(network) ?? new Map<string, AnnouncedJoin>();
+    const joins = this.#joiners.of(network).announced;
     const former = joins.get(member);
     if (former === undefined || time > former.time)
       joins.set(member, { time, isOpen, heardAt: clock.now() });
     else if (time === former.time) former.isOpen &&= isOpen;
-    this.#announced.set(network, joins);
     if (joins.size <= nodes.activeCount + MAX_UNLISTED) return;
     for (const name of joins.keys()) if (!nodes.isActive(name)) joins.delete(name);
   }
 
   /** Makes flushes wait for a member again. */
   #endPromise(network: string, member: string): void {
-    const known = this.#known.get(network)?.get(member);
+    const known = this.#joiners.get(network)?.known.get(member);
     if (known !== undefined) known.stage = 'joined';
-    const join = this.#announced.get(network)?.get(member);
+    const join = this.#joiners.get(network)?.announced.get(member);
     if (join !== undefined) join.isOpen = false;
   }
 
   #ask(network: string, member: string): void {
     const now = this.#state.clock.now();
-    const members = this.#membersOf(network);
+    const members = this.#joiners.of(network).known;
     const known = members.get(member) ?? unknown();
     if (known.stage === 'joined' || known.isCatchingUp || now - known.askedAt < REPEAT_MS) return;
     if (!tellsOfJoining(this.#state, member) || !this.#links.isUsable(member)) return;
@@ -233,16 +240,10 @@ export class FlusherSide {
     this.#send(member, network, JOIN_NOTE.ask);
   }
 
-  #membersOf(network: string): Map<string, Known> {
-    const members = this.#known.get(network) ?? new Map<string, Known>();
-    this.#known.set(network, members);
-    return members;
-  }
-
   #receive(from: string, network: string, note: number | undefined): void {
     const { attachments, life } = this.#state;
     if (life.isClosed || attachments.joined(network) === undefined) return;
-    const known = this.#known.get(network)?.get(from);
+    const known = this.#joiners.get(network)?.known.get(from);
     if (note === JOIN_NOTE.ask) this.own.asked(network, from);
     else if (note === JOIN_NOTE.caughtUp) this.own.caughtUp(network, from);
     else if (note === JOIN_NOTE.closing) this.#catchUp(network, from);
@@ -255,14 +256,14 @@ export class FlusherSide {
 
   #catchUp(network: string, member: string): void {
     if (!this.#state.attachments.isParticipant(network, member)) return;
+    const { flushedAt, spared, known: members } = this.#joiners.of(network);
     // If this node has never flushed the network, nothing needs confirming, so answer at once. This case is frequent: a
     // busy joiner repeats its closing notes by link for all its networks, and most of those have never been flushed.
-    if (!this.#flushedAt.has(network) && !this.#spared.has(network)) {
+    if (flushedAt === null && spared.size === 0) {
       this.#endPromise(network, member);
       this.#send(member, network, JOIN_NOTE.caughtUp);
       return this.#reconcileAhead(network, member);
     }
-    const members = this.#membersOf(network);
     const known = members.get(member) ?? unknown();
     if (known.isCatchingUp) return;
     members.set(member, known);
@@ -272,7 +273,7 @@ export class FlusherSide {
       this.#confirm(network, member, (isHeld) => {
         known.isCatchingUp = false;
         if (!isHeld) return;
-        this.#spared.get(network)?.delete(member);
+        spared.delete(member);
         this.#send(member, network, JOIN_NOTE.caughtUp);
       });
     });

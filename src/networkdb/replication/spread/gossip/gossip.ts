@@ -44,6 +44,7 @@ type Context = Uses<
   | 'limits'
   | 'localName'
   | 'membership'
+  | 'networks'
   | 'nodes'
   | 'options'
   | 'pacer'
@@ -84,7 +85,7 @@ export class GossipSender {
   readonly direct: DirectPackets;
   /** Received stream messages that are still being applied. */
   incomingStreams = 0;
-  /** The queue of each keyspace, from its first event on. */
+  /** The queue of each keyspace, from its first event on. It is a flat map, because every event is looked up here. */
   readonly #queues = new Map<Keyspace, Broadcasts>();
   readonly #state: Context;
   readonly #rings: GossipRings;
@@ -117,6 +118,9 @@ export class GossipSender {
     this.#fallback = fallback;
     this.direct = new DirectPackets(state, rings, fallback.unanswered, isOverloaded);
     this.#goPacing = new GoPacing(state);
+    state.networks.onReaped.add((network) => {
+      for (const keyspace of keyspacesOf(network)) this.#queues.delete(keyspace);
+    });
     this.#ticker = new Ticker(state, {
       intervalMs: () => state.options.gossipIntervalMs,
       onTick: () => {
@@ -147,11 +151,6 @@ export class GossipSender {
 
   memberGone(member: string): void {
     this.direct.memberGone(member);
-  }
-
-  /** Drops the queues of a network. */
-  closeNetwork(network: string): void {
-    for (const keyspace of keyspacesOf(network)) this.#queues.delete(keyspace);
   }
 
   /** Size of the largest table event that fits in a packet. */

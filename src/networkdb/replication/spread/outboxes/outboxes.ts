@@ -24,6 +24,7 @@ type Context = Uses<
   | 'limits'
   | 'localName'
   | 'membership'
+  | 'networks'
   | 'options'
   | 'pacer'
   | 'store'
@@ -62,7 +63,7 @@ export class Outboxes implements OutboxOwner {
   readonly links: Links;
   readonly fallback: LinkFallback;
   readonly #state: Context;
-  /** By network, then by member. */
+  /** By network, then by member. An outbox is closed and removed on its own, because it also ends with its member. */
   readonly #outboxes = new Map<string, Map<string, Outbox>>();
   /** The lanes with new writes. */
   readonly #due = new Map<TableLane, Outbox>();
@@ -84,6 +85,9 @@ export class Outboxes implements OutboxOwner {
     this.#rate = new SendRate(state.clock);
     this.links = links;
     this.fallback = fallback;
+    state.networks.onReaped.add((network) => {
+      for (const outbox of [...(this.#outboxes.get(network)?.values() ?? [])]) this.#drop(outbox);
+    });
     links.handle(LANE.confirmations, {
       receive: (from, { network }, item) =>
         this.find(network, from)?.received(decodeWriteAck(item)),
@@ -169,10 +173,6 @@ export class Outboxes implements OutboxOwner {
       const outbox = byMember.get(member);
       if (outbox !== undefined) this.#drop(outbox);
     }
-  }
-
-  closeNetwork(network: string): void {
-    for (const outbox of [...(this.#outboxes.get(network)?.values() ?? [])]) this.#drop(outbox);
   }
 
   stop(): void {

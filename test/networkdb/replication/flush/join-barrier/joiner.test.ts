@@ -89,7 +89,7 @@ test('leaving the network ends a waiting join, and takes its promises back', () 
   const { joiner, join } = joining('a');
   join.endSync();
   joiner.sent();
-  joiner.joinBarrier.leaveNetwork('prod');
+  joiner.joinBarrier.own.release('prod');
   assert.deepEqual([join.ends, joiner.sent()], [1, ['joined to a by link']]);
 });
 

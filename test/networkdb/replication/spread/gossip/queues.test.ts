@@ -116,7 +116,7 @@ test('writes wait until the gossip sender starts', () => {
 test('queued writes are dropped, and no timer stays, when the last peer goes or the network is closed', () => {
   const ends = [
     (node: BareGossip): void => node.state.replica.depart(node.record('a')),
-    (node: BareGossip): void => node.gossip.closeNetwork('prod'),
+    (node: BareGossip): void => node.state.attachments.dropOwn('prod'),
   ];
   for (const end of ends) {
     const node = among('a');

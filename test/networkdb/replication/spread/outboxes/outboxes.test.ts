@@ -115,7 +115,7 @@ const LOSSES: Readonly<Record<string, (node: BareOutboxes) => void>> = {
   'its link fails': ({ outboxes }) => outboxes.linkFailed('a'),
   'a dial fails': ({ outboxes }) => outboxes.dialFailed('a', 'prod'),
   'it is gone': ({ outboxes }) => outboxes.memberGone('a'),
-  'the network is closed': ({ outboxes }) => outboxes.closeNetwork('prod'),
+  'the network is closed': ({ state }) => state.attachments.dropOwn('prod'),
   'its link turns out to be unusable': (node) => {
     node.links.unreachable.add('a');
     node.send('later');
@@ -276,11 +276,12 @@ test('failed dials are reported after 15 s, counted from when the member was las
 });
 
 slow('nothing is kept for a network that the node has left', () => {
-  const { outboxes } = new BareOutboxes();
+  const { outboxes, state } = new BareOutboxes();
   const before = queryObjects(Map, { format: 'count' });
   for (let at = 0; at < 1_000; at += 1) {
+    state.networks.join(`network-${at}`);
     outboxes.of(`network-${at}`, 'a');
-    outboxes.closeNetwork(`network-${at}`);
+    state.networks.reap(`network-${at}`);
   }
   assert.ok(queryObjects(Map, { format: 'count' }) - before < 100);
   assert.equal(outboxes.find('network-0', 'a'), undefined);
