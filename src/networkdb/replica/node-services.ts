@@ -84,7 +84,7 @@ export function nodeServices(
   const counters = new Counters();
   const operations = new Operations(clock);
   const networks = new NetworkStates();
-  const warn = new TableWarnings(clock, (...warning) => membership.warn(...warning));
+  const warn = new TableWarnings(clock, (...warning) => membership.warn(...warning), networks);
   return {
     localName: membership.localName,
     options,

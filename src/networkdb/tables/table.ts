@@ -88,7 +88,8 @@ export interface TableOptions {
   /**
    * Whether this node's warnings and error messages, `console.log(table)` and the findings of `networkdb status` may name
    * the table's keys. Turn it off if the keys are secrets, such as session ids.
-   * That then holds for all handles of the table. An error still has its key in `fields`.
+   * That then holds for all handles of the table. An error still has its key in `fields`. Once the node has been off the
+   * network for `tables.reapEntryMs`, it holds for the tables of this name on all networks.
    *
    * @defaultValue true
    */

@@ -27,6 +27,7 @@ type Context = Uses<
   | 'life'
   | 'localName'
   | 'membership'
+  | 'networks'
   | 'nodes'
   | 'random'
   | 'waiters'

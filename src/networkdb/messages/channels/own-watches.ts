@@ -35,6 +35,7 @@ export class OwnWatches {
   readonly #state: Context;
   readonly #links: Links;
   readonly #lane: LaneId;
+  readonly #onEmpty: () => void;
   /** How many watches list each key. */
   readonly #counts = new Map<string, number>();
   /** Keys that were added or removed since `#version`. */
@@ -46,20 +47,27 @@ export class OwnWatches {
   /** The newest version that adds a key. */
   #grownIn = 0;
 
-  constructor(state: Context, links: Links, network: string) {
+  /** @param onEmpty - called when the last watch has closed */
+  constructor(state: Context, links: Links, network: string, onEmpty: () => void) {
+    this.#onEmpty = onEmpty;
     this.#state = state;
     this.#links = links;
     this.#lane = listLane(network);
   }
 
+  get isEmpty(): boolean {
+    return this.#counts.size === 0;
+  }
+
   get isUnused(): boolean {
-    return this.#counts.size === 0 && this.#subscribers.size === 0;
+    return this.isEmpty && this.#subscribers.size === 0;
   }
 
   /** Adds or removes one watch of a key, and tells the subscribers if that changes the list. */
   count(key: string, change: 1 | -1): void {
     const wasListed = this.#counts.has(key);
     tally(this.#counts, key, change);
+    if (this.isEmpty) this.#onEmpty();
     if (wasListed === this.#counts.has(key) || this.#subscribers.size === 0) return;
     if (!wasListed) this.#grownIn = this.#version + 1;
     this.#changed.add(key);

@@ -6,7 +6,7 @@ import { MemberWatches } from './member-watches.ts';
 import { OwnWatches } from './own-watches.ts';
 import { listLane } from './watch-keys.ts';
 
-type Context = Uses<'attachments' | 'life' | 'membership' | 'nodes' | 'waiters'>;
+type Context = Uses<'attachments' | 'life' | 'membership' | 'networks' | 'nodes' | 'waiters'>;
 
 /** Who watches what in one network. */
 export interface NetworkWatches {
@@ -19,20 +19,24 @@ export class WatchLists {
   readonly #state: Context;
   readonly #links: Links;
   readonly #losses: Losses;
+  /** A watch stays open after a leave, so a network's lists last until it is reaped and its last watch has closed. */
   readonly #networks = new Map<string, NetworkWatches>();
 
   constructor(state: Context, links: Links, losses: Losses) {
     this.#state = state;
     this.#links = links;
     this.#losses = losses;
+    state.networks.onReaped.add((network) => this.#dropIfOver(network));
   }
 
   of(network: string): NetworkWatches {
     let lists = this.#networks.get(network);
     if (lists === undefined) {
-      const own = new OwnWatches(this.#state, this.#links, network);
+      const own = new OwnWatches(this.#state, this.#links, network, () =>
+        this.#dropIfOver(network),
+      );
       lists = { own, members: new MemberWatches(this.#state, this.#links, network) };
-      this.#networks.set(network, lists);
+      if (this.#state.networks.has(network)) this.#networks.set(network, lists);
     }
     return lists;
   }
@@ -84,5 +88,13 @@ export class WatchLists {
 
   memberBack(member: string): void {
     for (const { own } of this.#networks.values()) own.memberBack(member);
+  }
+
+  /** The subscribers can go too: after a new join of this node, each subscribes again before it leaves us out. */
+  #dropIfOver(network: string): void {
+    const own = this.#networks.get(network)?.own;
+    if (own?.isEmpty !== true || this.#state.networks.has(network)) return;
+    this.#networks.delete(network);
+    own.forget(() => true);
   }
 }

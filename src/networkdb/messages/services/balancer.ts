@@ -19,7 +19,7 @@ import { ServerPool } from './server-pool.ts';
  * skipping would reach nobody.
  */
 
-type Context = PoolContext & Uses<'life' | 'waiters'>;
+type Context = PoolContext & Uses<'life' | 'networks' | 'waiters'>;
 
 /** Spreads calls over the members that serve. */
 export class Balancer {
@@ -27,7 +27,7 @@ export class Balancer {
   readonly #parts: PoolParts;
   /**
    * What this node knows about the servers of each service, oldest first. The key is that of the service's `calls`
-   * lane.
+   * lane. The map spans all networks, because `MAX_POOLS` does.
    */
   readonly #pools = new Map<string, ServerPool>();
   readonly #knownAsReady = new WeakSet<Attachment>();
@@ -35,6 +35,10 @@ export class Balancer {
   constructor(state: Context, parts: PoolParts) {
     this.#state = state;
     this.#parts = parts;
+    state.networks.onReaped.add((network) => {
+      for (const [key, { lane }] of this.#pools)
+        if (lane.network === network) this.#pools.delete(key);
+    });
   }
 
   /**

@@ -30,6 +30,7 @@ type Context = Uses<
   | 'life'
   | 'localName'
   | 'membership'
+  | 'networks'
   | 'nodes'
   | 'operations'
   | 'random'
