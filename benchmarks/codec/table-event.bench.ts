@@ -5,6 +5,7 @@ import {
   decodeTableEvent,
   encodeTableEventMessage,
 } from '../../src/codec/index.ts';
+import { PLAIN } from '../../testkit/plain-write.ts';
 import type { AnyBench } from '../framework/bench.ts';
 import { benchOf, check, checkSame } from '../framework/bench.ts';
 import { nanosPer } from '../framework/timing.ts';
@@ -19,7 +20,7 @@ export const tableEvent: AnyBench = benchOf({
   },
   play({ encode, decode }, { budgetMs }) {
     const event = eventOf(7, nodeName(1));
-    const kept = { ...event, keyspace: asKeyspace(event.network) };
+    const kept = { ...PLAIN, ...event, keyspace: asKeyspace(event.network) };
     const wire = encode(kept);
     checkSame(decode(wire), event, 'table event');
     check(wire.length === WIRE_BYTES, 'size of a table event');

@@ -15,6 +15,7 @@ import { comparisonBytes } from '../../src/networkdb/replication/repair/client.t
 import { sample, SeededRandom } from '../../src/runtime/index.ts';
 import type { FakeNode } from '../../testkit/peers/fake-membership.ts';
 import { FakeCluster, view } from '../../testkit/peers/fake-membership.ts';
+import { PLAIN } from '../../testkit/plain-write.ts';
 import { slow } from '../support/slow.ts';
 
 const SEEDS = 6;
@@ -78,7 +79,7 @@ class Lies {
 function store(holders: readonly [FakeNode, ...FakeNode[]], key: string): void {
   const [{ engine, localName: owner }] = holders;
   const time = engine.state.tableClock.increment();
-  const version = { time, owner, isDeleted: false, value: 'x' };
+  const version = { ...PLAIN, time, owner, isDeleted: false, value: 'x' };
   for (const holder of holders)
     holder.engine.state.replica.write(
       { keyspace: asKeyspace('prod'), table: 't', key },

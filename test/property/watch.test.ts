@@ -12,6 +12,7 @@ import { WatchFeed } from '../../src/networkdb/replica/watch/watch.ts';
 import { SKIPPED } from '../../src/runtime/index.ts';
 import { VirtualClock } from '../../src/simulator/index.ts';
 import { idleEngine } from '../../testkit/peers/fake-membership.ts';
+import { PLAIN } from '../../testkit/plain-write.ts';
 import { quickOr } from '../support/slow.ts';
 
 /*
@@ -107,7 +108,13 @@ test('a watch reader always ends up with the contents of the table', () => {
       const followers = [new Follower(state, 1_000_000)];
       let time = 0;
       const write = (name: string, at: string, isDeleted = false): void => {
-        const version = { time: (time += 1), owner: name, isDeleted, value: new Uint8Array(1) };
+        const version = {
+          ...PLAIN,
+          time: (time += 1),
+          owner: name,
+          isDeleted,
+          value: new Uint8Array(1),
+        };
         const address = { keyspace: asKeyspace('n'), table: 't', key: at };
         state.replica.write(address, version, 0, name === 'self' ? 'local' : 'remote');
       };

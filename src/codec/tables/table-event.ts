@@ -15,6 +15,8 @@ import { fromWireTime, toWireTime } from '../bytes/wire-time.ts';
 import { asCodecError, malformedError } from '../errors.ts';
 import { networkdb as schema } from '../generated/networkdb.js';
 import { beginGossip, fieldBytes, GOSSIP_TYPE, numberBytes, varintAt } from './envelope.ts';
+import type { WriteHistory } from './write-history.ts';
+import { hasHistory, NO_HISTORY } from './write-history.ts';
 
 /*
  * The message in which a write travels:
@@ -51,9 +53,11 @@ export interface TableEvent {
 }
 
 /** A table event as the tables use it: its `network` is known as a keyspace, and its value is in the stored form. */
-export interface KeptTableEvent extends Omit<TableEvent, 'network' | 'value'> {
+export interface KeptTableEvent extends Omit<TableEvent, 'network' | 'value' | keyof WriteHistory> {
   readonly keyspace: Keyspace;
   readonly value: KeptBytes;
+  readonly history: WriteHistory;
+  readonly serial: number;
 }
 
 /** A decoded table event. */
@@ -84,7 +88,18 @@ const TABLE_KINDS = ['invalid', 'create', 'update', 'delete'] as const;
  * @throws CodecError `ERR_CODEC_MALFORMED` for text without a UTF-8 form or a number out of range
  */
 export function encodeTableEvent(event: TableEvent): Uint8Array {
-  const kept = { ...event, keyspace: asKeyspace(event.network) };
+  const history = {
+    seenBefore: event.seenBefore ?? 0,
+    blindSince: event.blindSince ?? 0,
+    outlasts: event.outlasts ?? 0,
+    sameSince: event.sameSince ?? 0,
+  };
+  const kept = {
+    ...event,
+    keyspace: asKeyspace(event.network),
+    history,
+    serial: event.serial ?? 0,
+  };
   return writeTableEvent(kept, (bodyBytes) => new ByteWriter(new Uint8Array(bodyBytes))).bytes;
 }
 
@@ -117,9 +132,7 @@ export function writeTableEvent(
   const isSafe = typeof time === 'number' && Number.isSafeInteger(time) && time >= 0;
   if (
     !isSafe ||
-    (event.seenBefore ?? 0) > 0 ||
-    (event.outlasts ?? 0) > 0 ||
-    (event.sameSince ?? 0) > 0 ||
+    hasHistory(event.history) ||
     seconds !== (seconds & 0x7fff_ffff) ||
     !ASCII.test(key)
   ) {
@@ -130,7 +143,7 @@ export function writeTableEvent(
     namesWriter.begin().textField(OWNER_TAG, owner).textField(NETWORK_TAG, keyspace);
     names = { owner, keyspace, table, fields: namesWriter.textField(TABLE_TAG, table).finish() };
   }
-  const { serial = 0 } = event;
+  const { serial } = event;
   // The serial number's tag has two bytes.
   const serialBytes = serial === 0 ? 0 : 1 + numberBytes(serial);
   const numbersBytes = numberBytes(kind) + numberBytes(time) + numberBytes(seconds) + serialBytes;
@@ -147,21 +160,21 @@ export function writeTableEvent(
 
 /** Uses the generated code, for 64-bit numbers, keys beyond ASCII and the extensions. */
 function encodeGeneral(event: KeptTableEvent): Uint8Array {
-  const { owner, keyspace, table, key, residualReapSeconds } = event;
+  const { owner, keyspace, table, key, residualReapSeconds, history } = event;
   if (residualReapSeconds !== (residualReapSeconds | 0)) {
     throw malformedError('the residual reap time must be a 32-bit integer');
   }
   const head = { type: TABLE_KINDS.indexOf(event.kind), lTime: toWireTime(event.time) };
   const location = { nodeName: owner, networkId: keyspace, tableName: table, key };
   const content = { value: arrayOf(event.value), residualReapTime: residualReapSeconds };
-  const { seenBefore = 0, blindSince = 0, outlasts = 0, serial = 0 } = event;
-  const seen = { seenBefore: toWireTime(seenBefore), blindSince: toWireTime(blindSince) };
-  const lasting = {
-    outlasts: toWireTime(outlasts),
-    serial: toWireTime(serial),
-    sameSince: toWireTime(event.sameSince ?? 0),
+  const extensions: Record<keyof WriteHistory | 'serial', ReturnType<typeof toWireTime>> = {
+    seenBefore: toWireTime(history.seenBefore),
+    blindSince: toWireTime(history.blindSince),
+    outlasts: toWireTime(history.outlasts),
+    sameSince: toWireTime(history.sameSince),
+    serial: toWireTime(event.serial),
   };
-  return encodeBody(schema.TableEvent, Object.assign(head, location, content, seen, lasting));
+  return encodeBody(schema.TableEvent, Object.assign(head, location, content, extensions));
 }
 
 /**
@@ -177,7 +190,8 @@ export function decodeTableEvent(data: Uint8Array): TableEvent {
     const { bytes, start, end } = reader.valueRange;
     const value = slabCopy(bytes, start, end);
     const plain = { kind, time, owner, network: keyspace, table, key, value, residualReapSeconds };
-    const { seenBefore, blindSince, outlasts, serial, sameSince } = reader;
+    const { history, serial } = reader;
+    const { seenBefore, blindSince, outlasts, sameSince } = history;
     const numbered = serial === 0 ? plain : { ...plain, serial };
     const repeated = sameSince === 0 ? numbered : { ...numbered, sameSince };
     const event = outlasts === 0 ? repeated : { ...repeated, outlasts };
@@ -197,11 +211,8 @@ export class TableEventReader implements ReadTableEvent {
   table = '';
   key = '';
   residualReapSeconds = 0;
-  seenBefore = 0;
-  blindSince = 0;
-  outlasts = 0;
+  history: WriteHistory = NO_HISTORY;
   serial = 0;
-  sameSince = 0;
   readonly #value = { bytes: NO_BYTES, start: 0, end: 0 };
   readonly #reader = new FieldReader(NO_BYTES);
   readonly #keep: typeof adoptBytes;
@@ -247,8 +258,16 @@ export class TableEventReader implements ReadTableEvent {
 
   /** Returns a standalone copy of the event, which the caller can keep. */
   toEvent(): ReadTableEvent {
-    const { kind, isDeleted, time, owner, keyspace, table, key, value, residualReapSeconds } = this;
-    return { kind, isDeleted, time, owner, keyspace, table, key, value, residualReapSeconds };
+    const { kind, isDeleted, time, owner, keyspace, table, key, value, history, serial } = this;
+    const version = { time, owner, isDeleted, value, history, serial };
+    return {
+      kind,
+      keyspace,
+      table,
+      key,
+      residualReapSeconds: this.residualReapSeconds,
+      ...version,
+    };
   }
 
   /**
@@ -262,10 +281,13 @@ export class TableEventReader implements ReadTableEvent {
     reader.pos = this.#start = start;
     reader.len = this.#value.start = this.#value.end = end;
     this.kind = 'invalid';
-    this.time = this.residualReapSeconds = this.seenBefore = this.blindSince = this.outlasts = 0;
-    this.serial = this.sameSince = 0;
+    this.time = this.residualReapSeconds = this.serial = 0;
     this.owner = this.table = this.key = '';
     this.keyspace = NO_SPACE;
+    let seenBefore = 0;
+    let blindSince = 0;
+    let outlasts = 0;
+    let sameSince = 0;
     try {
       while (reader.pos < end) {
         const tag = reader.tag();
@@ -276,19 +298,21 @@ export class TableEventReader implements ReadTableEvent {
         else if (tag === TABLE_TAG) this.table = tables.read(reader);
         else if (tag === KEY_TAG) this.key = readKey(reader);
         else if (tag === RESIDUAL_TAG) this.residualReapSeconds = reader.int32();
-        else if (tag === SEEN_TAG) this.seenBefore = readSafeTime(reader);
-        else if (tag === BLIND_SINCE_TAG) this.blindSince = readSafeTime(reader);
-        else if (tag === OUTLASTS_TAG) this.outlasts = readSafeTime(reader);
+        else if (tag === SEEN_TAG) seenBefore = readSafeTime(reader);
+        else if (tag === BLIND_SINCE_TAG) blindSince = readSafeTime(reader);
+        else if (tag === OUTLASTS_TAG) outlasts = readSafeTime(reader);
         else if (tag === SERIAL_TAG) this.serial = readSerial(reader);
         else if (tag === VALUE_TAG) {
           this.#value.start = reader.pass();
           this.#value.end = reader.pos;
-        } else if (tag === SAME_SINCE_TAG) this.sameSince = readSafeTime(reader);
+        } else if (tag === SAME_SINCE_TAG) sameSince = readSafeTime(reader);
         else reader.skipField(tag);
       }
     } catch (error) {
       throw asCodecError('table event', error);
     }
+    const isPlain = seenBefore + blindSince + outlasts + sameSince === 0;
+    this.history = isPlain ? NO_HISTORY : { seenBefore, blindSince, outlasts, sameSince };
     return this;
   }
 }

@@ -78,7 +78,7 @@ export class Evictions {
     if (next === undefined) return false;
     // Warn only if the eviction could let an entry return. Once the deadlines of all of a key's writes have passed,
     // none of them can return, so its expired stub is no loss.
-    if (next.isDeleted || next.outlasts > (clock.wallTime?.() ?? clock.now()))
+    if (next.isDeleted || next.history.outlasts > (clock.wallTime?.() ?? clock.now()))
       limits.tombstoneBytesReached();
     this.#evict(next);
     return true;
@@ -89,7 +89,7 @@ export class Evictions {
     store.remove(tombstone);
     // An expired stub with `outlasts` replaced an older write that had a later deadline. Like a tombstone, it keeps
     // that write from returning, so its eviction must be recorded too.
-    const hasEndedOthers = tombstone.isDeleted || tombstone.outlasts > 0;
+    const hasEndedOthers = tombstone.isDeleted || tombstone.history.outlasts > 0;
     if (!hasEndedOthers) return;
     if (isLasting(tombstone.keyspace)) versionVectors.noteEvicted(tombstone, tombstone.time);
     this.#onEvicted(tombstone);

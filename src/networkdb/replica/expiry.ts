@@ -1,4 +1,4 @@
-import type { Keyspace } from '../../codec/index.ts';
+import type { Keyspace, WriteHistory } from '../../codec/index.ts';
 import type { Timer } from '../../runtime/index.ts';
 import type { NodeServices } from './node-services.ts';
 import type { LamportClock, ReaperClock } from '../store/clocks.ts';
@@ -41,7 +41,7 @@ type Context = Pick<NodeServices, 'clock' | 'counters' | 'life' | 'options' | 's
 const LONGEST_WAIT_MS = 1_000;
 
 /** The fields of a write that decide how long it is remembered. */
-type Ending = Pick<EntryVersion, 'isDeleted' | 'value' | 'outlasts'>;
+type Ending = Pick<EntryVersion, 'isDeleted' | 'value' | 'history'>;
 
 /**
  * If an expired stub is kept for longer than `reapEntryMs`, the time at which it is freed is rounded up to a multiple
@@ -51,18 +51,20 @@ type Ending = Pick<EntryVersion, 'isDeleted' | 'value' | 'outlasts'>;
 const FAR_STEPS = 12;
 
 /**
- * Computes `outlasts` for a new version in an expiring table: the latest deadline of the writes that it replaces.
- * Returns 0 if none of those is later than the version's own deadline.
+ * Returns the history of a new version in an expiring table, with `outlasts` set to the latest deadline of the writes
+ * that it replaces, or to 0 if none of those is later than the version's own deadline.
  */
-export function outlastsOf(version: Ending, replaced: Ending | undefined): number {
+export function historyOutlasting(version: Ending, replaced: Ending | undefined): WriteHistory {
+  const { history } = version;
   const own = version.isDeleted ? 0 : endOf(version.value);
   const latest = Math.max(lastDeadlineOf(version), replaced ? lastDeadlineOf(replaced) : 0);
-  return latest > own ? latest : 0;
+  const outlasts = latest > own ? latest : 0;
+  return outlasts === history.outlasts ? history : { ...history, outlasts };
 }
 
 /** The latest deadline of a write and of those that it replaced. */
-function lastDeadlineOf({ isDeleted, value, outlasts = 0 }: Ending): number {
-  return Math.max(isDeleted ? 0 : endOf(value), Math.min(outlasts, MAX_DEADLINE));
+function lastDeadlineOf({ isDeleted, value, history }: Ending): number {
+  return Math.max(isDeleted ? 0 : endOf(value), Math.min(history.outlasts, MAX_DEADLINE));
 }
 
 /** Watches the deadlines of one node's entries. */

@@ -1,11 +1,11 @@
 import type { AttachmentStanding } from '../../codec/index.ts';
-import { equalBytes, NO_BYTES, readFeatures } from '../../codec/index.ts';
+import { equalBytes, NO_BYTES, NO_HISTORY, readFeatures } from '../../codec/index.ts';
 import type { Timer } from '../../runtime/index.ts';
 import { sameAddress } from '../../runtime/index.ts';
 import { attachmentRetentionMs, NODE_RETENTION_MS } from '../config.ts';
 import { tombstoneValue } from './tombstone-values.ts';
 import { Evictions } from './evictions.ts';
-import { Expiry, outlastsOf } from './expiry.ts';
+import { Expiry, historyOutlasting } from './expiry.ts';
 import type { NodeServices } from './node-services.ts';
 import type { Attachment } from './peers/attachments.ts';
 import { Attachments } from './peers/attachments.ts';
@@ -422,8 +422,9 @@ export class Replica {
         const group = this.store.group(keyspace, owner, 'present');
         const time = entry.time + 1;
         this.tableClock.witness(entry.time);
+        const tombstone = { time, value, isDeleted: true, history: NO_HISTORY, serial: 0 };
         if (entry.isDeleted) this.#put(group, entry, entry, entry.expiresAt);
-        else this.#put(group, entry, { time, value, isDeleted: true }, expiresAt);
+        else this.#put(group, entry, tombstone, expiresAt);
       }
       yield value.length;
     }
@@ -461,10 +462,10 @@ export class Replica {
     replaced: StoredEntry | undefined,
   ): StoredEntry {
     const { expiry, store } = this;
-    const { time, isDeleted, value, serial = 0, sameSince = 0, isTouchedHere = false } = given;
-    const outlasts = outlastsOf({ isDeleted, value, outlasts: given.outlasts ?? 0 }, replaced);
+    const { time, isDeleted, value, serial, isTouchedHere = false } = given;
+    const history = historyOutlasting({ isDeleted, value, history: given.history }, replaced);
     const kept = isDeleted ? '' : value;
-    const version = { time, isDeleted, value: kept, outlasts, serial, sameSince, isTouchedHere };
+    const version = { time, isDeleted, value: kept, history, serial, isTouchedHere };
     if (expiry.hasEnded(version)) {
       const times = { expiresAt: expiry.reapTimeOf(version), now: expiry.now() };
       return store.putLapsed(group, at, version, times);

@@ -71,10 +71,7 @@ export function eventOf(
     key,
     value,
     residualReapSeconds: hasRetention ? Math.max(1, Math.floor(leftMs / 1000)) : 0,
-    seenBefore: entry.seenBefore,
-    blindSince: entry.blindSince,
-    outlasts: entry.outlasts,
+    history: entry.history,
     serial: entry.serial,
-    sameSince: entry.sameSince,
   };
 }

@@ -1,5 +1,5 @@
-import type { ByteRange, KeptBytes, Keyspace } from '../../codec/index.ts';
-import { compareKept } from '../../codec/index.ts';
+import type { ByteRange, KeptBytes, Keyspace, WriteHistory } from '../../codec/index.ts';
+import { compareKept, hasHistory, NO_HISTORY } from '../../codec/index.ts';
 import { deadlineOf } from './deadlines.ts';
 import type { Page, Paged } from './entry-pages.ts';
 import { EntryPages } from './entry-pages.ts';
@@ -26,31 +26,12 @@ export interface EntryVersion {
   /** True for a tombstone, which may keep the last value. */
   readonly isDeleted: boolean;
   readonly value: KeptBytes;
+  readonly history: WriteHistory;
   /**
-   * Above 0 for a blind write, which a node makes before it has synced with any peer. The writer knew only the key's
-   * writes from before this Lamport time. See `blind-writes.ts`.
+   * For a live, lasting entry: the serial number of its latest write or touch (a move of its deadline). Otherwise 0.
+   * See `version-vectors.ts`. Nearly every lasting entry has one, so it would keep them from sharing their `history`.
    */
-  readonly seenBefore?: number;
-  /**
-   * If the writer has made blind writes to the key before this one, the Lamport time of the first. Otherwise 0 or
-   * absent.
-   */
-  readonly blindSince?: number;
-  /**
-   * If this write replaced writes with later deadlines than its own, the latest of those deadlines. Otherwise 0 or
-   * absent. See `expiry.ts`.
-   */
-  readonly outlasts?: number;
-  /**
-   * For a live, lasting entry: the serial number of its latest write or touch (a move of its deadline). Otherwise 0 or
-   * absent. See `version-vectors.ts`.
-   */
-  readonly serial?: number;
-  /**
-   * If this write only repeats a value, the Lamport time at which its writer first wrote that value. Otherwise 0 or
-   * absent. See `repeats.ts`.
-   */
-  readonly sameSince?: number;
+  readonly serial: number;
 }
 
 /** A write to be stored. */
@@ -104,22 +85,14 @@ export class OwnerGroup {
 
 const NO_PAGE = -1;
 
-/**
- * What a write says about earlier writes to its key. Most writes say nothing, and share `NO_HISTORY` to save memory.
- */
-type History = Required<Pick<EntryVersion, 'seenBefore' | 'blindSince' | 'outlasts' | 'sameSince'>>;
-
-const NO_HISTORY: History = { seenBefore: 0, blindSince: 0, outlasts: 0, sameSince: 0 };
-
-function historyOf(keyspace: Keyspace, version: NewVersion): History {
-  const { seenBefore = 0, blindSince = 0, outlasts = 0, sameSince = 0 } = version;
-  if (isExpiring(keyspace))
-    return outlasts > 0 || sameSince > 0
-      ? { seenBefore: 0, blindSince: 0, outlasts, sameSince }
-      : NO_HISTORY;
-  return seenBefore > 0 || sameSince > 0
-    ? { seenBefore, blindSince, outlasts: 0, sameSince }
-    : NO_HISTORY;
+/** The part of a history that has a meaning in a keyspace. Only that is stored. */
+function historyIn(keyspace: Keyspace, history: WriteHistory): WriteHistory {
+  if (history === NO_HISTORY) return history;
+  const { seenBefore, blindSince, outlasts, sameSince } = history;
+  const kept = isExpiring(keyspace)
+    ? { seenBefore: 0, blindSince: 0, outlasts, sameSince }
+    : { seenBefore, blindSince, outlasts: 0, sameSince };
+  return hasHistory(kept) ? kept : NO_HISTORY;
 }
 
 /**
@@ -201,24 +174,8 @@ export class StoredEntry implements EntryVersion, EntryLocation, Paged {
     return undefined;
   }
 
-  protected get history(): History {
+  get history(): WriteHistory {
     return NO_HISTORY;
-  }
-
-  get seenBefore(): number {
-    return this.history.seenBefore;
-  }
-
-  get blindSince(): number {
-    return this.history.blindSince;
-  }
-
-  get outlasts(): number {
-    return this.history.outlasts;
-  }
-
-  get sameSince(): number {
-    return this.history.sameSince;
   }
 
   get serial(): number {
@@ -246,19 +203,19 @@ export class StoredEntry implements EntryVersion, EntryLocation, Paged {
 /** A live entry with a serial number or a history, as in lasting tables. */
 class SerialEntry extends StoredEntry {
   readonly #serial: number;
-  readonly #history: History;
+  readonly #history: WriteHistory;
 
   constructor(group: OwnerGroup, address: TableKey, version: NewVersion) {
     super(group, address, version);
-    this.#serial = version.serial ?? 0;
-    this.#history = historyOf(group.keyspace, version);
+    this.#serial = version.serial;
+    this.#history = historyIn(group.keyspace, version.history);
   }
 
   override get serial(): number {
     return this.#serial;
   }
 
-  protected override get history(): History {
+  override get history(): WriteHistory {
     return this.#history;
   }
 }
@@ -312,7 +269,7 @@ export class Tombstone extends StoredEntry {
   /** Its position in its table's heap in `tombstone-budget.ts`. */
   budgetIndex = -1;
   readonly #expiresAt: number;
-  readonly #history: History;
+  readonly #history: WriteHistory;
   readonly #cause: Cause;
   #isCounted = true;
 
@@ -325,7 +282,7 @@ export class Tombstone extends StoredEntry {
   ) {
     super(group, address, version);
     this.#expiresAt = expiresAt;
-    this.#history = historyOf(group.keyspace, version);
+    this.#history = historyIn(group.keyspace, version.history);
     this.#cause = cause;
   }
 
@@ -354,7 +311,7 @@ export class Tombstone extends StoredEntry {
     return this.#expiresAt;
   }
 
-  protected override get history(): History {
+  override get history(): WriteHistory {
     return this.#history;
   }
 
@@ -373,8 +330,8 @@ export function newEntry(
   if (version.isDeleted) return new Tombstone(expiresAt, group, address, version);
   if (expiresAt > 0 || isExpiring(group.keyspace))
     return new ExpiringEntry(expiresAt, group, address, version);
-  const { serial = 0, seenBefore = 0 } = version;
-  if (serial > 0 || seenBefore > 0) return new SerialEntry(group, address, version);
+  if (version.serial > 0 || version.history.seenBefore > 0)
+    return new SerialEntry(group, address, version);
   return new StoredEntry(group, address, version);
 }
 
@@ -390,14 +347,21 @@ export function lapsedEntry(
   version: NewVersion,
   { expiresAt, now }: { readonly expiresAt: number; readonly now: number },
 ): Tombstone {
-  const { time, value, outlasts = 0 } = version;
+  const { time, value } = version;
   const { keyspace, owner } = group;
   const { table, key } = address;
   const end = endOf(value);
   const checksum = isExpiredStub(value)
     ? hashIn(value)
     : (version.checksum ?? hashOf({ keyspace, owner, table, key, time, isDeleted: false }, value));
-  const lapsed = { time, isDeleted: false, value: expiredStubOf(end, checksum), outlasts };
+  const history = { ...NO_HISTORY, outlasts: version.history.outlasts };
+  const lapsed = {
+    time,
+    isDeleted: false,
+    value: expiredStubOf(end, checksum),
+    history,
+    serial: 0,
+  };
   if (end > now) return new Tombstone(expiresAt, group, address, lapsed, 'lapsed early');
   return new Tombstone(expiresAt, group, address, { ...lapsed, checksum }, 'lapsed');
 }
@@ -417,7 +381,7 @@ export function isSameWrite(keyspace: Keyspace, a: EntryVersion, b: EntryVersion
 
 /** Whether an entry only repeats the one that it replaces, so that readers have nothing to learn. */
 export function isRepeatOf(entry: StoredEntry, previous: StoredEntry): boolean {
-  const { sameSince } = entry;
+  const { sameSince } = entry.history;
   if (sameSince === 0 || previous.time < sameSince || previous.owner !== entry.owner) return false;
   // Compare the values too, because a touch may have moved the deadline, which is part of the value.
   return entry.isLive && compareKept(entry.value, previous.value) === 0;

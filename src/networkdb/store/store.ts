@@ -211,8 +211,8 @@ export class EntryStore {
    * called.
    */
   lapse(entry: TimedEntry, expiresAt: number): void {
-    const { group, time, value, outlasts, deadline } = entry;
-    const version = { time, isDeleted: false, value, outlasts, checksum: entry };
+    const { group, time, value, history, serial, deadline } = entry;
+    const version = { time, isDeleted: false, value, history, serial, checksum: entry };
     this.#replace(lapsedEntry(group, entry, version, { expiresAt, now: deadline }));
   }
 

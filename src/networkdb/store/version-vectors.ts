@@ -97,7 +97,7 @@ export class VersionVectors {
   /** Decides whether a live version is new or was deleted. Call it only if we hold nothing for the key. */
   judge(location: EntryLocation, version: EntryVersion): MissingEntry {
     const { keyspace, table, key } = location;
-    const { time, owner, value, serial = 0 } = version;
+    const { time, owner, value, serial } = version;
     if (time > this.cutoffOf(location)) return 'new';
     if (isExpiring(keyspace) && deadlineOf(value) <= this.#latestDate) return 'doubtful';
     // A file of 0.4 or before states that its writer had seen every entry up to this cutoff. That does not cover

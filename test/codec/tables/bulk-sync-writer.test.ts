@@ -12,12 +12,14 @@ import {
   keepBytes,
   wrapGossip,
 } from '../../../src/codec/index.ts';
+import { PLAIN } from '../../../testkit/plain-write.ts';
 
 /* Writing in place must give the same bytes as encoding the parts and joining them. */
 
 const head = { node: 'n1', networks: ['prod', 'größe'], ownOnly: true };
 
 const eventOf = (time: number, key: string, valueBytes: number): KeptTableEvent => ({
+  ...PLAIN,
   kind: 'create',
   time,
   owner: 'n1',

@@ -21,6 +21,7 @@ import {
   wrapGossip,
 } from '../../../src/codec/index.ts';
 import { TableEventReader } from '../../../src/codec/tables/table-event.ts';
+import { PLAIN } from '../../../testkit/plain-write.ts';
 import { quickOr, slow } from '../../support/slow.ts';
 
 const KINDS = ['invalid', 'create', 'update', 'delete'] as const;
@@ -109,7 +110,7 @@ slow(
         const bytes = generated(event);
         assert.deepEqual(encodeTableEvent(event), bytes);
         assert.deepEqual(
-          encodeTableEventMessage({ ...event, keyspace: asKeyspace(event.network) }),
+          encodeTableEventMessage({ ...PLAIN, ...event, keyspace: asKeyspace(event.network) }),
           wrapGossip(2, bytes),
         );
         assert.deepEqual(new Uint8Array(decodeGossip(wrapGossip(2, bytes)).data), bytes);
@@ -169,7 +170,7 @@ test('consecutive events do not mix up their names', () => {
     { ...event, owner: '', network: '', table: '' },
   ];
   const messages = [event, ...others, event].map((each) =>
-    encodeTableEventMessage({ ...each, keyspace: asKeyspace(each.network) }),
+    encodeTableEventMessage({ ...PLAIN, ...each, keyspace: asKeyspace(each.network) }),
   );
   for (const [at, each] of [event, ...others, event].entries()) {
     assert.deepEqual(decodeTableEvent(decodeGossip(messages[at] as Uint8Array).data), each);
@@ -221,13 +222,26 @@ test('a reader exposes the last event, and earlier toEvent() results stay valid'
   const taken = reader.read(first, 0, first.length).toEvent();
   assert.deepEqual(
     { ...taken },
-    { ...base, keyspace: 'n', time: 7, key: 'a', value: 'aaaaaaaaa', isDeleted: false },
+    { ...PLAIN, ...base, keyspace: 'n', time: 7, key: 'a', value: 'aaaaaaaaa', isDeleted: false },
   );
   reader.read(second, 0, second.length);
   first.fill(0);
   assert.deepEqual([taken.key, taken.time, taken.value], ['a', 7, 'aaaaaaaaa']);
   assert.deepEqual([reader.key, reader.time, reader.value], ['b', 2n ** 60n, 'bbbbbbbbb']);
   assert.equal(reader.valueBytes, 9);
+});
+
+test("an event's history survives the wire, and the next event neither changes nor inherits it", () => {
+  const history = { seenBefore: 1, blindSince: 2, outlasts: 3, sameSince: 4 };
+  const event = { kind: 'create', time: 9, owner: 'a', table: 't', key: 'k', value: 'v' } as const;
+  const plain = { ...PLAIN, ...event, keyspace: asKeyspace('n'), residualReapSeconds: 0 };
+  const reader = new TableEventReader();
+  const [first, second] = [{ ...plain, history, serial: 5 }, plain].map((each) => {
+    const { data } = decodeGossip(encodeTableEventMessage(each));
+    return reader.read(data, 0, data.length).toEvent();
+  });
+  assert.deepEqual([first?.history, first?.serial], [history, 5]);
+  assert.equal(second?.history, PLAIN.history, 'plain events share one record');
 });
 
 slow('decoding an event does not keep its input alive', async () => {

@@ -11,6 +11,7 @@ import { decode, encode } from '../../../testkit/peers/fake-membership.ts';
 import type { FakeNode } from '../../../testkit/peers/fake-membership.ts';
 import type { GoState } from '../../../testkit/peers/go-scenarios.ts';
 import { replay } from '../../../testkit/peers/go-scenarios.ts';
+import { PLAIN } from '../../../testkit/plain-write.ts';
 
 const DOCKER_24 = 'moby-v24.0.9';
 const MASTER = 'moby-b985e23';
@@ -43,8 +44,8 @@ test('at equal times Go keeps the first write to arrive, but our winner is indep
     const after = replay('table-events', { until: 'same time from another node', version });
     assert.deepEqual(ofGo(after.go), ofGo(before.go), 'what arrives second is not looked at');
   }
-  const x = { time: 5, owner: 'x', isDeleted: false, value: encode('x') };
-  const y = { time: 5, owner: 'y', isDeleted: false, value: encode('y') };
+  const x = { ...PLAIN, time: 5, owner: 'x', isDeleted: false, value: encode('x') };
+  const y = { ...PLAIN, time: 5, owner: 'y', isDeleted: false, value: encode('y') };
   for (const [first, second] of [
     [x, y],
     [y, x],

@@ -7,6 +7,7 @@ import { Reaper } from '../../../src/networkdb/replication/reaper.ts';
 import { withDeadline } from '../../../src/networkdb/store/deadlines.ts';
 import type { Tombstone } from '../../../src/networkdb/store/entry.ts';
 import { keyspaceOf } from '../../../src/networkdb/store/keyspaces.ts';
+import { PLAIN } from '../../../testkit/plain-write.ts';
 import { BareRouter, locationOf } from './spread/bare-router.ts';
 
 const PERIOD_MS = 2_000;
@@ -127,7 +128,7 @@ test('after a date that ran ahead is set back, what it ended is fetched again an
   const { node, state, tick } = withEntries(0);
   const location = { ...locationOf('k'), keyspace: keyspaceOf('prod', 'network', true) };
   const value = withDeadline(new Uint8Array(1), 3_600_000);
-  const version = { time: 1, owner: 'a', isDeleted: false, value, serial: 5 };
+  const version = { ...PLAIN, time: 1, owner: 'a', isDeleted: false, value, serial: 5 };
   const held = () => state.store.get(location.keyspace, location.table, location.key);
   let date = 3_601_000;
   Object.assign(node.clock, { wallTime: () => date });

@@ -6,6 +6,7 @@ import type { TableContext } from '../../../src/networkdb/replica/context.ts';
 import { VirtualClock } from '../../../src/simulator/index.ts';
 import { DEFAULT_TABLES_OPTIONS } from '../../../testkit/default-options.ts';
 import { idleEngine } from '../../../testkit/peers/fake-membership.ts';
+import { PLAIN } from '../../../testkit/plain-write.ts';
 import { slow } from '../../support/slow.ts';
 
 /*
@@ -83,7 +84,7 @@ test('a network that the local node left is reaped completely', () => {
   };
   state.attachments.setOwn({ ...attachment, expiresAt: state.countdown.after(1_825_000) });
   const address = { keyspace: asKeyspace('n'), table: 't', key: 'k' };
-  const version = { time: 1, owner: 'self', isDeleted: true, value: new Uint8Array(1) };
+  const version = { ...PLAIN, time: 1, owner: 'self', isDeleted: true, value: new Uint8Array(1) };
   state.replica.write(address, version, state.countdown.after(10_000_000), 'local');
   tickFor(1_825_000 - TICK_MS);
   assert.equal(state.store.counts().entries, 1);

@@ -4,6 +4,7 @@ import { test } from 'node:test';
 
 import { ReturningOwners } from '../../../src/networkdb/replication/returning-owners.ts';
 import { isVisible } from '../../../src/networkdb/store/entry.ts';
+import { PLAIN } from '../../../testkit/plain-write.ts';
 import type { Announced } from './bare-node.ts';
 import { BareNode } from './bare-node.ts';
 import { GO, locationOf } from './spread/bare-router.ts';
@@ -27,7 +28,12 @@ function afterReturn(announced: Announced = {}, isDeleted = false) {
   const repairs = { client: { open }, hurry: () => steps.push('repair') };
   const owners = new ReturningOwners(node.state, { request } as never, repairs as never);
   node.add(['a'], announced);
-  replica.write(locationOf('k'), { time: 1, owner: 'a', isDeleted, value: 'v' }, 0, 'remote');
+  replica.write(
+    locationOf('k'),
+    { ...PLAIN, time: 1, owner: 'a', isDeleted, value: 'v' },
+    0,
+    'remote',
+  );
   const fail = (): void => {
     replica.fail(node.record('a'));
     owners.memberGone('a');

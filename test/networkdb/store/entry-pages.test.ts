@@ -12,12 +12,13 @@ import {
 import { StoredEntry, OwnerGroup, Tombstone } from '../../../src/networkdb/store/entry.ts';
 import { addChecksum, hashOf, emptyChecksum } from '../../../src/networkdb/store/checksums.ts';
 import { randomBelow, SeededRandom } from '../../../src/runtime/index.ts';
+import { PLAIN } from '../../../testkit/plain-write.ts';
 import { slow } from '../../support/slow.ts';
 
 const group = new OwnerGroup(asKeyspace('n'), 'a', 'present');
 
 function entryAt(time: number, key: string, isDeleted = false): StoredEntry {
-  const version = { time, isDeleted, value: `value of ${key}` };
+  const version = { ...PLAIN, time, isDeleted, value: `value of ${key}` };
   const address = { table: 't', key };
   return isDeleted
     ? new Tombstone(1, group, address, version)

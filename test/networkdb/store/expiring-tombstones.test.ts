@@ -4,10 +4,11 @@ import { test } from 'node:test';
 import { asKeyspace } from '../../../src/codec/index.ts';
 import { OwnerGroup, Tombstone } from '../../../src/networkdb/store/entry.ts';
 import { ExpiringTombstones } from '../../../src/networkdb/store/expiring-tombstones.ts';
+import { PLAIN } from '../../../testkit/plain-write.ts';
 
 const group = new OwnerGroup(asKeyspace('n'), 'a', 'present');
 const entryOf = (key: string): Tombstone =>
-  new Tombstone(1, group, { table: 't', key }, { time: 1, isDeleted: true, value: '' });
+  new Tombstone(1, group, { table: 't', key }, { ...PLAIN, time: 1, isDeleted: true, value: '' });
 
 /** Deletes a tombstone. @returns whether it was there */
 function remove(list: ExpiringTombstones, entry: Tombstone): boolean {

@@ -21,6 +21,7 @@ import { SliceScheduler } from '../../../src/runtime/time/slices.ts';
 import { VirtualClock } from '../../../src/simulator/index.ts';
 import { decodeCapabilities } from '../../../testkit/capabilities.ts';
 import { encode, idleEngine } from '../../../testkit/peers/fake-membership.ts';
+import { PLAIN } from '../../../testkit/plain-write.ts';
 
 /*
  * The small pure pieces: clocks, order, names, budgets.
@@ -96,7 +97,7 @@ test('writes are totally ordered', () => {
     owner: string,
     isDeleted: boolean,
     value: string,
-  ): EntryVersion => ({ time, owner, isDeleted, value: encode(value) });
+  ): EntryVersion => ({ ...PLAIN, time, owner, isDeleted, value: encode(value) });
   const ascending = [
     version(1, 'z', false, 'z'),
     version(2, 'a', true, 'z'),

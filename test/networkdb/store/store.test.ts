@@ -11,6 +11,7 @@ import { TableSnapshot } from '../../../src/networkdb/tables/table-snapshot.ts';
 import { SliceScheduler } from '../../../src/runtime/index.ts';
 import { VirtualClock } from '../../../src/simulator/index.ts';
 import { encode } from '../../../testkit/peers/fake-membership.ts';
+import { PLAIN } from '../../../testkit/plain-write.ts';
 
 /*
  * The indexes must agree after any order of writes, removals and departures.
@@ -19,6 +20,7 @@ import { encode } from '../../../testkit/peers/fake-membership.ts';
 type Write = Omit<EntryVersion, 'owner'>;
 
 const write = (time: number, isDeleted = false): Write => ({
+  ...PLAIN,
   time,
   isDeleted,
   value: keepBytes(encode(`${time}`)),
@@ -160,7 +162,12 @@ test('the memory of every departed owner is freed, not only that of the first', 
 test('the bytes of a deleted entry count as ended until its tombstone is removed', () => {
   const store = new EntryStore();
   const group = store.group(asKeyspace('n'), 'a', 'present');
-  const tombstone = put(store, group, ['t', 'key'], { time: 1, isDeleted: true, value: '' });
+  const tombstone = put(store, group, ['t', 'key'], {
+    ...PLAIN,
+    time: 1,
+    isDeleted: true,
+    value: '',
+  });
   assert.deepEqual([store.bytes.live, store.bytes.ended], [0, 3]);
   store.remove(tombstone);
   assert.equal(store.bytes.ended, 0);

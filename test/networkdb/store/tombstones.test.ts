@@ -5,13 +5,14 @@ import { OwnerGroup, Tombstone } from '../../../src/networkdb/store/entry.ts';
 import { NEVER, keyspaceOf } from '../../../src/networkdb/store/keyspaces.ts';
 import { Tombstones } from '../../../src/networkdb/store/tombstones.ts';
 import { randomBelow, SeededRandom, shuffle } from '../../../src/runtime/index.ts';
+import { PLAIN } from '../../../testkit/plain-write.ts';
 
 const LIMIT = 12;
 
 function tombstoneOf(table: string, time: number, lifetime: 'owner' | 'network'): Tombstone {
   const group = new OwnerGroup(keyspaceOf('n', lifetime), 'a', 'present');
   const expiresAt = lifetime === 'network' ? NEVER : 1_000 + time;
-  const version = { time, isDeleted: true, value: '' };
+  const version = { ...PLAIN, time, isDeleted: true, value: '' };
   return new Tombstone(expiresAt, group, { table, key: `${table}${time}` }, version);
 }
 
@@ -67,7 +68,7 @@ test('beside an earlier release, the oldest tombstone of all tables is evicted',
 
 test('members keep the same lasting tombstones when deletes have the same time', () => {
   const group = new OwnerGroup(keyspaceOf('n', 'network'), 'a', 'present');
-  const version = { time: 1, isDeleted: true, value: '' };
+  const version = { ...PLAIN, time: 1, isDeleted: true, value: '' };
   const offered = Array.from(
     { length: 2 * LIMIT },
     (_, at) => new Tombstone(NEVER, group, { table: 't', key: `k${at}` }, version),
@@ -78,7 +79,7 @@ test('members keep the same lasting tombstones when deletes have the same time',
 test('of tombstones that expire, the one that expires first is evicted, whatever its Lamport time', () => {
   const group = new OwnerGroup(keyspaceOf('n', 'owner'), 'a', 'present');
   const offered = Array.from({ length: LIMIT + 1 }, (_, time) => {
-    const version = { time, isDeleted: true, value: '' };
+    const version = { ...PLAIN, time, isDeleted: true, value: '' };
     return new Tombstone(5_000 - time, group, { table: `t${time}`, key: `k${time}` }, version);
   });
   assert.ok(!keptOf(offered).includes(`k${LIMIT}`));

@@ -7,6 +7,7 @@ import { SerialRanges } from '../../../src/networkdb/store/serial-ranges.ts';
 import { keyspaceOf } from '../../../src/networkdb/store/keyspaces.ts';
 import { hashOf } from '../../../src/networkdb/store/checksums.ts';
 import { randomBelow, SeededRandom } from '../../../src/runtime/index.ts';
+import { PLAIN } from '../../../testkit/plain-write.ts';
 import { slow } from '../../support/slow.ts';
 
 const keyspace = keyspaceOf('n', 'network');
@@ -39,7 +40,7 @@ test('at the limit of ranges, the table with the most loses its shortest, and do
   const judge = (table: string, serial: number): string =>
     versionVectors.judge(
       { keyspace, table, key: 'k' },
-      { time: 1, owner: 'a', isDeleted: false, value: '', serial },
+      { ...PLAIN, time: 1, owner: 'a', isDeleted: false, value: '', serial },
     );
   versionVectors.adopt([
     { keyspace, table: 'flags', cutoff: 9, seen: [[1, 1]], date: 0 },
@@ -104,7 +105,7 @@ test('what is handed to the tables file adds up to the whole memory, and nothing
 test('own writes and replaced entries, also of earlier releases, count as deleted once they are gone', () => {
   const versionVectors = new VersionVectors();
   const location = { keyspace, table: 't', key: 'k' };
-  const version = { time: 1, owner: 'a', isDeleted: false, value: 'v' };
+  const version = { ...PLAIN, time: 1, owner: 'a', isDeleted: false, value: 'v' };
   const hash = hashOf({ ...location, ...version }, version.value);
   const own = versionVectors.nextSerial(location, () => ({ hashA: 0, hashB: 500 }));
   for (const serial of [7, 0]) versionVectors.seeReplaced({ ...location, ...hash, serial });
@@ -118,7 +119,7 @@ test('own writes and replaced entries, also of earlier releases, count as delete
 test('entries that were dropped without a delete are welcome again, and other networks keep their memory', () => {
   const versionVectors = new VersionVectors();
   const keyspaces = [keyspace, keyspaceOf('other', 'network')];
-  const version = { time: 1, owner: 'a', isDeleted: false, value: '', serial: 1 };
+  const version = { ...PLAIN, time: 1, owner: 'a', isDeleted: false, value: '', serial: 1 };
   for (const keyspace of keyspaces)
     versionVectors.adopt([{ keyspace, table: 't', cutoff: 9, seen: [[1, 1]], date: 0 }]);
   const { dropCount } = versionVectors;

@@ -21,7 +21,8 @@ export function reportIfBlind(
   winner: EntryVersion,
   loser: EntryVersion,
 ): void {
-  const { seenBefore = 0, blindSince = 0, owner } = winner;
+  const { history, owner } = winner;
+  const { seenBefore, blindSince } = history;
   if (seenBefore === 0 || loser.time < seenBefore || loser.isDeleted) return;
   // No warning is due if the loser is one of the writer's own blind writes, since the writer has seen those. That does
   // not hold for the writes of an earlier process with its name, which are older than `blindSince`.

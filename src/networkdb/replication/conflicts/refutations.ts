@@ -1,4 +1,5 @@
 import type { NetworkEvent, ReadTableEvent } from '../../../codec/index.ts';
+import { NO_HISTORY } from '../../../codec/index.ts';
 import type { Timer } from '../../../runtime/index.ts';
 import { TokenBucket } from '../../../runtime/index.ts';
 import type { Uses } from '../../replica/context.ts';
@@ -101,7 +102,14 @@ export class StaleStateRefuter {
     const state = this.#state;
     const { keyspace, table, key, owner, value } = event;
     if (state.attachments.joined(networkOf(keyspace)) === undefined) return;
-    const claimed: EntryVersion = { time, owner, isDeleted: event.kind === 'delete', value };
+    const claimed = {
+      time,
+      owner,
+      isDeleted: event.kind === 'delete',
+      value,
+      history: NO_HISTORY,
+      serial: 0,
+    };
     const held = state.store.get(keyspace, table, key);
     const isOurs = held?.owner === state.localName;
     if (held !== undefined && compareVersions(claimed, held) <= 0) {

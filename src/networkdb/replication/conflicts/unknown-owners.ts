@@ -1,4 +1,5 @@
 import type { TableEvent } from '../../../codec/index.ts';
+import { NO_HISTORY } from '../../../codec/index.ts';
 import { isGo } from '../../older/index.ts';
 import { MAX_RESIDUAL_MS } from '../../config.ts';
 import type { Uses } from '../../replica/context.ts';
@@ -54,7 +55,7 @@ export function handleUnknownOwner(
   if (held === undefined || !held.isLive || nodes.isActive(owner)) return;
   if (compareVersions(write, held) <= 0) return;
   // A pending rewrite does not keep the value, which never breaks a tie between different owners.
-  const version: EntryVersion = { owner, time, isDeleted, value: '' };
+  const version = { owner, time, isDeleted, value: '', history: NO_HISTORY, serial: 0 };
   if (held.owner === localName) {
     const isNeeded = (current: StoredEntry): boolean =>
       current.owner === localName &&

@@ -272,7 +272,7 @@ function mergeOwn(parts: HandlerParts, write: Write, source: Source): void {
 /** Merges a write that belongs to a peer. @returns whether to relay it */
 function mergeOwned(parts: HandlerParts, write: Write, source: Source, network: string): boolean {
   const { state } = parts;
-  const { keyspace, table, key, owner, time, isDeleted, outlasts } = write;
+  const { keyspace, table, key, owner, time, isDeleted, history, serial } = write;
   const attachment = state.attachments.peer(owner, network);
   if (attachment === undefined) {
     const isSynced = isCatchingUp(source);
@@ -299,7 +299,9 @@ function mergeOwned(parts: HandlerParts, write: Write, source: Source, network: 
   if (!hasRoomForEntry(state, held, write, expiresAt)) return refuseAtLimit(parts, write);
   // Only values from a bulk sync are packed into shared buffers (`store/value-pages.ts`).
   const version =
-    source.path === 'bulk-sync' ? write : { time, owner, isDeleted, value: write.value, outlasts };
+    source.path === 'bulk-sync'
+      ? write
+      : { time, owner, isDeleted, value: write.value, history, serial };
   const isKept = state.replica.write(write, version, expiresAt, 'remote', held ?? null);
   if (!isNews(held, isKept)) return refuse(state, 'stale');
   countAccepted(parts, source);
@@ -313,19 +315,9 @@ function mergeOwned(parts: HandlerParts, write: Write, source: Source, network: 
 /** Like `mergeOwned`, for a lasting entry. The writer may be any node, even a departed one or this one. */
 function mergeLasting(parts: HandlerParts, write: Write, source: Source): boolean {
   const { state } = parts;
-  const { keyspace, table, key, owner, time, isDeleted, seenBefore, blindSince, outlasts } = write;
+  const { keyspace, table, key, owner, time, isDeleted, history } = write;
   const [value, serial] = isDeleted ? ['', 0] : [write.value, write.serial];
-  const version = {
-    time,
-    owner,
-    isDeleted,
-    value,
-    seenBefore,
-    blindSince,
-    outlasts,
-    serial,
-    sameSince: write.sameSince,
-  };
+  const version = { time, owner, isDeleted, value, history, serial };
   const held = state.store.get(keyspace, table, key);
   const order = rank(parts, write, version, held);
   if (source.chunk !== undefined) tally(source.chunk.counts, keyspace, 1);

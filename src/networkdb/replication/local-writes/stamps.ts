@@ -1,4 +1,5 @@
-import type { Keyspace } from '../../../codec/index.ts';
+import type { Keyspace, WriteHistory } from '../../../codec/index.ts';
+import { NO_HISTORY } from '../../../codec/index.ts';
 import type { Uses } from '../../replica/context.ts';
 import { startOfClocks } from '../../store/clocks.ts';
 import type { StoredEntry } from '../../store/entry.ts';
@@ -63,23 +64,21 @@ export function serialOf(
 }
 
 /**
- * Returns the fields that tell other members how much of a key's history this node had seen when it wrote. Both are 0
+ * Returns the history that tells other members which of a key's writes this node had seen when it wrote. It is empty
  * unless the write is blind, that is, made before this node has met a peer (`conflicts/blind-writes.ts`).
  */
 export function blindnessOf(
   { attachments, localName }: Uses<'attachments' | 'localName'>,
   keyspace: Keyspace,
   held: StoredEntry | undefined,
-): Blindness {
-  if (!isLasting(keyspace) || isExpiring(keyspace)) return SIGHTED;
-  if (attachments.joined(networkOf(keyspace))?.hasMetPeers !== false) return SIGHTED;
+): WriteHistory {
+  if (!isLasting(keyspace) || isExpiring(keyspace)) return NO_HISTORY;
+  if (attachments.joined(networkOf(keyspace))?.hasMetPeers !== false) return NO_HISTORY;
   // This node has seen no more of the cluster since its previous blind write to the key, so keep that write's
   // `seenBefore`.
-  if (held?.owner === localName && held.seenBefore > 0)
-    return { seenBefore: held.seenBefore, blindSince: held.blindSince || held.time };
-  return { seenBefore: (held?.time ?? 0) + 1, blindSince: 0 };
+  if (held?.owner === localName && held.history.seenBefore > 0) {
+    const { seenBefore, blindSince } = held.history;
+    return { ...NO_HISTORY, seenBefore, blindSince: blindSince || held.time };
+  }
+  return { ...NO_HISTORY, seenBefore: (held?.time ?? 0) + 1 };
 }
-
-type Blindness = Pick<StoredEntry, 'seenBefore' | 'blindSince'>;
-
-const SIGHTED: Blindness = { seenBefore: 0, blindSince: 0 };

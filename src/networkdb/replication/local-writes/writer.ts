@@ -1,10 +1,15 @@
-import type { KeptBytes } from '../../../codec/index.ts';
-import { compareKept, encodeTableEventMessage, keepBytes } from '../../../codec/index.ts';
+import type { KeptBytes, WriteHistory } from '../../../codec/index.ts';
+import {
+  compareKept,
+  encodeTableEventMessage,
+  keepBytes,
+  NO_HISTORY,
+} from '../../../codec/index.ts';
 import type { ErrorCode } from '../../../runtime/index.ts';
 import { StateError } from '../../../runtime/index.ts';
 import { knowsTouches } from '../../older/index.ts';
 import { tombstoneValue } from '../../replica/tombstone-values.ts';
-import { outlastsOf } from '../../replica/expiry.ts';
+import { historyOutlasting } from '../../replica/expiry.ts';
 import { payloadOf, withDeadline } from '../../store/deadlines.ts';
 import type { Uses } from '../../replica/context.ts';
 import type { Router } from '../spread/router.ts';
@@ -101,8 +106,8 @@ export class Writer {
     }
     const [value, isDeleted] = [keepBytes(bytes), false];
     const serial = serialOf(state, address);
-    const outlasts = outlastsOf({ isDeleted, value }, held);
-    const version = { time, owner, isDeleted, value, isTouchedHere: true, outlasts, serial };
+    const history = historyOutlasting({ isDeleted, value, history: NO_HISTORY }, held);
+    const version = { time, owner, isDeleted, value, isTouchedHere: true, history, serial };
     state.replica.write(address, version, 0, isOwn ? 'local' : 'remote', held);
     if (this.#router.touches.isCollecting) this.#router.hold(address, bytes.length);
     else this.#router.publish(address, this.encode('update', address, version));
@@ -144,9 +149,8 @@ export class Writer {
     const beaten = after !== undefined && after > (held?.time ?? 0) ? { time: after } : held;
     if (after !== undefined) this.#state.tableClock.witness(after);
     const time = stampOf(this.#state, address, beaten);
-    const { seenBefore, blindSince } = blindnessOf(this.#state, address.keyspace, held);
-    const outlasts = isExpiring(address.keyspace) ? outlastsOf({ isDeleted, value }, held) : 0;
-    const version = { time, owner: localName, isDeleted, value, seenBefore, blindSince, outlasts };
+    const history = this.#historyOf(address, { isDeleted, value }, held);
+    const version = { time, owner: localName, isDeleted, value, history, serial: 0 };
     const expiry = isLasting(address.keyspace) ? NEVER : countdown.after(options.reapEntryMs);
     this.#state.replica.write(address, version, isDeleted ? expiry : 0, 'local', held);
     this.#router.publish(address, this.encode(isDeleted ? 'delete' : 'update', address, version));
@@ -166,7 +170,8 @@ export class Writer {
     const address = { keyspace, table, key };
     tableClock.witness(outdated.time);
     const kept = isDeleted ? tombstoneValue(options, keyspace, value) : value;
-    const version = { time: outdated.time + 1, owner, isDeleted, value: kept };
+    const time = outdated.time + 1;
+    const version = { time, owner, isDeleted, value: kept, history: NO_HISTORY, serial: 0 };
     const expiry = isLasting(keyspace) ? NEVER : countdown.after(options.reapEntryMs);
     replica.write(address, version, isDeleted ? expiry : 0, 'local');
     this.#router.publish(address, this.encode(isDeleted ? 'delete' : 'update', address, version));
@@ -179,7 +184,9 @@ export class Writer {
   writeRepeats(network: string, tables: readonly string[] | undefined): void {
     this.#repeats.take(network, tables, (held) => {
       const address = { keyspace: held.keyspace, table: held.table, key: held.key };
-      const version = this.#nextVersion(address, held.value, held, held.sameSince || held.time);
+      const next = this.#nextVersion(address, held.value, held);
+      const sameSince = held.history.sameSince || held.time;
+      const version = { ...next, history: { ...next.history, sameSince } };
       this.#state.replica.write(address, version, 0, 'local', held);
       this.#router.publish(address, this.encode('update', address, version));
     });
@@ -191,7 +198,7 @@ export class Writer {
     this.#checkBytes(address, value.length, options.limits.maxValueBytes);
     if (options.oversize !== 'reject') return;
     const version = { time: tableClock.time, owner, isDeleted: false, value: keepBytes(value) };
-    this.#checkFitsPacket(address, version);
+    this.#checkFitsPacket(address, { ...version, history: NO_HISTORY, serial: 0 });
   }
 
   /**
@@ -217,16 +224,7 @@ export class Writer {
 
   /** Encodes a new write. A tombstone gets the full retention time. */
   encode(kind: WriteKind, address: EntryLocation, version: EntryVersion): Uint8Array {
-    const {
-      time,
-      owner,
-      value,
-      seenBefore = 0,
-      blindSince = 0,
-      outlasts = 0,
-      serial = 0,
-      sameSince = 0,
-    } = version;
+    const { time, owner, value, history, serial } = version;
     const { keyspace, table, key } = address;
     const residualReapSeconds =
       kind === 'delete' ? Math.max(1, Math.floor(this.#state.options.reapEntryMs / 1000)) : 0;
@@ -239,11 +237,8 @@ export class Writer {
       key,
       value,
       residualReapSeconds,
-      seenBefore,
-      blindSince,
-      outlasts,
+      history,
       serial,
-      sameSince,
     };
     return encodeTableEventMessage(event);
   }
@@ -303,15 +298,22 @@ export class Writer {
     address: EntryLocation,
     value: KeptBytes,
     held: StoredEntry | undefined,
-    sameSince = 0,
   ): EntryVersion {
     const { localName: owner } = this.#state;
     const time = stampOf(this.#state, address, held);
-    const { seenBefore, blindSince } = blindnessOf(this.#state, address.keyspace, held);
     const isDeleted = false;
-    const outlasts = isExpiring(address.keyspace) ? outlastsOf({ isDeleted, value }, held) : 0;
-    const serial = serialOf(this.#state, address);
-    return { time, owner, isDeleted, value, seenBefore, blindSince, outlasts, serial, sameSince };
+    const history = this.#historyOf(address, { isDeleted, value }, held);
+    return { time, owner, isDeleted, value, history, serial: serialOf(this.#state, address) };
+  }
+
+  /** What this node's next write to a key says about the earlier ones. */
+  #historyOf(
+    { keyspace }: EntryLocation,
+    { isDeleted, value }: Pick<EntryVersion, 'isDeleted' | 'value'>,
+    held: StoredEntry | undefined,
+  ): WriteHistory {
+    const history = blindnessOf(this.#state, keyspace, held);
+    return isExpiring(keyspace) ? historyOutlasting({ isDeleted, value, history }, held) : history;
   }
 
   #checkBytes(address: EntryLocation, sizeBytes: number, limitBytes: number): void {

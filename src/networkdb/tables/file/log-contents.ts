@@ -321,7 +321,8 @@ export class LogContents {
     }
     if (spareBytes < 0) tombstones.length = 0;
     for (const entry of tombstones) {
-      if (entry.isDeleted || entry.outlasts > 0) versionVectors.noteEvicted(entry, entry.time);
+      if (entry.isDeleted || entry.history.outlasts > 0)
+        versionVectors.noteEvicted(entry, entry.time);
       this.#givenUp.add(entry);
       yield LINE_BYTES;
     }

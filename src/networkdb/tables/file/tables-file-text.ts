@@ -4,8 +4,10 @@ import {
   ByteWriter,
   crc32,
   fromDigits,
+  hasHistory,
   keepBytes,
   NO_BYTES,
+  NO_HISTORY,
   serialRangesOf,
   toHex,
   writeUint32,
@@ -80,7 +82,8 @@ function itemsOf(entry: EntryLocation & EntryVersion): readonly unknown[] {
 }
 
 function lastItemsOf(entry: EntryLocation & EntryVersion): readonly unknown[] {
-  const { seenBefore = 0, blindSince = 0, outlasts = 0, serial = 0 } = entry;
+  const { history, serial } = entry;
+  const { seenBefore, blindSince, outlasts } = history;
   if (!isExpiring(entry.keyspace)) {
     if (serial > 0) return [[seenBefore, blindSince, serial]];
     return seenBefore > 0 ? [[seenBefore, blindSince]] : [];
@@ -427,16 +430,27 @@ function parseEntry(list: readonly unknown[]): SavedEntry | null {
   const bytes = shown === null ? NO_BYTES : readValue(shown);
   if (!isNamed || !isWellFormed(owner) || bytes === null) return null;
   const [seenBefore, blindSince, serial = latest] = Array.isArray(last) ? (last as unknown[]) : [];
-  const blindness = isTime(seenBefore) && isTime(blindSince) ? { seenBefore, blindSince } : null;
-  const deadline = blindness === null ? last : undefined;
+  const hasBlindness = isTime(seenBefore) && isTime(blindSince);
+  const deadline = hasBlindness ? undefined : last;
   const expires = deadline !== undefined;
   if (expires && !(isTime(deadline) && deadline <= MAX_DEADLINE)) return null;
   const value = keepBytes(expires && shown !== null ? withDeadline(bytes, deadline) : bytes);
-  const outlasts = expires && isTime(later) ? { outlasts: later } : null;
-  const extras = { ...blindness, ...outlasts, ...(isTime(serial) && { serial }) };
+  const history = {
+    seenBefore: hasBlindness ? seenBefore : 0,
+    blindSince: hasBlindness ? blindSince : 0,
+    outlasts: expires && isTime(later) ? later : 0,
+    sameSince: 0,
+  };
   return {
     address: { keyspace: keyspaceOf(network, 'network', expires), table, key },
-    version: { time, owner, isDeleted: shown === null, value, ...extras },
+    version: {
+      time,
+      owner,
+      isDeleted: shown === null,
+      value,
+      history: hasHistory(history) ? history : NO_HISTORY,
+      serial: isTime(serial) ? serial : 0,
+    },
   };
 }
 

@@ -2,12 +2,13 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
 import { Conflicts } from '../../../../src/networkdb/replication/conflicts/conflicts.ts';
+import { PLAIN } from '../../../../testkit/plain-write.ts';
 import { at } from './two-members.ts';
 
 test('a conflict is reported once, unless 1,024 others have come since it last recurred', () => {
   const reported: string[] = [];
   const conflicts = new Conflicts(({ key }) => reported.push(key));
-  const write = { time: 1, isDeleted: false, value: '' };
+  const write = { ...PLAIN, time: 1, isDeleted: false, value: '' };
   const note = (key: string): void =>
     conflicts.note(at(key), { ...write, owner: 'b' }, { ...write, owner: 'a' });
   note('rare');

@@ -2,6 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
 import { Reassertions } from '../../../../src/networkdb/replication/conflicts/reassertions.ts';
+import { PLAIN } from '../../../../testkit/plain-write.ts';
 import { IdleMember } from '../flush/idle-member.ts';
 import { at } from './two-members.ts';
 
@@ -17,7 +18,7 @@ function planner() {
   };
   const rewrites = new Reassertions({ ...engine.state, slices: slices as never }, writer as never);
   const plan = (key: string, time: number, value = new Uint8Array(1)): void => {
-    const mine = { owner: 'self', time, isDeleted: false, value };
+    const mine = { ...PLAIN, owner: 'self', time, isDeleted: false, value };
     engine.state.replica.write(at(key), { ...mine, value: 'stored' }, 0, 'local');
     rewrites.plan({ address: at(key), mine, delayMs: 1_000, isNeeded: () => true });
   };

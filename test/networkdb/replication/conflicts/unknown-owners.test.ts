@@ -12,6 +12,7 @@ import {
   view,
 } from '../../../../testkit/peers/fake-membership.ts';
 import { MixedCluster } from '../../../../testkit/peers/go-node.ts';
+import { PLAIN } from '../../../../testkit/plain-write.ts';
 import { slow } from '../../../support/slow.ts';
 import { at, count } from './two-members.ts';
 
@@ -288,7 +289,7 @@ test('an event with a huge forged owner name is not retained', () => {
     [1_000, 1],
   ] as const) {
     const event = { ...at('k'), kind: 'create', time: 1_000, owner: 'o'.repeat(length) } as const;
-    const rest = { value: encode('forged'), residualReapSeconds: 600 };
+    const rest = { ...PLAIN, value: encode('forged'), residualReapSeconds: 600 };
     a.engine.events.onUserMessage(encodeTableEventMessage({ ...event, ...rest }), b.address);
     cluster.clock.runFor(1_000);
     assert.equal(a.engine.stats().waitingRewrites, waiting);
@@ -307,7 +308,7 @@ test('an unknown owner does not hide a write from Go, because Go cannot rewrite 
   assert.deepEqual(view(a), { 'of go': 'v', 'of b': 'v' });
   for (const key of ['of go', 'of b']) {
     const event = { ...at(key), kind: 'create', time: 1_000, owner: 'x' } as const;
-    const rest = { value: encode('of x'), residualReapSeconds: 600 };
+    const rest = { ...PLAIN, value: encode('of x'), residualReapSeconds: 600 };
     a.engine.events.onUserMessage(encodeTableEventMessage({ ...event, ...rest }), b.address);
   }
   assert.deepEqual(view(a), { 'of go': 'v' });

@@ -4,6 +4,7 @@ import { test } from 'node:test';
 import { isLasting, keyspacesOf } from '../../../../src/networkdb/store/keyspaces.ts';
 import type { FakeNode } from '../../../../testkit/peers/fake-membership.ts';
 import { FakeCluster } from '../../../../testkit/peers/fake-membership.ts';
+import { PLAIN } from '../../../../testkit/plain-write.ts';
 
 const LOCATION = { keyspace: keyspacesOf('prod').find(isLasting)!, table: 't', key: 'key' };
 
@@ -11,7 +12,7 @@ const LOCATION = { keyspace: keyspacesOf('prod').find(isLasting)!, table: 't', k
 function handOver(cluster: FakeCluster, { engine }: FakeNode): string | undefined {
   const time = engine.state.tableClock.increment() + 1_000;
   engine.state.tableClock.witness(time);
-  const version = { owner: 'gone', time, isDeleted: false, value: 'value' };
+  const version = { ...PLAIN, owner: 'gone', time, isDeleted: false, value: 'value' };
   engine.state.replica.write(LOCATION, version, 0, 'remote');
   const confirmation = engine.confirmations.create({
     network: 'prod',

@@ -9,6 +9,7 @@ import { runSteps } from '../../../../src/networkdb/replication/steps.ts';
 import type { StoredEntry } from '../../../../src/networkdb/store/entry.ts';
 import { NEVER, keyspaceOf } from '../../../../src/networkdb/store/keyspaces.ts';
 import { randomBelow, SeededRandom } from '../../../../src/runtime/index.ts';
+import { PLAIN } from '../../../../testkit/plain-write.ts';
 import { seedsUpTo, slow } from '../../../support/slow.ts';
 import { BareNode } from '../bare-node.ts';
 import { BareOutboxes } from '../spread/outboxes/bare-outboxes.ts';
@@ -25,7 +26,7 @@ function put(
   return state.store.put(
     group,
     { table, key: `${key}` },
-    { time, isDeleted, value: 'v' },
+    { ...PLAIN, time, isDeleted, value: 'v' },
     isDeleted ? NEVER : 0,
   );
 }

@@ -8,6 +8,7 @@ import type { ReconciliationScope } from '../../../../src/networkdb/replication/
 import { reconcile as stepsOfReconciliation } from '../../../../src/networkdb/replication/flush/reconcile.ts';
 import { runSteps } from '../../../../src/networkdb/replication/steps.ts';
 import { keyspaceOf } from '../../../../src/networkdb/store/keyspaces.ts';
+import { PLAIN } from '../../../../testkit/plain-write.ts';
 import { slow } from '../../../support/slow.ts';
 import { BareOutboxes } from '../spread/outboxes/bare-outboxes.ts';
 import type { Carried } from '../spread/outboxes/scripted-links.ts';
@@ -21,7 +22,7 @@ function store(
 ): void {
   node.state.replica.write(
     { keyspace, table: 't', key },
-    { time: 1, owner, isDeleted: false, value },
+    { ...PLAIN, time: 1, owner, isDeleted: false, value },
     0,
     'remote',
   );

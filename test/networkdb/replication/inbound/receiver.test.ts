@@ -24,11 +24,13 @@ import { withDeadline } from '../../../../src/networkdb/store/deadlines.ts';
 import type { StoredEntry } from '../../../../src/networkdb/store/entry.ts';
 import { NEVER, keyspaceOf } from '../../../../src/networkdb/store/keyspaces.ts';
 import { DEFAULT_TABLES_OPTIONS } from '../../../../testkit/default-options.ts';
+import { PLAIN } from '../../../../testkit/plain-write.ts';
 import { BareOutboxes } from '../spread/outboxes/bare-outboxes.ts';
 
 type Fields = Partial<KeptTableEvent>;
 
 const USUAL = {
+  ...PLAIN,
   kind: 'create',
   time: 5,
   owner: 'a',
@@ -71,7 +73,7 @@ class Receiving extends BareOutboxes {
     const isDeleted = kind === 'delete';
     this.state.replica.write(
       { keyspace, table, key },
-      { time: Number(time), owner, isDeleted, value },
+      { ...PLAIN, time: Number(time), owner, isDeleted, value },
       isDeleted ? NEVER : 0,
       'remote',
     );

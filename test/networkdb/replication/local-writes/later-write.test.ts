@@ -8,6 +8,7 @@ import { utf8 } from '../../../../src/index.ts';
 import { reportIfBlind } from '../../../../src/networkdb/replication/conflicts/blind-writes.ts';
 import type { World } from '../../../../src/simulator/index.ts';
 import { simulate } from '../../../../src/simulator/index.ts';
+import { PLAIN } from '../../../../testkit/plain-write.ts';
 import { slow } from '../../../support/slow.ts';
 
 const YEAR_MS = 365 * 86_400_000;
@@ -169,8 +170,9 @@ test('a blind write that replaces its own forerunner raises no warning', () => {
     warn: { blindOverwrite: warned.push.bind(warned) },
   };
   const report = (loserTime: number): void => {
-    const write = { owner: 'lone', isDeleted: false, seenBefore: 1 };
-    const winner = { ...write, value: 'on', time: 30, blindSince: 20 };
+    const history = { ...PLAIN.history, seenBefore: 1 };
+    const write = { ...PLAIN, owner: 'lone', isDeleted: false, history };
+    const winner = { ...write, value: 'on', time: 30, history: { ...history, blindSince: 20 } };
     const location = { keyspace: asKeyspace('prod'), table: 'flags', key: 'checkout' };
     reportIfBlind(state as never, location, winner, { ...write, value: 'off', time: loserTime });
   };

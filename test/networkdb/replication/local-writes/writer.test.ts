@@ -6,6 +6,7 @@ import { withDeadline } from '../../../../src/networkdb/store/deadlines.ts';
 import type { EntryLocation, StoredEntry } from '../../../../src/networkdb/store/entry.ts';
 import { keyspaceOf } from '../../../../src/networkdb/store/keyspaces.ts';
 import { DEFAULT_TABLES_OPTIONS } from '../../../../testkit/default-options.ts';
+import { PLAIN } from '../../../../testkit/plain-write.ts';
 import { BareRouter, LARGE, locationOf } from '../spread/bare-router.ts';
 
 const OWNED = locationOf('k');
@@ -56,8 +57,8 @@ test('only lasting writes carry a serial number, and only those that do not expi
   Object.assign(node.state.attachments.requireJoined('prod'), { hasMetPeers: false });
   const marks = [OWNED, LASTING, EXPIRING].map((location) => {
     node.writer.set(location, withDeadline(VALUE, node.state.expiry.now() + 1_000));
-    const { serial = 0, seenBefore = 0 } = heldAt(node, location) ?? {};
-    return { hasSerial: serial > 0, isBlind: seenBefore > 0 };
+    const { serial, history } = heldAt(node, location) ?? PLAIN;
+    return { hasSerial: serial > 0, isBlind: history.seenBefore > 0 };
   });
   assert.deepEqual(marks, [
     { hasSerial: false, isBlind: false },
@@ -78,7 +79,7 @@ test('a repeated delete is stored and sent with the least time that beats the re
   const node = new BareRouter({}, ['a']);
   node.writer.supersede(
     LASTING,
-    { time: 7, owner: 'a', isDeleted: false, value: 'v' },
+    { ...PLAIN, time: 7, owner: 'a', isDeleted: false, value: 'v' },
     { isDeleted: true, value: '' },
   );
   const { time, isDeleted } = heldAt(node, LASTING) ?? {};

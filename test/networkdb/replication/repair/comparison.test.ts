@@ -14,6 +14,7 @@ import { SyncWalk } from '../../../../src/networkdb/replication/sync/sync-conten
 import { select, summaryFor } from '../../../../src/networkdb/replication/sync/sync-selection.ts';
 import type { FakeClusterOptions, FakeNode } from '../../../../testkit/peers/fake-membership.ts';
 import { encode, FakeCluster, view } from '../../../../testkit/peers/fake-membership.ts';
+import { PLAIN } from '../../../../testkit/plain-write.ts';
 import { slow } from '../../../support/slow.ts';
 
 const at = (key: string) => ({ keyspace: asKeyspace('prod'), table: 't', key });
@@ -48,7 +49,13 @@ function scene(count: number, options: FakeClusterOptions = {}) {
 /** Stores a write at some members, without gossip. The first of them owns it. */
 function store(holders: readonly [FakeNode, ...FakeNode[]], key: string, value = 'x'): void {
   const [{ engine, localName: owner }] = holders;
-  const version = { time: engine.state.tableClock.increment(), owner, isDeleted: false, value };
+  const version = {
+    ...PLAIN,
+    time: engine.state.tableClock.increment(),
+    owner,
+    isDeleted: false,
+    value,
+  };
   for (const holder of holders) holder.engine.state.replica.write(at(key), version, 0, 'remote');
 }
 

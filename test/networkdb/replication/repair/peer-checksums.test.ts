@@ -9,6 +9,7 @@ import { keyspacesOf } from '../../../../src/networkdb/store/keyspaces.ts';
 import type { Checksum } from '../../../../src/networkdb/store/checksums.ts';
 import { addChecksum, emptyChecksum } from '../../../../src/networkdb/store/checksums.ts';
 import { randomBelow, SeededRandom } from '../../../../src/runtime/index.ts';
+import { PLAIN } from '../../../../testkit/plain-write.ts';
 import { slow } from '../../../support/slow.ts';
 import { names, OLD, ScriptedNode } from '../sync/scripted-node.ts';
 
@@ -54,7 +55,7 @@ slow('the running checksum for each peer equals a recount, whatever has changed'
     (_, peer) => replica.show(peer),
     (network, owner) => {
       const keyspace = pick(keyspacesOf(network).slice(0, 2));
-      const version = { owner, time: node.state.tableClock.increment(), value: 'x' };
+      const version = { ...PLAIN, owner, time: node.state.tableClock.increment(), value: 'x' };
       const isDeleted = keyspace === ownedKeyspace(network) && randomBelow(random, 2) === 0;
       const group = store.group(keyspace, owner, 'present');
       store.put(group, { table: 't', key: pick(names(4)) }, { ...version, isDeleted }, 1e9);

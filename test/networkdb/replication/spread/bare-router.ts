@@ -10,6 +10,7 @@ import { Writer } from '../../../../src/networkdb/replication/local-writes/write
 import { Router } from '../../../../src/networkdb/replication/spread/router.ts';
 import type { EntryLocation } from '../../../../src/networkdb/store/entry.ts';
 import { keyspaceOf } from '../../../../src/networkdb/store/keyspaces.ts';
+import { PLAIN } from '../../../../testkit/plain-write.ts';
 import { BareNode } from '../bare-node.ts';
 import { writesIn } from './gossip/bare-gossip.ts';
 import { ScriptedLinks } from './outboxes/scripted-links.ts';
@@ -63,7 +64,13 @@ export class BareRouter extends BareNode {
 
   /** Stores a write of the member `a`. @returns its event, for the router to pass on */
   received(key: string, valueBytes = 1): TableEventReader {
-    const version = { time: 1, owner: 'a', isDeleted: false, value: 'v'.repeat(valueBytes) };
+    const version = {
+      ...PLAIN,
+      time: 1,
+      owner: 'a',
+      isDeleted: false,
+      value: 'v'.repeat(valueBytes),
+    };
     this.state.replica.write(locationOf(key), version, 0, 'remote');
     const event = {
       ...locationOf(key),

@@ -21,6 +21,7 @@ import { simulate } from '../../../../src/simulator/index.ts';
 import { DEFAULT_TABLES_OPTIONS } from '../../../../testkit/default-options.ts';
 import type { FakeNode } from '../../../../testkit/peers/fake-membership.ts';
 import { encode, FakeCluster, FIRST_FEATURES } from '../../../../testkit/peers/fake-membership.ts';
+import { PLAIN } from '../../../../testkit/plain-write.ts';
 import { quickOr, seedsUpTo, slow } from '../../../support/slow.ts';
 import { joinAll } from '../../node/readiness/replicas.ts';
 
@@ -271,7 +272,7 @@ function asking(tables: Partial<TablesOptions> = {}) {
       residualReapSeconds: 0,
     };
     const parts = keys.map((key) =>
-      encodeTableEventMessage({ ...base, kind: 'create', key, value: encode('v') }),
+      encodeTableEventMessage({ ...PLAIN, ...base, kind: 'create', key, value: encode('v') }),
     );
     const payload = encodeCompoundMessage(parts);
     const message = { time, numbers, isRequest: false, node: 'p', networks: ['prod'], payload };

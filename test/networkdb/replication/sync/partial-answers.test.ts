@@ -10,6 +10,7 @@ import {
   FIRST_FEATURES,
   view,
 } from '../../../../testkit/peers/fake-membership.ts';
+import { PLAIN } from '../../../../testkit/plain-write.ts';
 import { slow } from '../../../support/slow.ts';
 
 /* A message that leaves out entries must not complete a sync that needs them. */
@@ -87,7 +88,7 @@ test('a repair whose last chunk has no entries does not end the join of another 
   // The last of these entries fills the first chunk.
   const entries = ['1', '2', '3', '4', '5'].flatMap((key) => {
     const version = { time: state.tableClock.increment(), owner: 'b', isDeleted: false };
-    state.replica.write(at(key), { ...version, value: 'x'.repeat(60_000) }, 0, 'remote');
+    state.replica.write(at(key), { ...PLAIN, ...version, value: 'x'.repeat(60_000) }, 0, 'remote');
     return state.store.get(asKeyspace('prod'), 't', key) ?? [];
   });
   repairs.server.send('a', entries);

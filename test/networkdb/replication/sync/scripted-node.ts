@@ -27,6 +27,7 @@ import { keyspaceOf } from '../../../../src/networkdb/store/keyspaces.ts';
 import type { Address } from '../../../../src/runtime/index.ts';
 import { StateError } from '../../../../src/runtime/index.ts';
 import { FIRST_FEATURES } from '../../../../testkit/peers/fake-membership.ts';
+import { PLAIN } from '../../../../testkit/plain-write.ts';
 import type { Announced } from '../bare-node.ts';
 import { BareNode, PACKET_ROOM_BYTES } from '../bare-node.ts';
 
@@ -138,7 +139,7 @@ export class ScriptedNode extends BareNode {
     const { replica, store, tableClock } = this.state;
     const { keyspace = OWNED, ...fields } = given;
     const version = { owner: 'self', time: tableClock.increment(), isDeleted: false, value: 'x' };
-    replica.write({ keyspace, table: 't', key }, { ...version, ...fields }, 0, 'remote');
+    replica.write({ keyspace, table: 't', key }, { ...PLAIN, ...version, ...fields }, 0, 'remote');
     return store.get(keyspace, 't', key) ?? assert.fail('not stored');
   }
 

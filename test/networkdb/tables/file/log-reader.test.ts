@@ -8,6 +8,7 @@ import {
   logHead,
   LogReader,
 } from '../../../../src/networkdb/tables/file/tables-file-text.ts';
+import { PLAIN } from '../../../../testkit/plain-write.ts';
 import { entryOf, lineWith } from './lines.ts';
 
 function read(text: string, label = '') {
@@ -57,6 +58,7 @@ test('an entry keeps its serial number in the file, with or without expiry', () 
   for (const expires of [false, true]) {
     const location = { keyspace: keyspaceOf('n', 'network', expires), table: 't', key: 'k' };
     const line = entryLine({
+      ...PLAIN,
       ...location,
       time: 1,
       owner: 'a',

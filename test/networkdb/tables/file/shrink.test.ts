@@ -8,6 +8,7 @@ import { LineSorter } from '../../../../src/networkdb/tables/file/line-sorter.ts
 import { shrink, spansOf } from '../../../../src/networkdb/tables/file/shrink.ts';
 import { logHead } from '../../../../src/networkdb/tables/file/tables-file-text.ts';
 import type { EditedFile } from '../../../../src/runtime/index.ts';
+import { PLAIN } from '../../../../testkit/plain-write.ts';
 import { slow } from '../../../support/slow.ts';
 import { entryOf, lineWith } from './lines.ts';
 
@@ -23,7 +24,7 @@ async function shrunk(text: string, held: Readonly<Record<string, string | null>
     store.put(
       group,
       { table: 't', key },
-      { time: 9, isDeleted: value === null, value: value ?? '' },
+      { ...PLAIN, time: 9, isDeleted: value === null, value: value ?? '' },
       0,
     );
   }

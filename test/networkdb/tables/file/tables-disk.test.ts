@@ -9,6 +9,7 @@ import { TransportError } from '../../../../src/runtime/index.ts';
 import { MemoryFiles, VirtualClock } from '../../../../src/simulator/index.ts';
 import type { FakeNode } from '../../../../testkit/peers/fake-membership.ts';
 import { idleEngine } from '../../../../testkit/peers/fake-membership.ts';
+import { PLAIN } from '../../../../testkit/plain-write.ts';
 import { slow } from '../../../support/slow.ts';
 
 const PATH = '/data/tables';
@@ -79,7 +80,7 @@ class Process {
   /** @param value - null deletes the key */
   set(key: string, value: string | null, time: number): void {
     const address = { keyspace: asKeyspace('prod\0'), table: 'flags', key };
-    const version = { owner: 'a', time, isDeleted: value === null, value: value ?? '' };
+    const version = { ...PLAIN, owner: 'a', time, isDeleted: value === null, value: value ?? '' };
     this.#engine.state.replica.restore({ address, version });
   }
 

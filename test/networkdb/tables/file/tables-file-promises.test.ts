@@ -147,7 +147,10 @@ test('the golden tables file with a cutoff and a blind write is parsed correctly
   const reader = new LogReader('');
   const lines = readFileSync('test/golden/tables-file-1-cutoff.txt', 'utf8').split('\n');
   const [blind] = lines.flatMap((line) => reader.read(line) ?? []);
-  assert.deepEqual([blind?.version.seenBefore, blind?.version.blindSince], [1, 2_000_000_001]);
+  assert.deepEqual(
+    [blind?.version.history.seenBefore, blind?.version.history.blindSince],
+    [1, 2_000_000_001],
+  );
   assert.deepEqual([...reader.end()], [['prod\0', 1_400_000]]);
   assert.deepEqual([...reader.cutoffs], [['prod\0', { forgotten: 1_600_000, sure: 1_500_000 }]]);
 });

@@ -16,6 +16,7 @@ import type { SavedEntry } from '../../../../src/networkdb/store/entry.ts';
 import { SeededRandom, shuffle } from '../../../../src/runtime/index.ts';
 import type { SimNode, World } from '../../../../src/simulator/index.ts';
 import { MemoryFiles, simulate } from '../../../../src/simulator/index.ts';
+import { PLAIN } from '../../../../testkit/plain-write.ts';
 import { seedsUpTo, slow } from '../../../support/slow.ts';
 
 const PATH = '/data/tables';
@@ -63,7 +64,14 @@ function read(
 
 function line(key: string, value: string | null, time: number): string {
   const address = { keyspace: asKeyspace('prod\0'), table: 'flags', key };
-  return entryLine({ ...address, owner: 'a', time, isDeleted: value === null, value: value ?? '' });
+  return entryLine({
+    ...PLAIN,
+    ...address,
+    owner: 'a',
+    time,
+    isDeleted: value === null,
+    value: value ?? '',
+  });
 }
 
 test('the golden version 1 tables file is parsed correctly', () => {

@@ -17,6 +17,7 @@ import { FILE_STREAMS } from '../../../../src/runtime/index.ts';
 import { randomBelow, SeededRandom } from '../../../../src/runtime/index.ts';
 import type { World } from '../../../../src/simulator/index.ts';
 import { simulate } from '../../../../src/simulator/index.ts';
+import { PLAIN } from '../../../../testkit/plain-write.ts';
 import { slow } from '../../../support/slow.ts';
 import { SmallVolume } from '../../../support/small-volume.ts';
 import { NEEDS_UNIX } from '../../../support/systems.ts';
@@ -61,7 +62,7 @@ function read(text: string | null): {
 }
 
 function line(key: string, value: string): string {
-  const version = { time: 1, owner: 'a', isDeleted: false, value };
+  const version = { ...PLAIN, time: 1, owner: 'a', isDeleted: false, value };
   return `${entryLine({ keyspace: keyspaceOf('n', 'network'), table: 't', key, ...version })}\n`;
 }
 

@@ -13,6 +13,7 @@ import type { TablesOptions } from '../../../../../src/networkdb/index.ts';
 import type { Write } from '../../../../../src/networkdb/replica/write.ts';
 import type { FreshList } from '../../../../../src/networkdb/replication/spread/gossip/broadcasts.ts';
 import { GossipSender } from '../../../../../src/networkdb/replication/spread/gossip/gossip.ts';
+import { PLAIN } from '../../../../../testkit/plain-write.ts';
 import type { Sent } from '../../bare-node.ts';
 import { BareNode } from '../../bare-node.ts';
 
@@ -51,6 +52,7 @@ export class BareGossip extends BareNode {
   write(key: string, { bytes = 200, time = 1, network = 'prod' }: WriteOptions = {}): Write {
     const location = { keyspace: asKeyspace(network), table: 't', key };
     const event = {
+      ...PLAIN,
       ...location,
       kind: 'create',
       time,

@@ -7,6 +7,7 @@ import type {
   DeliveryMode,
   TableLane,
 } from '../../../../../src/networkdb/replication/spread/outboxes/table-lane.ts';
+import { PLAIN } from '../../../../../testkit/plain-write.ts';
 import { BareNode } from '../../bare-node.ts';
 import { ScriptedLinks } from './scripted-links.ts';
 
@@ -53,6 +54,7 @@ export class BareOutboxes extends BareNode {
     const location = { keyspace: asKeyspace(network), table: fields.table ?? 't', key };
     const event = { kind: 'create', time: 1, owner: 'self', residualReapSeconds: 0 } as const;
     const message = encodeTableEventMessage({
+      ...PLAIN,
       ...location,
       ...event,
       value: new Uint8Array(valueBytes),

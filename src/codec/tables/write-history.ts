@@ -1,0 +1,25 @@
+/**
+ * What a write says about earlier writes to its key. A field that says nothing is 0. The record is never changed, so
+ * pass it on whole.
+ */
+export interface WriteHistory {
+  /**
+   * Above 0 for a blind write, which a node makes before it has synced with any peer. The writer knew only the key's
+   * writes from before this Lamport time. See `blind-writes.ts`.
+   */
+  readonly seenBefore: number;
+  /** If the writer has made blind writes to the key before this one, the Lamport time of the first. */
+  readonly blindSince: number;
+  /** If this write replaced writes with later deadlines than its own, the latest of those deadlines. See `expiry.ts`. */
+  readonly outlasts: number;
+  /** If this write only repeats a value, the Lamport time at which its writer first wrote that value. See `repeats.ts`. */
+  readonly sameSince: number;
+}
+
+/** Most writes say nothing about earlier ones, and share this record to save memory. */
+export const NO_HISTORY: WriteHistory = { seenBefore: 0, blindSince: 0, outlasts: 0, sameSince: 0 };
+
+/** Whether a history says anything. `blindSince` has no meaning without `seenBefore`. */
+export function hasHistory({ seenBefore, outlasts, sameSince }: WriteHistory): boolean {
+  return seenBefore > 0 || outlasts > 0 || sameSince > 0;
+}
