@@ -2,19 +2,15 @@
 export interface Order {
   /** The date at which all replicas start. */
   readonly startAt: number;
-  readonly durationMs: number;
   readonly hitsPerSecond: number;
-  /** The keys, which the hits take in turn. */
+  /** The key of each hit. Those of `before` lead up to the others without a pause, and are not measured. */
+  readonly before: readonly string[];
   readonly keys: readonly string[];
-  readonly limit: number;
 }
+
+export const LIMIT = 100;
 
 /** A replica's port once it is ready, or what it measured. */
 export type Told =
   | { readonly port: number }
-  | {
-      readonly hits: number;
-      readonly passed: number;
-      readonly cpuMicros: number;
-      readonly waitMs: number;
-    };
+  | { readonly passed: number; readonly cpuMicros: number; readonly waitMs: number };

@@ -2,14 +2,16 @@ import { createRequire } from 'node:module';
 import { join } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
 
-import { NetworkDB } from '../../src/index.ts';
-import { expressStore } from '../../src/add-ons/rate-limit/index.ts';
+import type * as RateLimit from '../../src/add-ons/rate-limit/index.ts';
+import type { Release, Released } from '../../testkit/released.ts';
+import { loadRelease } from '../../testkit/released.ts';
 import type { Order, Told } from './messages.ts';
+import { LIMIT } from './messages.ts';
 
-/* One replica with a store of express-rate-limit: replica.js ours SEED_PORT | redis PORT PACKAGES CERTIFICATE */
+/* One replica with a store of express-rate-limit: replica.js networkdb|RELEASE SEED_PORT | Redis PORT PACKAGES CERTIFICATE */
 
 interface Store {
-  init(options: { windowMs: number }): unknown;
+  init(options: { windowMs: number; limit: number }): unknown;
   increment(key: string): { totalHits: number } | Promise<{ totalHits: number }>;
 }
 
@@ -21,7 +23,13 @@ const [side, port = '', packages = '', ca = ''] = process.argv.slice(2);
 const HOST = '127.0.0.1';
 const tell = (told: Told): void => void process.send?.(told);
 
+function load<Module>(path: string): Promise<Module> {
+  return side === 'networkdb' ? import(`../../src/${path}`) : loadRelease(side as Release, path);
+}
+
 async function ours(): Promise<[Store, number]> {
+  const { NetworkDB } = await load<Released>('index.js');
+  const { expressStore } = await load<typeof RateLimit>('add-ons/rate-limit/index.js');
   const db = await NetworkDB.create({
     bindAddress: HOST,
     bindPort: 0,
@@ -41,28 +49,33 @@ function theirs(): [Store, number] {
   return [new RedisStore({ sendCommand: (...args: string[]) => redis.call(...args) }), 0];
 }
 
-const [store, ownPort] = side === 'ours' ? await ours() : theirs();
-await store.init({ windowMs: 2 ** 40 });
+const [store, ownPort] = side === 'Redis' ? theirs() : await ours();
+await store.init({ windowMs: 2 ** 40, limit: LIMIT });
 
-async function play({ startAt, durationMs, hitsPerSecond, keys, limit }: Order): Promise<void> {
-  await delay(startAt - Date.now());
-  const figures = { hits: 0, passed: 0, waitMs: 0 };
+async function hitAll(keys: readonly string[], hitsPerSecond: number): Promise<Told> {
+  const figures = { passed: 0, waitMs: 0 };
   const hit = async (key: string): Promise<void> => {
     const before = performance.now();
     const { totalHits } = await store.increment(key);
     figures.waitMs += performance.now() - before;
-    if (totalHits <= limit) figures.passed += 1;
+    if (totalHits <= LIMIT) figures.passed += 1;
   };
   const [start, cpu] = [performance.now(), process.cpuUsage()];
   const running: Promise<void>[] = [];
-  for (let ms = 0; ms < durationMs; ms = performance.now() - start) {
-    for (; figures.hits < (ms * hitsPerSecond) / 1_000; figures.hits += 1)
-      running.push(hit(keys[figures.hits % keys.length]!));
-    await delay(Math.max(1, (1_000 * figures.hits) / hitsPerSecond - ms));
+  for (const [at, key] of keys.entries()) {
+    const waitMs = start + (1_000 * at) / hitsPerSecond - performance.now();
+    if (waitMs > 0) await delay(waitMs);
+    running.push(hit(key));
   }
   await Promise.all(running);
   const { user, system } = process.cpuUsage(cpu);
-  tell({ ...figures, cpuMicros: user + system });
+  return { ...figures, cpuMicros: user + system };
+}
+
+async function play({ startAt, hitsPerSecond, before, keys }: Order): Promise<void> {
+  await delay(startAt - Date.now());
+  await hitAll(before, hitsPerSecond);
+  tell(await hitAll(keys, hitsPerSecond));
 }
 
 process.on('message', (order: Order) => void play(order));

@@ -329,8 +329,8 @@ export const BREAKAGES: readonly Breakage[] = [
   {
     name: 'consume() counts refused hits',
     file: 'add-ons/rate-limit/limiter.js',
-    find: 'if (isAllowed) this.#count(name, counts, cost);',
-    replace: 'this.#count(name, counts, cost);',
+    find: 'if (isAllowed) this.#count(name, counts, cost, limit);',
+    replace: 'this.#count(name, counts, cost, limit);',
     noticedBy: 2,
   },
   {

@@ -120,6 +120,7 @@ export class Shutdown {
   /** See `NetworkDB.close`. @returns undefined if the simulated process is dead */
   close(): Promise<void> | undefined {
     if (this.#engine.state.life.death !== null) return undefined;
+    this.#engine.state.life.beginCutOff();
     this.#engine.state.life.isClosing = true;
     this.#lastCalls?.hurry();
     this.#closing ??= this.#close();
