@@ -165,13 +165,14 @@ const LINES: readonly (readonly [bench: string, size: number, lines: readonly Li
 /** The floor has no socket.io, and does not know who listens. */
 const OF_FLOOR = ['load-tables', 'load-lasting', 'load-presence', 'load-channels'];
 
-/** The rows for one peer, in run order. The floor has those of NATS, without targets. */
+/** The rows for one peer, in run order. The floor has those of NATS and of Redis's replicas, without targets. */
 export function brokerRows(peer: Peer): readonly Row[] {
   if (peer === 'redis-no-touch')
     return brokerRows('redis').filter(({ bench }) => bench === 'load-service');
   if (peer === 'floor') {
     const rows = brokerRows('nats').filter(({ bench }) => OF_FLOOR.includes(bench));
-    return rows.map((row) => ({ ...row, target: null }));
+    const replicated = brokerRows('redis').filter(({ bench }) => bench === 'load-replicas');
+    return [...rows, ...replicated].map((row) => ({ ...row, target: null }));
   }
   return LINES.flatMap(([bench, size, lines]) =>
     lines.flatMap(([name, figure, unit, { target = null, limit, only = peer } = {}]): Row[] => {
