@@ -190,7 +190,11 @@ slow(
 
 slow('a limiter holds nothing while keys share counters', async () => {
   await withPair(
-    async ({ a, b, world }) => {
+    async ({ a, b, world, stop }) => {
+      stop();
+      await world.sleep(110);
+      a.consume('bob', LIMIT);
+      await world.sleep(SOON_MS);
       a.consume('ann', LIMIT);
       assert.equal(await seenSoon(world, b), a.get('ann'));
     },
