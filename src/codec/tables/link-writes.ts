@@ -82,7 +82,8 @@ export function encodeWritesItem({
   body,
 }: WritesItem): readonly Uint8Array[] {
   const header = Uint8Array.of(kind, number >>> 24, number >>> 16, number >>> 8, number);
-  if (recipients === undefined) return [header, body];
+  // Not a literal, for the reason that `Frame` in `links/lane.ts` gives.
+  if (recipients === undefined) return Array.of(header, body);
   const out = new ByteWriter(NO_BYTES).put(header);
   for (const text of [recipients.zone, recipients.from, recipients.to].map(encodeText)) {
     out.varint(text.length).put(text);

@@ -35,7 +35,8 @@ interface Pause {
 export class Incoming {
   /** How many frames have been handled. */
   arrived: number;
-  /** The memory cost of the frames that this end has received and not yet acknowledged. */
+  /** The number and the memory cost of the frames that this end has received and not yet acknowledged. */
+  unconfirmedCount = 0;
   unconfirmedBytes = 0;
   readonly #from: string;
   readonly #reception: Reception;
@@ -97,6 +98,7 @@ export class Incoming {
       const headers = begun === undefined ? this.#headers : begun.headers;
       const item = isWhole ? frame.bytes : this.#addPiece(frame);
       this.arrived += 1;
+      this.unconfirmedCount += 1;
       this.unconfirmedBytes += frame.bytes.length + ITEM_COST_BYTES;
       this.#headers = null;
       if (item === undefined) continue;

@@ -120,34 +120,50 @@ export class QueuedItem {
   }
 }
 
-/** The unit that a link numbers and keeps until it is acknowledged: an item, a piece of one, or its headers. */
-export interface Frame extends OutgoingFrame {
-  readonly queuedItem: QueuedItem;
-  readonly isLast: boolean;
+/**
+ * The unit that a link numbers and keeps until it is acknowledged: an item, a piece of one, or its headers.
+ *
+ * It is a class, because V8 allocates the objects of a literal in the old space for good once most of them have
+ * survived a collection, as in a backlog. Each would then keep its item alive until the next full collection.
+ */
+export class Frame implements OutgoingFrame {
   /**
    * `Uplink` counts the bytes that all links have written. This is that count just after the frame was last written.
    */
-  position: number;
+  position = 0;
   /** Whether it is a small item that was sent although the node's congestion window was full. */
-  isExempt: boolean;
-}
+  isExempt = false;
+  readonly queuedItem: QueuedItem;
+  readonly laneId: LaneId;
+  readonly itemBytes: number;
+  readonly parts: Item;
+  readonly sizeBytes: number;
+  readonly isLast: boolean;
 
-/** Returns the frame that goes just before the first frame of an item with headers. */
-export function headersFrame(
-  queuedItem: QueuedItem,
-  headers: Uint8Array,
-  isExempt: boolean,
-): Frame {
-  return {
-    laneId: HEADERS_LANE,
-    itemBytes: headers.length,
-    parts: [headers],
-    sizeBytes: headers.length,
-    queuedItem,
-    isLast: false,
-    position: 0,
-    isExempt,
-  };
+  private constructor(
+    queuedItem: QueuedItem,
+    lane: LaneId,
+    itemBytes: number,
+    parts: Item,
+    isLast: boolean,
+  ) {
+    this.queuedItem = queuedItem;
+    this.laneId = lane;
+    this.itemBytes = itemBytes;
+    this.parts = parts;
+    this.sizeBytes = totalBytes(parts);
+    this.isLast = isLast;
+  }
+
+  /** Returns the frame for an item, or for a piece of it. */
+  static of(queuedItem: QueuedItem, parts: Item, isLast: boolean): Frame {
+    return new Frame(queuedItem, queuedItem.lane.id, queuedItem.sizeBytes, parts, isLast);
+  }
+
+  /** Returns the frame that goes just before the first frame of an item with headers. */
+  static ofHeaders(queuedItem: QueuedItem, headers: Uint8Array): Frame {
+    return new Frame(queuedItem, HEADERS_LANE, headers.length, [headers], false);
+  }
 }
 
 /**
@@ -205,25 +221,15 @@ export class Lane {
    */
   cut(queuedItem: QueuedItem, maxBytes: number): Frame {
     const { parts, sizeBytes: itemBytes } = queuedItem;
-    const frame = {
-      laneId: this.id,
-      itemBytes,
-      parts,
-      sizeBytes: itemBytes,
-      queuedItem,
-      isLast: true,
-      position: 0,
-      isExempt: false,
-    };
     queuedItem.isSent = true;
-    if (this.unfinished === null && itemBytes <= maxBytes) return frame;
+    if (this.unfinished === null && itemBytes <= maxBytes) return Frame.of(queuedItem, parts, true);
     const start = this.#cutBytes;
     const pieceBytes = queuedItem.isWithdrawn ? 0 : Math.min(PIECE_BYTES, maxBytes);
     const end = Math.min(itemBytes, start + pieceBytes);
     const isLast = end === itemBytes || queuedItem.isWithdrawn;
     this.#cutBytes = isLast ? 0 : end;
     this.unfinished = isLast ? null : queuedItem;
-    return { ...frame, parts: rangeOf(parts, start, end), sizeBytes: end - start, isLast };
+    return Frame.of(queuedItem, rangeOf(parts, start, end), isLast);
   }
 }
 

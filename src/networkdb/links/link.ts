@@ -342,6 +342,7 @@ export class Link {
     this.#receiving(isCurrent, record.frames.every(isReplication) ? LATE_STATUS_MS : STATUS_MS);
     this.#incoming.accept(record.first, record.frames);
     if (this.#incoming.unconfirmedBytes >= WINDOW_BYTES / 4) this.#statusSoon();
+    else if (this.#incoming.unconfirmedCount >= BUSY_FRAMES) this.#statusWithin(BUSY_STATUS_MS);
     this.#statusIfSlow();
   }
 
@@ -403,7 +404,7 @@ export class Link {
     connections.write(writer.status(incoming.arrived, incoming.pausedLanes(), flags));
     this.#wantsStatus = this.#isReceiving = false;
     this.#statusAt = this.#state.clock.now();
-    incoming.unconfirmedBytes = 0;
+    incoming.unconfirmedCount = incoming.unconfirmedBytes = 0;
     // Repeat the status while a lane is paused. Otherwise its sender would see no progress, and end the link.
     if (incoming.hasPausedLanes) this.#statusWithin(stallMs > 0 ? STATUS_MS : LATE_STATUS_MS);
   }
@@ -449,6 +450,12 @@ const STATUS_MS = 200;
  * is alive: while a record is still arriving, or a lane is paused.
  */
 export const LATE_STATUS_MS = 1_000;
+/**
+ * Once this many frames wait for a status, it follows within `BUSY_STATUS_MS`. The sender keeps several objects for each
+ * frame until then, and its garbage collector has to copy them all.
+ */
+const BUSY_FRAMES = 64;
+const BUSY_STATUS_MS = 25;
 /** A silence is blamed on a slow uplink only if at least this much was queued or unacknowledged. */
 const BACKLOG_BYTES = 16_384;
 const IDLE_CHECK_MS = 60_000;

@@ -2,9 +2,9 @@ import type { LaneId, LaneKind, LinkRecordWriter, LinkStatus } from '../../codec
 import { LANE, MAX_LINK_FRAME_BYTES } from '../../codec/index.ts';
 import type { Clock } from '../../runtime/index.ts';
 import { CodecError, Fifo } from '../../runtime/index.ts';
-import type { Frame, Item, LaneFilter, LaneSource } from './lane.ts';
+import type { Item, LaneFilter, LaneSource } from './lane.ts';
 import {
-  headersFrame,
+  Frame,
   HUGE_BYTES,
   ITEM_COST_BYTES,
   Lane,
@@ -338,7 +338,10 @@ export class Outgoing {
       const mayCut = lane.unfinished !== null || this.#unfinished.size < MAX_UNFINISHED;
       const maxBytes = mayCut ? Math.max(roomBytes, OWN_BYTES) : Infinity;
       const headers = lane.unfinished === null ? this.#addHeaders(queuedItem, false) : null;
-      const frame = this.#add(lane.cut(queuedItem, Math.min(maxBytes, MAX_LINK_FRAME_BYTES)));
+      const frame = this.#add(
+        lane.cut(queuedItem, Math.min(maxBytes, MAX_LINK_FRAME_BYTES)),
+        false,
+      );
       this.#turnBytes += frame.sizeBytes + (headers?.sizeBytes ?? 0);
       if (!frame.isLast) this.#unfinished.add(queuedItem);
       else if (this.#unfinished.delete(queuedItem)) this.refreshLanes();
@@ -349,15 +352,18 @@ export class Outgoing {
   }
 
   #addHeaders(queuedItem: QueuedItem, isExempt: boolean): Frame | null {
-    return queuedItem.headers && this.#add(headersFrame(queuedItem, queuedItem.headers, isExempt));
+    return (
+      queuedItem.headers && this.#add(Frame.ofHeaders(queuedItem, queuedItem.headers), isExempt)
+    );
   }
 
-  #add(frame: Frame): Frame {
+  #add(frame: Frame, isExempt: boolean): Frame {
     const { queuedItem, sizeBytes } = frame;
+    frame.isExempt = isExempt;
     this.#frames.push(frame);
     queuedItem.lane.flightBytes += sizeBytes + ITEM_COST_BYTES;
     queuedItem.lane.sentBytes += sizeBytes;
-    if (frame.isExempt) this.#exemptBytes += sizeBytes;
+    if (isExempt) this.#exemptBytes += sizeBytes;
     return frame;
   }
 
@@ -387,7 +393,7 @@ export class Outgoing {
         const queuedItem = maxBytes > 0 ? this.#startItem(lane, maxBytes) : null;
         if (queuedItem === null) break;
         this.#addHeaders(queuedItem, true);
-        this.#add({ ...lane.cut(queuedItem, maxBytes), isExempt: true });
+        this.#add(lane.cut(queuedItem, maxBytes), true);
       }
     }
   }

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
 import { decodeHeaders, encodeHeaders, LinkRecordWriter } from '../../../src/codec/index.ts';
-import { headersFrame } from '../../../src/networkdb/links/lane.ts';
+import { Frame } from '../../../src/networkdb/links/lane.ts';
 import { fromHex, toHex } from '../../golden/values.ts';
 
 const encode = (block: object): Uint8Array => encodeHeaders(block as never, () => undefined)!;
@@ -13,7 +13,7 @@ test('a frame of headers has the bytes of release 1.1', () => {
   assert.deepEqual(decodeHeaders(fromHex(released)), blocks);
   const writer = new LinkRecordWriter();
   writer.begin(0);
-  writer.add(headersFrame(null as never, Buffer.concat(blocks.map(encode)), false));
+  writer.add(Frame.ofHeaders(null as never, Buffer.concat(blocks.map(encode))));
   assert.equal(toHex(writer.finish()), `01000308303a1818${released}`);
 });
 

@@ -267,3 +267,23 @@ test('an outage of 7 s loses nothing, although dials back off', async () => {
     assert.deepEqual([numbersOn(b, 'x'), a.lost], [[1], []]);
   }
 });
+
+/** Sends an item every `everyMs` for two seconds. @returns the most that the sender has kept, and how often it let go */
+async function keptItems(everyMs: number): Promise<{ most: number; releases: number }> {
+  const [wires, a] = pair();
+  let [kept, most, releases]: [QueuedItem[], number, number] = [[], 0, 0];
+  for (let at = 0; at < 2_000; at += everyMs) {
+    kept.push(a.links.send('b', X, numbered(at)));
+    await wires.run(everyMs);
+    if (kept[0]?.isSettled === true) releases += 1;
+    kept = kept.filter(({ isSettled }) => !isSettled);
+    most = Math.max(most, kept.length);
+  }
+  return { most, releases };
+}
+
+test('a busy link soon lets go of what has arrived, and a calm one acknowledges once a second', async () => {
+  const [busy, calm] = [await keptItems(2), await keptItems(50)];
+  assert.ok(busy.most < 100 && busy.releases < 16, JSON.stringify(busy));
+  assert.ok(calm.releases <= 2, JSON.stringify(calm));
+});

@@ -209,7 +209,8 @@ export class WriteReceiver {
     const [isLeaving, fullSize] = [this.#state.life.hasLeft, this.#hooks.fullSize(network)];
     const ack = encodeWriteAck({ number, isLeaving, fullSize, lacking });
     this.#hooks.whenShown(from, () => {
-      this.#links.send(from, laneId(LANE.confirmations, network), [ack]);
+      // Not a literal, for the reason that `Frame` gives.
+      this.#links.send(from, laneId(LANE.confirmations, network), Array.of(ack));
     });
   }
 

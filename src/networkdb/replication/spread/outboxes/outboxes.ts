@@ -66,7 +66,7 @@ export class Outboxes implements OutboxOwner {
   /** By network, then by member. An outbox is closed and removed on its own, because it also ends with its member. */
   readonly #outboxes = new Map<string, Map<string, Outbox>>();
   /** The lanes with new writes. */
-  readonly #due = new Map<TableLane, Outbox>();
+  #due = new Map<TableLane, Outbox>();
   /** The outboxes that have lanes. */
   readonly #busy = new Set<Outbox>();
   /** When the first of a member's failed dials ended. */
@@ -211,8 +211,8 @@ export class Outboxes implements OutboxOwner {
   #sendDue(): void {
     this.#sendTimer = null;
     this.#sentAt = this.#state.clock.now();
-    const due = [...this.#due];
-    this.#due.clear();
+    const due = this.#due;
+    this.#due = new Map();
     for (const [lane, outbox] of due) outbox.wake(lane);
   }
 
