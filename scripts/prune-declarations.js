@@ -1,19 +1,35 @@
 // Removes the declarations in dist/ that no entry point reaches. The compiler writes one for every module, but the
 // exports map lets users import only the entry points. scripts/check-types.js checks the result with the compiler.
-import { readdirSync, readFileSync, rmdirSync, rmSync } from 'node:fs';
+import { readdirSync, readFileSync, rmdirSync, rmSync, writeFileSync } from 'node:fs';
 import { dirname, join, resolve } from 'node:path';
 
 const COMMENT = /\/\*[^]*?\*\//g;
+const DOC_COMMENT = /^ *\/\*\*[^]*?\*\/\n/gm;
 const RELATIVE_IMPORT = /\b(?:from|import)[ (]*['"](\.[^'"]*)['"]/g;
 
 const { exports } = JSON.parse(readFileSync('package.json', 'utf8'));
 const entries = Object.values(exports).flatMap((target) => target.types ?? []);
 
-const reached = new Set(entries.map((path) => resolve(path)));
+/** Public constructors name these two classes, but no user handles them. */
+const INTERNALS = ['dist/networkdb/node/engine/engine.d.ts', 'dist/memberlist/internals.d.ts'];
+
+/** Returns the files that the entry points import, without following the imports of `deadEnds`. */
+function reach(deadEnds) {
+  const files = new Set(entries.map((path) => resolve(path)));
+  for (const file of files) {
+    if (deadEnds.some((path) => resolve(path) === file)) continue;
+    const code = readFileSync(file, 'utf8').replace(COMMENT, '');
+    for (const [, specifier] of code.matchAll(RELATIVE_IMPORT))
+      files.add(resolve(dirname(file), specifier.replace(/\.(c?)[jt]s$/, '.d.$1ts')));
+  }
+  return files;
+}
+
+const [reached, read] = [reach([]), reach(INTERNALS)];
+
+// What only the internals import needs no documentation.
 for (const file of reached) {
-  const code = readFileSync(file, 'utf8').replace(COMMENT, '');
-  for (const [, specifier] of code.matchAll(RELATIVE_IMPORT))
-    reached.add(resolve(dirname(file), specifier.replace(/\.(c?)[jt]s$/, '.d.$1ts')));
+  if (!read.has(file)) writeFileSync(file, readFileSync(file, 'utf8').replace(DOC_COMMENT, ''));
 }
 
 function prune(folder) {
