@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
+import type { Network } from '../../../src/index.ts';
 import { utf8 } from '../../../src/index.ts';
 import { simulate } from '../../../src/simulator/index.ts';
 import { quickOr } from '../../support/slow.ts';
@@ -45,6 +46,24 @@ test('a restarted member whose clock is behind is taken for its predecessor, and
     await network.channel('news', utf8()).publish('delivered');
     await world.sleep(5_000);
     assert.deepEqual([received, [...told]], [['delivered'], [sender.name]]);
+  });
+});
+
+test('a joiner is ready before the entries of a last holder that leaves and joins again at once', async () => {
+  await simulate({ nodes: 2, network: { latencyMs: 20 } }, async (world) => {
+    const settingsOf = (network: Network) =>
+      network.table('settings', utf8(), { lifetime: 'network' });
+    const { db } = world.node('n1');
+    const network = await db.joinNetwork('tenant');
+    for (let at = 0; at < 1_500; at += 1) settingsOf(network).set(`${at}`, 'value');
+    await world.sleep(2_000);
+    const joined = await world.node('n2').db.joinNetwork('tenant', { waitForSync: false });
+    await world.until(() => network.peers().length === 2);
+    network.leave();
+    await db.joinNetwork('tenant', { waitForSync: false });
+    await joined.ready();
+    assert.ok(settingsOf(joined).size < 1_500);
+    await world.until(() => settingsOf(joined).size === 1_500, { withinMs: 2_000 });
   });
 });
 

@@ -88,9 +88,16 @@ export class LastHolder {
     for (const search of this.#searches) if (search.network === network) search.membersChanged();
   }
 
-  /** Ends all searches with what is known so far. */
-  giveUp(): void {
-    for (const search of this.#searches) search.giveUp();
+  /**
+   * Ends the searches with what is known so far, because this node closes. A close without a leave has not waited for
+   * any answer, so it takes a ready member on trust.
+   */
+  stop(): void {
+    const state = this.#state;
+    const hasReadyMember = (network: string): boolean =>
+      othersOn(state, network).some((name) => state.attachments.isReady(network, name));
+    for (const search of this.#searches)
+      if (state.life.hasLeft || !hasReadyMember(search.network)) search.giveUp();
   }
 
   /** @param silent - the members that have stopped answering since the leave */

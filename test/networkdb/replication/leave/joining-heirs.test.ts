@@ -39,6 +39,28 @@ for (const joinerCount of [1, 3]) {
   }
 }
 
+for (const other of ['joining', 'ready'] as const) {
+  variant(
+    `a close right after a leave warns only without a ready member, beside a ${other} one`,
+    async () => {
+      await simulate({ nodes: 2, network: { latencyMs: 20 } }, async (world) => {
+        const { db } = world.node('n1');
+        const network = await db.joinNetwork('tenant');
+        await world.sleep(2_000);
+        const warnings: string[] = [];
+        db.on('warning', ({ code }) => warnings.push(code));
+        await world.node('n2').db.joinNetwork('tenant', { waitForSync: false });
+        await world.until(() => network.peers().length === 2);
+        if (other === 'ready') await world.sleep(1_000);
+        settingsOf(network).set('checkout', 'off');
+        network.leave();
+        await db.close();
+        assert.deepEqual(warnings, other === 'ready' ? [] : ['WARN_LASTING_LOST']);
+      });
+    },
+  );
+}
+
 for (const ending of ['stays', 'stops'] as const) {
   variant(
     `a member that leaves in a partition and ${ending} warns of its delete of the last entry`,
