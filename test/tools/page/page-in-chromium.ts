@@ -147,7 +147,7 @@ void test('in Chromium, the page follows a cluster through a split and back', as
   await photograph('phone', 390, 'light');
   await photograph('dark', 1200, 'dark');
   await photograph('light', 1200, 'light');
-  // The upper part is docs/page.png, after `pngquant --nofs --strip 128`, which saves the package 120 kB.
+  // This is docs/page.png, after `pngquant --nofs --strip 48`, which saves the package 150 kB.
   const height = await evaluate('document.querySelector("#tables").offsetTop - 2');
   const { data } = await call<{ data: string }>('Page.captureScreenshot', {
     captureBeyondViewport: true,
