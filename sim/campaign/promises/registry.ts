@@ -1,3 +1,4 @@
+import { EARLY_EVENT_MS } from '../../../src/networkdb/replication/inbound/early-events.ts';
 import type { Event } from '../history/events.ts';
 import type { History, ProcessLife, Stay } from '../history/history.ts';
 import { during } from '../history/history.ts';
@@ -34,6 +35,7 @@ export const REGISTRY_RULES: readonly Rule[] = [
           const lists = during(reader, 'listed');
           const since = lists.findLastIndex(({ n }) => n < end.n);
           for (const list of lists.slice(Math.max(0, since))) {
+            if (followsRestart(history, backend, list)) continue;
             for (const value of list.values.filter((it) => values.includes(it)))
               yield `${list.life} listed '${value}' ${when(list.n < end.n ? end : list)}, although its withdrawal had ended ${when(end)}`;
           }
@@ -52,7 +54,8 @@ export const REGISTRY_RULES: readonly Rule[] = [
         for (const [at, value] of values.entries()) {
           for (const reader of readers) {
             const list = returnOf(value, values.slice(at + 1), backend, reader);
-            if (list !== undefined) yield `${list.life} listed '${value}' again ${when(list)}`;
+            if (list === undefined || followsRestart(history, backend, list)) continue;
+            yield `${list.life} listed '${value}' again ${when(list)}`;
           }
         }
       }
@@ -106,6 +109,19 @@ export const REGISTRY_RULES: readonly Rule[] = [
 function valuesOf(stay: Stay, before = Infinity): readonly string[] {
   const offers = during(stay, 'offered').filter(({ n }) => n < before);
   return [...new Set(offers.flatMap(({ value }) => value ?? []))];
+}
+
+/**
+ * Whether a list was made under faults, just after a new process had taken the backend's name. A late write of the
+ * backend can then return for a moment, which is a known defect (`docs/reference/guarantees.md`).
+ */
+function followsRestart(history: History, { life }: Stay, list: Event): boolean {
+  const isRecent = ({ n, atMs }: Event): boolean =>
+    life.start.n < n && n < list.n && list.atMs - atMs < EARLY_EVENT_MS;
+  return (
+    !history.isCalmAt(list) &&
+    [...history.lives.values()].some(({ name, start }) => name === life.name && isRecent(start))
+  );
 }
 
 /** Without faults those are all. Otherwise they are the backend's contacts, unless it has warned that it gave up on some. */

@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
+import { registry } from '../../../src/add-ons/registry/index.ts';
 import type { Network } from '../../../src/index.ts';
 import { utf8 } from '../../../src/index.ts';
 import { simulate } from '../../../src/simulator/index.ts';
@@ -64,6 +65,27 @@ test('a joiner is ready before the entries of a last holder that leaves and join
     await joined.ready();
     assert.ok(settingsOf(joined).size < 1_500);
     await world.until(() => settingsOf(joined).size === 1_500, { withinMs: 2_000 });
+  });
+});
+
+test('a late write lists a withdrawn instance for a moment when its member restarts under its name', async () => {
+  await simulate({ nodes: 2, network: { latencyMs: 10 } }, async (world) => {
+    const [network, reader] = await joinAll(world);
+    await world.sleep(3_000);
+    const lists: string[] = [];
+    registry(reader!, 'orders', utf8()).subscribe((list) => void lists.push(list.join()));
+    // The registration arrives only after its member has stopped.
+    world.setLinks({ reorderRate: 1, reorderMs: 4_000 });
+    registry(network!, 'orders', utf8()).register('former');
+    await world.sleep(5);
+    world.setLinks({ reorderRate: 0 });
+    await world.node('n1').db.stop();
+    await world.sleep(3_000);
+    lists.length = 0;
+    const { db } = await world.spawn({ name: 'n1', join: [world.node('n2')] });
+    await db.joinNetwork('prod');
+    await world.sleep(1_000);
+    assert.deepEqual(lists, ['former', '']);
   });
 });
 
