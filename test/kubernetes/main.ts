@@ -60,8 +60,8 @@ try {
     deploys.length > 0 && prepareBuild(folder),
   ]);
   if (suites.includes('leaders')) await play('leaders');
-  // The suites mostly wait, so they share the time.
-  if (deploys.length > 0 && (await play('image'))) await Promise.all(deploys.map(play));
+  // The suites take turns. On two cores, two clusters that scale up together starve their pods until requests time out.
+  if (deploys.length > 0 && (await play('image'))) for (const suite of deploys) await play(suite);
 } finally {
   if (values.keep) console.log(`the logs are in ${folder}`);
   else rmSync(folder, { recursive: true, force: true });
