@@ -35,9 +35,10 @@ export const REGISTRY_RULES: readonly Rule[] = [
           const lists = during(reader, 'listed');
           const since = lists.findLastIndex(({ n }) => n < end.n);
           for (const list of lists.slice(Math.max(0, since))) {
-            if (followsRestart(history, backend, list)) continue;
-            for (const value of list.values.filter((it) => values.includes(it)))
+            for (const value of list.values.filter((it) => values.includes(it))) {
+              if (isLateWrite(history, backend, reader, list, value)) continue;
               yield `${list.life} listed '${value}' ${when(list.n < end.n ? end : list)}, although its withdrawal had ended ${when(end)}`;
+            }
           }
         }
       }
@@ -54,7 +55,7 @@ export const REGISTRY_RULES: readonly Rule[] = [
         for (const [at, value] of values.entries()) {
           for (const reader of readers) {
             const list = returnOf(value, values.slice(at + 1), backend, reader);
-            if (list === undefined || followsRestart(history, backend, list)) continue;
+            if (list === undefined || isLateWrite(history, backend, reader, list, value)) continue;
             yield `${list.life} listed '${value}' again ${when(list)}`;
           }
         }
@@ -112,16 +113,23 @@ function valuesOf(stay: Stay, before = Infinity): readonly string[] {
 }
 
 /**
- * Whether a list was made under faults, just after a new process had taken the backend's name. A late write of the
- * backend can then return for a moment, which is a known defect (`docs/reference/guarantees.md`).
+ * Whether a listed value fits the known defect of a late write (`docs/reference/guarantees.md`): under faults, the
+ * backend has stopped and a new process has just taken its name. The reader was rid of the value by then.
  */
-function followsRestart(history: History, { life }: Stay, list: Event): boolean {
-  const isRecent = ({ n, atMs }: Event): boolean =>
-    life.start.n < n && n < list.n && list.atMs - atMs < EARLY_EVENT_MS;
-  return (
-    !history.isCalmAt(list) &&
-    [...history.lives.values()].some(({ name, start }) => name === life.name && isRecent(start))
-  );
+function isLateWrite(
+  history: History,
+  { life }: Stay,
+  reader: Stay,
+  list: Event,
+  value: string,
+): boolean {
+  if (history.isCalmAt(list) || life.end?.isKilled !== false) return false;
+  const restart = [...history.lives.values()].findLast(
+    ({ name, start }) => name === life.name && life.start.n < start.n && start.n < list.n,
+  )?.start;
+  if (restart === undefined || list.atMs - restart.atMs >= EARLY_EVENT_MS) return false;
+  const before = during(reader, 'listed').findLast(({ n }) => n < restart.n);
+  return before?.values.includes(value) !== true;
 }
 
 /** Without faults those are all. Otherwise they are the backend's contacts, unless it has warned that it gave up on some. */

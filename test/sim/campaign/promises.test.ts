@@ -877,3 +877,23 @@ test('faults delay the report of a loss only until later messages get through', 
     assert.equal(breachesOf(s.history, rules).length > 0, getsThrough);
   }
 });
+
+test('a withdrawn instance may return only under faults, just after a stop and a restart under its name', () => {
+  const lateWrite = { isPrompt: false, isKilled: false, name: 'a', afterMs: 4_000 };
+  const others = [{ isPrompt: true }, { isKilled: true }, { name: 'd' }, { afterMs: 5_000 }];
+  for (const story of [lateWrite, ...others]) {
+    const { isPrompt, isKilled, name, afterMs } = { ...lateWrite, ...story };
+    const s = new Story(isPrompt);
+    s.offer('v');
+    s.list(ALL, ['v']);
+    s.withdraw(['b']);
+    s.tell('a', { kind: 'end', isKilled });
+    s.tell('next', { kind: 'start', name, release: '0.5', disk: null });
+    s.wait(afterMs);
+    s.list(['b'], ['v']);
+    for (const rule of RULES.filter((it) => ['withdrawn', 'dropped'].includes(it.name))) {
+      const isBroken = breachesOf(s.history, [rule]).length > 0;
+      assert.equal(isBroken, story !== lateWrite, `${rule.name}: ${JSON.stringify(story)}`);
+    }
+  }
+});
