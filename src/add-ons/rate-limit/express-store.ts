@@ -3,6 +3,7 @@ import { checkFields, checkNetwork, isThenable, StateError, within } from '../..
 import { nodeDate } from '../../runtime/node/index.ts';
 import type { RateLimitOptions } from './limiter.ts';
 import { RateLimiter } from './limiter.ts';
+import { hitSharingOf } from './older/index.ts';
 import { RefusedHits } from './refused-hits.ts';
 import { SkippedRequests } from './skipped-requests.ts';
 
@@ -141,6 +142,10 @@ export function expressStore(
       }
       // The middleware also takes a number as text, such as one from the environment.
       if (Number(limit) >= 0) knownLimit = Number(limit);
+      // Busy members must know the limit before the first request, or they may hold hits that it needs.
+      hitSharingOf(started.shared.exchange).noteLimit(
+        ownLimit === undefined ? knownLimit : Infinity,
+      );
       // With a limit of 0, every request goes to the middleware's handler, which decides by the count.
       if (settings.sliding !== true || knownLimit < 1) return;
       refused = new RefusedHits(network, started);

@@ -59,12 +59,13 @@ export class HeldHits {
     return this.#held.size === 0;
   }
 
-  /** Notes a limit that may apply to any key: Infinity if it is not known. @returns whether held hits must leave */
+  /** Notes a limit that may apply to any key: Infinity if it is not known. @returns whether `ownLimits` has changed */
   noteLimit(limit: number): boolean {
     const own = this.#ownLimits;
     if (own === undefined || (own.length === 2 && own[0] <= limit && limit <= own[1])) return false;
     this.#ownLimits = joined(own, allowsHolding(limit) ? [limit, limit] : undefined);
-    return this.#joinLimits();
+    this.#joinLimits();
+    return true;
   }
 
   /** Notes a hit that has just been counted. @returns whether it may wait */
@@ -84,7 +85,8 @@ export class HeldHits {
     const isSame = this.#limitsOfPeers.has(member) && String(known) === String(limits);
     if (!isSame) {
       this.#limitsOfPeers.set(member, limits);
-      return this.#joinLimits();
+      this.#joinLimits();
+      return !this.isEmpty;
     }
     if (this.isEmpty) return false;
     const { counts } = this.#windows.current();
@@ -105,10 +107,8 @@ export class HeldHits {
     this.#held.clear();
   }
 
-  /** @returns whether hits are held by the earlier limits */
-  #joinLimits(): boolean {
+  #joinLimits(): void {
     this.#allLimits = [...this.#limitsOfPeers.values()].reduce(joined, this.#ownLimits);
-    return !this.isEmpty;
   }
 
   #isFar(key: string, { hits, limit, start }: Held, counts: Counts): boolean {

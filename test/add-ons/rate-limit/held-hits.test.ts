@@ -216,6 +216,43 @@ slow('refunds and resets leave at once, and a reset elsewhere ends held hits', a
   });
 });
 
+slow('an idle member stops the holding with a call that changes no count', async () => {
+  const calls = [
+    (network: Network) => rateLimiter(network, ENDLESS).refund('bob'),
+    (network: Network) => rateLimiter(network, ENDLESS).consume('bob', 5, 6),
+    // A store knows its limit before its first request.
+    storeWith(5),
+  ];
+  const seen: number[] = [];
+  for (const call of calls) {
+    await simulate({ nodes: 2 }, async (world) => {
+      const [web, worker] = await networksOf(world);
+      const [a, b] = [rateLimiter(web!, ENDLESS), rateLimiter(worker!, ENDLESS)];
+      await world.sleep(1_100);
+      await keepBusy(world, [(key) => a.consume(key, LIMIT)]);
+      call(worker!);
+      await world.sleep(SOON_MS);
+      await afterBatch(world, a, b);
+      a.consume('ann', LIMIT);
+      seen.push(await seenSoon(world, b));
+    });
+  }
+  assert.deepEqual(seen, [1, 1, 1]);
+});
+
+test('the first call with a lower limit misses held hits, and later ones do not', async () => {
+  await withPair(async ({ a, b, world }) => {
+    const allowed: boolean[] = [];
+    for (const key of ['ann', 'bob']) {
+      a.consume(key, LIMIT, 5);
+      await world.sleep(SOON_MS);
+      allowed.push(b.consume(key, 5).isAllowed);
+      await afterBatch(world, a, b);
+    }
+    assert.deepEqual(allowed, [true, false]);
+  });
+});
+
 slow(
   'a member that refunds hits of others gets them in time, except for its first refund',
   async () => {

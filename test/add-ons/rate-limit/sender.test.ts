@@ -113,9 +113,12 @@ test('an answer that cannot be delivered raises no warning of a limit', async ()
   });
 });
 
-test('a refund for a key without hits sends nothing', async () => {
+test('refunds for a key without hits send no counts, and ask only once that no hits be held', async () => {
   await simulate({ nodes: 2 }, async (world) => {
     const { limiter, peer } = await limiterAndPeer(world);
+    limiter.refund('ann');
+    const heard = (await peer.hear()).map(({ rows, limits }) => ({ rows, limits }));
+    assert.deepEqual(heard, [{ rows: [], limits: undefined }]);
     limiter.refund('ann');
     assert.deepEqual(await peer.hear(), []);
   });
