@@ -11,7 +11,7 @@ import { prepareBuild } from './service/image.ts';
 /*
  * Deploys examples/service to a real Kubernetes with three nodes and a real Docker engine, and elects leaders in both stores.
  *
- *   npm run test:kubernetes                   everything, in about a quarter of an hour
+ *   npm run test:kubernetes                   everything, in about half an hour
  *   npm run test:kubernetes -- --short        what .ci/run plays
  *   npm run test:kubernetes -- compose        only the suites named
  *
