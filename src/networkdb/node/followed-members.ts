@@ -38,8 +38,8 @@ export interface FollowedMember {
 
 interface Followed {
   state: FollowedMember['state'];
-  /** The `state` that the listeners have been told. */
-  told: FollowedMember['state'];
+  /** Whether `state` has changed since the listeners were last called. */
+  hasChanged: boolean;
   readonly listeners: Set<() => void>;
 }
 
@@ -74,7 +74,7 @@ export class FollowedMembers {
   follow(member: string, listener: () => void): FollowedMember {
     const followed = this.#followed.get(member) ?? {
       state: 'known',
-      told: 'known',
+      hasChanged: false,
       listeners: new Set(),
     };
     // The benefit of the doubt keeps what works. A member that is already a suspect has shown this caller nothing yet.
@@ -82,13 +82,18 @@ export class FollowedMembers {
       this.#beginDoubt(member).isDown = true;
     this.#followed.set(member, followed);
     followed.listeners.add(listener);
-    const judge = (): FollowedMember['state'] =>
-      this.#followed.get(member) === followed ? this.#judge(member, followed) : followed.state;
-    if (judge() !== followed.told || this.#doubts.has(member)) this.#reviewSoon(member);
+    const read = (): FollowedMember['state'] => {
+      // A read can end a doubt, and no round looks at the member after that. So the read must have its change reported.
+      if (this.#followed.get(member) === followed && this.#update(member, followed))
+        this.#reviewSoon(member);
+      return followed.state;
+    };
+    read();
+    if (this.#doubts.has(member)) this.#reviewSoon(member);
     return {
       // Judge on each read, because a watch may report that an entry is hidden before the review has run.
       get state() {
-        return judge();
+        return read();
       },
       close: () => {
         if (!followed.listeners.delete(listener) || followed.listeners.size > 0) return;
@@ -98,18 +103,26 @@ export class FollowedMembers {
     };
   }
 
-  #judge(member: string, followed: Followed): FollowedMember['state'] {
+  /** Judges a member again. @returns whether its listeners have yet to hear of a change */
+  #update(member: string, followed: Followed): boolean {
+    const state = this.#judge(member);
+    followed.hasChanged ||= state !== followed.state;
+    followed.state = state;
+    return followed.hasChanged;
+  }
+
+  #judge(member: string): FollowedMember['state'] {
     const { membership, nodes } = this.#state;
     const isHidden = nodes.isFailed(member) || this.#returning.isHidden(member);
     const reason = membership.suspicions.reasonFor(member);
     if (!isHidden && reason === null) {
       this.#doubts.delete(member);
-      return (followed.state = 'known');
+      return 'known';
     }
     const doubt = this.#doubts.get(member) ?? this.#beginDoubt(member);
     doubt.isDown ||= reason === 'refused' || reason === 'closed';
-    if (doubt.isDown) return (followed.state = 'down');
-    return (followed.state = isHidden ? 'hidden' : 'known');
+    if (doubt.isDown) return 'down';
+    return isHidden ? 'hidden' : 'known';
   }
 
   #beginDoubt(member: string): { isDown: boolean } {
@@ -133,8 +146,8 @@ export class FollowedMembers {
 
   #tell(member: string): void {
     const followed = this.#followed.get(member);
-    if (followed === undefined || this.#judge(member, followed) === followed.told) return;
-    followed.told = followed.state;
+    if (followed === undefined || !this.#update(member, followed)) return;
+    followed.hasChanged = false;
     for (const listener of [...followed.listeners]) listener();
   }
 

@@ -200,3 +200,19 @@ slow('a backend that restarts under its name is listed with its new value only',
     assert.deepEqual(lists, ['n3', '', 'successor']);
   }),
 );
+
+test('a reader that has kept a vanished backend drops it when a new one takes its address', () =>
+  withFleet({ gateways: 1, backends: 1 }, async ({ world, gateway, backend }) => {
+    const lists = listsOf(gateway);
+    world.partition([[backend.node]]);
+    backend.node.crash();
+    await world.until(() => gateway.db.members().length === 1, { withinMs: 300_000 });
+    await world.sleep(2_000);
+    assert.deepEqual(listed(gateway), [backend.name]);
+    world.heal();
+    const { host } = backend.node;
+    const next = await replicaOf(await world.spawn({ name: 'next', host, join: [gateway.node] }));
+    next.orders.register({ name: 'next' });
+    await world.sleep(2_000);
+    assert.deepEqual([listed(gateway), lists.at(-1)], [['next'], 'next']);
+  }));
