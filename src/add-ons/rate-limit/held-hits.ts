@@ -14,11 +14,16 @@ import type { Windows } from './windows.ts';
  * So all members together hold at most a quarter of what a key has left, and send it once they hear that a further
  * fifth has been used. To gain that quarter, a client must use the remaining half within two batches and two trips.
  * An even burst at that rate can gain as much without any holding: the hits of one batch and one trip.
+ *
+ * A member sees a fast key late, by a trip or by a peer's stall, and so takes it for farther from its limit than it is.
+ * So once a held key has failed the check, its hits are not held for a while.
  */
 
 /** The longest time between two messages of a member that holds hits. */
 export const HOLD_MS = 100;
 const MARGIN = 4;
+/** How long the hits of a fast key are not held. */
+const FAST_MS = 500;
 /** Below this limit a single hit matters, and none is held. */
 const SMALLEST_LIMIT = 50;
 /** A member is busy once it has counted 20 hits in every 200 ms, for half a second. */
@@ -36,6 +41,8 @@ export class HeldHits {
   readonly #clock: Clock;
   readonly #windows: Windows;
   readonly #held = new Map<string, Held>();
+  /** Until when each key counts as fast, the earliest first. */
+  readonly #fast = new Map<string, number>();
   readonly #limitsOfPeers = new Map<string, Limits | undefined>();
   #ownLimits: Limits | undefined = [];
   /** A key may be checked against the limit of any call on any member, so it must be far from all of them. */
@@ -71,10 +78,11 @@ export class HeldHits {
   /** Notes a hit that has just been counted. @returns whether it may wait */
   add(key: string, cost: number, limit: number): boolean {
     if (!this.#staysBusy() || !allowsHolding(limit) || this.#allLimits === undefined) return false;
+    if (this.#fast.has(key)) return false;
     const { counts } = this.#windows.current();
     const held = this.#held.get(key) ?? { hits: 0, limit, start: counts.total(key) - cost };
     held.hits += cost;
-    if (held.limit !== limit || !this.#isFar(key, held, counts)) return false;
+    if (held.limit !== limit || !this.#staysFar(key, held, counts)) return false;
     this.#held.set(key, held);
     return true;
   }
@@ -94,7 +102,7 @@ export class HeldHits {
     if (counts.isFull) return true;
     return rows.some(([key]) => {
       const held = this.#held.get(key);
-      return held !== undefined && !this.#isFar(key, held, counts);
+      return held !== undefined && !this.#staysFar(key, held, counts);
     });
   }
 
@@ -105,13 +113,19 @@ export class HeldHits {
   /** Notes that all hits have left. */
   clear(): void {
     this.#held.clear();
+    const now = this.#clock.now();
+    for (const [key, until] of this.#fast) {
+      if (until > now) break;
+      this.#fast.delete(key);
+    }
   }
 
   #joinLimits(): void {
     this.#allLimits = [...this.#limitsOfPeers.values()].reduce(joined, this.#ownLimits);
   }
 
-  #isFar(key: string, { hits, limit, start }: Held, counts: Counts): boolean {
+  /** Whether a key is far from its limit. A held key that no longer is counts as fast. */
+  #staysFar(key: string, { hits, limit, start }: Held, counts: Counts): boolean {
     const windows = this.#windows;
     // The hits of a window that has ended may no longer be sent.
     if (counts.isFull || windows.remainingMs <= HOLD_MS) return false;
@@ -120,7 +134,10 @@ export class HeldHits {
     const sliding = total + (windows.previous?.counts.total(key) ?? 0) * windows.previousWeight;
     const distance = Math.max(Math.min(lowest, limit) - sliding, total - Math.max(highest, limit));
     const members = this.#limitsOfPeers.size + 1;
-    return distance >= MARGIN * Math.max(members * hits, Math.abs(total - start));
+    if (distance >= MARGIN * Math.max(members * hits, Math.abs(total - start))) return true;
+    if (this.#held.has(key) && !this.#fast.has(key))
+      this.#fast.set(key, this.#clock.now() + FAST_MS);
+    return false;
   }
 
   /** Counts a hit towards the load. */

@@ -147,6 +147,19 @@ slow('a member sends its held hits when it hears that their key moves fast', asy
   });
 });
 
+slow('a key that has moved fast is not held again for half a second', async () => {
+  await withPair(async ({ a, b, world }) => {
+    for (let hit = 0; hit < 12; hit += 1) a.consume('ann', LIMIT);
+    assert.equal(await seenSoon(world, b), 12);
+    a.consume('ann', LIMIT);
+    assert.equal(await seenSoon(world, b), 13);
+    await world.sleep(500);
+    await afterBatch(world, a, b);
+    a.consume('ann', LIMIT);
+    assert.equal(await seenSoon(world, b), 13);
+  });
+});
+
 slow('a key must be far from the limits of all calls, on all members', async () => {
   const calls = [
     (limiter: RateLimiter) => limiter.hit('bob'),
