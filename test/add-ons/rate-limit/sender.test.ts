@@ -123,3 +123,35 @@ test('refunds for a key without hits send no counts, and ask only once that no h
     assert.deepEqual(await peer.hear(), []);
   });
 });
+
+slow('a busy host passes 20,000 counts to its successor within half a second', async () => {
+  await simulate({ nodes: 2 }, async (world) => {
+    const old = world.node('n1');
+    const keys = Array.from({ length: 20_000 }, (_, key) => key);
+    const limiter = await limiterOn(old.db);
+    for (const key of keys) limiter.hit(key);
+    await world.sleep(1_000);
+    // Each turn of its event loop takes 30 ms.
+    const { clock } = old.db.node;
+    clock.afterPendingInput = (run) => clock.schedule(30, run);
+    const next = await limiterOn(world.node('n2').db);
+    await world.sleep(500);
+    await old.db.stop();
+    assert.equal(keys.filter((key) => next.get(key) === 1).length, keys.length);
+  });
+});
+
+test('a stop does not wait until a new limiter has all counts', async () => {
+  await simulate({ nodes: 2 }, async (world) => {
+    const { limiter, peer } = await limiterAndPeer(world);
+    for (let key = 0; key < 5_000; key += 1) limiter.hit(key);
+    await peer.hear(200);
+    const { db } = world.node('n1');
+    const { clock } = db.node;
+    clock.afterPendingInput = (run) => clock.schedule(130, run);
+    void limiter.shared.exchange.sender.answer('n2', () => true);
+    await db.stop();
+    const { length } = keysIn(await peer.hear(200));
+    assert.ok(length > 0 && length < 5_000, `${length} keys`);
+  });
+});
