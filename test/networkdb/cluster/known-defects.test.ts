@@ -230,3 +230,29 @@ test("a stop does not pass on another member's deletes whose tombstones were dis
     assert.equal(absent.lasting.size, 90);
   });
 });
+
+test('a flush that skips suspects waits for the periodic probes if the last message of a frozen member crosses it', async () => {
+  const options = {
+    nodes: 4,
+    network: { latencyMs: 5 },
+    config: { tables: { route: 'links' } },
+  } as const;
+  const save = (network: Network, key: string): Promise<unknown> => {
+    network.table('t', utf8()).set(key, 'v');
+    return network.flush({ suspects: 'skip' });
+  };
+  for (const isCrossed of [false, true]) {
+    await simulate(options, async (world) => {
+      const [writer, frozen] = await joinAll(world);
+      await world.sleep(3_000);
+      await save(writer!, 'first');
+      await world.sleep(2_000);
+      if (isCrossed) save(frozen!, 'last').catch(() => undefined);
+      await world.sleep(1);
+      world.node('n2').pause(60_000);
+      const startedAt = world.now;
+      await save(writer!, 'second');
+      assert.equal(world.now - startedAt > 2_000, isCrossed, `${world.now - startedAt} ms`);
+    });
+  }
+});

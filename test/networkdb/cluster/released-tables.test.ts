@@ -135,3 +135,25 @@ slow('a tables file of several pieces passes between 0.3 and today', needs('0.3'
     await cluster.settle(db.close());
   }
 });
+
+// A known defect, which `docs/run/older-releases.md` lists: the answers of 0.2 do not name their requests.
+slow(
+  'a member that leaves during its join and joins again takes the rest of the first answer of 0.2 for the second',
+  needs('0.2'),
+  async () => {
+    const [cluster, old] = [new Mixed(), await loadRelease('0.2')];
+    const source = await cluster.join(await cluster.add(old.NetworkDB));
+    const db = await cluster.add(NetworkDB);
+    for (let key = 0; key < 50; key += 1)
+      source.table('files', utf8()).set(`${key}`, 'x'.repeat(40_000));
+    cluster.runFor(2_000);
+    cluster.network.setBandwidth('10.2.0.1', 4_000_000);
+    const first = await cluster.settle(db.joinNetwork('prod', { waitForSync: false }));
+    while (first.table('files').size === 0) cluster.runFor(1);
+    first.leave();
+    const files = (await cluster.join(db)).table('files');
+    assert.ok(files.size < 50, `${files.size} entries`);
+    cluster.runFor(1_000);
+    assert.equal(files.size, 50);
+  },
+);
