@@ -256,3 +256,26 @@ test('a flush that skips suspects waits for the periodic probes if the last mess
     });
   }
 });
+
+// Which table gives way depends on the tombstones that are held, so those of unequal sizes can push each other out in a circle.
+test('a member at maxBytes keeps fetching tombstones of two tables that push each other out', async () => {
+  await simulate({ nodes: 1 }, async (world) => {
+    const { db } = await world.spawn({ config: { limits: { maxBytes: 1_000 } } });
+    const warnings = new Set<string>();
+    db.on('warning', ({ code }) => warnings.add(code));
+    const [unlimited] = await joinAll(world);
+    const sizes = { a: [250, 20, 250], b: [380, 190, 240, 120, 190] };
+    for (const [name, values] of Object.entries(sizes)) {
+      for (const [key, bytes] of values.entries()) {
+        unlimited!.table(name).set(`${key}`, new Uint8Array(bytes));
+        unlimited!.table(name).delete(`${key}`);
+      }
+    }
+    const fetched = (): number => db.stats().tables.counters['tables.comparisons.fetched'] ?? 0;
+    await world.sleep(60_000);
+    const before = fetched();
+    await world.sleep(10_000);
+    assert.ok(fetched() - before >= 10, `${fetched() - before} fetched`);
+    assert.ok(warnings.has('WARN_LIMIT'));
+  });
+});
