@@ -24,7 +24,7 @@ test('some seeds end or fill whole clusters, and with a flag all do', () => {
 
 for (const [promise, seed] of [
   ['saved', 1],
-  ['warned', 2],
+  ['warned', 8],
   ['unalarmed', 1],
 ] as const) {
   slow(`1.4 breaks the promise "${promise}" to a cluster that ends`, needs('1.4'), async () => {
