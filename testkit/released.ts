@@ -21,6 +21,7 @@ export const RELEASE_COMMITS = {
   '1.2': '90f59df',
   '1.3': 'e03c83c',
   '1.4': '50a8d85',
+  '1.5': '23caabd',
 } as const;
 
 export type Release = keyof typeof RELEASE_COMMITS;
