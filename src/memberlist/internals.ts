@@ -189,6 +189,11 @@ export class MemberInternals {
     if (this.#openState.phase !== 'closed') this.#parts.events.warn(code, message, fields, traits);
   }
 
+  /** Records an event of a higher layer for `networkdb events`, as `LocalNode.recordEvent` describes. */
+  recordEvent(kind: string, text: string, subject?: string): void {
+    this.#parts.journal.record(kind, text, subject);
+  }
+
   /** Whether exactly these nodes are members. Avoids the copies that `members()` makes. */
   hasMembers(names: readonly string[]): boolean {
     this.#openState.assertOpen();

@@ -37,8 +37,8 @@ export function printable(text: string): string {
 }
 
 /** The start of a text from a file or a user, short enough to be quoted in a message. */
-export function excerpt(text: string): string {
-  return text.length > EXCERPT_LENGTH ? `${text.slice(0, EXCERPT_LENGTH).toWellFormed()}…` : text;
+export function excerpt(text: string, length: number = EXCERPT_LENGTH): string {
+  return text.length > length ? `${text.slice(0, length).toWellFormed()}…` : text;
 }
 
 const EXCERPT_LENGTH = 100;

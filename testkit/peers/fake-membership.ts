@@ -206,6 +206,8 @@ export class FakeNode implements Membership {
     done(false);
   }
 
+  recordEvent(): void {}
+
   nudge(): void {
     if (this.#isNudged) return;
     this.#isNudged = true;

@@ -1,10 +1,10 @@
 import type { Clock } from '../../runtime/index.ts';
-import { formatAddress, printable } from '../../runtime/index.ts';
+import { excerpt, formatAddress, printable } from '../../runtime/index.ts';
 import type { Uses } from '../member-context.ts';
 import type { EventLine, NoteLine, WarningLine } from './lines.ts';
 
 interface Entry {
-  /** The entry's sequence number, which starts at 1 in each process and orders the entries of all three lists. */
+  /** The entry's sequence number, which starts at 1 in each process and orders the entries of all lists. */
   readonly number: number;
   readonly at: number;
   /** The name of the event, or the code of a warning. */
@@ -13,17 +13,21 @@ interface Entry {
   readonly text: string;
   /** The sender or file that a warning is about. */
   readonly about?: Pick<WarningLine, 'host' | 'path'>;
+  /** What a recorded event is about, if that can change again and again. */
+  readonly subject?: string | undefined;
 }
 
 /**
  * A member's latest events, warnings and notes. A note is a warning that does not make the command `status` report a
  * problem. The three have separate lists, so that neither the events of a deploy nor notes can push a warning out.
+ * The events that higher layers record have a fourth list.
  */
 export class Journal {
   readonly #clock: Clock;
   readonly #events: Entry[] = [];
   #warnings: Entry[] = [];
   readonly #notes: Entry[] = [];
+  readonly #recorded: Entry[] = [];
   #count = 0;
   /**
    * The number of the latest entry when another member last joined. A `WARN_ALONE` up to that number no longer applies.
@@ -50,6 +54,22 @@ export class Journal {
     listeners.on('nameConflict', ({ existing, claimed }) => {
       const text = `the name ${existing.name} is used by both ${formatAddress(existing)} and ${formatAddress(claimed)}`;
       this.#keep(this.#warnings, MAX_WARNINGS, { kind: 'NAME_CONFLICT', text: printable(text) });
+    });
+  }
+
+  /**
+   * Records an event of a higher layer. Whatever is noisy makes room itself: a subject keeps only its latest few events,
+   * and a full list drops the oldest event of its commonest kind.
+   */
+  record(kind: string, text: string, subject?: string): void {
+    const list = this.#recorded;
+    const ofSubject = subject === undefined ? [] : list.filter((it) => it.subject === subject);
+    if (ofSubject.length >= MAX_OF_SUBJECT) list.splice(list.indexOf(ofSubject[0] as Entry), 1);
+    else if (list.length >= MAX_RECORDED) list.splice(oldestOfCommonestKind(list), 1);
+    this.#keep(list, MAX_RECORDED, {
+      kind: excerpt(kind),
+      text: excerpt(text, MAX_TEXT_LENGTH),
+      subject,
     });
   }
 
@@ -87,9 +107,16 @@ export class Journal {
   /** Events, warnings and notes, oldest first. */
   all(): EventLine[] {
     const now = this.#clock.now();
-    return [...this.#events, ...this.#warnings, ...this.#notes]
-      .sort((a, b) => a.number - b.number)
-      .map(({ number, at, kind, text }) => ({ number, kind, text, agoMs: Math.round(now - at) }));
+    const lineOf = ({ number, at, kind, text }: Entry): EventLine => ({
+      number,
+      kind,
+      text,
+      agoMs: Math.round(now - at),
+    });
+    return [
+      ...[...this.#events, ...this.#warnings, ...this.#notes].map(lineOf),
+      ...this.#recorded.map((entry) => ({ ...lineOf(entry), isOwn: true })),
+    ].sort((a, b) => a.number - b.number);
   }
 
   #keep(list: Entry[], max: number, entry: Omit<Entry, 'number' | 'at'>): void {
@@ -99,6 +126,13 @@ export class Journal {
   }
 }
 
+function oldestOfCommonestKind(list: readonly Entry[]): number {
+  const counts = new Map<string, number>();
+  for (const { kind } of list) counts.set(kind, (counts.get(kind) ?? 0) + 1);
+  const most = Math.max(...counts.values());
+  return list.findIndex(({ kind }) => counts.get(kind) === most);
+}
+
 /** How far back `excuse()` reaches. A command tries one seed for no longer than this. */
 const EXCUSED_MS = 10_000;
 const textOf = (field: unknown): string | undefined =>
@@ -106,3 +140,6 @@ const textOf = (field: unknown): string | undefined =>
 
 const MAX_EVENTS = 100;
 const MAX_WARNINGS = 32;
+const MAX_RECORDED = 200;
+const MAX_OF_SUBJECT = 10;
+const MAX_TEXT_LENGTH = 1_000;

@@ -68,7 +68,14 @@ export type NoteLine = Readonly<{ note: string; message: string; agoMs: number }
 export type SuspectLine = Readonly<{ suspect: string; by: readonly string[] }>;
 
 /** A line of `events`. */
-export type EventLine = Readonly<{ number: number; kind: string; text: string; agoMs: number }>;
+export type EventLine = Readonly<{
+  number: number;
+  kind: string;
+  text: string;
+  agoMs: number;
+  /** Whether it happened on this member alone, so that a similar line is another event. */
+  isOwn?: boolean;
+}>;
 
 /** A line of `probe`: the results of testing the network path to one member. */
 export type PathLine = Readonly<{

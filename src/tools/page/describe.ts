@@ -3,9 +3,9 @@ import type { Finding, Survey, Surveyed } from '../survey/index.ts';
 import {
   accusersOf,
   answeredOf,
-  describeRevokedInFiles,
   backlogsOf,
   chooseForPaths,
+  describeRevokedInFiles,
   diagnose,
 } from '../survey/index.ts';
 import {
@@ -17,6 +17,7 @@ import {
   isFaulty,
   isStuck,
   joiningOf,
+  latestEvents,
   named,
   tasksOf,
 } from '../survey/index.ts';
@@ -66,8 +67,7 @@ export function describe(
       .slice(0, MAX_ROWS)
       .map((backlog) => ({ ...backlog, isStuck: isStuck(backlog) })),
     tasks: tasksOf(survey).slice(0, MAX_ROWS),
-    events: observation.events
-      .slice(-MAX_ROWS)
+    events: latestEvents(observation.events, MAX_ROWS)
       .reverse()
       .map(({ at: then, kind, text, by }) => {
         const witness = by.length === 1 ? by.join() : `${by.length} members`;

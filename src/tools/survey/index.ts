@@ -46,7 +46,7 @@ export {
 export type { TableCount } from './table-counts.ts';
 export { countTables } from './table-counts.ts';
 export type { ClusterEvent } from './timeline.ts';
-export { Timeline } from './timeline.ts';
+export { latestEvents, Timeline } from './timeline.ts';
 export type { SenderBacklog, Task } from './work.ts';
 export { backlogsOf, isStuck, tasksOf } from './work.ts';
 export {

@@ -1,6 +1,6 @@
 import type { EventLine, MemberQueries } from '../../memberlist/index.ts';
 import { collect, mapSome } from './asking.ts';
-import { number, shape, text } from './fields.ts';
+import { flag, number, shape, text } from './fields.ts';
 import type { Answered } from './surveyed.ts';
 import { eventsFromStatus } from './older/index.ts';
 
@@ -8,12 +8,14 @@ import { eventsFromStatus } from './older/index.ts';
 export interface ClusterEvent {
   /** On the clock of the client, so that the members' clocks need not agree. */
   readonly at: number;
-  /** `join`, `suspect`, `fail`, `leave`, or the code of a warning. */
+  /** `join`, `suspect`, `fail`, `leave`, the code of a warning, or a kind that a member has recorded. */
   readonly kind: string;
-  /** The member that it is about, or the message of a warning. */
+  /** The member that it is about, or a message. */
   readonly text: string;
   /** The members that saw it or raised it. */
   readonly by: readonly string[];
+  /** Tells an event that happened on one member alone from similar ones. Empty for the others. */
+  readonly ownId: string;
 }
 
 type OpenEvent = ClusterEvent & { readonly by: string[] };
@@ -36,16 +38,18 @@ export class Timeline {
   async update(members: readonly Answered[]): Promise<readonly ClusterEvent[]> {
     const told = await mapSome(members, WIDTH, (member) => this.#eventsOf(member));
     // What has been dropped from a full timeline must not come back as new.
-    const from = this.#events.length < MAX_EVENTS ? -Infinity : (this.#events[0]?.at ?? 0);
+    const [sharedFrom = 0, ownFrom = 0] = sharedAndOwn(this.#events).map((events) =>
+      events.length < MAX_EVENTS ? -Infinity : events[0]?.at,
+    );
     const alike = new Map<string, OpenEvent[]>();
-    const listOf = ({ kind, text }: Pick<ClusterEvent, 'kind' | 'text'>): OpenEvent[] => {
-      const id = `${kind} ${text}`;
+    const listOf = ({ kind, text, ownId }: Omit<ClusterEvent, 'by'>): OpenEvent[] => {
+      const id = `${ownId} ${kind} ${text}`;
       return alike.get(id) ?? (alike.set(id, []).get(id) as OpenEvent[]);
     };
     for (const event of this.#events) listOf(event).push(event);
     const fresh: OpenEvent[] = [];
     for (const { member, ...event } of told.flat().sort((a, b) => a.at - b.at)) {
-      if (event.at <= from) continue;
+      if (event.at <= (event.ownId === '' ? sharedFrom : ownFrom)) continue;
       const same = listOf(event).find(({ at }) => Math.abs(at - event.at) < SAME_MS);
       if (same === undefined) {
         const added = { ...event, by: [member] };
@@ -53,8 +57,11 @@ export class Timeline {
         fresh.push(added);
       } else if (same.by.length < MAX_WITNESSES && !same.by.includes(member)) same.by.push(member);
     }
-    this.#events = [...this.#events, ...fresh].sort((a, b) => a.at - b.at).slice(-MAX_EVENTS);
-    return fresh.slice(-MAX_EVENTS);
+    this.#events = latestEvents(
+      [...this.#events, ...fresh].sort((a, b) => a.at - b.at),
+      MAX_EVENTS,
+    );
+    return latestEvents(fresh, MAX_EVENTS);
   }
 
   async #eventsOf(member: Answered) {
@@ -71,11 +78,39 @@ export class Timeline {
         const isOwnStart = status.uptimeMs - agoMs < START_MS;
         return kind !== 'join' || text === name || !isOwnStart;
       })
-      .map(({ kind, text, agoMs }) => ({ member: name, kind, text, at: now - agoMs }));
+      .map(({ kind, text, agoMs, isOwn, number }) => ({
+        member: name,
+        kind,
+        text,
+        at: now - agoMs,
+        ownId: isOwn ? `${name} ${number}` : '',
+      }));
   }
 }
 
-const readEvent = shape<Omit<EventLine, 'number'>>({ kind: text, text, agoMs: number });
+/**
+ * The last `max` of the members' own events, and as many of the others. So checks that flap on many members hide no
+ * failure and no warning.
+ */
+export function latestEvents<Event extends ClusterEvent>(
+  events: readonly Event[],
+  max: number,
+): Event[] {
+  const kept = new Set(sharedAndOwn(events).flatMap((some) => some.slice(-max)));
+  return events.filter((event) => kept.has(event));
+}
+
+function sharedAndOwn<Event extends ClusterEvent>(events: readonly Event[]): Event[][] {
+  return [events.filter(({ ownId }) => ownId === ''), events.filter(({ ownId }) => ownId !== '')];
+}
+
+const readEvent = shape<Required<EventLine>>({
+  number,
+  kind: text,
+  text,
+  agoMs: number,
+  isOwn: flag,
+});
 const WIDTH = 64;
 const ASK_MS = 5_000;
 const SAME_MS = 15_000;

@@ -211,7 +211,15 @@ test('every public method of a closed member throws ERR_CLOSED', async () => {
     (m) => m.events(),
   ];
   for (const call of immediate) assert.throws(() => call(member), closed, call.toString());
-  const tested = new Set(['constructor', 'close', 'off', 'nudge', 'name', 'localMember']);
+  const tested = new Set([
+    'constructor',
+    'close',
+    'off',
+    'nudge',
+    'recordEvent',
+    'name',
+    'localMember',
+  ]);
   for (const name of ['healthScore', 'memberCount', 'warn', 'countLostEvent']) tested.add(name);
   // Simulations call these on closed members too.
   for (const name of ['watchRecords', 'abandon']) tested.add(name);
@@ -225,6 +233,7 @@ test('every public method of a closed member throws ERR_CLOSED', async () => {
   assert.deepEqual(untested, [], 'a new method belongs into this test');
   member.off('join', () => {});
   member.internals.nudge();
+  member.internals.recordEvent('late', 'after the close');
   assert.equal(member.name, 'n1');
 });
 

@@ -65,6 +65,7 @@ export class BareNode {
       pushPull: (_member, done) => done(false),
       isSuspect: () => false,
       nudge: () => void (this.nudgeCount += 1),
+      recordEvent: () => undefined,
       warn: (code) => void this.warnings.push(code),
     };
     const ports = { clock, random: new SeededRandom(1) };

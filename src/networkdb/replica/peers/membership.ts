@@ -138,6 +138,11 @@ export class MembershipBridge {
     this.#memberlist?.internals.warn(code, message, fields, traits);
   }
 
+  /** Records an event for `networkdb events`, as `LocalNode.recordEvent` describes. */
+  recordEvent(kind: string, text: string, subject?: string): void {
+    this.#memberlist?.internals.recordEvent(kind, text, subject);
+  }
+
   #endpointOf(node: string): Address | null {
     const member = this.#memberlist?.member(node);
     return member === undefined ? null : { host: member.host, port: member.port };

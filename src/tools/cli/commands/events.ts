@@ -9,9 +9,9 @@ import { retryThroughRestart } from '../retry.ts';
 
 /** `networkdb events`: what happened, as all members saw it. */
 export const events: Command = {
-  summary: 'prints the joins, failures and warnings of all members',
+  summary: 'prints the joins, failures, changes and warnings of all members',
   details:
-    'Each member remembers its latest 100 events and 32 warnings. With --json, each line is one event.',
+    'Each member remembers its latest 100 events of members, 200 changes and 32 warnings. With --json, each line is one event.',
   flags: { follow: 'keep printing new events' },
   run: async ({ session, clusterView, options, terminal }) => {
     const { client } = await session();
