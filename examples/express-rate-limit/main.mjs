@@ -21,12 +21,16 @@ app.get('/', (_request, response) => {
   response.send('ok');
 });
 const server = app.listen(Number(env.PORT ?? 3000), env.HOST);
+const sockets = new Set();
+server.on('connection', (it) => sockets.add(it.on('close', () => sockets.delete(it))));
 await once(server, 'listening');
 console.log(`listening on port ${server.address().port}`);
 
 await Promise.race([once(process, 'SIGINT'), once(process, 'SIGTERM')]);
 await db
   .stop(async () => {
+    server.prependListener('request', (_, response) => response.setHeader('connection', 'close'));
+    setTimeout(() => sockets.forEach((it) => it.destroy()), 5_000).unref(); // cuts off what is still open
     await once(server.close(), 'close');
     await store.shutdown(); // sends the last hits
   })

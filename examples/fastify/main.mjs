@@ -43,9 +43,15 @@ app.post('/logout', async (request) => {
   return { user: null };
 });
 
+const sockets = new Set();
+app.server.on('connection', (it) => sockets.add(it.on('close', () => sockets.delete(it))));
+function close() {
+  setTimeout(() => sockets.forEach((it) => it.destroy()), 5_000).unref(); // cuts off what is still open
+  return app.close();
+}
+
 await app.listen({ port: Number(env.PORT ?? 3000), host: env.HOST });
 console.log(`listening on port ${app.server.address().port}`);
 
 await Promise.race([once(process, 'SIGINT'), once(process, 'SIGTERM')]);
-setTimeout(() => app.server.closeAllConnections(), 5_000).unref(); // ends clients that stall
-await db.stop(() => app.close()).catch(console.error);
+await db.stop(close).catch(console.error);

@@ -34,11 +34,18 @@ const server = createServer((request, response) => {
     () => response.writeHead(500).end(),
   );
 });
+const sockets = new Set();
+server.on('connection', (it) => sockets.add(it.on('close', () => sockets.delete(it))));
+function close() {
+  setTimeout(() => sockets.forEach((it) => it.destroy()), 10_000).unref(); // cuts off what is still open
+  return once(server.close(), 'close');
+}
+
+// All workers share this port. To register a URL for each, listen with { port: 0, exclusive: true }.
 await once(server.listen(Number(env.PORT ?? 3000), env.HOST), 'listening');
 process.send?.('ready');
 
 await Promise.race([once(process, 'SIGINT'), once(process, 'SIGTERM')]);
-// The node closes last, because requests read from it. A client that stalls gets 10 s.
-setTimeout(() => server.closeAllConnections(), 10_000).unref();
-await db.stop(() => once(server.close(), 'close')).catch(console.error);
+// The node closes last, because requests read from it.
+await db.stop(close).catch(console.error);
 process.exit(); // pm2's channel would keep the process alive

@@ -100,6 +100,14 @@ const app = createServer(async (request, response) => {
   response.writeHead(status).end(body);
 });
 
+// Running requests and WebSockets get 10 s to end, before the node leaves.
+const sockets = new Set();
+app.on('connection', (it) => sockets.add(it.on('close', () => sockets.delete(it))));
+function close() {
+  setTimeout(() => sockets.forEach((it) => it.destroy()), 10_000).unref(); // cuts off what is still open
+  return once(app.close(), 'close');
+}
+
 // Every replica schedules the task, and one of them runs it.
 cron.setRunCoordinator(cronCoordinator(network));
 const report = ({ date }) => console.log(`report for ${date.toISOString()}`);
@@ -117,12 +125,8 @@ try {
 }
 
 await task?.stop();
-// Running requests end before the node leaves. A client that stalls gets 10 s.
-setTimeout(() => app.closeAllConnections(), 10_000).unref();
-await db
-  .stop(() => once(app.close(), 'close'))
-  .catch((error) => {
-    console.error(`the stop was not orderly: ${error.message}`);
-    process.exitCode = 1;
-  });
+await db.stop(close).catch((error) => {
+  console.error(`the stop was not orderly: ${error.message}`);
+  process.exitCode = 1;
+});
 ops.close().closeAllConnections();

@@ -3,6 +3,7 @@ import type { TestContext } from 'node:test';
 import { setTimeout as delay } from 'node:timers/promises';
 import { fileURLToPath } from 'node:url';
 
+import { stopBesideClients, WITH_WEBSOCKETS } from '../support/lingering-clients.ts';
 import { App, HOST, LIMIT_MS, until } from './app.ts';
 
 const ORIGINAL = new URL('originals/express-rate-limit.js', import.meta.url);
@@ -16,14 +17,15 @@ export async function expressRateLimit(t: TestContext, tarball: string): Promise
     await app.run([process.execPath, fileURLToPath(ORIGINAL)]);
   });
   const start = async () => {
-    const child = app.start([process.execPath, 'main.mjs'], { PORT: '0' });
+    const child = app.start([process.execPath, 'main.mjs'], { PORT: '0', ...WITH_WEBSOCKETS });
     const [, port = ''] = await child.prints(/listening on port (\d+)\n/, LIMIT_MS);
+    const url = `http://${HOST}:${port}/`;
     const ask = async (): Promise<{ status: number }> => {
-      const response = await fetch(`http://${HOST}:${port}/`);
+      const response = await fetch(url);
       await response.text();
       return { status: response.status };
     };
-    return { child, ask };
+    return { child, ask, url };
   };
   const [a, b] = [await start(), await start()];
   // A window ends on the hour, which must not fall into the test.
@@ -49,7 +51,8 @@ export async function expressRateLimit(t: TestContext, tarball: string): Promise
       await isRefusedEarly(b);
       await a.child.stop('SIGKILL');
       await isRefusedEarly(await start());
-      assert.equal((await b.child.stop()).code, 0, b.child.tail());
+      const { code } = await stopBesideClients(b.url, () => b.child.stop('SIGTERM', LIMIT_MS));
+      assert.equal(code, 0, b.child.tail());
       assert.doesNotMatch(b.child.output, /ValidationError/);
     },
   );

@@ -4,6 +4,7 @@ import { join } from 'node:path';
 import type { TestContext } from 'node:test';
 import { fileURLToPath } from 'node:url';
 
+import { stopBesideClients, WITH_WEBSOCKETS } from '../support/lingering-clients.ts';
 import { App, HOST, LIMIT_MS, until } from './app.ts';
 
 const ORIGINAL = new URL('originals/fastify-rate-limit.js', import.meta.url);
@@ -16,18 +17,19 @@ export async function fastify(t: TestContext, tarball: string): Promise<void> {
     await app.run([process.execPath, fileURLToPath(ORIGINAL)]);
   });
   const start = async () => {
-    const env = { PORT: '0', SESSION_SECRET: 's'.repeat(32) };
+    const env = { PORT: '0', SESSION_SECRET: 's'.repeat(32), ...WITH_WEBSOCKETS };
     const child = app.start([process.execPath, 'main.mjs'], env);
     const [, port = ''] = await child.prints(/listening on port (\d+)\n/, LIMIT_MS);
+    const url = `http://${HOST}:${port}`;
     const ask = async (method: string, path: string, cookie = '') => {
-      const response = await fetch(`http://${HOST}:${port}${path}`, {
+      const response = await fetch(url + path, {
         method,
         headers: { cookie },
       });
       const { user } = (await response.json()) as { user?: string | null };
       return { user, status: response.status, headers: response.headers };
     };
-    return { child, ask };
+    return { child, ask, url };
   };
   const [a, b] = [await start(), await start()];
 
@@ -63,6 +65,7 @@ export async function fastify(t: TestContext, tarball: string): Promise<void> {
     // Three of the five logins were used above. A hit needs a moment to reach the other replica.
     assert.ok(served >= 2 && served < 5, `${served} logins were served`);
     assert.equal((await b.ask('GET', '/me')).status, 200);
-    assert.equal((await b.child.stop()).code, 0, b.child.tail());
+    const { code } = await stopBesideClients(b.url, () => b.child.stop('SIGTERM', LIMIT_MS));
+    assert.equal(code, 0, b.child.tail());
   });
 }

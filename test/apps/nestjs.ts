@@ -6,6 +6,7 @@ import type { TestContext } from 'node:test';
 import { io as connect } from 'socket.io-client';
 
 import type { Child } from '../../testkit/child.ts';
+import { stopBesideClients, WITH_WEBSOCKETS } from '../support/lingering-clients.ts';
 import { App, LIMIT_MS, until } from './app.ts';
 import { ask, startLoad } from './load.ts';
 
@@ -36,6 +37,7 @@ export async function nestjs(t: TestContext, tarball: string): Promise<void> {
     const child = app.start([process.execPath, '-r', './held-drain.cjs', 'dist/main.js'], {
       PORT: '0',
       DRAIN_MS,
+      ...WITH_WEBSOCKETS,
     });
     const [, url = ''] = await child.prints(/serving (\S+)\n/, LIMIT_MS);
     all.push({ child, url });
@@ -126,4 +128,11 @@ export async function nestjs(t: TestContext, tarball: string): Promise<void> {
       assert.ok(meanMs > 0.8 * PERIOD_MS, sweeps.join(' '));
     },
   );
+
+  await t.test('a replica stops beside clients that linger', async () => {
+    const { child, url } = ready.find((replica) => !replica.child.isOver)!;
+    child.kill('SIGWINCH');
+    const { signal } = await stopBesideClients(url, () => child.stop('SIGTERM', LIMIT_MS));
+    assert.notEqual(signal, 'SIGKILL', child.tail());
+  });
 }

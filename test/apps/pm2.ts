@@ -3,7 +3,8 @@ import { join } from 'node:path';
 import type { TestContext } from 'node:test';
 
 import { freePort } from '../interop/system/ports.ts';
-import { App, HOST, until } from './app.ts';
+import { stopBesideClients, WITH_WEBSOCKETS } from '../support/lingering-clients.ts';
+import { App, HOST, LIMIT_MS, until } from './app.ts';
 import { ask, startLoad } from './load.ts';
 
 const PM2 = [process.execPath, 'node_modules/pm2/bin/pm2'];
@@ -51,5 +52,16 @@ export async function pm2(t: TestContext, tarball: string): Promise<void> {
     assert.ok(bodies.every(({ isOn }) => isOn));
     assert.equal(new Set(bodies.map(({ worker }) => worker)).size, WORKERS * (RELOADS + 1));
     t.diagnostic(`${answers.length} requests`);
+  });
+
+  await t.test('a worker stops beside clients that linger', async () => {
+    const PORT = `${await freePort()}`;
+    const worker = app.startWithMessages([process.execPath, 'main.mjs'], {
+      PORT,
+      ...WITH_WEBSOCKETS,
+    });
+    await worker.next((told) => told === 'ready', LIMIT_MS);
+    const stop = () => worker.stop('SIGINT', LIMIT_MS);
+    assert.equal((await stopBesideClients(`http://${HOST}:${PORT}`, stop)).code, 0, worker.tail());
   });
 }

@@ -4,6 +4,7 @@ import { spawn } from 'node:child_process';
 import { randomBytes } from 'node:crypto';
 import { once } from 'node:events';
 import type { TestContext } from 'node:test';
+import { stopBesideClients, WITH_WEBSOCKETS } from '../support/lingering-clients.ts';
 import { slow } from '../support/slow.ts';
 import { NEEDS_UNIX } from '../support/systems.ts';
 
@@ -34,7 +35,7 @@ class Program {
     const stdio = ['ignore', 'pipe', 'pipe'] as const;
     const child = spawn(process.execPath, [path, ...args], {
       stdio: [...stdio],
-      env: { ...process.env, CLUSTER_KEYS, ...env },
+      env: { ...process.env, CLUSTER_KEYS, ...WITH_WEBSOCKETS, ...env },
       timeout: STUCK_MS,
     });
     for (const stream of [child.stdout, child.stderr]) {
@@ -56,6 +57,11 @@ class Program {
     }
   }
 
+  stop(): Promise<{ code: unknown; said: string }> {
+    this.child.kill('SIGTERM');
+    return this.ended();
+  }
+
   /** Waits for the process to exit. */
   async ended(): Promise<{ code: unknown; said: string }> {
     const [code] = await this.#closed;
@@ -71,8 +77,7 @@ slow('on SIGTERM a service leaves its cluster and exits', NEEDS_UNIX, async (t) 
   // Leaves a connection open, as a load balancer does.
   assert.equal(await (await fetch(url)).text(), 'goes\n');
   await stays.hears(/join goes/);
-  goes.child.kill('SIGTERM');
-  const { code, said } = await goes.ended();
+  const { code, said } = await stopBesideClients(url, () => goes.stop());
   assert.equal(code, 0, said);
   assert.match(said, /stopping on SIGTERM\n(.*\n)*stopped\n$/);
   await stays.hears(/leave goes/);

@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import type { ChildProcess } from 'node:child_process';
 import { execFile, spawn } from 'node:child_process';
+import cluster from 'node:cluster';
 import { once } from 'node:events';
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { connect } from 'node:net';
@@ -10,6 +11,7 @@ import { test } from 'node:test';
 import { setTimeout as wait } from 'node:timers/promises';
 
 import { freePort } from '../interop/system/ports.ts';
+import { stopBesideClients, WITH_WEBSOCKETS } from '../support/lingering-clients.ts';
 import type { DocBlock } from '../support/repo/doc-blocks.ts';
 import { compileBlocks, runnableModule, tsBlocks } from '../support/repo/doc-blocks.ts';
 import { readFiles } from '../support/repo/source-files.ts';
@@ -24,6 +26,8 @@ import { NEEDS_UNIX } from '../support/systems.ts';
 const FOLDER = join('.test-dist', 'readme');
 const CALL = /joinCluster\('shop'(?:, {(.*)})?\)/;
 const TIME_LIMIT_MS = 30_000;
+/** Ends a server that a failed test has left running. */
+const STUCK_MS = 90_000;
 
 const documents = readFiles(['README.md', 'docs'], ['.md']);
 const blocks = documents.flatMap(tsBlocks);
@@ -66,7 +70,7 @@ type Start = (...args: string[]) => Pasted;
  * @param more - further options for `joinCluster()`, as code
  * @returns a function that starts the page's first program, whose `second` starts the next in the same cluster
  */
-async function paste(page: string, more = ''): Promise<Start & { second: Start }> {
+async function paste(page: string, more = ''): Promise<Start & { path: string; second: Start }> {
   const text = documents.find(({ path }) => path === page)?.text ?? '';
   const from = Math.min(await freePort(), 65_500);
   const options = JSON.stringify({ bindPorts: { from, to: from + 7 }, label: `pasted-${from}` });
@@ -82,6 +86,7 @@ async function paste(page: string, more = ''): Promise<Start & { second: Start }
   };
   const first = save(0);
   return Object.assign(starterOf(first), {
+    path: first,
     second: (...args: string[]) => starterOf(save(1))(...args),
   });
 }
@@ -90,20 +95,25 @@ function starterOf(path: string): Start {
   return (...args) => {
     const child = spawn(process.execPath, ['--no-warnings', path, ...args], {
       stdio: ['ignore', 'pipe', 'inherit'],
-      timeout: TIME_LIMIT_MS,
+      env: { ...process.env, ...WITH_WEBSOCKETS },
+      timeout: STUCK_MS,
       killSignal: 'SIGKILL',
     });
-    let output = '';
-    child.stdout.on('data', (data) => (output += String(data)));
-    const printed = async (pattern: RegExp): Promise<string> => {
-      while (!pattern.test(output)) {
-        assert.equal(child.exitCode ?? child.signalCode, null, `it ended after: ${output}`);
-        await wait(20);
-      }
-      return pattern.exec(output)?.[1] ?? '';
-    };
-    return { child, printed };
+    return follow(child);
   };
+}
+
+function follow(child: ChildProcess): Pasted {
+  let output = '';
+  child.stdout?.on('data', (data) => (output += String(data)));
+  const printed = async (pattern: RegExp): Promise<string> => {
+    while (!pattern.test(output)) {
+      assert.equal(child.exitCode ?? child.signalCode, null, `it ended after: ${output}`);
+      await wait(20);
+    }
+    return pattern.exec(output)?.[1] ?? '';
+  };
+  return { child, printed };
 }
 
 /** Presses Ctrl+C, or sends another signal. Windows cannot deliver that to another process, and kills it. */
@@ -216,6 +226,29 @@ slow('the service of the guide stops although a client keeps sending', NEEDS_UNI
   client.write('1GET /a HTTP/1.1\r\nHost: x\r\n\r\n');
   assert.match(await textOf(client), /connection: close/);
   await stopped;
+});
+
+slow('the servers of the manual stop beside clients that linger', NEEDS_UNIX, async () => {
+  const guide = await startService();
+  const [start, port] = [await paste('docs/use/service-discovery.md'), await freePort()];
+  const [backend, other, gateway] = [start(), start(), start.second(`${port}`)];
+  const url = await backend.printed(/serves (\S+)/);
+  await Promise.all([other.printed(/serves/), gateway.printed(/is ready/)]);
+  await Promise.all([
+    stopBesideClients(`http://127.0.0.1:${guide.port}`, () => interrupt(guide.replica)),
+    stopBesideClients(url, () => interrupt(backend)),
+    stopBesideClients(`http://localhost:${port}`, () => interrupt(gateway)),
+  ]);
+  await interrupt(other);
+});
+
+slow('under node:cluster, each backend of the manual has its own URL', NEEDS_UNIX, async (t) => {
+  const { path } = await paste('docs/use/service-discovery.md');
+  cluster.setupPrimary({ exec: path, execArgv: [], silent: true });
+  const workers = [cluster.fork().process, cluster.fork().process];
+  t.after(() => workers.forEach((worker) => worker.kill('SIGKILL')));
+  const urls = await Promise.all(workers.map((it) => follow(it).printed(/serves (\S+)/)));
+  assert.notEqual(urls[0], urls[1]);
 });
 
 for (const [at, block] of blocks.entries()) {

@@ -1,7 +1,15 @@
+import type { Server } from 'node:http';
+import type { Socket } from 'node:net';
 import { setTimeout as delay } from 'node:timers/promises';
 
-import type { OnApplicationShutdown, OnModuleDestroy } from '@nestjs/common';
+import type {
+  BeforeApplicationShutdown,
+  OnApplicationShutdown,
+  OnModuleDestroy,
+  OnModuleInit,
+} from '@nestjs/common';
 import { Global, Module } from '@nestjs/common';
+import { HttpAdapterHost } from '@nestjs/core';
 import type { JoinedCluster } from 'networkdb';
 import { joinCluster, Network, NetworkDB } from 'networkdb';
 import { CronCoordinator, cronCoordinator } from 'networkdb/cron';
@@ -29,13 +37,35 @@ function join(): Promise<JoinedCluster> {
   ],
   exports: [NetworkDB, Network, CronCoordinator],
 })
-export class ClusterModule implements OnModuleDestroy, OnApplicationShutdown {
-  constructor(private readonly db: NetworkDB) {}
+export class ClusterModule
+  implements OnModuleInit, OnModuleDestroy, BeforeApplicationShutdown, OnApplicationShutdown
+{
+  private readonly sockets = new Set<Socket>();
 
-  /** Nest calls this first, while it still serves requests. */
+  constructor(
+    private readonly db: NetworkDB,
+    private readonly http: HttpAdapterHost,
+  ) {}
+
+  private get server(): Server | undefined {
+    return this.http.httpAdapter?.getHttpServer();
+  }
+
+  onModuleInit(): void {
+    const { sockets } = this;
+    this.server?.on('connection', (it) => sockets.add(it.on('close', () => sockets.delete(it))));
+  }
+
+  /** In a stop, Nest calls this first, while it still serves requests. */
   async onModuleDestroy(): Promise<void> {
     this.db.drain();
     await delay(DRAIN_MS);
+  }
+
+  /** Nest closes the server next, and waits for every connection that is in use. */
+  beforeApplicationShutdown(): void {
+    this.server?.prependListener('request', (_, reply) => reply.setHeader('connection', 'close'));
+    setTimeout(() => this.sockets.forEach((it) => it.destroy()), 5_000).unref(); // cuts off what is still open
   }
 
   /** Nest calls this last, when no request reads from the node any more. */

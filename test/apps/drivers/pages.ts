@@ -5,6 +5,7 @@ import type { TestContext } from 'node:test';
 
 import type { Child } from '../../../testkit/child.ts';
 import { freePort } from '../../interop/system/ports.ts';
+import { stopBesideClients, WITH_WEBSOCKETS } from '../../support/lingering-clients.ts';
 import type { App } from '../app.ts';
 import { LIMIT_MS, until } from '../app.ts';
 
@@ -70,6 +71,7 @@ export async function runPrograms(t: TestContext, app: App): Promise<void> {
     const path = join(file.endsWith('.mjs') ? '.' : 'dist', FOLDER, file);
     const port = await freePort();
     const env = {
+      ...WITH_WEBSOCKETS,
       PORT: `${port}`,
       SESSION_SECRET: 's'.repeat(32),
       NETWORKDB_PORTS: `${from}-${from + 7}`,
@@ -99,7 +101,7 @@ export async function runPrograms(t: TestContext, app: App): Promise<void> {
     const both = [await start(file), await start(file)] as const;
     await Promise.all(both.map(untilServing));
     await use(both[0].url, both[1].url);
-    await Promise.all(both.map(stop));
+    await Promise.all([stop(both[0]), stopBesideClients(both[1].url, () => stop(both[1]))]);
   };
 
   for (const file of ['express.mjs', 'fastify.mjs']) {
