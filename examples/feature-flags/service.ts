@@ -25,7 +25,12 @@ const { db, network } = await joinCluster('prod', {
   seeds: values.join,
   tables: { file: values.file },
 });
-const flags = network.table('flags', json<boolean>(), { lifetime: 'network' });
+// With a schema, `networkdb set --check` refuses a typo.
+function readFlag(value: unknown): boolean {
+  if (typeof value !== 'boolean') throw new TypeError('a flag is true or false');
+  return value;
+}
+const flags = network.table('flags', json(readFlag), { lifetime: 'network' });
 console.log(`ready ${db.localMember.port}`);
 
 if (values.set !== undefined) {
@@ -33,7 +38,7 @@ if (values.set !== undefined) {
   await network.flush();
   await db.stop();
 } else {
-  for await (const change of flags.watch()) {
+  flags.subscribe((change) => {
     if (change.kind !== 'resync') console.log(`${change.key} is ${flags.get(change.key) ?? 'off'}`);
-  }
+  });
 }

@@ -15,6 +15,8 @@ export interface Terminal {
   readInput(): Promise<Uint8Array>;
   /** Reads a file or, by default, standard input, of any length. */
   streamInput(path?: string): AsyncIterable<Uint8Array>;
+  /** Asks a question on standard error, and resolves with whether the answer is yes. Only a terminal has this method. */
+  confirm?(question: string): Promise<boolean>;
   /** Creates a temporary file. Without this method, commands keep everything in memory. */
   openScratch?(): ScratchFile;
 }

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { execFile } from 'node:child_process';
 import { randomBytes } from 'node:crypto';
-import { mkdtempSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
+import { copyFileSync, mkdtempSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import type { TestContext } from 'node:test';
@@ -17,7 +17,7 @@ import { Page } from '../manual/page.ts';
 import { slow } from '../support/slow.ts';
 import { NEEDS_UNIX } from '../support/systems.ts';
 
-/* Runs the commands and programs of the pages on keys, key files, backups and workers, against real members on loopback. */
+/* Runs the commands and programs of the pages on keys, key files, backups, settings and workers, against real members on loopback. */
 
 const CLI = fileURLToPath(new URL('../../src/tools/cli/networkdb.js', import.meta.url));
 const LIBRARY = new URL('../../src/index.js', import.meta.url).href;
@@ -198,6 +198,51 @@ slow('the commands of the page on backups save and restore a table', NEEDS_UNIX,
   assert.deepEqual([flags.get('theme'), flags.get('added')], ['dark', undefined]);
   assert.deepEqual(page.unread, []);
 });
+
+slow(
+  'the page on settings refuses a typo, undoes a change, and ends a crash loop',
+  NEEDS_UNIX,
+  async (t) => {
+    const [page, terminal] = [new Page('docs/use/settings.md'), new Terminal()];
+    const [port, CLUSTER_KEYS] = [await freePort(), randomBytes(32).toString('hex')];
+    await terminal.run(`CLUSTER_KEYS=${CLUSTER_KEYS}; NETWORKDB_SEEDS=127.0.0.1:${port}`);
+    const start = (code: string, options = `bindPort: ${port}`): Child => {
+      const program = code
+        .replace("'networkdb'", JSON.stringify(LIBRARY))
+        .replace("joinCluster('shop', {", `$& bindAddress: '127.0.0.1', ${options},`);
+      const command = [process.execPath, '--input-type=module', '--eval', program];
+      const child = new Child(command, { cwd: terminal.folder, env: { CLUSTER_KEYS } });
+      t.after(() => child.stop('SIGKILL'));
+      return child;
+    };
+    const [service, set] = [page.next('js'), page.next('sh')];
+    const replica = start(service);
+    await replica.prints(/^ready$/m, LIMIT_MS);
+    await terminal.run(set);
+    const typo = set.replace(/'.*'/, page.quotes(`'{"on":"false"}'`));
+    await assert.rejects(terminal.run(typo), /would read as absent/);
+
+    await terminal.run(page.next('sh'));
+    await terminal.run(set.replace('true', 'false'));
+    assert.match(
+      await terminal.run(`npx ${page.quotes('networkdb events')}`),
+      /updated .*"payouts"/,
+    );
+    assert.match(await terminal.run(page.next('sh')), /^~ shop\/flags payouts$/m);
+    await replica.prints(/payouts: true[^]*payouts: false[^]*payouts: true/, LIMIT_MS);
+    assert.equal((await replica.stop('SIGTERM', STOP_MS)).code, 0);
+
+    copyFileSync(join(terminal.folder, 'shop.tables'), join(terminal.folder, 'own.tables'));
+    const fragile = service
+      .replace('shop.tables', 'own.tables')
+      .replace('flags.subscribe', "if (isOn('payouts')) process.exit(7);\n$&");
+    assert.equal(await start(fragile).ended(LIMIT_MS), 7);
+    await start(page.next('js')).prints(/^ready$/m, LIMIT_MS);
+    await terminal.run(page.next('sh'));
+    await start(fragile, `bindPort: 0, seeds: ['127.0.0.1:${port}']`).prints(/^ready$/m, LIMIT_MS);
+    assert.deepEqual(page.unread, []);
+  },
+);
 
 interface Workers {
   readonly primary: Child;

@@ -24,6 +24,8 @@ export interface CommandOptions {
   /** Standard input, if it differs from the files. */
   readonly piped?: string;
   readonly columns?: number;
+  /** Answers the command's questions, as a person at a terminal. */
+  readonly confirm?: (question: string) => Promise<boolean>;
   /** How far the clock of the operator's machine is ahead. */
   readonly aheadMs?: number;
   /** The address of the operator's machine. By default each run has a new one. */
@@ -41,7 +43,7 @@ export interface RecordingTerminal {
 
 export function recordingTerminal(
   args: readonly string[],
-  { input = '', piped, columns }: CommandOptions = {},
+  { input = '', piped, columns, confirm }: CommandOptions = {},
 ): RecordingTerminal {
   let output = '';
   const told: string[] = [];
@@ -60,6 +62,7 @@ export function recordingTerminal(
     tell: (line) => told.push(line),
     readInput: async () => contentOf(undefined),
     streamInput: (path) => chunksOf(contentOf(path)),
+    ...(confirm && { confirm }),
   };
   return { terminal, output: () => output, told };
 }

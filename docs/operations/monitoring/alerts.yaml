@@ -82,6 +82,14 @@ groups:
         annotations:
           summary: Tables have differed between members of {{ $labels.job }} for minutes.
           description: networkdb tables names the keys. Look for a limit that is reached, or a blocked port.
+      - alert: ClusterSettingUnreadable
+        expr: max by (job) (networkdb_unreadable_settings) > 0
+        for: 1m
+        labels:
+          severity: page
+        annotations:
+          summary: A setting reads as absent on members of {{ $labels.job }}, because their codec refuses its value.
+          description: They use the default in their code. networkdb doctor names the key and the field, and networkdb events shows what commands have changed.
       - alert: ClusterFileUnwritable
         expr: networkdb_unwritable_files > 0
         for: 2m

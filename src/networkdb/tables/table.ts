@@ -38,6 +38,7 @@ import type { TablePreview } from './table-preview.ts';
 import { definePreview, firstEntries } from './table-preview.ts';
 import type { KeyRange, TableEntry } from './table-snapshot.ts';
 import { checkRange, GET_FIELDS, readEntry, scan, TableSnapshot } from './table-snapshot.ts';
+import type { UnreadableSettings } from './unreadable-settings.ts';
 import { checkPlainWrite, refuseBareTime, TTL, wholeTtl, WRITE_RULES } from './write-options.ts';
 
 type Context = Uses<
@@ -166,6 +167,7 @@ const OPTION_RULES = {
 interface TableParts {
   readonly state: Context;
   readonly writer: Writer;
+  readonly unreadable: UnreadableSettings;
 }
 
 /**
@@ -220,8 +222,9 @@ export class Table<T> {
     const tell =
       onUnreadable &&
       guarded(onUnreadable, (error) => failures.listenerThrew('onUnreadable', error, resource));
-    const read = readWith(codec, (unreadable) => {
+    const read = readWith(codec, (unreadable, entry) => {
       const { owner, error, key } = unreadable;
+      parts.unreadable.add(entry, error);
       if (tell === undefined) return failures.unreadable(resource, owner, error, key);
       failures.countUnreadable(resource);
       tell(unreadable);

@@ -56,8 +56,19 @@ export function nodeTerminal(): Terminal {
       return Buffer.concat(chunks);
     },
     streamInput: (path) => (path === undefined ? stdin : createReadStream(path)),
+    ...(isShown === true && stdin.isTTY && stderr.isTTY && { confirm }),
     openScratch: openScratchFile,
   };
+}
+
+/** The terminal stays in line mode, so it does the editing, and Ctrl-C ends the process as usual. */
+async function confirm(question: string): Promise<boolean> {
+  const { stdin, stderr } = process;
+  stderr.write(`${question} [y/N] `);
+  for await (const line of stdin as AsyncIterable<Buffer>)
+    return /^y(?:es)?$/i.test(line.toString().trim());
+  stderr.write('\n');
+  return false;
 }
 
 /** Exits after flushing standard output, even if work is still pending. */

@@ -14,6 +14,7 @@ import {
   isPresent,
   linesOf,
   mapSome,
+  mayNameKeys,
   named,
   queryNotes,
   reportsInFull,
@@ -24,6 +25,7 @@ import type { Merged, MergedTable } from './copies.ts';
 import { mergeCopies } from './copies.ts';
 import { EXIT, Failure } from './failure.ts';
 import type { ClusterView } from './cluster-view.ts';
+import { Judges } from './judges.ts';
 import type { Scratch } from './spool.ts';
 import { countForExpiring } from './older/index.ts';
 
@@ -44,6 +46,9 @@ export class Actor {
   readonly member: Answered;
   /** Whether every member that may be on the network tells its versions. */
   readonly seesAll: boolean;
+  readonly judges: Judges;
+  readonly #survey: Survey;
+  readonly #mayNameKeys = new Map<string, boolean>();
   readonly #client: Cluster['client'];
   /** The running members of the network, in all groups. */
   readonly #members: readonly Answered[];
@@ -73,6 +78,16 @@ export class Actor {
     this.#members = on;
     const isUnseen = survey.members.some(isOutOfReach) || unansweredOf(survey).length > 0;
     this.seesAll = !isUnseen && on.every(reportsInFull);
+    this.judges = new Judges(client, network, on, unansweredOf(survey));
+    this.#survey = survey;
+  }
+
+  /** Whether the keys of a table may appear in reports, by the members' `logKeys`. */
+  mayNameKeys(table: string): boolean {
+    const may =
+      this.#mayNameKeys.get(table) ?? mayNameKeys(this.#survey, { network: this.network, table });
+    this.#mayNameKeys.set(table, may);
+    return may;
   }
 
   /** A lasting table, or one key of it, as all members that answer hold it together. */
@@ -139,7 +154,7 @@ export class Actor {
     how: { isDryRun?: boolean; wantsExpiry?: boolean; prunes?: boolean },
   ): Promise<Received<WriteLine>[]> {
     const query = { ask: 'write', network: this.network, ...how };
-    const body = changes.map((change) => ({ ...change }));
+    const body = changes.map((change) => ({ ...change, mayName: this.mayNameKeys(change.table) }));
     this.#hasWrittenExpiring ||= changes.some(
       ({ expiresAt, ttlMs }) => (expiresAt ?? ttlMs) !== undefined,
     );

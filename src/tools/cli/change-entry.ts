@@ -6,6 +6,7 @@ import type { CommandContext } from './command.ts';
 import { EXIT, Failure } from './failure.ts';
 import { valueShown } from './holders.ts';
 import { printResult, tellNotes } from './output.ts';
+import { isRegistryTable, REGISTRY_ADVICE, registryText } from './registry-tables.ts';
 
 /**
  * Makes one change, and prints the old and new value and how many members hold it.
@@ -23,6 +24,9 @@ export async function changeEntry(
   tellNotes(context.terminal, doubts);
   const [held] = [...keys];
   const old = held?.live?.value ?? null;
+  // A lasting entry there was written by an earlier release's `set`, and deleting it is the cure.
+  if (isRegistryTable(table) && old === null)
+    throw new Failure(EXIT.problem, `${registryText(table)}\n${REGISTRY_ADVICE}`);
   // The member still gets a delete of a key that nobody holds, since it knows if the table is of the wrong kind.
   const due = value === null && old === null ? change : beating(change, held);
   const [{ problem, done, expiresAt } = {}] = await actor.write([due], { wantsExpiry: true });

@@ -2,8 +2,8 @@ import type { Actor } from './actors.ts';
 import type { Value } from './change.ts';
 
 /*
- * Members skip a value that they cannot decode, so text in a table of JSON acts like a delete. The command
- * does not know a table's codec, and judges by its first entries.
+ * Members skip a value that they cannot decode, so text in a table of JSON acts like a delete. Unless the
+ * members say that they can read such text, the command refuses it if the table's first entries are JSON.
  */
 
 /** What the first entries of a table look like. */

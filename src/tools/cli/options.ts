@@ -22,7 +22,9 @@ export interface Options {
   readonly wantsVersion: boolean;
   /** The given options that only some commands take. */
   readonly flags: {
-    readonly [Name in 'dry-run' | 'follow' | 'hex' | 'prune' | 'stale' | 'text']?: boolean;
+    readonly [
+      Name in 'check' | 'dry-run' | 'follow' | 'hex' | 'prune' | 'stale' | 'text' | 'yes'
+    ]?: boolean;
   } & {
     readonly new?: string;
     readonly port?: string;
@@ -36,6 +38,7 @@ export interface Options {
 export type FlagName = keyof Options['flags'];
 
 const FLAGS = {
+  check: { type: 'boolean' },
   'dry-run': { type: 'boolean' },
   etcd: { type: 'string', multiple: true },
   follow: { type: 'boolean', short: 'f' },
@@ -47,6 +50,7 @@ const FLAGS = {
   stale: { type: 'boolean' },
   text: { type: 'boolean' },
   'ttl-ms': { type: 'string' },
+  yes: { type: 'boolean' },
 } as const;
 
 const OPTIONS = {

@@ -300,6 +300,11 @@ const GAUGES: readonly (readonly [string, string, (stats: NetworkDBStats) => num
     ({ files }) => files.filter(({ error }) => error !== null).length,
   ],
   [
+    'networkdb_unreadable_settings',
+    'Lasting entries that this node has failed to read, and that still have that value.',
+    ({ tables }) => tables.unreadableSettings ?? 0,
+  ],
+  [
     'networkdb_queued_events',
     'Table events that wait to be sent.',
     ({ tables: { queued } }) => queued.own + queued.relay + queued.cluster + queued.oversize,

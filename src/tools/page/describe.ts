@@ -71,7 +71,9 @@ export function describe(
       .reverse()
       .map(({ at: then, kind, text, by }) => {
         const witness = by.length === 1 ? by.join() : `${by.length} members`;
-        return { agoMs: Math.round(at - then), kind, text, by: witness };
+        // The event of a command's change ends with its quoted keys.
+        const shown = kind === 'change' && !showsValues ? text.replace(/: ".*/s, '') : text;
+        return { agoMs: Math.round(at - then), kind, text: shown, by: witness };
       }),
   };
 }

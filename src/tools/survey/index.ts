@@ -17,6 +17,7 @@ export type { Traits } from './older/index.ts';
 export {
   actsForOperators,
   answersQueries,
+  isUnknownQuery,
   keyFileNotes,
   knowsExpiry,
   LEAST_TRAITS,

@@ -216,6 +216,16 @@ void test('each fault of a single member fires its alert', async () => {
   ]);
 });
 
+void test('a setting that was found unreadable once, before the first scrape, fires', async () => {
+  const shop = await Shop.of(2);
+  shop.flags(1).subscribe(() => undefined);
+  shop.node(2).db.network('shop')!.table('flags', utf8(), { lifetime: 'network' }).set('a', 'off');
+  await shop.sleep(1_000);
+  const scraped = new Scraped(shop);
+  await scraped.pass(120);
+  scraped.expect(['ClusterSettingUnreadable']);
+});
+
 void test('a task whose only run fails fires', async () => {
   const scraped = await Scraped.of(1);
   const { shop } = scraped;

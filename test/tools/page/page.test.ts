@@ -40,10 +40,12 @@ slow('keys and values stay hidden unless asked for, also in findings', async () 
   const shop = await Shop.of(2);
   await shop.add({ limits: { maxValueBytes: 5 } });
   shop.flags(1).set('secret-key', 'secret-value');
+  await shop.run(['set', 'shop', 'flags', 'secret-too', '1']);
   await shop.sleep(2_000);
   const closed = diagnostics(shop.node(1).db);
   const view = await viewOf(shop, closed);
   assert.equal(view.findings[0]?.problem, 'shop/flags: 1 key differs; behind: d3');
+  assert.ok(view.events.some(({ text }) => text === 'a command created 1 key in shop/flags'));
   const entries = `/entries.json?${view.tables[0]!.query}`;
   assert.doesNotMatch(JSON.stringify(view) + (await get(shop, closed, entries)), /secret/);
   const open = diagnostics(shop.node(1).db, { showValues: true });

@@ -7,6 +7,7 @@ import type { OperationStats } from '../../replica/operations.ts';
 import { keyspaceOf, keyspacesOf } from '../../store/keyspaces.ts';
 import type { MemberLag } from '../../replication/repair/lag.ts';
 import type { PeerSyncStats } from '../../replication/sync/sync-stats.ts';
+import type { UnreadableSettings } from '../../tables/unreadable-settings.ts';
 import type { Standing } from '../readiness/network-standing.ts';
 import type { EngineParts } from './membership-events.ts';
 
@@ -71,6 +72,11 @@ export interface TableStats {
   readonly links: Readonly<Record<string, LinkStats>>;
   /** The outcomes and durations of calls and flushes, and the counts of values that a codec could not read. */
   readonly operations: OperationStats;
+  /**
+   * Lasting entries without an expiry that this node has failed to read, and that still have that value. It counts up
+   * to 1,000.
+   */
+  readonly unreadableSettings?: number;
   readonly slices: SliceCounts;
   readonly clocks: { readonly table: number; readonly network: number };
   /** Event counts since startup, by name. */
@@ -105,7 +111,9 @@ export interface NetworkStats {
 }
 
 /** Reads all figures at once. */
-export function collectStats(parts: EngineParts & { readonly memory: MemoryWatch }): TableStats {
+export function collectStats(
+  parts: EngineParts & { readonly memory: MemoryWatch; readonly unreadable: UnreadableSettings },
+): TableStats {
   const { state, bulkSync, clusterGossip, early, inbound, router } = parts;
   const { attachments, nodes, store } = state;
   const lengths = [...router.outboxes.lengths, ...router.streams.lengths];
@@ -165,6 +173,7 @@ export function collectStats(parts: EngineParts & { readonly memory: MemoryWatch
     lag: parts.repairs.server.lag.snapshot(),
     links: parts.links.stats(),
     operations: state.operations.snapshot(new Set(attachments.joinedNetworks())),
+    unreadableSettings: parts.unreadable.list().length,
     slices: state.slices.counts(),
     clocks: { table: state.tableClock.time, network: state.networkClock.time },
     counters: state.counters.snapshot(),

@@ -22,6 +22,7 @@ import type {
   TableLine,
   TableStatusLine,
 } from './lines.ts';
+import { judgeLines, unreadableLines } from './readability.ts';
 import { walk } from './walk.ts';
 
 /*
@@ -57,6 +58,8 @@ export function tableAnswers(
     copy: (query) => copyLines(state, query),
     copySum: (query, signal) => copyChecksumLines(state, query, signal),
     write: async (query, signal, body) => writeLines(engine, query, await body, signal),
+    judge: async (query, signal, body) => judgeLines(engine, query, await body, signal),
+    unreadable: (_query, signal, body) => body.then(() => unreadableLines(engine, signal)),
     flush: ({ network }, signal) => flushLines(node().network(String(network)), signal),
     forget: async ({ name }, _signal, body): Promise<ForgetLine[]> => {
       await body;

@@ -10,6 +10,7 @@ import { checkName } from '../../store/names.ts';
 import { isExpiring, isLasting, networkOf, keyspaceOf } from '../../store/keyspaces.ts';
 import type { Writer } from '../../replication/local-writes/writer.ts';
 import type { TableKinds } from '../../tables/table-kinds.ts';
+import { ChangeTrace } from './change-trace.ts';
 import type { FlushLine, WriteLine } from './lines.ts';
 import { walk } from './walk.ts';
 
@@ -26,6 +27,9 @@ import { walk } from './walk.ts';
  * A change that alters nothing here is skipped, unless it has `after`. That is the Lamport time of another member's
  * version, and the change is written with a later time so that it wins. A value that has already expired is skipped
  * too, unless the query has `prunes`: then its key is deleted.
+ *
+ * The changes are recorded for `networkdb events`. This node may not have opened the table, and then cannot know its
+ * `logKeys`. So it records a key only if the line has `mayName`.
  */
 
 /** The components of the engine that are needed to write an operator's changes. */
@@ -37,9 +41,11 @@ export interface ChangeParts {
     | 'life'
     | 'localName'
     | 'logger'
+    | 'membership'
     | 'options'
     | 'store'
     | 'tableClock'
+    | 'warn'
   >;
   readonly writer: Writer;
   readonly kinds: TableKinds;
@@ -51,6 +57,7 @@ interface Change {
   readonly value: Uint8Array | null;
   readonly expiresAt: number | undefined;
   readonly after: number | undefined;
+  readonly mayName: boolean;
 }
 
 /** Answers `write`. */
@@ -72,6 +79,7 @@ export async function writeLines(
     return [{ bad: changes.length, problem: error.message }];
   }
   const lines: WriteLine[] = [];
+  const trace = new ChangeTrace(state, String(network));
   const write = (change: Change): boolean => {
     const { address, expiresAt, after } = change;
     const hasExpired = expiresAt !== undefined && expiresAt <= state.expiry.now();
@@ -80,10 +88,16 @@ export async function writeLines(
     const stored = state.expiry.current(address.keyspace, address.table, address.key);
     const held = isVisible(stored) ? stored : null;
     const isSame = held && value ? equalBytes(bytesOf(held.value), value) : held === value;
-    if (isDryRun !== true && (!isSame || after !== undefined))
-      apply(parts, { ...change, value }, stored);
-    if (hasExpired && isSame) return lines.push({ done: 'expired' }) > 0;
     const done = isSame ? 'same' : value === null ? 'delete' : held === null ? 'create' : 'update';
+    if (isDryRun !== true && (!isSame || after !== undefined)) {
+      apply(parts, { ...change, value }, stored);
+      trace.add(
+        address.table,
+        change.mayName ? address.key : null,
+        value === null ? 'delete' : done,
+      );
+    }
+    if (hasExpired && isSame) return lines.push({ done: 'expired' }) > 0;
     return lines.push(wantsExpiry === true ? { done, expiresAt } : { done }) > 0;
   };
   try {
@@ -92,6 +106,8 @@ export async function writeLines(
     // `limits.maxBytes` cannot be checked beforehand, because each change alters the bytes in use.
     if (!(error instanceof GossipError) || error.code !== 'ERR_TABLES_FULL') throw error;
     lines.push({ bad: lines.length, problem: error.message });
+  } finally {
+    trace.record();
   }
   if (isDryRun !== true) {
     state.logger.info({ network, changes: changes.length }, 'tables: an operator changed entries');
@@ -140,6 +156,7 @@ function readChange(
   checkName('table', table, state.options.allowSlash);
   checkName('key', key, state.options.allowSlash);
   const { ttlMs } = line;
+  const mayName = line['mayName'] === true;
   const after = line['after'] as number | undefined;
   if (after !== undefined && state.tableClock.judge(after) !== 'ok') {
     throw new StateError('ERR_ARGUMENT_INVALID', 'the version to replace has an impossible time');
@@ -160,14 +177,15 @@ function readChange(
   if (!isLasting(address.keyspace)) {
     refuse('belong to the members that wrote them; only lasting tables can be changed');
   }
-  if (line['value'] === null) return { address, value: null, expiresAt: undefined, after };
+  if (line['value'] === null) return { address, value: null, expiresAt: undefined, after, mayName };
   if (isExpiring(address.keyspace) !== expires) {
     refuse(expires ? 'do not expire' : 'expire, so this one needs an expiry too');
   }
   const payload = readValue(line['value']);
+  if (payload === null) throw new StateError('ERR_ARGUMENT_INVALID', NO_VALUE);
   const value = expires ? withDeadline(payload, readDeadline(expiresAt)) : payload;
   writer.checkSize(address, value);
-  return { address, value, expiresAt: expires ? Number(expiresAt) : undefined, after };
+  return { address, value, expiresAt: expires ? Number(expiresAt) : undefined, after, mayName };
 }
 
 function readDeadline(given: unknown): number {
@@ -176,12 +194,12 @@ function readDeadline(given: unknown): number {
   throw new StateError('ERR_ARGUMENT_INVALID', 'the expiry must be milliseconds since 1970');
 }
 
-function readValue(value: unknown): Uint8Array {
+/** Returns the bytes of a line's value, or null if it is neither well-formed text nor hexadecimal */
+export function readValue(value: unknown): Uint8Array | null {
   if (typeof value === 'string' && value.isWellFormed()) return utf8(value);
   const { hex } = (value ?? {}) as { hex?: unknown };
-  const bytes = typeof hex === 'string' ? fromDigits(hex.toLowerCase(), 'hex') : null;
-  if (bytes !== null) return bytes;
-  throw new StateError('ERR_ARGUMENT_INVALID', 'the value must be text, or {"hex":"…"} for bytes');
+  return typeof hex === 'string' ? fromDigits(hex.toLowerCase(), 'hex') : null;
 }
 
+export const NO_VALUE = 'the value must be text, or {"hex":"…"} for bytes';
 const FLUSH_MS = 20_000;

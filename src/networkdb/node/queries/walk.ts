@@ -1,5 +1,12 @@
 import type { Clock } from '../../../runtime/index.ts';
 
+interface Pace {
+  readonly clock: Clock;
+  readonly signal: AbortSignal;
+  /** How many items are visited even if the turn has no time to spare. */
+  readonly itemsPerTurn?: number;
+}
+
 /**
  * Visits items until `visit` returns false. Yields to the event loop at intervals, so that a long walk does not block
  * other work.
@@ -7,7 +14,7 @@ import type { Clock } from '../../../runtime/index.ts';
  * @throws the signal's reason
  */
 export async function walk<T>(
-  { clock, signal }: { readonly clock: Clock; readonly signal: AbortSignal },
+  { clock, signal, itemsPerTurn = ITEMS_PER_TURN }: Pace,
   items: Iterable<T>,
   visit: (item: T) => boolean,
 ): Promise<void> {
@@ -15,7 +22,7 @@ export async function walk<T>(
   for (const item of items) {
     if (!visit(item)) return;
     count += 1;
-    if (count % ITEMS_PER_TURN > 0 || clock.hasSpareTime?.() === true) continue;
+    if (count % itemsPerTurn > 0 || clock.hasSpareTime?.() === true) continue;
     await new Promise<void>((resolve) => clock.afterPendingInput(resolve));
     signal.throwIfAborted();
   }

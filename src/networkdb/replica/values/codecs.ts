@@ -70,6 +70,9 @@ function textCodec<T>(toText: (value: T) => string, fromText: (text: string) => 
 /** The codecs that `json()` has made, each with its schema's check. */
 const JSON_CHECKS = new WeakMap<object, ((value: unknown) => unknown) | undefined>();
 
+/** The schema that each of those codecs was made from. */
+const SCHEMAS = new WeakMap<object, object>();
+
 const RETURNED_NOTHING = new WeakSet<object>();
 
 // Codecs without parameters are created once, so that `Table.readsLike` can compare them by identity.
@@ -147,11 +150,17 @@ export const json: {
   // eslint-disable-next-line @typescript-eslint/no-explicit-any -- programs assign the result to codecs of their own types
   call<T, _Input = never>(schema?: Schema<T>): TableCodec<unknown extends T ? any : T>;
 }['call'] = function json<T>(schema?: object): TableCodec<T> {
-  return schema === undefined
-    ? (PLAIN_JSON as TableCodec<T>)
-    : createJson(checkOf(schema as Schema<T>), typeof schema === 'function');
+  if (schema === undefined) return PLAIN_JSON as TableCodec<T>;
+  const codec = createJson(checkOf(schema as Schema<T>), typeof schema === 'function');
+  SCHEMAS.set(codec, schema);
+  return codec;
 };
 /* eslint-enable @typescript-eslint/unified-signatures, @typescript-eslint/no-unnecessary-type-parameters, @typescript-eslint/no-unused-vars */
+
+/** Returns the same object for all codecs that `json()` has made from one schema, and otherwise the codec itself. */
+export function identityOf(codec: TableCodec<unknown>): object {
+  return SCHEMAS.get(codec) ?? codec;
+}
 
 /** Whether a codec runs code of the application. That is true of a custom codec, and of a JSON codec with a schema. */
 export function runsHostCode(codec: TableCodec<unknown>): boolean {

@@ -150,7 +150,7 @@ export const readBytes: ValueReader<Uint8Array> = (entry) => payloadOf(entry);
 /** Reads values with a codec. @param report - must not throw */
 export function readWith<T>(
   codec: TableCodec<T>,
-  report: (unreadable: Unreadable) => void,
+  report: (unreadable: Unreadable, entry: StoredEntry) => void,
 ): ValueReader<T> {
   return (entry, isKnown = false) => {
     try {
@@ -159,7 +159,7 @@ export function readWith<T>(
       const { table, key, owner } = entry;
       const bytes = payloadOf(entry);
       const about = { network: networkOf(entry.keyspace), table, key, owner, bytes };
-      if (!isKnown) report(Object.freeze({ ...about, error: error as GossipError }));
+      if (!isKnown) report(Object.freeze({ ...about, error: error as GossipError }), entry);
       return ABSENT;
     }
   };

@@ -1,8 +1,11 @@
-import { answeredOf, describeRevokedInFiles } from '../../survey/index.ts';
+import { answeredOf, counted, describeRevokedInFiles } from '../../survey/index.ts';
 import type { Command } from '../command.ts';
 import { examine } from '../examine.ts';
 import { EXIT } from '../failure.ts';
+import { objectionText } from '../judges.ts';
 import { printResult } from '../output.ts';
+import type { UnreadableSetting } from '../unreadable.ts';
+import { findUnreadable } from '../unreadable.ts';
 
 /** `networkdb doctor`: what is wrong, and what to do about it. */
 export const doctor: Command = {
@@ -15,9 +18,22 @@ export const doctor: Command = {
     );
     // This is normal between two steps of a change of key, so it does not count as a finding.
     const revoked = describeRevokedInFiles(answeredOf(survey));
-    const fine = revoked.length === 0 ? 'nothing is wrong' : 'a change of key is unfinished';
-    const last = findings.length === 0 ? fine : `${findings.length} found`;
-    await printResult(context, { findings, cured, notes: [...notes, ...revoked] }, [
+    // Nor does this count, because a value may be meant for the next release.
+    const unreadable = await findUnreadable(await context.session(), survey);
+    const open = [
+      findings.length > 0 && `${findings.length} found`,
+      findings.length === 0 && revoked.length > 0 && 'a change of key is unfinished',
+      unreadable.length > 0 &&
+        `${counted(unreadable.length, 'setting reads', 'settings read')} as absent`,
+    ].filter((part) => part !== false);
+    const last = open.join(', and ') || 'nothing is wrong';
+    const result = {
+      findings,
+      cured,
+      notes: [...notes, ...revoked],
+      ...(unreadable.length > 0 && { unreadable }),
+    };
+    await printResult(context, result, [
       ...findings.flatMap(({ code, problem, fix }) => [
         `- ${code === 'split' ? 'the cluster is split: ' : ''}${problem}`,
         `  fix: ${fix}`,
@@ -26,9 +42,23 @@ export const doctor: Command = {
         `keys: ${line}`,
         '  fix: finish the change of key; networkdb keys names the next step',
       ]),
+      ...unreadableLines(unreadable),
       ...cured.map(({ problem }) => `cured: ${problem}`),
       `${members.length} members, ${answeredOf(survey).length} of them answered queries: ${last}`,
     ]);
     return findings.length === 0 ? EXIT.fine : EXIT.problem;
   },
 };
+
+function unreadableLines(settings: readonly UnreadableSetting[]): string[] {
+  if (settings.length === 0) return [];
+  const lines = new Set(
+    settings.map((one) => `settings of ${one.network}: ${objectionText(one, 'reads', one)}`),
+  );
+  return [
+    ...[...lines].slice(0, MAX_SETTINGS),
+    '  fix: correct the value with networkdb set --check, or delete it; networkdb events shows what commands have changed',
+  ];
+}
+
+const MAX_SETTINGS = 20;

@@ -8,8 +8,12 @@ import { Actor, beating, spreadText, surveyToAct } from '../actors.ts';
 import type { Command, CommandContext } from '../command.ts';
 import type { NumberedEntry } from '../export-format.ts';
 import { EXIT, Failure } from '../failure.ts';
+import { ImportPreview } from '../import-preview.ts';
+import { ImportValues } from '../import-values.ts';
 import { contentOf, isJson, NOT_JSON } from '../json-tables.ts';
+import { unjudgedText } from '../judges.ts';
 import { printResult, tellNotes } from '../output.ts';
+import { isRegistryTable, registryText } from '../registry-tables.ts';
 import { compareNames, Cursor, paired, Spool } from '../spool.ts';
 
 /*
@@ -27,31 +31,37 @@ export const importTables: Command = {
   wordCount: [1, 1],
   details: 'A FILE of - is standard input. If any line is bad, nothing is imported.',
   flags: {
-    'dry-run': 'check the file and count the changes, but make none',
+    check: 'change nothing unless the members confirm that they can read every value',
+    'dry-run': 'check the file and name the keys that would change, but change none',
     prune: 'in the tables of the file, delete the keys that the file lacks',
     text: 'accept values that are not JSON, in tables of JSON',
   },
   run: async (context) => {
     const { entries, tables } = await readFile(context);
     const plans: Plan[] = [];
+    const preview = new ImportPreview(context.terminal);
     try {
       const cluster = await context.session();
       const survey = await surveyToAct(context.clusterView, tables.keys());
       const saved = new Cursor(entries);
       for (const [network, named] of sortedByName(tables)) {
         const actor = new Actor(cluster, survey, network);
-        const plan = { actor, steps: new Spool<Step>(context.terminal), isSure: true };
+        const steps = new Spool<Step>(context.terminal);
+        const plan = { actor, steps, values: new ImportValues(actor), isSure: true };
         plans.push(plan);
-        await checkTables(context, actor, [...named.values()]);
+        await checkKinds(context, actor, [...named.values()]);
         for (const [table] of sortedByName(named)) {
           const own = saved.takeWhile((one) => one.network === network && one.table === table);
           await planTable(context, plan, table, own);
         }
+        await checkValues(context, plan);
+        await checkJson(context, plan, [...named.values()]);
       }
       entries.close();
-      return await restore(context, plans);
+      return await restore(context, plans, preview);
     } finally {
       entries.close();
+      preview.changes.close();
       for (const { steps } of plans) steps.close();
     }
   },
@@ -63,6 +73,7 @@ type Step = Change & { readonly line?: number; readonly isDisputed?: boolean };
 interface Plan {
   readonly actor: Actor;
   readonly steps: Spool<Step>;
+  readonly values: ImportValues;
   /** False if keys may be left that should be pruned. */
   isSure: boolean;
 }
@@ -94,16 +105,47 @@ function sortedByName<T>(named: ReadonlyMap<string, T>): [string, T][] {
   return [...named].sort(([a], [b]) => compareNames(a, b));
 }
 
-/** @throws Failure if a table is of another kind, or holds JSON and would get a value that is none */
-async function checkTables(
+/** @throws Failure if a table is of another kind, or belongs to the registry */
+async function checkKinds(
   { options }: CommandContext,
   actor: Actor,
   tables: readonly BackupTable[],
 ): Promise<void> {
+  const stray = tables.find(({ first }) => isRegistryTable(first.table))?.first;
+  if (stray !== undefined)
+    throw badLine(options, stray, `${registryText(stray.table)}: remove its lines from the file`);
   const misfit = await actor.findMisfit(tables.map(({ first }) => first));
   if (misfit !== null) throw badLine(options, misfit.change, misfit.problem);
+}
+
+/** Has the members judge the values. @throws Failure with `--check`, unless they can read all */
+async function checkValues(
+  { options, terminal }: CommandContext,
+  { actor, steps, values }: Plan,
+): Promise<void> {
+  const isStrict = options.flags.check === true;
+  for (const batch of batchesOf(steps)) await values.judge(batch, isStrict);
+  if (!isStrict) return;
+  tellNotes(terminal, actor.judges.doubts());
+  const objections = values.objections('would read');
+  const problems = [
+    ...objections,
+    ...[...values.unjudged].slice(0, MAX_UNJUDGED).map(unjudgedText),
+  ];
+  if (problems.length === 0) return;
+  const exitCode = objections.length > 0 ? EXIT.usage : EXIT.problem;
+  throw new Failure(exitCode, [...problems, 'nothing was imported'].join('\n'));
+}
+
+/** @throws Failure if a table holds JSON and would get a value that is none */
+async function checkJson(
+  { options }: CommandContext,
+  { actor, values }: Plan,
+  tables: readonly BackupTable[],
+): Promise<void> {
   for (const { notJson: odd } of options.flags.text === true ? [] : tables) {
-    if (odd === undefined || (await contentOf(actor, odd.table)) !== 'json') continue;
+    if (odd === undefined || !values.withDoubtfulText.has(odd.table)) continue;
+    if ((await contentOf(actor, odd.table)) !== 'json') continue;
     // The table may hold both, and the backup then has a value that is there already.
     let isHeld = false;
     for await (const { value } of actor.entries(odd.table, { key: odd.key }))
@@ -143,10 +185,15 @@ async function planTable(
 }
 
 /** Makes both passes, and prints the result. @returns the exit code */
-async function restore(context: CommandContext, plans: readonly Plan[]): Promise<number> {
+async function restore(
+  context: CommandContext,
+  plans: readonly Plan[],
+  preview: ImportPreview,
+): Promise<number> {
   const isDryRun = context.options.flags['dry-run'] === true;
   const results: Result[] = [];
-  for (const plan of plans) results.push(await carryOut(context, plan, true));
+  for (const plan of plans)
+    results.push(await carryOut(context, plan, true, isDryRun ? preview : undefined));
   for (const [at, plan] of isDryRun ? [] : plans.entries()) {
     try {
       results[at] = { ...(await carryOut(context, plan, false)), ...(await plan.actor.flush()) };
@@ -157,7 +204,11 @@ async function restore(context: CommandContext, plans: readonly Plan[]): Promise
   }
   const last = isDryRun ? ['dry run: nothing was changed'] : [];
   const lines = results.length === 0 ? ['the file holds no entries'] : results.map(resultText);
-  await printResult(context, { isDryRun, networks: results }, [...lines, ...last]);
+  const result = { isDryRun, networks: results, ...(isDryRun && { changes: preview.changes }) };
+  if (!context.options.isJson) await preview.print(context.terminal);
+  await printResult(context, result, [...lines, ...last]);
+  for (const { values } of plans)
+    tellNotes(context.terminal, values.objections(isDryRun ? 'would read' : 'reads'));
   const isHeld = results.every(({ holders = 0, members = 0 }) => holders >= members);
   return context.clusterView.exitCode(isHeld && plans.every(({ isSure }) => isSure));
 }
@@ -180,6 +231,7 @@ async function carryOut(
   { options, terminal }: CommandContext,
   { actor, steps }: Plan,
   isDryRun: boolean,
+  preview?: ImportPreview,
 ): Promise<Result> {
   const counts: Counts = { created: 0, updated: 0, deleted: 0, unchanged: 0, expired: 0 };
   let [done, batches] = [0, 0];
@@ -192,7 +244,11 @@ async function carryOut(
           ? badLine(options, batch[field.number(line.bad)], problem)
           : new Refusal(problem);
       }
-      counts[OUTCOMES.get(line.done) ?? outcomeElsewhere(batch[index])] += 1;
+      const step = batch[index];
+      const outcome = OUTCOMES.get(line.done) ?? outcomeElsewhere(step);
+      counts[outcome] += 1;
+      if (step !== undefined && outcome !== 'unchanged' && outcome !== 'expired')
+        preview?.add(actor, step, outcome);
     }
     done += batch.length;
     if ((batches += 1) % PROGRESS_BATCHES > 0) continue;
@@ -238,3 +294,5 @@ const OUTCOMES = new Map<unknown, keyof Counts>([
 const BATCH_BYTES = 512 * 1024;
 const BATCH_STEPS = 2_000;
 const PROGRESS_BATCHES = 10;
+/** The most tables that are named as having no judge. */
+const MAX_UNJUDGED = 10;

@@ -1,12 +1,16 @@
 import { toHex } from '../../../codec/index.ts';
-import type { Value } from '../change.ts';
+import { printable } from '../../../runtime/index.ts';
+import type { Change, Value } from '../change.ts';
 import { Actor, surveyToAct } from '../actors.ts';
 import { changeEntry } from '../change-entry.ts';
 import type { Command, CommandContext } from '../command.ts';
 import { EXIT, Failure } from '../failure.ts';
 import { contentOf, isJson, NOT_JSON } from '../json-tables.ts';
+import type { Objection, Verdict } from '../judges.ts';
+import { objectionText, unjudgedText } from '../judges.ts';
 import { integerOf } from '../options.ts';
 import { tellNotes } from '../output.ts';
+import { isRegistryTable, REGISTRY_ADVICE, registryText } from '../registry-tables.ts';
 
 /** `networkdb set`: writes one lasting entry. */
 export const set: Command = {
@@ -14,34 +18,73 @@ export const set: Command = {
   words: 'NETWORK TABLE KEY VALUE',
   wordCount: [4, 4],
   details: `The value is stored as typed, so a table of JSON takes true, 42 or '"text"'.
-A VALUE of - is read from standard input. Put -- before a negative number.`,
+A VALUE of - is read from standard input. Put -- before a negative number.
+At a terminal, it asks before it replaces a value that the members can read with one that they cannot.`,
   flags: {
+    check: 'change nothing unless the members confirm that they can read the value',
     hex: 'the value is bytes, in hexadecimal',
     text: 'accept a value that is not JSON, in a table of JSON',
     'ttl-ms': 'milliseconds until the entry expires; needed in a table whose entries expire',
+    yes: 'do not ask',
   },
   run: async (context) => {
     const { options, terminal } = context;
     const [network = '', table = '', key = ''] = options.words;
+    if (isRegistryTable(table))
+      throw new Failure(EXIT.problem, `${registryText(table)}\n${REGISTRY_ADVICE}`);
     const ttl = options.flags['ttl-ms'];
     const ttlMs = ttl === undefined ? null : integerOf('ttl-ms', ttl, 1, MAX_TTL_MS);
     const value = await valueOf(context);
     const cluster = await context.session();
     const actor = new Actor(cluster, await surveyToAct(context.clusterView, [network]), network);
-    const content = await contentOf(actor, table);
-    if (content === 'json' && !options.flags.text && !options.flags.hex && !isJson(value)) {
-      throw new Failure(EXIT.usage, `${NOT_JSON}: write text as '"text"', or add --text`);
-    }
-    const expiry = ttlMs === null ? {} : { ttlMs };
-    const change = { table, key, value, ...expiry };
+    const change = { table, key, value, ...(ttlMs !== null && { ttlMs }) };
+    const [content, [verdict = 'unjudged']] = await Promise.all([
+      contentOf(actor, table),
+      actor.judges.judge([change]),
+    ]);
     if (content === 'none') {
       tellNotes(terminal, [`the table ${JSON.stringify(table)} was empty`]);
       const misfit = await actor.findMisfit([change]);
       if (misfit !== null) throw new Failure(EXIT.problem, misfit.problem);
     }
-    return changeEntry(context, actor, change);
+    if (options.flags.check === true) {
+      tellNotes(terminal, actor.judges.doubts());
+      requireReadable(change, verdict);
+    }
+    const needsJson = content === 'json' && !options.flags.text && !options.flags.hex;
+    if (verdict !== 'readable' && needsJson && !isJson(value)) {
+      throw new Failure(EXIT.usage, `${NOT_JSON}: write text as '"text"', or add --text`);
+    }
+    if (typeof verdict === 'string') return changeEntry(context, actor, change);
+    if (verdict.replacesReadable) await askFirst(context, change, verdict);
+    const exitCode = await changeEntry(context, actor, change);
+    tellNotes(terminal, [objectionText(change, 'reads', verdict)]);
+    return exitCode;
   },
 };
+
+/** @throws Failure unless the members can read the value */
+function requireReadable(change: Change, verdict: Verdict): void {
+  if (verdict === 'readable') return;
+  const why =
+    verdict === 'unjudged'
+      ? unjudgedText(change.table)
+      : objectionText(change, 'would read', verdict);
+  throw new Failure(EXIT.problem, `${why}\n${UNCHANGED}`);
+}
+
+/** Asks the person at the terminal, if there is one. @throws Failure unless the answer is yes */
+async function askFirst(
+  { options, terminal }: CommandContext,
+  change: Change,
+  objection: Objection,
+): Promise<void> {
+  const hasInputEnded = options.words[3] === '-' || options.keyFile === '-';
+  if (terminal.confirm === undefined || options.flags.yes === true || hasInputEnded) return;
+  terminal.tell(printable(objectionText(change, 'would read', objection)));
+  if (!(await terminal.confirm('The present value is readable. Replace it anyway?')))
+    throw new Failure(EXIT.problem, UNCHANGED);
+}
 
 async function valueOf({ options, terminal }: CommandContext): Promise<Value> {
   const [, , , word = ''] = options.words;
@@ -65,5 +108,6 @@ async function valueOf({ options, terminal }: CommandContext): Promise<Value> {
   throw new Failure(EXIT.usage, 'with --hex, the value must be pairs of hexadecimal digits');
 }
 
+const UNCHANGED = 'nothing was changed';
 /** A hundred years. */
 const MAX_TTL_MS = 3_155_760_000_000;

@@ -44,6 +44,11 @@ export function knowsExpiry({ canAct }: Traits): boolean {
   return canAct;
 }
 
+/** Whether a query has failed because the member's release does not have it. Newer queries have no feature bit. */
+export function isUnknownQuery(error: unknown): boolean {
+  return error instanceof Error && error.message.includes('does not support the query');
+}
+
 /** The events of a member that remembers only its warnings. Null if it can be asked for its events. */
 export function eventsFromStatus(
   member: Traits & { readonly status: Status },
