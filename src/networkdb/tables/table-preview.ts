@@ -6,6 +6,9 @@ import { TableSnapshot } from './table-snapshot.ts';
 
 /*
  * What `console.log()` and `util.inspect()` show of a table. Looking must not throw, warn or take long.
+ *
+ * Values may be secrets, and programs log objects and errors that happen to hold a table. So only a table that is
+ * logged by itself shows entries.
  */
 
 /** What is shown beside a table's name. */
@@ -20,17 +23,19 @@ const UNREADABLE = Symbol('unreadable');
 /** Makes `console.log()` show the preview. The method is not declared, so that users' fakes need none. */
 export function definePreview<Table extends { readonly name: string }>(
   prototype: Table,
-  previewOf: (table: Table) => TablePreview,
+  previewOf: (table: Table, showsEntries: boolean) => TablePreview,
 ): void {
   Object.defineProperty(prototype, Symbol.for('nodejs.util.inspect.custom'), {
     configurable: true,
     writable: true,
-    value(this: Table): object {
+    value(this: Table, depthLeft?: number | null, options?: { depth?: number | null }): object {
+      // Without a limit on the depth, nothing tells a nested table from the outermost object.
+      const isOutermost = Number.isFinite(depthLeft) && depthLeft === options?.depth;
       // Node prints the name of an object's class. One that lacks this method keeps Node from calling it again.
       const shown = new (class Table {
         readonly name: string | undefined;
       })();
-      return Object.assign(shown, { name: this.name }, previewOf(this));
+      return Object.assign(shown, { name: this.name }, previewOf(this, isOutermost));
     },
   });
 }

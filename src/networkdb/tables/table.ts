@@ -568,14 +568,16 @@ export class Table<T> {
 
   static {
     // A proxy or a test's stub has this prototype, but no private fields.
-    definePreview(this.prototype, (table) => (#parts in table ? table.#preview() : {}));
+    definePreview(this.prototype, (table, showsEntries) =>
+      #parts in table ? table.#preview(showsEntries) : {},
+    );
   }
 
-  #preview(): TablePreview {
+  #preview(showsEntries: boolean): TablePreview {
     const { expiry, life, store } = this.#parts.state;
     if (life.isClosed || life.death !== null) return {};
     const { name, size } = this;
-    if (this.#hidesKeys()) return { size };
+    if (!showsEntries || this.#hidesKeys()) return { size };
     const place = { store, keyspace: this.#keyspace, name };
     return { size, first: firstEntries(place, this.#read, expiry.now()) };
   }

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { inspect } from 'node:util';
+import { format, inspect } from 'node:util';
 
 import type { Change, Network, NetworkDB } from '../../../src/index.ts';
 import { json, Table, utf8 } from '../../../src/index.ts';
@@ -160,4 +160,25 @@ test('console.log() shows the size and first entries, hides secret ones, and nev
     assert.deepEqual(warnings, []);
     await db.close();
     assert.equal(shown(table), "Table { name: 't' }");
+  }));
+
+test('logging something that holds a table shows none of its entries, at any depth', () =>
+  withPair(async ({ db, network, ours }) => {
+    ours.set('url', 'the-password');
+    const holders = [
+      { ours },
+      [ours],
+      new Map([['settings', ours]]),
+      Promise.resolve(ours),
+      Object.assign(new Error('failed'), { ours }),
+      new Error('failed', { cause: ours }),
+      db,
+      network,
+    ];
+    for (const holder of holders) {
+      const texts = [0, 2, null, Infinity].map((depth) => inspect(holder, { depth }));
+      assert.doesNotMatch(texts.join() + format('%s %o', holder, holder), /the-password/);
+    }
+    assert.equal(inspect({ ours }), "{ ours: Table { name: 't', size: 1 } }");
+    assert.match(format('settings:', ours), /the-password/);
   }));
