@@ -17,6 +17,9 @@ import type { Windows } from './windows.ts';
  *
  * A member sees a fast key late, by a trip or by a peer's stall, and so takes it for farther from its limit than it is.
  * So once a held key has failed the check, its hits are not held for a while.
+ *
+ * All this assumes that a key moves in small steps. A client whose hits cost more than 1 can use up the rest with a
+ * single hit, so those are never held.
  */
 
 /** The longest time between two messages of a member that holds hits. */
@@ -78,7 +81,7 @@ export class HeldHits {
   /** Notes a hit that has just been counted. @returns whether it may wait */
   add(key: string, cost: number, limit: number): boolean {
     if (!this.#staysBusy() || !allowsHolding(limit) || this.#allLimits === undefined) return false;
-    if (this.#fast.has(key)) return false;
+    if (cost > 1 || this.#fast.has(key)) return false;
     const { counts } = this.#windows.current();
     const held = this.#held.get(key) ?? { hits: 0, limit, start: counts.total(key) - cost };
     held.hits += cost;

@@ -38,6 +38,11 @@ async function seenSoon(world: World, limiter: RateLimiter, key = 'ann'): Promis
   return limiter.get(key);
 }
 
+/** Takes hits one by one, because a hit that costs more is never held. */
+function consumeEach(limiter: RateLimiter, key: string, hits: number): void {
+  for (let hit = 0; hit < hits; hit += 1) limiter.consume(key, LIMIT);
+}
+
 /** Counts the messages of a second in which n1 gets 200 hits. */
 async function messagesPerSecond(
   start: (network: Network) => (key: string) => unknown,
@@ -72,6 +77,14 @@ test('a busy limiter holds a hit that is far from its limit, for at most 100 ms'
     assert.equal(await seenSoon(world, b), 0);
     await world.sleep(100 - SOON_MS + 2);
     assert.equal(b.get('ann'), 1);
+  });
+});
+
+test('a hit that costs more than 1 is not held, so a costly one elsewhere is refused', async () => {
+  await withPair(async ({ a, b, world }) => {
+    a.consume('ann', LIMIT, 2);
+    await world.sleep(SOON_MS);
+    assert.equal(b.consume('ann', LIMIT, LIMIT).isAllowed, false);
   });
 });
 
@@ -126,17 +139,14 @@ slow(
   },
 );
 
-slow(
-  'all members together hold at most a quarter of what a key has left, whatever the cost',
-  async () => {
-    await withPair(async ({ a, b, world }) => {
-      a.consume('ann', LIMIT, 11);
-      assert.equal(await seenSoon(world, b), 0);
-      a.consume('ann', LIMIT);
-      assert.equal(await seenSoon(world, b), 12);
-    });
-  },
-);
+slow('all members together hold at most a quarter of what a key has left', async () => {
+  await withPair(async ({ a, b, world }) => {
+    consumeEach(a, 'ann', 11);
+    assert.equal(await seenSoon(world, b), 0);
+    a.consume('ann', LIMIT);
+    assert.equal(await seenSoon(world, b), 12);
+  });
+});
 
 slow('a member sends its held hits when it hears that their key moves fast', async () => {
   await withPair(async ({ a, b, world }) => {
@@ -172,7 +182,7 @@ slow('a key must be far from the limits of all calls, on all members', async () 
         call(pair[caller]);
         await world.sleep(110);
         await afterBatch(world, pair.a, pair.b);
-        pair.a.consume('ann', LIMIT, 8);
+        consumeEach(pair.a, 'ann', 8);
         assert.equal(await seenSoon(world, pair.b), 8);
       });
     }
@@ -193,7 +203,7 @@ slow(
         }
         await world.sleep(a.remainingMs + 20);
         await afterBatch(world, a, b);
-        a.consume('ann', LIMIT, 3);
+        consumeEach(a, 'ann', 3);
         assert.equal(await seenSoon(world, b), a.get('ann'));
       },
       { name: 'api', windowMs: 2_000, sliding: true },
@@ -223,7 +233,7 @@ slow('refunds and resets leave at once, and a reset elsewhere ends held hits', a
     await world.sleep(200);
     assert.deepEqual([a.get('ann'), b.get('ann')], [0, 0]);
     await afterBatch(world, a, b);
-    a.consume('ann', LIMIT, 3);
+    consumeEach(a, 'ann', 3);
     a.refund('ann');
     assert.equal(await seenSoon(world, b), 2);
   });
@@ -257,7 +267,7 @@ test('the first call with a lower limit misses held hits, and later ones do not'
   await withPair(async ({ a, b, world }) => {
     const allowed: boolean[] = [];
     for (const key of ['ann', 'bob']) {
-      a.consume(key, LIMIT, 5);
+      consumeEach(a, key, 5);
       await world.sleep(SOON_MS);
       allowed.push(b.consume(key, 5).isAllowed);
       await afterBatch(world, a, b);
