@@ -2,6 +2,7 @@ import { randomUUID } from 'node:crypto';
 import type { Stats } from 'node:fs';
 import { open, readlink, unlink, utimes, writeFile } from 'node:fs/promises';
 import { hostname } from 'node:os';
+import { isDeepStrictEqual } from 'node:util';
 
 import type { FileLock } from '../files.ts';
 import { isOutOfSpace } from '../files.ts';
@@ -19,6 +20,9 @@ import { realInterval, realNow } from './timers.ts';
  * The holder touches it every two seconds. It is abandoned once its process has ended, which only a process
  * in the same place can see, or after ten seconds without a touch, which also works between containers and
  * machines. A frozen holder can thus lose its lock, and must confirm it before each write.
+ *
+ * A file can be removed only by its name, and by then that may be a successor's lock. So a process that finds a lock
+ * abandoned first locks the lock file in the same way (`NAME.lock.lock`), and removes it only if it is still the same.
  *
  * On a full volume the file stays empty until there is room, and its holder knows it by its inode.
  * Where no lock file can be created, as in a read-only folder, every process counts as the holder.
@@ -46,6 +50,8 @@ export class NodeFileLock implements FileLock {
   #inode = '';
   /** Another holder's latest touch, and when we first saw it. Its clock may be ahead of ours. */
   #seen = { touchedAt: 0, at: 0 };
+  /** The right to remove an abandoned lock. It is kept between attempts, so that it can time a silent holder too. */
+  #removal: NodeFileLock | null = null;
 
   constructor(path: string, name = '') {
     this.#path = path;
@@ -70,14 +76,13 @@ export class NodeFileLock implements FileLock {
     await this.#release();
     const place = await placeOfProcess();
     if (claim !== null) {
-      if (!this.#isAbandoned(claim, place)) return ['busy', claim.line.split('\n')[1] ?? ''];
-      await unlink(path).catch((error: unknown) => {
-        if (systemCode(error) !== 'ENOENT') throw error;
-      });
+      if (!this.#isAbandoned(claim, place)) return busyWith(claim);
+      const rival = await this.#removeAbandoned(path, claim);
+      if (rival !== null) return rival;
     }
     const lines = `${process.pid} ${this.#token} ${place}\n${this.#name}\n`;
     const inode = await createClaim(path, lines);
-    if (inode === null) return ['busy'];
+    if (inode === null) return busyWith(await readClaim(path).catch(() => null));
     this.#inode = inode;
     const timer = realInterval(
       TOUCH_MS,
@@ -85,6 +90,21 @@ export class NodeFileLock implements FileLock {
     );
     this.#held = { path, timer };
     return ['taken'];
+  }
+
+  /** Removes the lock file if it still holds that claim. @returns `busy` if another process is taking it over */
+  async #removeAbandoned(path: string, claim: Claim): Promise<Outcome | null> {
+    if (this.#removal === null || this.#removal.#path !== path)
+      this.#removal = new NodeFileLock(path, this.#name);
+    const removal = this.#removal;
+    const outcome = await new Promise<Outcome>((done) => removal.acquire((...all) => done(all)));
+    if (outcome[0] === 'busy') return outcome;
+    try {
+      if (isDeepStrictEqual(await readClaim(path), claim)) await unlink(path).catch(unlessGone);
+      return null;
+    } finally {
+      await new Promise<void>((done) => removal.release(done));
+    }
   }
 
   async #release(): Promise<void> {
@@ -115,11 +135,18 @@ export class NodeFileLock implements FileLock {
   }
 }
 
+function busyWith(claim: Claim | null): Outcome {
+  return ['busy', claim?.line.split('\n')[1] ?? ''];
+}
+
+/** Rethrows an error unless it says that the file has been removed. NFS says so with `ESTALE`, even of an open file. */
+function unlessGone(error: unknown): null {
+  if (systemCode(error) === 'ENOENT' || systemCode(error) === 'ESTALE') return null;
+  throw error;
+}
+
 async function readClaim(path: string): Promise<Claim | null> {
-  const file = await open(path).catch((error: unknown) => {
-    if (systemCode(error) === 'ENOENT') return null;
-    throw error;
-  });
+  const file = await open(path).catch(unlessGone);
   if (file === null) return null;
   try {
     const { buffer, bytesRead } = await file.read(Buffer.alloc(MAX_CLAIM_BYTES));
@@ -129,6 +156,8 @@ async function readClaim(path: string): Promise<Claim | null> {
       touchedAt: stats.mtimeMs,
       inode: inodeOf(stats),
     };
+  } catch (error) {
+    return unlessGone(error);
   } finally {
     await file.close();
   }

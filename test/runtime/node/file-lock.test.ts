@@ -4,11 +4,13 @@ import {
   mkdtempSync,
   readdirSync,
   readFileSync,
+  renameSync,
   rmSync,
   symlinkSync,
   utimesSync,
   writeFileSync,
 } from 'node:fs';
+import { stat } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import type { TestContext } from 'node:test';
@@ -16,6 +18,7 @@ import { test } from 'node:test';
 
 import type { FileLock } from '../../../src/runtime/index.ts';
 import { NodeFileLock } from '../../../src/runtime/node/file-lock.ts';
+import { quickOr } from '../../support/slow.ts';
 import { NEEDS_UNIX } from '../../support/systems.ts';
 
 const acquire = (lock: FileLock) => new Promise<string>((done) => lock.acquire(done));
@@ -63,6 +66,68 @@ test('the lock of an ended process is free at once, and one from elsewhere after
     assert.equal(await acquire(first), 'taken');
   }
   await Promise.all([first, second].map(release));
+});
+
+/** Returns the text of a lock that a process on this machine has left behind. */
+async function claimOfEnded(path: string): Promise<string> {
+  const lock = new NodeFileLock(path, 'ended');
+  await acquire(lock);
+  const claim = readFileSync(`${path}.lock`, 'utf8');
+  await release(lock);
+  return claim.replace(/^\d+/, String(spawnSync(process.execPath, ['--version']).pid));
+}
+
+test("a process that has read the lock of a holder that then ends leaves its successor's lock alone", async (t) => {
+  const path = join(folderFor(t), 'tables');
+  const ended = await claimOfEnded(path);
+  const [successor, late] = [new NodeFileLock(path, 'successor'), new NodeFileLock(path)];
+  await acquire(successor);
+  renameSync(`${path}.lock`, `${path}.next`);
+  writeFileSync(`${path}.lock`, ended);
+  // The lock changes hands between the read and the check of its holder's process.
+  const kill = process.kill.bind(process);
+  const handOver = (pid: number): true => {
+    renameSync(`${path}.next`, `${path}.lock`);
+    return kill(pid, 0);
+  };
+  t.mock.method(process, 'kill', handOver, { times: 1 });
+  const outcome = await new Promise((done) => late.acquire((...all) => done(all)));
+  assert.deepEqual(outcome, ['busy', 'successor']);
+  assert.equal(await acquire(successor), 'kept');
+  await release(successor);
+});
+
+test('of several processes that find a lock abandoned, exactly one takes it', async (t) => {
+  const folder = folderFor(t);
+  const path = join(folder, 'tables');
+  const ended = await claimOfEnded(path);
+  for (let round = 0; round < quickOr(3, 30); round += 1) {
+    writeFileSync(`${path}.lock`, ended);
+    const locks = Array.from({ length: 8 }, () => new NodeFileLock(path));
+    const attempts = locks.map(async (lock, at) => {
+      // Each is one call of the file system behind the one before.
+      for (let call = 0; call < at; call += 1) await stat(folder);
+      return acquire(lock);
+    });
+    const outcomes = await Promise.all(attempts);
+    await Promise.all(locks.map(release));
+    assert.deepEqual(
+      outcomes.filter((it) => it !== 'busy'),
+      ['taken'],
+    );
+    assert.deepEqual(readdirSync(folder), []);
+  }
+});
+
+test('a process that ends in the middle of a takeover blocks nobody', async (t) => {
+  const folder = folderFor(t);
+  const path = join(folder, 'tables');
+  const ended = await claimOfEnded(path);
+  for (const name of [`${path}.lock`, `${path}.lock.lock`]) writeFileSync(name, ended);
+  const lock = new NodeFileLock(path);
+  assert.equal(await acquire(lock), 'taken');
+  await release(lock);
+  assert.deepEqual(readdirSync(folder), []);
 });
 
 test('where no lock file can be created, writing is allowed', async (t) => {
