@@ -28,7 +28,7 @@ export function isInterfaceName(text: string): boolean {
 
 /**
  * Returns the one address that a selector matches, among those that the node will listen on. On an interface with both
- * families, IPv4 is preferred.
+ * families, IPv4 is preferred. A floating address counts only if the machine's own does not match.
  *
  * @throws ConfigError with `ERR_CONFIG_INVALID`, which lists the machine's addresses, if none or several match
  */
@@ -41,10 +41,11 @@ export function selectHost(
   const subnet = isSubnet(selector) ? new AllowedNetworks([selector]) : null;
   const matches = interfaces
     .filter(({ host, name }) => subnet?.allows(host) ?? name === selector)
-    .map(({ host }) => host)
-    .filter((host) => !isLinkLocalV6(host));
-  const heard = [...new Set(matches.filter((host) => listensOn(bindAddress, host)))];
-  const hosts = heard.every(isV6) ? heard : heard.filter((host) => !isV6(host));
+    .filter(({ host }) => !isLinkLocalV6(host));
+  const heard = matches.filter(({ host }) => listensOn(bindAddress, host));
+  const fixed = heard.filter((it) => !heard.some((own) => floatsBeside(it, own)));
+  const distinct = [...new Set(fixed.map(({ host }) => host))];
+  const hosts = distinct.every(isV6) ? distinct : distinct.filter((host) => !isV6(host));
   const [only] = hosts;
   if (only !== undefined && hosts.length === 1) return only;
   const none = matches.length === 0 ? 'none matches' : 'bindAddress listens on none that matches';
@@ -64,10 +65,25 @@ export function listOfAddresses(interfaces: readonly InterfaceAddress[]): string
 }
 
 /** Returns the selector to suggest for an address: its subnet, or its interface if it is alone there, as in many VPNs. */
-export function selectorOf({ host, name, prefixBits }: InterfaceAddress): string {
-  if (prefixBits === (isV6(host) ? 128 : 32)) return name ?? host;
+export function selectorOf(address: InterfaceAddress): string {
+  const { host, name, prefixBits } = address;
+  if (!hasSubnet(address)) return name ?? host;
   const family = isV6(host) ? ipaddr.IPv6 : ipaddr.IPv4;
   return `${family.networkAddressFromCIDR(`${host}/${prefixBits}`).toString()}/${prefixBits}`;
+}
+
+/**
+ * Whether an address looks like one that a failover moves between machines, as keepalived does: it has no subnet, and
+ * shares the interface or lies in the subnet of an address that has one. A tunnel's only address does neither.
+ */
+function floatsBeside(address: InterfaceAddress, own: InterfaceAddress): boolean {
+  if (hasSubnet(address) || !hasSubnet(own) || isV6(address.host) !== isV6(own.host)) return false;
+  const sharesInterface = own.name !== undefined && own.name === address.name;
+  return sharesInterface || new AllowedNetworks([selectorOf(own)]).allows(address.host);
+}
+
+function hasSubnet({ host, prefixBits }: InterfaceAddress): boolean {
+  return prefixBits < (isV6(host) ? 128 : 32);
 }
 
 function listensOn(bindAddress: string | null, host: string): boolean {

@@ -4,6 +4,7 @@ import { test } from 'node:test';
 
 import type { MemberlistOptions, Warning } from '../../../src/memberlist/index.ts';
 import { Memberlist } from '../../../src/memberlist/index.ts';
+import { selectHost } from '../../../src/memberlist/config/select-address.ts';
 import { createMemoryRuntime } from '../../../src/simulator/index.ts';
 import { MemberCluster } from '../../../testkit/memberlists.ts';
 
@@ -69,6 +70,38 @@ test("if none or several match, the error lists the machine's addresses", async 
     );
     await assert.rejects(start(options), { code: 'ERR_CONFIG_INVALID', message });
   }
+});
+
+test("a floating address loses to the machine's own, and a tunnel's address does not", () => {
+  const cards = [
+    ['eth0', '10.8.0.100', 32],
+    ['eth0', '203.0.113.7', 32],
+    ['eth0', '10.8.0.2', 24],
+    ['eth0:vip', '10.8.0.101', 32],
+    ['eth1', 'fd00::100', 128],
+    ['eth1', 'fd00::2', 64],
+    ['wg0', '10.64.0.7', 32],
+    ['wg0', 'fd64::7', 64],
+  ] as const;
+  const interfaces = cards.map(([name, host, prefixBits]) => ({
+    name,
+    host,
+    prefixBits,
+    isInternal: false,
+  }));
+  const select = (value: string, bindAddress: string | null = null): string =>
+    selectHost(value, bindAddress, interfaces, { path: 'advertiseAddress', value });
+  for (const [selector, expected] of [
+    ['eth0', '10.8.0.2'],
+    ['10.8.0.0/24', '10.8.0.2'],
+    ['eth1', 'fd00::2'],
+    ['wg0', '10.64.0.7'],
+    ['eth0:vip', '10.8.0.101'],
+    ['10.8.0.100/32', '10.8.0.100'],
+  ] as const)
+    assert.equal(select(selector), expected, selector);
+  assert.equal(select('eth0', '10.8.0.100'), '10.8.0.100');
+  assert.throws(() => select('10.0.0.0/8'), /but 10.8.0.2 and 10.64.0.7 match/);
 });
 
 test('the warning of a guess suggests values that select the other addresses', async () => {

@@ -106,6 +106,29 @@ test('NETWORKDB_ADVERTISE takes a subnet or an interface, but a host of that nam
   });
 });
 
+test('eth0:1 is the alias if the machine has it, and otherwise a port of eth0', async (t) => {
+  useEnvironment(t, { CLUSTER_KEYS });
+  await simulate({ seed: 1 }, async (world) => {
+    const { runtime } = await new Promise<SimProcess>((resolve) => {
+      world.start('machine', (self) => resolve(self), { host: HOST });
+    });
+    const cards = Object.entries({ eth0: HOST, 'eth0:1': '10.2.0.1', 'eth0.7': '10.3.0.1' });
+    runtime.transport.interfaceAddresses = () =>
+      cards.map(([name, host]) => ({ name, host, prefixBits: 16, isInternal: false }));
+    for (const [value, host, port] of [
+      ['eth0:1', '10.2.0.1', null],
+      ['eth0:1:9100', '10.2.0.1', 9100],
+      ['eth0:9100', HOST, 9100],
+      ['eth0.7:9100', '10.3.0.1', 9100],
+    ] as const) {
+      process.env['NETWORKDB_ADVERTISE'] = value;
+      const advertised = readAdvertised({ runtime }) ?? assert.fail();
+      const { advertiseAddress } = await withAdvertisedHost({ runtime }, advertised);
+      assert.deepEqual([advertiseAddress, advertised.port], [host, port], value);
+    }
+  });
+});
+
 test('behind a mapped port a member binds the one port of NETWORKDB_PORTS', (t) => {
   useEnvironment(t, { CLUSTER_KEYS, NETWORKDB_PORTS: '8100', NETWORKDB_ADVERTISE: '10.9.0.1:91' });
   const { bindPort, bindPorts, advertisePort } = planCluster({}, readClusterEnvironment()).options;

@@ -58,9 +58,11 @@ export function readPorts(): PortRange | null {
  *
  * @throws ConfigError with `ERR_CONFIG_INVALID`, which names the variable
  */
-export function readAdvertised({ advertiseAddress }: NetworkDBOptions): Advertised | null {
+export function readAdvertised({ advertiseAddress, runtime }: NetworkDBOptions): Advertised | null {
   const text = advertiseAddress === undefined ? bareVariable(ADVERTISE_VARIABLE) : null;
   if (text === null) return null;
+  const ofInterface = interfaceIn(text, runtime);
+  if (ofInterface !== null) return ofInterface;
   const address = addressIn(text);
   if (address !== null) return { host: address.host, port: hasPort(text) ? address.port : null };
   if (isSubnet(text) || isInterfaceName(text)) return { host: text, port: null };
@@ -154,6 +156,20 @@ function lookUp(
       resolve({ error, hosts: hosts.filter(isReachableHost) }),
     );
   });
+}
+
+/**
+ * Reads a text that ends like a port, if it names an interface of this machine. Only the list of interfaces tells the
+ * alias `eth0:1` from port 1 of `eth0`.
+ */
+function interfaceIn(text: string, runtime: NetworkDBOptions['runtime']): Advertised | null {
+  const [, host = '', digits] = /^(.+):(\d+)$/.exec(text) ?? [];
+  if (!isInterfaceName(host)) return null;
+  const { transport } = resolvePorts(runtime ?? {});
+  const names = transport.interfaceAddresses().map(({ name }) => name);
+  if (names.includes(text)) return { host: text, port: null };
+  const port = Number(digits);
+  return names.includes(host) && port >= 1 && port <= 65_535 ? { host, port } : null;
 }
 
 function addressIn(text: string): Address | null {
