@@ -1,5 +1,6 @@
-import type { Seeds } from '../../memberlist/index.ts';
+import type { JoinTarget, Seeds, Seeker } from '../../memberlist/index.ts';
 import { parseJoinTarget, withFallbackResolver, withOrigin } from '../../memberlist/index.ts';
+import type { Address } from '../../runtime/index.ts';
 import { canonicalHost, checkFields, formatAddress, StateError } from '../../runtime/index.ts';
 import { nodeServices, serverResolver } from '../../runtime/node/index.ts';
 import { checkInterval, every } from './every.ts';
@@ -23,7 +24,7 @@ export interface SrvOptions {
 
 /**
  * Host names and ports from the SRV records of a name, such as `_gossip._tcp.api.internal`. Give the full name,
- * because search domains do not apply.
+ * because search domains do not apply. A record with the port 0 or the target `.` is skipped with a warning.
  *
  * @throws ConfigError with `ERR_CONFIG_INVALID`; StateError with `ERR_ARGUMENT_INVALID`
  */
@@ -36,13 +37,30 @@ export function srv(name: string, options: SrvOptions = {}): Seeds {
     throw new StateError('ERR_ARGUMENT_INVALID', text, { name });
   }
   const asked = servers?.map(serverAddress);
-  return every(everyMs, async (signal) => {
-    const found = await nodeServices(name, asked, signal);
+  const find = async (node: Seeker, signal: AbortSignal): Promise<readonly JoinTarget[]> => {
+    const records = await nodeServices(name, asked, signal);
+    const found = dialable(records, name, node);
     const targets =
       asked === undefined
         ? found
         : found.map((target) => withFallbackResolver(target, serverResolver(asked, signal)));
     return withOrigin(targets, { services: [{ name, targets }] });
+  };
+  return (node, signal) => every(everyMs, () => find(node, signal))(node, signal);
+}
+
+/** Returns the records that name a host and a port, and warns of the others. DNS allows a record to lack either. */
+function dialable(records: readonly Address[], name: string, node: Seeker): Address[] {
+  return records.flatMap((target) => {
+    try {
+      return [parseJoinTarget(target, target.port)];
+    } catch {
+      const shown = `the target ${JSON.stringify(target.host || '.')} and the port ${target.port}`;
+      node.warn(`an SRV record of ${name} has ${shown}, which is no address, and is skipped`, {
+        target,
+      });
+      return [];
+    }
   });
 }
 

@@ -104,6 +104,24 @@ test('the given servers resolve the targets that the system does not know, and n
   assert.match(warnings.join(), /the system does not know gone/);
 });
 
+test('a record with the port 0 or the target "." is skipped with a warning', async (t) => {
+  const records = [record('a.internal', 0), record('.', 7946), record('b.internal', 7000)];
+  const asking = new Asking(srv(NAME, { servers: [await nameServer(t, () => records)] }));
+  assert.deepEqual(await asking.next(), [{ host: 'b.internal', port: 7000 }]);
+  assert.match(asking.warnings.join(), /"a.internal" and the port 0.*"\." and the port 7946/);
+  await asking.end();
+});
+
+test('a member whose only SRV record has no port keeps running, and says why it waits', async (t) => {
+  const server = await nameServer(t, () => [record('a.internal', 0)]);
+  const db = await NetworkDB.create({ bindAddress: '127.0.0.1', bindPort: 0, silentSeeds: 'wait' });
+  t.after(() => db.close());
+  db.on('warning', () => undefined);
+  await db.join(srv(NAME, { servers: [server] }));
+  await db.joinNetwork('shop');
+  assert.match(db.stats().tables.networks['shop']?.joiningReason ?? '', /DNS has no address/);
+});
+
 test('a variable with an empty srv: entry still yields its addresses', async (t) => {
   process.env['NETWORKDB_TEST_SRV'] = 'srv:,10.0.0.5';
   t.after(() => delete process.env['NETWORKDB_TEST_SRV']);
