@@ -61,6 +61,8 @@ export interface WriteAck {
   readonly number: number;
   /** Whether the member has begun to leave the cluster, so that it will not keep anything. */
   readonly isLeaving: boolean;
+  /** Whether it is on the network, but not ready yet. Releases before 1.6 never say so. */
+  readonly isJoining?: boolean;
   /** How many members it counts for a majority, if that includes failed ones; otherwise 0. At most 65,535. */
   readonly fullSize: number;
   /** Positions of the events that the member does not hold, in rising order. */
@@ -73,6 +75,7 @@ export const MAX_ITEM_EVENTS = 4_096;
 const HEADER_BYTES = 5;
 const ACK_HEADER_BYTES = 7;
 const IS_LEAVING = 1;
+const IS_JOINING = 2;
 
 /** Encodes an item of writes as its parts. The body is not copied. */
 export function encodeWritesItem({
@@ -115,9 +118,11 @@ function decodeForwarded(item: Uint8Array): WritesItem {
 }
 
 /** Encodes an acknowledgement. Its positions must be below {@link MAX_ITEM_EVENTS}. */
-export function encodeWriteAck({ number, isLeaving, fullSize, lacking }: WriteAck): Uint8Array {
+export function encodeWriteAck(ack: WriteAck): Uint8Array {
+  const { number, isLeaving, isJoining = false, fullSize, lacking } = ack;
+  const flags = (isLeaving ? IS_LEAVING : 0) | (isJoining ? IS_JOINING : 0);
   const bytes = new Uint8Array(ACK_HEADER_BYTES + Math.ceil(((lacking.at(-1) ?? -1) + 1) / 8));
-  bytes.set([number >>> 24, number >>> 16, number >>> 8, number, isLeaving ? IS_LEAVING : 0]);
+  bytes.set([number >>> 24, number >>> 16, number >>> 8, number, flags]);
   const size = Math.min(fullSize, 0xffff);
   bytes.set([size >>> 8, size], 5);
   for (const position of lacking) {
@@ -139,8 +144,9 @@ export function decodeWriteAck(item: Uint8Array): WriteAck {
     if ((byte & (1 << (position & 7))) !== 0) lacking.push(position);
   }
   const isLeaving = ((item[4] as number) & IS_LEAVING) !== 0;
+  const isJoining = ((item[4] as number) & IS_JOINING) !== 0;
   const fullSize = 256 * (item[5] as number) + (item[6] as number);
-  return { number: uint32At(item, 0), isLeaving, fullSize, lacking };
+  return { number: uint32At(item, 0), isLeaving, isJoining, fullSize, lacking };
 }
 
 function uint32At(bytes: Uint8Array, start: number): number {

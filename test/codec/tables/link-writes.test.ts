@@ -19,9 +19,18 @@ test('an item of writes has the bytes that 0.3 sends', () => {
 });
 
 test('an acknowledgement has the bytes that 0.3 sends', () => {
-  const ack = { number: 0xfe01_0203, isLeaving: true, fullSize: 258, lacking: [0, 2, 15] };
+  const ack = {
+    number: 0xfe01_0203,
+    isLeaving: true,
+    isJoining: false,
+    fullSize: 258,
+    lacking: [0, 2, 15],
+  };
   const bytes = Uint8Array.of(0xfe, 1, 2, 3, 1, 1, 2, 0x05, 0x80);
   assert.deepEqual(encodeWriteAck(ack), bytes);
+  const ofJoiner = { ...ack, isLeaving: false, isJoining: true };
+  assert.deepEqual(encodeWriteAck(ofJoiner), bytes.with(4, 2));
+  assert.deepEqual(decodeWriteAck(bytes.with(4, 2)), ofJoiner);
   assert.deepEqual(decodeWriteAck(bytes), ack);
 });
 

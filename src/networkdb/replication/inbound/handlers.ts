@@ -187,6 +187,7 @@ export function handleNetworkEvent(
   if (kind === 'join' && !isNew && !hasBecomeReady && !isLinked) parts.links.redial(node);
   const checksum = event.keptChecksum;
   if (checksum !== undefined) parts.lastHolder.copyKept(node, { network, checksum });
+  if (kind === 'join' && known !== undefined) parts.lastHolder.heardOfJoin(event, known);
   parts.heardOfHandOver(network, node, event.isHandingOver === true);
   if (kind === 'join') state.replica.attach(node, network, time, event);
   else state.replica.detach(node, network, time);

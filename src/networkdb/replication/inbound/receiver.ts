@@ -207,7 +207,8 @@ export class WriteReceiver {
 
   #answer(from: string, network: string, number: number, lacking: readonly number[]): void {
     const [isLeaving, fullSize] = [this.#state.life.hasLeft, this.#hooks.fullSize(network)];
-    const ack = encodeWriteAck({ number, isLeaving, fullSize, lacking });
+    const isJoining = this.#state.attachments.joined(network)?.readyAt === null;
+    const ack = encodeWriteAck({ number, isLeaving, isJoining, fullSize, lacking });
     this.#hooks.whenShown(from, () => {
       // Not a literal, for the reason that `Frame` gives.
       this.#links.send(from, laneId(LANE.confirmations, network), Array.of(ack));

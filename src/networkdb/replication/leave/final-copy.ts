@@ -63,9 +63,9 @@ export class FinalCopy {
   /**
    * Makes sure that a member holds the copy. Never rejects.
    *
-   * @param goesOn - called after each answer of the member. If it returns false, the offer ends as `unknown`
+   * @param goesOn - called with each answer of the member. If it returns false, the offer ends as `unknown`
    */
-  async offer(outbox: Outbox, goesOn: () => boolean): Promise<Reply> {
+  async offer(outbox: Outbox, goesOn: (ack: WriteAck) => boolean): Promise<Reply> {
     const exchange = new Exchange(outbox, goesOn);
     // Let the queued writes arrive first, so that they are not sent twice.
     const lanes = [...outbox.lanes.values()].filter(
@@ -119,9 +119,9 @@ export class FinalCopy {
 class Exchange {
   failure: Exclude<Reply, 'holds'> | null = null;
   readonly #outbox: Outbox;
-  readonly #goesOn: () => boolean;
+  readonly #goesOn: (ack: WriteAck) => boolean;
 
-  constructor(outbox: Outbox, goesOn: () => boolean) {
+  constructor(outbox: Outbox, goesOn: (ack: WriteAck) => boolean) {
     this.#outbox = outbox;
     this.#goesOn = goesOn;
   }
@@ -139,7 +139,7 @@ class Exchange {
   async #answerTo(send: (onAck: OnAck) => void): Promise<readonly number[]> {
     if (this.failure !== null) return [];
     const ack = await new Promise<WriteAck | null>(send);
-    if (ack === null || !this.#goesOn()) this.failure ??= 'unknown';
+    if (ack === null || !this.#goesOn(ack)) this.failure ??= 'unknown';
     else if (ack.isLeaving) this.failure = 'refuses';
     else return ack.lacking;
     return [];

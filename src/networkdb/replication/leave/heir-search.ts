@@ -6,6 +6,7 @@ import type { Outboxes } from '../spread/outboxes/outboxes.ts';
 import { othersOn } from '../sync/peers.ts';
 import type { CopyContext } from './final-copy.ts';
 import { FinalCopy } from './final-copy.ts';
+import type { Rejoiners } from './rejoiners.ts';
 
 /*
  * After this node has left a network, it offers its lasting entries (`final-copy.ts`) to the members until one holds
@@ -31,6 +32,8 @@ export class HeirSearch {
   readonly network: string;
   /** Resolves when the search has ended, with whether the entries live on. */
   readonly ended: Promise<boolean>;
+  /** The members that are no heirs. Null if this node keeps the entries, so that nobody can have wiped them. */
+  readonly rejoiners: Rejoiners | null;
   readonly #state: SearchContext;
   readonly #outboxes: Outboxes;
   readonly #copy: FinalCopy;
@@ -50,7 +53,9 @@ export class HeirSearch {
     outboxes: Outboxes,
     network: string,
     informed: ReadonlySet<string>,
+    rejoiners: Rejoiners | null,
   ) {
+    this.rejoiners = rejoiners;
     this.network = network;
     this.#state = state;
     this.#outboxes = outboxes;
@@ -74,6 +79,7 @@ export class HeirSearch {
    * @param checksum - that of its entries, if it has sent one
    */
   copyKept(member: string, checksum: Uint8Array | null): void {
+    this.rejoiners?.copyKept(member);
     if (this.#informed.has(member) || (checksum !== null && this.#copy.hasChecksum(checksum)))
       this.#end(true);
   }
@@ -113,9 +119,10 @@ export class HeirSearch {
 
   async #offerTo(member: string): Promise<void> {
     this.#asked.set(member, 'silent');
-    const reply = await this.#copy.offer(this.#outboxes.of(this.network, member), () => {
+    const reply = await this.#copy.offer(this.#outboxes.of(this.network, member), (ack) => {
       this.#asked.set(member, 'answering');
-      return this.#onEnd !== null;
+      if (ack.isJoining === true) this.rejoiners?.joining(member);
+      return this.#onEnd !== null && this.#mayInherit(member);
     });
     if (reply === 'holds') this.#end(true);
     else if (reply === 'unknown') this.#asked.delete(member);
@@ -127,7 +134,13 @@ export class HeirSearch {
 
   #members(): string[] {
     const state = this.#state;
-    return othersOn(state, this.network).filter((it) => takesOffers(state, this.#outboxes, it));
+    return othersOn(state, this.network).filter(
+      (it) => takesOffers(state, this.#outboxes, it) && this.#mayInherit(it),
+    );
+  }
+
+  #mayInherit(member: string): boolean {
+    return this.rejoiners?.has(member) !== true;
   }
 
   #end(isHeld: boolean): void {

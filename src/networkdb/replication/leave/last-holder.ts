@@ -1,11 +1,14 @@
+import type { NetworkEvent } from '../../../codec/index.ts';
 import { knowsKeyspace } from '../../older/index.ts';
 import type { Uses } from '../../replica/context.ts';
+import type { Attachment } from '../../replica/peers/attachments.ts';
 import { isSuspectedHere } from '../../replica/peers/membership.ts';
 import { isLasting, keyspacesFor } from '../../store/keyspaces.ts';
 import type { Router } from '../spread/router.ts';
 import { othersOn } from '../sync/peers.ts';
 import type { SearchContext } from './heir-search.ts';
 import { HeirSearch, takesOffers } from './heir-search.ts';
+import { Rejoiners } from './rejoiners.ts';
 
 /*
  * A node that leaves a network must not take its lasting entries (`lifetime: 'network'`) with it unnoticed. Its list of
@@ -58,7 +61,8 @@ export class LastHolder {
     }
     const informed = new Set(ready.filter((name) => this.#hasConfirmedWrites(network, name)));
     if (atRisk === 0 && informed.size > 0) return null;
-    const search = new HeirSearch(state, outboxes, network, informed);
+    const rejoiners = isSaved ? null : new Rejoiners(state, ready);
+    const search = new HeirSearch(state, outboxes, network, informed, rejoiners);
     this.#searches.add(search);
     const ended = search.ended.then((isHeld) => {
       this.#searches.delete(search);
@@ -81,6 +85,15 @@ export class LastHolder {
     for (const search of this.#searches)
       if (of === null || of.network === search.network)
         search.copyKept(member, of?.checksum ?? null);
+  }
+
+  /** Call this before a member's join replaces its former attachment to that network. */
+  heardOfJoin(event: NetworkEvent, former: Attachment): void {
+    for (const { network, rejoiners } of this.#searches) {
+      if (network !== event.network) continue;
+      if (former.isLeaving) rejoiners?.returned(event.node);
+      else if (event.isJoining === true) rejoiners?.joining(event.node);
+    }
   }
 
   /** Call this when a network's members have changed. */

@@ -4,7 +4,7 @@ import { test } from 'node:test';
 import type { World } from '../../../../src/simulator/index.ts';
 import { simulate } from '../../../../src/simulator/index.ts';
 import { utf8 } from '../../../../src/index.ts';
-import { slow } from '../../../support/slow.ts';
+import { quickOr, slow } from '../../../support/slow.ts';
 import type { Member } from '../spread/outboxes/members.ts';
 import { fill, memberOf, withMembers } from '../spread/outboxes/members.ts';
 
@@ -223,5 +223,70 @@ slow('a leave warns if the member that stays has no room for the entries', async
     leaver.network.leave();
     await world.sleep(31_000);
     assert.deepEqual(losses(leaver), LOST);
+  });
+});
+
+for (const [how, config, isFlushed, lossMs] of [
+  ['forget it', WITH_FILE.config, true, 0],
+  ['forget it without a flush', WITH_FILE.config, false, 0],
+  ['forget it while packets are lost', WITH_FILE.config, true, 150],
+  ['leave it without a file', {}, true, 0],
+] as const) {
+  test(`a network stays empty if all members ${how}, and join it again at once`, async () => {
+    for (const pauses of quickOr(
+      [[0, 0, 0]],
+      [
+        [0, 0, 0],
+        [20, 20, 20],
+        [500, 0, 40],
+      ],
+    )) {
+      const run: Parameters<typeof withMembers>[1] = async (world, members) => {
+        members[0].lasting.set('plan', 'trial');
+        await (isFlushed ? members[0].network.flush() : world.sleep(500));
+        const lossEndsAt = world.now + lossMs;
+        world.network.dropPacket = () => world.now < lossEndsAt;
+        const rejoins = members.map(async ({ network, node }, at) => {
+          network.leave({ forget: 'tables' in config });
+          await world.sleep(pauses[at]!);
+          return memberOf(node);
+        });
+        const after = await Promise.all(rejoins);
+        await world.sleep(2_000);
+        assert.deepEqual(
+          after.map(({ lasting }) => lasting.size),
+          [0, 0, 0],
+          `after ${pauses.join()} ms`,
+        );
+      };
+      await withMembers(3, run, config);
+    }
+  });
+}
+
+slow(
+  'a member that joins again at once still passes its last writes on to one that stays',
+  async () => {
+    const run: Parameters<typeof withMembers>[1] = async (world, [job, service]) => {
+      world.network.setBandwidth(job.node.host, 250_000);
+      fill(job.lasting, 1_000, 'x'.repeat(1_000));
+      job.network.leave();
+      await job.node.db.joinNetwork('prod');
+      await job.node.db.stop();
+      assert.deepEqual([service.lasting.size, losses(job)], [1_000, []]);
+    };
+    await withMembers(2, run, { compression: false });
+  },
+);
+
+slow('a member that restarts after a crash inherits the entries of a leave', async () => {
+  await withMembers(2, async (world, [leaver, heir]) => {
+    leaver.lasting.set('plan', 'trial');
+    await leaver.network.flush();
+    heir.node.crash();
+    leaver.network.leave();
+    const { lasting } = await memberOf(await world.restart(heir.node));
+    await world.sleep(5_000);
+    assert.deepEqual([lasting.get('plan'), losses(leaver)], ['trial', []]);
   });
 });

@@ -1,0 +1,51 @@
+import { startOf } from '../../../codec/index.ts';
+import type { Uses } from '../../replica/context.ts';
+
+/*
+ * When all members leave a network and none keeps a copy, its entries are gone. Programs wipe a network in that way, and
+ * may join it again at once, while the searches for an heir (`heir-search.ts`) still run. So a member that has dropped
+ * the entries by its own leave does not get them back. One that has lost them in a crash does.
+ */
+
+/** The members that have dropped a network's entries, and have joined it again since this node left it. */
+export class Rejoiners {
+  readonly #state: Uses<'nodes'>;
+  /** When the process of each ready member had started, which tells it from a restart. */
+  readonly #starts: ReadonlyMap<string, number | null>;
+  readonly #returned = new Set<string>();
+  readonly #joining = new Set<string>();
+  readonly #keepers = new Set<string>();
+
+  /** @param ready - the members that are ready at this node's leave */
+  constructor(state: Uses<'nodes'>, ready: readonly string[]) {
+    this.#state = state;
+    this.#starts = new Map(ready.map((it) => [it, this.#startOf(it)]));
+  }
+
+  has(member: string): boolean {
+    // A leave can be lost, or overtaken by the join. All that shows then is that a process that was ready is joining.
+    const isJoiningAgain =
+      this.#joining.has(member) && this.#starts.get(member) === this.#startOf(member);
+    return (isJoiningAgain || this.#returned.has(member)) && !this.#keepers.has(member);
+  }
+
+  /** Notes the join of a member that was known to have left. */
+  returned(member: string): void {
+    this.#returned.add(member);
+  }
+
+  /** Notes that a member says that it is joining, in an announcement or in its answer to an offer. */
+  joining(member: string): void {
+    this.#joining.add(member);
+  }
+
+  /** Notes that a member has left, but keeps the entries in its tables file. */
+  copyKept(member: string): void {
+    this.#keepers.add(member);
+  }
+
+  #startOf(member: string): number | null {
+    const record = this.#state.nodes.get(member);
+    return record === undefined ? null : startOf(record.metadata);
+  }
+}
