@@ -50,6 +50,8 @@ export class MemberInternals {
       isOnlySeed: () => parts.seeds.listsOnlyUs(),
       searchedMs: () => parts.seeds.searchedMs,
       askSeedsAgain: () => parts.rejoin.askAgain(),
+      pingRefusingSeeds: () => parts.seeds.pingRefusingHosts(),
+      keepAskingRefusingSeeds: () => parts.rejoin.refusalRetries.begin(),
     };
     this.identity = {
       address: () => parts.local.address,

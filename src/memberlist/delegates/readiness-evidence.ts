@@ -93,6 +93,10 @@ export interface ReadinessEvidence {
   searchedMs(): number;
   /** Looks the seeds up again, and contacts those that have not answered. */
   askSeedsAgain(): void;
+  /** Pings the seeds behind the blockers of the kind `closed`, as `askSeedsAgain()` does too. */
+  pingRefusingSeeds(): void;
+  /** Call this when the node has started a network. It goes on asking the seeds that refuse connections for a while. */
+  keepAskingRefusingSeeds(): void;
 }
 
 /** What the layer above is told. */

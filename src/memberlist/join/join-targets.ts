@@ -86,6 +86,15 @@ export function withFallbackResolver(
   return copy;
 }
 
+/** Copies a valid target. The node parses its seeds again and again, so their owner must not be able to spoil them. */
+export function copyOfTarget(target: JoinTarget): JoinTarget {
+  if (typeof target === 'string') return target;
+  const { name, host, port } = target;
+  const copy = { ...(name !== undefined && { name }), host, ...(port !== undefined && { port }) };
+  const fallback = fallbacks.get(target);
+  return fallback === undefined ? copy : withFallbackResolver(copy, fallback);
+}
+
 /** Returns the node's resolver, followed by the target's fallback if it has one. If both fail, the first error counts. */
 export function resolverFor(target: JoinTarget, resolver: Resolver): Resolver {
   const fallback = typeof target === 'string' ? undefined : fallbacks.get(target);

@@ -16,6 +16,7 @@ import { contactWithRetries } from './contact-retries.ts';
 import type { JoinTarget } from './join-targets.ts';
 import {
   checkJoinTargets,
+  copyOfTarget,
   hasPort,
   joinTargetName,
   parseJoinTarget,
@@ -280,7 +281,7 @@ export function createJoin(
     const text = 'a join target must include the node name: name/host:port';
     throw new StateError('ERR_NODE_NAME_REQUIRED', text, { target: unnamed });
   }
-  const joiner: Joiner = new Joiner(context, targets, {
+  const joiner: Joiner = new Joiner(context, targets.map(copyOfTarget), {
     exchange: (to, answered) => context.pushPull.exchange(to, true, answered),
     done: (contacted, failures, reached) => {
       if (contacted === 0) return done(failures.length === 0 ? null : joinError(failures), 0);

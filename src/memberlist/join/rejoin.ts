@@ -16,6 +16,7 @@ import { LostMembers } from './lost-members.ts';
 import type { LocalProcesses } from './local-processes.ts';
 import type { PeersFile } from './peers-file.ts';
 import { keepPeersFile } from './peers-file.ts';
+import { RefusalRetries } from './refusal-retries.ts';
 import { emptyLocalPorts } from './same-host.ts';
 import type { Guesses } from './seed-survey.ts';
 
@@ -34,7 +35,8 @@ type Context = Uses<'delegates' | 'events' | 'warn'> &
  * - Failed members (`lost-members.ts`). Their addresses may have been reused, even by another cluster
  *   with the same key, so the name is verified before the exchange.
  * - The last `join`'s targets that are not members, so that partitions that each contain a seed merge.
- *   If that `join` has failed, they are contacted more often at first (`join-retry.ts`).
+ *   If that `join` has failed, they are contacted more often at first (`join-retry.ts`). So are those that
+ *   refused connections when this node started a network (`refusal-retries.ts`).
  * - The peers file from the previous run, while the node is alone.
  *
  * One exchange heals a partition. Each side learns the other's live members and their incarnations,
@@ -46,6 +48,7 @@ type Context = Uses<'delegates' | 'events' | 'warn'> &
 export class Rejoin {
   readonly lost: LostMembers;
   readonly joinRetry: JoinRetry;
+  readonly refusalRetries: RefusalRetries;
   readonly #context: Context;
   readonly #tickers: Ticker[] = [];
   #file: PeersFile | null = null;
@@ -54,7 +57,7 @@ export class Rejoin {
   #saved: readonly Address[] = [];
   #search: Joiner | null = null;
   /**
-   * The running rounds of `askAgain()`. They overlap, because the contact with a silent address takes longer than the
+   * The running rounds of `#retry()`. They overlap, because the contact with a silent address takes longer than the
    * pause between two rounds.
    */
   readonly #retries = new Set<Joiner>();
@@ -67,6 +70,9 @@ export class Rejoin {
     const { reconnectIntervalMs } = context.config.rejoin;
     this.lost = new LostMembers(context.ports.random, reconnectIntervalMs || 0);
     this.joinRetry = new JoinRetry(context, (to, done) => this.#attempt(to, done));
+    this.refusalRetries = new RefusalRetries(context, (seeds) =>
+      this.#retry(seeds, { isPartial: true }),
+    );
   }
 
   /**
@@ -118,6 +124,7 @@ export class Rejoin {
   stop(): void {
     for (const ticker of this.#tickers) ticker.stop();
     this.joinRetry.end();
+    this.refusalRetries.stop();
     this.#first?.cancel();
     for (const search of [this.#search, ...this.#retries]) search?.abandon();
     this.#firstSearch?.timer.cancel();
@@ -155,10 +162,16 @@ export class Rejoin {
   /** See `ReadinessEvidence.askSeedsAgain`. */
   askAgain(): void {
     const { localProcesses, seeds } = this.#context;
-    if (this.#retries.size >= MAX_RETRIES_AT_ONCE) return;
     seeds.pingRefusingHosts();
-    const targets = [...this.#searchTargets(), ...localProcesses.awaited];
+    this.#retry([...this.#searchTargets(), ...localProcesses.awaited], { isPartial: false });
+  }
+
+  /** Contacts the targets that have not answered. */
+  #retry(targets: readonly JoinTarget[], { isPartial }: { readonly isPartial: boolean }): void {
+    const { seeds } = this.#context;
+    if (this.#retries.size >= MAX_RETRIES_AT_ONCE) return;
     const retry: Joiner = new Joiner(this.#context, targets, {
+      isPartial,
       isWanted: (to) => seeds.isWorthAsking(to),
       exchange: (to, done) => this.#attempt(to, done),
       done: () => this.#retries.delete(retry),
@@ -258,7 +271,7 @@ export class Rejoin {
 const FIRST_SEARCH_MS = 3_000;
 
 /**
- * The most rounds of `askAgain()` that run at once. At one round a second, the dials of the oldest round time out
+ * The most rounds of `#retry()` that run at once. At one round a second, the dials of the oldest round time out
  * before this limit is reached.
  */
 const MAX_RETRIES_AT_ONCE = 32;

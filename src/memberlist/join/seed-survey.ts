@@ -18,7 +18,7 @@ import type { PingContext } from '../packets/pinger.ts';
 import type { Listing } from './ip-families.ts';
 import { closedFamilyBlocker, silentFamilyBlocker, withoutTwins } from './ip-families.ts';
 import type { JoinTarget } from './join-targets.ts';
-import { hasPort, parseJoinTarget } from './join-targets.ts';
+import { copyOfTarget, hasPort, parseJoinTarget } from './join-targets.ts';
 import { RefusingSeeds } from './refusing-seeds.ts';
 import { seedMistake } from './seed-mistakes.ts';
 import type { ListOrigin } from './seed-source.ts';
@@ -109,7 +109,7 @@ export class SeedSurvey {
 
   /** Replaces the seeds, which must be valid. */
   setTargets(targets: readonly JoinTarget[]): void {
-    this.#targets = [...targets];
+    this.#targets = targets.map(copyOfTarget);
     const names = targets.map((target) => this.#endpointOf(target).host).filter(isDnsName);
     this.#warnOfMistakes(names.filter((name) => !this.#answers.has(name)));
     this.#answers = new Map(names.map((name) => [name, this.#answers.get(name) ?? null]));
@@ -222,6 +222,24 @@ export class SeedSurvey {
     });
     const isClosed = (it: Address): boolean => this.#outcomes.get(formatAddress(it)) === 'closed';
     this.#refusing.ping(seeds.filter((it) => isClosed(it) && !this.#isOnThisMachine(it.host)));
+  }
+
+  /**
+   * The seeds on other machines that refuse connections, each at its first port. Some of a host's ports may be silent
+   * instead, because Linux limits the rate at which a firewall refuses.
+   */
+  closedSeeds(): Address[] {
+    return this.#targets.flatMap((target) => {
+      const ports = this.#portsOf(target);
+      const isClosed = (host: string): boolean => {
+        const outcomes = ports.map((port) => this.#outcomes.get(formatAddress({ host, port })));
+        const known = outcomes.filter((it) => it !== undefined && it !== 'silent');
+        return known.length > 0 && known.every((it) => it === 'closed');
+      };
+      return this.#hostsOf(target)
+        .filter((host) => isClosed(host) && !this.#isOnThisMachine(host))
+        .map((host) => ({ host, port: this.#endpointOf(target).port }));
+    });
   }
 
   /** Whether a process at one of a seed's addresses has refused the latest contact, or replied without a member list. */

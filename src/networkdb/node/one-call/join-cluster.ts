@@ -131,6 +131,7 @@ export const joinCluster: {
   const clock = given.runtime?.clock ?? nodeClock();
   const progress = (): string => `still joining ${name}, because ${reasonOf(shared.db, name)},`;
   const outcome = new Waiters(clock).create<JoinedCluster>(progress, { signal, timeoutMs });
+  const endsAt = timeoutMs === undefined || !waitForReady ? null : clock.now() + timeoutMs;
   const caller = reloadableCaller(joinCluster);
   shared.users += 1;
   shared.started
@@ -140,6 +141,11 @@ export const joinCluster: {
       (db as Partial<NetworkDB>).addServiceName?.(name);
       if (caller !== null) (db as Partial<NetworkDB>).noteJoinCall?.(caller.file, caller.version);
       const network = await enter(db, name);
+      if (endsAt !== null) {
+        // The member must know how long this call can wait (`brief-doubt.ts`). It is `outcome` that reports a timeout.
+        const leftMs = Math.max(0, endsAt - clock.now());
+        network.ready({ signal, timeoutMs: leftMs }).catch(() => undefined);
+      }
       const ready = network.ready().then(async () => network.synced);
       if (waitForReady) await ready;
       // Nobody awaits this promise. The caller learns of a failure from its own call of `network.ready()`.

@@ -11,6 +11,7 @@ import { othersOn } from '../../replication/sync/peers.ts';
 import { keyspacesFor } from '../../store/keyspaces.ts';
 import type { SeedWait } from './bootstrap-timeout.ts';
 import { BRIEF_MS, longestSeedWait, minorityWait } from './bootstrap-timeout.ts';
+import { BriefDoubt } from './brief-doubt.ts';
 
 /*
  * Decides this node's standing on a network, which says whether it may own keys and run tasks there:
@@ -95,6 +96,7 @@ export class NetworkStanding {
    */
   readonly #hasSavedEntries: boolean;
   readonly #waiting = new Set<Waiter<undefined>>();
+  readonly #doubt: BriefDoubt;
   /** The members that this node has asked for their tables since it began to join, whether or not they sent them. */
   #asked = new Set<string>();
   #hasReadyTables = false;
@@ -130,6 +132,7 @@ export class NetworkStanding {
     const { clock, membership, options, store } = parts.state;
     this.#parts = parts;
     this.#own = own;
+    this.#doubt = new BriefDoubt(parts.state, () => this.review());
     this.#joiningSince = clock.now();
     this.#triedMs = membership.readiness.searchedMs();
     this.#silentMs = this.#leavingRetries(this.#triedMs);
@@ -185,12 +188,16 @@ export class NetworkStanding {
     const { life, waiters } = this.#parts.state;
     life.assertOpen();
     const progress = (): string => `still joining ${this.#own.network}, because ${this.reason},`;
-    const waiter: Waiter<undefined> = waiters.create(progress, wait, () => {
-      this.#waiting.delete(waiter);
-    });
-    if (waiter.isOpen) this.#waiting.add(waiter);
+    const release = this.#doubt.endWithin(wait.timeoutMs);
+    const waiter: Waiter<undefined> = waiters.create(progress, wait);
+    this.#waiting.add(waiter);
     this.#settle();
-    return waiter.promise;
+    try {
+      await waiter.promise;
+    } finally {
+      this.#waiting.delete(waiter);
+      release?.();
+    }
   }
 
   /** Records the result of a sync with all members. */
@@ -251,6 +258,7 @@ export class NetworkStanding {
     const hasWaited = this.#silentMs >= this.#parts.state.options.dnsCacheMs;
     const isOverridden = obstacle?.wait === 'over' || (obstacle?.wait === 'cache' && hasWaited);
     if (obstacle !== null && !isOverridden) {
+      if (obstacle.wait === 'brief') this.#doubt.begin();
       if (obstacle.sources !== undefined) this.#fetch(obstacle.sources);
       this.#retry ??= this.#parts.state.life.after(RETRY_MS, () => this.#tryAgain());
       return;
@@ -302,7 +310,8 @@ export class NetworkStanding {
       const text = `${lost} fell silent before it had sent the tables`;
       return { cause: 'seeds', wait: 'cache', text };
     }
-    const hasTried = this.#triedMs >= Math.min(BRIEF_MS, state.options.dnsCacheMs);
+    const hasTried =
+      this.#doubt.isCutShort || this.#triedMs >= Math.min(BRIEF_MS, state.options.dnsCacheMs);
     if (seedWait === null || (seedWait.wait === 'brief' && hasTried)) return null;
     return { cause: 'seeds', ...seedWait };
   }
@@ -440,7 +449,7 @@ export class NetworkStanding {
 
   /** @param seedWait - the obstacle that this node has stopped waiting for, or null if there was none */
   #becomeReady(seedWait: Obstacle | null): void {
-    const { clock, warn } = this.#parts.state;
+    const { clock, membership, warn } = this.#parts.state;
     const afterMs = this.joiningMs;
     this.#hasBootstrapped = !this.#hasReadyTables && !this.#hasBeenReady;
     this.#hasBeenReady = true;
@@ -450,6 +459,7 @@ export class NetworkStanding {
     this.#failedAt.clear();
     this.#olderMember = null;
     this.#change(clock.now());
+    if (this.#hasBootstrapped) membership.readiness.keepAskingRefusingSeeds();
     if (seedWait !== null) warn.readyAlone(this.#own.network, afterMs, seedWait.text);
   }
 

@@ -3,7 +3,8 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
 import type { NetworkDBOptions } from '../../../../src/index.ts';
-import type { World } from '../../../../src/simulator/index.ts';
+import { joinCluster } from '../../../../src/index.ts';
+import type { SimProcess, World } from '../../../../src/simulator/index.ts';
 import { MemoryFiles, simulate } from '../../../../src/simulator/index.ts';
 import { slow } from '../../../support/slow.ts';
 import type { Replica } from './replicas.ts';
@@ -134,6 +135,120 @@ test('a member with saved entries does not doubt closed ports', async () => {
     const after = await startReplica(world, 1, SEEDS, { ...options, nodeName: 'next' }, { files });
     await after.network.ready();
     assert.ok(world.now - beganAt < 1_000, `${world.now - beganAt} ms`);
+  });
+});
+
+/** Calls `joinCluster()` with a timeout on a host. */
+async function joinWithin(world: World, at: number, timeoutMs: number): Promise<unknown> {
+  const { host, runtime } = await new Promise<SimProcess>((resolve) => {
+    world.start('hurried', (self) => resolve(self), { host: hostOf(at) });
+  });
+  const address = { bindAddress: host, bindPort: 7946, allowUnencrypted: true };
+  return joinCluster('prod', { ...WAITING, ...address, runtime, seeds: SEEDS, timeoutMs });
+}
+
+for (const [timeoutMs, doubtMs] of [
+  [600, 300],
+  [5_000, 4_500],
+  [9_000, 8_500],
+  [20_000, 9_000],
+] as const) {
+  test(`a first start with a timeout of ${timeoutMs} ms doubts closed ports for ${doubtMs} ms`, async () => {
+    await simulate({}, async (world) => {
+      listEmptyHosts(world);
+      await joinWithin(world, 1, timeoutMs);
+      assert.equal(Math.round(world.now / 100) * 100, doubtMs);
+    });
+  });
+}
+
+test('no timeout ends the wait for a seed that answers pings', async () => {
+  for (const timeoutMs of [100, 600, 5_000]) {
+    await simulate({}, async (world) => {
+      await startOldReplica(world);
+      const message = new RegExp(`answers over UDP.* after ${timeoutMs} ms`);
+      await assert.rejects(joinWithin(world, 2, timeoutMs), { code: 'ERR_TIMEOUT', message });
+    });
+  }
+});
+
+test('the timeout of ready() ends the doubt too, unless that call has ended', async () => {
+  await simulate({}, async (world) => {
+    listEmptyHosts(world);
+    const { network, warnings } = await startReplica(world, 1, SEEDS, WAITING);
+    await assert.rejects(network.ready({ timeoutMs: 1_000, signal: AbortSignal.abort() }));
+    await world.sleep(2_000);
+    await assert.rejects(network.ready({ timeoutMs: 0 }), { code: 'ERR_TIMEOUT' });
+    await network.ready({ timeoutMs: 2_000 });
+    assert.deepEqual(warnings, []);
+  });
+});
+
+/** The periodic check of the seeds is too rare to play a part. */
+const RARE_CHECKS: NetworkDBOptions = { rejoin: { bootstrapIntervalMs: 86_400_000 } };
+
+for (const [what, seeds, options] of [
+  ["a DNS name and 'wait'", SEEDS, { silentSeeds: 'wait' }],
+  ['a list of addresses', [1, 2, 3].map(hostOf), { silentSeeds: 'wait' }],
+  ['the default options', SEEDS, {}],
+  ['a range of ports', SEEDS, { bindPorts: { from: 7946, to: 7949 } }],
+] as const) {
+  test(`with ${what}, two new members that trusted refusals fetch the tables once those end`, async () => {
+    await simulate({}, async (world) => {
+      await startOldReplica(world);
+      await world.sleep(1_000);
+      list(world, 1, 2, 3);
+      world.network.dropDial = (from, to) => to.host === hostOf(1) && from !== to.host && 'refuse';
+      world.network.dropPacket = (_, to) => to.host === hostOf(1);
+      const starts = [2, 3].map((at) =>
+        startReplica(world, at, seeds, { ...RARE_CHECKS, ...options }),
+      );
+      const fresh = await Promise.all(starts);
+      await Promise.all(fresh.map(({ network }) => network.ready()));
+      await world.sleep(5_000);
+      world.network.dropDial = world.network.dropPacket = null;
+      await world.until(() => fresh.every(({ settings }) => settings.has('vat')), {
+        withinMs: 2_500,
+      });
+    });
+  });
+}
+
+test('a first member asks a refusing seed 30 more times, however many networks it starts, and not after its leave', async () => {
+  for (const [leaves, expected] of [
+    [false, 30],
+    [true, 0],
+  ] as const) {
+    await simulate({}, async (world) => {
+      listEmptyHosts(world);
+      const { db, network, warnings } = await startReplica(world, 1, SEEDS, RARE_CHECKS);
+      await network.ready();
+      let dials = 0;
+      world.network.dropDial = (_, to) => ((dials += Number(to.host === hostOf(2))), false);
+      if (leaves) await db.leave();
+      await world.sleep(35_000);
+      if (!leaves) await db.joinNetwork('other');
+      await world.sleep(5_000);
+      assert.deepEqual([dials, warnings], [expected, []]);
+    });
+  }
+});
+
+test('a program that changes a seed object after the join does not disturb the member', async () => {
+  await simulate({}, async (world) => {
+    listEmptyHosts(world);
+    const seed = { host: 'members', port: 7946 };
+    const { network } = await startReplica(
+      world,
+      1,
+      async function* () {
+        yield [seed];
+      },
+      WAITING,
+    );
+    seed.port = 0;
+    await network.ready();
+    assert.equal(network.standing, 'ready');
   });
 });
 
