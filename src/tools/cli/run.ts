@@ -6,6 +6,7 @@ import { channels } from './commands/channels.ts';
 import { cron } from './commands/cron.ts';
 import { deleteEntry } from './commands/delete.ts';
 import { doctor } from './commands/doctor.ts';
+import { drain } from './commands/drain.ts';
 import { events } from './commands/events.ts';
 import { exportTables } from './commands/export.ts';
 import { fingerprint } from './commands/fingerprint.ts';
@@ -17,6 +18,7 @@ import { members } from './commands/members.ts';
 import { nodes } from './commands/nodes.ts';
 import { presence } from './commands/presence.ts';
 import { reach } from './commands/reach.ts';
+import { resume } from './commands/resume.ts';
 import { rotateKey } from './commands/rotate-key.ts';
 import { services } from './commands/services.ts';
 import { set } from './commands/set.ts';
@@ -57,6 +59,8 @@ const COMMANDS: ReadonlyMap<string, Command> = new Map([
   ['delete', deleteEntry],
   ['export', exportTables],
   ['import', importTables],
+  ['drain', drain],
+  ['resume', resume],
   ['forget', forget],
   ['rotate-key', rotateKey],
 ]);

@@ -110,6 +110,8 @@ export interface Status extends Head {
   readonly failed: readonly FailedMember[];
   readonly majorities: readonly StatusRows['majority'][];
   readonly files: readonly FileTrouble[];
+  /** Null unless an operator has drained it. */
+  readonly drained: StatusRows['drained'] | null;
   /** Null for a member before 0.5. */
   readonly size: StatusRows['size'] | null;
   readonly backlogs: readonly Backlog[];
@@ -151,6 +153,7 @@ export function readStatus([head, ...lines]: readonly AnswerLine[]): Status {
     failed: under('gone', readFailed),
     majorities: under('majority', readMajority),
     files: under('file', shape({ path: text, error: optional(text), sinceMs: number })),
+    drained: under('drained', shape({ agoMs: number }))[0] ?? null,
     size: under('size', readSize)[0] ?? null,
     backlogs: under('backlog', readBacklog),
     ...readReports(under('report', (report) => (report ?? {}) as AddOnReport)),

@@ -22,6 +22,7 @@ import type {
   TableLine,
   TableStatusLine,
 } from './lines.ts';
+import type { Maintenance } from './maintenance.ts';
 import { judgeLines, unreadableLines } from './readability.ts';
 import { walk } from './walk.ts';
 
@@ -45,6 +46,7 @@ export function tableAnswers(
   engine: TableEngine,
   failed: FailedMembers,
   node: () => Node,
+  maintenance: () => Maintenance,
 ): AnswersAbove {
   const { state } = engine;
   const answers: Readonly<Record<string, Answerer>> = {
@@ -61,19 +63,25 @@ export function tableAnswers(
     judge: async (query, signal, body) => judgeLines(engine, query, await body, signal),
     unreadable: (_query, signal, body) => body.then(() => unreadableLines(engine, signal)),
     flush: ({ network }, signal) => flushLines(node().network(String(network)), signal),
+    drain: ({ name }, _signal, body) => body.then(() => [maintenance().answer('drain', name)]),
+    resume: ({ name }, _signal, body) => body.then(() => [maintenance().answer('resume', name)]),
     forget: async ({ name }, _signal, body): Promise<ForgetLine[]> => {
       await body;
       return [{ wasFailed: failed.forget(String(name)) }];
     },
   };
   return {
-    status: () => statusLines(engine, node()),
+    status: () => statusLines(engine, node(), maintenance()),
     answer: (query, ...rest) =>
       Object.hasOwn(answers, query.ask) ? (answers[query.ask]?.(query, ...rest) ?? null) : null,
   };
 }
 
-function* statusLines(engine: TableEngine, node: Node): Generator<TableStatusLine, void> {
+function* statusLines(
+  engine: TableEngine,
+  node: Node,
+  { drainedAgoMs }: Maintenance,
+): Generator<TableStatusLine, void> {
   const { tables, failed, files } = node.stats();
   for (const [limit, { used, allowed }] of Object.entries(tables.limits)) {
     yield { limit, used, allowed };
@@ -113,6 +121,7 @@ function* statusLines(engine: TableEngine, node: Node): Generator<TableStatusLin
   }
   for (const gone of failed.slice(0, MAX_ROWS)) yield { gone };
   yield { size: { bytes: tables.bytes, largest: tables.largestTables.slice(0, MAX_LARGEST) } };
+  if (drainedAgoMs !== null) yield { drained: { agoMs: drainedAgoMs } };
   for (const file of files) yield { file };
   for (const report of engine.node.reports().slice(0, MAX_REPORTS)) yield { report };
 }

@@ -1,5 +1,5 @@
 import type { OptionsLine } from '../../../networkdb/index.ts';
-import { printable, sameAddress } from '../../../runtime/index.ts';
+import { duration, printable, sameAddress } from '../../../runtime/index.ts';
 import type { Survey } from '../../survey/index.ts';
 import { answeredOf, collect, describeSize, tablesSizeOf } from '../../survey/index.ts';
 import type { Command } from '../command.ts';
@@ -17,12 +17,19 @@ export const status: Command = {
     const { survey, ...diagnosis } = await examine(context);
     const { name, summary, findings, keys } = diagnosis;
     const size = tablesSizeOf(survey);
+    const drained = answeredOf(survey).flatMap((one) =>
+      one.status.drained === null ? [] : { member: one.name, ...one.status.drained },
+    );
     const options = context.options.isJson
       ? await optionsOf(await context.session(), survey)
       : null;
-    await printResult(context, { ...diagnosis, groups: survey.groups, size, options }, [
+    await printResult(context, { ...diagnosis, groups: survey.groups, size, options, drained }, [
       `${name}: ${summary}`,
       ...findings.map(({ problem }) => `  ${problem}`),
+      ...drained.map(
+        ({ member, agoMs }) =>
+          `drained: ${member}, by an operator ${duration(agoMs)} ago; networkdb resume ends that`,
+      ),
       ...keys.map((line) => `keys: ${line}`),
     ]);
     // Not on standard output, because scripts compare that with the verdict.
