@@ -69,15 +69,17 @@ export class MemberInternals {
         return Math.min(measuredMs ?? parts.prober.roundTripMs, parts.config.probe.timeoutMs);
       },
       answers: (peer, { timeoutMs, byStream }, done) => {
+        let isRefused = false;
         const end = (hasAnswered: boolean): void => {
           for (const cancel of cancels) cancel();
-          done(hasAnswered);
+          done(hasAnswered, isRefused);
         };
         const times = { timeoutMs, tries: 2, retryMs: timeoutMs / 2 };
         const cancels = [parts.pinger.check(peer, times, end)];
         if (!byStream || parts.config.probe.streamFallback === false) return;
         cancels.push(
           parts.pinger.streamPing(peer, timeoutMs, (outcome) => {
+            isRefused = outcome === 'refused';
             if (outcome === 'answered') end(true);
           }),
         );

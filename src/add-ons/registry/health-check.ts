@@ -1,11 +1,14 @@
+import type { Readable } from 'node:stream';
+
 import type { Clock, Timer } from '../../runtime/index.ts';
 import { inContext, isThenable, rule, Validator } from '../../runtime/index.ts';
+import { isFailure, releaseBodies } from './check-result.ts';
 
 /** Options of `Registry.register`. */
 export interface RegisterOptions {
   /**
-   * The instance is left out while this throws, rejects, takes longer than `timeoutMs`, or gives `false` or an HTTP
-   * response with an error status, from `fetch` or `node:http`. Any other result passes. The signal aborts when the time is up.
+   * It fails if it throws, rejects, takes longer than `timeoutMs`, or gives `false`, `{ ok: false }` or an HTTP response
+   * with an error status, also within an array. Any other result passes. The signal aborts when the time is up.
    *
    * @defaultValue the instance is always healthy
    */
@@ -69,6 +72,8 @@ export class HealthCheck {
   #running: AbortController | null = null;
   #startedAt = -Infinity;
   #timer: Timer | null = null;
+  /** The unread bodies of the latest result. One that never ends is cut off at the next. */
+  #draining: readonly Readable[] = [];
 
   /** @param onResult - called after each check, with whether `health` has changed, and what the check threw */
   constructor(clock: Clock, onResult: (hasChanged: boolean, error: unknown) => void) {
@@ -96,6 +101,7 @@ export class HealthCheck {
     this.#settings = this.#running = null;
     this.#startedAt = -Infinity;
     this.health = 'checking';
+    this.#release(undefined);
     running?.abort();
   }
 
@@ -113,7 +119,10 @@ export class HealthCheck {
     const run = (this.#running = new AbortController());
     this.#startedAt = this.#clock.now();
     const threw = (error: unknown): void => this.#end(run, 'check threw', error);
-    const gave = (result: unknown): void => this.#end(run, healthOf(result));
+    const gave = (result: unknown): void => {
+      this.#release(result);
+      this.#end(run, isFailure(result) ? 'check failed' : 'healthy');
+    };
     try {
       const result = check?.({ signal: run.signal });
       if (!isThenable(result)) return gave(result);
@@ -131,6 +140,11 @@ export class HealthCheck {
     });
   }
 
+  #release(result: unknown): void {
+    for (const body of this.#draining) if (!body.readableEnded) body.destroy();
+    this.#draining = releaseBodies(result);
+  }
+
   #end(run: AbortController, health: Health, error?: unknown): void {
     if (this.#running !== run) return;
     this.#running = null;
@@ -139,10 +153,4 @@ export class HealthCheck {
     this.#runWhenDue();
     this.#onResult(hasChanged, error);
   }
-}
-
-function healthOf(result: unknown): Health {
-  const { ok, statusCode } = Object(result) as { ok?: unknown; statusCode?: unknown };
-  const isFailure = result === false || ok === false || Number(statusCode) >= 400;
-  return isFailure ? 'check failed' : 'healthy';
 }

@@ -1,19 +1,29 @@
-import type { FollowedMember, Network, Table } from '../../networkdb/index.ts';
+import type { FollowedMember, Network } from '../../networkdb/index.ts';
+import type { Timer } from '../../runtime/index.ts';
 import type { RegistryNode } from './node.ts';
+import type { Judged } from './silences.ts';
+import { Silences } from './silences.ts';
+import type { Tables } from './tables.ts';
 
-/** One value of one member. The object is replaced when the value changes. */
+/** One value of one member. The object is replaced when the value or the check's result changes. */
 export interface Instance {
   readonly member: string;
   readonly bytes: Uint8Array;
+  /** Whether its check fails. */
+  readonly isFailing: boolean;
 }
 
 /** Operators are told of at most this many other members' instances in each state. */
 export const MAX_REPORTED = 10;
 
-interface Known {
+/** A failed member's instance is kept this long after its silence counts, in case the others fall silent too. */
+const RESERVE_MS = 60_000;
+
+interface Known extends Judged {
   instance: Instance;
-  /** Null for this node. */
-  readonly followed: FollowedMember | null;
+  silence: Judged['silence'];
+  /** Set once its member is down and has failed. It is then kept only for readers that fail open. */
+  reserve: Timer | null;
 }
 
 /**
@@ -26,70 +36,157 @@ export class Instances {
   readonly failed: Set<string> = new Set();
   readonly #network: Network;
   readonly #node: RegistryNode;
-  readonly #table: Table<Uint8Array>;
+  readonly #tables: Tables;
   readonly #onChange: () => void;
   readonly #known = new Map<string, Known>();
+  /** Null until a reader fails open, because only such a reader needs the pings. Any silence counts until then. */
+  #silences: Silences | null = null;
   #listed: readonly Instance[] | null = null;
+  #listedOpenly: readonly Instance[] | null = null;
 
-  /** @param onChange - called when `listed` may have changed */
-  constructor(
-    network: Network,
-    node: RegistryNode,
-    table: Table<Uint8Array>,
-    onChange: () => void,
-  ) {
+  /** @param onChange - called when a list may have changed */
+  constructor(network: Network, node: RegistryNode, tables: Tables, onChange: () => void) {
     this.#network = network;
     this.#node = node;
-    this.#table = table;
+    this.#tables = tables;
     this.#onChange = onChange;
   }
 
   /** The instances that should get requests, in the order of their members' names. A change makes a new array. */
   get listed(): readonly Instance[] {
-    return (this.#listed ??= [...this.#known.values()]
-      .filter(({ followed }) => followed?.state !== 'down')
-      .map(({ instance }) => instance)
-      .sort((a, b) => (a.member < b.member ? -1 : 1)));
+    return (this.#listed ??= this.#where((it) => it.silence === null && !it.instance.isFailing));
   }
 
-  /** The members in one state that have an instance. */
+  /**
+   * The same for a reader that fails open. Silence counts only while some instance answers, and checks count only while
+   * at least half of the remaining instances pass.
+   */
+  get listedOpenly(): readonly Instance[] {
+    if (this.#listedOpenly !== null) return this.#listedOpenly;
+    const hasAnswering = [...this.#known.values()].some(({ silence }) => silence === null);
+    const remaining = this.#where(({ silence }) =>
+      silence?.verdict === 'counts' ? !hasAnswering : silence?.verdict !== 'closed',
+    );
+    const passing = remaining.filter(({ isFailing }) => !isFailing);
+    return (this.#listedOpenly = 2 * passing.length >= remaining.length ? passing : remaining);
+  }
+
+  /** Whether a reader in this process fails open, and so uses instances that `listed` lacks. */
+  get failsOpen(): boolean {
+    return this.#silences !== null && this.listedOpenly.length > this.listed.length;
+  }
+
+  /** The members that answer, but whose check fails. */
+  get failing(): string[] {
+    const failing = this.#where((it) => it.silence === null && it.instance.isFailing);
+    return failing.map(({ member }) => member);
+  }
+
+  /** The members in one state whose instance passes its check, without those of `failed`. */
   members(state: FollowedMember['state']): string[] {
-    return [...this.#known].flatMap(([name, { followed }]) =>
-      followed?.state === state ? name : [],
+    return [...this.#known].flatMap(([name, { followed, instance, reserve }]) =>
+      followed?.state === state && !instance.isFailing && reserve === null ? name : [],
     );
   }
 
-  /** Reads a member's entry again. */
+  /** Whether a member is down, so that its open calls may never end. One that has withdrawn still answers them. */
+  isDown(member: string): boolean {
+    const known = this.#known.get(member);
+    if (known === undefined) return this.failed.has(member);
+    return known.silence !== null && known.silence.verdict !== 'open';
+  }
+
+  /** Call this before a reader that fails open uses `listedOpenly`. */
+  readOpenly(): void {
+    if (this.#silences !== null) return;
+    const all = (): Known[] => [...this.#known.values()];
+    this.#silences = new Silences(this.#node.clock, all, () => this.#changed());
+    this.#silences.review();
+  }
+
+  /** Reads a member's entries and state again. */
   refresh(member: string): void {
     if (!this.#node.isOpen) return;
-    const entry = this.#table.get(member, { detail: true });
-    const known = this.#known.get(member);
-    // Only a member itself can register. Another's write, as with `networkdb set`, has no health check behind it.
-    if (entry?.owner === member) {
-      if (known !== undefined && isSame(known.instance.bytes, entry.value)) return;
-      this.failed.delete(member);
-      const instance = { member, bytes: entry.value };
-      this.#known.set(member, { instance, followed: known?.followed ?? this.#follow(member) });
-    } else {
-      const isKept = known?.followed?.state === 'hidden' && this.#network.standing !== 'left';
-      if (known === undefined || isKept) return;
-      if (known.followed?.state === 'down') this.#noteFailure(member);
-      known.followed?.close();
-      this.#known.delete(member);
-    }
-    this.#changed();
+    const before = this.#known.get(member);
+    const [instanceBefore, silenceBefore] = [before?.instance, before?.silence?.verdict];
+    const instance = this.#read(member);
+    if (instance !== null) this.#show(instance, before);
+    else if (before !== undefined) this.#hide(before);
+
+    const after = this.#known.get(member);
+    if (after !== undefined) this.#noteSilence(after);
+    const hasMoved = after !== before || after?.silence?.verdict !== silenceBefore;
+    if (hasMoved) this.#silences?.review();
+    if (hasMoved || after?.instance !== instanceBefore) this.#changed();
   }
 
   refreshAll(): void {
     if (!this.#node.isOpen) return;
-    for (const member of new Set([...this.#known.keys(), ...this.#table.keys()]))
+    const { failing, listed } = this.#tables;
+    for (const member of new Set([...this.#known.keys(), ...listed.keys(), ...failing.keys()]))
       this.refresh(member);
   }
 
   close(): void {
-    for (const { followed } of this.#known.values()) followed?.close();
-    this.#known.clear();
-    this.#listed = null;
+    for (const known of this.#known.values()) this.#forget(known);
+    this.#silences?.review();
+    this.#changed();
+  }
+
+  #read(member: string): Instance | null {
+    for (const kind of ['listed', 'failing'] as const) {
+      const entry = this.#tables[kind].get(member, { detail: true });
+      // Only a member itself can register. Another's write has no health check behind it.
+      if (entry?.owner === member)
+        return { member, bytes: entry.value, isFailing: kind === 'failing' };
+    }
+    return null;
+  }
+
+  #show(instance: Instance, known: Known | undefined): void {
+    const { member } = instance;
+    this.failed.delete(member);
+    if (known === undefined) {
+      const followed = this.#follow(member);
+      this.#known.set(member, { instance, followed, silence: null, reserve: null });
+      return;
+    }
+    known.reserve?.cancel();
+    known.reserve = null;
+    if (!isSame(known.instance, instance)) known.instance = instance;
+  }
+
+  /** Handles an instance without an entry. It has withdrawn, unless its member's entries are only hidden. */
+  #hide(known: Known): void {
+    const { followed, instance } = known;
+    if (this.#network.standing === 'left') return this.#forget(known);
+    if (followed?.state === 'hidden') return;
+    if (followed?.state === 'down' && known.reserve === null) this.#noteFailure(instance.member);
+    if (followed?.isHidden !== true || followed.hasClosedPort === true) this.#forget(known);
+    else known.reserve ??= this.#forgetLater(known);
+  }
+
+  #noteSilence(known: Known): void {
+    const { followed, reserve } = known;
+    if (followed?.state !== 'down' && reserve === null) known.silence = null;
+    else if (followed?.hasClosedPort === true) known.silence = { verdict: 'closed' };
+    else known.silence ??= { verdict: this.#silences === null ? 'counts' : 'open' };
+  }
+
+  #forgetLater(known: Known): Timer {
+    return this.#node.clock.schedule(RESERVE_MS, () => {
+      const isNeeded =
+        known.silence?.verdict === 'open' || this.listedOpenly.includes(known.instance);
+      if (isNeeded) known.reserve = this.#forgetLater(known);
+      else this.#forget(known);
+      this.#changed();
+    });
+  }
+
+  #forget({ followed, instance, reserve }: Known): void {
+    reserve?.cancel();
+    followed?.close();
+    this.#known.delete(instance.member);
   }
 
   #noteFailure(member: string): void {
@@ -99,18 +196,23 @@ export class Instances {
 
   #follow(member: string): FollowedMember | null {
     if (member === this.#node.name) return null;
-    return this.#node.follow(member, () => {
-      this.refresh(member);
-      this.#changed();
-    });
+    return this.#node.follow(member, () => this.refresh(member));
+  }
+
+  #where(condition: (known: Known) => boolean): Instance[] {
+    return [...this.#known.values()]
+      .filter(condition)
+      .map(({ instance }) => instance)
+      .sort((a, b) => (a.member < b.member ? -1 : 1));
   }
 
   #changed(): void {
-    this.#listed = null;
+    this.#listed = this.#listedOpenly = null;
     this.#onChange();
   }
 }
 
-function isSame(a: Uint8Array, b: Uint8Array): boolean {
-  return a.length === b.length && a.every((byte, at) => byte === b[at]);
+function isSame(a: Instance, b: Instance): boolean {
+  if (a.isFailing !== b.isFailing || a.bytes.length !== b.bytes.length) return false;
+  return a.bytes.every((byte, at) => byte === b.bytes[at]);
 }

@@ -1,9 +1,10 @@
-import type { Network, Table } from '../../networkdb/index.ts';
+import type { Network } from '../../networkdb/index.ts';
 import type { Timer } from '../../runtime/index.ts';
 import { sleep } from '../../runtime/index.ts';
 import type { CheckSettings, Health } from './health-check.ts';
 import { HealthCheck } from './health-check.ts';
 import type { RegistryNode } from './node.ts';
+import type { Tables } from './tables.ts';
 
 /** How long a withdrawal waits for the members to confirm it. With the grace, it fits the time of `beforeStop`. */
 const CONFIRM_MS = 2_000;
@@ -27,24 +28,27 @@ export interface RegistrationHost {
   readonly name: string;
   readonly network: Network;
   readonly node: RegistryNode;
-  readonly table: Table<Uint8Array>;
+  readonly tables: Tables;
   /** Whether this process has read the list, and so may send requests to itself. */
   isReadHere(): boolean;
   /** Called when this member's entry has been written or deleted. */
   onWritten(): void;
 }
 
-/** This member's instance of a service. Its entry exists exactly while the instance should get requests. */
+/** This member's instance of a service. It keeps its entry in the table that fits its state. */
 export class Registration {
   readonly #host: RegistrationHost;
   readonly #check: HealthCheck;
   readonly #closing = new AbortController();
   #value: Uint8Array | null = null;
-  #isListed = false;
+  /** The tables that have this member's entry. Both have it only while it moves. */
+  readonly #entries = new Set<keyof Tables>();
+  /** Whether it has been listed since it last withdrew or drained. Only then may readers ignore its check. */
+  #hasPassed = false;
   #isStopping = false;
   #retry: Timer | null = null;
   #disconnect: (() => void) | null = null;
-  /** Resolves when requests have stopped coming, after the latest time that the entry was deleted. */
+  /** Resolves when requests have stopped coming, after the latest withdrawal. */
   #quiet: Promise<void> = Promise.resolve();
 
   constructor(host: RegistrationHost) {
@@ -62,14 +66,15 @@ export class Registration {
 
   get state(): InstanceState {
     const wanted = this.#wantedState();
-    return wanted === 'listed' && !this.#isListed ? 'write refused' : wanted;
+    return wanted === 'listed' && !this.#entries.has('listed') ? 'write refused' : wanted;
   }
 
   /** @throws what `Table.set` throws, if the instance is to be listed now */
   register(value: Uint8Array, settings: CheckSettings): void {
     const { network, node } = this.#host;
     // Write before anything else changes, so that a value that is refused leaves the earlier one in place.
-    if (this.#isListed || (settings.check === undefined && this.#mayBeListed())) this.#write(value);
+    if (this.#entries.has('listed') || (settings.check === undefined && this.#mayBeListed()))
+      this.#write('listed', value);
     this.#value = value;
     this.#disconnect ??= node.keepConnected(network.name);
     this.#check.use(settings);
@@ -106,8 +111,9 @@ export class Registration {
     this.#retry?.cancel();
     if (!node.isOpen) return;
     try {
-      if (this.#value !== null && this.#wantedState() === 'listed') this.#write(this.#value);
-      else if (this.#isListed) this.#delete();
+      if (this.#value === null || !this.#mayBeListed()) this.#takeOff();
+      else if (this.#check.health === 'healthy') this.#move('failing', 'listed', this.#value);
+      else if (this.#hasPassed) this.#move('listed', 'failing', this.#value);
     } catch (error) {
       const text = `registry: the table of ${name} has refused a change of this member's instance`;
       node.warnOfLimit(text, { service: name, error });
@@ -128,22 +134,44 @@ export class Registration {
     return health === 'healthy' ? 'listed' : health;
   }
 
+  /**
+   * Writes first, so that readers which fail open see no gap. A move is not flushed: nobody waits for it, and a flush
+   * connects to every member.
+   */
+  #move(from: keyof Tables, to: keyof Tables, value: Uint8Array): void {
+    try {
+      this.#write(to, value);
+    } finally {
+      this.#delete(from);
+    }
+  }
+
+  /** Takes the instance off all lists, and begins the wait for the readers. */
+  #takeOff(): void {
+    if (!this.#hasPassed) return;
+    this.#delete('failing');
+    this.#delete('listed');
+    this.#hasPassed = false;
+    this.#quiet = this.#untilQuiet(this.#host.network.standing === 'left');
+  }
+
   /** The table sends nothing if it already has this value from this member. */
-  #write(value: Uint8Array): void {
-    const { node, table } = this.#host;
-    table.set(node.name, value);
-    this.#isListed = true;
+  #write(table: keyof Tables, value: Uint8Array): void {
+    const { node, tables } = this.#host;
+    tables[table].set(node.name, value);
+    this.#entries.add(table);
+    this.#hasPassed = true;
     this.#host.onWritten();
   }
 
-  #delete(): void {
-    const { name, network, node, table } = this.#host;
+  #delete(table: keyof Tables): void {
+    if (!this.#entries.has(table)) return;
+    const { name, network, node, tables } = this.#host;
     // A leave has already deleted this member's entries, and its announcement tells the readers.
-    const hasLeft = network.standing === 'left';
-    if (!hasLeft) table.delete(node.name, { ifPresent: true });
-    this.#isListed = false;
-    this.#quiet = this.#untilQuiet(hasLeft);
-    node.logger.info({ service: name, reason: this.state }, 'registry: the instance is left out');
+    if (network.standing !== 'left') tables[table].delete(node.name, { ifPresent: true });
+    this.#entries.delete(table);
+    if (table === 'listed')
+      node.logger.info({ service: name, reason: this.state }, 'registry: the instance is left out');
     this.#host.onWritten();
   }
 
@@ -156,9 +184,10 @@ export class Registration {
   }
 
   async #confirm(): Promise<void> {
-    const { name, network, node, table } = this.#host;
+    const { name, network, node } = this.#host;
+    const tables = Object.values(this.#host.tables).map((table) => table.name);
     try {
-      await network.flush({ tables: [table.name], timeoutMs: CONFIRM_MS, suspects: 'skip' });
+      await network.flush({ tables, timeoutMs: CONFIRM_MS, suspects: 'skip' });
     } catch (error) {
       // The flush also ends if this node leaves or closes. The readers then drop all its entries.
       if (network.standing === 'left') return;

@@ -15,11 +15,22 @@ import {
   WAIT_FIELDS,
   Waiters,
 } from '../../runtime/index.ts';
+import type { Target } from './calls/balancer.ts';
+import type { Outcome, Work } from './calls/call.ts';
+import { Call, isTimeout } from './calls/call.ts';
+import { emptyListText } from './calls/empty-list.ts';
+import type { RunOptions } from './calls/run.ts';
+import { runWork } from './calls/run.ts';
 import type { RegisterOptions } from './health-check.ts';
 import { readCheckOptions } from './health-check.ts';
+import { fetchWork } from './http/fetch.ts';
+import type { FetchOptions } from './http/request.ts';
+import { readRequest } from './http/request.ts';
 import type { Observer } from './service.ts';
-import { Service, tableOf } from './service.ts';
-import { encode, listedValues } from './values.ts';
+import { Service } from './service.ts';
+import { tableOf } from './tables.ts';
+import type { Listing } from './values.ts';
+import { encode, listingOf, urlsOf } from './values.ts';
 
 /** Options of {@link Registry.pick}. */
 export interface PickOptions<T> {
@@ -27,7 +38,20 @@ export interface PickOptions<T> {
   readonly except?: T | readonly T[] | ReadonlySet<T> | undefined;
 }
 
+/** Options of {@link registry}. */
+export interface RegistryOptions {
+  /**
+   * Whether this handle ignores the checks while most instances fail them, and uses silent instances while none answers.
+   * An instance that has withdrawn, has never passed or has a closed port stays out. Backends do not need it.
+   *
+   * @defaultValue true for `fetch()` and `run()`, and false for the other calls
+   */
+  readonly failOpen?: boolean | undefined;
+}
+
 const MAX_NAME_BYTES = 200;
+/** How long a call waits for an instance. The list is empty for a moment if the only one restarts. */
+const EMPTY_WAIT_MS = 2_000;
 
 /**
  * The instances of one service. Each member can be one of them, and each holds the whole list, so reads are local and
@@ -38,13 +62,15 @@ export class Registry<T> implements AsyncDisposable {
   readonly name: string;
   readonly #codec: TableCodec<T>;
   readonly #service: Service;
+  readonly #failOpen: boolean | undefined;
   /** This handle's subscriptions and waits. */
   readonly #observers = new Set<Observer>();
   #closing: Promise<void> | null = null;
 
   /** Use {@link registry}. */
-  constructor(network: Network, name: string, codec: TableCodec<T>) {
+  constructor(network: Network, name: string, codec: TableCodec<T>, options: RegistryOptions = {}) {
     checkNetwork('registry', network);
+    checkOptions(options);
     if (typeof name !== 'string' || name === '' || utf8Length(name) > MAX_NAME_BYTES) {
       const text = `registry: the name of a service must be text of 1 to ${MAX_NAME_BYTES} bytes`;
       throw new StateError('ERR_NAME_INVALID', text, { name, limitBytes: MAX_NAME_BYTES });
@@ -53,7 +79,11 @@ export class Registry<T> implements AsyncDisposable {
     network.table(tableOf(name), (codec as TableCodec<T> | undefined) ?? (null as never));
     this.name = name;
     this.#codec = codec;
+    this.#failOpen = options.failOpen;
     this.#service = Service.open(network, name);
+    // The method is looked up at each call, because a subclass or a test may replace it.
+    const bound: this['fetch'] = (...args) => new.target.prototype.fetch.apply(this, args);
+    Object.defineProperty(this, 'fetch', { value: bound, writable: true, configurable: true });
   }
 
   /**
@@ -81,6 +111,34 @@ export class Registry<T> implements AsyncDisposable {
   }
 
   /**
+   * Sends a request to the `url` of an instance with the global `fetch`. It spares instances that are slow or fail, and
+   * tries up to two others if the request is idempotent or was never sent. It follows redirects only with
+   * `redirect: 'follow'`, and only within the instance. It is bound, so any client that takes a `fetch` can use it.
+   *
+   * @param input - a path, or a URL or `Request` whose origin is ignored
+   * @throws what the global `fetch` threw last; TimeoutError `ERR_TIMEOUT` if there is no instance for 2 s; the signal's
+   * reason; StateError `ERR_ARGUMENT_INVALID`, `ERR_CLOSED`
+   */
+  async fetch(input: string | URL | Request, options?: FetchOptions): Promise<Response> {
+    const request = readRequest(input, options ?? {});
+    const work = fetchWork('then' in request ? await request : request);
+    return this.#call(work, () => urlsOf(this.#service, this.#listingForCalls()));
+  }
+
+  /**
+   * Calls `work` with the value of an instance. An instance gets fewer calls while `work` is slow with it, or throws.
+   *
+   * @throws what `work` or `retryIf` threw last; TimeoutError `ERR_TIMEOUT` if there is no instance for 2 s; the signal's
+   * reason; StateError `ERR_ARGUMENT_INVALID`, `ERR_CLOSED`
+   */
+  async run<Result>(
+    work: (instance: T) => Result | PromiseLike<Result>,
+    options: RunOptions = {},
+  ): Promise<Result> {
+    return this.#call(runWork(work, options), () => this.#listingForCalls().targets);
+  }
+
+  /**
    * The values of the instances that should get requests now, in the order of their members' names. The array and its
    * values are frozen.
    *
@@ -91,8 +149,7 @@ export class Registry<T> implements AsyncDisposable {
     if (!node.isOpen) throw closedError();
     // A closed handle no longer keeps the list up to date, so it opens the service for this one read.
     const service = this.#closing === null ? this.#service : Service.open(network, this.name);
-    service.isRead = true;
-    const values = listedValues(service, this.#codec);
+    const { values } = listingOf(service, this.#codec, this.#failOpen ?? false);
     if (this.#closing !== null) service.removeUser();
     return values;
   }
@@ -168,19 +225,9 @@ export class Registry<T> implements AsyncDisposable {
   async waitForInstance(wait: WaitOptions = {}): Promise<T> {
     checkWait(wait);
     checkFields('waitForInstance', wait, WAIT_FIELDS);
-    const observer: Observer = {
-      changed: () => {
-        if (this.list().length > 0) waiter.resolve(this.pick() as T);
-      },
-      ended: () => waiter.reject(closedError()),
-    };
-    const waiter = new Waiters(this.#open().node.clock).create<T>(
-      `an instance of ${this.name}`,
-      wait,
-      () => this.#remove(observer),
-    );
-    if (waiter.isOpen) this.#add(observer);
-    return waiter.promise;
+    return this.#waitFor<T>(`an instance of ${this.name}`, wait, (resolve) => {
+      if (this.list().length > 0) resolve(this.pick() as T);
+    });
   }
 
   /**
@@ -204,6 +251,58 @@ export class Registry<T> implements AsyncDisposable {
       await service.registration.withdraw();
     }
     service.removeUser();
+  }
+
+  async #call<Value, Result>(
+    work: Work<Value, Result>,
+    targets: () => readonly Target<Value>[],
+  ): Promise<Result> {
+    const { balancer } = this.#open();
+    balancer.counts.calls += 1;
+    while (targets().length === 0) await this.#waitForTarget(targets, work.signal);
+    if (work.signal?.aborted === true) throw work.signal.reason;
+    const outcome = await new Promise<Outcome<Result>>((done) =>
+      new Call(balancer, targets, work, done).start(),
+    );
+    if (outcome.showing === 'failure') balancer.counts.failures += 1;
+    return outcome.take();
+  }
+
+  async #waitForTarget(targets: () => readonly unknown[], signal?: AbortSignal): Promise<void> {
+    const service = this.#service;
+    const explain = (): string =>
+      emptyListText(service, {
+        listed: service.read(this.#failOpen ?? true).length,
+        decoded: this.#listingForCalls().targets.length,
+      });
+    try {
+      await this.#waitFor<null>(explain, { signal, timeoutMs: EMPTY_WAIT_MS }, (resolve) => {
+        if (targets().length > 0) resolve(null);
+      });
+    } catch (error) {
+      if (isTimeout(error)) service.balancer.counts.failures += 1;
+      throw error;
+    }
+  }
+
+  #listingForCalls(): Listing<T> {
+    return listingOf(this.#service, this.#codec, this.#failOpen ?? true);
+  }
+
+  /** Calls `look` now and after each change of the list, until it resolves the wait. */
+  #waitFor<Result>(
+    what: string | (() => string),
+    wait: WaitOptions,
+    look: (resolve: (result: Result) => void) => void,
+  ): Promise<Result> {
+    const observer: Observer = {
+      changed: () => look((result) => waiter.resolve(result)),
+      ended: () => waiter.reject(closedError()),
+    };
+    const waiters = new Waiters(this.#open().node.clock);
+    const waiter = waiters.create<Result>(what, wait, () => this.#remove(observer));
+    if (waiter.isOpen) this.#add(observer);
+    return waiter.promise;
   }
 
   #open(): Service {
@@ -230,8 +329,20 @@ export class Registry<T> implements AsyncDisposable {
  * @param codec - encodes an instance's value, such as its address; must be the same on all members
  * @throws StateError `ERR_ARGUMENT_INVALID`, `ERR_NAME_INVALID`, `ERR_CLOSED`
  */
-export function registry<T>(network: Network, service: string, codec: TableCodec<T>): Registry<T> {
-  return new Registry(network, service, codec);
+export function registry<T>(
+  network: Network,
+  service: string,
+  codec: TableCodec<T>,
+  options?: RegistryOptions,
+): Registry<T> {
+  return new Registry(network, service, codec, options);
+}
+
+function checkOptions(options: RegistryOptions): void {
+  checkFields('registry', options, ['failOpen']);
+  if (typeof options === 'object' && typeof (options.failOpen ?? false) === 'boolean') return;
+  const text = 'registry: the option failOpen must be true or false';
+  throw new StateError('ERR_ARGUMENT_INVALID', text, { argument: 'failOpen' });
 }
 
 /** An array may be one value or several, so it counts as both. */

@@ -1,20 +1,19 @@
 import type { LocalNode, Network, Table } from '../../networkdb/index.ts';
 import { randomBelow, sharedState } from '../../runtime/index.ts';
+import type { CallCounts } from './calls/balancer.ts';
+import { Balancer } from './calls/balancer.ts';
+import type { Instance } from './instances.ts';
 import { Instances } from './instances.ts';
 import type { RegistryNode } from './node.ts';
 import { registryNode } from './node.ts';
 import { Registration } from './registration.ts';
 import { reportsOf } from './reports.ts';
+import { tablesOf } from './tables.ts';
 
 /*
  * What all handles of one service on a node have in common, also those from another copy of this module. A member has
  * one entry for a service, so two handles that each checked and wrote it would undo each other's writes.
- *
- * Format 1: the table `registry:1:SERVICE` has an ephemeral entry for each listed instance. Its key is the member's
- * name, and its value is what the service's codec encodes.
  */
-
-const TABLE_PREFIX = 'registry:1:';
 
 /** A subscription or a wait. */
 export interface Observer {
@@ -24,19 +23,14 @@ export interface Observer {
   ended(): void;
 }
 
-const byNode = sharedState('registries 1', () => new WeakMap<LocalNode, Map<string, Service>>());
-
-/** The name of a service's table. */
-export function tableOf(service: string): string {
-  return TABLE_PREFIX + service;
-}
+const byNode = sharedState('registries 2', () => new WeakMap<LocalNode, Map<string, Service>>());
 
 /** One service on one network of one node. */
 export class Service {
   readonly name: string;
   readonly network: Network;
   readonly node: RegistryNode;
-  readonly table: Table<Uint8Array>;
+  readonly balancer: Balancer;
   readonly instances: Instances;
   readonly registration: Registration;
   readonly observers: Set<Observer> = new Set();
@@ -65,24 +59,24 @@ export class Service {
     this.name = name;
     this.network = network;
     this.node = node;
-    this.table = network.table(tableOf(name));
+    const tables = tablesOf(network, name);
     // Readers that start together would otherwise all send their first requests to one instance.
     const turn = randomBelow(node.random, 2 ** 20);
     this.turns = { first: turn, retry: turn };
-    this.instances = new Instances(network, node, this.table, () => this.#notifySoon());
+    this.instances = new Instances(network, node, tables, () => this.#notifySoon());
+    this.balancer = new Balancer(node.clock, this.instances, turn);
     this.registration = new Registration({
       name,
       network,
       node,
-      table: this.table,
+      tables,
       isReadHere: () => this.isRead,
       onWritten: () => this.instances.refresh(node.name),
     });
-    const changes = this.table.watch({ local: true, overflow: 'resync' });
-    this.instances.refreshAll();
     this.#cleanUps = [
       onEnd,
-      () => void changes.return(),
+      this.#watch(tables.listed),
+      this.#watch(tables.failing),
       node.beforeStop(() => this.registration.stop()),
       node.beforeLeave(() => void this.registration.stop()),
       node.onStanding(() => {
@@ -91,17 +85,23 @@ export class Service {
       }),
       node.report(() => reportsOf(this)),
     ];
-    const follow = async (): Promise<void> => {
-      for await (const change of changes) {
-        if (change.kind === 'resync') this.instances.refreshAll();
-        else this.instances.refresh(change.key);
-        // Another member may have overwritten or deleted this member's entry.
-        if (change.kind === 'resync' || change.key === node.name) this.registration.review();
-      }
-    };
-    // The watch ends when the node closes, and rejects if a simulated process crashes.
-    const end = (): void => this.#end();
-    follow().then(end, end);
+    this.instances.refreshAll();
+  }
+
+  get counts(): Readonly<CallCounts> {
+    return this.balancer.counts;
+  }
+
+  get failsOpen(): boolean {
+    return this.instances.failsOpen;
+  }
+
+  /** The list for a reader in this process. */
+  read(failOpen: boolean): readonly Instance[] {
+    this.isRead = true;
+    if (!failOpen) return this.instances.listed;
+    this.instances.readOpenly();
+    return this.instances.listedOpenly;
   }
 
   addUser(): void {
@@ -113,6 +113,23 @@ export class Service {
     if ((this.#users -= 1) === 0) this.#end();
   }
 
+  /** @returns the function that ends the watch */
+  #watch(table: Table<Uint8Array>): () => void {
+    const changes = table.watch({ local: true, overflow: 'resync' });
+    const follow = async (): Promise<void> => {
+      for await (const change of changes) {
+        if (change.kind === 'resync') this.instances.refreshAll();
+        else this.instances.refresh(change.key);
+        // Another member may have overwritten or deleted this member's entry.
+        if (change.kind === 'resync' || change.key === this.node.name) this.registration.review();
+      }
+    };
+    // The watch ends when the node closes, and rejects if a simulated process crashes.
+    const end = (): void => this.#end();
+    follow().then(end, end);
+    return () => void changes.return();
+  }
+
   #end(): void {
     for (const cleanUp of this.#cleanUps.splice(0)) cleanUp();
     this.registration.close();
@@ -122,10 +139,11 @@ export class Service {
 
   /** Changes come in bursts, and a listener must not run inside the call that caused one. */
   #notifySoon(): void {
-    if (this.#isNotifying || this.observers.size === 0) return;
+    if (this.#isNotifying) return;
     this.#isNotifying = true;
     const notify = (): void => {
       this.#isNotifying = false;
+      this.balancer.review();
       for (const observer of [...this.observers]) {
         if (this.node.isOpen && this.observers.has(observer)) observer.changed();
       }

@@ -1,5 +1,6 @@
 import type { TableCodec } from '../../networkdb/index.ts';
 import { freezeDeeply, isBytes, refusePromise, StateError } from '../../runtime/index.ts';
+import type { Target } from './calls/balancer.ts';
 import type { Instance } from './instances.ts';
 import type { Service } from './service.ts';
 
@@ -8,31 +9,69 @@ import type { Service } from './service.ts';
  * a program may open a handle for each request.
  */
 
-interface Cache {
-  /** Holds no element for an unreadable value. */
-  readonly values: WeakMap<Instance, readonly unknown[]>;
-  readonly lists: WeakMap<readonly Instance[], readonly unknown[]>;
+/** An instance's value, and its URL once `fetch()` has asked for that. */
+interface Decoded<T> extends Target<T> {
+  /** Holds no element if the URL is unusable. */
+  urls?: readonly Target<string>[];
 }
 
-const caches = new WeakMap<TableCodec<unknown>, Cache>();
+/** A list of instances, as one codec reads it. */
+export interface Listing<T> {
+  /** The array and its values are frozen. */
+  readonly values: readonly T[];
+  readonly targets: readonly Decoded<T>[];
+  urls?: readonly Target<string>[];
+}
 
-/** The frozen values of the listed instances. One that the codec cannot decode is left out, and raises `WARN_USAGE`. */
-export function listedValues<T>(service: Service, codec: TableCodec<T>): readonly T[] {
-  const { listed } = service.instances;
-  let cache = caches.get(codec);
+interface Cache<T> {
+  /** Holds no element for an unreadable value. */
+  readonly decoded: WeakMap<Instance, readonly Decoded<T>[]>;
+  readonly listings: WeakMap<readonly Instance[], Listing<T>>;
+}
+
+const caches = new WeakMap<TableCodec<unknown>, Cache<unknown>>();
+
+/** Reads a service's list. An instance that the codec cannot decode is left out, and raises `WARN_USAGE`. */
+export function listingOf<T>(
+  service: Service,
+  codec: TableCodec<T>,
+  failOpen: boolean,
+): Listing<T> {
+  const listed = service.read(failOpen);
+  let cache = caches.get(codec) as Cache<T> | undefined;
   if (cache === undefined)
-    caches.set(codec, (cache = { values: new WeakMap(), lists: new WeakMap() }));
-  const { lists, values } = cache;
-  let list = lists.get(listed);
-  if (list === undefined) {
-    const read = (instance: Instance): readonly unknown[] => {
-      const value = values.get(instance) ?? decode(service, codec, instance);
-      values.set(instance, value);
-      return value;
-    };
-    lists.set(listed, (list = Object.freeze(listed.flatMap(read))));
+    caches.set(codec, (cache = { decoded: new WeakMap(), listings: new WeakMap() }));
+  const { decoded, listings } = cache;
+  let listing = listings.get(listed);
+  if (listing === undefined) {
+    const targets = listed.flatMap((instance) => {
+      const target =
+        decoded.get(instance) ??
+        decode(service, codec, instance).map((value) => ({ instance, value }));
+      decoded.set(instance, target);
+      return target;
+    });
+    listing = { targets, values: Object.freeze(targets.map(({ value }) => value)) };
+    listings.set(listed, listing);
   }
-  return list as readonly T[];
+  return listing;
+}
+
+/** The instances' URLs, without a final slash. An instance without a usable one is left out, and raises `WARN_USAGE`. */
+export function urlsOf(service: Service, listing: Listing<unknown>): readonly Target<string>[] {
+  return (listing.urls ??= listing.targets.flatMap((it) => (it.urls ??= readUrl(service, it))));
+}
+
+function readUrl({ name, node }: Service, { instance, value }: Target<unknown>): Target<string>[] {
+  const { url: given } = Object(value) as { url?: unknown };
+  const url = given instanceof URL ? given.href : given;
+  if (typeof url === 'string' && /^https?:\/\//i.test(url) && URL.canParse(url)) {
+    const { href, origin, pathname } = new URL(url);
+    if (href === origin + pathname) return [{ instance, value: href.replace(/\/$/, '') }];
+  }
+  const text = `registry: fetch() leaves out an instance of ${name}, because its value needs a url such as http://10.0.0.5:3000, without a password or a query`;
+  node.warnOfUsage(text, { service: name, member: instance.member });
+  return [];
 }
 
 function decode<T>({ name, node }: Service, codec: TableCodec<T>, instance: Instance): T[] {

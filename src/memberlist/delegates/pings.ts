@@ -13,11 +13,12 @@ export interface Pings {
    * Finds out whether a process answers two pings, even if it has been declared failed. This node's stalls do not count.
    *
    * @param byStream - whether to ping over a stream too, for a path without UDP
+   * @param done - also learns whether that stream was refused
    */
   answers(
     peer: { readonly name: string; readonly address: Address },
     options: { readonly timeoutMs: number; readonly byStream: boolean },
-    done: (hasAnswered: boolean) => void,
+    done: (hasAnswered: boolean, isRefused?: boolean) => void,
   ): void;
   /** Probes a member out of turn, because it is late in acknowledging writes. */
   overdue(member: string): void;

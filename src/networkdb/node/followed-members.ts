@@ -32,8 +32,23 @@ export interface FollowedMember {
    * - `known`: the tables show what this node knows of it. That is nothing if it has left.
    */
   readonly state: 'known' | 'hidden' | 'down';
+  /** Whether its entries are hidden, so that a missing one says nothing. A member that is `down` can be hidden too. */
+  readonly isHidden?: boolean;
+  /** Whether it is `down` because its connection to this node broke and its port is closed. */
+  readonly hasClosedPort?: boolean;
+  /**
+   * Pings it by packet and by stream, with no effect on `state`. A member that is `down` gets little time to answer.
+   *
+   * @returns `refused` if it is silent and its port is closed
+   */
+  ping?(): Promise<'answered' | 'silent' | 'refused'>;
   /** Stops calling the listener. */
   close(): void;
+}
+
+interface Doubt {
+  isDown: boolean;
+  hasClosedPort: boolean;
 }
 
 interface Followed {
@@ -55,7 +70,7 @@ export class FollowedMembers {
   readonly #returning: Pick<ReturningOwners, 'isHidden'>;
   readonly #followed = new Map<string, Followed>();
   /** The followed members that are in doubt. Each doubt is an object of its own, so that a late verdict misses it. */
-  readonly #doubts = new Map<string, { isDown: boolean }>();
+  readonly #doubts = new Map<string, Doubt>();
   readonly #changed = new Set<string>();
   #review: Timer | null = null;
   #pause: Timer | null = null;
@@ -90,11 +105,21 @@ export class FollowedMembers {
     };
     read();
     if (this.#doubts.has(member)) this.#reviewSoon(member);
+    const isHidden = (): boolean => this.#isHidden(member);
+    const hasClosedPort = (): boolean =>
+      read() === 'down' && this.#doubts.get(member)?.hasClosedPort === true;
     return {
       // Judge on each read, because a watch may report that an entry is hidden before the review has run.
       get state() {
         return read();
       },
+      get isHidden() {
+        return isHidden();
+      },
+      get hasClosedPort() {
+        return hasClosedPort();
+      },
+      ping: () => new Promise((resolve) => this.#ping(member, read() === 'down', resolve)),
       close: () => {
         if (!followed.listeners.delete(listener) || followed.listeners.size > 0) return;
         this.#followed.delete(member);
@@ -112,21 +137,25 @@ export class FollowedMembers {
   }
 
   #judge(member: string): FollowedMember['state'] {
-    const { membership, nodes } = this.#state;
-    const isHidden = nodes.isFailed(member) || this.#returning.isHidden(member);
-    const reason = membership.suspicions.reasonFor(member);
+    const isHidden = this.#isHidden(member);
+    const reason = this.#state.membership.suspicions.reasonFor(member);
     if (!isHidden && reason === null) {
       this.#doubts.delete(member);
       return 'known';
     }
     const doubt = this.#doubts.get(member) ?? this.#beginDoubt(member);
-    doubt.isDown ||= reason === 'refused' || reason === 'closed';
+    doubt.hasClosedPort ||= reason === 'refused' || reason === 'closed';
+    doubt.isDown ||= doubt.hasClosedPort;
     if (doubt.isDown) return 'down';
     return isHidden ? 'hidden' : 'known';
   }
 
-  #beginDoubt(member: string): { isDown: boolean } {
-    const doubt = { isDown: false };
+  #isHidden(member: string): boolean {
+    return this.#state.nodes.isFailed(member) || this.#returning.isHidden(member);
+  }
+
+  #beginDoubt(member: string): Doubt {
+    const doubt = { isDown: false, hasClosedPort: false };
     this.#doubts.set(member, doubt);
     this.#hasNewDoubt = true;
     return doubt;
@@ -204,15 +233,34 @@ export class FollowedMembers {
     return [...latest, ...sample(random, [...candidates, ...doubted], WITNESSES)];
   }
 
-  #askDoubted(member: string, doubt: { isDown: boolean }): void {
+  #askDoubted(member: string, doubt: Doubt): void {
     const { membership, nodes } = this.#state;
     const record = nodes.get(member);
     if (record === undefined) return;
     // No stream: all followers ask at once, and their dials would burden a member that is only slow.
-    const options = { timeoutMs: ANSWER_MS + 2 * distanceMs(this.#state, member), byStream: false };
+    const options = { timeoutMs: this.#answerMs(member), byStream: false };
     membership.pings.answers(record, options, (hasAnswered) => {
       doubt.isDown ||= !hasAnswered;
       this.#reviewSoon(member);
     });
+  }
+
+  #ping(
+    member: string,
+    isDown: boolean,
+    done: (outcome: 'answered' | 'silent' | 'refused') => void,
+  ): void {
+    const { life, membership, nodes } = this.#state;
+    const record = nodes.get(member);
+    if (record === undefined || life.isClosed) return done('silent');
+    const timeoutMs = isDown ? this.#answerMs(member) : membership.probeTimeoutMs;
+    membership.pings.answers(record, { timeoutMs, byStream: true }, (hasAnswered, isRefused) => {
+      if (hasAnswered) done('answered');
+      else done(isRefused === true ? 'refused' : 'silent');
+    });
+  }
+
+  #answerMs(member: string): number {
+    return ANSWER_MS + 2 * distanceMs(this.#state, member);
   }
 }

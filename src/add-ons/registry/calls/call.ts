@@ -1,0 +1,158 @@
+import type { Timer } from '../../../runtime/index.ts';
+import { addAbortListener, inContext, removeAbortListener } from '../../../runtime/index.ts';
+import type { Instance } from '../instances.ts';
+import type { Balancer, Showing, Target } from './balancer.ts';
+import type { OpenTry } from './load.ts';
+
+/** How a try has ended. */
+export interface Outcome<Result> {
+  readonly showing: Showing;
+  /** Whether another instance may get the call after this failure. */
+  readonly mayRepeat: boolean;
+  /** Returns or throws what the caller gets. */
+  take(): Result;
+  /** Called instead of `take` if the caller gets another outcome. */
+  discard?(): void;
+}
+
+/** What differs between `fetch()` and `run()`. */
+export interface Work<Value, Result> {
+  readonly signal: AbortSignal | undefined;
+  /** Whether a failure is likely to be repeated elsewhere. */
+  readonly isHarmless: boolean;
+  /** Whether a second try may start while the first still runs. */
+  readonly mayOverlap: boolean;
+  readonly hedgeMs?: number | undefined;
+  /** Makes one try, and never rejects. @param controller - is given if `mayOverlap`, and ends a try that has lost */
+  send(value: Value, controller: AbortController | null): Promise<Outcome<Result>>;
+}
+
+interface Try extends OpenTry {
+  readonly instance: Instance;
+  readonly controller: AbortController | null;
+  isDown: boolean;
+}
+
+const MAX_TRIES = 3;
+
+/** One call, from its first try to the outcome that the caller gets. */
+export class Call<Value, Result> {
+  readonly #balancer: Balancer;
+  readonly #targets: () => readonly Target<Value>[];
+  readonly #work: Work<Value, Result>;
+  readonly #done: (outcome: Outcome<Result>) => void;
+  readonly #tried: string[] = [];
+  /** Oldest first. */
+  readonly #running: Try[] = [];
+  /** The latest failure. The caller gets it if no other try does better. */
+  #failure: Outcome<Result> | null = null;
+  #hedgeTimer: Timer | null = null;
+  #isPastHedgeMs = false;
+  /** `#advance` in the caller's async context, for events that come from outside it. Null unless tries may overlap. */
+  #hedge: (() => void) | null = null;
+
+  constructor(
+    balancer: Balancer,
+    targets: () => readonly Target<Value>[],
+    work: Work<Value, Result>,
+    done: (outcome: Outcome<Result>) => void,
+  ) {
+    this.#balancer = balancer;
+    this.#targets = targets;
+    this.#work = work;
+    this.#done = done;
+  }
+
+  /** There must be a target, and the signal must not have aborted. */
+  start(): void {
+    const { hedgeMs, isHarmless, mayOverlap, signal } = this.#work;
+    addAbortListener(signal, this.#aborted);
+    if (mayOverlap) this.#hedge = inContext(() => this.#advance());
+    if (mayOverlap && hedgeMs !== undefined) {
+      this.#hedgeTimer = this.#balancer.clock.schedule(hedgeMs, () => {
+        this.#isPastHedgeMs = true;
+        this.#hedge?.();
+      });
+    }
+    this.#send(this.#balancer.chooseFirst(this.#targets(), isHarmless));
+  }
+
+  #send({ instance, value }: Target<Value>): void {
+    const attempt: Try = {
+      instance,
+      startedAt: this.#balancer.clock.now(),
+      controller: this.#work.mayOverlap ? new AbortController() : null,
+      isDown: false,
+      // The try goes on, because its instance may only be busy with this very call.
+      onDown: () => {
+        attempt.isDown = true;
+        this.#hedge?.();
+      },
+    };
+    this.#tried.push(instance.member);
+    this.#running.push(attempt);
+    this.#balancer.begin(instance, attempt);
+    void this.#work.send(value, attempt.controller).then((it) => this.#received(attempt, it));
+  }
+
+  #received(attempt: Try, outcome: Outcome<Result>): void {
+    const at = this.#running.indexOf(attempt);
+    if (at < 0) return outcome.discard?.();
+    this.#running.splice(at, 1);
+    this.#balancer.end(attempt.instance, attempt, outcome.showing);
+    // A try that a later one has overtaken counts as failed. Otherwise a frozen instance would look idle.
+    if (outcome.showing !== 'failure')
+      return this.#end(outcome, (other) => other.startedAt < attempt.startedAt);
+    this.#failure?.discard?.();
+    this.#failure = outcome;
+    this.#advance();
+  }
+
+  /** Keeps one try running on an instance that is not down, or two after `hedgeMs`. Gives up if that is impossible. */
+  #advance(): void {
+    const hopeful = this.#running.filter(({ isDown }) => !isDown).length;
+    if (hopeful >= (this.#isPastHedgeMs ? 2 : 1)) return;
+    const next = this.#nextTarget();
+    if (next !== null) this.#send(next);
+    else if (hopeful === 0 && this.#failure !== null) this.#end(this.#failure, () => true);
+  }
+
+  #nextTarget(): Target<Value> | null {
+    if (this.#tried.length === MAX_TRIES || this.#failure?.mayRepeat === false) return null;
+    const others = this.#targets().filter(({ instance }) => !this.#tried.includes(instance.member));
+    return this.#balancer.chooseRetry(others);
+  }
+
+  readonly #aborted = (): void => {
+    const reason: unknown = this.#work.signal?.reason;
+    const hasFailed = (attempt: Try): boolean =>
+      isTimeout(reason) || this.#balancer.isLate(attempt);
+    this.#end(thrown(reason, this.#running.some(hasFailed) ? 'failure' : 'nothing'), hasFailed);
+  };
+
+  /** @param hasFailed - whether a try that is cut off counts against its instance */
+  #end(outcome: Outcome<Result>, hasFailed: (attempt: Try) => boolean): void {
+    removeAbortListener(this.#work.signal, this.#aborted);
+    this.#hedgeTimer?.cancel();
+    this.#hedge = null;
+    if (this.#failure !== outcome) this.#failure?.discard?.();
+    for (const attempt of this.#running.splice(0)) {
+      this.#balancer.end(attempt.instance, attempt, hasFailed(attempt) ? 'failure' : 'nothing');
+      attempt.controller?.abort(this.#work.signal?.reason);
+    }
+    this.#done(outcome);
+  }
+}
+
+/** The outcome that throws an error to the caller. */
+export function thrown(error: unknown, showing: Showing, mayRepeat = false): Outcome<never> {
+  const take = (): never => {
+    throw error;
+  };
+  return { showing, mayRepeat, take };
+}
+
+/** Whether an error is that of `AbortSignal.timeout()`, or a timeout of ours. */
+export function isTimeout(error: unknown): boolean {
+  return (Object(error) as Partial<Error>).name === 'TimeoutError';
+}

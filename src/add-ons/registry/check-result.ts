@@ -1,0 +1,57 @@
+import type { Readable } from 'node:stream';
+
+/*
+ * Reads what a health check has given. An HTTP response is known by a method of its client, which no row of a query
+ * has, or by the fields that axios adds.
+ */
+
+type Fields = Readonly<Record<string, unknown>>;
+
+/** `Promise.all()` and `once()` each wrap a response in an array. */
+const MAX_DEPTH = 3;
+
+/** Whether a result fails the check. */
+export function isFailure(result: unknown): boolean {
+  const { ok, statusCode } = fieldsOf(result);
+  if (result === false || ok === false || Number(statusCode) >= 400) return true;
+  return responsesIn(result).some((it) => Number(it['statusCode'] ?? it['status']) >= 400);
+}
+
+/**
+ * Discards the bodies that nobody reads, because each holds a connection until then.
+ *
+ * @returns the streams that are being read to their end, so that their connections can be used again
+ */
+export function releaseBodies(result: unknown): Readable[] {
+  const draining: Readable[] = [];
+  for (const response of responsesIn(result)) {
+    for (const body of [response, response['body'], response['data']]) {
+      const { bodyUsed, locked, readableFlowing } = fieldsOf(body);
+      if (locked === false && hasMethod(body, 'cancel'))
+        (body as ReadableStream).cancel().catch(() => undefined);
+      else if (readableFlowing === null && bodyUsed !== true && hasMethod(body, 'resume'))
+        draining.push((body as Readable).on('error', () => undefined).resume());
+    }
+  }
+  return draining;
+}
+
+function responsesIn(result: unknown): Fields[] {
+  return [result].flat(MAX_DEPTH).map(fieldsOf).filter(isResponse);
+}
+
+function isResponse(it: Fields): boolean {
+  if (typeof (it['statusCode'] ?? it['status']) !== 'number' || !('headers' in it)) return false;
+  const isOfAxios = 'config' in it && 'statusText' in it;
+  return (
+    isOfAxios || hasMethod(it, 'json') || hasMethod(it, 'pipe') || hasMethod(it['body'], 'pipe')
+  );
+}
+
+function hasMethod(value: unknown, name: string): boolean {
+  return typeof fieldsOf(value)[name] === 'function';
+}
+
+function fieldsOf(value: unknown): Fields {
+  return Object(value) as Fields;
+}

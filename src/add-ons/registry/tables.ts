@@ -1,0 +1,27 @@
+import type { Network, Table } from '../../networkdb/index.ts';
+
+/*
+ * An instance has an ephemeral entry in one of two tables. Its key is the member's name, and its value is what the
+ * service's codec encodes. The number in a table's name is the version of that format.
+ *
+ *   registry:1:SERVICE           while it should get requests
+ *   registry-failing:1:SERVICE   after a failed check has ended that. Members of 1.5 neither write nor read this table
+ *
+ * A reader can see both entries for a moment. The first one then counts.
+ */
+
+/** The tables of one service. */
+export type Tables = Readonly<Record<'listed' | 'failing', Table<Uint8Array>>>;
+
+/** The name of the table of a service's listed instances. */
+export function tableOf(service: string): string {
+  return `registry:1:${service}`;
+}
+
+/** Opens the tables of a service. */
+export function tablesOf(network: Network, service: string): Tables {
+  return {
+    listed: network.table(tableOf(service)),
+    failing: network.table(`registry-failing:1:${service}`),
+  };
+}
