@@ -1,4 +1,42 @@
+import { realImmediate } from './timers.ts';
+
+/** A stream that always has another chunk would otherwise hold up the event loop. */
+const MAX_CHUNKS = 1_024;
+
+const { Bun, Deno } = globalThis as {
+  Bun?: unknown;
+  Deno?: { createHttpClient?(options: object): unknown };
+};
+let unpooledClient: unknown;
+
 /** The global `fetch` as it is now, so that a test or a tracer may replace it at any time. */
 export function nodeFetch(url: string, init: RequestInit): Promise<Response> {
   return fetch(url, init);
+}
+
+/**
+ * Keeps the runtime from sending a request twice. When a reused connection closes before the answer, Deno sends any
+ * request again, and Bun those with an idempotent method, such as PUT. So these get a new connection.
+ */
+export function forbidResending(init: RequestInit & { client?: unknown }): void {
+  if (Deno !== undefined)
+    init.client ??= unpooledClient ??= Deno.createHttpClient?.({ poolMaxIdlePerHost: 0 });
+  else if (Bun !== undefined && !/^(?:POST|PATCH)$/i.test(init.method ?? ''))
+    init.keepalive = false;
+}
+
+/** Copies a request's body if it ends within this turn of the event loop, as one in memory does. Otherwise gives null. */
+export async function bodyAtHand(request: Request, maxBytes: number): Promise<Buffer | null> {
+  const reader = (request.clone().body as ReadableStream<Uint8Array>).getReader();
+  const nextTurn = new Promise<null>((resolve) => void realImmediate(() => resolve(null)));
+  const chunks: Uint8Array[] = [];
+  for (let size = 0; size <= maxBytes;) {
+    const read = await Promise.race([reader.read(), nextTurn]);
+    if (read?.done === true) return Buffer.concat(chunks);
+    if (!(read?.value instanceof Uint8Array) || chunks.length === MAX_CHUNKS) break;
+    chunks.push(read.value);
+    size += read.value.length;
+  }
+  reader.cancel().catch(() => undefined);
+  return null;
 }

@@ -1,4 +1,5 @@
 import { checkWait, isNear, StateError } from '../../../runtime/index.ts';
+import { bodyAtHand, forbidResending } from '../../../runtime/node/index.ts';
 
 /** Options of `Registry.fetch`: those of the global `fetch`, and two more. */
 export interface FetchOptions extends RequestInit {
@@ -36,6 +37,8 @@ const SAFE_METHOD = /^(?:GET|HEAD|OPTIONS)$/i;
 const PLAIN_PATH = /^\/[\w/-]*(?:\?|$)/;
 const USUAL_OPTIONS: readonly string[] = ['method', 'headers', 'body', 'signal', 'duplex'];
 const REDIRECT_MODES: readonly unknown[] = ['manual', 'follow', 'error'];
+/** In Bun and Deno, a larger body of a `Request` counts as a stream. */
+const MAX_AT_HAND_BYTES = 16 * 1024 * 1024;
 const MAX_HEDGE_MS = 86_400_000;
 /** Stands for the instance where a URL needs an origin. Nothing is sent there. */
 export const ANY_ORIGIN = 'http://service.invalid';
@@ -61,6 +64,7 @@ export function readRequest(
     if (isStream) init.duplex ??= 'half';
     if (body !== undefined) init.body = body;
     const isIdempotent = !isStream && (idempotent ?? SAFE_METHOD.test(init.method ?? 'GET'));
+    if (!isIdempotent) forbidResending(init);
     return { path, init, redirect, isStream, isIdempotent, hedgeMs, input };
   };
   const hasOwnBody = (init.body ?? null) !== null;
@@ -130,10 +134,13 @@ async function bodyOf(source: Request): Promise<RequestInit['body']> {
     unlessStream(
       new Request(ANY_ORIGIN, { method: 'POST', body: new ReadableStream(), duplex: 'half' }),
     ) === null;
-  return (await (tellsStreams ? unlessStream(source) : null)?.arrayBuffer()) ?? source.body;
+  const whole = tellsStreams
+    ? unlessStream(source)?.arrayBuffer()
+    : bodyAtHand(source, MAX_AT_HAND_BYTES);
+  return (await whole) ?? source.body;
 }
 
-/** Whether `unlessStream` works in this runtime. If not, the body of every `Request` counts as a stream. */
+/** Whether `unlessStream` works in this runtime. In Bun and Deno it does not. */
 let tellsStreams: boolean | undefined;
 
 /** A `Request` shows any body as a stream. But the Fetch standard refuses `no-cors` for one that was given as a stream. */
