@@ -11,6 +11,7 @@ import { drivers } from './drivers/main.ts';
 import { expressRateLimit } from './express-rate-limit.ts';
 import { expressSlowDown } from './express-slow-down.ts';
 import { fastify } from './fastify.ts';
+import { grpc } from './grpc.ts';
 import { hotReload } from './hot-reload.ts';
 import { nestNew } from './nest-new.ts';
 import { nestjs } from './nestjs.ts';
@@ -44,6 +45,7 @@ const APPS = {
   pm2,
   'express-rate-limit': expressRateLimit,
   fastify,
+  grpc,
   pubsub,
   'express-slow-down': expressSlowDown,
   openid,

@@ -1,0 +1,44 @@
+import assert from 'node:assert/strict';
+import type { TestContext } from 'node:test';
+
+import { App, LIMIT_MS, until } from './app.ts';
+
+/** Runs the client of examples/grpc, while its servers come and go. */
+export async function grpc(t: TestContext, tarball: string): Promise<void> {
+  const app = await App.install(t, 'examples/grpc', tarball);
+  const env = { PORT: '0' };
+  const client = app.start([process.execPath, 'client.mjs'], env);
+  const startServer = async () => {
+    const server = app.start([process.execPath, 'server.mjs'], env);
+    const [, name = ''] = await server.prints(/(\S+) serves/, LIMIT_MS);
+    await client.prints(new RegExp(`came from ${name}`), LIMIT_MS);
+    return server;
+  };
+  const assertNoneFails = async (event: () => unknown): Promise<void> => {
+    const before = client.output.length;
+    await event();
+    const after = client.output.length;
+    await until(
+      () => `more calls: ${client.tail()}`,
+      () => client.output.slice(after).split('order ').length > 8,
+    );
+    assert.doesNotMatch(client.output.slice(before), /order \d+ failed/);
+  };
+
+  await client.prints(/failed: .*orders has no instance/, LIMIT_MS);
+  const [a, b, c] = await Promise.all([startServer(), startServer(), startServer()]);
+  await t.test('a frozen server fails no call', async (t) => {
+    t.after(() => a.kill('SIGCONT'));
+    await assertNoneFails(() => a.kill('SIGSTOP'));
+  });
+  await t.test('a killed server fails no call', () => assertNoneFails(() => a.stop('SIGKILL')));
+  await t.test('a server that stops fails no call', () =>
+    assertNoneFails(async () => assert.equal((await b.stop('SIGTERM', LIMIT_MS)).code, 0)),
+  );
+  await t.test('the client finds a new server after the last has gone, and stops', async () => {
+    await c.stop();
+    await client.prints(/orders has no instance.*\n$/, LIMIT_MS);
+    await startServer();
+    assert.equal((await client.stop('SIGTERM', LIMIT_MS)).code, 0, client.tail());
+  });
+}
