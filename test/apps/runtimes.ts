@@ -14,6 +14,8 @@ const RUNTIMES = {
   Bun: ['@oven/bun-linux-x64/bin/bun'],
   Deno: ['@deno/linux-x64-glibc/deno', 'run', '--allow-all'],
 };
+/** Bun and Deno have code of their own in `fetch()`. Only a release also makes the calls on every version of Node. */
+const IS_WIDE = process.env['NETWORKDB_RUNTIMES'] === 'all';
 const CLI = 'node_modules/networkdb/dist/cli/networkdb.js';
 
 /** Uses every entry point on other runtimes, and runs copies of the TypeScript examples without a compiler. */
@@ -33,6 +35,19 @@ export async function runtimes(t: TestContext, tarball: string): Promise<void> {
       assert.match(await app.run([...command, 'smoke.mjs'], env), /every entry point works/);
       assert.match(await app.run([...command, 'large-table.mjs']), /a large table works/);
       assert.match(await app.run([...command, CLI, '--version']), /^\d+\.\d+\.\d+/);
+    });
+  }
+  const backends = app.start([process.execPath, 'calls/backends.mjs']);
+  const [, BACKENDS = ''] = await backends.prints(/serving (\S+)\n/, LIMIT_MS);
+  const others = Object.entries(RUNTIMES).filter(([name]) => IS_WIDE || !name.startsWith('Node'));
+  for (const [name, command] of [
+    [`Node ${process.version}`, [process.execPath]] as const,
+    ...others.map(([name, runtime]) => [name, commandOf(runtime)] as const),
+  ]) {
+    await t.test(`calls by name work on ${name}, also through ky, tRPC and axios`, async () => {
+      const flags = name.startsWith('Node') ? ['--expose-gc'] : [];
+      const output = await app.run([...command, ...flags, 'calls/main.mjs'], { BACKENDS });
+      assert.match(output, /checks have passed/);
     });
   }
   const NETWORKDB_PORTS = `${app.firstPort}-${app.firstPort + 3}`;
