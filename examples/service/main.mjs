@@ -2,7 +2,7 @@ import { isUtf8 } from 'node:buffer';
 import { once } from 'node:events';
 import { createServer } from 'node:http';
 
-import { joinCluster, utf8 } from 'networkdb';
+import { joinCluster, json, utf8 } from 'networkdb';
 import { cronCoordinator } from 'networkdb/cron';
 import { diagnostics } from 'networkdb/diagnostics';
 import { registry } from 'networkdb/registry';
@@ -23,7 +23,7 @@ const { db, network } = await joinCluster('shop', {
   limits: { maxBytes: 8_000_000 }, // every replica holds all settings in memory
 });
 const settings = network.table('settings', utf8(), { lifetime: 'network' });
-const instances = registry(network, 'shop', utf8()); // the URLs of the replicas that take requests
+const instances = registry(network, 'shop-api', json()); // the replicas that take requests
 
 // /ready for probes, /metrics for Prometheus, and the operators' page. They also say why a replica is still joining.
 const ops = createServer(diagnostics(db)).listen(OPS_PORT);
@@ -32,7 +32,13 @@ const ops = createServer(diagnostics(db)).listen(OPS_PORT);
 async function answer(request) {
   const [name, query] = request.url.split('?');
   if (request.method === 'GET' && name === '/-/instances')
-    return [200, instances.list().join('\n')];
+    return [
+      200,
+      instances
+        .list()
+        .map(({ url }) => url)
+        .join('\n'),
+    ];
   if (!/^\/[\w.-]{1,200}$/.test(name)) return [400, 'a name has 1 to 200 of a-z A-Z 0-9 _ . -'];
   if (request.method === 'PUT') {
     const body = await readBody(request);
@@ -46,10 +52,9 @@ async function answer(request) {
   return value === undefined ? [404, 'no such setting'] : [200, value];
 }
 
-// GET /NAME?remote asks an instance from the registry, as another service would. To outlast a crash, add a retry.
+// GET /NAME?remote asks an instance from the registry, as another service would. If that one is gone, the next is asked.
 async function askInstance(name) {
-  const url = await instances.waitForInstance({ timeoutMs: 2_000 });
-  const response = await fetch(url + name, { signal: AbortSignal.timeout(5_000) });
+  const response = await instances.fetch(name, { signal: AbortSignal.timeout(5_000) });
   return [response.status, await response.bytes()];
 }
 
@@ -58,7 +63,7 @@ function register(port) {
   const { host } = db.localMember; // the address of the pod or container
   const url = `http://${host.includes(':') ? `[${host}]` : host}:${port}`;
   const check = ({ signal }) => fetch(`${url}/-/instances`, { signal });
-  instances.register(url, { check, timeoutMs: 5_000 });
+  instances.register({ url }, { check, timeoutMs: 5_000 });
 }
 
 // All replicas in reach must have the write, since the next request may go to any. They must also be a majority,

@@ -4,6 +4,10 @@ import { spawn } from 'node:child_process';
 import { randomBytes } from 'node:crypto';
 import { once } from 'node:events';
 import type { TestContext } from 'node:test';
+
+import { registry } from '../../src/add-ons/registry/index.ts';
+import { joinCluster, json } from '../../src/index.ts';
+import { gatewaySuite, heldBackend } from '../support/gateway-suite.ts';
 import { stopBesideClients, WITH_WEBSOCKETS } from '../support/lingering-clients.ts';
 import { slow } from '../support/slow.ts';
 import { NEEDS_UNIX } from '../support/systems.ts';
@@ -108,25 +112,59 @@ slow('processes rotate the cluster key without losing a member', async (t) => {
   assert.match(said, /^all have the same key as before, from their files\n$/m);
 });
 
-slow('a gateway fails no request when a replica is killed', async (t) => {
-  const replicas = [new Program(t, 'graceful-shutdown', '--name', 'r0')];
-  const [, port] = await replicas[0]!.hears(/ready (\d+)/);
-  const seed = `127.0.0.1:${port}`;
-  for (const name of ['r1', 'r2']) {
-    replicas.push(new Program(t, 'graceful-shutdown', '--name', name, '--join', seed));
-    await replicas.at(-1)!.hears(/ready/);
-  }
-  const [, at] = await new Program(t, 'gateway', seed).hears(/serving .*port: (\d+)/);
-  const answers: string[] = [];
-  const ask = async (): Promise<void> => {
-    const response = await fetch(`http://127.0.0.1:${at}/`);
-    answers.push(`${response.status} ${(await response.text()).trim()}`);
-  };
-  while (new Set(answers).size < 3) await ask();
-  replicas[1]!.child.kill('SIGKILL');
-  for (let i = 0; i < 50; i += 1) await Promise.all([ask(), ask(), ask(), ask(), ask(), ask()]);
-  assert.deepEqual([...new Set(answers)].sort(), ['200 r0', '200 r1', '200 r2']);
-  assert.ok(!answers.slice(-100).includes('200 r1'));
+slow(
+  'a gateway fails no request when a replica is killed or frozen, and stops',
+  NEEDS_UNIX,
+  async (t) => {
+    const replicas = [new Program(t, 'graceful-shutdown', '--name', 'r0')];
+    const [, port] = await replicas[0]!.hears(/ready (\d+)/);
+    const seed = `127.0.0.1:${port}`;
+    for (const name of ['r1', 'r2']) {
+      replicas.push(new Program(t, 'graceful-shutdown', '--name', name, '--join', seed));
+      await replicas.at(-1)!.hears(/ready/);
+    }
+    const gateway = new Program(t, 'gateway', seed);
+    const [, at] = await gateway.hears(/serving .*port: (\d+)/);
+    const answers: string[] = [];
+    const ask = async (): Promise<void> => {
+      const response = await fetch(`http://127.0.0.1:${at}/`);
+      answers.push(`${response.status} ${(await response.text()).trim()}`);
+    };
+    while (new Set(answers).size < 3) await ask();
+    replicas[1]!.child.kill('SIGKILL');
+    for (let i = 0; i < 50; i += 1) await Promise.all([ask(), ask(), ask(), ask(), ask(), ask()]);
+    assert.deepEqual([...new Set(answers)].sort(), ['200 r0', '200 r1', '200 r2']);
+    assert.ok(!answers.slice(-100).includes('200 r1'));
+    replicas[2]!.child.kill('SIGSTOP');
+    await Promise.all([ask(), ask(), ask(), ask()]);
+    assert.deepEqual([...new Set(answers.slice(-4))], ['200 r0']);
+    const { code, said } = await stopBesideClients(`http://127.0.0.1:${at}`, () => gateway.stop());
+    assert.equal(code, 0, said);
+  },
+);
+
+slow('the gateway passes requests on', NEEDS_UNIX, async (t) => {
+  const options = { bindAddress: '127.0.0.1', bindPort: 0, encryption: { keys: [CLUSTER_KEYS] } };
+  const { db, network } = await joinCluster('prod', options);
+  t.after(() => db.close());
+  const backend = await heldBackend(t);
+  registry(network, 'web', json()).register({ url: backend.url });
+  const gateway = new Program(t, 'gateway', `127.0.0.1:${db.localMember.port}`);
+  const [, port] = await gateway.hears(/serving .*port: (\d+)/);
+  const url = `http://127.0.0.1:${port}`;
+  await gatewaySuite(t, url, backend, 8 * 1024 * 1024);
+  await t.test('it passes on cookies, but no header of one connection', async () => {
+    const asked = fetch(url, { headers: { cookie: 'a=0' } });
+    const [got, response] = await backend.next();
+    response
+      .writeHead(204, { 'set-cookie': ['a=1', 'b=2'], connection: 'X-Hop', 'x-hop': 1 })
+      .end();
+    const { headers } = await asked;
+    assert.deepEqual(
+      [got.headers.cookie, headers.getSetCookie(), headers.get('x-hop')],
+      ['a=0', ['a=1', 'b=2'], null],
+    );
+  });
 });
 
 slow(

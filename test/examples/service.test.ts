@@ -15,11 +15,13 @@ function withService(
   play: (service: Service, world: World) => Promise<void>,
   env: Readonly<Record<string, string>> = {},
 ): Promise<unknown> {
+  const { fetch } = globalThis;
   return simulate({}, async (world) => {
     const service = new Service(world, env);
+    globalThis.fetch = (url) => service.fetch(url as string);
     await service.scaleTo(replicas);
     await play(service, world);
-  });
+  }).finally(() => (globalThis.fetch = fetch));
 }
 
 /** Writes through one replica. Once that is confirmed, all of them must return the value at once. */
@@ -92,33 +94,40 @@ async function assertAllListAll({ replicas }: Service): Promise<void> {
   for (const replica of replicas) assert.equal((await replica.get('/-/instances')).body, urls);
 }
 
-slow('calls through the registry reach every replica, and none fails while scaling', async () => {
-  await withService(3, async (service, world) => {
-    await assertConfirmed(service, 'on');
-    const answers = new Set<string>();
-    const changes = { areOver: false };
-    const call = async (): Promise<void> => {
-      while (!changes.areOver) {
-        const round = service.serving.map((replica) => replica.get('/mode?remote'));
-        for (const { body } of await Promise.all(round)) answers.add(body);
+slow(
+  'calls through the registry reach every replica, and none fails while scaling or at a kill',
+  async () => {
+    await withService(3, async (service, world) => {
+      await assertConfirmed(service, 'on');
+      const answers = new Set<string>();
+      const changes = { areOver: false };
+      const call = async (): Promise<void> => {
+        while (!changes.areOver) {
+          const round = service.serving.map((replica) => replica.get('/mode?remote'));
+          for (const { body } of await Promise.all(round)) answers.add(body);
+        }
+      };
+      const calls = call();
+      for (const count of [6, 3, 1, 3]) {
+        await service.scaleTo(count);
+        await world.sleep(1_000);
+        await assertAllListAll(service);
       }
-    };
-    const calls = call();
-    for (const count of [6, 3, 1, 3]) {
-      await service.scaleTo(count);
-      await world.sleep(1_000);
-      await assertAllListAll(service);
-    }
-    changes.areOver = true;
-    await calls;
-    assert.deepEqual([...answers], ['on']);
-    assert.equal([...service.fetched].filter((url) => url.endsWith('/mode')).length, 8);
+      changes.areOver = true;
+      await calls;
+      assert.deepEqual([...answers], ['on']);
+      assert.equal([...service.fetched].filter((url) => url.endsWith('/mode')).length, 8);
+      assert.ok(!service.refused.includes('/mode'));
 
-    service.killOldest();
-    await world.sleep(5_000);
-    await assertAllListAll(service);
-  });
-});
+      service.killOldest();
+      const round = [1, 2, 3].map(() => service.replicas[0]!.get('/mode?remote'));
+      for (const { body } of await Promise.all(round)) assert.equal(body, 'on');
+      assert.ok(service.refused.includes('/mode'));
+      await world.sleep(5_000);
+      await assertAllListAll(service);
+    });
+  },
+);
 
 for (const [counting, env] of [
   ['an estimated number of replicas', {}],

@@ -7,13 +7,13 @@ import * as cron from '../../src/add-ons/cron/index.ts';
 import * as registry from '../../src/add-ons/registry/index.ts';
 import * as diagnostics from '../../src/tools/diagnostics/index.ts';
 import type { JoinClusterOptions } from '../../src/index.ts';
-import { joinCluster, utf8 } from '../../src/index.ts';
+import { joinCluster, json, utf8 } from '../../src/index.ts';
 import type { SimProcess, World } from '../../src/simulator/index.ts';
 
 /*
  * Runs examples/service/main.mjs in the simulator, where replicas can be cut off for minutes. The example must stay one
  * file that readers can copy, so it has no hooks for tests. Instead, its text becomes a function, which receives
- * stand-ins for the process, the HTTP server, `fetch` and node-cron. `npm run test:kubernetes` runs it with the real ones.
+ * stand-ins for the process, the HTTP server and node-cron. `npm run test:kubernetes` runs it with the real ones.
  */
 
 const filename = 'examples/service/main.mjs';
@@ -21,7 +21,7 @@ const body = readFileSync(filename, 'utf8').replace(
   /^import (.+) from ('.+');/gm,
   'const $1 = modules[$2];',
 );
-const main = runInThisContext(`async ({ modules, process, setTimeout, fetch }) => {${body}\n}`, {
+const main = runInThisContext(`async ({ modules, process, setTimeout }) => {${body}\n}`, {
   filename,
 }) as (surroundings: object) => Promise<void>;
 
@@ -34,7 +34,6 @@ const REQUEST_TRAVELS_MS = 50;
 const CHUNK_BYTES = 16 * 1024;
 
 type Env = Readonly<Record<string, string>>;
-type Fetch = (url: string) => Promise<object>;
 type Handler = (request: object, response: object) => unknown;
 
 export interface Answer {
@@ -51,7 +50,7 @@ export class Replica {
   readonly #listening = new Map<number, Handler>();
   hasEnded = false;
 
-  constructor(world: World, name: string, host: string, env: Env, fetch: Fetch) {
+  constructor(world: World, name: string, host: string, env: Env) {
     this.host = host;
     const run = async ({ runtime }: SimProcess): Promise<void> => {
       const deployed = {
@@ -72,7 +71,7 @@ export class Replica {
           'node:buffer': buffer,
           'node:events': events,
           'node:http': { createServer: (handler: Handler) => this.#server(handler) },
-          networkdb: { joinCluster: join, utf8 },
+          networkdb: { joinCluster: join, json, utf8 },
           'networkdb/cron': cron,
           'networkdb/diagnostics': diagnostics,
           'networkdb/registry': registry,
@@ -80,7 +79,6 @@ export class Replica {
         },
         process: Object.assign(this.#signals, { env: { ...env, POD_NAME: name, PORT } }),
         setTimeout: () => ({ unref: () => undefined }),
-        fetch,
       });
       this.hasEnded = true;
     };
@@ -116,7 +114,8 @@ export class Replica {
       this.#listening.get(PORT)!(Object.assign(chunks, { method, url }), {
         setHeader: (name: string, value: string) => (headers[name] = value),
         writeHead: (status: number) => ({
-          end: (text: string | Buffer = '') => resolve({ status, headers, body: text.toString() }),
+          end: (text: string | Uint8Array = '') =>
+            resolve({ status, headers, body: Buffer.from(text).toString() }),
         }),
       });
     });
@@ -152,6 +151,8 @@ export class Service {
   readonly replicas: Replica[] = [];
   /** The URLs that replicas have fetched. */
   readonly fetched = new Set<string>();
+  /** The paths of the requests that found no server. A retry hides those from their callers. */
+  readonly refused: string[] = [];
   /** By origin. */
   readonly #reachable = new Map<string, Replica>();
   readonly #world: World;
@@ -175,7 +176,7 @@ export class Service {
     while (this.replicas.length < count) {
       const number = (this.#started += 1);
       const [name, host] = [`shop-${number}`, `10.1.0.${number}`];
-      const replica = new Replica(this.#world, name, host, this.#env, (url) => this.#fetch(url));
+      const replica = new Replica(this.#world, name, host, this.#env);
       this.replicas.push(replica);
       this.#reachable.set(replica.url, replica);
     }
@@ -194,14 +195,18 @@ export class Service {
     this.#publish();
   }
 
-  async #fetch(url: string): Promise<object> {
+  /** Stands in for the global `fetch`. */
+  async fetch(url: string): Promise<Response> {
     this.fetched.add(url);
     await this.#world.sleep(REQUEST_TRAVELS_MS);
     const { origin, pathname } = new URL(url);
     const replica = this.#reachable.get(origin);
-    if (replica?.isServing !== true) throw new Error(`${origin} refuses the connection`);
+    if (replica?.isServing !== true) {
+      this.refused.push(pathname);
+      throw new TypeError('fetch failed', { cause: { code: 'ECONNREFUSED' } });
+    }
     const { status, body } = await replica.get(pathname);
-    return { status, ok: status < 300, bytes: () => Buffer.from(body) };
+    return new Response(body, { status });
   }
 
   #publish(): void {

@@ -62,6 +62,14 @@ async function runInTwoTerminals(reader: Reader, project: string, command: strin
   await terminate(first);
 }
 
+/** Gives a snippet that registers an address a server, which runs on loopback instead. */
+function withBackend(code: string): string {
+  if (!code.includes('.register(')) return code;
+  return `import { createServer } from 'node:http';
+    createServer((_, answer) => answer.end('{}')).listen(3000, '127.0.0.1');
+    ${code.replace('10.0.0.5', '127.0.0.1')}`;
+}
+
 /** Runs each snippet on a replica with a key. One that reads messages must print that of a second replica. */
 async function runSnippets(
   reader: Reader,
@@ -78,7 +86,7 @@ async function runSnippets(
     const keys = `const oldKey = String(process.env.CLUSTER_KEYS), newKey = '${'08'.repeat(32)}';`;
     const body = code.includes('keyring')
       ? `${keys}\nfor (const step of [1, 2, 3]) {\n${code}}`
-      : code;
+      : withBackend(code);
     return [`snippet-${at}.mjs`, [imports, start, body, 'process.exit();'].join('\n')];
   });
   reader.save(project, Object.fromEntries(programs), language);

@@ -3,7 +3,7 @@ import type { ChildProcess } from 'node:child_process';
 import { execFile, spawn } from 'node:child_process';
 import cluster from 'node:cluster';
 import { once } from 'node:events';
-import { mkdirSync, writeFileSync } from 'node:fs';
+import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { connect } from 'node:net';
 import { join } from 'node:path';
 import { text as textOf } from 'node:stream/consumers';
@@ -11,6 +11,7 @@ import { test } from 'node:test';
 import { setTimeout as wait } from 'node:timers/promises';
 
 import { freePort } from '../interop/system/ports.ts';
+import { gatewaySuite, heldBackend } from '../support/gateway-suite.ts';
 import { stopBesideClients, WITH_WEBSOCKETS } from '../support/lingering-clients.ts';
 import type { DocBlock } from '../support/repo/doc-blocks.ts';
 import { compileBlocks, runnableModule, tsBlocks } from '../support/repo/doc-blocks.ts';
@@ -74,7 +75,10 @@ async function paste(page: string, more = ''): Promise<Start & { path: string; s
   const text = documents.find(({ path }) => path === page)?.text ?? '';
   const from = Math.min(await freePort(), 65_500);
   const options = JSON.stringify({ bindPorts: { from, to: from + 7 }, label: `pasted-${from}` });
-  const blocks = Array.from(text.matchAll(/^```js\n([\s\S]*?)^```$/gm), ([, code = '']) => code);
+  const blocks = Array.from(
+    text.matchAll(/^```js\n([\s\S]*?)^```$/gm),
+    ([, code = '']) => code,
+  ).filter((code) => CALL.test(code));
   const save = (at: number): string => {
     const code = blocks[at] ?? '';
     assert.ok(CALL.test(code));
@@ -168,6 +172,20 @@ slow(
     await interrupt(gateway);
   },
 );
+
+slow('the gateway of that page passes requests on', NEEDS_UNIX, async (t) => {
+  const [start, port] = [await paste('docs/use/service-discovery.md'), await freePort()];
+  const backend = await heldBackend(t);
+  const code = readFileSync(start.path, 'utf8');
+  writeFileSync(start.path, code.replace('register({ url', `$&: '${backend.url}'`));
+  const member = start();
+  t.after(() => member.child.kill('SIGKILL'));
+  await member.printed(/serves/);
+  const gateway = start.second(`${port}`);
+  t.after(() => gateway.child.kill('SIGKILL'));
+  await gateway.printed(/is ready/);
+  await gatewaySuite(t, `http://localhost:${port}`, backend, 1024 * 1024);
+});
 
 /** Starts the guide's service, and waits until it is ready. */
 async function startService(): Promise<{ replica: Pasted; port: number }> {

@@ -11,7 +11,7 @@ const REQUEST_MS = 10_000;
 const CONNECT_MS = 2_000;
 /** One request in this many stores a new setting. The others read the latest. */
 const WRITE_EVERY = 10;
-/** For one request in this many, if it reads, the replica calls an instance that it picks from the registry. It does not retry. */
+/** For one request in this many, if it reads, the replica calls an instance with the registry's `fetch()`. */
 const CALL_EVERY = 3;
 const MAX_REQUESTS = 20_000;
 /**
