@@ -1,5 +1,7 @@
+import { REQUEST_PORTS } from './addresses.ts';
 import { Lists } from './lists.ts';
-import type { Tally } from './requests.ts';
+import { Posts } from './posts.ts';
+import type { Condition, Tally } from './requests.ts';
 import { GATEWAYS } from './requests.ts';
 
 /** A backend's process, which has imported its library. */
@@ -14,7 +16,9 @@ export interface Backend {
   stop(): Promise<void>;
   kill(): void;
   freeze(): void;
-  sicken(): Promise<void>;
+  /** Lets a frozen backend work on the requests that have reached it. */
+  thaw(): void;
+  become(condition: Condition): Promise<void>;
 }
 
 /** What all processes and the server have used so far. */
@@ -24,7 +28,6 @@ export interface Usage {
   readonly packets: number;
 }
 
-const FIRST_PORT = 3_000;
 const POLL_MS = 20;
 const LIST_LIMIT_MS = 60_000;
 
@@ -32,6 +35,9 @@ const LIST_LIMIT_MS = 60_000;
 export abstract class Fleet {
   /** The backends that should be listed, oldest first. */
   readonly healthy: Backend[] = [];
+  /** The next `fill()` stops these in order. */
+  readonly retired: Backend[] = [];
+  readonly posts: Posts = new Posts();
   protected readonly lists: Lists = new Lists(GATEWAYS);
   #loaded = 0;
 
@@ -49,31 +55,43 @@ export abstract class Fleet {
 
   load(): Promise<Backend> {
     this.#loaded += 1;
-    return this.loadBackend(FIRST_PORT + this.#loaded);
+    return this.loadBackend(REQUEST_PORTS.first + this.#loaded);
   }
 
   /** Starts backends until so many are healthy and listed. */
   async fill(count: number): Promise<void> {
+    await Promise.all([this.#startUpTo(count), ...this.retired.splice(0).map((old) => old.stop())]);
+    await this.untilRight();
+  }
+
+  async #startUpTo(count: number): Promise<void> {
     while (this.healthy.length < count) {
       const backend = await this.load();
       await backend.start();
       this.healthy.push(backend);
     }
-    await this.untilRight();
   }
 
-  /** Waits until all gateways list exactly the healthy backends. @returns when that began @throws Error if they never do */
-  async untilRight(): Promise<number> {
-    const ports = this.healthy.map(({ port }) => port);
-    const end = this.now() + LIST_LIMIT_MS;
+  /** Waits until all gateways list exactly the healthy backends. @returns when that began, or NaN if time is up */
+  async rightWithin(limitMs: number): Promise<number> {
+    const end = this.now() + limitMs;
     while (this.now() < end) {
-      const since = this.lists.rightSince(ports);
+      const since = this.lists.rightSince(this.#ports);
       if (since !== null) return since;
       await this.sleep(POLL_MS);
     }
-    const lists = this.lists.toString();
-    throw new Error(
-      `after ${LIST_LIMIT_MS} ms, the gateways list ${lists} instead of [${ports.join(' ')}]`,
-    );
+    return NaN;
+  }
+
+  /** As {@link rightWithin}. @throws Error if the lists never get right */
+  async untilRight(): Promise<number> {
+    const since = await this.rightWithin(LIST_LIMIT_MS);
+    if (!Number.isNaN(since)) return since;
+    const [lists, ports] = [this.lists.toString(), this.#ports.join(' ')];
+    throw new Error(`after ${LIST_LIMIT_MS} ms, the gateways list ${lists} instead of [${ports}]`);
+  }
+
+  get #ports(): number[] {
+    return this.healthy.map(({ port }) => port);
   }
 }

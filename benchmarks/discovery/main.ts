@@ -1,5 +1,5 @@
 import { existsSync } from 'node:fs';
-import { join, resolve } from 'node:path';
+import { resolve } from 'node:path';
 import { fileURLToPath } from 'node:url';
 
 import type { CommandValues } from '../../testkit/report/command.ts';
@@ -8,18 +8,19 @@ import { tableText } from '../../testkit/report/report.ts';
 import { chosen, main } from '../framework/command.ts';
 import { installPackages, packageVersions } from '../framework/install.ts';
 import { RUNS, runsOf } from '../framework/runs.ts';
+import { callCostTable, TURNS } from './call-cost.ts';
 import type { EventName } from './events.ts';
-import { EVENTS } from './events.ts';
-import { BACKENDS } from './real-fleet.ts';
+import { EVENTS, LIST_EVENTS } from './events.ts';
 import { playReal } from './real-run.ts';
+import { BACKENDS } from './requests.ts';
 import { peerVersion } from './servers.ts';
 import type { OurSettings, Side } from './sides.ts';
-import { ourSides, PEER_SIDES, TUNED_PROBE_MS } from './sides.ts';
+import { BALANCER_SIDES, ourSides, PEER_SIDES, TUNED_PROBE_MS } from './sides.ts';
 import { playSimulated } from './simulated-fleet.ts';
 import type { Outcome } from './tables.ts';
 import { discoveryTables } from './tables.ts';
 
-const CLIENTS = { etcd: 'etcd3', consul: 'consul' };
+const CLIENTS = { etcd: 'etcd3', consul: 'consul', moleculer: 'moleculer' };
 const nameOf = ({ name }: Side): string => name;
 
 async function run(values: CommandValues): Promise<number> {
@@ -31,12 +32,22 @@ async function run(values: CommandValues): Promise<number> {
     const backends = numberOf(values, 'simulate', 0, { min: 2, max: 1_000 });
     return simulated(chosen(values, 'sides', ours, nameOf) ?? ours, events, runs, backends);
   }
-  const all = [...ours, ...PEER_SIDES];
-  const library =
-    values['unbundled'] === true
-      ? fileURLToPath(new URL('../../src', import.meta.url))
-      : resolve('dist');
-  return real(chosen(values, 'sides', all, nameOf) ?? all, events, runs, library);
+  if (values['call-cost'] === true) {
+    const turns = numberOf(values, 'turns', TURNS, { min: 1, max: 10_000 });
+    console.log(tableText(await callCostTable(libraryOf(values), runs, turns)));
+    return 0;
+  }
+  const all = [...ours, ...PEER_SIDES, ...BALANCER_SIDES];
+  const sides = chosen(values, 'sides', all, nameOf) ?? all;
+  const hasOurs = sides.some(({ settings }) => settings.system === 'networkdb');
+  return real(sides, events, runs, hasOurs ? libraryOf(values) : '');
+}
+
+/** @returns the folder from which the processes import our library */
+function libraryOf(values: CommandValues): string {
+  if (values['unbundled'] === true) return fileURLToPath(new URL('../../src', import.meta.url));
+  if (existsSync('dist/index.js')) return resolve('dist');
+  throw new UsageError('the package is not built: run npm run build, or pass --unbundled');
 }
 
 async function real(
@@ -46,18 +57,14 @@ async function real(
   library: string,
 ): Promise<number> {
   const systems = new Set(sides.map(({ settings }) => settings.system));
-  if (systems.has('networkdb') && !existsSync(join(library, 'index.js')))
-    throw new UsageError('the package is not built: run npm run build, or pass --unbundled');
   const peers = [...systems].filter((system) => system !== 'networkdb');
-  const servers = await Promise.all(peers.map(peerVersion));
+  const servers = await Promise.all(peers.filter((peer) => peer !== 'moleculer').map(peerVersion));
+  const names = peers.filter((peer) => peer !== 'haproxy').map((peer) => CLIENTS[peer]);
   const packages =
-    peers.length > 0
-      ? await installPackages('etcd3 or consul', 'benchmarks/discovery/package')
+    names.length > 0
+      ? await installPackages(names.join(' or '), 'benchmarks/discovery/package')
       : '';
-  const clients = packageVersions(
-    packages,
-    peers.map((peer) => CLIENTS[peer]),
-  );
+  const clients = packageVersions(packages, names);
   console.log(
     [
       `Node.js ${process.versions.node}`,
@@ -80,14 +87,15 @@ async function simulated(
   runs: number,
   backends: number,
 ): Promise<number> {
-  const withoutServer = events.filter((event) => event !== 'outage');
-  if (withoutServer.length === 0) throw new UsageError('the simulator has no server to lose');
+  const playable = LIST_EVENTS.filter((event) => event !== 'outage' && events.includes(event));
+  if (playable.length === 0)
+    throw new UsageError('the simulator has no server to lose, and no real requests');
   const outcomes: Outcome[][] = [];
   for (let seed = 1; seed <= runs; seed += 1) {
     console.error(`seed ${seed}`);
     const ofSeed: Outcome[] = [];
     for (const { settings } of sides)
-      ofSeed.push(await playSimulated(settings, withoutServer, backends, seed));
+      ofSeed.push(await playSimulated(settings, playable, backends, seed));
     outcomes.push(ofSeed);
   }
   return report(`${backends} simulated backends`, sides, outcomes);
@@ -106,12 +114,14 @@ for (const signal of ['SIGINT', 'SIGTERM']) process.once(signal, () => process.e
 
 await main({
   name: 'npm run bench:discovery',
-  summary: `Service discovery beside etcd and Consul: what two gateways see while their backends start, stop and fail.
-Needs Linux, etcd, consul, ip, and root or user namespaces. The simulator needs none of them.`,
+  summary: `Service discovery beside etcd, Consul, HAProxy and Moleculer: what two gateways see while their backends start, stop and fail.
+Needs Linux, etcd, consul, haproxy, ip, nft, and root or user namespaces. The simulator needs none of them.`,
   help: `  --events A,B   of ${EVENTS.join(', ')} (default: all)
-  --sides A,B    of ${[...ourSides(TUNED_PROBE_MS), ...PEER_SIDES].map(nameOf).join(', ')} (default: all)
+  --sides A,B    of ${[...ourSides(TUNED_PROBE_MS), ...PEER_SIDES, ...BALANCER_SIDES].map(nameOf).join(', ')} (default: all)
   --probe MS     probe.intervalMs of the side tuned (default: ${TUNED_PROBE_MS})
   --simulate N   plays our sides with so many backends in the simulator, instead of ${BACKENDS} real ones
+  --call-cost    measures the processor time of a call, instead of the events. It needs no peer
+  --turns N      how often each kind of call is measured in a run of --call-cost (default: ${TURNS})
   --unbundled    imports the compiled modules, which needs no build but slows our start
   --runs N       runs, each in new processes or with another seed (default: ${RUNS})`,
   options: {
@@ -119,6 +129,8 @@ Needs Linux, etcd, consul, ip, and root or user namespaces. The simulator needs 
     sides: { type: 'string' },
     probe: { type: 'string' },
     simulate: { type: 'string' },
+    'call-cost': { type: 'boolean' },
+    turns: { type: 'string' },
     unbundled: { type: 'boolean' },
     runs: { type: 'string' },
   },

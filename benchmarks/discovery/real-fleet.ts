@@ -3,47 +3,58 @@ import { setTimeout as pause } from 'node:timers/promises';
 import { now } from '../brokers/pacing.ts';
 import { cpuMicrosOf } from '../brokers/server.ts';
 import { Remote } from '../framework/remote.ts';
-import { HOST } from './clients/client.ts';
+import { BACKEND_HOST, GATEWAY_HOSTS, REQUEST_PORTS, SERVER_PORT } from './addresses.ts';
+import type { Place } from './clients/client.ts';
+import { haproxyConfig } from './clients/haproxy.ts';
 import type { Backend, Usage } from './fleet.ts';
 import { Fleet } from './fleet.ts';
-import type { Loopback } from './loopback.ts';
+import type { Hosts } from './hosts.ts';
 import type { Tally } from './requests.ts';
-import { GATEWAYS, REQUESTS_PER_SECOND } from './requests.ts';
+import { BACKENDS, GATEWAYS, REQUESTS_PER_SECOND } from './requests.ts';
 import { PeerServer } from './servers.ts';
 import type { Settings } from './sides.ts';
 import type { Commands, News } from './worker.ts';
 
 type Worker = Remote<Commands, News>;
 
-export const BACKENDS = 4;
-const SERVER_PORT = 2_000;
-const FIRST_MEMBER_PORT = 7_000;
 const STOP_LIMIT_MS = 30_000;
 
-/** A process for each gateway and backend, and the server of a peer. */
+/** A process for each gateway and backend, and a peer's server or proxies. */
 export class RealFleet extends Fleet {
+  readonly hosts: Hosts;
   readonly #settings: Settings;
   readonly #folder: string;
-  readonly #loopback: Loopback;
   readonly #server: PeerServer | null;
+  readonly #proxies: PeerServer[] = [];
   /** The gateways come first. */
   readonly #workers: Worker[] = [];
 
   /** @param folder - has the side's library */
-  constructor(settings: Settings, folder: string, loopback: Loopback) {
+  constructor(settings: Settings, folder: string, hosts: Hosts) {
     super();
     this.#settings = settings;
     this.#folder = folder;
-    this.#loopback = loopback;
+    this.hosts = hosts;
     this.#server = serverOf(settings);
   }
 
   /** Starts the server and the gateways. */
   async open(): Promise<void> {
-    await this.#server?.start(this.#loopback.launcher);
-    for (let at = 0; at < GATEWAYS; at += 1) {
-      const { worker } = await this.#spawn();
-      worker.onNews((news) => this.lists.note(at, news.ports, news.at));
+    await this.#server?.start(this.hosts.launcher(BACKEND_HOST));
+    for (const [at, host] of GATEWAY_HOSTS.entries()) {
+      if (this.#settings.system === 'haproxy') {
+        const proxy = PeerServer.haproxy(haproxyConfig(this.#settings, host));
+        this.#proxies.push(proxy);
+        await proxy.start(this.hosts.launcher(host));
+      }
+      const { worker } = await this.#spawn({
+        folder: this.#folder,
+        host,
+        port: REQUEST_PORTS.first,
+      });
+      worker.onNews((news) => {
+        if ('ports' in news) this.lists.note(at, news.ports, news.at);
+      });
       await worker.call('startGateway');
     }
   }
@@ -51,9 +62,10 @@ export class RealFleet extends Fleet {
   async close(): Promise<void> {
     await Promise.all([
       this.#server?.kill(),
+      ...this.#proxies.map((proxy) => proxy.kill()),
       ...this.#workers.map(({ child }) => child.stop('SIGKILL')),
     ]);
-    this.#loopback.close();
+    this.hosts.close();
   }
 
   readonly now = now;
@@ -65,9 +77,9 @@ export class RealFleet extends Fleet {
 
   async usage(): Promise<Usage> {
     const running = this.#workers.map(({ child }) => child).filter(({ isOver }) => !isOver);
-    const all = this.#server === null ? running : [...running, this.#server];
+    const all = [...running, ...this.#proxies, this.#server].filter((each) => each !== null);
     const micros = await Promise.all(all.map(({ pid }) => cpuMicrosOf(pid)));
-    return { cpuMs: micros.reduce((sum, each) => sum + each) / 1_000, ...this.#loopback.sent() };
+    return { cpuMs: micros.reduce((sum, each) => sum + each) / 1_000, ...this.hosts.sent() };
   }
 
   async beginRequests(): Promise<void> {
@@ -86,16 +98,20 @@ export class RealFleet extends Fleet {
 
   async killServer(): Promise<() => Promise<void>> {
     await this.#server?.kill();
-    return async () => this.#server?.start(this.#loopback.launcher);
+    return async () => this.#server?.start(this.hosts.launcher(BACKEND_HOST));
   }
 
   protected async loadBackend(port: number): Promise<Backend> {
-    const { worker, importMs, cpuMs } = await this.#spawn();
+    const place = { folder: this.#folder, host: BACKEND_HOST, port };
+    const { worker, importMs, cpuMs } = await this.#spawn(place);
+    worker.onNews((news) => {
+      if ('post' in news) this.posts.note(news.post, port);
+    });
     const { child } = worker;
     return {
       port,
       importMs,
-      start: () => worker.call('startBackend', port),
+      start: () => worker.call('startBackend', this.#settings, place),
       cpuMs: async () => (await worker.call('cpuMs')) - cpuMs,
       async stop() {
         const { code } = await child.stop('SIGTERM', STOP_LIMIT_MS);
@@ -103,7 +119,8 @@ export class RealFleet extends Fleet {
       },
       kill: () => child.kill(),
       freeze: () => child.kill('SIGSTOP'),
-      sicken: () => worker.call('sicken'),
+      thaw: () => child.kill('SIGCONT'),
+      become: (condition) => worker.call('become', condition),
     };
   }
 
@@ -111,21 +128,18 @@ export class RealFleet extends Fleet {
     return this.#workers.slice(0, GATEWAYS);
   }
 
-  async #spawn(): Promise<{ worker: Worker; importMs: number; cpuMs: number }> {
+  async #spawn(place: Place): Promise<{ worker: Worker; importMs: number; cpuMs: number }> {
     const worker: Worker = new Remote(
       new URL('./worker.js', import.meta.url),
-      this.#loopback.launcher,
+      this.hosts.launcher(place.host),
     );
-    const memberPort = FIRST_MEMBER_PORT + this.#workers.length;
     this.#workers.push(worker);
-    const seeds = this.#gateways.map((_, at) => `${HOST}:${FIRST_MEMBER_PORT + at}`);
-    const place = { folder: this.#folder, serverPort: SERVER_PORT, memberPort, seeds };
     return { worker, ...(await worker.call('load', this.#settings, place)) };
   }
 }
 
 function serverOf(settings: Settings): PeerServer | null {
-  if (settings.system === 'networkdb') return null;
-  if (settings.system === 'consul') return PeerServer.consul(SERVER_PORT);
-  return PeerServer.etcd(SERVER_PORT, SERVER_PORT + 1, settings.serverFlags);
+  if (settings.system === 'consul') return PeerServer.consul(SERVER_PORT, BACKEND_HOST);
+  if (settings.system !== 'etcd') return null;
+  return PeerServer.etcd(SERVER_PORT, SERVER_PORT + 1, settings.serverFlags, BACKEND_HOST);
 }

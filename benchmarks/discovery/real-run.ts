@@ -1,10 +1,13 @@
+import { cpus } from 'node:os';
+
 import { cellText } from '../../testkit/report/report.ts';
 import type { Figures } from '../framework/bench.ts';
 import { rotated } from '../framework/runs.ts';
 import type { EventName } from './events.ts';
-import { PLAY } from './events.ts';
-import { Loopback } from './loopback.ts';
-import { BACKENDS, RealFleet } from './real-fleet.ts';
+import { PLAY, warmUp } from './events.ts';
+import { Hosts } from './hosts.ts';
+import { RealFleet } from './real-fleet.ts';
+import { BACKENDS } from './requests.ts';
 import type { Side } from './sides.ts';
 import type { Outcome } from './tables.ts';
 
@@ -32,20 +35,26 @@ export async function playReal(
     Promise.all(players.map((player) => attempt(player, what, work)));
   try {
     for (const side of sides) {
-      const fleet = new RealFleet(side.settings, folderOf(side), await Loopback.open());
+      const fleet = new RealFleet(side.settings, folderOf(side), await Hosts.open());
       players.push({ side, fleet, figures: {} });
     }
     await all('the set-up', ({ fleet }) => fleet.open());
     for (const event of events) {
       const count = event === 'start' ? BACKENDS - 1 : BACKENDS;
       await all(`before ${event}`, ({ fleet }) => fleet.fill(count));
+      if (event === events[0]) await all('the warm-up', ({ fleet }) => warmUp(fleet));
       const play = async ({ side, fleet, figures }: Player): Promise<void> => {
         const found = (figures[event] = await PLAY[event](fleet));
         const texts = Object.entries(found).map(([name, value]) => `${name} ${cellText(value)}`);
         console.error(`run ${run + 1}, ${event}, ${side.name}: ${texts.join(', ')}`);
       };
+      const busyPercent = watchProcessors();
       if (event !== 'start') await all(event, play);
       else for (const player of rotated(players, run)) await attempt(player, event, play);
+      const seconds = Math.round(process.uptime());
+      console.error(
+        `run ${run + 1}, ${event}: the machine was ${busyPercent()} % busy; ${seconds} s so far`,
+      );
     }
     return players;
   } finally {
@@ -66,4 +75,12 @@ async function attempt(
     console.error(player.error);
     await player.fleet.close();
   }
+}
+
+/** @returns a function that tells how busy all processors have been since. Near 100 %, any side fails requests */
+function watchProcessors(): () => number {
+  const idleMs = (): number =>
+    cpus().reduce((sum, { times }) => sum + times.idle, 0) / cpus().length;
+  const [before, start] = [idleMs(), performance.now()];
+  return () => Math.round(100 * (1 - (idleMs() - before) / (performance.now() - start)));
 }

@@ -1,12 +1,14 @@
+import { writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+
 import { Child } from '../../testkit/child.ts';
 import { UsageError } from '../../testkit/report/command.ts';
 import { outputOf, temporaryFolder } from '../framework/output.ts';
 
-/* Private servers of etcd and Consul. Each is a cluster of one, on loopback and without TLS. */
+/* Private servers of etcd, Consul and HAProxy. Each stands alone, and has no TLS. */
 
-export type Peer = 'etcd' | 'consul';
+export type Peer = 'etcd' | 'consul' | 'haproxy';
 
-const HOST = '127.0.0.1';
 const LIMIT_MS = 60_000;
 
 const ABOUT = {
@@ -20,6 +22,11 @@ const ABOUT = {
     install: 'conda install -c conda-forge consul, or get it from HashiCorp',
     isReady: /New leader elected/,
   },
+  haproxy: {
+    name: 'HAProxy',
+    install: 'apt-get install haproxy',
+    isReady: /as the polling mechanism/,
+  },
 } as const;
 
 /** @returns the name and version of the installed server. @throws UsageError that says how to install one */
@@ -27,7 +34,10 @@ export async function peerVersion(peer: Peer): Promise<string> {
   const { name, install } = ABOUT[peer];
   try {
     const env = { ...process.env, CHECKPOINT_DISABLE: '1' };
-    const text = await outputOf(peer, ['--version'], { env, timeout: LIMIT_MS });
+    const text = await outputOf(peer, [peer === 'haproxy' ? '-v' : '--version'], {
+      env,
+      timeout: LIMIT_MS,
+    });
     return `${name} ${/\d+\.\d+\S*/.exec(text)?.[0] ?? 'of unknown version'}`;
   } catch (cause) {
     throw new UsageError(`there is no ${peer} to compare with: ${install}`, { cause });
@@ -46,8 +56,13 @@ export class PeerServer {
   }
 
   /** @param flags - further ones for etcd */
-  static etcd(port: number, peerPort: number, flags: readonly string[] = []): PeerServer {
-    const [clients, peers] = [`http://${HOST}:${port}`, `http://${HOST}:${peerPort}`];
+  static etcd(
+    port: number,
+    peerPort: number,
+    flags: readonly string[] = [],
+    host = '127.0.0.1',
+  ): PeerServer {
+    const [clients, peers] = [`http://${host}:${port}`, `http://${host}:${peerPort}`];
     return new PeerServer('etcd', [
       ...['etcd', '--data-dir', temporaryFolder('etcd-'), '--initial-cluster', `default=${peers}`],
       ...['--listen-client-urls', clients, '--advertise-client-urls', clients],
@@ -56,7 +71,7 @@ export class PeerServer {
   }
 
   /** It also takes the two ports after `port`. */
-  static consul(port: number): PeerServer {
+  static consul(port: number, host: string): PeerServer {
     const settings = [
       'disable_update_check = true',
       // HashiCorp advises this for production. The default suits very small machines, and elects five times slower.
@@ -65,9 +80,15 @@ export class PeerServer {
     ];
     return new PeerServer('consul', [
       ...['consul', 'agent', '-server', '-bootstrap', '-node', 'server'],
-      ...['-data-dir', temporaryFolder('consul-'), '-bind', HOST, '-client', HOST],
+      ...['-data-dir', temporaryFolder('consul-'), '-bind', host, '-client', host],
       ...settings.flatMap((setting) => ['-hcl', setting]),
     ]);
+  }
+
+  static haproxy(config: string): PeerServer {
+    const file = join(temporaryFolder('haproxy-'), 'haproxy.cfg');
+    writeFileSync(file, config);
+    return new PeerServer('haproxy', ['haproxy', '-V', '-db', '-f', file]);
   }
 
   get pid(): number {

@@ -1,9 +1,13 @@
+import { TRY_MS } from './requests.ts';
+
 /* The systems that are compared, each at its usual and its quickest settings. */
 
 export interface OurSettings {
   readonly system: 'networkdb';
   /** The default applies without it. */
   readonly probeMs?: number;
+  /** With these, a gateway calls `fetch()` instead of `pick()`. */
+  readonly fetchOptions?: { readonly hedgeMs?: number };
 }
 
 export interface EtcdSettings {
@@ -18,7 +22,23 @@ export interface ConsulSettings {
   readonly timeout: string;
 }
 
-export type Settings = OurSettings | EtcdSettings | ConsulSettings;
+export interface HaproxySettings {
+  readonly system: 'haproxy';
+  /** A check's interval and timeout. */
+  readonly checkMs: number;
+  /** So many failed requests in a row take a backend out. */
+  readonly errorLimit: number;
+  /** A shorter limit for each try of a GET. */
+  readonly getTryMs?: number;
+}
+
+export interface MoleculerSettings {
+  readonly system: 'moleculer';
+  readonly repeatsPosts: boolean;
+}
+
+export type Settings =
+  OurSettings | EtcdSettings | ConsulSettings | HaproxySettings | MoleculerSettings;
 
 export interface Side<Its extends Settings = Settings> {
   /** For `--sides`. */
@@ -36,7 +56,7 @@ const QUICK_ELECTIONS = ['--election-timeout', '500', '--heartbeat-interval', '1
 
 export function ourSides(probeMs: number): Side<OurSettings>[] {
   return [
-    { name: 'networkdb', title: 'networkdb', settings: { system: 'networkdb' } },
+    { name: 'networkdb', title: '`pick()`', settings: { system: 'networkdb' } },
     {
       name: 'tuned',
       title: `with probes of ${probeMs} ms`,
@@ -66,5 +86,31 @@ export const PEER_SIDES: readonly Side[] = [
     name: 'consul-quick',
     title: 'checks of 1 s',
     settings: { system: 'consul', interval: '1s', timeout: '250ms' },
+  },
+];
+
+/** These also watch how requests end, and repeat some. The other sides only keep a list. */
+export const BALANCER_SIDES: readonly Side[] = [
+  { name: 'fetch', title: '`fetch()`', settings: { system: 'networkdb', fetchOptions: {} } },
+  {
+    name: 'hedged',
+    title: 'with `hedgeMs`',
+    settings: { system: 'networkdb', fetchOptions: { hedgeMs: TRY_MS } },
+  },
+  {
+    name: 'haproxy',
+    title: 'HAProxy',
+    settings: { system: 'haproxy', checkMs: 1_000, errorLimit: 3 },
+  },
+  {
+    name: 'haproxy-quick',
+    title: 'HAProxy, quick',
+    settings: { system: 'haproxy', checkMs: 250, errorLimit: 1, getTryMs: TRY_MS },
+  },
+  { name: 'moleculer', title: 'Moleculer', settings: { system: 'moleculer', repeatsPosts: false } },
+  {
+    name: 'moleculer-posts',
+    title: 'repeating POSTs',
+    settings: { system: 'moleculer', repeatsPosts: true },
   },
 ];

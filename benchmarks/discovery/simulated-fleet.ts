@@ -3,10 +3,10 @@ import { joinCluster, json } from '../../src/index.ts';
 import { randomFraction } from '../../src/runtime/index.ts';
 import type { SimProcess, World } from '../../src/simulator/index.ts';
 import { simulate } from '../../src/simulator/index.ts';
-import type { Client } from './clients/client.ts';
+import type { OurClient } from './clients/ours.ts';
 import { joinOurs } from './clients/ours.ts';
-import type { EventName } from './events.ts';
-import { PLAY } from './events.ts';
+import type { ListEvent } from './events.ts';
+import { PLAY_ANYWHERE } from './events.ts';
 import type { Backend, Usage } from './fleet.ts';
 import { Fleet } from './fleet.ts';
 import type { Tally } from './requests.ts';
@@ -31,7 +31,7 @@ const [UDP_HEADER_BYTES, TCP_HEADER_BYTES] = [28, 52];
 /** Plays the events in one simulated cluster. */
 export async function playSimulated(
   settings: OurSettings,
-  events: readonly EventName[],
+  events: readonly ListEvent[],
   backends: number,
   seed: number,
 ): Promise<Outcome> {
@@ -42,7 +42,7 @@ export async function playSimulated(
     for (const event of events) {
       await fleet.fill(event === 'start' ? backends - 1 : backends);
       await fleet.sleep(SETTLE_MS);
-      figures[event] = await PLAY[event](fleet);
+      figures[event] = await PLAY_ANYWHERE[event](fleet);
     }
     return { figures };
   });
@@ -70,8 +70,8 @@ class SimulatedFleet extends Fleet {
     for (let at = 0; at < GATEWAYS; at += 1) {
       const self = this.#world.start(`gateway-${at}`, () => undefined);
       const client = await this.#join(self);
-      const pick = client.follow((ports) => this.lists.note(at, ports, this.now()));
-      this.#gateways.push({ self, pick });
+      client.follow((ports) => this.lists.note(at, ports, this.now()));
+      this.#gateways.push({ self, pick: client.pick });
     }
   }
 
@@ -126,7 +126,7 @@ class SimulatedFleet extends Fleet {
   protected loadBackend(port: number): Promise<Backend> {
     const self = this.#world.start(`backend-${port}`, () => undefined);
     const stopAnswering = (): Promise<void> => Promise.resolve(void this.#answering.delete(port));
-    let client: Client;
+    let client: OurClient;
     return Promise.resolve({
       port,
       importMs: NaN,
@@ -134,7 +134,7 @@ class SimulatedFleet extends Fleet {
         const start = this.now();
         this.#answering.add(port);
         client = await this.#join(self);
-        client.register(port, () => this.#answering.has(port));
+        client.register({ port, check: () => this.#answering.has(port) });
         return { joinMs: this.now() - start, joinedAt: this.now() };
       },
       cpuMs: () => Promise.resolve(NaN),
@@ -147,11 +147,13 @@ class SimulatedFleet extends Fleet {
         this.#answering.delete(port);
         self.pause(FROZEN_MS);
       },
-      sicken: stopAnswering,
+      // The model has no queue of requests, and its events only make a backend sick.
+      thaw: () => undefined,
+      become: stopAnswering,
     });
   }
 
-  #join({ name, host, runtime }: SimProcess): Promise<Client> {
+  #join({ name, host, runtime }: SimProcess): Promise<OurClient> {
     const hosts = this.#gateways.length > 0 ? this.#gateways.map(({ self }) => self.host) : [host];
     const seeds = hosts.map((seed) => `${seed}:${MEMBER_PORT}`);
     const options = { nodeName: name, bindAddress: host, bindPort: MEMBER_PORT, runtime, seeds };

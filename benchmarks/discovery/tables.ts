@@ -3,8 +3,9 @@ import type { Figures } from '../framework/bench.ts';
 import type { Samples } from '../framework/summary.ts';
 import { rangeText, runsNote } from '../framework/summary.ts';
 import type { EventName } from './events.ts';
-import { EVENTS, OUTAGE_MS } from './events.ts';
+import { CUT_OFF_MS, EVENTS, FAULT_MS, OUTAGE_MS } from './events.ts';
 import type { Side } from './sides.ts';
+import { BALANCER_SIDES } from './sides.ts';
 
 /** What one side has measured in one run. */
 export interface Outcome {
@@ -27,6 +28,11 @@ const EVENT_TITLES = {
   freeze: 'a freeze',
   check: 'a failing check',
   outage: `a deploy while the server is down for ${OUTAGE_MS / 1_000} s`,
+  slow: `a backend is slow for ${FAULT_MS / 1_000} s`,
+  errors: `a backend answers 500 for ${FAULT_MS / 1_000} s`,
+  unreachable: `one gateway cannot reach a backend for ${FAULT_MS / 1_000} s`,
+  database: `a slow database delays all checks for ${FAULT_MS / 1_000} s`,
+  'cut-off': `both gateways are cut off from the registry for ${CUT_OFF_MS / 1_000} s`,
 };
 
 function forEachEvent(figure: string, unit: string): Row[] {
@@ -35,8 +41,14 @@ function forEachEvent(figure: string, unit: string): Row[] {
   );
 }
 
+const TWICE = 'POSTs that ran twice';
+
 const TABLES: Readonly<Record<string, readonly Row[]>> = {
   'failed requests': forEachEvent('failed', ''),
+  [TWICE]: forEachEvent('twice', ''),
+  "the busiest backend's share": forEachEvent('busiestPercent', '%').filter(
+    ({ event }) => event === 'database' || event === 'cut-off',
+  ),
   'time until the list is right': forEachEvent('rightMs', 'ms'),
   costs: [
     { name: 'a start: the import', event: 'start', figure: 'importMs', unit: 'ms' },
@@ -51,7 +63,8 @@ const TABLES: Readonly<Record<string, readonly Row[]>> = {
 };
 
 /**
- * Shows each side's median and range. A row is bold if our defaults lose it to some peer in every run.
+ * Shows each side's median and range, for lists and balancers apart. A row is bold if our defaults lose it in every run
+ * to some peer that repeats no POST.
  *
  * @param runs - for each run, the outcomes in the order of `sides`
  */
@@ -60,6 +73,35 @@ export function discoveryTables(
   sides: readonly Side[],
   runs: readonly (readonly Outcome[])[],
 ): ReportTable[] {
+  const tablesOf = (
+    kind: string,
+    group: readonly Side[],
+    subjects: readonly string[],
+  ): ReportTable[] => {
+    const outcomes = runs.map((run) => group.map((side) => run[sides.indexOf(side)]!));
+    return subjects.map((subject) =>
+      tableOf(`${title}, ${kind}: ${subject}`, TABLES[subject]!, group, outcomes),
+    );
+  };
+  const balancers = sides.filter((side) => BALANCER_SIDES.includes(side));
+  const lists = sides.filter((side) => !balancers.includes(side));
+  const subjects = Object.keys(TABLES);
+  return [
+    ...tablesOf(
+      'lists',
+      lists,
+      subjects.filter((subject) => subject !== TWICE),
+    ),
+    ...tablesOf('balancers', balancers, subjects),
+  ].filter(({ rows }) => rows.length > 0);
+}
+
+function tableOf(
+  title: string,
+  rows: readonly Row[],
+  sides: readonly Side[],
+  runs: readonly (readonly Outcome[])[],
+): ReportTable {
   const cellsOf = ({ name, event, figure, unit }: Row): string[][] => {
     const samples = sides.map((_, at) =>
       runs.map((run) => run[at]?.figures[event]?.[figure] ?? NaN),
@@ -69,24 +111,27 @@ export function discoveryTables(
       [isLost(sides, samples) ? `**${name}**` : name, ...samples.map((each) => cellOf(each, unit))],
     ];
   };
-  return Object.entries(TABLES)
-    .map(([subject, rows]) => ({
-      title: `${title}: ${subject}`,
-      columns: ['event', ...sides.map((side) => side.title)],
-      rows: rows.flatMap(cellsOf),
-      notes: [runsNote(runs.length)],
-    }))
-    .filter(({ rows }) => rows.length > 0);
+  return {
+    title,
+    columns: ['event', ...sides.map((side) => side.title)],
+    rows: rows.flatMap(cellsOf),
+    notes: [runsNote(runs.length)],
+  };
 }
 
 function cellOf(samples: Samples, unit: string): string {
   const count = samples.filter(Number.isFinite).length;
+  if (count === 0) return 'in no run';
   const text = rangeText(samples, unit);
-  return count === samples.length ? text : `${text} in only ${count} of the runs`.trim();
+  return count === samples.length ? text : `${text} in only ${count} of the runs`;
 }
 
 function isLost(sides: readonly Side[], samples: readonly Samples[]): boolean {
-  const ours = samples[sides.findIndex(({ name }) => name === 'networkdb')];
-  const peers = samples.filter((_, at) => sides[at]!.settings.system !== 'networkdb');
+  const ours = samples[sides.findIndex(({ name }) => name === 'networkdb' || name === 'fetch')];
+  const peers = samples.filter((_, at) => isSafePeer(sides[at]!));
   return peers.some((theirs) => ours?.every((value, run) => value > theirs[run]!));
+}
+
+function isSafePeer({ settings }: Side): boolean {
+  return settings.system === 'moleculer' ? !settings.repeatsPosts : settings.system !== 'networkdb';
 }

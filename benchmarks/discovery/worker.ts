@@ -1,54 +1,86 @@
 import { once } from 'node:events';
-import { Agent, createServer, get } from 'node:http';
+import type { Server } from 'node:http';
+import { createServer } from 'node:http';
+import { text } from 'node:stream/consumers';
+import { setTimeout as pause } from 'node:timers/promises';
 
 import { now } from '../brokers/pacing.ts';
 import { serve, tell } from '../framework/serve.ts';
-import type { Connect, Place } from './clients/client.ts';
-import { HOST } from './clients/client.ts';
+import type { Connect, Place, Post, Send } from './clients/client.ts';
 import { importConsul } from './clients/consul.ts';
 import { importEtcd } from './clients/etcd.ts';
+import { haproxyClient } from './clients/haproxy.ts';
+import { importMoleculer } from './clients/moleculer.ts';
 import { importOurs } from './clients/ours.ts';
-import type { Tally } from './requests.ts';
-import { TIMEOUT_MS, WORK_MS } from './requests.ts';
+import type { Condition, Tally } from './requests.ts';
+import { SLOW_CHECK_MS, SLOW_MS, TIMEOUT_MS, WORK_MS } from './requests.ts';
 import type { Settings } from './sides.ts';
 
 /* A backend or a gateway. All systems run this program, and differ only in their client. */
 
-/** A gateway's list has changed. */
-export interface News {
-  readonly ports: readonly number[];
-  readonly at: number;
-}
+/** A gateway's list has changed, or a backend works on a POST. */
+export type News =
+  { readonly ports: readonly number[]; readonly at: number } | { readonly post: string };
 
 export type Commands = typeof commands;
 
 type Answer = 'good' | 'failed' | 'timed out';
 
-/** It closes an idle connection before the backend does, so that no request meets a closing one. */
-const agent = new Agent({ keepAlive: true, timeout: 4_000 });
+/** A connection that has brought no request yet would keep a stopping server open. */
+const CLOSE_LIMIT_MS = 5_000;
 
 let connect: Connect;
-let isHealthy = true;
-let pick: () => number | undefined;
+let condition: Condition = 'well';
+let send: Send;
+let posts = 0;
 let traffic: NodeJS.Timeout | undefined;
 const answers: Promise<Answer>[] = [];
 
 function importLibrary(settings: Settings, place: Place): Promise<Connect> | Connect {
-  if (settings.system === 'networkdb') return importOurs(settings, place);
-  return settings.system === 'etcd' ? importEtcd(settings, place) : importConsul(settings, place);
+  switch (settings.system) {
+    case 'networkdb':
+      return importOurs(settings, place);
+    case 'etcd':
+      return importEtcd(settings, place);
+    case 'consul':
+      return importConsul(settings, place);
+    case 'moleculer':
+      return importMoleculer(settings, place);
+    case 'haproxy':
+      return () => Promise.resolve(haproxyClient(place));
+  }
 }
 
-function request(port: number | undefined): Promise<Answer> {
-  if (port === undefined) return Promise.resolve('failed');
-  return new Promise((resolve) => {
-    const signal = AbortSignal.timeout(TIMEOUT_MS);
-    const fail = (): void => resolve(signal.aborted ? 'timed out' : 'failed');
-    get({ host: HOST, port, agent, signal }, (response) => {
-      response.resume().on('close', () => {
-        if (response.complete && response.statusCode === 200) resolve('good');
-        else fail();
-      });
-    }).on('error', fail);
+async function request(): Promise<Answer> {
+  // If GETs and POSTs took turns, as the backends do, each backend would get only one kind.
+  const post = Math.random() < 0.5 ? `${process.pid}-${(posts += 1)}` : null;
+  const signal = AbortSignal.timeout(TIMEOUT_MS);
+  const isGood = await send(post, signal).catch(() => false);
+  if (signal.aborted) return 'timed out';
+  return isGood ? 'good' : 'failed';
+}
+
+function check(): boolean | Promise<boolean> {
+  return condition === 'slow check' ? pause(SLOW_CHECK_MS, true) : condition !== 'sick';
+}
+
+async function handle(post: Post): Promise<number> {
+  if (condition === 'sick') return 503;
+  if (post !== null) tell({ post } satisfies News);
+  await pause(condition === 'slow' ? SLOW_MS : WORK_MS);
+  return condition === 'broken' ? 500 : 200;
+}
+
+function httpServer(): Server {
+  return createServer((incoming, response) => {
+    const status = async (): Promise<number> => {
+      if (incoming.url === '/health') return (await check()) ? 200 : 503;
+      return handle(incoming.method === 'POST' ? await text(incoming) : null);
+    };
+    status().then(
+      (statusCode) => Object.assign(response, { statusCode }).end(incoming.url === '/' ? 'ok' : ''),
+      () => response.destroy(),
+    );
   });
 }
 
@@ -65,34 +97,38 @@ const commands = {
     return { importMs: now() - start, cpuMs };
   },
 
-  async startBackend(port: number): Promise<{ joinMs: number; joinedAt: number }> {
-    const server = createServer(({ url }, response) => {
-      response.statusCode = isHealthy ? 200 : 503;
-      if (url === '/health') response.end();
-      else setTimeout(() => response.end('ok'), WORK_MS);
-    });
-    await once(server.listen(port, HOST), 'listening');
+  async startBackend(
+    { system }: Settings,
+    { host, port }: Place,
+  ): Promise<{ joinMs: number; joinedAt: number }> {
+    const server = httpServer();
+    if (system !== 'moleculer') await once(server.listen(port, host), 'listening');
     const start = now();
     const client = await connect();
     const joinedAt = now();
-    client.register(port, () => isHealthy);
+    client.register({ port, check, handle });
     process.once('SIGTERM', () => {
+      setTimeout(() => server.closeAllConnections(), CLOSE_LIMIT_MS);
       void client.stop(() => once(server.close(), 'close')).then(() => process.exit());
     });
     return { joinMs: joinedAt - start, joinedAt };
   },
 
-  /** From now on, the backend's check fails, and so does each request. */
-  sicken(): void {
-    isHealthy = false;
+  become(next: Condition): void {
+    condition = next;
   },
 
   async startGateway(): Promise<void> {
-    pick = (await connect()).follow((ports) => tell({ ports, at: now() } satisfies News));
+    send = (await connect()).follow((ports) => tell({ ports, at: now() } satisfies News));
   },
 
   beginRequests(perSecond: number): void {
-    traffic = setInterval(() => answers.push(request(pick())), 1_000 / perSecond);
+    const gapMs = 1_000 / perSecond;
+    let due = now();
+    // A late timer catches up, so that all sides send equally many.
+    traffic = setInterval(() => {
+      for (; due + gapMs / 2 < now(); due += gapMs) answers.push(request());
+    }, gapMs);
   },
 
   async endRequests(): Promise<Tally> {

@@ -5,16 +5,25 @@ import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
 
 import { Lists } from '../../benchmarks/discovery/lists.ts';
-import { ourSides, PEER_SIDES } from '../../benchmarks/discovery/sides.ts';
+import { Posts } from '../../benchmarks/discovery/posts.ts';
+import { BALANCER_SIDES, ourSides, PEER_SIDES } from '../../benchmarks/discovery/sides.ts';
 import { playSimulated } from '../../benchmarks/discovery/simulated-fleet.ts';
 import { discoveryTables } from '../../benchmarks/discovery/tables.ts';
 import { slow } from '../support/slow.ts';
 
 const MAIN = fileURLToPath(new URL('../../benchmarks/discovery/main.js', import.meta.url));
-const UNSHARE = ['--map-root-user', '--net', 'ip', 'link', 'set', 'lo', 'up'];
+const UNSHARE = ['--map-root-user', '--net', 'ip', 'link', 'add', 'eth0', 'type', 'bridge'];
 const NEEDS_NAMESPACE = {
   skip: spawnSync('unshare', UNSHARE).status !== 0 && 'needs a network namespace',
 };
+const NEEDS_FIREWALL = {
+  skip: NEEDS_NAMESPACE.skip || (spawnSync('nft', ['--version']).status !== 0 && 'needs nft'),
+};
+
+async function runOnce(args: string): Promise<string> {
+  const words = `${args} --unbundled --runs 1`.split(' ');
+  return (await promisify(execFile)(process.execPath, [MAIN, ...words])).stdout;
+}
 
 test('the list is right from when the last gateway has exactly the healthy backends', () => {
   const lists = new Lists(2);
@@ -44,6 +53,30 @@ test('a row is bold only if our defaults lose it to one peer in every run, and a
   assert.deepEqual(others, []);
 });
 
+test('fetch() loses no row to a peer that repeats POSTs', () => {
+  const names = ['fetch', 'moleculer', 'moleculer-posts'];
+  const sides = BALANCER_SIDES.filter(({ name }) => names.includes(name));
+  const outcome = (kill: number, freeze: number) => ({
+    figures: { kill: { failed: kill }, freeze: { failed: freeze } },
+  });
+  const [table] = discoveryTables('4 backends', sides, [
+    [outcome(2, 2), outcome(3, 1), outcome(0, 0)],
+  ]);
+  assert.deepEqual(table?.rows, [
+    ['a kill', '2', '3', '0'],
+    ['**a freeze**', '2', '1', '0'],
+  ]);
+});
+
+test('a POST that ran several times counts once, and only in its own event', () => {
+  const posts = new Posts();
+  for (const port of [1, 2, 1]) posts.note('a', port);
+  posts.note('b', 1);
+  assert.deepEqual(posts.take(), { twice: 1, busiestPercent: 75 });
+  posts.note('b', 2);
+  assert.deepEqual(posts.take(), { twice: 0, busiestPercent: 100 });
+});
+
 slow('a simulated backend fails its share of the requests until it leaves the lists', async () => {
   const { figures } = await playSimulated(
     { system: 'networkdb' },
@@ -62,9 +95,25 @@ slow(
   'the discovery benchmark counts the requests that a real backend fails',
   NEEDS_NAMESPACE,
   async () => {
-    const args = '--sides networkdb --events start,freeze --unbundled --runs 1'.split(' ');
-    const { stdout } = await promisify(execFile)(process.execPath, [MAIN, ...args]);
+    const stdout = await runOnce('--sides networkdb --events start,freeze');
     assert.match(stdout, /failed requests\n[^#]*\| a freeze +\| [1-9]\d* +\|/);
     assert.match(stdout, /\| a start: the join +\| [\d.,]+ ms/);
   },
 );
+
+slow(
+  'the firewall fails requests to a listed backend, and fetch() repeats no POST',
+  NEEDS_FIREWALL,
+  async () => {
+    const stdout = await runOnce('--sides fetch --events unreachable');
+    assert.match(stdout, /failed requests\n[^#]*\| one gateway cannot[^|]+\| [1-9]\d* +\|/);
+    assert.match(stdout, /ran twice\n[^#]*\| one gateway cannot[^|]+\| 0 +\|/);
+  },
+);
+
+slow('the cost of a call is measured with 1,000 listed instances', NEEDS_NAMESPACE, async () => {
+  assert.match(
+    await runOnce('--call-cost --turns 1'),
+    /`fetch\(\)`, 1,000 instances +\| [\d.,]+ µs +\| \d+\.\d\d /,
+  );
+});

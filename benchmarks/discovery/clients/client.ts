@@ -1,28 +1,41 @@
 import { setTimeout as pause } from 'node:timers/promises';
 
-/* What a backend and a gateway need from a registry. A backend is known by the port of its HTTP server. */
+import { sendToPicked } from './http.ts';
 
-export const HOST = '127.0.0.1';
+/* What a backend and a gateway need from a registry. A backend is known by the port on which it takes requests. */
+
 export const SERVICE = 'orders';
 
-/** Where a process finds its library and the others. */
+/** Where a process finds its library, and where it takes requests. */
 export interface Place {
   /** The folder with our compiled package, or with the peers' `node_modules`. */
   readonly folder: string;
-  readonly serverPort: number;
-  /** Ours has no server. Each member listens on a port, and has seeds. */
-  readonly memberPort: number;
-  readonly seeds: readonly string[];
+  readonly host: string;
+  readonly port: number;
+}
+
+/** The body of a POST, which no other has. Null stands for a GET. */
+export type Post = string | null;
+
+/** Sends a request to the service. It has failed unless this resolves to true. */
+export type Send = (post: Post, signal: AbortSignal) => Promise<boolean>;
+
+/** What a backend registers. */
+export interface Instance {
+  readonly port: number;
+  readonly check: () => boolean | Promise<boolean>;
+  /** For a system that carries the requests itself. @returns an HTTP status */
+  readonly handle: (post: Post) => Promise<number>;
 }
 
 /** A process's connection to the registry. */
 export interface Client {
   /** Lists a backend while it is healthy. */
-  register(port: number, isHealthy: () => boolean): void;
+  register(instance: Instance): void;
   /** Takes the backend off the list, and calls `close` when no more requests should come. */
   stop(close: () => Promise<unknown>): Promise<void>;
-  /** Reports each change of the list. @returns a function that picks the next backend */
-  follow(onList: (ports: readonly number[]) => void): () => number | undefined;
+  /** Reports each change of the list. */
+  follow(onList: (ports: readonly number[]) => void): Send;
 }
 
 /** What importing a system's library gives. */
@@ -57,13 +70,13 @@ export async function deregisterThenClose(
 /** A gateway's list on a peer. It keeps its last backends when the registry offers none, as after a server's restart. */
 export function roundRobin(onList: (ports: readonly number[]) => void): {
   readonly update: (ports: readonly number[]) => void;
-  readonly pick: () => number | undefined;
+  readonly send: Send;
 } {
   let [list, turn]: [readonly number[], number] = [[], 0];
   return {
     update(ports) {
       if (ports.length > 0) onList((list = ports));
     },
-    pick: () => list[(turn += 1) % list.length],
+    send: sendToPicked(() => list[(turn += 1) % list.length]),
   };
 }

@@ -1,9 +1,10 @@
 import { createRequire } from 'node:module';
 import { join } from 'node:path';
 
+import { BACKEND_HOST, SERVER_PORT } from '../addresses.ts';
 import type { ConsulSettings } from '../sides.ts';
 import type { Client, Connect, Place } from './client.ts';
-import { deregisterThenClose, HOST, retry, RETRY_MS, roundRobin, SERVICE } from './client.ts';
+import { deregisterThenClose, retry, RETRY_MS, roundRobin, SERVICE } from './client.ts';
 
 /* Consul checks each backend over HTTP. A gateway keeps a blocking query open, which allows stale answers. */
 
@@ -29,22 +30,27 @@ export function importConsul(settings: ConsulSettings, place: Place): Connect {
     options: object,
   ) => Consul;
   return () =>
-    Promise.resolve(clientOf(new Class({ host: HOST, port: place.serverPort }), settings));
+    Promise.resolve(clientOf(new Class({ host: BACKEND_HOST, port: SERVER_PORT }), settings));
 }
 
 function clientOf(consul: Consul, { interval, timeout }: ConsulSettings): Client {
   const { service } = consul.agent;
   let id = '';
   return {
-    register(port) {
+    register({ port }) {
       id = `${SERVICE}-${port}`;
       // Without `passing`, a new backend would wait for its first check.
-      const check = { http: `http://${HOST}:${port}/health`, interval, timeout, status: 'passing' };
-      void retry(() => service.register({ name: SERVICE, id, address: HOST, port, check }));
+      const check = {
+        http: `http://${BACKEND_HOST}:${port}/health`,
+        interval,
+        timeout,
+        status: 'passing',
+      };
+      void retry(() => service.register({ name: SERVICE, id, address: BACKEND_HOST, port, check }));
     },
     stop: (close) => deregisterThenClose(() => service.deregister(id), close),
     follow(onList) {
-      const { update, pick } = roundRobin(onList);
+      const { update, send } = roundRobin(onList);
       const watch = consul.watch({
         method: consul.health.service,
         options: { service: SERVICE, passing: true, stale: true, wait: '5m' },
@@ -53,7 +59,7 @@ function clientOf(consul: Consul, { interval, timeout }: ConsulSettings): Client
       // The watch asks again by itself.
       watch.on('error', () => undefined);
       watch.on('change', (rows) => update(rows.map(({ Service }) => Service.Port)));
-      return pick;
+      return send;
     },
   };
 }

@@ -1,7 +1,7 @@
 import { createRequire } from 'node:module';
 import { join } from 'node:path';
 
-import { HOST, retry, RETRY_MS } from './client.ts';
+import { retry, RETRY_MS } from './client.ts';
 
 /* The part of the npm package etcd3 that the benchmarks use. */
 
@@ -48,16 +48,16 @@ interface Range {
 }
 
 /** Imports the package. @returns a function that makes a client, which finds a restarted server within a second */
-export function importEtcd3(folder: string): (port: number) => Etcd {
+export function importEtcd3(folder: string): (port: number, host?: string) => Etcd {
   const require = createRequire(join(folder, 'index.js'));
   const { Etcd3 } = require('etcd3') as { Etcd3: new (options: object) => Etcd };
   const { ConstantBackoff, noop } = require('cockatiel') as {
     ConstantBackoff: new (ms: number) => object;
     noop: object;
   };
-  return (port) =>
+  return (port, host = '127.0.0.1') =>
     new Etcd3({
-      hosts: `http://${HOST}:${port}`,
+      hosts: `http://${host}:${port}`,
       grpcOptions: {
         'grpc.initial_reconnect_backoff_ms': RETRY_MS,
         'grpc.max_reconnect_backoff_ms': RETRY_MS,

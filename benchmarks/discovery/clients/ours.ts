@@ -3,42 +3,63 @@ import { pathToFileURL } from 'node:url';
 
 import type * as RegistryEntry from '../../../src/add-ons/registry/index.ts';
 import type * as MainEntry from '../../../src/index.ts';
+import { BACKEND_HOST, GATEWAY_HOSTS } from '../addresses.ts';
 import type { OurSettings } from '../sides.ts';
-import type { Client, Connect, Place } from './client.ts';
-import { HOST, SERVICE } from './client.ts';
+import type { Client, Connect, Instance, Place } from './client.ts';
+import { SERVICE } from './client.ts';
+import { sendToPicked } from './http.ts';
 
-type Library = Pick<typeof MainEntry, 'joinCluster' | 'json'> &
+export type Library = Pick<typeof MainEntry, 'joinCluster' | 'json'> &
   Pick<typeof RegistryEntry, 'registry'>;
+
+export interface OurClient extends Client {
+  register(instance: Pick<Instance, 'port' | 'check'>): void;
+  /** The port of the next backend. */
+  readonly pick: () => number | undefined;
+}
 
 const KEY = 'ab'.repeat(32);
 
-export async function importOurs(settings: OurSettings, place: Place): Promise<Connect> {
-  const load = (path: string): Promise<unknown> =>
-    import(pathToFileURL(join(place.folder, path)).href);
+/** @param folder - has our built package, or the compiled modules */
+export async function importLibrary(folder: string): Promise<Library> {
+  const load = (path: string): Promise<unknown> => import(pathToFileURL(join(folder, path)).href);
   const entries = await Promise.all([load('index.js'), load('add-ons/registry/index.js')]);
-  const library = Object.assign({}, ...entries) as Library;
-  const { memberPort: bindPort, seeds } = place;
-  return () => joinOurs(library, settings, { bindAddress: HOST, bindPort, seeds });
+  return Object.assign({}, ...entries) as Library;
+}
+
+export async function importOurs(settings: OurSettings, place: Place): Promise<Connect> {
+  const library = await importLibrary(place.folder);
+  // A `bindPort` would hide what it costs to look for members on the default ports.
+  return () => joinOurs(library, settings, { bindAddress: place.host, seeds: GATEWAY_HOSTS });
 }
 
 /** Joins as the manual shows it, in a real or a simulated process. */
 export async function joinOurs(
   { joinCluster, json, registry }: Library,
-  { probeMs }: OurSettings,
+  { probeMs, fetchOptions }: OurSettings,
   options: MainEntry.JoinClusterOptions,
-): Promise<Client> {
+): Promise<OurClient> {
   const { db, network } = await joinCluster('shop', {
     ...options,
     encryption: { keys: [KEY] },
     ...(probeMs === undefined ? {} : { probe: { intervalMs: probeMs } }),
   });
-  const orders = registry(network, SERVICE, json<{ port: number }>());
+  const orders = registry(network, SERVICE, json<{ port: number; url: string }>());
+  const pick = (): number | undefined => orders.pick()?.port;
   return {
-    register: (port, check) => orders.register({ port }, { check }),
+    pick,
+    register: ({ port, check }) =>
+      orders.register({ port, url: `http://${BACKEND_HOST}:${port}` }, { check }),
     stop: (close) => db.stop(close),
     follow(onList) {
       orders.subscribe((list) => onList(list.map(({ port }) => port)));
-      return () => orders.pick()?.port;
+      if (fetchOptions === undefined) return sendToPicked(pick);
+      return async (body, signal) => {
+        const method = body === null ? 'GET' : 'POST';
+        const response = await orders.fetch('/', { ...fetchOptions, method, body, signal });
+        await response.text();
+        return response.ok;
+      };
     },
   };
 }

@@ -1,0 +1,93 @@
+import type { ReportTable } from '../../testkit/report/report.ts';
+import { median } from '../../testkit/report/statistics.ts';
+import { Remote } from '../framework/remote.ts';
+import { runOnce } from '../framework/runs.ts';
+import { rangeText, ratiosOf, runsNote } from '../framework/summary.ts';
+import { BACKEND_HOST } from './addresses.ts';
+import type { Commands, Way } from './call-cost-worker.ts';
+import { Hosts } from './hosts.ts';
+
+/*
+ * The caller's processor time for a call. The ways to call take many short turns in one process, because the machine's
+ * speed changes by more than they differ.
+ */
+
+interface Row {
+  readonly name: string;
+  readonly way: Way;
+  /** Its ratio is to this row. */
+  readonly base?: Row;
+}
+
+const PLAIN: Row = { name: 'the global `fetch`', way: { call: 'plain', instances: 4 } };
+const FETCH: Row = { name: '`fetch()`', way: { call: 'fetch', instances: 4 }, base: PLAIN };
+const BARE: Row = {
+  name: 'the global `fetch` without a signal',
+  way: { call: 'barePlain', instances: 4 },
+};
+const RUN: Row = { name: '`run()` of an empty function', way: { call: 'run', instances: 4 } };
+const ROWS: readonly Row[] = [
+  PLAIN,
+  FETCH,
+  { name: '`fetch()` with `hedgeMs`', way: { call: 'hedged', instances: 4 }, base: PLAIN },
+  { name: '`fetch()`, 1,000 instances', way: { call: 'fetch', instances: 1_000 }, base: FETCH },
+  BARE,
+  { name: '`fetch()` without a signal', way: { call: 'bareFetch', instances: 4 }, base: BARE },
+  RUN,
+  { name: '`run()`, 1,000 instances', way: { call: 'run', instances: 1_000 }, base: RUN },
+];
+
+export const TURNS = 24;
+/** A quarter as many turns come first, and do not count. */
+const WARM_UP_SHARE = 0.25;
+
+/** @param library - the folder of our package */
+export async function callCostTable(
+  library: string,
+  runs: number,
+  turns: number,
+): Promise<ReportTable> {
+  const byRun: number[][][] = [];
+  while (byRun.length < runs) byRun.push(await measure(library, turns));
+  const microsOf = (row: Row, run: number[][]): number[] =>
+    run.map((turn) => turn[ROWS.indexOf(row)]!);
+  const cellsOf = (row: Row): string[] => {
+    const { name, base } = row;
+    const micros = byRun.map((run) => median(microsOf(row, run)));
+    const ratios =
+      base === undefined
+        ? []
+        : byRun.map((run) => median(ratiosOf(microsOf(row, run), microsOf(base, run))));
+    return [
+      name,
+      rangeText(micros, 'µs'),
+      rangeText(ratios, '', (ratio) => ratio.toFixed(2)),
+      base?.name ?? '',
+    ];
+  };
+  return {
+    title: 'the cost of a call, with four instances unless a row names more',
+    columns: ['call', "the caller's CPU time", 'ratio', 'to'],
+    rows: ROWS.map(cellsOf),
+    notes: [runsNote(runs)],
+  };
+}
+
+/** @returns for each turn and row, the microseconds of a call */
+async function measure(library: string, turns: number): Promise<number[][]> {
+  const hosts = await Hosts.open();
+  const spawn = (): Remote<Commands> =>
+    new Remote(new URL('./call-cost-worker.js', import.meta.url), hosts.launcher(BACKEND_HOST));
+  const [backends, caller] = [spawn(), spawn()];
+  try {
+    await backends.call('listen');
+    await caller.call('join', library, [...new Set(ROWS.map(({ way }) => way.instances))]);
+    const micros: number[][] = [];
+    while (micros.length < turns * (1 + WARM_UP_SHARE))
+      micros.push(await runOnce(ROWS, micros.length, ({ way }) => caller.call('burst', way)));
+    return micros.slice(-turns);
+  } finally {
+    await Promise.all([backends, caller].map(({ child }) => child.stop('SIGKILL')));
+    hosts.close();
+  }
+}
