@@ -74,6 +74,12 @@ export function refusalOf(
   return error === undefined ? null : { error, replacesReadable: false };
 }
 
+/** Says why a codec has refused a value. The message of the cause is not used, because it may quote the value. */
+export function problemOf({ cause, message }: GossipError): string {
+  const isNotJson = cause instanceof SyntaxError && cause.message.includes('JSON');
+  return isNotJson ? 'the value is not valid JSON' : message;
+}
+
 function errorOf(codec: TableCodec<unknown>, value: KeptBytes): GossipError | null {
   try {
     decodeKept(codec, value);

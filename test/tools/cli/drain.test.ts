@@ -1,5 +1,4 @@
 import assert from 'node:assert/strict';
-import { test } from 'node:test';
 
 import { registry } from '../../../src/add-ons/registry/index.ts';
 import { json } from '../../../src/index.ts';
@@ -19,31 +18,34 @@ function views(shop: Shop): unknown[] {
   return shop.dbs.map(({ db }) => db.members().find(({ name }) => name === 'd2')?.isDraining);
 }
 
-test('drain ends a second after the readers have dropped the member, and resume brings it back', async () => {
-  const shop = await Shop.of(3);
-  for (const member of [2, 3]) open(shop, member).register(member);
-  open(shop, 2, 'search').register(2);
-  const orders = open(shop, 1);
-  let changedAt = Infinity;
-  orders.subscribe(() => void (changedAt = shop.clock.now()));
-  const drained = await shop.run(['drain', 'd2']);
-  assert.match(
-    drained.output,
-    /^d2 is drained\n.*orders: 1 instance is left\n.*search: .* last instance/,
-  );
-  assert.deepEqual([drained.exitCode, orders.list(), views(shop)], [0, [3], [true, true, true]]);
-  assert.ok(shop.clock.now() - changedAt >= 1_000);
-  const resumed = await shop.run(['resume', 'd2']);
-  assert.equal(
-    resumed.output,
-    'd2 takes work again\n  shop/orders: listed\n  shop/search: listed\n',
-  );
-  assert.deepEqual(
-    [resumed.exitCode, orders.list(), views(shop)],
-    [0, [2, 3], [false, false, false]],
-  );
-  await shop.close();
-});
+slow(
+  'drain ends a second after the readers have dropped the member, and resume brings it back',
+  async () => {
+    const shop = await Shop.of(3);
+    for (const member of [2, 3]) open(shop, member).register(member);
+    open(shop, 2, 'search').register(2);
+    const orders = open(shop, 1);
+    let changedAt = Infinity;
+    orders.subscribe(() => void (changedAt = shop.clock.now()));
+    const drained = await shop.run(['drain', 'd2']);
+    assert.match(
+      drained.output,
+      /^d2 is drained\n.*orders: 1 instance is left\n.*search: .* last instance/,
+    );
+    assert.deepEqual([drained.exitCode, orders.list(), views(shop)], [0, [3], [true, true, true]]);
+    assert.ok(shop.clock.now() - changedAt >= 1_000);
+    const resumed = await shop.run(['resume', 'd2']);
+    assert.equal(
+      resumed.output,
+      'd2 takes work again\n  shop/orders: listed\n  shop/search: listed\n',
+    );
+    assert.deepEqual(
+      [resumed.exitCode, orders.list(), views(shop)],
+      [0, [2, 3], [false, false, false]],
+    );
+    await shop.close();
+  },
+);
 
 slow("status and events show an operator's drain, and both commands can be repeated", async () => {
   const shop = await Shop.of(3);
@@ -140,5 +142,20 @@ slow('drain fails, and names a reader that the member cannot tell', async () => 
   const { exitCode, output } = await shop.run(['drain', 'd2']);
   assert.match(output, /^d2 is drained; not confirmed by d1, which may still send it requests/);
   assert.equal(exitCode, 1);
+  await shop.close();
+});
+
+slow('a reader that fails open does not fall back on a drained instance', async () => {
+  const shop = await Shop.of(3);
+  const orders = registry(shop.node(1).db.network('shop')!, 'orders', json(), { failOpen: true });
+  let isHealthy = true;
+  for (const member of [2, 3]) open(shop, member).register(member, { check: () => isHealthy });
+  await shop.sleep(3_000);
+  isHealthy = false;
+  await shop.sleep(15_000);
+  assert.deepEqual(orders.list(), [2, 3]);
+  assert.match((await shop.run(['drain', 'd2'])).output, /no other is healthy/);
+  assert.deepEqual(orders.list(), [3]);
+  assert.match((await shop.run(['resume', 'd2'])).output, /orders: check failed/);
   await shop.close();
 });

@@ -1,5 +1,4 @@
 import assert from 'node:assert/strict';
-import { test } from 'node:test';
 
 import { registry } from '../../../src/add-ons/registry/index.ts';
 import type { TableCodec, TableOptions } from '../../../src/index.ts';
@@ -74,7 +73,7 @@ function gaugeOf(shop: Shop, member: number): number | undefined {
     ?.samples[0]?.value;
 }
 
-test('set --check refuses a value that any member cannot read, and disturbs none', async () => {
+slow('set --check refuses a value that any member cannot read, and disturbs none', async () => {
   const shop = await Shop.of(3);
   open(shop, 2, json());
   const flags = open(shop, 3);
@@ -101,6 +100,7 @@ slow('--check holds for --text, --hex and tables that expire, and after a rejoin
   await shop.settle(shop.node(1).db.joinNetwork('shop'));
   const check = (...words: string[]) => set(shop, 'a', ...words, '--ttl-ms', '600000', '--check');
   assert.equal((await check(ON)).exitCode, 0);
+  assert.match((await check('{on:true}')).told.join(), /the value is not valid JSON/);
   for (const words of [['off', '--text'], ['ff', '--hex'], [TYPO]])
     assert.match((await check(...words)).told.join(), /would read as absent/);
   assert.equal((await importing(shop, { a: TYPO }, ['--check'], { expiresAt: 1 })).exitCode, 0);

@@ -6,7 +6,7 @@ import type { StoredEntry } from '../../store/entry.ts';
 import { isVisible } from '../../store/entry.ts';
 import { keyspaceOf, keyspacesFor, networkOf } from '../../store/keyspaces.ts';
 import type { TableCodecs } from '../../tables/table-codecs.ts';
-import { refusalOf } from '../../tables/table-codecs.ts';
+import { problemOf, refusalOf } from '../../tables/table-codecs.ts';
 import { TableSnapshot } from '../../tables/table-snapshot.ts';
 import type { UnreadableSettings } from '../../tables/unreadable-settings.ts';
 import { MAX_UNREADABLE } from '../../tables/unreadable-settings.ts';
@@ -47,7 +47,7 @@ export async function judgeLines(
     const refusal = refusalOf(known, keepBytes(payload), held && keptPayloadOf(held));
     if (refusal === null) return { isOpen: true };
     const { error, replacesReadable } = refusal;
-    return { isOpen: true, problem: error.message, replacesReadable };
+    return { isOpen: true, problem: problemOf(error), replacesReadable };
   };
   const lines: JudgeLine[] = [];
   const pace = { clock: state.clock, signal, itemsPerTurn: VALUES_PER_TURN };
@@ -68,7 +68,7 @@ export async function unreadableLines(
     if (found.size >= MAX_UNREADABLE || state.clock.now() > endsAt) return false;
     const known = codecs.of(networkOf(entry.keyspace), entry.table);
     const refusal = refusalOf(known, keptPayloadOf(entry));
-    if (refusal !== null) found.set(entry, refusal.error.message);
+    if (refusal !== null) found.set(entry, problemOf(refusal.error));
     return true;
   });
   return Array.from(found, ([{ keyspace, table, key }, problem]) => {
