@@ -97,6 +97,8 @@ const REFUSING: Record<string, Call> = {
   'Kubernetes.withLock': (_, o) =>
     kubernetes(NO_API, { namespace: 'default' }).withLock('office', () => 1, o),
   'Registry.register': ({ here }, o) => registry(here, 's', bytes).register(ONE, o),
+  registry: ({ here }, o) => registry(here, 's', bytes, o),
+  'Registry.run': ({ here }, o) => registry(here, 's', bytes).run(() => 1, o),
   'Registry.pick': ({ here }, o) => registry(here, 's', bytes).pick(o),
   'Registry.subscribe': ({ here }, o) => registry(here, 's', bytes).subscribe(() => 1, o),
   'Registry.waitForInstance': ({ here }, o) => registry(here, 's', bytes).waitForInstance(o),
@@ -173,6 +175,7 @@ const EXCEPTIONS = {
   'it can be a listener, so the object may be any event': 'Network.leave',
   'these are the methods of Table, with other types':
     'SchemaTable.create SchemaTable.update SchemaTable.set',
+  'HTTP clients pass options of their own to fetch': 'Registry.fetch',
   'express-rate-limit passes all its own options': 'ExpressStore.init',
   'only the node calls its ports': 'FileStore.read Transport.listen MemoryTransport.listen',
 };

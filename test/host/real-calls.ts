@@ -110,6 +110,7 @@ export const REAL_CALLS: Record<string, () => Promise<unknown>> = {
     await using orders = registry(network, 'orders', utf8());
     orders.register('here', { check: () => Promise.resolve() });
     assert.equal(await orders.waitForInstance(), 'here');
+    assert.equal(await orders.run((value) => value), 'here');
     await orders.withdraw();
   }),
   'RateLimiter.* ExpressStore.shutdown': alone(async (network) => {

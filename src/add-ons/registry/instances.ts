@@ -8,6 +8,7 @@ import type { Tables } from './tables.ts';
 /** One value of one member. The object is replaced when the value or the check's result changes. */
 export interface Instance {
   readonly member: string;
+  /** Replaced only when the value changes. */
   readonly bytes: Uint8Array;
   /** Whether its check fails. */
   readonly isFailing: boolean;
@@ -153,7 +154,9 @@ export class Instances {
     }
     known.reserve?.cancel();
     known.reserve = null;
-    if (!isSame(known.instance, instance)) known.instance = instance;
+    const { bytes, isFailing } = known.instance;
+    if (!isSame(bytes, instance.bytes)) known.instance = instance;
+    else if (isFailing !== instance.isFailing) known.instance = { ...instance, bytes };
   }
 
   /** Handles an instance without an entry. It has withdrawn, unless its member's entries are only hidden. */
@@ -212,7 +215,6 @@ export class Instances {
   }
 }
 
-function isSame(a: Instance, b: Instance): boolean {
-  if (a.isFailing !== b.isFailing || a.bytes.length !== b.bytes.length) return false;
-  return a.bytes.every((byte, at) => byte === b.bytes[at]);
+function isSame(a: Uint8Array, b: Uint8Array): boolean {
+  return a.length === b.length && a.every((byte, at) => byte === b[at]);
 }

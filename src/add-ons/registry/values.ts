@@ -12,7 +12,7 @@ import type { Service } from './service.ts';
 /** An instance's value, and its URL once `fetch()` has asked for that. */
 interface Decoded<T> extends Target<T> {
   /** Holds no element if the URL is unusable. */
-  urls?: readonly Target<string>[];
+  urls?: readonly string[];
 }
 
 /** A list of instances, as one codec reads it. */
@@ -25,7 +25,7 @@ export interface Listing<T> {
 
 interface Cache<T> {
   /** Holds no element for an unreadable value. */
-  readonly decoded: WeakMap<Instance, readonly Decoded<T>[]>;
+  readonly decoded: WeakMap<Instance['bytes'], readonly Decoded<T>[]>;
   readonly listings: WeakMap<readonly Instance[], Listing<T>>;
 }
 
@@ -45,10 +45,10 @@ export function listingOf<T>(
   let listing = listings.get(listed);
   if (listing === undefined) {
     const targets = listed.flatMap((instance) => {
-      const target =
-        decoded.get(instance) ??
-        decode(service, codec, instance).map((value) => ({ instance, value }));
-      decoded.set(instance, target);
+      const known: readonly Omit<Decoded<T>, 'instance'>[] =
+        decoded.get(instance.bytes) ?? decode(service, codec, instance).map((value) => ({ value }));
+      const target = known.map((it) => ({ ...it, instance }));
+      decoded.set(instance.bytes, target);
       return target;
     });
     listing = { targets, values: Object.freeze(targets.map(({ value }) => value)) };
@@ -59,15 +59,17 @@ export function listingOf<T>(
 
 /** The instances' URLs, without a final slash. An instance without a usable one is left out, and raises `WARN_USAGE`. */
 export function urlsOf(service: Service, listing: Listing<unknown>): readonly Target<string>[] {
-  return (listing.urls ??= listing.targets.flatMap((it) => (it.urls ??= readUrl(service, it))));
+  return (listing.urls ??= listing.targets.flatMap((it) =>
+    (it.urls ??= readUrl(service, it)).map((value) => ({ instance: it.instance, value })),
+  ));
 }
 
-function readUrl({ name, node }: Service, { instance, value }: Target<unknown>): Target<string>[] {
+function readUrl({ name, node }: Service, { instance, value }: Target<unknown>): string[] {
   const { url: given } = Object(value) as { url?: unknown };
   const url = given instanceof URL ? given.href : given;
   if (typeof url === 'string' && /^https?:\/\//i.test(url) && URL.canParse(url)) {
     const { href, origin, pathname } = new URL(url);
-    if (href === origin + pathname) return [{ instance, value: href.replace(/\/$/, '') }];
+    if (href === origin + pathname) return [href.replace(/\/$/, '')];
   }
   const text = `registry: fetch() leaves out an instance of ${name}, because its value needs a url such as http://10.0.0.5:3000, without a password or a query`;
   node.warnOfUsage(text, { service: name, member: instance.member });

@@ -7,6 +7,7 @@ import { simulate } from '../../../src/simulator/index.ts';
 
 export interface Target {
   readonly name: string;
+  readonly url?: string | undefined;
 }
 
 /** A simulated member with a handle of the service `orders`. */
@@ -51,6 +52,13 @@ export async function replicaOf(node: Replica['node']): Promise<Replica> {
 
 export function listed({ orders }: Replica): string[] {
   return orders.list().map(({ name }) => name);
+}
+
+/** The instances that get any of eight calls. */
+export async function called(orders: Registry<Target>): Promise<string[]> {
+  const used = new Set<string>();
+  for (let count = 0; count < 8; count += 1) await orders.run(({ name }) => used.add(name));
+  return [...used].sort();
 }
 
 export function names(replicas: readonly Replica[]): string[] {

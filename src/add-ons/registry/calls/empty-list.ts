@@ -12,7 +12,7 @@ export function emptyListText(
     'on a suspect or failed member': instances.members('down').length + instances.failed.size,
   }).flatMap(([reason, count]) => (count > 0 ? `${count} ${reason}` : []));
   const others = network.standing === 'left' ? 0 : network.peers().length - 1;
-  let why = `of ${others} other members, none has registered it and passed its check, or all drain or have withdrawn`;
+  let why = `none of its ${others + 1} members has registered it and passed a check, or all that had have withdrawn`;
   if (reasons.length > 0) why = `left out: ${reasons.join(', ')}`;
   else if (network.standing === 'left') why = 'this member has left the network';
   else if (network.standing === 'joining') why = 'this member is still joining';

@@ -1,0 +1,206 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+
+import type { Showing, Target } from '../../../src/add-ons/registry/calls/balancer.ts';
+import { Balancer } from '../../../src/add-ons/registry/calls/balancer.ts';
+import type { Clock } from '../../../src/runtime/index.ts';
+
+/** How an instance answers: after how many milliseconds, and with what. */
+type Answer = readonly [ms: number, showing: Showing];
+const WELL: Answer = [10, 'success'];
+const BROKEN: Answer = [1, 'failure'];
+
+/** Steady calls through a balancer, in virtual time. */
+class Traffic {
+  targets: Target<number>[] = [];
+  readonly balancer: Balancer;
+  #now = 0;
+  readonly #ends: { at: number; end(): void }[] = [];
+  readonly #instances = { isDown: () => false, listedOpenly: [] as Target<number>['instance'][] };
+
+  constructor(size: number, failing: readonly number[] = []) {
+    this.balancer = new Balancer({ now: () => this.#now } as Clock, this.#instances, 0);
+    this.list(size, failing);
+  }
+
+  list(size: number, failing: readonly number[] = []): void {
+    this.targets = Array.from({ length: size }, (_, value) => ({
+      value,
+      instance: { member: `n${value}`, bytes: Uint8Array.of(), isFailing: failing.includes(value) },
+    }));
+    this.#instances.listedOpenly = this.targets.map(({ instance }) => instance);
+    this.balancer.review();
+  }
+
+  /** @returns how many calls each instance got */
+  send(
+    count: number,
+    everyMs: number,
+    answer: (at: number, call: number) => Answer,
+    isHarmless = (_: number): boolean => false,
+  ): number[] {
+    const got = this.targets.map(() => 0);
+    for (let call = 0; call < count; call += 1) {
+      this.balancer.counts.calls += 1;
+      const { instance, value } = this.balancer.chooseFirst(this.targets, isHarmless(call));
+      const attempt = { startedAt: this.#now, onDown: () => undefined };
+      const [ms, showing] = answer(value, call);
+      got[value]! += 1;
+      this.balancer.begin(instance, attempt);
+      this.#ends.push({
+        at: this.#now + ms,
+        end: () => this.balancer.end(instance, attempt, showing),
+      });
+      this.#pass(everyMs);
+    }
+    return got;
+  }
+
+  #pass(ms: number): void {
+    const until = this.#now + ms;
+    this.#ends.sort((a, b) => a.at - b.at);
+    while (this.#ends.length > 0 && this.#ends[0]!.at <= until) {
+      this.#now = this.#ends[0]!.at;
+      this.#ends.shift()!.end();
+    }
+    this.#now = until;
+  }
+}
+
+const firstIs =
+  (bad: Answer, others = WELL) =>
+  (at: number): Answer =>
+    at === 0 ? bad : others;
+
+test('healthy instances take turns, also beside one that answers at once', () => {
+  assert.deepEqual(
+    new Traffic(4).send(400, 50, () => WELL),
+    [100, 100, 100, 100],
+  );
+  assert.ok(new Traffic(4).send(400, 5, firstIs([0, 'success'], [50, 'success']))[0]! <= 120);
+});
+
+test('an instance that fails gets under 1 % of the calls, and its share within 64 rounds of its recovery', () => {
+  for (const everyMs of [1, 50]) {
+    const traffic = new Traffic(4);
+    assert.ok(traffic.send(2_000, everyMs, firstIs(BROKEN, [40, 'success']))[0]! < 20);
+    traffic.send(64 * 4 + 4, everyMs, () => WELL);
+    assert.ok(traffic.send(100, everyMs, () => WELL)[0]! >= 24);
+  }
+});
+
+test('a single failure is forgotten after 16 rounds', () => {
+  const traffic = new Traffic(4);
+  for (let count = 0; count < 2; count += 1) {
+    traffic.send(4, 50, firstIs(BROKEN));
+    assert.equal(traffic.send(58, 50, () => WELL)[0], 0);
+    assert.ok(traffic.send(22, 50, () => WELL)[0]! >= 3);
+  }
+});
+
+test('an instance whose calls time out gets one in ten seconds', () => {
+  assert.equal(new Traffic(4).send(400, 50, firstIs([1_000, 'failure']))[0], 2);
+});
+
+test('a trial goes to a call that may be repeated', () => {
+  const traffic = new Traffic(4);
+  traffic.send(4, 50, firstIs(BROKEN));
+  const isHarmless = (call: number): boolean => call % 5 === 0;
+  const trials: boolean[] = [];
+  traffic.send(
+    600,
+    50,
+    (at, call) => (at === 0 ? (trials.push(isHarmless(call)), BROKEN) : WELL),
+    isHarmless,
+  );
+  assert.deepEqual(trials, [true, true, true]);
+});
+
+test('a caller with few calls tries a broken instance every five minutes', () => {
+  assert.equal(new Traffic(2).send(60, 10_000, firstIs(BROKEN))[0], 2);
+});
+
+test('a call that stays open keeps its instance unused for half a minute, and later ones count again', () => {
+  const traffic = new Traffic(2);
+  assert.equal(traffic.send(29, 1_000, firstIs([50_000, 'success']))[0], 1);
+  assert.ok(traffic.send(20, 1_000, () => WELL)[0]! >= 8);
+  traffic.send(10, 1_000, () => WELL);
+  assert.equal(traffic.send(20, 1_000, firstIs([50_000, 'success']))[0], 1);
+});
+
+test('a majority whose checks and calls fail gets under 1 % of the calls, until the checks pass', () => {
+  for (const [size, bad, everyMs] of [
+    [3, BROKEN, 50],
+    [3, BROKEN, 1],
+    [3, [2_000, 'failure'], 50],
+    [12, BROKEN, 50],
+  ] as const) {
+    const failing = Array.from({ length: (size * 2) / 3 }, (_, at) => at);
+    const traffic = new Traffic(size, failing);
+    const got = traffic.send(500 * size, everyMs, (at) => (failing.includes(at) ? bad : WELL));
+    assert.ok(failing.reduce((sum, at) => sum + got[at]!, 0) < 4 * size, got.join());
+    traffic.send(1, 3_000, () => WELL);
+    traffic.list(size);
+    assert.deepEqual(
+      traffic.send(size, 50, () => WELL),
+      Array(size).fill(1),
+    );
+  }
+});
+
+test('an instance that returns to the list, or whose check recovers, starts anew', () => {
+  for (const [size, failing] of [
+    [3, []],
+    [4, [3]],
+  ] as const) {
+    const traffic = new Traffic(4);
+    traffic.send(100, 50, (at) => (at === 3 ? BROKEN : WELL));
+    traffic.list(size, failing);
+    traffic.list(4);
+    assert.deepEqual(
+      traffic.send(4, 50, () => WELL),
+      [1, 1, 1, 1],
+    );
+  }
+});
+
+test('after a shared outage, the first instance to recover does not get all calls', () => {
+  const traffic = new Traffic(4);
+  assert.deepEqual(
+    traffic.send(400, 5, () => BROKEN),
+    [100, 100, 100, 100],
+  );
+  assert.ok(Math.min(...traffic.send(100, 5, () => WELL)) >= 20);
+});
+
+test('one failure of the only good instance sends no call to broken ones, but its outage does', () => {
+  const traffic = new Traffic(3);
+  traffic.send(100, 50, firstIs(WELL, BROKEN));
+  assert.deepEqual(
+    traffic.send(10, 50, (_, call) => (call === 2 ? BROKEN : WELL)),
+    [10, 0, 0],
+  );
+  assert.equal(traffic.send(20, 50, firstIs(BROKEN))[0], 3);
+});
+
+test('a choice looks at as few of 1,000 instances as of ten', () => {
+  const looks = [10, 1_000].map((size) => {
+    const { balancer, targets } = new Traffic(size);
+    let count = 0;
+    const get = (list: object, key: PropertyKey): unknown => ((count += 1), Reflect.get(list, key));
+    balancer.chooseFirst(new Proxy<typeof targets>(targets, { get }), false);
+    return count;
+  });
+  assert.equal(looks[1], looks[0]);
+});
+
+test('retries have a reserve of 100, and then add a fifth', () => {
+  const traffic = new Traffic(4);
+  const retries = (): number =>
+    Array.from({ length: 200 }, () => traffic.balancer.chooseRetry(traffic.targets)).filter(Boolean)
+      .length;
+  traffic.send(50, 50, () => WELL);
+  assert.equal(retries(), 100);
+  traffic.send(50, 50, () => WELL);
+  assert.equal(retries(), 10);
+});

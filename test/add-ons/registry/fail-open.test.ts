@@ -1,0 +1,141 @@
+import assert from 'node:assert/strict';
+import { readFileSync } from 'node:fs';
+import { test } from 'node:test';
+
+import type * as AddOn from '../../../src/add-ons/registry/index.ts';
+import { registry } from '../../../src/add-ons/registry/index.ts';
+import { json, utf8 } from '../../../src/index.ts';
+import { hasRelease, loadRelease } from '../../../testkit/released.ts';
+import { quickOr, slow } from '../../support/slow.ts';
+import type { Replica, Target } from './fleet.ts';
+import { called, listed, listsOf, msUntil, withFleet } from './fleet.ts';
+
+/** The replica with a handle that fails open in all calls. */
+function openly(replica: Replica): Replica {
+  return { ...replica, orders: registry(replica.network, 'orders', json(), { failOpen: true }) };
+}
+
+function setCheck({ name, orders }: Pick<Replica, 'name' | 'orders'>, passes: boolean): void {
+  orders.register({ name }, { check: () => passes, intervalMs: 100 });
+}
+
+test('checks count only while at least half of the instances pass', () =>
+  withFleet({ gateways: 1, backends: 4 }, async ({ world, gateway, backends }) => {
+    const [strict, open] = [listsOf(gateway), listsOf(openly(gateway))];
+    for (const backend of backends) {
+      setCheck(backend, false);
+      await world.sleep(500);
+      assert.equal((await called(gateway.orders)).join(), open.at(-1));
+    }
+    assert.deepEqual(strict, ['n2,n3,n4,n5', 'n3,n4,n5', 'n4,n5', 'n5', '']);
+    assert.deepEqual(open, ['n2,n3,n4,n5', 'n3,n4,n5', 'n4,n5', 'n2,n3,n4,n5']);
+  }));
+
+test('an instance that has withdrawn, drained or died does not come back by failing open', () =>
+  withFleet({ gateways: 1, backends: 4 }, async ({ world, gateway, backends }) => {
+    const [withdrawn, drained, killed] = backends as [Replica, Replica, Replica];
+    await gateway.orders.close();
+    for (const backend of backends) setCheck(backend, false);
+    await world.sleep(500);
+    const lists = listsOf(openly(gateway));
+    await withdrawn.orders.withdraw();
+    setCheck(withdrawn, false);
+    await drained.db.drain();
+    await world.sleep(500);
+    await drained.db.resume();
+    killed.node.crash();
+    await world.sleep(8_000);
+    assert.deepEqual(lists, ['n2,n3,n4,n5', 'n3,n4,n5', 'n4,n5', 'n5']);
+  }));
+
+test('gateways that are cut off together keep their whole list', () =>
+  withFleet({ gateways: 2, backends: 4 }, async ({ world, gateway, gateways }) => {
+    const lists = gateways.map(openly).map(listsOf);
+    world.partition([gateways.map(({ node }) => node)]);
+    await world.sleep(quickOr(20_000, 130_000));
+    assert.deepEqual(listed(gateway), []);
+    world.heal();
+    await world.until(() => gateways.every((it) => listed(it).length === 4));
+    assert.deepEqual(lists, [['n3,n4,n5,n6'], ['n3,n4,n5,n6']]);
+  }));
+
+test('silence counts only while some instance answers, and a closed port always counts', () =>
+  withFleet({ gateways: 2, backends: 2 }, async ({ world, gateway, backend, backends }) => {
+    const lists = listsOf(openly(gateway));
+    backend.node.pause(60_000);
+    await world.until(() => listed(gateway).length === 1);
+    assert.ok((await msUntil(world, () => lists.length === 2)) < 200);
+    await world.until(() => gateway.db.members().length === 3);
+    await backends[1]!.orders.withdraw();
+    setCheck(backends[1]!, true);
+    await world.sleep(1_000);
+    await backends[1]!.orders.withdraw();
+    backend.node.crash();
+    await world.sleep(5_000);
+    assert.deepEqual(lists, ['n3,n4', 'n4', 'n3', 'n3,n4', 'n4', 'n3', '']);
+  }));
+
+slow(
+  'a vanished instance is forgotten after a minute beside one that answers, unless it has returned',
+  () =>
+    withFleet({ gateways: 2, backends: 2 }, async ({ world, gateway, backend, backends }) => {
+      const open = openly(gateway);
+      backend.node.pause(15_000);
+      await world.sleep(80_000);
+      assert.deepEqual(listed(open), ['n3', 'n4']);
+      world.partition([[backend.node]]);
+      await world.sleep(75_000);
+      await backends[1]!.orders.withdraw();
+      assert.deepEqual(listed(open), []);
+    }),
+);
+
+test('a failed check starts no flush, but a stop after it waits for the readers', (t) =>
+  withFleet({ gateways: 1, backends: 1 }, async ({ world, gateway, backend }) => {
+    const flush = t.mock.method(backend.network, 'flush');
+    setCheck(backend, false);
+    await world.sleep(5_000);
+    assert.equal(flush.mock.callCount(), 0);
+    let droppedAt = Infinity;
+    openly(gateway).orders.subscribe(
+      (list) => (droppedAt = list.length > 0 ? Infinity : world.now),
+    );
+    world.clog(backend.node, gateway.node, 800);
+    await backend.db.stop(() => assert.ok(world.now - droppedAt >= 1_000));
+  }));
+
+test('a failing instance is written and read in format 1, and a healthy one writes nothing there', () =>
+  withFleet({ gateways: 1, backends: 1 }, async ({ world, gateway, backend }) => {
+    const sample = readFileSync('test/golden/registry-failing-1.txt', 'utf8').trim();
+    const [name, key, value] = sample.split(' ') as [string, string, string];
+    for (const passes of [true, false, true]) {
+      setCheck(backend, passes);
+      await world.sleep(500);
+      assert.equal(gateway.network.table(name, utf8()).get(key), passes ? undefined : value);
+    }
+    await backend.orders.close();
+    backend.network.table(name, utf8()).set(key, value);
+    await world.sleep(100);
+    assert.deepEqual([listed(gateway), listed(openly(gateway))], [[], ['n2']]);
+  }));
+
+slow('a member of 1.5 reads and registers beside those that fail open', async (t) => {
+  if (!hasRelease('1.5')) return t.skip('the git history lacks release 1.5');
+  const released = await loadRelease('1.5');
+  const addOn = await loadRelease<typeof AddOn>('1.5', 'add-ons/registry/index.js');
+  await withFleet({ gateways: 1, backends: 1 }, async ({ world, gateway, backend }) => {
+    const orders = await new Promise<Replica['orders']>((resolve) => {
+      world.start('old', async ({ host, runtime }) => {
+        const db = await released.NetworkDB.create({ nodeName: 'old', bindAddress: host, runtime });
+        await db.join([gateway.node.host]);
+        resolve(addOn.registry(await db.joinNetwork('shop'), 'orders', released.json<Target>()));
+      });
+    });
+    for (const passes of [true, false]) {
+      for (const it of [backend, { name: 'old', orders }]) setCheck(it, passes);
+      await world.sleep(3_000);
+      assert.equal(orders.list().length, passes ? 2 : 0);
+      assert.deepEqual(await called(gateway.orders), passes ? ['n2', 'old'] : ['n2']);
+    }
+  });
+});
