@@ -506,6 +506,8 @@ const EXCEPTIONS = {
   'they run inside TableCodec.encode and TableCodec.decode': 'ProtobufType.*',
   'they run at once, and a failure is thrown to the caller':
     'nodes(db).members LocalNode.collectTouches(work) Table.forEach(callback)',
+  'they run within the call, which rejects with their failure':
+    'Registry.run(work) RunOptions.retryIf',
   'ports stand in for the platform, and their callbacks behave as its do': `Clock.* Random.* Entropy.* Transport.* Resolver.* FileStore.* FileLock.* Memory.* TransportHandlers.* StreamHandlers.*
     ClockView.* VirtualClock.* MemoryResolver.* MemoryTransport.*`,
   'a failure must fail the simulation':

@@ -106,6 +106,9 @@ export const REAL_CALLS: Record<string, () => Promise<unknown>> = {
     await gateway.disconnect('ann');
     await gateway.drain();
   }),
+  'FollowedMember.ping': alone(async ({ node }) => {
+    assert.equal(await node.follow?.('unknown', () => undefined).ping?.(), 'silent');
+  }),
   'Registry.*': alone(async (network) => {
     await using orders = registry(network, 'orders', utf8());
     orders.register('here', { check: () => Promise.resolve() });

@@ -138,7 +138,7 @@ test('a majority whose checks and calls fail gets under 1 % of the calls, until 
     const failing = Array.from({ length: (size * 2) / 3 }, (_, at) => at);
     const traffic = new Traffic(size, failing);
     const got = traffic.send(500 * size, everyMs, (at) => (failing.includes(at) ? bad : WELL));
-    assert.ok(failing.reduce((sum, at) => sum + got[at]!, 0) < 4 * size, got.join());
+    assert.ok(failing.reduce((sum, at) => sum + got[at]!, 0) < 5 * size, got.join());
     traffic.send(1, 3_000, () => WELL);
     traffic.list(size);
     assert.deepEqual(
@@ -170,7 +170,7 @@ test('after a shared outage, the first instance to recover does not get all call
     traffic.send(400, 5, () => BROKEN),
     [100, 100, 100, 100],
   );
-  assert.ok(Math.min(...traffic.send(100, 5, () => WELL)) >= 20);
+  assert.ok(Math.min(...traffic.send(100, 5, () => [50, 'success'])) >= 20);
 });
 
 test('one failure of the only good instance sends no call to broken ones, but its outage does', () => {

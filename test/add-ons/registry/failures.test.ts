@@ -100,7 +100,7 @@ test('a subscription reports a suspect, and its return before it is declared fai
     assert.ok(world.now - thawsAt < 100);
   }));
 
-slow('a list that is opened beside a suspect does not have it', () =>
+test('a list that is opened beside a suspect does not have it', () =>
   withFleet({ gateways: 2, backends: 2 }, async ({ world, gateway, backend }) => {
     await gateway.orders.close();
     backend.node.pause(3_500);
@@ -108,8 +108,7 @@ slow('a list that is opened beside a suspect does not have it', () =>
     const lists = listsOf({ ...gateway, orders: registry(gateway.network, 'orders', json()) });
     await world.sleep(4_000);
     assert.deepEqual(lists, ['n4', 'n3,n4']);
-  }),
-);
+  }));
 
 const cutTest = slowAfterFirst();
 for (const seed of seedsUpTo(3)) {
@@ -163,34 +162,31 @@ slow('a reader that returns drops the instances that have gone meanwhile, and on
   }),
 );
 
-slow('each side of a partition lists its own instances', () =>
+test('each side of a partition lists its own instances', () =>
   withFleet({ gateways: 2, backends: 4 }, async ({ world, gateways, backends }) => {
     world.partition([[gateways[0]!.node, backends[0]!.node]]);
     await world.sleep(30_000);
     assert.deepEqual(gateways.map(listed), [['n3'], ['n4', 'n5', 'n6']]);
     world.heal();
     await world.until(() => gateways.every((it) => listed(it).length === 4));
-  }),
-);
+  }));
 
-slow('a reader without UDP drops a frozen backend', () =>
+test('a reader without UDP drops a frozen backend', () =>
   withFleet({ gateways: 1, backends: 2 }, async ({ world, gateway, backend }) => {
     world.setLinks({ lossRate: 1 });
     backend.node.pause(60_000);
     await world.until(() => listed(gateway).join() === 'n3', { withinMs: 10_000 });
-  }),
-);
+  }));
 
-slow('a reader that stalls keeps its list', () =>
+test('a reader that stalls keeps its list', () =>
   withFleet({ gateways: 2, backends: 3 }, async ({ world, gateway }) => {
     const lists = listsOf(gateway);
     gateway.node.pause(60_000);
     await world.sleep(90_000);
     assert.deepEqual(lists, ['n3,n4,n5']);
-  }),
-);
+  }));
 
-slow('a backend that restarts under its name is listed with its new value only', () =>
+test('a backend that restarts under its name is listed with its new value only', () =>
   withFleet({ gateways: 2, backends: 1 }, async ({ world, gateway, backend }) => {
     const lists = listsOf(gateway);
     const successor = await replicaOf(await world.restart(backend.node));
@@ -198,8 +194,7 @@ slow('a backend that restarts under its name is listed with its new value only',
     successor.orders.register({ name: 'successor' });
     await world.sleep(10_000);
     assert.deepEqual(lists, ['n3', '', 'successor']);
-  }),
-);
+  }));
 
 test('a reader that has kept a vanished backend drops it when a new one takes its address', () =>
   withFleet({ gateways: 1, backends: 1 }, async ({ world, gateway, backend }) => {
