@@ -139,6 +139,7 @@ const PRIVATE_STATE = {
     'networkdb/store/checksums.ts',
     'networkdb/store/value-pages.ts',
     'networkdb/tables/table-cache.ts',
+    'runtime/node/fetch.ts',
     'runtime/node/transport/spare-buffer.ts',
     'simulator/checkers/checksums.ts',
   ],

@@ -1,11 +1,17 @@
-import type { Readable } from 'node:stream';
-
 /*
  * Reads what a health check has given. An HTTP response is known by a method of its client, which no row of a query
  * has, or by the fields that axios adds.
  */
 
 type Fields = Readonly<Record<string, unknown>>;
+
+/** What we use of a stream of Node. */
+export interface Readable {
+  readonly readableEnded: boolean;
+  on(event: 'error', listener: () => void): this;
+  resume(): this;
+  destroy(): void;
+}
 
 /** `Promise.all()` and `once()` each wrap a response in an array. */
 const MAX_DEPTH = 3;

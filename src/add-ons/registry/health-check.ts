@@ -1,7 +1,6 @@
-import type { Readable } from 'node:stream';
-
 import type { Clock, Timer } from '../../runtime/index.ts';
 import { inContext, isThenable, rule, Validator } from '../../runtime/index.ts';
+import type { Readable } from './check-result.ts';
 import { isFailure, releaseBodies } from './check-result.ts';
 
 /** Options of `Registry.register`. */

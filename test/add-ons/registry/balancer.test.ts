@@ -37,7 +37,7 @@ class Traffic {
     count: number,
     everyMs: number,
     answer: (at: number, call: number) => Answer,
-    isHarmless = (_: number): boolean => false,
+    isHarmless: (call: number) => boolean = () => false,
   ): number[] {
     const got = this.targets.map(() => 0);
     for (let call = 0; call < count; call += 1) {

@@ -40,9 +40,9 @@ test('an instance that has withdrawn, drained or died does not come back by fail
     const lists = listsOf(openly(gateway));
     await withdrawn.orders.withdraw();
     setCheck(withdrawn, false);
-    await drained.db.drain();
+    drained.db.drain();
     await world.sleep(500);
-    await drained.db.resume();
+    drained.db.resume();
     killed.node.crash();
     await world.sleep(8_000);
     assert.deepEqual(lists, ['n2,n3,n4,n5', 'n3,n4,n5', 'n4,n5', 'n5']);

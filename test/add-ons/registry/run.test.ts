@@ -90,6 +90,6 @@ test('a call waits 2 s for an instance, and its error says why there is none', (
     await world.until(() => gateway.network.peers().length === 1);
     const other = registry(gateway.network, 'other', json());
     await fails(/knows no other member/, () => other.run(() => 1));
-    await gateway.network.leave();
+    gateway.network.leave();
     await fails(/has left the network/, () => other.run(() => 1));
   }));

@@ -25,7 +25,7 @@ export function isUnsent(error: unknown): boolean {
 /** Whether the request itself is invalid. Finding that out costs a tenth of a request, so it is done only after an error. */
 export function isCallersFault(error: unknown, { init, isStream }: ServiceRequest): boolean {
   try {
-    void new Request(ANY_ORIGIN, { ...init, signal: null, ...(isStream && { body: '' }) });
+    new Request(ANY_ORIGIN, { ...init, signal: null, ...(isStream && { body: '' }) });
   } catch {
     return true;
   }
