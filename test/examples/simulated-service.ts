@@ -13,7 +13,7 @@ import type { SimProcess, World } from '../../src/simulator/index.ts';
 /*
  * Runs examples/service/main.mjs in the simulator, where replicas can be cut off for minutes. The example must stay one
  * file that readers can copy, so it has no hooks for tests. Instead, its text becomes a function, which receives
- * stand-ins for the process, the HTTP server and node-cron. `npm run test:kubernetes` runs it with the real ones.
+ * stand-ins for the process, the HTTP server, timers and node-cron. `npm run test:kubernetes` runs it with the real ones.
  */
 
 const filename = 'examples/service/main.mjs';
@@ -21,9 +21,12 @@ const body = readFileSync(filename, 'utf8').replace(
   /^import (.+) from ('.+');/gm,
   'const $1 = modules[$2];',
 );
-const main = runInThisContext(`async ({ modules, process, setTimeout }) => {${body}\n}`, {
-  filename,
-}) as (surroundings: object) => Promise<void>;
+const main = runInThisContext(
+  `async ({ modules, process, setTimeout, AbortSignal }) => {${body}\n}`,
+  {
+    filename,
+  },
+) as (surroundings: object) => Promise<void>;
 
 /** How long a failed replica counts in the estimate of a majority. Simulating the usual 30 minutes takes seconds. */
 export const ESTIMATE_MS = 90_000;
@@ -66,6 +69,11 @@ export class Replica {
         joined.db.on('warning', () => undefined);
         return joined;
       };
+      const timeout = (ms: number): AbortSignal => {
+        const controller = new AbortController();
+        runtime.clock.schedule(ms, () => controller.abort(new DOMException('', 'TimeoutError')));
+        return controller.signal;
+      };
       await main({
         modules: {
           'node:buffer': buffer,
@@ -79,6 +87,7 @@ export class Replica {
         },
         process: Object.assign(this.#signals, { env: { ...env, POD_NAME: name, PORT } }),
         setTimeout: () => ({ unref: () => undefined }),
+        AbortSignal: { timeout },
       });
       this.hasEnded = true;
     };
