@@ -74,6 +74,22 @@ groups:
         annotations:
           summary: '{{ $labels.instance }} has been joining for minutes, and waits for its {{ $labels.reason }}.'
           description: It is not ready, so a deploy stalls. Its ready route and networkdb status name the cause and the way out.
+      - alert: ClusterServiceEmpty
+        expr: max by (job) (networkdb_registry_empty_services) > 0
+        for: 1m
+        labels:
+          severity: page
+        annotations:
+          summary: A service that members of {{ $labels.job }} use has no healthy instance.
+          description: networkdb services names it, and networkdb events says why its instances left. If it may be empty, pass the option optional to registry().
+      - alert: ClusterServiceFailsOpen
+        expr: max by (job) (networkdb_registry_failing_open_services) > 0
+        for: 2m
+        labels:
+          severity: page
+        annotations:
+          summary: Members of {{ $labels.job }} send requests to instances that fail their checks or are silent.
+          description: networkdb status names the service. Look for a cause that its instances share, such as their database.
       - alert: ClusterTablesDiffer
         expr: max by (job) (networkdb_member_lag_seconds) > 60
         for: 2m
@@ -153,6 +169,17 @@ groups:
         annotations:
           summary: The event loop of {{ $labels.instance }} stands still for more than 5 % of the time.
           description: The process has too little processor time, or code that blocks it. Others will soon report it as dead.
+      # This one has no gauge, so it leaves out workers that share a port.
+      - alert: ClusterServiceCallsFail
+        expr: >
+          rate(networkdb_registry_failures_total[2m]) / rate(networkdb_registry_calls_total[2m]) > 0.05
+          unless on (job, instance) instance:networkdb_shared_port:changes10m
+        for: 5m
+        labels:
+          severity: ticket
+        annotations:
+          summary: More than 5 % of the calls that {{ $labels.instance }} makes to services fail.
+          description: If networkdb services lists their instances, the health checks miss the fault, or this member cannot reach their URLs.
       - alert: ClusterLimitNear
         expr: networkdb_limit_used / networkdb_limit_allowed > 0.9
         for: 5m

@@ -23,6 +23,24 @@ export function isFailure(result: unknown): boolean {
   return responsesIn(result).some((it) => Number(it['statusCode'] ?? it['status']) >= 400);
 }
 
+/** The error status in a result, as words for an event. Empty if it has none. */
+export function statusDetail(result: unknown): string {
+  const status = [fieldsOf(result), ...responsesIn(result)]
+    .map((it) => it['statusCode'] ?? it['status'])
+    .find((it) => typeof it === 'number' && it >= 400);
+  return status === undefined ? '' : `with status ${Number(status)}`;
+}
+
+/** The code or name of what a check threw. Its message may hold a password. Never throws. */
+export function errorDetail(error: unknown): string {
+  try {
+    const { code, cause, name } = fieldsOf(error);
+    return [code, fieldsOf(cause)['code'], name].find((it) => typeof it === 'string') ?? '';
+  } catch {
+    return '';
+  }
+}
+
 /**
  * Discards the bodies that nobody reads, because each holds a connection until then.
  *

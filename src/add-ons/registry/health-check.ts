@@ -1,7 +1,7 @@
 import type { Clock, Timer } from '../../runtime/index.ts';
 import { inContext, isThenable, rule, Validator } from '../../runtime/index.ts';
 import type { Readable } from './check-result.ts';
-import { isFailure, releaseBodies } from './check-result.ts';
+import { errorDetail, isFailure, releaseBodies, statusDetail } from './check-result.ts';
 
 /** Options of `Registry.register`. */
 export interface RegisterOptions {
@@ -64,6 +64,8 @@ export function readCheckOptions(options: RegisterOptions): CheckSettings {
 /** Runs an instance's check again and again, and keeps the latest result. */
 export class HealthCheck {
   health: Health = 'checking';
+  /** Words that can follow a `health` that is a failure, such as `with status 503`. */
+  detail = '';
   readonly #clock: Clock;
   readonly #onResult: (hasChanged: boolean, error: unknown) => void;
   #settings: CheckSettings | null = null;
@@ -117,10 +119,12 @@ export class HealthCheck {
     const { check, timeoutMs } = this.#settings;
     const run = (this.#running = new AbortController());
     this.#startedAt = this.#clock.now();
-    const threw = (error: unknown): void => this.#end(run, 'check threw', error);
+    const threw = (error: unknown): void =>
+      this.#end(run, 'check threw', errorDetail(error), error);
     const gave = (result: unknown): void => {
       this.#release(result);
-      this.#end(run, isFailure(result) ? 'check failed' : 'healthy');
+      if (isFailure(result)) this.#end(run, 'check failed', statusDetail(result));
+      else this.#end(run, 'healthy', '');
     };
     try {
       const result = check?.({ signal: run.signal });
@@ -133,7 +137,7 @@ export class HealthCheck {
     // After a stall of this process, the timer is due before the check's answer has been read.
     this.#timer = this.#clock.schedule(timeoutMs, () => {
       this.#timer = this.#clock.afterPendingInput(() => {
-        this.#end(run, 'check timed out');
+        this.#end(run, 'check timed out', `after ${timeoutMs} ms`);
         run.abort();
       });
     });
@@ -144,11 +148,12 @@ export class HealthCheck {
     this.#draining = releaseBodies(result);
   }
 
-  #end(run: AbortController, health: Health, error?: unknown): void {
+  #end(run: AbortController, health: Health, detail: string, error?: unknown): void {
     if (this.#running !== run) return;
     this.#running = null;
     const hasChanged = this.health !== health;
     this.health = health;
+    this.detail = detail;
     this.#runWhenDue();
     this.#onResult(hasChanged, error);
   }

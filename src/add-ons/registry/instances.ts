@@ -14,6 +14,10 @@ export interface Instance {
   readonly isFailing: boolean;
 }
 
+/** Whether an instance is in the strict list, or why it is not. */
+export type Sighting =
+  'listed' | 'kept' | 'withdrawn' | 'check failed' | 'its member does not answer';
+
 /** Operators are told of at most this many other members' instances in each state. */
 export const MAX_REPORTED = 10;
 
@@ -35,6 +39,8 @@ interface Known extends Judged {
 export class Instances {
   /** The latest members whose instances have ended with their failure. */
   readonly failed: Set<string> = new Set();
+  /** Called when an instance enters or leaves `listed`. */
+  onSighting: ((member: string, sighting: Sighting) => void) | null = null;
   readonly #network: Network;
   readonly #node: RegistryNode;
   readonly #tables: Tables;
@@ -55,7 +61,7 @@ export class Instances {
 
   /** The instances that should get requests, in the order of their members' names. A change makes a new array. */
   get listed(): readonly Instance[] {
-    return (this.#listed ??= this.#where((it) => it.silence === null && !it.instance.isFailing));
+    return (this.#listed ??= this.#where(isListed));
   }
 
   /**
@@ -110,12 +116,14 @@ export class Instances {
     if (!this.#node.isOpen) return;
     const before = this.#known.get(member);
     const [instanceBefore, silenceBefore] = [before?.instance, before?.silence?.verdict];
+    const wasListed = isListed(before);
     const instance = this.#read(member);
     if (instance !== null) this.#show(instance, before);
     else if (before !== undefined) this.#hide(before);
 
     const after = this.#known.get(member);
     if (after !== undefined) this.#noteSilence(after);
+    if (isListed(after) !== wasListed) this.onSighting?.(member, this.#sightingOf(member));
     const hasMoved = after !== before || after?.silence?.verdict !== silenceBefore;
     if (hasMoved) this.#silences?.review();
     if (hasMoved || after?.instance !== instanceBefore) this.#changed();
@@ -132,6 +140,13 @@ export class Instances {
     for (const known of this.#known.values()) this.#forget(known);
     this.#silences?.review();
     this.#changed();
+  }
+
+  #sightingOf(member: string): Sighting {
+    const known = this.#known.get(member);
+    if (isListed(known)) return known?.followed?.state === 'hidden' ? 'kept' : 'listed';
+    if (known === undefined && !this.failed.has(member)) return 'withdrawn';
+    return known?.silence === null ? 'check failed' : 'its member does not answer';
   }
 
   #read(member: string): Instance | null {
@@ -213,6 +228,10 @@ export class Instances {
     this.#listed = this.#listedOpenly = null;
     this.#onChange();
   }
+}
+
+function isListed(known: Known | undefined): boolean {
+  return known?.silence === null && !known.instance.isFailing;
 }
 
 function isSame(a: Uint8Array, b: Uint8Array): boolean {

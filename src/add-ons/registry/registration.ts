@@ -33,6 +33,8 @@ export interface RegistrationHost {
   isReadHere(): boolean;
   /** Called when this member's entry has been written or deleted. */
   onWritten(): void;
+  /** Called when the state may have changed. @param detail - how the check has failed, or empty */
+  onState(state: InstanceState, detail: string): void;
 }
 
 /** This member's instance of a service. It keeps its entry in the table that fits its state. */
@@ -119,6 +121,7 @@ export class Registration {
       node.warnOfLimit(text, { service: name, error });
       this.#retry = node.clock.schedule(RETRY_MS, () => this.review());
     }
+    this.#host.onState(this.state, this.#check.detail);
   }
 
   #mayBeListed(): boolean {

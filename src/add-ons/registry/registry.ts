@@ -47,6 +47,13 @@ export interface RegistryOptions {
    * @defaultValue true for `fetch()` and `run()`, and false for the other calls
    */
   readonly failOpen?: boolean | undefined;
+  /**
+   * Whether the program can do without an instance. An empty list then raises no alert, unless a handle without this
+   * option has read it too.
+   *
+   * @defaultValue false
+   */
+  readonly optional?: boolean | undefined;
 }
 
 const MAX_NAME_BYTES = 200;
@@ -63,6 +70,7 @@ export class Registry<T> implements AsyncDisposable {
   readonly #codec: TableCodec<T>;
   readonly #service: Service;
   readonly #failOpen: boolean | undefined;
+  readonly #isNeeded: boolean;
   /** This handle's subscriptions and waits. */
   readonly #observers = new Set<Observer>();
   #closing: Promise<void> | null = null;
@@ -80,6 +88,7 @@ export class Registry<T> implements AsyncDisposable {
     this.name = name;
     this.#codec = codec;
     this.#failOpen = options.failOpen;
+    this.#isNeeded = options.optional !== true;
     this.#service = Service.open(network, name);
     // The method is looked up at each call, because a subclass or a test may replace it.
     const bound: this['fetch'] = (...args) => new.target.prototype.fetch.apply(this, args);
@@ -149,6 +158,7 @@ export class Registry<T> implements AsyncDisposable {
     if (!node.isOpen) throw closedError();
     // A closed handle no longer keeps the list up to date, so it opens the service for this one read.
     const service = this.#closing === null ? this.#service : Service.open(network, this.name);
+    service.isNeeded ||= this.#isNeeded;
     const { values } = listingOf(service, this.#codec, this.#failOpen ?? false);
     if (this.#closing !== null) service.removeUser();
     return values;
@@ -286,6 +296,7 @@ export class Registry<T> implements AsyncDisposable {
   }
 
   #listingForCalls(): Listing<T> {
+    this.#service.isNeeded ||= this.#isNeeded;
     return listingOf(this.#service, this.#codec, this.#failOpen ?? true);
   }
 
@@ -339,10 +350,13 @@ export function registry<T>(
 }
 
 function checkOptions(options: RegistryOptions): void {
-  checkFields('registry', options, ['failOpen']);
-  if (typeof options === 'object' && typeof (options.failOpen ?? false) === 'boolean') return;
-  const text = 'registry: the option failOpen must be true or false';
-  throw new StateError('ERR_ARGUMENT_INVALID', text, { argument: 'failOpen' });
+  const flags = ['failOpen', 'optional'] as const;
+  checkFields('registry', options, flags);
+  for (const argument of flags) {
+    if (typeof options === 'object' && typeof (options[argument] ?? false) === 'boolean') continue;
+    const text = `registry: the option ${argument} must be true or false`;
+    throw new StateError('ERR_ARGUMENT_INVALID', text, { argument });
+  }
 }
 
 /** An array may be one value or several, so it counts as both. */

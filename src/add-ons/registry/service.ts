@@ -1,14 +1,14 @@
 import type { LocalNode, Network, Table } from '../../networkdb/index.ts';
 import { randomBelow, sharedState } from '../../runtime/index.ts';
-import type { CallCounts } from './calls/balancer.ts';
 import { Balancer } from './calls/balancer.ts';
 import type { Instance } from './instances.ts';
 import { Instances } from './instances.ts';
 import type { RegistryNode } from './node.ts';
 import { registryNode } from './node.ts';
 import { Registration } from './registration.ts';
-import { reportsOf } from './reports.ts';
+import { callCountsOf, reportsOf } from './reports.ts';
 import { tablesOf } from './tables.ts';
+import { Trace } from './trace.ts';
 
 /*
  * What all handles of one service on a node have in common, also those from another copy of this module. A member has
@@ -39,6 +39,8 @@ export class Service {
   /** The counters of `pick()`. Retries have their own, or each first try would go to the instance that fails. */
   readonly turns: { first: number; retry: number };
   isRead = false;
+  /** Whether a handle without the option `optional` has read the list. */
+  isNeeded = false;
   readonly #cleanUps: (() => void)[];
   #users = 0;
   #isNotifying = false;
@@ -64,7 +66,8 @@ export class Service {
     const turn = randomBelow(node.random, 2 ** 20);
     this.turns = { first: turn, retry: turn };
     this.instances = new Instances(network, node, tables, () => this.#notifySoon());
-    this.balancer = new Balancer(node.clock, this.instances, turn);
+    this.balancer = new Balancer(node.clock, this.instances, turn, callCountsOf(node));
+    const trace = new Trace(network, name);
     this.registration = new Registration({
       name,
       network,
@@ -72,6 +75,7 @@ export class Service {
       tables,
       isReadHere: () => this.isRead,
       onWritten: () => this.instances.refresh(node.name),
+      onState: (state, detail) => trace.own(state, detail),
     });
     this.#cleanUps = [
       onEnd,
@@ -86,10 +90,8 @@ export class Service {
       node.report(() => reportsOf(this)),
     ];
     this.instances.refreshAll();
-  }
-
-  get counts(): Readonly<CallCounts> {
-    return this.balancer.counts;
+    // The instances that were there before are no events.
+    this.instances.onSighting = (member, sighting) => trace.seen(member, sighting);
   }
 
   get failsOpen(): boolean {

@@ -115,7 +115,7 @@ export class Journal {
     });
     return [
       ...[...this.#events, ...this.#warnings, ...this.#notes].map(lineOf),
-      ...this.#recorded.map((entry) => ({ ...lineOf(entry), isOwn: true })),
+      ...this.#recorded.map((entry) => ({ ...lineOf(entry), subject: entry.subject ?? '' })),
     ].sort((a, b) => a.number - b.number);
   }
 

@@ -73,8 +73,8 @@ export type EventLine = Readonly<{
   kind: string;
   text: string;
   agoMs: number;
-  /** Whether it happened on this member alone, so that a similar line is another event. */
-  isOwn?: boolean;
+  /** Only in an event that a higher layer has recorded: what it is about, or empty. */
+  subject?: string;
 }>;
 
 /** A line of `probe`: the results of testing the network path to one member. */

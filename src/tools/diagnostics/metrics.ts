@@ -4,7 +4,7 @@ import { groupBy, readReports } from '../survey/index.ts';
 import type { Labelled, Metric } from './metric.ts';
 import { labelled, single } from './metric.ts';
 import { histogramOf, operationMetrics } from './operation-metrics.ts';
-import { registryMetrics } from './registry-metrics.ts';
+import { registryMetrics, registryTotals } from './registry-metrics.ts';
 import { limitsOf } from './report.ts';
 
 /*
@@ -23,7 +23,8 @@ export function metrics(db: NetworkDB): readonly Metric[] {
   const { membership, tables } = stats;
   const counters = { ...tables.counters, ...membership.counters };
   const limits = limitsOf(stats);
-  const { agents, tasks, ...registry } = readReports(db.node.reports());
+  const reports = db.node.reports();
+  const { agents, tasks, ...registry } = readReports(reports);
   const stalled = 'Time that the event loop was blocked, in stalls of 0.1 s or more.';
   const warnings = Object.entries(counters).flatMap(([name, count]): Labelled[] =>
     name.startsWith('warnings.') ? [[name.slice('warnings.'.length), count]] : [],
@@ -87,6 +88,7 @@ export function metrics(db: NetworkDB): readonly Metric[] {
     ...registryMetrics(registry, db.name),
     single('networkdb_agents', 'Agents connected to the gateways of this node.', agents ?? 0),
     ...operationMetrics(tables.operations),
+    ...registryTotals(registry.services, reports),
   ];
 }
 

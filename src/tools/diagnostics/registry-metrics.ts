@@ -1,10 +1,46 @@
+import type { AddOnReport } from '../../networkdb/index.ts';
 import type { Status } from '../survey/index.ts';
+import { field } from '../survey/index.ts';
 import type { Metric } from './metric.ts';
+import { single } from './metric.ts';
 
 /** The most services that get series. */
 const MAX_SERVICES = 100;
 
-/** The metrics of `networkdb/registry`. */
+/** The metrics of `networkdb/registry` that name nothing, so that every scraper gets them. They cover all services. */
+export function registryTotals(
+  services: Status['services'],
+  reports: readonly AddOnReport[],
+): Metric[] {
+  const counts = reports.filter(({ kind }) => kind === 'registry');
+  const total = (name: string): number =>
+    counts.reduce((sum, row) => sum + field.number(row[name]), 0);
+  return [
+    single(
+      'networkdb_registry_empty_services',
+      'Services that this node reads and that have no healthy instance, except optional ones.',
+      services.filter(({ isLacking }) => isLacking).length,
+    ),
+    single(
+      'networkdb_registry_failing_open_services',
+      'Services for which this node also uses instances that are left out.',
+      services.filter(({ failsOpen }) => failsOpen).length,
+    ),
+    single('networkdb_registry_calls_total', 'Calls of fetch() and run().', total('calls')),
+    single(
+      'networkdb_registry_retries_total',
+      'Tries of those calls after the first.',
+      total('retries'),
+    ),
+    single(
+      'networkdb_registry_failures_total',
+      'Calls of fetch() and run() that failed in the end.',
+      total('failures'),
+    ),
+  ];
+}
+
+/** The metrics of `networkdb/registry` for each service. */
 export function registryMetrics(
   { instances, services }: Pick<Status, 'instances' | 'services'>,
   localName: string,

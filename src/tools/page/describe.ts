@@ -13,8 +13,6 @@ import {
   faultOf,
   groupBy,
   groupNumbers,
-  instancesOf,
-  isFaulty,
   isStuck,
   joiningOf,
   latestEvents,
@@ -23,6 +21,7 @@ import {
 } from '../survey/index.ts';
 import type { Observation } from './monitor.ts';
 import { MAX_PROBED } from './monitor.ts';
+import { describeServices } from './services.ts';
 import type { View, ViewMember, ViewReach, ViewTable } from './view.ts';
 
 /** What a page may show. */
@@ -62,7 +61,7 @@ export function describe(
       ...sample,
     })),
     ...tablesOf(observation),
-    ...servicesOf(survey, showsValues),
+    ...describeServices(survey, showsValues),
     backlogs: backlogsOf(survey)
       .slice(0, MAX_ROWS)
       .map((backlog) => ({ ...backlog, isStuck: isStuck(backlog) })),
@@ -192,19 +191,6 @@ function tablesOf({ tables, tests }: Observation): Pick<View, 'tables' | 'omitte
   // Lasting tables hold the settings, which operators look for most.
   all.sort((a, b) => Number(b.isLasting) - Number(a.isLasting));
   return { tables: all.slice(0, MAX_TABLES), omittedTables: Math.max(0, all.length - MAX_TABLES) };
-}
-
-function servicesOf(
-  survey: Survey,
-  showsValues: boolean,
-): Pick<View, 'instances' | 'omittedInstances'> {
-  const all = instancesOf(survey)
-    .map((one) => ({ ...one, isFaulty: isFaulty(one), value: showsValues ? one.value : null }))
-    .sort((a, b) => Number(a.state === 'listed') - Number(b.state === 'listed'));
-  return {
-    instances: all.slice(0, MAX_ROWS),
-    omittedInstances: Math.max(0, all.length - MAX_ROWS),
-  };
 }
 
 const ORDER: readonly ViewMember['state'][] = [

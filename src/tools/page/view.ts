@@ -79,12 +79,26 @@ export interface ViewBacklog {
   readonly isStuck: boolean;
 }
 
+export interface ViewService {
+  /** Tells services apart whose names look alike. */
+  readonly id: string;
+  readonly name: string;
+  /** `degraded`: a fault keeps some instances out. `empty`: its readers can do without an instance. */
+  readonly state: 'no healthy instance' | 'degraded' | 'healthy' | 'empty';
+  readonly failsOpen: boolean;
+  readonly listed: number;
+  /** The number of the other instances in each state. */
+  readonly leftOut: readonly Readonly<{ state: string; count: number }>[];
+  readonly readers: number;
+  /** Those that are left out come first. */
+  readonly instances: readonly ViewInstance[];
+  /** How many more instances there are. */
+  readonly omittedInstances: number;
+}
+
 export interface ViewInstance {
-  readonly network: string;
-  readonly service: string;
-  /** Null for a service without instances. */
-  readonly member: string | null;
-  /** `listed`, `no instance`, or why it is left out. */
+  readonly member: string;
+  /** `listed`, or why it is left out. */
   readonly state: string;
   readonly isFaulty: boolean;
   /** Null unless the page shows values. */
@@ -139,10 +153,10 @@ export interface View {
   readonly tables: readonly ViewTable[];
   /** How many more tables there are. */
   readonly omittedTables: number;
-  /** Those that are left out come first. */
-  readonly instances: readonly ViewInstance[];
-  /** How many more instances there are. */
-  readonly omittedInstances: number;
+  /** Those in trouble come first. */
+  readonly services: readonly ViewService[];
+  /** How many more services there are. */
+  readonly omittedServices: number;
   readonly backlogs: readonly ViewBacklog[];
   readonly tasks: readonly ViewTask[];
   /** Newest first. */

@@ -28,8 +28,9 @@ export {
 export type { Pair } from './paths.ts';
 export { chooseForPaths, faultOf, testable, tryPaths } from './paths.ts';
 export { entriesOf, ratesOf } from './rates.ts';
-export type { ServiceInstance } from './services.ts';
-export { instancesOf, isFaulty } from './services.ts';
+export type { ServiceInstance, SurveyedService } from './services.ts';
+export { isFaulty, servicesOf } from './services.ts';
+export { failingOpenNotes } from './verdict/data.ts';
 export { describeSize, tablesSizeOf } from './sizes.ts';
 export type { Status } from './status.ts';
 export { readReports, readStatus } from './status.ts';

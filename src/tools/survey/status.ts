@@ -85,6 +85,12 @@ interface ServiceReport {
   /** Instances that still get requests, although their members count as failed. `listed` does not include them. */
   readonly kept: number;
   readonly suspect: number;
+  /** Whether the member's program has said that it can do without an instance. */
+  readonly isOptional: boolean;
+  /** Whether it is ready, needs an instance, and has no healthy one. */
+  readonly isLacking: boolean;
+  /** Whether it sends requests to instances that are not listed. */
+  readonly failsOpen: boolean;
 }
 
 /** A member's own instance, or one whose member it cannot reach. */
@@ -93,7 +99,10 @@ interface InstanceReport {
   readonly service: string;
   readonly member: string;
   readonly state: string;
+  /** The start of its value, or the size of a binary one. */
   readonly value: string | null;
+  /** Null if it is large or binary, and from a member of 1.5. */
+  readonly wholeValue: string | null;
 }
 
 /** A member's answer to the query `status`. */
@@ -262,6 +271,9 @@ const readService = shape<ServiceReport>({
   listed: number,
   kept: number,
   suspect: number,
+  isOptional: flag,
+  isLacking: flag,
+  failsOpen: flag,
 });
 
 const readInstance = shape<InstanceReport>({
@@ -270,4 +282,5 @@ const readInstance = shape<InstanceReport>({
   member: text,
   state: text,
   value: optional(text),
+  wholeValue: optional(text),
 });

@@ -1,6 +1,7 @@
 import type { EventLine, MemberQueries } from '../../memberlist/index.ts';
 import { collect, mapSome } from './asking.ts';
-import { flag, number, shape, text } from './fields.ts';
+import type { Read } from './fields.ts';
+import { number, optional, shape, text } from './fields.ts';
 import type { Answered } from './surveyed.ts';
 import { eventsFromStatus } from './older/index.ts';
 
@@ -14,11 +15,19 @@ export interface ClusterEvent {
   readonly text: string;
   /** The members that saw it or raised it. */
   readonly by: readonly string[];
-  /** Tells an event that happened on one member alone from similar ones. Empty for the others. */
-  readonly ownId: string;
+  /** What a recorded event is about, or empty. Null for membership events and warnings. */
+  readonly subject: string | null;
 }
 
-type OpenEvent = ClusterEvent & { readonly by: string[] };
+/** An event as one member tells it. */
+type Told = Omit<ClusterEvent, 'by'> & { readonly member: string; readonly number: number };
+
+interface OpenEvent extends ClusterEvent {
+  text: string;
+  readonly by: string[];
+  /** For a recorded event, its number in the journal of each witness. */
+  readonly numbers: Map<string, number>;
+}
 
 /** The events of all members, merged. What several members saw at about the same time is one event. */
 export class Timeline {
@@ -38,24 +47,28 @@ export class Timeline {
   async update(members: readonly Answered[]): Promise<readonly ClusterEvent[]> {
     const told = await mapSome(members, WIDTH, (member) => this.#eventsOf(member));
     // What has been dropped from a full timeline must not come back as new.
-    const [sharedFrom = 0, ownFrom = 0] = sharedAndOwn(this.#events).map((events) =>
+    const [builtInFrom = 0, recordedFrom = 0] = builtInAndRecorded(this.#events).map((events) =>
       events.length < MAX_EVENTS ? -Infinity : events[0]?.at,
     );
     const alike = new Map<string, OpenEvent[]>();
-    const listOf = ({ kind, text, ownId }: Omit<ClusterEvent, 'by'>): OpenEvent[] => {
-      const id = `${ownId} ${kind} ${text}`;
+    const listOf = ({ kind, text, subject }: Omit<ClusterEvent, 'by'>): OpenEvent[] => {
+      const id = `${kind} ${subject || text}`;
       return alike.get(id) ?? (alike.set(id, []).get(id) as OpenEvent[]);
     };
     for (const event of this.#events) listOf(event).push(event);
     const fresh: OpenEvent[] = [];
-    for (const { member, ...event } of told.flat().sort((a, b) => a.at - b.at)) {
-      if (event.at <= (event.ownId === '' ? sharedFrom : ownFrom)) continue;
-      const same = listOf(event).find(({ at }) => Math.abs(at - event.at) < SAME_MS);
+    for (const line of told.flat().sort((a, b) => a.at - b.at)) {
+      const { member, number, ...event } = line;
+      if (event.at <= (event.subject === null ? builtInFrom : recordedFrom)) continue;
+      let same = findSame(listOf(event), line);
       if (same === undefined) {
-        const added = { ...event, by: [member] };
-        listOf(event).push(added);
-        fresh.push(added);
-      } else if (same.by.length < MAX_WITNESSES && !same.by.includes(member)) same.by.push(member);
+        same = { ...event, by: [], numbers: new Map() };
+        listOf(event).push(same);
+        fresh.push(same);
+      }
+      if (event.subject !== null) same.numbers.set(member, number);
+      if (event.text.length > same.text.length) same.text = event.text;
+      if (same.by.length < MAX_WITNESSES && !same.by.includes(member)) same.by.push(member);
     }
     this.#events = latestEvents(
       [...this.#events, ...fresh].sort((a, b) => a.at - b.at),
@@ -64,7 +77,7 @@ export class Timeline {
     return latestEvents(fresh, MAX_EVENTS);
   }
 
-  async #eventsOf(member: Answered) {
+  async #eventsOf(member: Answered): Promise<Told[]> {
     const { name, via, status } = member;
     const lines =
       eventsFromStatus(member) ??
@@ -78,42 +91,54 @@ export class Timeline {
         const isOwnStart = status.uptimeMs - agoMs < START_MS;
         return kind !== 'join' || text === name || !isOwnStart;
       })
-      .map(({ kind, text, agoMs, isOwn, number }) => ({
-        member: name,
-        kind,
-        text,
-        at: now - agoMs,
-        ownId: isOwn ? `${name} ${number}` : '',
-      }));
+      .map(({ agoMs, ...event }) => ({ ...event, member: name, at: now - agoMs }));
   }
 }
 
+/** Two events that one member has recorded are never the same, or "off, on, off" would read as "off, on". */
+function findSame(
+  alike: readonly OpenEvent[],
+  { at, member, number, subject }: Told,
+): OpenEvent | undefined {
+  const near = alike.filter((event) => Math.abs(event.at - at) < SAME_MS);
+  if (subject === null) return near[0];
+  const known = near.find(({ numbers }) => numbers.get(member) === number);
+  if (known !== undefined || subject === '') return known;
+  return near.findLast(
+    (event) => !event.numbers.has(member) && Math.abs(event.at - at) < SAME_RECORDED_MS,
+  );
+}
+
 /**
- * The last `max` of the members' own events, and as many of the others. So checks that flap on many members hide no
+ * The last `max` of the recorded events, and as many of the others. So checks that flap on many members hide no
  * failure and no warning.
  */
 export function latestEvents<Event extends ClusterEvent>(
   events: readonly Event[],
   max: number,
 ): Event[] {
-  const kept = new Set(sharedAndOwn(events).flatMap((some) => some.slice(-max)));
+  const kept = new Set(builtInAndRecorded(events).flatMap((some) => some.slice(-max)));
   return events.filter((event) => kept.has(event));
 }
 
-function sharedAndOwn<Event extends ClusterEvent>(events: readonly Event[]): Event[][] {
-  return [events.filter(({ ownId }) => ownId === ''), events.filter(({ ownId }) => ownId !== '')];
+function builtInAndRecorded<Event extends ClusterEvent>(events: readonly Event[]): Event[][] {
+  return [
+    events.filter(({ subject }) => subject === null),
+    events.filter(({ subject }) => subject !== null),
+  ];
 }
 
-const readEvent = shape<Required<EventLine>>({
+const readEvent = shape<Read<EventLine, 'number' | 'kind' | 'text' | 'agoMs', 'subject'>>({
   number,
   kind: text,
   text,
   agoMs: number,
-  isOwn: flag,
+  subject: optional(text),
 });
 const WIDTH = 64;
 const ASK_MS = 5_000;
 const SAME_MS = 15_000;
+const SAME_RECORDED_MS = 3_000;
 const START_MS = 5_000;
 const MAX_EVENTS = 1_000;
 const MAX_WITNESSES = 100;

@@ -22,7 +22,11 @@ test('run() repeats a call only with retryIf, on up to three different instances
     const retryIf = (): never => Promise.resolve(false) as never;
     await assert.rejects(orders.run(work, { retryIf }), /must be synchronous/);
     assert.equal(await orders.run(() => 7), 7);
-    assert.deepEqual(Service.open(network, 'orders').counts, { calls: 6, retries: 2, failures: 5 });
+    assert.deepEqual(Service.open(network, 'orders').balancer.counts, {
+      calls: 6,
+      retries: 2,
+      failures: 5,
+    });
   }));
 
 for (const [what, usualMs, afterMs, reason, used] of [
@@ -73,7 +77,7 @@ test('a call waits 2 s for an instance, and its error says why there is none', (
       assert.equal(Math.round(world.now - since), 2_000);
     };
     await fails(/\(left out: 1 without a usable url\)/, () => strict.fetch('/'));
-    assert.equal(Service.open(gateway.network, 'orders').counts.failures, 1);
+    assert.equal(Service.open(gateway.network, 'orders').balancer.counts.failures, 1);
     registry(backend.network, 'orders', utf8()).register('no JSON');
     await fails(/\(left out: 1 with a value that the codec cannot decode\)/);
     backend.orders.register({ name: 'sick' }, { check: () => false });

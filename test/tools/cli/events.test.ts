@@ -1,7 +1,12 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
+import { registry } from '../../../src/add-ons/registry/index.ts';
+import { json } from '../../../src/index.ts';
+import { answeredOf, Surveyor, Timeline } from '../../../src/tools/survey/index.ts';
+import { settleFully } from '../../support/command.ts';
 import { Shop } from '../../support/shop.ts';
+import { slow } from '../../support/slow.ts';
 
 /** The events of these kinds, without their times. */
 async function eventsOf(shop: Shop, ...kinds: string[]): Promise<string[]> {
@@ -11,7 +16,7 @@ async function eventsOf(shop: Shop, ...kinds: string[]): Promise<string[]> {
     .split('\n')
     .map((line) => JSON.parse(line) as { kind: string; text: string; by: string[] })
     .filter(({ kind }) => kinds.includes(kind))
-    .map(({ kind, text, by }) => `${kind} ${text} (${by.join()})`);
+    .map(({ kind, text, by }) => `${kind} ${text} (${by.sort().join()})`);
 }
 
 test('recorded events are shown in order, also if they repeat, and are no problem', async () => {
@@ -41,7 +46,7 @@ test('a noisy subject or kind pushes out only its own events', async () => {
   await shop.close();
 });
 
-test('the recorded events of many members hide no join', async () => {
+slow('the recorded events of many members hide no join', async () => {
   const shop = await Shop.of(6);
   const joins = await eventsOf(shop, 'join');
   assert.notDeepEqual(joins, []);
@@ -51,3 +56,97 @@ test('the recorded events of many members hide no join', async () => {
   assert.deepEqual(await eventsOf(shop, 'join'), joins);
   await shop.close();
 });
+
+function orders(shop: Shop, number: number) {
+  return registry(shop.node(number).db.network('shop')!, 'orders', json());
+}
+
+test('each failed check and each return is one event with its reason, and no warning', async () => {
+  const shop = await Shop.of(2);
+  const warnings: string[] = [];
+  for (const { db } of shop.dbs) db.on('warning', ({ message }) => warnings.push(message));
+  orders(shop, 1);
+  let result: unknown;
+  for (result of [false, true, new Response(null, { status: 503 }), true, false]) {
+    orders(shop, 2).register(2, { check: () => result, intervalMs: 100 });
+    await shop.sleep(500);
+  }
+  assert.deepEqual(await eventsOf(shop, 'listed', 'unlisted'), [
+    'unlisted shop/orders on d2: its check failed (d2)',
+    'listed shop/orders on d2: its check passes (d1,d2)',
+    'unlisted shop/orders on d2: its check failed with status 503 (d1,d2)',
+    'listed shop/orders on d2: its check passes (d1,d2)',
+    'unlisted shop/orders on d2: its check failed (d1,d2)',
+  ]);
+  assert.deepEqual(warnings, []);
+  await shop.kill(2);
+  assert.equal(
+    (await eventsOf(shop, 'unlisted')).at(-1),
+    'unlisted shop/orders on d2: check failed (d1)',
+  );
+  await shop.close();
+});
+
+const REFUSED = new TypeError('postgres://ada:secret@db', { cause: { code: 'ECONNREFUSED' } });
+const FAULTS: Record<string, (shop: Shop) => unknown> = {
+  'its check threw ECONNREFUSED (d1,d2,d3)': (shop) =>
+    orders(shop, 3).register(3, { check: () => Promise.reject(REFUSED) }),
+  'its check timed out after 1000 ms (d1,d2,d3)': (shop) =>
+    orders(shop, 3).register(3, { check: () => new Promise(() => undefined) }),
+  'its member drains or stops (d1,d2,d3)': (shop) => shop.node(3).db.drain(),
+  'its program has withdrawn it (d1,d2,d3)': (shop) => void orders(shop, 3).withdraw(),
+  'withdrawn (d1,d2)': (shop) => settleFully(shop, shop.node(3).db.stop()),
+  'its member does not answer (d1,d2)': (shop) => shop.kill(3),
+};
+for (const [reason, cause] of Object.entries(FAULTS)) {
+  slow(`an instance leaves the list with the event: ${reason}`, async () => {
+    const shop = await Shop.of(3);
+    orders(shop, 3).register(3);
+    await shop.sleep(5_000);
+    for (const number of [1, 2]) orders(shop, number);
+    await cause(shop);
+    await shop.sleep(30_000);
+    const events = await eventsOf(shop, 'listed', 'unlisted');
+    assert.deepEqual(
+      events.filter((it) => it !== 'listed shop/orders on d3 (d3)'),
+      [`unlisted shop/orders on d3: ${reason}`],
+    );
+    await shop.close();
+  });
+}
+
+slow('the readers record that a frozen instance has left the list and returned', async () => {
+  const shop = await Shop.of(3);
+  for (const number of [1, 2]) orders(shop, number);
+  orders(shop, 3).register(3);
+  await shop.sleep(5_000);
+  shop.node(3).runtime.pause(20_000);
+  await shop.sleep(60_000);
+  assert.deepEqual(await eventsOf(shop, 'listed', 'unlisted'), [
+    'listed shop/orders on d3 (d1,d2,d3)',
+    'unlisted shop/orders on d3: its member does not answer (d1,d2)',
+    'listed shop/orders on d3 (d1,d2)',
+  ]);
+  await shop.close();
+});
+
+slow(
+  'a flapping check leaves the other events, and a follower gets each of its own once',
+  async () => {
+    const shop = await Shop.of(2);
+    orders(shop, 1).register(1);
+    let checks = 0;
+    orders(shop, 2).register(2, { check: () => (checks += 1) > 300 || checks % 2 === 0 });
+    await shop.sleep(310_000);
+    const events = await eventsOf(shop, 'listed', 'unlisted');
+    assert.deepEqual([events.length, events[0]], [11, 'listed shop/orders on d1 (d1,d2)']);
+    const { queries, localMember } = shop.node(1).db;
+    const members = answeredOf(
+      await settleFully(shop, new Surveyor(queries, () => [localMember]).inquire()),
+    );
+    const timeline = new Timeline(queries);
+    assert.ok((await settleFully(shop, timeline.update(members))).length > 11);
+    assert.deepEqual(await settleFully(shop, timeline.update(members)), []);
+    await shop.close();
+  },
+);

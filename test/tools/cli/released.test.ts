@@ -2,6 +2,8 @@ import assert from 'node:assert/strict';
 
 import type * as Run from '../../../src/tools/cli/run.ts';
 import type * as Cron from '../../../src/add-ons/cron/index.ts';
+import * as Registry from '../../../src/add-ons/registry/index.ts';
+import { utf8 } from '../../../src/index.ts';
 import { NetworkDB } from '../../../src/networkdb/index.ts';
 import { VERSION } from '../../../src/runtime/index.ts';
 import { createMemoryRuntime } from '../../../src/simulator/index.ts';
@@ -160,5 +162,41 @@ slow('keys says that members of 1.2 cannot report their key files', needs('1.2')
   const { exitCode, told } = await shop.run(['keys']);
   assert.match(told.join(), /1\.2 or earlier \(old\) cannot report their key files/);
   assert.equal(exitCode, 0);
+  await shop.close();
+});
+
+slow('services and events work between 1.5 and today, in both roles', needs('1.5'), async () => {
+  const released = await loadRelease('1.5');
+  const { registry } = await loadRelease<typeof Registry>('1.5', 'add-ons/registry/index.js');
+  const { run } = await loadRelease<typeof Run>('1.5', 'cli/run.js');
+  const shop = await Shop.of(1);
+  const runtimeAt = (seed: number) =>
+    createMemoryRuntime({ network: shop.network, host: `10.2.0.${seed}`, seed });
+  const [host, runtime] = ['10.2.0.9', runtimeAt(9)];
+  const options = { nodeName: 'old', bindAddress: host, encryption: { keys: [KEY] }, runtime };
+  const db = await shop.settle(released.NetworkDB.create(options));
+  shop.dbs.push({ db, runtime, host });
+  await shop.settle(db.join([shop.node(1).host]));
+  registry(await shop.settle(db.joinNetwork('shop')), 'orders', utf8()).register('x'.repeat(300));
+  Registry.registry(shop.node(1).db.network('shop')!, 'orders', utf8()).register('new', {
+    check: () => false,
+  });
+  await shop.sleep(5_000);
+  assert.match((await shop.run(['services', 'orders', '--json'])).output, /"value": "x{300}"/);
+  for (const [seed, command, pattern] of [
+    [10, 'events', /unlisted +shop\/orders on d1: its check failed {2}\(d1\)/],
+    [11, 'services', /d1 +check failed +new/],
+  ] as const) {
+    const args = [command, '--seed', host, '--key-file', '-'];
+    const { terminal, output } = recordingTerminal(args, { input: KEY });
+    assert.equal(
+      await settleFully(
+        shop,
+        run(terminal, () => runtimeAt(seed)),
+      ),
+      0,
+    );
+    assert.match(output(), pattern);
+  }
   await shop.close();
 });

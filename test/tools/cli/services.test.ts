@@ -1,8 +1,11 @@
 import assert from 'node:assert/strict';
+import { test } from 'node:test';
 
 import { registry } from '../../../src/add-ons/registry/index.ts';
 import { bytes, json } from '../../../src/index.ts';
 import { metrics } from '../../../src/tools/diagnostics/index.ts';
+import { metricsText } from '../../../src/tools/diagnostics/metrics.ts';
+import { settleFully } from '../../support/command.ts';
 import { Shop } from '../../support/shop.ts';
 import { slow } from '../../support/slow.ts';
 
@@ -20,12 +23,20 @@ function rowsOf(output: string): string[] {
 
 function seriesOf(shop: Shop, number: number): string[] {
   return metrics(shop.node(number).db)
-    .filter(({ name }) => name.startsWith('networkdb_registry_'))
+    .filter(({ name }) => /^networkdb_registry_.*instances$/.test(name))
     .flatMap(({ name, samples }) =>
       samples.map(
         ({ labels, value }) => `${name.slice(19)} ${Object.values(labels).join()} ${value}`,
       ),
     );
+}
+
+/** What a scraper on another machine gets. */
+function totalsOf(shop: Shop, number: number): Record<string, number> {
+  const lines = metricsText(shop.node(number).db, false).matchAll(
+    /^networkdb_registry_(.+) (\d+)$/gm,
+  );
+  return Object.fromEntries([...lines].map(([, name, value]) => [name!, Number(value)]));
 }
 
 slow('services, status and the metrics say why an instance is left out', async () => {
@@ -102,6 +113,8 @@ slow(
       'instances shop,orders,listed 0',
       'instances shop,orders,kept 2',
     ]);
+    open(shop, 1).list();
+    assert.equal(totalsOf(shop, 1)['empty_services'], 1);
     await Promise.all([shop.kill(2), shop.kill(3)]);
     const { exitCode, output } = await shop.run(['services']);
     assert.deepEqual(
@@ -111,3 +124,143 @@ slow(
     await shop.close();
   },
 );
+
+test('services SERVICE succeeds only if that service has a listed instance', async () => {
+  const shop = await Shop.of(1);
+  open(shop, 1).register(1);
+  open(shop, 1, 'mail').register(2, { check: () => false });
+  const results = [];
+  for (const name of ['orders', 'shop/orders', 'mail', 'order', '']) {
+    const { exitCode, output, told } = await shop.run(['services', name]);
+    results.push([exitCode, ...rowsOf(output), ...told]);
+  }
+  assert.deepEqual(results, [
+    [0, 'shop | orders | d1 | listed | 1'],
+    [0, 'shop | orders | d1 | listed | 1'],
+    [1, 'shop | mail | d1 | check failed | 2', 'shop/mail has no listed instance'],
+    [1, '"order" has no listed instance; the members know shop/mail, shop/orders'],
+    [1, '"" has no listed instance; the members know shop/mail, shop/orders'],
+  ]);
+  const { exitCode, output } = await shop.run(['services', 'order', '--json']);
+  assert.deepEqual([exitCode, JSON.parse(output)], [1, { instances: [], services: [] }]);
+  await shop.close();
+});
+
+slow(
+  'an instance counts if the readers list it, although the command cannot reach it',
+  async () => {
+    const shop = await Shop.of(2);
+    open(shop, 2).register(2);
+    open(shop, 1).list();
+    await shop.sleep(1_000);
+    shop.network.dropDial = (_from, to) => to.host === shop.node(2).host;
+    const { exitCode, told } = await shop.run(['services', 'orders']);
+    assert.match(told.join(), /shop\/orders has 1 listed instance on members that do not answer/);
+    assert.equal(exitCode, 0);
+    await shop.close();
+  },
+);
+
+test('services --json gives each value whole, or marks it as missing', async () => {
+  const shop = await Shop.of(1);
+  const texts = ['\ufeffshort', 'ü'.repeat(1_000), '7 bytes', 'and so on…', 'ü'.repeat(50_000)];
+  const values = [...texts.map((text) => Buffer.from(text)), Uint8Array.of(255, 0)];
+  for (const [at, value] of values.entries())
+    registry(shop.node(1).db.network('shop')!, `s${at}`, bytes).register(value);
+  const printed = async (): Promise<unknown[]> => {
+    const { output } = await shop.run(['services', '--json']);
+    const { instances } = JSON.parse(output) as { instances: Record<string, unknown>[] };
+    return instances.map(({ value, valueHex, isValueMissing }) => [
+      value,
+      valueHex,
+      isValueMissing,
+    ]);
+  };
+  const whole = texts.map((text) => [text, undefined, false]);
+  assert.deepEqual(await printed(), [...whole, [null, 'ff00', false]]);
+  shop.node(1).db.drain();
+  const missing = [null, undefined, true];
+  assert.deepEqual(await printed(), [...whole.slice(0, 4), missing, missing]);
+  await shop.close();
+});
+
+slow(
+  'status and the totals say that a service fails open, or has no healthy instance',
+  async () => {
+    const shop = await Shop.of(3);
+    let sick = 0;
+    for (const number of [1, 2, 3])
+      open(shop, number).register(number, { check: () => number > sick });
+    await settleFully(
+      shop,
+      open(shop, 1).run(() => undefined),
+    );
+    const look = async (): Promise<unknown[]> => {
+      await shop.sleep(5_000);
+      const { exitCode, told } = await shop.run(['status']);
+      const { empty_services: empty, failing_open_services: failingOpen } = totalsOf(shop, 1);
+      return [
+        exitCode,
+        empty,
+        failingOpen,
+        ...(told.join().match(/(?<=shop\/orders: this service )[\w ]+/g) ?? []),
+      ];
+    };
+    assert.deepEqual(await look(), [0, 0, 0]);
+    sick = 2;
+    assert.deepEqual(await look(), [1, 0, 1, 'fails open on d1']);
+    sick = 3;
+    assert.deepEqual(await look(), [1, 1, 1, 'has no healthy instance', 'fails open on d1']);
+    for (const { db } of shop.dbs) db.drain();
+    assert.deepEqual(await look(), [0, 1, 0, 'has no healthy instance']);
+    await shop.close();
+  },
+);
+
+test('an empty service counts only for a reader that needs it, and is on its network', async () => {
+  const shop = await Shop.of(1);
+  const network = shop.node(1).db.network('shop')!;
+  assert.throws(() => registry(network, 'orders', json(), { optional: 'yes' as never }), {
+    code: 'ERR_ARGUMENT_INVALID',
+  });
+  const look = async (): Promise<unknown[]> => [
+    totalsOf(shop, 1)['empty_services'],
+    (await shop.run(['services'])).exitCode,
+    (await shop.run(['status'])).told.join().includes('orders'),
+  ];
+  const needy = open(shop, 1);
+  registry(network, 'orders', json(), { optional: true }).list();
+  assert.deepEqual(await look(), [0, 0, false]);
+  assert.equal((await shop.run(['services', 'orders'])).exitCode, 1);
+  needy.list();
+  assert.deepEqual(await look(), [1, 1, true]);
+  for (let at = 0; at < 120; at += 1) open(shop, 1, `s${at}`).list();
+  assert.equal(totalsOf(shop, 1)['empty_services'], 121);
+  network.leave();
+  assert.equal(totalsOf(shop, 1)['empty_services'], 0);
+  await shop.close();
+});
+
+test('the totals of calls outlast their services, also for a call that ends after the close', async () => {
+  const shop = await Shop.of(3);
+  for (const number of [2, 3]) open(shop, number).register(number);
+  await shop.sleep(1_000);
+  for (const round of [1, 2]) {
+    const orders = open(shop, 1);
+    let tries = 0;
+    await settleFully(
+      shop,
+      orders.run(() => assert.ok((tries += 1) > 1), { retryIf: () => true }),
+    );
+    const late = orders.run(() => orders.close().then(() => assert.fail('too late')));
+    await assert.rejects(settleFully(shop, late), /too late/);
+    assert.deepEqual(totalsOf(shop, 1), {
+      empty_services: 0,
+      failing_open_services: 0,
+      calls_total: 2 * round,
+      retries_total: round,
+      failures_total: round,
+    });
+  }
+  await shop.close();
+});

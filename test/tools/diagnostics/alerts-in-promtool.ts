@@ -6,6 +6,7 @@ import { join, resolve } from 'node:path';
 import { test } from 'node:test';
 
 import { cronCoordinator } from '../../../src/add-ons/cron/index.ts';
+import { registry } from '../../../src/add-ons/registry/index.ts';
 import { metricsText } from '../../../src/tools/diagnostics/metrics.ts';
 import { utf8 } from '../../../src/index.ts';
 import { TransportError } from '../../../src/runtime/index.ts';
@@ -24,7 +25,7 @@ const RULES = resolve('docs/operations/monitoring/alerts.yaml');
 const STEP_MS = 15_000;
 const covered = new Set<string>();
 
-/** A cluster and the Prometheus that scrapes it. */
+/** A cluster and the Prometheus that scrapes it from another machine, and so gets no series with names. */
 class Scraped {
   readonly shop: Shop;
   readonly #samples = new Map<string, string[]>();
@@ -48,7 +49,7 @@ class Scraped {
       const open = this.shop.dbs.filter((node) => node.db.node.isOpen);
       for (const { db } of this.sharesPort ? [open[this.#steps % open.length]!] : open) {
         const instance = this.sharesPort ? 'host' : db.name;
-        for (const [, name, labels = '', value] of metricsText(db).matchAll(
+        for (const [, name, labels = '', value] of metricsText(db, false).matchAll(
           /^(\w+)(?:\{(.*)\})? (\S+)$/gm,
         )) {
           const series = `${name!}{job="shop",instance="${instance}",${labels}}`;
@@ -91,6 +92,14 @@ class Scraped {
     assert.equal(status, 0, error?.message ?? stdout + stderr);
     for (const name of alerts) covered.add(name);
   }
+}
+
+/** Has a member register an instance, and read the list. */
+function serve(shop: Shop, number: number, check = () => true) {
+  const orders = registry(shop.node(number).db.network('shop')!, 'orders', utf8());
+  orders.register(`d${number}`, { check });
+  orders.list();
+  return orders;
 }
 
 /** The one metric of 0.2 that tells of members. */
@@ -147,6 +156,7 @@ for (const leaves of [true, false]) {
     void test(`nothing fires in a rolling deploy in which ${name}`, async () => {
       const scraped = await Scraped.of(6);
       const { shop } = scraped;
+      for (let at = 1; at <= 6; at += 1) serve(shop, at);
       const start = async (): Promise<void> => {
         // A new member is scraped while it is still alone.
         const { db } = await shop.spawnDb({ encryption: { keys: [KEY] }, hostname: 'host' });
@@ -155,6 +165,7 @@ for (const leaves of [true, false]) {
           db.join([shop.dbs.at(-2)!.host]).catch(() => db.join([shop.dbs.at(-3)!.host])),
         );
         await shop.settle(db.joinNetwork('shop'));
+        serve(shop, shop.dbs.length);
         await scraped.pass(15);
       };
       for (let old = 1; old <= 6; old += 1) {
@@ -225,6 +236,30 @@ void test('a setting that was found unreadable once, before the first scrape, fi
   await scraped.pass(120);
   scraped.expect(['ClusterSettingUnreadable']);
 });
+
+for (const [sick, seconds, callsFail, alerts] of [
+  [1, 420, false, []],
+  [3, 30, true, []],
+  [2, 180, false, ['ClusterServiceFailsOpen']],
+  [3, 90, false, ['ClusterServiceEmpty']],
+  [0, 420, true, ['ClusterServiceCallsFail']],
+] as const) {
+  void test(`${sick} of 3 checks and ${callsFail ? 'all' : 'no'} calls that fail for ${seconds} s fire ${alerts[0] ?? 'nothing'}`, async () => {
+    const scraped = new Scraped(await Shop.of(3));
+    const { shop } = scraped;
+    let isBroken = false;
+    const [orders] = [1, 2, 3].map((at) => serve(shop, at, () => !isBroken || at > sick));
+    registry(shop.node(1).db.network('shop')!, 'canary', utf8(), { optional: true }).list();
+    for (let second = -30; second < 420; second += 15) {
+      isBroken = second >= 0 && second < seconds;
+      await shop.settle(
+        Promise.allSettled([orders!.run(() => assert.ok(!isBroken || !callsFail))]),
+      );
+      await scraped.pass(15);
+    }
+    scraped.expect(alerts, /^networkdb_registry/);
+  });
+}
 
 void test('a task whose only run fails fires', async () => {
   const scraped = await Scraped.of(1);

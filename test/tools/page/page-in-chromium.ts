@@ -7,6 +7,7 @@ import { test } from 'node:test';
 import { setTimeout as wait } from 'node:timers/promises';
 
 import { cronCoordinator } from '../../../src/add-ons/cron/index.ts';
+import type { Registry } from '../../../src/add-ons/registry/index.ts';
 import { registry } from '../../../src/add-ons/registry/index.ts';
 import { diagnostics } from '../../../src/tools/diagnostics/index.ts';
 import { json } from '../../../src/index.ts';
@@ -25,6 +26,26 @@ import { KEY, Shop } from '../../support/shop.ts';
  */
 
 const MARKUP = '<img src=x onerror="document.title=1">';
+
+/** Adds 29 services. One has no instance, and in three others one, most and all checks fail. */
+async function addServices(shop: Shop): Promise<Registry<unknown>[]> {
+  const handles: Registry<unknown>[] = [];
+  const open = (member: number, name: string): Registry<unknown> => {
+    const options = { failOpen: name === 'service-26' };
+    handles.push(registry(shop.node(member).db.network('shop')!, name, json(), options));
+    return handles.at(-1)!;
+  };
+  let sick: Record<number, number> = {};
+  open(7, MARKUP).list();
+  for (let at = 0; at < 28; at += 1) {
+    open(7, `service-${at}`).list();
+    for (const member of [1, 2, 3, 4, 5])
+      open(member, `service-${at}`).register(member, { check: () => member > (sick[at] ?? 0) });
+  }
+  await shop.sleep(2_000);
+  sick = { 25: 1, 26: 3, 27: 5 };
+  return handles;
+}
 
 void test('in Chromium, the page follows a cluster through a split and back', async (t) => {
   const shop = new Shop();
@@ -112,8 +133,32 @@ void test('in Chromium, the page follows a cluster through a split and back', as
   await shows('#members tbody', /^api-2 .* api-3 (?!.*api-)/);
   await evaluate('document.activeElement.select(), document.execCommand("delete")');
   await shows('#tasks', /shop\/send-invoices ok api-1/);
-  await shows('#services', /shop\/orders api-4 draining .* api-2 listed \{"url":"http:/);
+  await shows('nav', /^Members Traffic Services Tables Tasks Timeline$/);
+  assert.equal(await evaluate('document.querySelector("#channels") === null'), true);
+  await shows('#services tbody', /^shop\/orders healthy 2 1 draining 0$/);
+  await evaluate('document.querySelector(".fold").focus()');
+  await press('Enter', '\r');
+  await shows('.instances', /^api-4 draining .* api-2 listed \{"url":"http:/);
   shop.node(4).db.resume();
+
+  const crowd = await addServices(shop);
+  await shows('.trouble', /^2 services have no healthy instance 1 service fails open$/);
+  await shows(
+    '#services',
+    /^Services · 30 .* shop\/<img.* no healthy instance 0 – 1 shop\/service-27 no healthy instance 0 5 check failed 1 shop\/service-26 degraded fails open 2 3 check failed 1 shop\/service-25 degraded 4 1 check failed 1 shop\/orders healthy 3 – 0 api-2 listed /,
+  );
+  assert.equal(await evaluate('document.activeElement.innerText'), 'shop/orders');
+  await shows('#timeline', /unlisted shop\/service-27 on api-2: its check failed/);
+  await shows('.findings', /^(api-\d is left out [^:]+: check failed ){3}6 more Fix: [^:]+$/);
+  await photograph('services-phone', 390, 'dark');
+  await photograph('services', 1200, 'light');
+  await evaluate('document.querySelector("#services input").focus()');
+  await call('Input.insertText', { text: 'Fails Open' });
+  await shows('#services tbody', /^shop\/service-26 (?!.*shop)/);
+  await evaluate('document.activeElement.select(), document.execCommand("delete")');
+  for (const handle of crowd) void handle.close();
+  await shows('#services', /^Services · 1 /);
+
   await shows('#tables', /<img src=x onerror=.* checkout "v1" api-1/);
   assert.equal(await evaluate('document.images.length'), 0);
   await evaluate('window.isSamePage = true');

@@ -209,7 +209,7 @@ slow(
       });
     const view = await viewOf(shop, diagnostics(shop.node(1).db));
     assert.deepEqual(
-      view.instances.map(({ member, state, isFaulty }) => [member, state, isFaulty]),
+      view.services[0]?.instances.map(({ member, state, isFaulty }) => [member, state, isFaulty]),
       [
         ['d2', 'check failed', true],
         ['d1', 'listed', false],
@@ -217,7 +217,21 @@ slow(
     );
     assert.doesNotMatch(JSON.stringify(view), /secret/);
     const open = await viewOf(shop, diagnostics(shop.node(1).db, { showValues: true }));
-    assert.equal(open.instances[0]?.value, '"secret"');
+    assert.equal(open.services[0]?.instances[0]?.value, '"secret"');
     await shop.close();
   },
 );
+
+slow('beyond its limit, the page leaves out only services that are not in trouble', async () => {
+  const shop = await Shop.of(1);
+  const network = shop.node(1).db.network('shop')!;
+  for (let at = 0; at < 1_001; at += 1)
+    registry(network, `s${at}`, json(), { optional: true }).list();
+  registry(network, 'zebra', json()).list();
+  const { services, omittedServices } = await viewOf(shop, diagnostics(shop.node(1).db));
+  assert.deepEqual(
+    [services[0]?.name, services[1]?.state, services.length, omittedServices],
+    ['shop/zebra', 'empty', 1_000, 2],
+  );
+  await shop.close();
+});

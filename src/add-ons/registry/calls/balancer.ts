@@ -17,7 +17,7 @@ export interface Target<Value> {
   readonly value: Value;
 }
 
-/** The calls of one service on this node. A retry is any try after a call's first. */
+/** The calls of this node. A retry is any try after a call's first. */
 export interface CallCounts {
   calls: number;
   retries: number;
@@ -41,24 +41,33 @@ const SMOOTHING = 0.1;
 /** Chooses the instances for the calls of one service on one node. */
 export class Balancer {
   readonly clock: Clock;
-  readonly counts: CallCounts = { calls: 0, retries: 0, failures: 0 };
+  /** The totals of all services on the node. */
+  readonly counts: CallCounts;
   readonly #instances: Pick<Instances, 'isDown' | 'listedOpenly'>;
   readonly #loads = new Map<string, Load>();
   /** Retries take their own turns, or they would shift the first tries onto the instance that fails. */
   readonly #turns: { first: number; retry: number };
   #credit = MAX_CREDIT;
+  #calls = 0;
   #successes = 0;
   #failuresInARow = 0;
   #usualMs = 0;
 
-  constructor(clock: Clock, instances: Pick<Instances, 'isDown' | 'listedOpenly'>, turn: number) {
+  constructor(
+    clock: Clock,
+    instances: Pick<Instances, 'isDown' | 'listedOpenly'>,
+    turn: number,
+    counts: CallCounts = { calls: 0, retries: 0, failures: 0 },
+  ) {
     this.clock = clock;
+    this.counts = counts;
     this.#instances = instances;
     this.#turns = { first: turn, retry: turn };
   }
 
   /** @param among - not empty @param isHarmless - whether the call may be repeated */
   chooseFirst<Value>(among: readonly Target<Value>[], isHarmless: boolean): Target<Value> {
+    this.#calls += 1;
     this.#credit = Math.min(MAX_CREDIT, this.#credit + 1);
     const isTrial = (load: Load): boolean =>
       load.isDueForTrial(this.#now(), among.length, isHarmless);
@@ -153,7 +162,7 @@ export class Balancer {
   }
 
   #now(): Moment {
-    return { ms: this.clock.now(), calls: this.counts.calls, successes: this.#successes };
+    return { ms: this.clock.now(), calls: this.#calls, successes: this.#successes };
   }
 }
 

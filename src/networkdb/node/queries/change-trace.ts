@@ -6,7 +6,7 @@ type Outcome = keyof typeof VERBS;
 
 /** Collects the changes of one `write` query for `networkdb events`. It never sees a value. */
 export class ChangeTrace {
-  readonly #state: Uses<'membership' | 'warn'>;
+  readonly #state: Uses<'localName' | 'membership' | 'warn'>;
   readonly #network: string;
   readonly #groups = new Map<
     string,
@@ -14,7 +14,7 @@ export class ChangeTrace {
   >();
   #count = 0;
 
-  constructor(state: Uses<'membership' | 'warn'>, network: string) {
+  constructor(state: Uses<'localName' | 'membership' | 'warn'>, network: string) {
     this.#state = state;
     this.#network = network;
   }
@@ -31,9 +31,9 @@ export class ChangeTrace {
 
   /** Records an event for each table and outcome. The keys come last, where the operators' page can cut them off. */
   record(): void {
-    const { membership, warn } = this.#state;
+    const { localName, membership, warn } = this.#state;
     // The journal keeps few events of one subject, so a restore does not push out the change that made it necessary.
-    const subject = this.#count > LARGE_IMPORT ? 'a large import' : undefined;
+    const subject = this.#count > LARGE_IMPORT ? `a large import on ${localName}` : undefined;
     for (const { table, outcome, count, keys } of this.#groups.values()) {
       const text = `a command ${VERBS[outcome]} ${count} ${count === 1 ? 'key' : 'keys'} in ${this.#network}/${table}`;
       const isNamed = keys.length > 0 && !warn.hidesKeysOf(this.#network, table);

@@ -10,12 +10,16 @@ import { Badge, Rows, Section, time } from './parts.tsx';
 export function Activity({ view }: { view: View }): JSX.Element {
   return (
     <>
-      <Section id="channels" title="Channels">
-        <Rows columns={BACKLOGS} rows={view.backlogs} ifNone="No message waits for a receiver." />
-      </Section>
-      <Section id="tasks" title="Tasks">
-        <Rows columns={TASKS} rows={view.tasks} ifNone="No task has run." />
-      </Section>
+      {view.backlogs.length > 0 && (
+        <Section id="channels" title="Channels">
+          <Rows columns={BACKLOGS} rows={view.backlogs} />
+        </Section>
+      )}
+      {view.tasks.length > 0 && (
+        <Section id="tasks" title="Tasks">
+          <Rows columns={TASKS} rows={view.tasks} />
+        </Section>
+      )}
       <Section id="timeline" title="Timeline">
         <div class="scroll" tabIndex={0} role="region" aria-label="Events">
           <Rows columns={EVENTS} rows={view.events} ifNone="Nothing has happened." />
@@ -27,6 +31,7 @@ export function Activity({ view }: { view: View }): JSX.Element {
 
 const TONES = new Map<string, Tone>([
   ['join', 'good'],
+  ['listed', 'good'],
   ['ok', 'good'],
   ['leave', 'plain'],
   ['running', 'plain'],

@@ -3,7 +3,7 @@ import { render } from 'preact';
 import { useEffect, useState } from 'preact/hooks';
 
 import { duration } from '../../../runtime/text.ts';
-import type { ViewAnswer } from '../view.ts';
+import type { View, ViewAnswer } from '../view.ts';
 import { Activity } from './activity.tsx';
 import { Charts } from './charts.tsx';
 import type { MemberChoice } from './members.tsx';
@@ -42,7 +42,7 @@ function App(): JSX.Element {
             )}
           </span>
           <nav aria-label="Sections">
-            {SECTIONS.map((name) => (
+            {(view === null ? [] : sectionsOf(view)).map((name) => (
               <a href={`#${name.toLowerCase()}`}>{name}</a>
             ))}
           </nav>
@@ -68,12 +68,14 @@ function App(): JSX.Element {
             <Reach reach={view.reach} />
             <Charts history={view.history} />
           </div>
-          <Services view={view} />
-          <Tables
-            tables={view.tables}
-            omittedTables={view.omittedTables}
-            showsValues={view.showsValues}
-          />
+          {view.services.length > 0 && <Services view={view} />}
+          {view.tables.length > 0 && (
+            <Tables
+              tables={view.tables}
+              omittedTables={view.omittedTables}
+              showsValues={view.showsValues}
+            />
+          )}
           <Activity view={view} />
         </main>
       )}
@@ -81,6 +83,11 @@ function App(): JSX.Element {
   );
 }
 
-const SECTIONS = ['Members', 'Traffic', 'Services', 'Tables', 'Channels', 'Tasks', 'Timeline'];
+/** A feature that has nothing to show gets no section. */
+function sectionsOf({ services, tables, backlogs, tasks }: View): string[] {
+  const rows = { Services: services, Tables: tables, Channels: backlogs, Tasks: tasks };
+  const used = Object.entries(rows).flatMap(([name, { length }]) => (length > 0 ? name : []));
+  return ['Members', 'Traffic', ...used, 'Timeline'];
+}
 
 render(<App />, document.body);

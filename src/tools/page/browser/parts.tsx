@@ -1,4 +1,5 @@
 import type { ComponentChildren, JSX } from 'preact';
+import { Fragment } from 'preact';
 
 import { duration } from '../../../runtime/text.ts';
 
@@ -43,10 +44,20 @@ export interface Column<Row> {
 export function Rows<Row>(props: {
   columns: readonly Column<Row>[];
   rows: readonly Row[];
-  ifNone: string;
+  ifNone?: string;
+  /** Lets a row keep the focus when the order changes. */
+  keyOf?: (row: Row) => string;
+  /** What a row has unfolded, if anything. */
+  below?: (row: Row) => JSX.Element | null;
 }): JSX.Element {
   const { columns, rows } = props;
   if (rows.length === 0) return <p class="none">{props.ifNone}</p>;
+  const below = (content?: JSX.Element | null): ComponentChildren =>
+    content && (
+      <tr class="below">
+        <td colSpan={columns.length}>{content}</td>
+      </tr>
+    );
   return (
     <table>
       <thead>
@@ -60,16 +71,19 @@ export function Rows<Row>(props: {
       </thead>
       <tbody>
         {rows.map((row) => (
-          <tr>
-            {columns.map(({ title, kind = '', cell }) => {
-              const content = cell(row) ?? null;
-              return (
-                <td class={content === null ? `${kind} empty` : kind} data-title={title}>
-                  {content ?? '–'}
-                </td>
-              );
-            })}
-          </tr>
+          <Fragment key={props.keyOf?.(row)}>
+            <tr>
+              {columns.map(({ title, kind = '', cell }) => {
+                const content = cell(row) ?? null;
+                return (
+                  <td class={content === null ? `${kind} empty` : kind} data-title={title}>
+                    {content ?? '–'}
+                  </td>
+                );
+              })}
+            </tr>
+            {below(props.below?.(row))}
+          </Fragment>
         ))}
       </tbody>
     </table>

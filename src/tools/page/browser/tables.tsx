@@ -25,7 +25,7 @@ export function Tables({
       aside={<Search label="Filter tables" value={filter} onChange={setFilter} />}
     >
       {chosen === undefined ? (
-        <p class="none">{tables.length === 0 ? 'No table has entries.' : 'No table matches.'}</p>
+        <p class="none">No table matches.</p>
       ) : (
         <div class="browser">
           <ul aria-label="Tables">

@@ -3,6 +3,7 @@ import type { JSX } from 'preact';
 import { duration } from '../../../runtime/text.ts';
 import type { View } from '../view.ts';
 import type { Tone } from './parts.tsx';
+import { ServiceTrouble } from './services.tsx';
 
 export const TONES: Readonly<Record<View['verdict'], Tone>> = {
   OK: 'good',
@@ -26,13 +27,11 @@ export function Verdict({ view }: { view: View }): JSX.Element {
           {agents !== null && `, ${agents} agents`}
         </span>
       </h2>
+      <ServiceTrouble services={view.services} />
       {findings.length > 0 && (
         <ul class="findings">
-          {findings.map(({ problem, fix }) => (
-            <li>
-              <p>{problem.replace(/ {4}/, ': ')}</p>
-              <p class="dim">Fix: {fix}</p>
-            </li>
+          {[...new Set(findings.map(({ fix }) => fix))].map((fix) => (
+            <Problems key={fix} fix={fix} findings={findings.filter((one) => one.fix === fix)} />
           ))}
         </ul>
       )}
@@ -60,5 +59,24 @@ export function Verdict({ view }: { view: View }): JSX.Element {
         <p class="dim note">Note: {note}</p>
       ))}
     </section>
+  );
+}
+
+const UNFOLDED = 3;
+
+/** The problems that have one fix. A slow database fails every check, and those must not fill the screen. */
+function Problems({ fix, findings }: { fix: string; findings: View['findings'] }): JSX.Element {
+  const lines = findings.map(({ problem }) => <p>{problem.replace(/ {4}/, ': ')}</p>);
+  return (
+    <li>
+      {lines.slice(0, UNFOLDED)}
+      {lines.length > UNFOLDED && (
+        <details>
+          <summary>{lines.length - UNFOLDED} more</summary>
+          {lines.slice(UNFOLDED)}
+        </details>
+      )}
+      <p class="dim">Fix: {fix}</p>
+    </li>
   );
 }

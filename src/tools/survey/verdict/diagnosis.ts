@@ -120,7 +120,7 @@ export function diagnose(
       ...joiningNotes(survey),
       ...noNetworkNotes(members),
       ...readyAloneNotes(known),
-      ...data.unservedNotes(known),
+      ...data.serviceNotes(known),
       ...health.stallNotes(members),
       ...versionNotes(survey),
       ...health.warningNotes(members),
