@@ -1,0 +1,48 @@
+import { setTimeout as delay } from 'node:timers/promises';
+
+import { joinCluster, json } from 'networkdb';
+import { registry } from 'networkdb/registry';
+
+import { readArguments, USAGE } from './arguments.mjs';
+import { httpCheck } from './http-check.mjs';
+import { startProgram } from './program.mjs';
+
+/* Runs a program in any language, and lists it while its health check passes. See docs/run/proxies.md. */
+
+/**
+ * @param {NonNullable<ReturnType<typeof readArguments>>} settings
+ * @returns {Promise<number>} the program's exit code
+ */
+async function main(settings) {
+  const { port, check, intervalMs, graceMs } = settings;
+  const { db, network } = await joinCluster(settings.network, {
+    bindAddress: process.env.GOSSIP_HOST,
+  });
+  const signalled = new Promise((resolve) => {
+    for (const signal of ['SIGTERM', 'SIGINT', 'SIGHUP']) process.on(signal, resolve);
+  });
+  try {
+    const service = registry(network, settings.service, json());
+    const program = await startProgram(settings);
+    const { host } = db.localMember;
+    const url = `http://${host.includes(':') ? `[${host}]` : host}:${port}`;
+    service.register({ url }, { check: httpCheck(url + check), intervalMs });
+
+    await Promise.race([signalled, program.ended]);
+    await service.withdraw(); // resolves when requests have stopped coming
+    await Promise.race([delay(graceMs, null, { ref: false }), program.ended]);
+    await program.stop();
+    return await program.ended;
+  } finally {
+    await db.stop().catch(console.error);
+  }
+}
+
+try {
+  const settings = readArguments(process.argv.slice(2));
+  if (settings === null) console.log(USAGE);
+  else process.exitCode = await main(settings);
+} catch (error) {
+  console.error(`${error.message}\nSee --help.`);
+  process.exit(2);
+}

@@ -1,0 +1,53 @@
+import { extname } from 'node:path';
+import { parseArgs } from 'node:util';
+
+import { FORMATS } from './formats.mjs';
+
+export const USAGE = `Usage: node main.mjs --network NAME --service NAME --format NAME --file PATH [-- COMMAND...]
+
+Keeps the addresses of services in a file, and runs COMMAND after each change.
+
+  --network NAME   the network on which the instances register
+  --service NAME   a service to list; repeat it for more
+  --format NAME    ${Object.keys(FORMATS).join(', ')}
+  --file PATH      the file to write
+  --no-fail-open   leave out failing instances even if most of them fail`;
+
+/**
+ * @param {string[]} args
+ * @returns the settings, or null for `--help`
+ * @throws {Error} if an argument is missing or wrong
+ */
+export function readArguments(args) {
+  const end = args.includes('--') ? args.indexOf('--') : args.length;
+  const { values } = parseArgs({
+    args: args.slice(0, end),
+    options: {
+      network: { type: 'string' },
+      service: { type: 'string', multiple: true },
+      format: { type: 'string' },
+      file: { type: 'string' },
+      'no-fail-open': { type: 'boolean' },
+      help: { type: 'boolean', short: 'h' },
+    },
+  });
+  const { network, service, format, file, help } = values;
+  if (help) return null;
+  if (!network || !service || !format || !file)
+    throw new Error('--network, --service, --format and --file are required');
+  if (!Object.hasOwn(FORMATS, format))
+    throw new Error(`--format must be one of ${Object.keys(FORMATS).join(', ')}`);
+  const { extensions } = FORMATS[format];
+  if (extensions?.includes(extname(file)) === false)
+    throw new Error(`--file must end in ${extensions.join(' or ')} for ${format}`);
+  if (!service.every((name) => /^[\w.-]{1,200}$/.test(name)))
+    throw new Error('each --service takes one name of up to 200 letters, digits, "_", "." and "-"');
+  return {
+    network,
+    services: [...new Set(service)],
+    format: FORMATS[format],
+    file,
+    failOpen: !values['no-fail-open'],
+    reload: args.slice(end + 1),
+  };
+}

@@ -1,0 +1,21 @@
+# Traefik's routes. The service "orders" comes from upstreams.yml in this folder.
+http:
+  routers:
+    orders:
+      rule: PathPrefix(`/`)
+      service: orders
+      middlewares: [retry]
+  middlewares:
+    # Try another instance if the connection fails.
+    retry:
+      retry:
+        attempts: 3
+
+# Without a default certificate, Traefik generates one for each change, which can take a second on a busy machine.
+# If you have none: openssl req -x509 -newkey rsa:2048 -nodes -subj /CN=default -keyout default.key -out default.crt
+tls:
+  stores:
+    default:
+      defaultCertificate:
+        certFile: default.crt
+        keyFile: default.key
