@@ -57,6 +57,11 @@ jobs:
           go install github.com/rhysd/actionlint/cmd/actionlint@v1.7.12
           apt-get update -q
           apt-get install -y -q --no-install-recommends shellcheck
+      - if: matrix.step == 'proxies'
+        uses: mamba-org/setup-micromamba@v2
+        with:
+          micromamba-binary-path: /usr/local/bin/micromamba
+          init-shell: none
       - run: .ci/run "$STEP"
         env:
           STEP: ${{ matrix.step }}

@@ -22,6 +22,6 @@ jobs:
           fetch-depth: 0 # a test builds release 1.0 from the history
           persist-credentials: false
       - run: git config --global --add safe.directory '*'
-      - run: bash .ci/apt-install etcd-server redis-server nats-server
+      - run: bash .ci/apt-install etcd-server redis-server nats-server nginx-light postgresql python3
       - run: npm ci --ignore-scripts
       - run: npm run test:apps -- --newest

@@ -9,6 +9,7 @@ import { basename, join } from 'node:path';
 import type { TestContext } from 'node:test';
 import { setTimeout as delay } from 'node:timers/promises';
 
+import type { Network } from '../../src/index.ts';
 import { Child } from '../../testkit/child.ts';
 import { unpin, versionsIn } from './newest.ts';
 
@@ -86,6 +87,23 @@ export class App {
     return Number(this.#env['GOSSIP_PORT']);
   }
 
+  /** Its ports for gossip, as NETWORKDB_PORTS takes them. */
+  get gossipPorts(): string {
+    return `${this.firstPort}-${this.firstPort + GOSSIP_PORTS - 1}`;
+  }
+
+  /** Makes this process a member of the application's cluster, until the test ends. Call it before others start. */
+  async join(t: Pick<TestContext, 'after'>, name: string): Promise<Network> {
+    const { NetworkDB } = await import('../../src/index.ts');
+    const db = await NetworkDB.create({
+      bindAddress: HOST,
+      bindPort: this.firstPort,
+      encryption: { keys: [this.#env['CLUSTER_KEYS']!] },
+    });
+    t.after(() => db[Symbol.asyncDispose]());
+    return db.joinNetwork(name);
+  }
+
   /** Starts a program. @param folder - relative to the application */
   start(command: readonly string[], env: Env = {}, folder = '.'): Child {
     const cwd = join(this.folder, folder);
@@ -149,11 +167,16 @@ export async function until(
   }
 }
 
+/** The ports that `freeRange()` has given out. Their programs may not be listening yet. */
+const taken = new Set<number>();
+
 /** The first of some free ports, below those that the system hands out by itself. */
-async function freeRange(): Promise<number> {
+export async function freeRange(length = GOSSIP_PORTS): Promise<number> {
   for (;;) {
-    const from = LOWEST_PORT + randomInt(1_000 - GOSSIP_PORTS);
-    const ports = Array.from({ length: GOSSIP_PORTS }, (_, offset) => from + offset);
+    const from = LOWEST_PORT + randomInt(1_000 - length);
+    const ports = Array.from({ length }, (_, offset) => from + offset);
+    if (ports.some((port) => taken.has(port))) continue;
+    for (const port of ports) taken.add(port);
     if ((await Promise.all(ports.map(isFree))).every(Boolean)) return from;
   }
 }

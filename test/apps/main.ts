@@ -18,6 +18,9 @@ import { nestjs } from './nestjs.ts';
 import { nextjs } from './nextjs.ts';
 import { openid } from './openid.ts';
 import { pm2 } from './pm2.ts';
+import { postgres } from './postgres/main.ts';
+import { register } from './proxies/register.ts';
+import { upstreams } from './proxies/upstreams.ts';
 import { pubsub } from './pubsub.ts';
 import { runtimes } from './runtimes.ts';
 import { shardedWorker } from './sharded-worker.ts';
@@ -40,8 +43,11 @@ const APPS = {
   ...(IS_NEWEST ? { 'nest-new': nestNew } : {}),
   toolchains,
   'sharded-worker': shardedWorker,
+  upstreams,
   'hot-reload': hotReload,
   runtimes,
+  register,
+  postgres,
   pm2,
   'express-rate-limit': expressRateLimit,
   fastify,
