@@ -26,7 +26,7 @@ export const FAULT_MS = 10_000;
 export const CUT_OFF_MS = 15_000;
 /** Longer than any side's lease or check. Moleculer never unlists a frozen or sick backend. */
 const UNLISTED_LIMIT_MS = 12_000;
-const WARM_UP_MS = 1_000;
+const WARM_UP = { roundMs: 1_000, maxRounds: 10 };
 /** Requests flow for this long before an event, and after the lists are right. */
 const MARGIN_MS = 300;
 /** A fault comes up to this much later, so that it meets checks and probes in any phase. */
@@ -90,11 +90,13 @@ export const PLAY: Record<EventName, (fleet: RealFleet) => Promise<Figures>> = {
   'cut-off': (fleet) => lasting(fleet, CUT_OFF_MS, () => fleet.hosts.cutOffGateways()),
 };
 
-/** A process's first requests load and compile its HTTP client. */
+/** A process's first requests load and compile its HTTP client. So this sends rounds of them until one has no failure. */
 export async function warmUp(fleet: Fleet): Promise<void> {
-  await fleet.beginRequests();
-  await fleet.sleep(WARM_UP_MS);
-  await fleet.endRequests();
+  for (let round = 0; round < WARM_UP.maxRounds; round += 1) {
+    await fleet.beginRequests();
+    await fleet.sleep(WARM_UP.roundMs);
+    if ((await fleet.endRequests()).failed === 0) return;
+  }
 }
 
 /** Harms the oldest backend for a time. Then that one is replaced, so that no balancer still avoids one in the next event. */
