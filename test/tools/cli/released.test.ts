@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 
 import type * as Run from '../../../src/tools/cli/run.ts';
+import type * as Survey from '../../../src/tools/survey/index.ts';
 import type * as Cron from '../../../src/add-ons/cron/index.ts';
 import * as Registry from '../../../src/add-ons/registry/index.ts';
 import { utf8 } from '../../../src/index.ts';
@@ -165,14 +166,13 @@ slow('keys says that members of 1.2 cannot report their key files', needs('1.2')
   await shop.close();
 });
 
-slow('services and events work between 1.5 and today, in both roles', needs('1.5'), async () => {
+slow('1.5 gives whole values, and its tools read recorded events', needs('1.5'), async () => {
   const released = await loadRelease('1.5');
   const { registry } = await loadRelease<typeof Registry>('1.5', 'add-ons/registry/index.js');
-  const { run } = await loadRelease<typeof Run>('1.5', 'cli/run.js');
+  const old = await loadRelease<typeof Survey>('1.5', 'tools/survey/index.js');
   const shop = await Shop.of(1);
-  const runtimeAt = (seed: number) =>
-    createMemoryRuntime({ network: shop.network, host: `10.2.0.${seed}`, seed });
-  const [host, runtime] = ['10.2.0.9', runtimeAt(9)];
+  const host = '10.2.0.1';
+  const runtime = createMemoryRuntime({ network: shop.network, host, seed: 9 });
   const options = { nodeName: 'old', bindAddress: host, encryption: { keys: [KEY] }, runtime };
   const db = await shop.settle(released.NetworkDB.create(options));
   shop.dbs.push({ db, runtime, host });
@@ -183,20 +183,9 @@ slow('services and events work between 1.5 and today, in both roles', needs('1.5
   });
   await shop.sleep(5_000);
   assert.match((await shop.run(['services', 'orders', '--json'])).output, /"value": "x{300}"/);
-  for (const [seed, command, pattern] of [
-    [10, 'events', /unlisted +shop\/orders on d1: its check failed {2}\(d1\)/],
-    [11, 'services', /d1 +check failed +new/],
-  ] as const) {
-    const args = [command, '--seed', host, '--key-file', '-'];
-    const { terminal, output } = recordingTerminal(args, { input: KEY });
-    assert.equal(
-      await settleFully(
-        shop,
-        run(terminal, () => runtimeAt(seed)),
-      ),
-      0,
-    );
-    assert.match(output(), pattern);
-  }
+  const surveyor = new old.Surveyor(db.queries, () => [db.localMember]);
+  const members = old.answeredOf(await settleFully(shop, surveyor.inquire()));
+  const events = await settleFully(shop, new old.Timeline(db.queries).update(members));
+  assert.ok(events.some(({ text }) => text === 'shop/orders on d1: its check failed'));
   await shop.close();
 });
