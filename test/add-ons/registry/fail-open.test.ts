@@ -5,7 +5,8 @@ import { test } from 'node:test';
 import type * as AddOn from '../../../src/add-ons/registry/index.ts';
 import { registry } from '../../../src/add-ons/registry/index.ts';
 import { json, utf8 } from '../../../src/index.ts';
-import { hasRelease, loadRelease } from '../../../testkit/released.ts';
+import { loadRelease } from '../../../testkit/released.ts';
+import { needs } from '../../support/releases.ts';
 import { quickOr, slow } from '../../support/slow.ts';
 import type { Replica, Target } from './fleet.ts';
 import { called, listed, listsOf, msUntil, withFleet } from './fleet.ts';
@@ -119,8 +120,7 @@ test('a failing instance is written and read in format 1, and a healthy one writ
     assert.deepEqual([listed(gateway), listed(openly(gateway))], [[], ['n2']]);
   }));
 
-slow('a member of 1.5 reads and registers beside those that fail open', async (t) => {
-  if (!hasRelease('1.5')) return t.skip('the git history lacks release 1.5');
+slow('a member of 1.5 reads and registers beside those that fail open', needs('1.5'), async () => {
   const released = await loadRelease('1.5');
   const addOn = await loadRelease<typeof AddOn>('1.5', 'add-ons/registry/index.js');
   await withFleet({ gateways: 1, backends: 1 }, async ({ world, gateway, backend }) => {
