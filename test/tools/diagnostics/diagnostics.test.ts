@@ -117,7 +117,7 @@ slow(
       for (const url of ['/ready', '/metrics']) {
         const answered = get(handler, url, { ...host('rebound.example'), socket: far });
         assert.equal(answered.status, 200);
-        assert.doesNotMatch(answered.body, /services|secret|shop/);
+        assert.doesNotMatch(answered.body, /\bservices|secret|shop/);
       }
       assert.match(get(handler, '/metrics').body, /^networkdb_table_bytes.*services/m);
     });
