@@ -27,6 +27,9 @@ export interface Survey {
 /** The number of no rule. */
 export const NONE = -1;
 
+/** The failure of a test whose time is up. A busy machine can cause it too. */
+export const TIMED_OUT = 'the test did not end in time';
+
 const SURVEY_LIMIT_MS = 300_000;
 
 /** Runs single tests of the copied project in a process, and replaces that process when it ends or gets stuck. */
@@ -82,11 +85,12 @@ export class Bench {
 
   async #play(order: Order, limitMs: number, env: Record<string, string>): Promise<Played> {
     const command = [process.execPath, join(this.#home, 'test', 'mutation', 'player.js')];
-    this.#player ??= new Child(command, { env, messages: 'ipc' });
-    const played = await this.#player.ask(order, undefined, limitMs).catch(() => LOST);
+    const player = (this.#player ??= new Child(command, { env, messages: 'ipc' }));
+    const played = await player.ask(order, undefined, limitMs).catch((): Played => {
+      const failure = player.isOver ? `its process has ended\n${player.tail()}`.trim() : TIMED_OUT;
+      return { names: [], failure, ms: 0, steps: 0, isSpent: true };
+    });
     if (played.isSpent) this.reset();
     return played;
   }
 }
-
-const LOST: Played = { names: [], failure: 'the test never ends', ms: 0, steps: 0, isSpent: true };

@@ -16,6 +16,7 @@ export interface Declared {
 
 let declared: Declared[] = [];
 let preparations: (() => unknown)[] = [];
+const beforeEachTest: (() => unknown)[] = [];
 
 export { mock, test as it };
 
@@ -30,6 +31,11 @@ export function describe(_name: string, declare: () => void): void {
 
 export function before(prepare: () => unknown): void {
   preparations.push(prepare);
+}
+
+/** As in a run, where files share a process, the hook applies to the tests of all files. */
+export function beforeEach(prepare: () => unknown): void {
+  beforeEachTest.push(prepare);
 }
 
 /** A file's tests may run again until the process ends, so only then does it clean up. */
@@ -50,6 +56,7 @@ export async function runTest({ name, body }: Declared): Promise<void> {
   const hooks: (() => unknown)[] = [];
   const context = { name, mock, after: hooks.push.bind(hooks), diagnostic: (): void => undefined };
   try {
+    for (const prepare of beforeEachTest) await prepare();
     await body(context);
   } finally {
     for (const hook of hooks) await hook();

@@ -2,9 +2,10 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { runInNewContext } from 'node:vm';
 
+import { Child } from '../../testkit/child.ts';
 import { slow } from '../support/slow.ts';
 import type { Witness } from './bench.ts';
-import { NONE } from './bench.ts';
+import { NONE, TIMED_OUT } from './bench.ts';
 import { likeliestFirst, tryWithout } from './trial.ts';
 
 /* The first test imports its subject late, so that a quick run does not load the compiler. */
@@ -62,11 +63,14 @@ test('near and quick tests run first, and those of a file that has noticed befor
   assert.deepEqual(order([far, far]), ['far', 'own', 'near', 'slow']);
 });
 
-test('a test that also fails with the rule, or only in a used process, has noticed nothing', async () => {
-  const isNoticed = async (fails: (rule: number, runs: number) => boolean): Promise<boolean> => {
+test('a test that also fails with the rule, only in a used process, or by one timeout, has noticed nothing', async () => {
+  const isNoticed = async (
+    fails: (rule: number, runs: number) => boolean,
+    failure = 'failed',
+  ): Promise<boolean> => {
     let runs = 1;
     const bench = {
-      run: (_: Witness, rule: number) => Promise.resolve(fails(rule, runs++) ? 'failed' : null),
+      run: (_: Witness, rule: number) => Promise.resolve(fails(rule, runs++) ? failure : null),
       reset: () => void (runs = 0),
     };
     const suspect = {
@@ -81,4 +85,17 @@ test('a test that also fails with the rule, or only in a used process, has notic
   assert.equal(await isNoticed((rule, runs) => rule === 7 || runs > 0), true);
   assert.equal(await isNoticed(() => true), false);
   assert.equal(await isNoticed((_rule, runs) => runs > 0), false);
+  assert.equal(await isNoticed((_rule, runs) => runs === 1, TIMED_OUT), false);
+  assert.equal(await isNoticed((rule) => rule === 7, TIMED_OUT), true);
+});
+
+slow('the command finds a test that notices a rule', async () => {
+  const args = ['src/add-ons/registry/http/errors.ts', '--sample', '1', '--jobs', '1', '--quick'];
+  const command = Child.node(new URL('main.js', import.meta.url), [
+    ...args,
+    '--tests',
+    'registry/fetch.',
+  ]);
+  await command.exited;
+  assert.match(command.output, /noticed 1 of 1 mutants/);
 });

@@ -1,5 +1,5 @@
 import type { Bench, Witness } from './bench.ts';
-import { NONE } from './bench.ts';
+import { NONE, TIMED_OUT } from './bench.ts';
 
 /* Takes one rule out, and runs the tests that reach it until one of them fails. */
 
@@ -81,9 +81,10 @@ async function notices(
   witness: Witness,
   rule: number,
 ): Promise<boolean> {
-  if ((await bench.run(witness, rule)) === null) return false;
-  if ((await bench.run(witness, NONE)) === null) return true;
-  // Something in this process spoils the test, so each side gets a new one.
+  const failure = await bench.run(witness, rule);
+  if (failure === null) return false;
+  if (failure !== TIMED_OUT && (await bench.run(witness, NONE)) === null) return true;
+  // A busy moment, or something in this process, may have spoilt the test. So each side gets a new process.
   bench.reset();
   if ((await bench.run(witness, rule)) === null) return false;
   bench.reset();
