@@ -23,22 +23,22 @@ export const REGISTRY_BREAKAGES: readonly Breakage[] = [
     file: 'add-ons/registry/registration.js',
     find: 'this.#value = null; this.#check.stop();',
     replace: "this.#check.health = 'checking';",
-    noticedBy: 36,
+    noticedBy: 83,
   },
   // relisted
   {
     name: 'no check follows one that has failed',
     file: 'add-ons/registry/health-check.js',
-    find: 'this.health = health; this.#runWhenDue();',
-    replace: "this.health = health; if (health === 'healthy') this.#runWhenDue();",
+    find: 'this.#runWhenDue(); this.#onResult(',
+    replace: "if (health === 'healthy') this.#runWhenDue(); this.#onResult(",
     noticedBy: 36,
   },
   // unlisted
   {
     name: 'a check may hang for ever',
     file: 'add-ons/registry/health-check.js',
-    find: "this.#end(run, 'check timed out');",
-    replace: '',
+    find: "this.#end(run, 'check timed out',",
+    replace: 'void (',
     noticedBy: 36,
   },
   // killed
@@ -64,5 +64,98 @@ export const REGISTRY_BREAKAGES: readonly Breakage[] = [
     find: 'doubt.isDown ||= !hasAnswered;',
     replace: '',
     noticedBy: 41,
+  },
+  // withdrawn
+  {
+    name: 'an instance whose check fails cannot withdraw',
+    file: 'add-ons/registry/registration.js',
+    find: "this.#delete('failing');",
+    replace: '',
+    noticedBy: 12,
+  },
+  // outvoted
+  {
+    name: 'checks count even if most fail',
+    file: 'add-ons/registry/instances.js',
+    find: '2 * passing.length >= remaining.length',
+    replace: 'passing.length > 0',
+    noticedBy: 36,
+  },
+  {
+    name: 'checks do not count if half of them pass',
+    file: 'add-ons/registry/instances.js',
+    find: '2 * passing.length >= remaining.length',
+    replace: '2 * passing.length > remaining.length',
+    noticedBy: 83,
+  },
+  // killed
+  {
+    name: 'a closed port is taken for silence',
+    file: 'add-ons/registry/instances.js',
+    find: 'const followed = this.#follow(member);',
+    replace:
+      'const real = this.#follow(member), followed = real && { __proto__: real, hasClosedPort: false, ping: undefined };',
+    noticedBy: 83,
+  },
+  // unheard
+  {
+    name: 'silence counts although no instance has answered',
+    file: 'add-ons/registry/silences.js',
+    find: "if (outcome !== 'refused' && !hasWitness) return;",
+    replace: '',
+    noticedBy: 15,
+  },
+  {
+    name: 'silence never counts for a reader that fails open',
+    file: 'add-ons/registry/silences.js',
+    find: "outcome !== 'refused' && !hasWitness",
+    replace: "outcome !== 'refused'",
+    noticedBy: 36,
+  },
+  {
+    name: 'a reader that fails open forgets the instances of failed members',
+    file: 'add-ons/registry/instances.js',
+    find: 'known.reserve ??= this.#forgetLater(known);',
+    replace: 'this.#forget(known);',
+    noticedBy: 36,
+  },
+  // unproven
+  {
+    name: 'readers may ignore a check that has never passed',
+    file: 'add-ons/registry/registration.js',
+    find: 'else if (this.#hasPassed)',
+    replace: 'else',
+    noticedBy: 12,
+  },
+  // retried
+  {
+    name: 'run() repeats a call after any error',
+    file: 'add-ons/registry/calls/call.js',
+    find: '|| this.#failure?.mayRepeat === false',
+    replace: '',
+    noticedBy: 83,
+  },
+  {
+    name: 'run() repeats an open call when its instance goes down',
+    file: 'add-ons/registry/calls/run.js',
+    find: 'mayOverlap: false',
+    replace: 'mayOverlap: true',
+    noticedBy: 36,
+  },
+  // routed
+  {
+    name: 'run() does not fail open by default',
+    file: 'add-ons/registry/registry.js',
+    find: 'this.#codec, this.#failOpen ?? true',
+    replace: 'this.#codec, this.#failOpen ?? false',
+    noticedBy: 83,
+  },
+  // recovered
+  {
+    name: 'a spared instance gets no trial call',
+    file: 'add-ons/registry/calls/balancer.js',
+    find: '|| isTrial(load)',
+    replace: '',
+    noticedBy: 83,
   },
 ];

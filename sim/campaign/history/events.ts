@@ -198,6 +198,18 @@ export interface EventFields {
   withdrew: OnNetwork & { id: string; contacts: readonly string[] };
   /** A subscription of the registry reports a list. It has just dropped `suspected`, whose members it doubts. */
   listed: OnNetwork & { values: readonly string[]; suspected: readonly string[] };
+  /** Likewise for a handle that fails open. */
+  listedOpenly: OnNetwork & { values: readonly string[] };
+  /** `run()` has begun a try. `isListed` says whether a handle that fails open has the value. */
+  tried: OnNetwork & { id: string; value: string; isListed: boolean };
+  /** The try throws an error that the call's `retryIf` accepts. */
+  repeatable: OnNetwork & { id: string };
+  /** `run()` has ended. `hadInstance` speaks of its start. */
+  dispatched: OnNetwork & Ended & { id: string; hadInstance: boolean };
+  /** Which of `values` some calls went to, {@link RECOVERY_ROUNDS} after those to `mended` had stopped failing. */
+  balanced: OnNetwork & { mended: string; values: readonly string[]; called: readonly string[] };
+  /** From the runner: the lists must have been right for `forMs`. If `side` is cut off, only its lists are meant. */
+  steady: OnNetwork & { side: readonly string[] | null; forMs: number };
 
   /** `networkdb status` has ended. `apart` names the pairs within its reach that were no members to each other meanwhile. */
   surveyed: {
@@ -238,6 +250,8 @@ export interface EventFields {
   parted: { side: readonly string[]; others: readonly string[]; isTotal: boolean };
   healed: object;
 
+  /** One more fault follows a rest, before the calm. */
+  relapse: object;
   /** The calm is over: mild faults return, to overlap a change of key. */
   stirred: object;
   /** From now on nothing is lost or delayed, and no process fails. */
@@ -300,6 +314,14 @@ export const SHARDS: readonly string[] = Array.from({ length: 12 }, (_, i) => `s
 /** One entry of presence, as reads list it. */
 export function presenceLine(member: string, id: string, state: string, status = 'up'): string {
   return `${id} at ${member}: ${state}, ${status}`;
+}
+
+/** The pause of an instance whose calls have failed repeatedly, and two more for its turn to come. A round has one call per instance. */
+export const RECOVERY_ROUNDS = 66;
+
+/** Whether a release has `run()` and `failOpen`, and its backends tell readers of a failing check. */
+export function failsOpen(release: Release): boolean {
+  return release > '1.5';
 }
 
 /** The value of an instance in the registry. */

@@ -1,3 +1,4 @@
+import type { SimNode } from '../../../src/simulator/index.ts';
 import type { LivenessCluster } from './cluster.ts';
 import type { Referee } from './referee.ts';
 
@@ -14,21 +15,25 @@ export class Lists {
   }
 
   inspect(): void {
+    for (const { node, instances, openInstances } of this.#cluster.healthy) {
+      if (instances !== null) this.#compare(node, node.name, instances.list());
+      if (openInstances !== null)
+        this.#compare(node, `${node.name}, failing open,`, openInstances.list());
+    }
+  }
+
+  #compare(node: SimNode, reader: string, listed: readonly string[]): void {
     const { dead, fleet, healthy } = this.#cluster;
-    for (const { node, instances } of healthy) {
-      if (instances === null) continue;
-      fleet.count('liveness: lists');
-      const listed = instances.list();
-      for (const backend of healthy) {
-        const { name } = backend.node;
-        const isMissing = backend.instances !== null && !listed.includes(name);
-        this.#note(`${node.name} to list ${name}`, isMissing);
-      }
-      // A reader that hears nobody keeps its list.
-      for (const name of healthy.length > 1 ? dead.keys() : []) {
-        const isDropped = node.db.members().every((member) => member.name !== name);
-        this.#note(`${node.name} to unlist ${name}`, isDropped && listed.includes(name));
-      }
+    fleet.count('liveness: lists');
+    for (const backend of healthy) {
+      const { name } = backend.node;
+      const isMissing = backend.instances !== null && !listed.includes(name);
+      this.#note(`${reader} to list ${name}`, isMissing);
+    }
+    // A reader that hears nobody keeps its list.
+    for (const name of healthy.length > 1 ? dead.keys() : []) {
+      const isDropped = node.db.members().every((member) => member.name !== name);
+      this.#note(`${reader} to unlist ${name}`, isDropped && listed.includes(name));
     }
   }
 

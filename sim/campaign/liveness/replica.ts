@@ -1,9 +1,8 @@
 import type { Registry } from '../../../src/add-ons/registry/index.ts';
-import { registry } from '../../../src/add-ons/registry/index.ts';
 import type { Network, Service, Table } from '../../../src/networkdb/index.ts';
 import { utf8 } from '../../../src/networkdb/index.ts';
 import type { SimNode } from '../../../src/simulator/index.ts';
-import { SHARDS } from '../history/events.ts';
+import { failsOpen, SHARDS } from '../history/events.ts';
 import type { Instance } from '../run/fleet.ts';
 
 /** The part of the application that every process of a liveness run has, sick or healthy. */
@@ -14,6 +13,8 @@ export class Replica {
   readonly service: Service<string, string>;
   /** Lists the names of the replicas. Null if the run or the release has no registry. */
   readonly instances: Registry<string> | null;
+  /** The same for a reader that fails open. */
+  readonly openInstances: Registry<string> | null;
   /** The shards that `watchOwned()` has given to it. */
   readonly shards = new Set<string>();
   /** How often it has called `service.callAny()`. */
@@ -26,7 +27,12 @@ export class Replica {
     this.table = network.table('work', utf8(), { lifetime: 'network' });
     this.service = network.service('work', utf8());
     this.service.serve((request) => request);
-    this.instances = service.caller.has('registry') ? registry(network, 'work', utf8()) : null;
+    const registry = service.caller.has('registry') ? service.caller.registry : undefined;
+    this.instances = registry?.(network, 'work', utf8()) ?? null;
+    this.openInstances =
+      registry && failsOpen(service.caller.release)
+        ? registry(network, 'work', utf8(), { failOpen: true })
+        : null;
     this.instances?.register(node.name);
     const cron = service.caller.cronCoordinator?.(network, { majorityOf });
     node.every(everyMs, () => cron?.run('work', onRun, { everyMs }));

@@ -2,6 +2,7 @@ import type { History } from '../history/history.ts';
 import { CALL_RULES } from './calls.ts';
 import { CONFIRMATION_RULES } from './confirmations.ts';
 import { EXPIRY_RULES } from './expiry.ts';
+import { FAILING_OPEN_RULES } from './failing-open.ts';
 import { KEY_RULES } from './keys.ts';
 import { LASTING_RULES } from './lasting.ts';
 import { LIMIT_RULES } from './limits.ts';
@@ -10,6 +11,7 @@ import { MESSAGE_RULES } from './messages.ts';
 import { OPERATOR_RULES } from './operators.ts';
 import { ORDER_RULES } from './order.ts';
 import { OWNED_RULES } from './owned.ts';
+import { REGISTRY_CALL_RULES } from './registry-calls.ts';
 import { REGISTRY_RULES } from './registry.ts';
 import type { Rule } from './rule.ts';
 import { SESSION_RULES } from './sessions.ts';
@@ -35,6 +37,8 @@ export const RULES: readonly Rule[] = [
   ...SESSION_RULES,
   ...LOCK_RULES,
   ...REGISTRY_RULES,
+  ...FAILING_OPEN_RULES,
+  ...REGISTRY_CALL_RULES,
   ...KEY_RULES,
   ...OPERATOR_RULES,
 ];

@@ -20,6 +20,10 @@ export const CHECKED_MS = 2_000 + KNOWN_MS;
 /** A warning appears once a minute, on a clock that may run at half its speed. So it also speaks for this long after it. */
 const WARNED_MS = 120_000;
 
+type ListKind = 'listed' | 'listedOpenly';
+const BOTH_LISTS: readonly ListKind[] = ['listed', 'listedOpenly'];
+const VERBS = { listed: 'listed', listedOpenly: 'failed open and listed' } as const;
+
 export const REGISTRY_RULES: readonly Rule[] = [
   {
     name: 'withdrawn',
@@ -32,12 +36,10 @@ export const REGISTRY_RULES: readonly Rule[] = [
         if (start === undefined || backend === undefined) continue;
         const values = valuesOf(backend, start.n);
         for (const reader of readersInContact(history, backend, start, end)) {
-          const lists = during(reader, 'listed');
-          const since = lists.findLastIndex(({ n }) => n < end.n);
-          for (const list of lists.slice(Math.max(0, since))) {
+          for (const list of listsSince(reader, BOTH_LISTS, ({ n }) => n < end.n)) {
             for (const value of list.values.filter((it) => values.includes(it))) {
               if (isLateWrite(history, backend, reader, list, value)) continue;
-              yield `${list.life} listed '${value}' ${when(list.n < end.n ? end : list)}, although its withdrawal had ended ${when(end)}`;
+              yield `${list.life} ${VERBS[list.kind]} '${value}' ${when(list.n < end.n ? end : list)}, although its withdrawal had ended ${when(end)}`;
             }
           }
         }
@@ -66,18 +68,19 @@ export const REGISTRY_RULES: readonly Rule[] = [
     name: 'relisted',
     promise:
       'once the members agree, a healthy instance is listed within 1 s, or 3 s if it has a check, and stays listed',
-    check: (history) => lateLists(history, (span) => span.value !== null),
+    check: (history) => lateLists(history, BOTH_LISTS, (span) => span.value !== null),
   },
   {
     name: 'unlisted',
     promise:
       'once the members agree, an instance that is withdrawn, drains or fails its check leaves the lists as quickly',
-    check: (history) => lateLists(history, (span) => span.value === null && !span.isKilled),
+    check: (history) =>
+      lateLists(history, ['listed'], (span) => span.value === null && !span.isKilled),
   },
   {
     name: 'killed',
     promise: 'without faults, a killed backend leaves every list within half a second',
-    check: (history) => lateLists(history, (span) => span.isKilled),
+    check: (history) => lateLists(history, BOTH_LISTS, (span) => span.isKilled),
   },
   {
     name: 'instances',
@@ -106,8 +109,20 @@ export const REGISTRY_RULES: readonly Rule[] = [
   },
 ];
 
+/** The lists that a reader had at some moment, and all later ones. */
+function listsSince(
+  reader: Stay,
+  kinds: readonly ListKind[],
+  isBefore: (list: Event) => boolean,
+): readonly Event<ListKind>[] {
+  return kinds.flatMap((kind) => {
+    const lists = during(reader, kind);
+    return lists.slice(Math.max(0, lists.findLastIndex(isBefore)));
+  });
+}
+
 /** The values that a stay has registered before a position, the oldest first. */
-function valuesOf(stay: Stay, before = Infinity): readonly string[] {
+export function valuesOf(stay: Stay, before = Infinity): readonly string[] {
   const offers = during(stay, 'offered').filter(({ n }) => n < before);
   return [...new Set(offers.flatMap(({ value }) => value ?? []))];
 }
@@ -192,7 +207,11 @@ function removalsOf(value: string, reader: Stay): readonly Event<'listed'>[] {
 }
 
 /** The last running process cannot tell whether the others have ended or it is cut off, so it may keep their instances. */
-function mayKeep(history: History, reader: Pick<Event, 'life' | 'n'>, backend: Stay): boolean {
+export function mayKeep(
+  history: History,
+  reader: Pick<Event, 'life' | 'n'>,
+  backend: Stay,
+): boolean {
   const runs = ({ start, end }: ProcessLife): boolean =>
     start.n < reader.n && (end?.n ?? Infinity) > reader.n;
   const others = [...history.lives.values()].filter(({ id }) => id !== reader.life);
@@ -245,9 +264,13 @@ function spansOf(history: History, stay: Stay): readonly Span[] {
   return [...spans, { n: over.n, atMs: over.atMs, value: null, boundMs, isKilled }];
 }
 
-/** Describes the lists that differed from a span after its bound. Looks at the time from the first rest to the next fault. */
-function* lateLists(history: History, isChosen: (span: Span) => boolean): Generator<string> {
-  const [agreed] = history.of('rest');
+/** Describes the lists that differed from a span after its bound. Looks at the time from the rest after the faults to the next one. */
+function* lateLists(
+  history: History,
+  kinds: readonly ListKind[],
+  isChosen: (span: Span) => boolean,
+): Generator<string> {
+  const agreed = history.of('rest').find(({ n }) => n > (history.of('relapse')[0]?.n ?? -1));
   if (agreed === undefined) return;
   const last = history.of('stirred')[0] ?? history.events.at(-1) ?? agreed;
   for (const backend of history.stays) {
@@ -261,13 +284,12 @@ function* lateLists(history: History, isChosen: (span: Span) => boolean): Genera
         );
         if (untilMs <= dueMs || mayKeep(history, { life: reader.life.id, n: agreed.n }, backend))
           continue;
-        const lists = during(reader, 'listed').filter(({ atMs }) => atMs < untilMs);
-        const since = lists.findLastIndex(({ atMs }) => atMs <= dueMs);
-        for (const list of lists.slice(Math.max(0, since))) {
+        const lists = listsSince(reader, kinds, ({ atMs }) => atMs <= dueMs);
+        for (const list of lists.filter(({ atMs }) => atMs < untilMs)) {
           const value = list.values.find((it) => own.includes(it)) ?? null;
           if (value === span.value) continue;
           const text = (it: string | null): string => (it === null ? 'nothing' : `'${it}'`);
-          yield `${list.life} listed ${text(value)} of ${backend.life.id} ${when({ atMs: Math.max(list.atMs, dueMs) })}, which had offered ${text(span.value)} ${when(span)}`;
+          yield `${list.life} ${VERBS[list.kind]} ${text(value)} of ${backend.life.id} ${when({ atMs: Math.max(list.atMs, dueMs) })}, which had offered ${text(span.value)} ${when(span)}`;
         }
       }
     }

@@ -159,7 +159,7 @@ export class Fleet {
       (one) => one.release !== '0.2' || !disk.hasExpiringEntries,
     );
     const program = nth(fitting, (settings.seed >> 2) + this.#started) as Program;
-    const { release, cronCoordinator, rateLimiter, sessionStore } = program;
+    const { release, cronCoordinator, rateLimiter, sessionStore, registry } = program;
     // In half of the runs with files, one process in three has none.
     const isSpared = settings.seed % 2 === 0 && this.#started % 3 === 0;
     const hasFile = this.has('file') && release !== '0.1' && !isSpared;
@@ -185,6 +185,7 @@ export class Fleet {
         cronCoordinator,
         rateLimiter,
         sessionStore,
+        registry,
         lockStore: this.has('locks') ? this.#lockServer.storeFor(node) : undefined,
         workload: workloadOf(settings),
       },

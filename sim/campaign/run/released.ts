@@ -9,6 +9,8 @@ import { setInspector } from '../../../src/networkdb/node/inspector.ts';
 import type { FrozenTable, StoreWatcher } from '../../../src/networkdb/store/store.ts';
 import type * as RateLimit from '../../../src/add-ons/rate-limit/index.ts';
 import { rateLimiter } from '../../../src/add-ons/rate-limit/index.ts';
+import type * as Registries from '../../../src/add-ons/registry/index.ts';
+import { registry } from '../../../src/add-ons/registry/index.ts';
 import type { CreateDb } from '../../../src/simulator/process.ts';
 import { loadRelease, RELEASES } from '../../../testkit/released.ts';
 import type { Release } from '../history/events.ts';
@@ -24,6 +26,7 @@ export interface Program {
   readonly cronCoordinator: typeof cronCoordinator | null;
   readonly rateLimiter: typeof rateLimiter | null;
   readonly sessionStore: typeof sessionStore | undefined;
+  readonly registry: typeof registry | undefined;
 }
 
 /** The hooks that 0.1 and 0.2 have on `NetworkDB` itself. */
@@ -81,7 +84,7 @@ function mixOf(seed: number): readonly Release[] {
 export async function programOf(release: Release): Promise<Program> {
   if (release === TODAY) {
     const create: CreateDb = (options) => NetworkDB.create(options);
-    return { release, create, cronCoordinator, rateLimiter, sessionStore };
+    return { release, create, cronCoordinator, rateLimiter, sessionStore, registry };
   }
   const released = await loadRelease(release);
   const [addOns, drivers] = release < '1.2' ? ['', ''] : ['add-ons/', 'drivers/'];
@@ -95,6 +98,10 @@ export async function programOf(release: Release): Promise<Program> {
     release < '0.5'
       ? null
       : await loadRelease<typeof Sessions>(release, `${drivers}express-session/index.js`);
+  const registries =
+    release < '1.5'
+      ? null
+      : await loadRelease<typeof Registries>(release, 'add-ons/registry/index.js');
   const inspect = await inspectOf(release);
   const create: CreateDb = async (options) => {
     const db = await released.NetworkDB.create(options);
@@ -107,6 +114,7 @@ export async function programOf(release: Release): Promise<Program> {
     cronCoordinator: cron?.cronCoordinator ?? null,
     rateLimiter: limits?.rateLimiter ?? null,
     sessionStore: sessions?.sessionStore,
+    registry: registries?.registry,
   };
 }
 

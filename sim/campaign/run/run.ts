@@ -13,6 +13,7 @@ import { runTenants } from '../tenants/run.ts';
 import { runTurnover } from '../turnover/run.ts';
 import type { Recovery } from './calm.ts';
 import { breachesIn, finalRound, outwaitJoins, recover, rest } from './calm.ts';
+import { cutOffGateways } from './cut-off-gateways.ts';
 import { playFaults, simulationOf } from './faults.ts';
 import type { Instance } from './fleet.ts';
 import { Fleet } from './fleet.ts';
@@ -57,6 +58,7 @@ export async function run(plan: Plan, o: RunOptions = {}): Promise<Outcome> {
       await playFaults(fleet, plan);
       Object.assign(state, await recover(fleet));
       await rest(fleet);
+      if (fleet.has('registry')) await cutOffGateways(fleet);
       await finalRound(fleet);
       await rest(fleet);
       if (fleet.has('registry')) await registryRound(fleet);

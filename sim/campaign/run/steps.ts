@@ -191,7 +191,8 @@ function crash(fleet: Fleet, { kind, node, key }: Step): void {
   fleet.former.push(fleet.crash(instance, kind === 'vanish'));
 }
 
-function split(fleet: Fleet, group: readonly Instance[], mode: CutMode): void {
+/** Cuts a group off from all other members. */
+export function split(fleet: Fleet, group: readonly Instance[], mode: CutMode): void {
   if (group.length === 0 || group.length === fleet.instances.length) return;
   fleet.count(`splits of ${mode}`);
   fleet.cutOffFromNewHosts = [...fleet.cutOffFromNewHosts, ...group.map(({ node }) => node.host)];

@@ -3,8 +3,8 @@ import type { Etcd } from '../../../src/coordination/etcd/index.ts';
 import type { sessionStore } from '../../../src/drivers/express-session/index.ts';
 import type { NetworkDB } from '../../../src/index.ts';
 import type { rateLimiter } from '../../../src/add-ons/rate-limit/index.ts';
+import type { registry } from '../../../src/add-ons/registry/index.ts';
 import type { Release, Told } from '../history/events.ts';
-import { TODAY } from '../history/events.ts';
 
 /** The parts of the product that a run may leave unused. */
 export const FEATURES = [
@@ -52,7 +52,7 @@ export const SINCE: Readonly<Record<Feature, Release>> = {
   // The stores need no node, so a process of any release uses today's.
   locks: '0.1',
   order: '1.1',
-  registry: TODAY,
+  registry: '1.5',
 };
 
 /** What all members of a run agree on. */
@@ -86,6 +86,8 @@ export interface Surroundings {
   readonly rateLimiter: typeof rateLimiter | null;
   /** Likewise; needed for the feature `sessions`. */
   readonly sessionStore?: typeof sessionStore | undefined;
+  /** Likewise; needed for the feature `registry`. */
+  readonly registry?: typeof registry | undefined;
   /** Needed for the feature `locks`. */
   readonly lockStore?: LockStore | undefined;
   readonly record: (told: Told) => void;

@@ -1,16 +1,19 @@
-import type { Registry } from '../../../src/add-ons/registry/index.ts';
-import { registry } from '../../../src/add-ons/registry/index.ts';
+import type { Registry, RegistryOptions } from '../../../src/add-ons/registry/index.ts';
 import type { Network } from '../../../src/networkdb/index.ts';
 import { utf8 } from '../../../src/networkdb/index.ts';
 import type { CheckResult, EventFields } from '../history/events.ts';
-import { instanceValue, memberOfInstance, RETURN_MS } from '../history/events.ts';
+import { failsOpen, instanceValue, memberOfInstance, RETURN_MS } from '../history/events.ts';
 import type { Caller } from './caller.ts';
+import { Gateway } from './gateway.ts';
 
 /** A service's use of `networkdb/registry` on one network. Every member reads the list, and may be a backend too. */
 export class Directory {
   readonly #caller: Caller;
   readonly #network: Network;
   readonly #registry: Registry<string>;
+  readonly #signal: AbortSignal;
+  readonly #draw: number;
+  #gateway: Gateway | null = null;
   /** By member: until when this one may doubt it, because it has failed. */
   readonly #doubtedUntil = new Map<string, number>();
   #value: string | null = null;
@@ -21,11 +24,13 @@ export class Directory {
   /** The peers that this member has not suspected since its instance was left out. Null while that is listed. */
   #contacts: Set<string> | null = null;
 
-  constructor(caller: Caller, network: Network, signal: AbortSignal) {
+  constructor(caller: Caller, network: Network, signal: AbortSignal, draw: number) {
     const { db } = caller;
     this.#caller = caller;
     this.#network = network;
-    this.#registry = registry(network, 'orders', utf8());
+    this.#signal = signal;
+    this.#draw = draw;
+    this.#registry = this.#openHandle();
     for (const event of ['suspect', 'fail', 'leave'] as const)
       db.on(event, ({ name }) => this.#contacts?.delete(name), { signal });
     const joined = ({ name }: { readonly name: string }): void => {
@@ -36,14 +41,19 @@ export class Directory {
     db.on('join', joined, { signal });
     const unfollow = network.node.onStanding?.(() => this.#noteOffer());
     this.#registry.subscribe((values) => this.#noteList(values));
-    signal.addEventListener('abort', () => {
-      unfollow?.();
-      void this.#registry.close();
-    });
+    signal.addEventListener('abort', () => unfollow?.());
   }
 
-  get isRegistered(): boolean {
-    return this.#value !== null;
+  /** What this member has registered, if anything. */
+  get value(): string | null {
+    return this.#value;
+  }
+
+  /** Makes this member a gateway, unless it is one. @returns null if its release cannot be one */
+  openGateway(): Gateway | null {
+    if (this.#gateway !== null || !failsOpen(this.#caller.release)) return this.#gateway;
+    const handles = { plain: this.#registry, open: this.#openHandle({ failOpen: true }) };
+    return (this.#gateway = new Gateway(this.#caller, this.#network.name, handles, this.#draw));
   }
 
   /** Registers a value that was never used, in place of any earlier one. */
@@ -83,6 +93,13 @@ export class Directory {
 
   read(): Pick<EventFields['read'], 'instances' | 'instancesBySubscription'> {
     return { instances: this.#registry.list(), instancesBySubscription: this.#listed };
+  }
+
+  #openHandle(options?: RegistryOptions): Registry<string> {
+    const handle = this.#caller.registry?.(this.#network, 'orders', utf8(), options);
+    if (handle === undefined) throw new Error('the feature registry needs Surroundings.registry');
+    this.#signal.addEventListener('abort', () => void handle.close());
+    return handle;
   }
 
   #check(): unknown {

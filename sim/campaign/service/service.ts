@@ -140,7 +140,7 @@ export class Service {
   async leave(): Promise<void> {
     const { db, record } = this.caller;
     const directories = [...this.#sites.values()].flatMap((site) => site?.directory ?? []);
-    if (!directories.some(({ isRegistered }) => isRegistered)) return this.#leave();
+    if (directories.every(({ value }) => value === null)) return this.#leave();
     record({ kind: 'drained', isDraining: true });
     const withdrawals = directories.map((directory) => directory.beginWithdrawal());
     await new Promise<void>((resolve) => {

@@ -47,7 +47,9 @@ export class Site {
     this.#shards = has('shards') ? new Shards(caller, network, signal) : null;
     this.limits = has('limits') ? new Limits(caller, network, signal) : null;
     this.logins = has('sessions') ? new Logins(caller, network) : null;
-    this.directory = has('registry') ? new Directory(caller, network, signal) : null;
+    this.directory = has('registry') ? new Directory(caller, network, signal, draw) : null;
+    // The pings of a gateway could hide a fault of the plain list, so some members have none under the faults.
+    if (draw % 4 !== 1) this.directory?.openGateway();
     if (draw % 5 !== 0) this.directory?.register(draw % 3 !== 0);
     this.#subscribedCopy = has('listeners') ? new SubscribedCopy(network, signal) : null;
     const overflow = draw % 8 === 0 ? 'end' : 'resync';

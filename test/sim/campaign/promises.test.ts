@@ -2,7 +2,13 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
 import type { Entry, EventFields, Told } from '../../../sim/campaign/history/events.ts';
-import { presenceLine, replyTo, SHARDS, TICKER } from '../../../sim/campaign/history/events.ts';
+import {
+  presenceLine,
+  replyTo,
+  SHARDS,
+  TICKER,
+  TODAY,
+} from '../../../sim/campaign/history/events.ts';
 import { History } from '../../../sim/campaign/history/history.ts';
 import { breachesOf, RULES } from '../../../sim/campaign/promises/index.ts';
 
@@ -163,6 +169,37 @@ class Story {
   /** The subscriptions of some members report a list. */
   list(lives: string[], values: string[], suspected: string[] = []): void {
     for (const life of lives) this.tell(life, { kind: 'listed', network, values, suspected });
+  }
+
+  /** The subscription of b that fails open reports a list. */
+  listOpenly(values: string[]): void {
+    this.tell('b', { kind: 'listedOpenly', network, values });
+  }
+
+  /** New backends pass their checks, and then fail them. Their values are their names. */
+  addFailing(lives: string[]): void {
+    for (const life of lives) {
+      const offer = { kind: 'offered', network, value: life, isJoining: false } as const;
+      this.tell(life, { kind: 'start', name: life, release: TODAY, disk: null });
+      this.enter(life);
+      this.tell(life, { ...offer, check: 'passes' });
+      this.list([life], [life]);
+      this.tell(life, { ...offer, check: 'fails' });
+    }
+  }
+
+  /** The runner lets the news spread. @param side - the members that are cut off */
+  steady(side: string[] | null = null, forMs = 0): void {
+    this.wait(5_000);
+    this.tell('', { kind: 'steady', network, side, forMs });
+  }
+
+  /** One call of `run()` tries some members in turn. */
+  tryOn(members: string[], { isRepeatable = true, isListed = true } = {}): void {
+    for (const member of members) {
+      this.tell('b', { kind: 'tried', network, id: 'r', value: `${member}: v`, isListed });
+      if (isRepeatable) this.tell('b', { kind: 'repeatable', network, id: 'r' });
+    }
   }
 
   /** All members agree, and list the instance `v` of a. */
@@ -823,6 +860,78 @@ const STORIES: Readonly<Record<string, (s: Story, isKept: boolean) => void>> = {
   'instances: a subscription lacks an instance': (s, isKept) => {
     s.offer('v');
     s.rest(() => ({ instances: ['v'], instancesBySubscription: isKept ? ['v'] : [] }));
+  },
+  'withdrawn: a reader that fails open keeps the instance': (s, isKept) => {
+    s.listEverywhere();
+    s.listOpenly(isKept ? [] : ['v']);
+    s.withdraw(['b']);
+  },
+  'killed: the instance returns to a reader that fails open': (s, isKept) => {
+    s.listEverywhere();
+    s.tell('a', { kind: 'end', isKilled: true });
+    s.list(['b', 'c'], []);
+    s.wait(5_000);
+    s.listOpenly(isKept ? [] : ['v']);
+    s.steady();
+  },
+  'outvoted: checks count although most fail': (s, isKept) => {
+    s.offer('v');
+    s.addFailing(isKept ? ['d'] : ['d', 'e']);
+    s.listOpenly(['v']);
+    s.steady();
+  },
+  'outvoted: a check is ignored although half pass': (s, isKept) => {
+    s.offer(isKept ? null : 'v');
+    s.addFailing(['d']);
+    s.listOpenly(isKept ? ['d'] : ['d', 'v']);
+    s.steady();
+  },
+  'outvoted: a draining instance is listed in the end': (s, isKept) => {
+    s.addFailing(['d']);
+    if (!isKept) s.tell('d', { kind: 'drained', isDraining: true });
+    s.listOpenly(['d']);
+    s.rest(() => ({}));
+  },
+  'unheard: a reader that is cut off narrows its list for a moment': (s, isKept) => {
+    s.offer('v');
+    for (const values of [['v'], isKept ? ['v'] : [], ['v']]) s.listOpenly(values);
+    s.steady(['b', 'c'], 6_000);
+  },
+  'unheard: a silent instance stays although another answers': (s, isKept) => {
+    s.offer('v');
+    s.addFailing(['d']);
+    s.listOpenly(isKept ? ['d'] : ['v']);
+    s.steady(['b', 'd']);
+  },
+  'unproven: the only pass came before a withdrawal': (s, isKept) => {
+    s.offer('v', 'passes');
+    if (!isKept) s.offer(null);
+    s.offer('w', 'fails');
+    s.listOpenly(['w']);
+  },
+  'retried: the caller has not allowed it': (s, isKept) =>
+    s.tryOn(['a', 'c'], { isRepeatable: isKept }),
+  'retried: on the same member': (s, isKept) => s.tryOn(['a', isKept ? 'c' : 'a']),
+  'retried: a fourth try': (s, isKept) => s.tryOn(isKept ? ALL : [...ALL, 'd']),
+  'retried: after the call has ended': (s, isKept) => {
+    s.tryOn(['a']);
+    if (!isKept)
+      s.tell('b', { kind: 'dispatched', network, id: 'r', hadInstance: true, error: 'refused' });
+    s.tryOn(['c']);
+  },
+  'routed: to an instance that is not listed': (s, isKept) => s.tryOn(['a'], { isListed: isKept }),
+  'routed: a call times out beside a listed instance': (s, isKept) => {
+    s.tell('b', {
+      kind: 'dispatched',
+      network,
+      id: 'r',
+      hadInstance: !isKept,
+      error: 'ERR_TIMEOUT',
+    });
+  },
+  'recovered: the instance is still spared': (s, isKept) => {
+    const called = isKept ? ['v', 'w', 'v', 'w'] : ['w', 'w', 'w', 'w'];
+    s.tell('b', { kind: 'balanced', network, mended: 'v', values: ['v', 'w'], called });
   },
   'rotated: two sides keep their keys': (s, isKept) => {
     s.rest(() => ({}));
