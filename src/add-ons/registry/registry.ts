@@ -16,7 +16,7 @@ import {
   Waiters,
 } from '../../runtime/index.ts';
 import type { Target } from './calls/balancer.ts';
-import type { Outcome, Work } from './calls/call.ts';
+import type { Work } from './calls/call.ts';
 import { Call, isTimeout } from './calls/call.ts';
 import { emptyListText } from './calls/empty-list.ts';
 import type { RunOptions } from './calls/run.ts';
@@ -271,11 +271,7 @@ export class Registry<T> implements AsyncDisposable {
     balancer.counts.calls += 1;
     while (targets().length === 0) await this.#waitForTarget(targets, work.signal);
     if (work.signal?.aborted === true) throw work.signal.reason;
-    const outcome = await new Promise<Outcome<Result>>((done) =>
-      new Call(balancer, targets, work, done).start(),
-    );
-    if (outcome.showing === 'failure') balancer.counts.failures += 1;
-    return outcome.take();
+    return new Promise((resolve) => new Call(balancer, targets, work, resolve).start());
   }
 
   async #waitForTarget(targets: () => readonly unknown[], signal?: AbortSignal): Promise<void> {

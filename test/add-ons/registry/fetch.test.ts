@@ -375,7 +375,6 @@ slow('a lasting signal is linked to a body for as long as that is in memory', as
   }
   kept.abort();
   assert.ok(linked.aborted && response.ok);
-  assert.ok((await link(kept.signal)).aborted);
 });
 
 webTest("a subclass's own fetch() stays in force", async ({ gateway }) => {

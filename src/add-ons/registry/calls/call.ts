@@ -9,8 +9,8 @@ export interface Outcome<Result> {
   readonly showing: Showing;
   /** Whether another instance may get the call after this failure. */
   readonly mayRepeat: boolean;
-  /** Returns or throws what the caller gets. */
-  take(): Result;
+  /** Gives what the caller gets. It may reject, but must not throw. */
+  take(): Result | Promise<Result>;
   /** Called instead of `take` if the caller gets another outcome. */
   discard?(): void;
 }
@@ -40,7 +40,7 @@ export class Call<Value, Result> {
   readonly #balancer: Balancer;
   readonly #targets: () => readonly Target<Value>[];
   readonly #work: Work<Value, Result>;
-  readonly #done: (outcome: Outcome<Result>) => void;
+  readonly #resolve: (result: Result | Promise<Result>) => void;
   readonly #tried: string[] = [];
   /** Oldest first. */
   readonly #running: Try[] = [];
@@ -55,12 +55,12 @@ export class Call<Value, Result> {
     balancer: Balancer,
     targets: () => readonly Target<Value>[],
     work: Work<Value, Result>,
-    done: (outcome: Outcome<Result>) => void,
+    resolve: (result: Result | Promise<Result>) => void,
   ) {
     this.#balancer = balancer;
     this.#targets = targets;
     this.#work = work;
-    this.#done = done;
+    this.#resolve = resolve;
   }
 
   /** There must be a target, and the signal must not have aborted. */
@@ -132,7 +132,6 @@ export class Call<Value, Result> {
 
   /** @param hasFailed - whether a try that is cut off counts against its instance */
   #end(outcome: Outcome<Result>, hasFailed: (attempt: Try) => boolean): void {
-    removeAbortListener(this.#work.signal, this.#aborted);
     this.#hedgeTimer?.cancel();
     this.#hedge = null;
     if (this.#failure !== outcome) this.#failure?.discard?.();
@@ -140,16 +139,16 @@ export class Call<Value, Result> {
       this.#balancer.end(attempt.instance, attempt, hasFailed(attempt) ? 'failure' : 'nothing');
       attempt.controller?.abort(this.#work.signal?.reason);
     }
-    this.#done(outcome);
+    if (outcome.showing === 'failure') this.#balancer.counts.failures += 1;
+    this.#resolve(outcome.take());
+    // This comes last, so that a body which follows the signal can share its listener.
+    removeAbortListener(this.#work.signal, this.#aborted);
   }
 }
 
 /** The outcome that throws an error to the caller. */
 export function thrown(error: unknown, showing: Showing, mayRepeat = false): Outcome<never> {
-  const take = (): never => {
-    throw error;
-  };
-  return { showing, mayRepeat, take };
+  return { showing, mayRepeat, take: () => Promise.reject(error as Error) };
 }
 
 /** Whether an error is that of `AbortSignal.timeout()`, or a timeout of ours. */

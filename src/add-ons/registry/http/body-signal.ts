@@ -23,7 +23,6 @@ export function linkBody(
   if (typeof body !== 'object' || body === null) return;
   keptByBody.set(body, [input, controller]);
   if (controller === null) return;
-  if (signal.aborted) return controller.abort(signal.reason);
   const weak = new WeakRef(controller);
   const listener = (): void => weak.deref()?.abort(signal.reason);
   addAbortListener(signal, listener);

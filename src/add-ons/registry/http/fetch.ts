@@ -23,7 +23,9 @@ async function send(
   controller: AbortController | null,
 ): Promise<Outcome<Response>> {
   const url = base + request.path;
-  const init: RequestInit = { ...request.init, redirect: 'manual' };
+  // After a spread, V8 gives the object a new shape for each added field, which makes `fetch` slow to read it.
+  const init = Object.assign({}, request.init);
+  init.redirect = 'manual';
   if (controller !== null) init.signal = controller.signal;
   let response: Response | null = null;
   try {
