@@ -68,8 +68,9 @@ slow(
   },
 );
 
+const freezeTest = slowAfterFirst();
 for (const frozenCount of [1, 4]) {
-  slow(
+  freezeTest(
     `${frozenCount} of 4 frozen backends get no traffic while the reader hears another member`,
     () =>
       withFleet({ gateways: 2, backends: 4 }, async ({ world, gateway, backends }) => {
@@ -146,7 +147,7 @@ for (const cutMs of [11_000, 67_000]) {
   );
 }
 
-slow('a reader that returns drops the instances that have gone meanwhile, and only those', () =>
+test('a reader that returns drops the instances that have gone meanwhile, and only those', () =>
   withFleet({ gateways: 2, backends: 4 }, async ({ world, gateway, backends }) => {
     const lists = listsOf(gateway);
     world.partition([[gateway.node]]);
@@ -159,8 +160,7 @@ slow('a reader that returns drops the instances that have gone meanwhile, and on
     await world.sleep(2_000);
     assert.equal(lists.at(-1), 'n6');
     assert.ok(lists.every((list) => list.endsWith('n6')));
-  }),
-);
+  }));
 
 test('each side of a partition lists its own instances', () =>
   withFleet({ gateways: 2, backends: 4 }, async ({ world, gateways, backends }) => {

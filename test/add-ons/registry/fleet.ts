@@ -40,6 +40,9 @@ interface FleetOptions extends Omit<SimulateOptions, 'nodes'> {
 /** Connections that only the start needed have closed after this time. */
 export const QUIET_MS = 200_000;
 
+/** A call that hangs fails its test after this time. The simulator's own limit takes minutes to reach. */
+const MAX_MS = 3 * QUIET_MS;
+
 export async function replicaOf(node: Replica['node']): Promise<Replica> {
   const { db } = node;
   const warnings: string[] = [];
@@ -84,7 +87,8 @@ export async function withFleet(
   { gateways: gatewayCount, backends: backendCount, register, ...options }: FleetOptions,
   scenario: (fleet: Fleet) => unknown,
 ): Promise<void> {
-  await simulate({ seed: 1, ...options, nodes: gatewayCount + backendCount }, async (world) => {
+  const nodes = gatewayCount + backendCount;
+  await simulate({ seed: 1, maxVirtualMs: MAX_MS, ...options, nodes }, async (world) => {
     const all = await Promise.all(world.nodes.map(replicaOf));
     const [gateways, backends] = [all.slice(0, gatewayCount), all.slice(gatewayCount)];
     for (const backend of backends)

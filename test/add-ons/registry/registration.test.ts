@@ -4,7 +4,6 @@ import { test } from 'node:test';
 import { registry } from '../../../src/add-ons/registry/index.ts';
 import { json, utf8 } from '../../../src/index.ts';
 import { simulate } from '../../../src/simulator/index.ts';
-import { slow } from '../../support/slow.ts';
 import type { Replica, Target } from './fleet.ts';
 import { listed, listsOf, msUntil, replicaOf, withFleet } from './fleet.ts';
 
@@ -125,7 +124,7 @@ test("the latest handle's registration holds, and closing another handle leaves 
   });
 });
 
-slow('a write that the table refuses is reported, and tried again', () =>
+test('a write that the table refuses is reported, and tried again', () =>
   withFleet(
     { ...PAIR, config: { limits: { maxBytes: 100_000 } } },
     async ({ world, gateway, backend }) => {
@@ -138,5 +137,4 @@ slow('a write that the table refuses is reported, and tried again', () =>
       filler.delete('key');
       await registry(gateway.network, 'mail', utf8()).waitForInstance({ timeoutMs: 2_000 });
     },
-  ),
-);
+  ));

@@ -1,0 +1,106 @@
+import assert from 'node:assert/strict';
+import { getEventListeners } from 'node:events';
+import { test } from 'node:test';
+
+import { registry } from '../../../src/add-ons/registry/index.ts';
+import { Service } from '../../../src/add-ons/registry/service.ts';
+import { json } from '../../../src/index.ts';
+import { collectGarbage } from '../../support/garbage.ts';
+import type { Replica } from './fleet.ts';
+import { called, listed, listsOf, withFleet } from './fleet.ts';
+
+const ALONE = { gateways: 0, backends: 1 };
+const PAIR = { gateways: 1, backends: 1 };
+const CLOSED = { code: 'ERR_CLOSED' };
+
+test("close() ends a handle's subscriptions and waits, and leaves those of another handle", () =>
+  withFleet(ALONE, async ({ world, backend }) => {
+    await backend.orders.withdraw();
+    const orders: Replica['orders'] = registry(backend.network, 'orders', json());
+    const [ended, kept] = [listsOf({ ...backend, orders }), listsOf(backend)];
+    const { signal } = new AbortController();
+    orders.subscribe(() => undefined, { signal });
+    const waits = [orders.waitForInstance({ timeoutMs: 500 }), orders.run(() => 1)];
+    await Promise.all([...waits.map((it) => assert.rejects(it, CLOSED)), orders.close()]);
+    backend.orders.register({ name: 'back' });
+    await world.sleep(1);
+    assert.deepEqual([ended, kept, getEventListeners(signal, 'abort')], [[''], ['', 'back'], []]);
+  }));
+
+test('a closed handle reads the present list, and keeps no service open', () =>
+  withFleet(PAIR, async ({ world, gateway, backend }) => {
+    await gateway.orders.close();
+    backend.orders.register({ name: 'new' });
+    await world.sleep(100);
+    assert.deepEqual([listed(gateway), gateway.db.node.reports()], [['new'], []]);
+  }));
+
+test('closing the handle that has registered ends the instance, although another stays open', () =>
+  withFleet(PAIR, async ({ gateway, backend }) => {
+    registry(backend.network, 'orders', json());
+    await backend.orders.close();
+    const kinds = backend.db.node.reports().map(({ kind }) => kind);
+    assert.deepEqual([listed(gateway), kinds], [[], ['service']]);
+  }));
+
+for (const [what, end] of Object.entries<(backend: Replica) => unknown>({
+  'a withdrawal': ({ orders }) => orders.withdraw(),
+  'a registration without one': ({ name, orders }) => orders.register({ name }),
+  'the start of a stop': ({ db, node }) => db.stop(() => node.sleep(500)),
+  'a close of the node': ({ db }) => db.close(),
+})) {
+  test(`a check is aborted and runs no more after ${what}`, () =>
+    withFleet(ALONE, async ({ world, backend }) => {
+      const signals: AbortSignal[] = [];
+      backend.orders.register(
+        { name: 'n1' },
+        { check: ({ signal }) => new Promise(() => signals.push(signal)), intervalMs: 100 },
+      );
+      const ending = end(backend);
+      await world.sleep(50);
+      assert.ok(signals[0]!.aborted);
+      await Promise.all([ending, world.sleep(500)]);
+      assert.deepEqual([signals.length, backend.warnings], [1, []]);
+    }));
+}
+
+test("a close of the node ends a withdrawal's wait at once, and without a warning", () =>
+  withFleet(PAIR, async ({ world, gateway, backend }) => {
+    gateway.node.pause(1_000);
+    const since = world.now;
+    await Promise.all([backend.orders.withdraw(), backend.db.close()]);
+    assert.deepEqual([world.now - since < 500, backend.warnings], [true, []]);
+  }));
+
+test('nothing keeps a closed subscription or service in memory', () =>
+  withFleet({ gateways: 2, backends: 1 }, async ({ world, gateway, backend }) => {
+    const refs = new Map<string, WeakRef<object>>();
+    const subscribe = (): void => {
+      const listener = (): void => undefined;
+      refs.set('listener', new WeakRef(listener));
+      backend.orders.subscribe(listener).close();
+    };
+    const use = async (): Promise<void> => {
+      const mail: Replica['orders'] = registry(gateway.network, 'mail', json());
+      const service = Service.open(gateway.network, 'mail');
+      refs.set('service', new WeakRef(service));
+      service.removeUser();
+      // A check, a failed member and an undecided silence each have a timer.
+      mail.register({ name: 'sick' }, { check: () => false, intervalMs: 60_000 });
+      await called(mail);
+      world.partition([[backend.node]]);
+      await world.until(() => gateway.db.members().length === 2);
+      await world.sleep(5_000);
+      await mail.close();
+    };
+    registry(backend.network, 'mail', json()).register({ name: 'n3' });
+    subscribe();
+    await use();
+    await world.sleep(200);
+    await new Promise(setImmediate);
+    collectGarbage();
+    assert.deepEqual(
+      [...refs.keys()].filter((name) => refs.get(name)!.deref()),
+      [],
+    );
+  }));
