@@ -7,6 +7,7 @@ import type { ReadinessEvidence } from './delegates/readiness-evidence.ts';
 import type { Suspicions } from './delegates/suspicions.ts';
 import type { LocalUpdate } from './gossip/until-gossiped.ts';
 import { untilGossiped } from './gossip/until-gossiped.ts';
+import { isRefusal } from './health/refusals.ts';
 import { awaitedLocalProcess, bootstrapBlockers } from './join/bootstrap-blockers.ts';
 import type { ListOrigin } from './join/seed-source.ts';
 import { assertStreamSize } from './gossip/user-messages.ts';
@@ -78,8 +79,8 @@ export class MemberInternals {
         const cancels = [parts.pinger.check(peer, times, end)];
         if (!byStream || parts.config.probe.streamFallback === false) return;
         cancels.push(
-          parts.pinger.streamPing(peer, timeoutMs, (outcome) => {
-            isRefused = outcome === 'refused';
+          parts.pinger.streamPing(peer, timeoutMs, (outcome, error) => {
+            isRefused = outcome === 'refused' || (error !== null && isRefusal(error));
             if (outcome === 'answered') end(true);
           }),
         );

@@ -96,13 +96,6 @@ export class Instances {
     );
   }
 
-  /** Whether a member is down, so that its open calls may never end. One that has withdrawn still answers them. */
-  isDown(member: string): boolean {
-    const known = this.#known.get(member);
-    if (known === undefined) return this.failed.has(member);
-    return known.silence !== null && known.silence.verdict !== 'open';
-  }
-
   /** Call this before a reader that fails open uses `listedOpenly`. */
   readOpenly(): void {
     if (this.#silences !== null) return;

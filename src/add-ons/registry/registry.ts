@@ -271,7 +271,7 @@ export class Registry<T> implements AsyncDisposable {
     balancer.counts.calls += 1;
     while (targets().length === 0) await this.#waitForTarget(targets, work.signal);
     if (work.signal?.aborted === true) throw work.signal.reason;
-    return new Promise((resolve) => new Call(balancer, targets, work, resolve).start());
+    return new Promise((resolve) => new Call(this.#service, targets, work, resolve).start());
   }
 
   async #waitForTarget(targets: () => readonly unknown[], signal?: AbortSignal): Promise<void> {

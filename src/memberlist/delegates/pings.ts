@@ -13,7 +13,7 @@ export interface Pings {
    * Finds out whether a process answers two pings, even if it has been declared failed. This node's stalls do not count.
    *
    * @param byStream - whether to ping over a stream too, for a path without UDP
-   * @param done - also learns whether that stream was refused
+   * @param done - also learns whether that stream was refused, by a closed port or by a process with another key or label
    */
   answers(
     peer: { readonly name: string; readonly address: Address },

@@ -39,7 +39,7 @@ export interface FollowedMember {
   /**
    * Pings it by packet and by stream, with no effect on `state`. A member that is `down` gets little time to answer.
    *
-   * @returns `refused` if it is silent and its port is closed
+   * @returns `refused` if it is silent, and its port is closed or belongs to another cluster
    */
   ping?(): Promise<'answered' | 'silent' | 'refused'>;
   /** Stops calling the listener. */

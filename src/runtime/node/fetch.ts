@@ -1,3 +1,5 @@
+import { finished } from 'node:stream';
+
 import { realImmediate } from './timers.ts';
 
 /** A stream that always has another chunk would otherwise hold up the event loop. */
@@ -23,6 +25,19 @@ export function forbidResending(init: RequestInit & { client?: unknown }): void 
     init.client ??= unpooledClient ??= Deno.createHttpClient?.({ poolMaxIdlePerHost: 0 });
   else if (Bun !== undefined && !/^(?:POST|PATCH)$/i.test(init.method ?? ''))
     init.keepalive = false;
+}
+
+/** Calls a function if a body ends with an error, without reading it. Only Node can tell. */
+export function onBodyError(response: Response, listener: (isRead: boolean) => void): void {
+  if (Bun !== undefined || Deno !== undefined || response.body === null) return;
+  const { body } = response;
+  try {
+    finished(body as never, (error) => {
+      if (error) listener(body.locked);
+    });
+  } catch {
+    // The body of a test's fake need not be a stream.
+  }
 }
 
 /** Copies a request's body if it ends within this turn of the event loop, as one in memory does. Otherwise gives null. */

@@ -16,7 +16,7 @@ class Traffic {
   readonly balancer: Balancer;
   #now = 0;
   readonly #ends: { at: number; end(): void }[] = [];
-  readonly #instances = { isDown: () => false, listedOpenly: [] as Target<number>['instance'][] };
+  readonly #instances = { listedOpenly: [] as Target<number>['instance'][] };
 
   constructor(size: number, failing: readonly number[] = []) {
     this.balancer = new Balancer({ now: () => this.#now } as Clock, this.#instances, 0);
@@ -43,7 +43,7 @@ class Traffic {
     for (let call = 0; call < count; call += 1) {
       this.balancer.counts.calls += 1;
       const { instance, value } = this.balancer.chooseFirst(this.targets, isHarmless(call));
-      const attempt = { startedAt: this.#now, onDown: () => undefined };
+      const attempt = { startedAt: this.#now, onUnlisted: () => undefined };
       const [ms, showing] = answer(value, call);
       got[value]! += 1;
       this.balancer.begin(instance, attempt);
@@ -181,6 +181,21 @@ test('one failure of the only good instance sends no call to broken ones, but it
     [10, 0, 0],
   );
   assert.equal(traffic.send(20, 50, firstIs(BROKEN))[0], 3);
+});
+
+test('errors of the only passing instance do not move its calls to those whose checks fail', () => {
+  const withErrors = (at: number, call: number): Answer =>
+    at > 0 || call % 10 < 4 ? BROKEN : WELL;
+  assert.ok(new Traffic(3, [1, 2]).send(1_000, 50, withErrors)[0]! > 990);
+  assert.equal(
+    new Traffic(3, [1, 2]).send(30, 50, (_, call) => (call === 0 ? BROKEN : WELL))[0],
+    10,
+  );
+  assert.ok(new Traffic(3, [1, 2]).send(1_000, 50, firstIs(BROKEN))[0]! < 10);
+});
+
+test('a caller with few calls also spends under 1 % on instances whose checks and calls fail', () => {
+  assert.ok(new Traffic(3, [1, 2]).send(1_000, 20_000, firstIs(WELL, BROKEN))[0]! > 990);
 });
 
 test('a choice looks at as few of 1,000 instances as of ten', () => {

@@ -136,3 +136,16 @@ slow('a member of 1.5 reads and registers beside those that fail open', needs('1
     }
   });
 });
+
+test("a silent instance goes when another cluster's member takes its address", () =>
+  withFleet({ gateways: 2, backends: 1 }, async ({ world, gateway, backend }) => {
+    const lists = listsOf(openly(gateway));
+    world.partition([[backend.node]]);
+    backend.node.crash();
+    await world.sleep(15_000);
+    const config = { encryption: { keys: ['07'.repeat(32)] } };
+    await world.spawn({ name: 'stranger', host: backend.node.host, join: false, config });
+    world.heal();
+    await world.sleep(5_000);
+    assert.deepEqual(lists, ['n3', '']);
+  }));

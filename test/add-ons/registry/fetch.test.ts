@@ -389,3 +389,54 @@ webTest("a subclass's own fetch() stays in force", async ({ gateway }) => {
     ['orders', ['name']],
   );
 });
+
+webTest(
+  'a GET moves on if its instance freezes after it has withdrawn',
+  async ({ world, backends, send, serve }) => {
+    const requests = serve((_, count) => (count === 1 ? hang() : status(200)));
+    const call = send('/');
+    const backend = backends.find(({ name }) => name === hostOf(requests[0]!))!;
+    await backend.orders.withdraw();
+    backend.node.pause(60_000);
+    await world.until(() => requests.length === 2, { withinMs: 5_000 });
+    assert.ok((await call).ok);
+  },
+);
+
+webTest(
+  'a GET that the budget has left on a frozen instance moves on when there is budget again',
+  async ({ world, backends, gateway, send, serve }) => {
+    const requests = serve((_, count) => (count === 1 ? hang() : status(200)));
+    const call = send('/');
+    for (let count = 0; count < 60; count += 1)
+      await assert.rejects(gateway.orders.run(reset, { retryIf: () => true }));
+    backends.find(({ name }) => name === hostOf(requests[0]!))!.node.pause(60_000);
+    await world.sleep(15_000);
+    assert.equal(requests.length, 1);
+    await called(gateway.orders);
+    await world.until(() => requests.length === 2, { withinMs: 1_000 });
+    assert.ok((await call).ok);
+  },
+);
+
+webTest(
+  'a body that breaks off, or times out while it is read, counts against its instance',
+  async ({ gateway, send, serve }) => {
+    const timeout = new DOMException('late', 'TimeoutError');
+    for (const [reason, isRead, used] of [
+      [new Error('enough'), true, 3],
+      [timeout, false, 3],
+      [timeout, true, 2],
+      [null, true, 1],
+    ] as const) {
+      const [end, { readable, writable }] = [new AbortController(), new TransformStream()];
+      serve(() => new Response(readable));
+      const response = await send('/', { signal: end.signal });
+      if (isRead) response.text().catch(() => undefined);
+      if (reason !== null) end.abort(reason);
+      await writable.abort(reason ?? new Error('terminated'));
+      await nextTurn();
+      assert.equal((await called(gateway.orders)).length, used);
+    }
+  },
+);

@@ -1,6 +1,6 @@
 import type { Clock } from '../../../runtime/index.ts';
 import type { Instance, Instances } from '../instances.ts';
-import type { Moment, OpenTry } from './load.ts';
+import type { Kind, Moment, OpenTry } from './load.ts';
 import { Load } from './load.ts';
 
 /*
@@ -43,7 +43,7 @@ export class Balancer {
   readonly clock: Clock;
   /** The totals of all services on the node. */
   readonly counts: CallCounts;
-  readonly #instances: Pick<Instances, 'isDown' | 'listedOpenly'>;
+  readonly #instances: Pick<Instances, 'listedOpenly'>;
   readonly #loads = new Map<string, Load>();
   /** Retries take their own turns, or they would shift the first tries onto the instance that fails. */
   readonly #turns: { first: number; retry: number };
@@ -55,7 +55,7 @@ export class Balancer {
 
   constructor(
     clock: Clock,
-    instances: Pick<Instances, 'isDown' | 'listedOpenly'>,
+    instances: Pick<Instances, 'listedOpenly'>,
     turn: number,
     counts: CallCounts = { calls: 0, retries: 0, failures: 0 },
   ) {
@@ -100,6 +100,12 @@ export class Balancer {
     }
   }
 
+  /** Counts a failure that shows only after its try has ended, as when the body of an answer breaks off. */
+  failLate({ member }: Instance, attempt: OpenTry): void {
+    this.counts.failures += 1;
+    this.#loads.get(member)?.fail(attempt, this.#now());
+  }
+
   /** Whether a try has run much longer than this service's calls usually do. */
   isLate({ startedAt }: OpenTry): boolean {
     return this.clock.now() - startedAt >= Math.max(LATE.minMs, LATE.timesUsual * this.#usualMs);
@@ -113,8 +119,9 @@ export class Balancer {
       const isFailing = listed.get(member)?.isFailing ?? true;
       if (load.isFailing && !isFailing) load.forgive();
       load.isFailing = isFailing;
-      if (this.#instances.isDown(member)) for (const attempt of [...load.open]) attempt.onDown();
-      if (!listed.has(member) && load.open.size === 0) this.#loads.delete(member);
+      if (listed.has(member)) continue;
+      if (load.open.size === 0) this.#loads.delete(member);
+      for (const attempt of [...load.open]) attempt.onUnlisted();
     }
   }
 
@@ -140,19 +147,28 @@ export class Balancer {
     turn: number,
     nowMs: number,
   ): { readonly limit: number; readonly isOutage: boolean } {
-    const [sound, failingChecks, failingCalls]: [number[], number[], number[]] = [[], [], []];
-    let least = Infinity;
-    for (let at = 0; at < among.length && sound.length < SAMPLE; at += 1) {
+    const open: Record<Kind, number[]> = {
+      sound: [],
+      failedOnce: [],
+      failingCheck: [],
+      broken: [],
+    };
+    let [least, failsOpen] = [Infinity, false];
+    for (let at = 0; at < among.length && open.sound.length < SAMPLE; at += 1) {
       const load = this.#loadOf((among[(turn + at) % among.length] as Target<unknown>).instance);
-      const openCount = load.openCount(nowMs);
-      const kind = load.penalty > 0 ? failingCalls : load.isFailing ? failingChecks : sound;
-      if (kind.length < SAMPLE) kind.push(openCount);
+      const [openCount, sample] = [load.openCount(nowMs), open[load.kind]];
+      if (sample.length < SAMPLE) sample.push(openCount);
       least = Math.min(least, openCount + load.penalty);
+      failsOpen ||= load.isFailing;
     }
-    const best = sound.length > 0 ? sound : failingChecks;
-    if (best.length > 0) return { limit: median(best), isOutage: false };
+    const { broken, failedOnce, failingCheck, sound } = open;
+    if (sound.length > 0) return { limit: median(sound), isOutage: false };
+    // One failure may be the request's fault, so it says less than a failing check.
+    if (failsOpen && failedOnce.length > 0)
+      return { limit: median(failedOnce) + 1, isOutage: false };
+    if (failingCheck.length > 0) return { limit: median(failingCheck), isOutage: false };
     const isOutage = this.#failuresInARow >= OUTAGE_FAILURES;
-    return { limit: isOutage ? median(failingCalls) : least, isOutage };
+    return { limit: isOutage ? median([...failedOnce, ...broken]) : least, isOutage };
   }
 
   #loadOf({ isFailing, member }: Instance): Load {

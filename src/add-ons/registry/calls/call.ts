@@ -1,6 +1,8 @@
+import type { FollowedMember } from '../../../networkdb/index.ts';
 import type { Timer } from '../../../runtime/index.ts';
 import { addAbortListener, inContext, removeAbortListener } from '../../../runtime/index.ts';
 import type { Instance } from '../instances.ts';
+import type { RegistryNode } from '../node.ts';
 import type { Balancer, Showing, Target } from './balancer.ts';
 import type { OpenTry } from './load.ts';
 
@@ -13,6 +15,8 @@ export interface Outcome<Result> {
   take(): Result | Promise<Result>;
   /** Called instead of `take` if the caller gets another outcome. */
   discard?(): void;
+  /** Calls a function if a success turns out to be a failure after the caller has got it. */
+  onLateFailure?(listener: () => void): void;
 }
 
 /** What differs between `fetch()` and `run()`. */
@@ -30,14 +34,18 @@ export interface Work<Value, Result> {
 interface Try extends OpenTry {
   readonly instance: Instance;
   readonly controller: AbortController | null;
-  isDown: boolean;
+  /** Set once its instance is off the list. It may only have withdrawn, and then still answers. */
+  followed: FollowedMember | null;
 }
 
 const MAX_TRIES = 3;
+/** A call that is stuck on a member that is down looks for another instance, and for budget, this often. */
+const STUCK_MS = 500;
 
 /** One call, from its first try to the outcome that the caller gets. */
 export class Call<Value, Result> {
   readonly #balancer: Balancer;
+  readonly #node: RegistryNode;
   readonly #targets: () => readonly Target<Value>[];
   readonly #work: Work<Value, Result>;
   readonly #resolve: (result: Result | Promise<Result>) => void;
@@ -47,17 +55,19 @@ export class Call<Value, Result> {
   /** The latest failure. The caller gets it if no other try does better. */
   #failure: Outcome<Result> | null = null;
   #hedgeTimer: Timer | null = null;
+  #stuckTimer: Timer | null = null;
   #isPastHedgeMs = false;
   /** `#advance` in the caller's async context, for events that come from outside it. Null unless tries may overlap. */
   #hedge: (() => void) | null = null;
 
   constructor(
-    balancer: Balancer,
+    { balancer, node }: { readonly balancer: Balancer; readonly node: RegistryNode },
     targets: () => readonly Target<Value>[],
     work: Work<Value, Result>,
     resolve: (result: Result | Promise<Result>) => void,
   ) {
     this.#balancer = balancer;
+    this.#node = node;
     this.#targets = targets;
     this.#work = work;
     this.#resolve = resolve;
@@ -82,12 +92,8 @@ export class Call<Value, Result> {
       instance,
       startedAt: this.#balancer.clock.now(),
       controller: this.#work.mayOverlap ? new AbortController() : null,
-      isDown: false,
-      // The try goes on, because its instance may only be busy with this very call.
-      onDown: () => {
-        attempt.isDown = true;
-        this.#hedge?.();
-      },
+      followed: null,
+      onUnlisted: () => this.#unlisted(attempt),
     };
     this.#tried.push(instance.member);
     this.#running.push(attempt);
@@ -95,11 +101,19 @@ export class Call<Value, Result> {
     void this.#work.send(value, attempt.controller).then((it) => this.#received(attempt, it));
   }
 
+  /** The try goes on even if its member is down, because that may only be busy with this very call. */
+  #unlisted(attempt: Try): void {
+    if (this.#hedge === null || !this.#node.isOpen) return;
+    attempt.followed ??= this.#node.follow(attempt.instance.member, () => this.#hedge?.());
+    this.#hedge();
+  }
+
   #received(attempt: Try, outcome: Outcome<Result>): void {
     const at = this.#running.indexOf(attempt);
     if (at < 0) return outcome.discard?.();
     this.#running.splice(at, 1);
-    this.#balancer.end(attempt.instance, attempt, outcome.showing);
+    this.#endTry(attempt, outcome.showing);
+    outcome.onLateFailure?.(() => this.#balancer.failLate(attempt.instance, attempt));
     // A try that a later one has overtaken counts as failed. Otherwise a frozen instance would look idle.
     if (outcome.showing !== 'failure')
       return this.#end(outcome, (other) => other.startedAt < attempt.startedAt);
@@ -110,11 +124,15 @@ export class Call<Value, Result> {
 
   /** Keeps one try running on an instance that is not down, or two after `hedgeMs`. Gives up if that is impossible. */
   #advance(): void {
-    const hopeful = this.#running.filter(({ isDown }) => !isDown).length;
+    const hopeful = this.#running.filter(({ followed }) => followed?.state !== 'down').length;
     if (hopeful >= (this.#isPastHedgeMs ? 2 : 1)) return;
     const next = this.#nextTarget();
-    if (next !== null) this.#send(next);
-    else if (hopeful === 0 && this.#failure !== null) this.#end(this.#failure, () => true);
+    if (next !== null) return this.#send(next);
+    if (hopeful > 0) return;
+    if (this.#failure !== null) return this.#end(this.#failure, () => true);
+    this.#stuckTimer?.cancel();
+    if (this.#node.isOpen)
+      this.#stuckTimer = this.#node.clock.schedule(STUCK_MS, () => this.#hedge?.());
   }
 
   #nextTarget(): Target<Value> | null {
@@ -130,13 +148,19 @@ export class Call<Value, Result> {
     this.#end(thrown(reason, this.#running.some(hasFailed) ? 'failure' : 'nothing'), hasFailed);
   };
 
+  #endTry(attempt: Try, showing: Showing): void {
+    attempt.followed?.close();
+    this.#balancer.end(attempt.instance, attempt, showing);
+  }
+
   /** @param hasFailed - whether a try that is cut off counts against its instance */
   #end(outcome: Outcome<Result>, hasFailed: (attempt: Try) => boolean): void {
     this.#hedgeTimer?.cancel();
+    this.#stuckTimer?.cancel();
     this.#hedge = null;
     if (this.#failure !== outcome) this.#failure?.discard?.();
     for (const attempt of this.#running.splice(0)) {
-      this.#balancer.end(attempt.instance, attempt, hasFailed(attempt) ? 'failure' : 'nothing');
+      this.#endTry(attempt, hasFailed(attempt) ? 'failure' : 'nothing');
       attempt.controller?.abort(this.#work.signal?.reason);
     }
     if (outcome.showing === 'failure') this.#balancer.counts.failures += 1;

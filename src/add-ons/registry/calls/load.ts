@@ -16,14 +16,17 @@ export interface Moment {
 /** A try that has not ended. */
 export interface OpenTry {
   readonly startedAt: number;
-  /** Called, perhaps several times, while the instance is down. */
-  onDown(): void;
+  /** Called, perhaps several times, while the instance is off the list. */
+  onUnlisted(): void;
 }
+
+/** `failedOnce` passes its check, and `failingCheck` has failed no call. */
+export type Kind = 'sound' | 'failedOnce' | 'failingCheck' | 'broken';
 
 const PAUSE_ROUNDS = { firstFailure: 16, repeatedFailures: 64, failingCheckToo: 256 };
 /** A failure that takes long costs its caller more. The pause lasts this many times as long, up to a limit. */
 const SLOW_PAUSE = { factor: 10, maxMs: 10_000 };
-/** However few calls there are. */
+/** However few calls there are. An instance whose check fails needs no such limit, because the check reports its recovery. */
 const MAX_PAUSE_MS = 300_000;
 /** A call that may be repeated comes first as a trial, because its failure harms nobody. */
 const HARMLESS_SHARE_OF_PAUSE = 0.75;
@@ -49,6 +52,11 @@ export class Load {
     this.isFailing = isFailing;
   }
 
+  get kind(): Kind {
+    if (this.penalty === 0) return this.isFailing ? 'failingCheck' : 'sound';
+    return this.penalty === 1 && !this.isFailing ? 'failedOnce' : 'broken';
+  }
+
   openCount(nowMs: number): number {
     if (this.open.size > 0 && nowMs - this.#usedAt.ms > OPEN_COUNTS_MS)
       this.#ignored = { before: nowMs, count: this.open.size };
@@ -60,7 +68,8 @@ export class Load {
     const share = isHarmless ? HARMLESS_SHARE_OF_PAUSE : 1;
     const ms = (now.ms - this.#usedAt.ms) / share;
     const rounds = (now.calls - this.#usedAt.calls) / instanceCount / share;
-    return ms >= MAX_PAUSE_MS || (ms >= this.#minPauseMs && rounds >= this.#pauseRounds());
+    if (ms >= MAX_PAUSE_MS && !this.isFailing) return true;
+    return ms >= this.#minPauseMs && rounds >= this.#pauseRounds();
   }
 
   begin(attempt: OpenTry, now: Moment): void {

@@ -19,6 +19,7 @@ export function isUnsent(error: unknown): boolean {
   // A name with several addresses gives an error for each.
   if (Array.isArray(errors) && errors.length > 0) return errors.every(isUnsent);
   if (syscall !== undefined) return syscall === 'connect' || syscall === 'getaddrinfo';
+  if (message === 'bad port') return true;
   return UNSENT_CODE.test(String(code)) || String(message).includes(UNSENT_IN_DENO);
 }
 

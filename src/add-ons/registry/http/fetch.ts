@@ -1,6 +1,6 @@
-import { nodeFetch } from '../../../runtime/node/index.ts';
+import { nodeFetch, onBodyError } from '../../../runtime/node/index.ts';
 import type { Outcome, Work } from '../calls/call.ts';
-import { thrown } from '../calls/call.ts';
+import { isTimeout, thrown } from '../calls/call.ts';
 import { linkBody } from './body-signal.ts';
 import { isCallersFault, isUnsent } from './errors.ts';
 import { discardBody, followRedirects, isRedirect } from './redirects.ts';
@@ -50,13 +50,28 @@ function answered(
     discardBody(response);
     return thrown(new TypeError('fetch: the answer is a redirect'), 'success');
   }
+  const hasFailed = status >= 500 || status === 429;
   return {
-    showing: status >= 500 || status === 429 ? 'failure' : 'success',
+    showing: hasFailed ? 'failure' : 'success',
     mayRepeat: request.isIdempotent && status >= 502 && status <= 504,
     take: () => {
       linkBody(response, request, controller);
       return response;
     },
     discard: () => discardBody(response),
+    onLateFailure: (listener) => {
+      if (!hasFailed) onBrokenBody(response, request.init.signal, listener);
+    },
   };
+}
+
+/** A body is broken if it ends early, or its reader times out. A timeout also ends a body that nobody reads. */
+function onBrokenBody(
+  response: Response,
+  signal: RequestInit['signal'],
+  listener: () => void,
+): void {
+  onBodyError(response, (isRead) => {
+    if (signal?.aborted !== true || (isRead && isTimeout(signal.reason))) listener();
+  });
 }
