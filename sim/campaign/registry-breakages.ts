@@ -69,8 +69,8 @@ export const REGISTRY_BREAKAGES: readonly Breakage[] = [
   {
     name: 'an instance whose check fails cannot withdraw',
     file: 'add-ons/registry/registration.js',
-    find: "this.#delete('failing');",
-    replace: '',
+    find: "this.#delete('failing'); this.#delete('listed');",
+    replace: "this.#delete('listed');",
     noticedBy: 12,
   },
   // outvoted

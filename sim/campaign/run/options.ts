@@ -15,6 +15,7 @@ const NETWORKS = ['prod', 'pro', 'prod2'];
 /** Limits low enough for runs to reach them. */
 const TIGHT = {
   maxQueuedBroadcasts: 64,
+  maxQueuedEvents: 1,
   maxEarlyEvents: 4,
   maxEarlyEventsPerOwner: 2,
 } as const;
@@ -33,8 +34,6 @@ export function optionsOf(
   const { release, keys, hasFile } = o;
   // In 0.2, each member's channels take one of these for as long as their stream is open.
   const maxInboundStreams = release === '0.2' ? settings.nodes + 4 : 3;
-  // A check's new result is two writes. A queue of one would drop the first, and void the bounds of the registry.
-  const maxQueuedEvents = faults.includes('registry') ? 2 : 1;
   const keyFile = hasKeyFile && release !== '0.1' ? { keyFile: KEY_FILE } : {};
   return {
     wire,
@@ -50,9 +49,7 @@ export function optionsOf(
     },
     rejoin: { bootstrapIntervalMs: bootstrapMs, ...(hasDisk ? { peersFile: '/peers' } : {}) },
     ...(keys.length > 0 ? { encryption: { keys, ...keyFile } } : {}),
-    ...(faults.includes('tight')
-      ? { limits: { ...TIGHT, maxInboundStreams, maxQueuedEvents } }
-      : {}),
+    ...(faults.includes('tight') ? { limits: { ...TIGHT, maxInboundStreams } } : {}),
   };
 }
 

@@ -12,6 +12,8 @@ const CONFIRM_MS = 2_000;
 const GRACE_MS = 1_000;
 /** The pause before a write that the table has refused is tried again. */
 const RETRY_MS = 1_000;
+/** A recovered instance keeps its failing entry this long, so that the delete cannot overtake or displace the new entry. */
+const OVERLAP_MS = 3_000;
 
 /** `listed`, or the reason why this member's instance is left out. */
 export type InstanceState =
@@ -43,12 +45,13 @@ export class Registration {
   readonly #check: HealthCheck;
   readonly #closing = new AbortController();
   #value: Uint8Array | null = null;
-  /** The tables that have this member's entry. Both have it only while it moves. */
+  /** The tables that have this member's entry. Both have it just after a recovery. */
   readonly #entries = new Set<keyof Tables>();
   /** Whether it has been listed since it last withdrew or drained. Only then may readers ignore its check. */
   #hasPassed = false;
+  #overlapsUntil = -Infinity;
   #isStopping = false;
-  #retry: Timer | null = null;
+  #nextReview: Timer | null = null;
   #disconnect: (() => void) | null = null;
   /** Resolves when requests have stopped coming, after the latest withdrawal. */
   #quiet: Promise<void> = Promise.resolve();
@@ -110,16 +113,16 @@ export class Registration {
   /** Writes or deletes the entry, so that it matches the state. Never throws. */
   review(): void {
     const { name, node } = this.#host;
-    this.#retry?.cancel();
+    this.#nextReview?.cancel();
     if (!node.isOpen) return;
     try {
       if (this.#value === null || !this.#mayBeListed()) this.#takeOff();
-      else if (this.#check.health === 'healthy') this.#move('failing', 'listed', this.#value);
-      else if (this.#hasPassed) this.#move('listed', 'failing', this.#value);
+      else if (this.#check.health === 'healthy') this.#list(this.#value);
+      else if (this.#hasPassed) this.#markFailing(this.#value);
     } catch (error) {
       const text = `registry: the table of ${name} has refused a change of this member's instance`;
       node.warnOfLimit(text, { service: name, error });
-      this.#retry = node.clock.schedule(RETRY_MS, () => this.review());
+      this.#nextReview = node.clock.schedule(RETRY_MS, () => this.review());
     }
     this.#host.onState(this.state, this.#check.detail);
   }
@@ -137,15 +140,24 @@ export class Registration {
     return health === 'healthy' ? 'listed' : health;
   }
 
+  #list(value: Uint8Array): void {
+    const { clock } = this.#host.node;
+    if (!this.#entries.has('listed')) this.#overlapsUntil = clock.now() + OVERLAP_MS;
+    this.#write('listed', value);
+    if (clock.now() >= this.#overlapsUntil) this.#delete('failing');
+    else if (this.#entries.has('failing'))
+      this.#nextReview = clock.schedule(OVERLAP_MS, () => this.review());
+  }
+
   /**
-   * Writes first, so that readers which fail open see no gap. A move is not flushed: nobody waits for it, and a flush
+   * Writes first, so that readers which fail open see no gap. It is not flushed: nobody waits for it, and a flush
    * connects to every member.
    */
-  #move(from: keyof Tables, to: keyof Tables, value: Uint8Array): void {
+  #markFailing(value: Uint8Array): void {
     try {
-      this.#write(to, value);
+      this.#write('failing', value);
     } finally {
-      this.#delete(from);
+      this.#delete('listed');
     }
   }
 

@@ -107,8 +107,9 @@ test('a failing instance is written and read in format 1, and a healthy one writ
     const sample = readFileSync('test/golden/registry-failing-1.txt', 'utf8').trim();
     const [name, key, value] = sample.split(' ') as [string, string, string];
     for (const passes of [true, false, true]) {
-      setCheck(backend, passes);
-      await world.sleep(500);
+      if (passes) backend.orders.register({ name: 'n2' });
+      else setCheck(backend, false);
+      await world.sleep(4_000);
       assert.equal(gateway.network.table(name, utf8()).get(key), passes ? undefined : value);
     }
     await backend.orders.close();
