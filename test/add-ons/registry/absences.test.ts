@@ -16,11 +16,15 @@ test('a cut-off reader that leaves the network drops the instances that it has k
     assert.deepEqual(listed(gateway), []);
   }));
 
-test('the only instance gets calls however long it is silent', () =>
+test('the only instance gets calls however long it is silent, until another has replaced it', () =>
   withFleet({ gateways: 2, backends: 1 }, async ({ world, gateway, backend }) => {
     world.partition([[backend.node]]);
     await world.sleep(80_000);
     assert.deepEqual([listed(gateway), await called(gateway.orders)], [[], ['n3']]);
+    gateway.orders.register({ name: 'n1' });
+    await world.sleep(60_000);
+    await gateway.orders.withdraw();
+    await assert.rejects(called(gateway.orders), { code: 'ERR_TIMEOUT' });
   }));
 
 test('a reader that begins to fail open finds the closed port of an instance that was silent', () =>
@@ -44,4 +48,43 @@ test('a call of a member that is still joining says so', () =>
       registry(depot, 'stock', json()).run(() => 1),
       /is still joining/,
     );
+  }));
+
+test('an instance that has returned from a failure is still there to fail open a minute later', () =>
+  withFleet({ gateways: 0, backends: 2 }, async ({ world, backend: reader, backends }) => {
+    await world.spawn();
+    const { name, node, orders } = backends[1]!;
+    node.pause(15_000);
+    await world.sleep(20_000);
+    orders.register({ name }, { check: () => false });
+    await world.sleep(60_000);
+    await reader.orders.withdraw();
+    assert.deepEqual(await called(reader.orders), [name]);
+  }));
+
+test('a killed instance leaves a list that fails open as soon as a strict one', () =>
+  withFleet({ gateways: 1, backends: 1 }, async ({ world, gateway, backend }) => {
+    const open = registry(gateway.network, 'orders', json(), { failOpen: true });
+    const lengths: number[] = [];
+    gateway.orders.subscribe(() => lengths.push(open.list().length));
+    backend.node.crash();
+    await world.sleep(500);
+    assert.deepEqual(lengths, [1, 0]);
+  }));
+
+test('reads beside a silent instance get the same list, and send nothing', () =>
+  withFleet({ gateways: 2, backends: 1 }, async ({ world, gateway, backend }) => {
+    const open = registry(gateway.network, 'orders', json(), { failOpen: true });
+    backend.node.pause(60_000);
+    await world.until(() => listed(gateway).length === 0);
+    const before = world.trace.packetCount;
+    assert.equal(new Set(Array.from({ length: 100 }, () => open.list())).size, 1);
+    await world.sleep(10);
+    assert.ok(world.trace.packetCount - before < 20);
+  }));
+
+test('an instance whose check fails is called with its latest value', () =>
+  withFleet({ gateways: 0, backends: 1 }, async ({ backend: { orders } }) => {
+    for (const name of ['old', 'new']) orders.register({ name }, { check: () => false });
+    assert.deepEqual(await called(orders), ['new']);
   }));

@@ -102,6 +102,33 @@ test('an instance whose calls time out gets one in ten seconds', () => {
   assert.equal(new Traffic(4).send(400, 50, firstIs([1_000, 'failure']))[0], 2);
 });
 
+test('the pause after a long timeout begins when the call ends', () => {
+  assert.equal(new Traffic(4).send(400, 50, firstIs([12_000, 'failure']))[0], 1);
+});
+
+test('an instance that has started anew is spared again after one failure', () => {
+  const traffic = new Traffic(2);
+  for (let count = 0; count < 2; count += 1) {
+    assert.equal(traffic.send(10, 50, firstIs(BROKEN, [1, 'nothing']))[0], 1);
+    traffic.list(2, [0]);
+    traffic.list(2);
+  }
+});
+
+test('instances that have gone cost a change of the list nothing', (t) => {
+  const {
+    balancer: { clock },
+    targets,
+  } = new Traffic(100);
+  const isDown = t.mock.fn(() => false);
+  const balancer = new Balancer(clock, { isDown, listedOpenly: [] }, 0);
+  for (const target of targets) {
+    balancer.chooseFirst([target], false);
+    balancer.review();
+  }
+  assert.ok(isDown.mock.callCount() <= targets.length);
+});
+
 test('a trial goes to a call that may be repeated', () => {
   const traffic = new Traffic(4);
   traffic.send(4, 50, firstIs(BROKEN));

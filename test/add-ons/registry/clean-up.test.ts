@@ -6,8 +6,9 @@ import { registry } from '../../../src/add-ons/registry/index.ts';
 import { Service } from '../../../src/add-ons/registry/service.ts';
 import { json } from '../../../src/index.ts';
 import { collectGarbage } from '../../support/garbage.ts';
+import { slow } from '../../support/slow.ts';
 import type { Replica } from './fleet.ts';
-import { called, listed, listsOf, withFleet } from './fleet.ts';
+import { called, listed, listsOf, QUIET_MS, timerCount, withFleet } from './fleet.ts';
 
 const ALONE = { gateways: 0, backends: 1 };
 const PAIR = { gateways: 1, backends: 1 };
@@ -104,3 +105,32 @@ test('nothing keeps a closed subscription or service in memory', () =>
       [],
     );
   }));
+
+test('a call is not repeated once its service has closed, because the list may be stale', () =>
+  withFleet({ gateways: 1, backends: 2 }, async ({ gateway: { orders } }) => {
+    let tries = 0;
+    const work = (): Promise<never> =>
+      orders.close().then(() => assert.fail(`try ${(tries += 1)}`));
+    await assert.rejects(orders.run(work, { retryIf: () => true }), /try 1/);
+  }));
+
+test('the retries of a refused write do not pile up', () =>
+  withFleet(ALONE, async ({ world, backend }) => {
+    const mail = registry(backend.network, 'mail', json());
+    const before = timerCount(backend);
+    mail.register('x'.repeat(2 ** 21), { check: () => true, intervalMs: 10 });
+    await world.sleep(300);
+    assert.match(backend.warnings.join(), /has refused/);
+    assert.ok(timerCount(backend) - before < 10);
+  }));
+
+slow('a kill is noticed at once after a withdrawal and a new registration', () =>
+  withFleet(PAIR, async ({ world, gateway, backend }) => {
+    await backend.orders.withdraw();
+    backend.orders.register({ name: 'back' });
+    await world.sleep(QUIET_MS);
+    backend.node.crash();
+    await world.sleep(50);
+    assert.deepEqual(listed(gateway), []);
+  }),
+);

@@ -13,7 +13,7 @@ import { Registry } from '../../../src/add-ons/registry/index.ts';
 import { json } from '../../../src/index.ts';
 import { slow } from '../../support/slow.ts';
 import type { Fleet } from './fleet.ts';
-import { called, withFleet } from './fleet.ts';
+import { called, timerCount, withFleet } from './fleet.ts';
 
 type Handler = (request: Request, count: number) => Response | Promise<Response>;
 
@@ -341,6 +341,44 @@ webTest(
     const call = send('/');
     await backends.find(({ name }) => name === hostOf(requests[0]!))!.orders.withdraw();
     assert.deepEqual([(await call).status, requests.length], [200, 1]);
+  },
+);
+
+webTest(
+  'a GET that has moved from a frozen instance goes to no third',
+  async ({ world, backends, send, serve }) => {
+    const requests = serve((_, count) =>
+      count === 1 ? hang() : world.sleep(2_000).then(() => status(200)),
+    );
+    const call = send('/');
+    const backendOf = (at: number) => backends.find(({ name }) => name === hostOf(requests[at]!))!;
+    backendOf(0).node.pause(60_000);
+    await world.until(() => requests.length === 2);
+    await backendOf(1).orders.withdraw();
+    assert.deepEqual([(await call).status, requests.length], [200, 2]);
+  },
+);
+
+webTest('an answer in time leaves no timer for its hedge', async ({ gateway, send, serve }) => {
+  serve(() => status(200));
+  const before = timerCount(gateway);
+  await send('/', { hedgeMs: 60_000 });
+  assert.equal(timerCount(gateway), before);
+});
+
+webTest(
+  'an answer without a body or a usable location reaches the caller',
+  async ({ send, serve }) => {
+    const { signal } = new AbortController();
+    for (const answer of [
+      new Response(null, { status: 204 }),
+      status(302),
+      status(302, 'http://'),
+    ]) {
+      const requests = serve(() => answer);
+      assert.equal(await send('/', { signal, redirect: 'follow' }), answer);
+      assert.equal(requests.length, 1);
+    }
   },
 );
 

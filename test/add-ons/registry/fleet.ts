@@ -4,6 +4,7 @@ import type { Network, NetworkDB } from '../../../src/index.ts';
 import { json } from '../../../src/index.ts';
 import type { SimulateOptions, World } from '../../../src/simulator/index.ts';
 import { simulate } from '../../../src/simulator/index.ts';
+import type { ClockView } from '../../../src/simulator/time/clock-view.ts';
 
 export interface Target {
   readonly name: string;
@@ -73,6 +74,11 @@ export function listsOf({ orders }: Replica): string[] {
   const lists: string[] = [];
   orders.subscribe((list) => lists.push(list.map(({ name }) => name).join()));
   return lists;
+}
+
+/** How many timers a replica's process has. */
+export function timerCount({ node }: Replica): number {
+  return (node.runtime.clock as ClockView).pendingCount;
 }
 
 /** The time until a condition holds. */

@@ -4,6 +4,7 @@ import { test } from 'node:test';
 
 import { registry } from '../../../src/add-ons/registry/index.ts';
 import { json } from '../../../src/index.ts';
+import { slow } from '../../support/slow.ts';
 import type { Replica } from './fleet.ts';
 import { listed, withFleet } from './fleet.ts';
 
@@ -92,3 +93,17 @@ test('an empty service is reported as lacking once it is listed or called', () =
       ['listed', 'called'],
     );
   }));
+
+slow('the latest ten failed members are reported', () =>
+  withFleet({ gateways: 1, backends: 11 }, async ({ world, gateway, backends }) => {
+    for (const { node } of backends) {
+      node.crash();
+      await world.sleep(15_000);
+    }
+    const members = gateway.db.node.reports().flatMap((it) => it['member'] ?? []);
+    assert.deepEqual(
+      members,
+      backends.slice(1).map(({ name }) => name),
+    );
+  }),
+);
