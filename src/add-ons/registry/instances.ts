@@ -15,8 +15,7 @@ export interface Instance {
 }
 
 /** Whether an instance is in the strict list, or why it is not. */
-export type Sighting =
-  'listed' | 'kept' | 'withdrawn' | 'check failed' | 'its member does not answer';
+export type Sighting = 'listed' | 'withdrawn' | 'check failed' | 'its member does not answer';
 
 /** Operators are told of at most this many other members' instances in each state. */
 export const MAX_REPORTED = 10;
@@ -137,7 +136,7 @@ export class Instances {
 
   #sightingOf(member: string): Sighting {
     const known = this.#known.get(member);
-    if (isListed(known)) return known?.followed?.state === 'hidden' ? 'kept' : 'listed';
+    if (isListed(known)) return 'listed';
     if (known === undefined && !this.failed.has(member)) return 'withdrawn';
     return known?.silence === null ? 'check failed' : 'its member does not answer';
   }
@@ -190,7 +189,6 @@ export class Instances {
         known.silence?.verdict === 'open' || this.listedOpenly.includes(known.instance);
       if (isNeeded) known.reserve = this.#forgetLater(known);
       else this.#forget(known);
-      this.#changed();
     });
   }
 

@@ -233,7 +233,6 @@ export class Registry<T> implements AsyncDisposable {
    * @throws TimeoutError `ERR_TIMEOUT`; the signal's reason; StateError `ERR_ARGUMENT_INVALID`, `ERR_CLOSED`
    */
   async waitForInstance(wait: WaitOptions = {}): Promise<T> {
-    checkWait(wait);
     checkFields('waitForInstance', wait, WAIT_FIELDS);
     return this.#waitFor<T>(`an instance of ${this.name}`, wait, (resolve) => {
       if (this.list().length > 0) resolve(this.pick() as T);

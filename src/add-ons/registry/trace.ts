@@ -44,7 +44,6 @@ export class Trace {
     const { node, standing } = this.#network;
     if (member === node.name || standing === 'joining' || standing === 'left') return;
     if (sighting === 'listed') this.#record('listed', member, '');
-    else if (sighting === 'kept') this.#record('kept', member, 'its reader is cut off');
     else this.#record('unlisted', member, sighting);
   }
 

@@ -3,6 +3,7 @@ import { test } from 'node:test';
 
 import { registry } from '../../../src/add-ons/registry/index.ts';
 import { json } from '../../../src/index.ts';
+import { slow } from '../../support/slow.ts';
 import { called, listed, withFleet } from './fleet.ts';
 
 test('a cut-off reader that leaves the network drops the instances that it has kept', () =>
@@ -88,3 +89,17 @@ test('an instance whose check fails is called with its latest value', () =>
     for (const name of ['old', 'new']) orders.register({ name }, { check: () => false });
     assert.deepEqual(await called(orders), ['new']);
   }));
+
+slow('a list is right after more changes at once than a watch can hold', () =>
+  withFleet({ gateways: 1, backends: 0 }, async ({ world, gateway }) => {
+    const table = gateway.network.table('registry:1:orders', json());
+    table.set('n1', { name: 'n1' });
+    await world.until(() => listed(gateway).length === 1);
+    for (let count = 0; count < 70_000; count += 1) {
+      table.set('other', count);
+      if (count === 100) table.delete('n1');
+    }
+    await world.sleep(100);
+    assert.deepEqual(listed(gateway), []);
+  }),
+);

@@ -134,3 +134,29 @@ slow('a kill is noticed at once after a withdrawal and a new registration', () =
     assert.deepEqual(listed(gateway), []);
   }),
 );
+
+test('a leave of the network during a withdrawal raises no warning', () =>
+  withFleet(PAIR, async ({ backend }) => {
+    const withdrawal = backend.orders.withdraw();
+    backend.network.leave();
+    await withdrawal;
+    assert.deepEqual(backend.warnings, []);
+  }));
+
+test('a member that reads its own instance lists it at once, and gives its own requests a second', () =>
+  withFleet(ALONE, async ({ world, backend }) => {
+    backend.orders.register({ name: 'new' });
+    assert.deepEqual(listed(backend), ['new']);
+    const since = world.now;
+    await backend.orders.withdraw();
+    assert.equal(Math.round(world.now - since), 1_000);
+  }));
+
+test('a leave of the cluster takes the instance off the lists at once', () =>
+  withFleet(PAIR, async ({ world, gateway, backend }) => {
+    const leaving = backend.db.leave();
+    assert.deepEqual(listed(backend), []);
+    await world.sleep(50);
+    assert.deepEqual(listed(gateway), []);
+    await leaving;
+  }));
