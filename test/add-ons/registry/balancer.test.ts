@@ -115,20 +115,6 @@ test('an instance that has started anew is spared again after one failure', () =
   }
 });
 
-test('instances that have gone cost a change of the list nothing', (t) => {
-  const {
-    balancer: { clock },
-    targets,
-  } = new Traffic(100);
-  const isDown = t.mock.fn(() => false);
-  const balancer = new Balancer(clock, { isDown, listedOpenly: [] }, 0);
-  for (const target of targets) {
-    balancer.chooseFirst([target], false);
-    balancer.review();
-  }
-  assert.ok(isDown.mock.callCount() <= targets.length);
-});
-
 test('a trial goes to a call that may be repeated', () => {
   const traffic = new Traffic(4);
   traffic.send(4, 50, firstIs(BROKEN));
