@@ -34,6 +34,11 @@ export class Silences {
   readonly #clock: Clock;
   readonly #instances: () => readonly Judged[];
   readonly #onVerdict: () => void;
+  /** The silences whose pings are on their way. The next round does not wait for those, or it would delay its own verdicts. */
+  readonly #pinged = {
+    afterWitness: new Set<Judged['silence']>(),
+    alone: new Set<Judged['silence']>(),
+  };
   #timer: Timer | null = null;
   #isAsking = false;
   #pauseMs = 0;
@@ -70,14 +75,18 @@ export class Silences {
 
     const hasWitness = await anyAnswers(this.#inTurn(others, WITNESSES));
     const asked = hasWitness ? open : this.#inTurn(open, DIALS);
-    await Promise.all(asked.map((it) => this.#decide(it, hasWitness)));
+    for (const instance of asked) void this.#decide(instance, hasWitness);
 
     this.#isAsking = false;
     this.#planRound();
   }
 
   async #decide({ followed, silence }: Judged, hasWitness: boolean): Promise<void> {
+    const pinged = this.#pinged[hasWitness ? 'afterWitness' : 'alone'];
+    if (pinged.has(silence)) return;
+    pinged.add(silence);
     const outcome = await followed?.ping?.();
+    pinged.delete(silence);
     if (silence?.verdict !== 'open' || outcome === 'answered') return;
     if (outcome !== 'refused' && !hasWitness) return;
     silence.verdict = outcome === 'refused' ? 'closed' : 'counts';

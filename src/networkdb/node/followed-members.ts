@@ -37,7 +37,7 @@ export interface FollowedMember {
   /** Whether it is `down` because its connection to this node broke and its port is closed. */
   readonly hasClosedPort?: boolean;
   /**
-   * Pings it by packet and by stream, with no effect on `state`. A member that is `down` gets little time to answer.
+   * Pings it by packet and by stream, with no effect on `state`. It gets about half a second to answer.
    *
    * @returns `refused` if it is silent, and its port is closed or belongs to another cluster
    */
@@ -60,6 +60,7 @@ interface Followed {
 
 /** How long a member in doubt has to answer on a local network. It gets requests meanwhile. */
 const ANSWER_MS = 80;
+const BUSY_MS = 400;
 const PAUSE_MS = 500;
 /** A round asks this many of the members that were heard last, and as many others. */
 const WITNESSES = 2;
@@ -119,7 +120,13 @@ export class FollowedMembers {
       get hasClosedPort() {
         return hasClosedPort();
       },
-      ping: () => new Promise((resolve) => this.#ping(member, read() === 'down', resolve)),
+      // The first ping finds a closed port soon. The second gives an overloaded member time.
+      ping: async () => {
+        const outcome = await this.#ping(member, this.#answerMs(member));
+        return outcome === 'silent'
+          ? this.#ping(member, BUSY_MS + this.#answerMs(member))
+          : outcome;
+      },
       close: () => {
         if (!followed.listeners.delete(listener) || followed.listeners.size > 0) return;
         this.#followed.delete(member);
@@ -245,18 +252,15 @@ export class FollowedMembers {
     });
   }
 
-  #ping(
-    member: string,
-    isDown: boolean,
-    done: (outcome: 'answered' | 'silent' | 'refused') => void,
-  ): void {
+  async #ping(member: string, timeoutMs: number): Promise<'answered' | 'silent' | 'refused'> {
     const { life, membership, nodes } = this.#state;
     const record = nodes.get(member);
-    if (record === undefined || life.isClosed) return done('silent');
-    const timeoutMs = isDown ? this.#answerMs(member) : membership.probeTimeoutMs;
-    membership.pings.answers(record, { timeoutMs, byStream: true }, (hasAnswered, isRefused) => {
-      if (hasAnswered) done('answered');
-      else done(isRefused === true ? 'refused' : 'silent');
+    if (record === undefined || life.isClosed) return 'silent';
+    return new Promise((resolve) => {
+      membership.pings.answers(record, { timeoutMs, byStream: true }, (hasAnswered, isRefused) => {
+        if (hasAnswered) resolve('answered');
+        else resolve(isRefused === true ? 'refused' : 'silent');
+      });
     });
   }
 

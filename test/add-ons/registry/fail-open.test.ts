@@ -65,11 +65,11 @@ test('silence counts only while some instance answers, and a closed port always 
     const lists = listsOf(openly(gateway));
     backend.node.pause(60_000);
     await world.until(() => listed(gateway).length === 1);
-    assert.ok((await msUntil(world, () => lists.length === 2)) < 200);
+    assert.ok((await msUntil(world, () => lists.length === 2)) < 700);
     await world.until(() => gateway.db.members().length === 3);
     await backends[1]!.orders.withdraw();
     setCheck(backends[1]!, true);
-    await world.sleep(1_000);
+    await world.sleep(2_000);
     await backends[1]!.orders.withdraw();
     backend.node.crash();
     await world.sleep(5_000);
