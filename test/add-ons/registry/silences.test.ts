@@ -37,7 +37,7 @@ test('a silent instance is pinged ever more rarely, and once after a burst of ch
     const silences = judge(world, [silent]);
     await world.sleep(13_000);
     const times = silent.pings.splice(0);
-    const pauses = times.slice(1).map((ms, at) => Math.round(ms - times[at]! - PING_MS));
+    const pauses = times.slice(1).map((ms, at) => Math.round(ms - times[at]!));
     assert.deepEqual(pauses, [250, 500, 1_000, 2_000, 4_000, 4_000]);
     for (const pauseMs of [10, 10]) {
       silences.review();
