@@ -1,8 +1,9 @@
 import type { KeptBytes } from '../../codec/index.ts';
 import type { GossipError } from '../../runtime/index.ts';
+import { ignoringRejections } from '../../runtime/index.ts';
 import type { NetworkStates, PerNetwork } from '../network-states.ts';
 import type { TableCodec } from '../replica/values/codecs.ts';
-import { bytes, decodeKept, identityOf } from '../replica/values/codecs.ts';
+import { bytes, decodeKept, identityOf, runsHostCode } from '../replica/values/codecs.ts';
 
 /*
  * Remembers the codecs with which the program has opened its lasting tables, so that an operator can ask whether it
@@ -82,7 +83,9 @@ export function problemOf({ cause, message }: GossipError): string {
 
 function errorOf(codec: TableCodec<unknown>, value: KeptBytes): GossipError | null {
   try {
-    decodeKept(codec, value);
+    // The program has not asked for this read, so it must not die of it.
+    if (runsHostCode(codec)) ignoringRejections(() => decodeKept(codec, value));
+    else decodeKept(codec, value);
     return null;
   } catch (error) {
     return error as GossipError;

@@ -366,3 +366,20 @@ slow(
     await shop.close();
   },
 );
+
+slow('no command ends a member whose schema drops a promise that rejects', async () => {
+  const shop = await Shop.of(1);
+  const lookUp = () => Promise.resolve().then(() => assert.fail('dropped'));
+  const validate = () => {
+    // As zod does. The test runner fails a test that leaves a rejection unhandled.
+    void lookUp();
+    return lookUp();
+  };
+  open(shop, 1, json({ '~standard': { validate } }));
+  const { exitCode, told } = await importing(shop, { a: ON }, ['--dry-run']);
+  assert.equal(exitCode, 0);
+  assert.match(told.join(), /must be synchronous/);
+  assert.equal((await set(shop, 'a', ON)).exitCode, 0);
+  assert.match((await shop.run(['doctor'])).output, /must be synchronous/);
+  await shop.close();
+});
