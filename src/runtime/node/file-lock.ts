@@ -77,8 +77,8 @@ export class NodeFileLock implements FileLock {
     const place = await placeOfProcess();
     if (claim !== null) {
       if (!this.#isAbandoned(claim, place)) return busyWith(claim);
-      const rival = await this.#removeAbandoned(path, claim);
-      if (rival !== null) return rival;
+      // Name the holder that has gone, so that a stopping node waits. The rival saves nothing yet, and may be dead too.
+      if (!(await this.#removeAbandoned(path, claim))) return busyWith(claim);
     }
     const lines = `${process.pid} ${this.#token} ${place}\n${this.#name}\n`;
     const inode = await createClaim(path, lines);
@@ -92,16 +92,16 @@ export class NodeFileLock implements FileLock {
     return ['taken'];
   }
 
-  /** Removes the lock file if it still holds that claim. @returns `busy` if another process is taking it over */
-  async #removeAbandoned(path: string, claim: Claim): Promise<Outcome | null> {
+  /** Removes the lock file if it still holds that claim. @returns false if another process is taking it over */
+  async #removeAbandoned(path: string, claim: Claim): Promise<boolean> {
     if (this.#removal === null || this.#removal.#path !== path)
       this.#removal = new NodeFileLock(path, this.#name);
     const removal = this.#removal;
-    const outcome = await new Promise<Outcome>((done) => removal.acquire((...all) => done(all)));
-    if (outcome[0] === 'busy') return outcome;
+    const outcome = await new Promise<Outcome[0]>((done) => removal.acquire(done));
+    if (outcome === 'busy') return false;
     try {
       if (isDeepStrictEqual(await readClaim(path), claim)) await unlink(path).catch(unlessGone);
-      return null;
+      return true;
     } finally {
       await new Promise<void>((done) => removal.release(done));
     }

@@ -130,6 +130,20 @@ test('a process that ends in the middle of a takeover blocks nobody', async (t) 
   assert.deepEqual(readdirSync(folder), []);
 });
 
+test('during an unfinished takeover, the lock names the holder that has gone', async (t) => {
+  const path = join(folderFor(t), 'tables');
+  writeFileSync(`${path}.lock`, await claimOfEnded(path));
+  const lock = new NodeFileLock(path);
+  for (const leftover of ['', '1 token elsewhere\nrival\n']) {
+    writeFileSync(`${path}.lock.lock`, leftover);
+    const outcome = await new Promise((done) => lock.acquire((...all) => done(all)));
+    assert.deepEqual(outcome, ['busy', 'ended']);
+  }
+  utimesSync(`${path}.lock.lock`, 1, 1);
+  assert.equal(await acquire(lock), 'taken');
+  await release(lock);
+});
+
 test('where no lock file can be created, writing is allowed', async (t) => {
   assert.equal(await acquire(new NodeFileLock(join(folderFor(t), 'missing', 'tables'))), 'kept');
 });
