@@ -10,7 +10,8 @@ import { bytes, decodeKept, identityOf, runsHostCode } from '../replica/values/c
  * could read a value.
  *
  * A program may read different keys of one table through different handles, and does not say which. So a value is
- * readable if some codec reads it, and so does every codec that reads the value which it replaces.
+ * readable if some codec reads it, and so does every codec that reads the value which it replaces. Plain
+ * `json()` and `utf8()` read any typo, so they vouch for a new key only if the table has no other codec.
  */
 
 /** Why the program could not read a value. */
@@ -62,14 +63,16 @@ export function refusalOf(
   replaced?: KeptBytes,
 ): Refusal | null {
   const errors: GossipError[] = [];
-  for (const codec of codecs) {
+  const needsSchema = replaced === undefined && codecs.some(runsHostCode);
+  const judges = needsSchema ? codecs.filter(runsHostCode) : codecs;
+  for (const codec of judges) {
     const error = errorOf(codec, value);
     if (error === null) continue;
     if (replaced !== undefined && errorOf(codec, replaced) === null)
       return { error, replacesReadable: true };
     errors.push(error);
   }
-  if (errors.length < codecs.length) return null;
+  if (errors.length < judges.length) return null;
   // A schema that names a field has accepted the value's type, so the value is probably meant for it.
   const error = errors.find(({ fields }) => fields['field'] !== undefined) ?? errors[0];
   return error === undefined ? null : { error, replacesReadable: false };

@@ -383,3 +383,16 @@ slow('no command ends a member whose schema drops a promise that rejects', async
   assert.match((await shop.run(['doctor'])).output, /must be synchronous/);
   await shop.close();
 });
+
+slow('a plain handle beside a schema vouches only for the keys that it alone reads', async () => {
+  for (const plain of [json(), utf8()]) {
+    const shop = await Shop.of(1);
+    open(shop, 1);
+    open(shop, 1, plain).set('motto', 'hello');
+    assert.match((await set(shop, 'new', TYPO, '--check')).told.join(), /field on.*nothing was/);
+    assert.equal((await set(shop, 'new', ON, '--check')).exitCode, 0);
+    assert.equal((await set(shop, 'motto', '"bye"', '--check')).exitCode, 0);
+    assert.match((await shop.run(['doctor'])).output, /nothing is wrong\n$/);
+    await shop.close();
+  }
+});

@@ -67,7 +67,9 @@ export async function unreadableLines(
   await walk(pace, settingsOf(parts), (entry) => {
     if (found.size >= MAX_UNREADABLE || state.clock.now() > endsAt) return false;
     const known = codecs.of(networkOf(entry.keyspace), entry.table);
-    const refusal = refusalOf(known, keptPayloadOf(entry));
+    const value = keptPayloadOf(entry);
+    // The key is not new, so any handle may be the one that reads it.
+    const refusal = refusalOf(known, value, value);
     if (refusal !== null) found.set(entry, problemOf(refusal.error));
     return true;
   });
