@@ -225,7 +225,7 @@ export class SeedSurvey {
   }
 
   /**
-   * The seeds on other machines that refuse connections, each at its first port. Some of a host's ports may be silent
+   * The seeds on other hosts that refuse connections, each at its first port. Some of a host's ports may be silent
    * instead, because Linux limits the rate at which a firewall refuses.
    */
   closedSeeds(): Address[] {
@@ -237,7 +237,7 @@ export class SeedSurvey {
         return known.length > 0 && known.every((it) => it === 'closed');
       };
       return this.#hostsOf(target)
-        .filter((host) => isClosed(host) && !this.#isOnThisMachine(host))
+        .filter((host) => isClosed(host) && this.#isOtherHost(host))
         .map((host) => ({ host, port: this.#endpointOf(target).port }));
     });
   }
@@ -491,6 +491,13 @@ export class SeedSurvey {
       memberHosts: table.all().map(({ address }) => address.host),
       isOurs: (host) => this.#isOnThisMachine(host),
     };
+  }
+
+  /** Members that each bind one address of a machine are hosts of their own. A laptop's `localhost` is none. */
+  #isOtherHost(host: string): boolean {
+    const { config, local } = this.#context;
+    if (config.bindAddress !== local.address.host) return !this.#isOnThisMachine(host);
+    return ![local.address.host, '127.0.0.1', '::1'].includes(host);
   }
 
   #isOnThisMachine(host: string): boolean {

@@ -234,6 +234,20 @@ test('a first member asks a refusing seed 30 more times, however many networks i
   }
 });
 
+test('a first member keeps asking another address of its machine, but not its own or localhost', async () => {
+  await simulate({}, async (world) => {
+    const dialled = new Set<string>();
+    world.network.dropDial = (_, to) => (dialled.add(to.host), 'refuse');
+    const seeds = ['127.0.0.2:7000', '127.0.0.1:7000', `${hostOf(1)}:7000`];
+    const { network } = await startReplica(world, 1, seeds, RARE_CHECKS);
+    await network.ready();
+    await world.sleep(20_000);
+    dialled.clear();
+    await world.sleep(3_000);
+    assert.deepEqual([...dialled], ['127.0.0.2']);
+  });
+});
+
 test('a program that changes a seed object after the join does not disturb the member', async () => {
   await simulate({}, async (world) => {
     listEmptyHosts(world);
