@@ -29,8 +29,8 @@ export function definePreview<Table extends { readonly name: string }>(
     configurable: true,
     writable: true,
     value(this: Table, depthLeft?: number | null, options?: { depth?: number | null }): object {
-      // Without a limit on the depth, nothing tells a nested table from the outermost object.
-      const isOutermost = Number.isFinite(depthLeft) && depthLeft === options?.depth;
+      // If the depth is unlimited, or too large to count down, nothing tells a nested table from the outermost object.
+      const isOutermost = Number.isSafeInteger(depthLeft) && depthLeft === options?.depth;
       // Node prints the name of an object's class. One that lacks this method keeps Node from calling it again.
       const shown = new (class Table {
         readonly name: string | undefined;

@@ -176,7 +176,9 @@ test('logging something that holds a table shows none of its entries, at any dep
       network,
     ];
     for (const holder of holders) {
-      const texts = [0, 2, null, Infinity].map((depth) => inspect(holder, { depth }));
+      const texts = [0, 2, null, 1e20, Number.MAX_VALUE, Infinity].map((depth) =>
+        inspect(holder, { depth }),
+      );
       assert.doesNotMatch(texts.join() + format('%s %o', holder, holder), /the-password/);
     }
     assert.equal(inspect({ ours }), "{ ours: Table { name: 't', size: 1 } }");
