@@ -2,6 +2,7 @@ import { decodePieces, splitLines } from '../../runtime/index.ts';
 import type { NumberedEntry } from './export-format.ts';
 import { ExportReader } from './export-format.ts';
 import { isJson } from './json-tables.ts';
+import { isRegistryTable } from './registry-tables.ts';
 import type { Scratch } from './spool.ts';
 import { compareNames, Spool } from './spool.ts';
 
@@ -13,12 +14,19 @@ export interface BackupTable {
   notJson?: NumberedEntry;
 }
 
+/** The stray entries of the registry's tables, which must not be restored. */
+export interface Skipped {
+  readonly first: NumberedEntry;
+  count: number;
+}
+
 /** A backup that was read to its end, and is well-formed. */
 export interface Backup {
   /** By network, table and key. */
   readonly entries: Spool<NumberedEntry>;
   /** By network and name. */
   readonly tables: ReadonlyMap<string, ReadonlyMap<string, BackupTable>>;
+  readonly skipped: Skipped | null;
 }
 
 /** Unlike the entries, the list of tables stays in memory. */
@@ -34,12 +42,18 @@ export async function readBackup(
   const reader = new ExportReader();
   let last: NumberedEntry | undefined;
   let isAscending = true;
+  let skipped: Skipped | null = null;
   let tableCount = 0;
   try {
     for await (const { ended, rest } of splitLines(decodePieces(chunks))) {
       for (const part of ended) {
         const entry = reader.read(part);
         if (entry === null) continue;
+        if (isRegistryTable(entry.table)) {
+          skipped ??= { first: entry, count: 0 };
+          skipped.count += 1;
+          continue;
+        }
         if (noteTable(tables, entry) && (tableCount += 1) > MAX_TABLES)
           throw new SyntaxError(
             `line ${entry.line}: a file may have ${MAX_TABLES} tables, so split this one`,
@@ -56,7 +70,7 @@ export async function readBackup(
     entries.close();
     throw error;
   }
-  return { entries, tables };
+  return { entries, tables, skipped };
 }
 
 /** @returns whether the table is new */

@@ -355,8 +355,8 @@ slow(
         assert.match(told.join(), /register\(\).*networkdb drain/);
       }
       const { exitCode, told } = await importing(shop, { a: '1' }, [], { table });
-      assert.equal(exitCode, 2);
-      assert.match(told.join(), /line 2: .* belongs to networkdb\/registry/);
+      assert.equal(exitCode, 0);
+      assert.match(told.join(), /skipped line 2: .* belongs to networkdb\/registry/);
     }
     assert.deepEqual([...network.tables()], [['registry:1:orders', 1]]);
     const stray = open(shop, 1, json(), {}, 'registry:1:search');
@@ -395,4 +395,18 @@ slow('a plain handle beside a schema vouches only for the keys that it alone rea
     assert.match((await shop.run(['doctor'])).output, /nothing is wrong\n$/);
     await shop.close();
   }
+});
+
+slow('a backup with stray entries of the registry is imported without them', async () => {
+  const shop = await Shop.of(1);
+  const tables = ['flags', 'registry:1:a', 'registry:1:b', 'texts'].map((name) =>
+    open(shop, 1, json(), {}, name),
+  );
+  for (const table of tables) table.set('k', 1);
+  const { output: input } = await shop.run(['export']);
+  for (const table of tables) table.delete('k');
+  const { exitCode, told } = await shop.run(['import', 'file', '--check'], { input });
+  assert.deepEqual([exitCode, tables.map(({ size }) => size)], [0, [1, 0, 0, 1]]);
+  assert.match(told.join(), /^note: skipped line 3 and 1 more line of the registry: /);
+  await shop.close();
 });

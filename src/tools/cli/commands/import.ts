@@ -1,7 +1,7 @@
 import { printable, utf8Length } from '../../../runtime/index.ts';
-import { field } from '../../survey/index.ts';
+import { counted, field } from '../../survey/index.ts';
 import type { Spread } from '../actors.ts';
-import type { Backup, BackupTable } from '../backup.ts';
+import type { Backup, BackupTable, Skipped } from '../backup.ts';
 import { readBackup } from '../backup.ts';
 import type { Change } from '../change.ts';
 import { Actor, beating, spreadText, surveyToAct } from '../actors.ts';
@@ -13,7 +13,7 @@ import { ImportValues } from '../import-values.ts';
 import { contentOf, isJson, NOT_JSON } from '../json-tables.ts';
 import { unjudgedText } from '../judges.ts';
 import { printResult, tellNotes } from '../output.ts';
-import { isRegistryTable, registryText } from '../registry-tables.ts';
+import { registryText } from '../registry-tables.ts';
 import { compareNames, Cursor, paired, Spool } from '../spool.ts';
 
 /*
@@ -37,7 +37,8 @@ export const importTables: Command = {
     text: 'accept values that are not JSON, in tables of JSON',
   },
   run: async (context) => {
-    const { entries, tables } = await readFile(context);
+    const { entries, tables, skipped } = await readFile(context);
+    if (skipped !== null) tellNotes(context.terminal, [skippedText(skipped)]);
     const plans: Plan[] = [];
     const preview = new ImportPreview(context.terminal);
     try {
@@ -101,19 +102,21 @@ function badFile({ words: [path = '-'] }: CommandContext['options'], problem: st
   return new Failure(EXIT.usage, `${source}: ${problem}; nothing was imported`);
 }
 
+function skippedText({ first, count }: Skipped): string {
+  const more = count > 1 ? ` and ${counted(count - 1, 'more line')} of the registry` : '';
+  return `skipped line ${first.line}${more}: ${registryText(first.table)}`;
+}
+
 function sortedByName<T>(named: ReadonlyMap<string, T>): [string, T][] {
   return [...named].sort(([a], [b]) => compareNames(a, b));
 }
 
-/** @throws Failure if a table is of another kind, or belongs to the registry */
+/** @throws Failure if a table is of another kind */
 async function checkKinds(
   { options }: CommandContext,
   actor: Actor,
   tables: readonly BackupTable[],
 ): Promise<void> {
-  const stray = tables.find(({ first }) => isRegistryTable(first.table))?.first;
-  if (stray !== undefined)
-    throw badLine(options, stray, `${registryText(stray.table)}: remove its lines from the file`);
   const misfit = await actor.findMisfit(tables.map(({ first }) => first));
   if (misfit !== null) throw badLine(options, misfit.change, misfit.problem);
 }
