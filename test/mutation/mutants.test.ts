@@ -90,12 +90,12 @@ test('a test that also fails with the rule, only in a used process, or by one ti
 });
 
 slow('the command finds a test that notices a rule', async () => {
-  const args = ['src/add-ons/registry/http/errors.ts', '--sample', '1', '--jobs', '1', '--quick'];
+  const args = ['src/add-ons/registry/silences.ts', '--sample', '3', '--jobs', '1', '--quick'];
   const command = Child.node(new URL('main.js', import.meta.url), [
     ...args,
     '--tests',
-    'registry/fetch.',
+    'registry/silences.',
   ]);
   await command.exited;
-  assert.match(command.output, /noticed 1 of 1 mutants/);
+  assert.match(command.output, /noticed [1-3] of 3 mutants/);
 });

@@ -21,6 +21,8 @@ test('the only instance gets calls however long it is silent, until another has 
   withFleet({ gateways: 2, backends: 1 }, async ({ world, gateway, backend }) => {
     world.partition([[backend.node]]);
     await world.sleep(80_000);
+    gateway.orders.register({ name: 'brief' });
+    await gateway.orders.withdraw();
     assert.deepEqual([listed(gateway), await called(gateway.orders)], [[], ['n3']]);
     gateway.orders.register({ name: 'n1' });
     await world.sleep(60_000);
@@ -103,3 +105,14 @@ slow('a list is right after more changes at once than a watch can hold', () =>
     assert.deepEqual(listed(gateway), []);
   }),
 );
+
+test('a recovered instance keeps its failing entry for a moment, however rare its checks are', () =>
+  withFleet({ gateways: 1, backends: 1 }, async ({ world, gateway, backend }) => {
+    const failing = gateway.network.table('registry-failing:1:orders', json());
+    let checks = 0;
+    backend.orders.register({ name: 'n2' }, { check: () => (checks += 1) > 1, intervalMs: 10_000 });
+    await world.sleep(11_000);
+    assert.deepEqual([listed(gateway), failing.has('n2')], [['n2'], true]);
+    await world.sleep(5_000);
+    assert.deepEqual([listed(gateway), failing.has('n2')], [['n2'], false]);
+  }));

@@ -18,6 +18,7 @@ test('a misspelt or misplaced option is refused, not ignored', () =>
     for (const options of [null, false, () => true])
       assert.throws(() => orders.register({ name: 'n1' }, options as never), {
         code: 'ERR_CONFIG_INVALID',
+        message: /options.* an object/,
       });
   }));
 

@@ -115,6 +115,22 @@ test('an instance that has started anew is spared again after one failure', () =
   }
 });
 
+test('a broken instance stays spared when the list changes, and is forgotten when it leaves', () => {
+  const all = [0, 1, 2, 3];
+  const traffic = new Traffic(4, all);
+  traffic.send(4, 50, (at) => (at === 3 ? BROKEN : WELL));
+  traffic.list(4, all);
+  assert.equal(traffic.send(4, 50, () => WELL)[3], 0);
+  traffic.list(3, all);
+  traffic.list(4, all);
+  assert.equal(traffic.send(4, 50, () => WELL)[3], 1);
+});
+
+test('instances whose checks all fail take turns, also beside one that answers at once', () => {
+  const traffic = new Traffic(4, [0, 1, 2, 3]);
+  assert.ok(traffic.send(400, 5, firstIs([0, 'success'], [50, 'success']))[0]! <= 120);
+});
+
 test('a trial goes to a call that may be repeated', () => {
   const traffic = new Traffic(4);
   traffic.send(4, 50, firstIs(BROKEN));
@@ -130,7 +146,7 @@ test('a trial goes to a call that may be repeated', () => {
 });
 
 test('a caller with few calls tries a broken instance every five minutes', () => {
-  assert.equal(new Traffic(2).send(60, 10_000, firstIs(BROKEN))[0], 2);
+  assert.equal(new Traffic(2).send(20, 30_000, firstIs(BROKEN))[0], 2);
 });
 
 test('a call that stays open keeps its instance unused for half a minute, and later ones count again', () => {

@@ -3,14 +3,13 @@ import { AsyncLocalStorage } from 'node:async_hooks';
 import { getEventListeners } from 'node:events';
 import { test } from 'node:test';
 import { setImmediate as nextTurn } from 'node:timers/promises';
-import { setFlagsFromString } from 'node:v8';
-import { runInNewContext } from 'node:vm';
 
 import { linkBody } from '../../../src/add-ons/registry/http/body-signal.ts';
 import { readRequest } from '../../../src/add-ons/registry/http/request.ts';
 import type { FetchOptions } from '../../../src/add-ons/registry/index.ts';
 import { Registry } from '../../../src/add-ons/registry/index.ts';
 import { json } from '../../../src/index.ts';
+import { collectGarbage } from '../../support/garbage.ts';
 import { slow } from '../../support/slow.ts';
 import type { Fleet } from './fleet.ts';
 import { called, timerCount, withFleet } from './fleet.ts';
@@ -68,6 +67,7 @@ webTest(
       [reset, { method: 'PUT' }, 1],
       [reset, { method: 'DELETE' }, 1],
       [refused, POST, 3],
+      [failure({ message: 'bad port' }), POST, 3],
       [failure({ code: 'UND_ERR_CONNECT_TIMEOUT' }), POST, 3],
       [failure({ code: 'EHOSTUNREACH', syscall: 'connect' }), POST, 3],
       [failure({ code: 'EHOSTUNREACH', syscall: 'read' }), POST, 1],
@@ -382,6 +382,40 @@ webTest(
   },
 );
 
+webTest(
+  'a GET that is stuck on the last instance piles up no timers, and leaves none',
+  async ({ world, backend, backends, gateway, send, serve }) => {
+    await Promise.all(backends.slice(1).map(({ orders }) => orders.withdraw()));
+    serve(hang);
+    const end = new AbortController();
+    const call = send('/', { signal: end.signal });
+    backend.node.crash();
+    await world.sleep(500);
+    const before = timerCount(gateway);
+    for (let count = 0; count < 30; count += 1) {
+      gateway.orders.register({ name: `without a url ${count}` });
+      await world.sleep(1);
+    }
+    const whileStuck = timerCount(gateway);
+    end.abort();
+    const after = timerCount(gateway);
+    await assert.rejects(call, { name: 'AbortError' });
+    assert.deepEqual([whileStuck - before < 15, whileStuck - after], [true, 1]);
+  },
+);
+
+webTest(
+  'a request that outlasts a withdrawal does not stay in memory',
+  async ({ world, backends, send, serve }) => {
+    serve(() => world.sleep(500).then(() => status(200)));
+    const input = new WeakRef(new URL('http://orders/'));
+    await Promise.all([send(input.deref()!), ...backends.map(({ orders }) => orders.withdraw())]);
+    await nextTurn();
+    collectGarbage();
+    assert.equal(input.deref(), undefined);
+  },
+);
+
 webTest('a signal ends a request before and after its headers', async ({ send, serve }) => {
   const end = new AbortController();
   const requests = serve((_, count) => (count === 1 ? status(200) : hang()));
@@ -396,8 +430,6 @@ webTest('a signal ends a request before and after its headers', async ({ send, s
 });
 
 slow('a lasting signal is linked to a body for as long as that is in memory', async () => {
-  setFlagsFromString('--expose-gc');
-  const collect = runInNewContext('gc') as () => void;
   const link = async (signal: AbortSignal, response = status(200)): Promise<AbortSignal> => {
     const controller = new AbortController();
     linkBody(response, await readRequest('/', { signal }), controller);
@@ -409,7 +441,7 @@ slow('a lasting signal is linked to a body for as long as that is in memory', as
   for (let count = 0; getEventListeners(dropped.signal, 'abort').length > 0; count += 1) {
     assert.ok(count < 50, 'the listener stays');
     await nextTurn();
-    collect();
+    collectGarbage();
   }
   kept.abort();
   assert.ok(linked.aborted && response.ok);
@@ -476,5 +508,9 @@ webTest(
       await nextTurn();
       assert.equal((await called(gateway.orders)).length, used);
     }
+    assert.equal(
+      gateway.db.node.reports().find(({ kind }) => kind === 'registry')?.['failures'],
+      2,
+    );
   },
 );

@@ -1,10 +1,12 @@
+import assert from 'node:assert/strict';
+
 import type { RegisterOptions, Registry } from '../../../src/add-ons/registry/index.ts';
 import { registry } from '../../../src/add-ons/registry/index.ts';
 import type { Network, NetworkDB } from '../../../src/index.ts';
 import { json } from '../../../src/index.ts';
 import type { SimulateOptions, World } from '../../../src/simulator/index.ts';
 import { simulate } from '../../../src/simulator/index.ts';
-import type { ClockView } from '../../../src/simulator/time/clock-view.ts';
+import { ClockView } from '../../../src/simulator/time/clock-view.ts';
 
 export interface Target {
   readonly name: string;
@@ -78,7 +80,9 @@ export function listsOf({ orders }: Replica): string[] {
 
 /** How many timers a replica's process has. */
 export function timerCount({ node }: Replica): number {
-  return (node.runtime.clock as ClockView).pendingCount;
+  const { clock } = node.runtime;
+  assert.ok(clock instanceof ClockView);
+  return clock.pendingCount;
 }
 
 /** The time until a condition holds. */

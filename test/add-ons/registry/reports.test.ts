@@ -34,10 +34,10 @@ test('an instance and its reader each record once why it has left the list', (t)
     for (const step of [
       () => backend.orders.register(value, { check: () => ({ statusCode: 503 }), intervalMs: 50 }),
       () => backend.orders.register(value),
-      () => backend.orders.withdraw(),
+      () => void backend.orders.withdraw(),
       () => backend.orders.register(value),
     ]) {
-      await step();
+      step();
       await world.sleep(300);
     }
     assert.deepEqual(own, [
