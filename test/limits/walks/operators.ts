@@ -105,33 +105,34 @@ export const OPERATORS: Walks = {
       },
     },
   ],
-  'A node remembers 100 events, 32 warnings and 1,000 failed members': [
-    {
-      config: { encryption },
-      told: /^remembered: 100, 32, 1000$/,
-      reach: async (scene) => {
-        const { a, b, c } = scene;
-        for (let limit = 1; limit <= 33; limit += 1) {
-          a.node.db.node.warnOfLimit('x'.repeat(limit), { limit });
-          // Warnings of one kind are paced.
-          await scene.world.sleep(60_000);
-        }
-        await (
-          await phantoms(scene, await strangerIn(scene, encryption), [a, b, c], 1_010)
-        )();
-        const lines = (): Promise<AnswerLine[]> => answerTo(b.node.db.queries, a, 'events');
-        const kinds = (await lines()).map(({ kind }) => String(kind));
-        const warnings = kinds.filter((kind) => kind.startsWith('WARN')).length;
-        scene.tell(
-          `remembered: ${kinds.length - warnings}, ${warnings}, ${a.node.db.stats().failed.length}`,
-        );
-        return async () => {
-          const { node } = await scene.add();
-          assert.ok((await lines()).some(({ text }) => text === node.name));
-        };
+  'A node remembers 100 events of members, 200 other events (ten for each instance), 32 warnings and 1,000 failed members':
+    [
+      {
+        config: { encryption },
+        told: /^remembered: 100, 32, 1000$/,
+        reach: async (scene) => {
+          const { a, b, c } = scene;
+          for (let limit = 1; limit <= 33; limit += 1) {
+            a.node.db.node.warnOfLimit('x'.repeat(limit), { limit });
+            // Warnings of one kind are paced.
+            await scene.world.sleep(60_000);
+          }
+          await (
+            await phantoms(scene, await strangerIn(scene, encryption), [a, b, c], 1_010)
+          )();
+          const lines = (): Promise<AnswerLine[]> => answerTo(b.node.db.queries, a, 'events');
+          const kinds = (await lines()).map(({ kind }) => String(kind));
+          const warnings = kinds.filter((kind) => kind.startsWith('WARN')).length;
+          scene.tell(
+            `remembered: ${kinds.length - warnings}, ${warnings}, ${a.node.db.stats().failed.length}`,
+          );
+          return async () => {
+            const { node } = await scene.add();
+            assert.ok((await lines()).some(({ text }) => text === node.name));
+          };
+        },
       },
-    },
-  ],
+    ],
   'One survey of the cluster, as by `status`, asks at most 256 seeds, and stops searching for members after 10 s':
     [
       {

@@ -307,7 +307,7 @@ slow('the JSON of get says how many entries it leaves out', async () => {
 test('every command has help of its own, and the manual lists it', async () => {
   const cluster = new DbCluster();
   const names = (await runCommand(cluster, [])).output.match(/(?<=^ {2})[a-z][a-z-]+/gm) ?? [];
-  assert.equal(names.length, 23);
+  assert.equal(names.length, 25);
   const manual = readFileSync('docs/reference/cli.md', 'utf8');
   for (const name of names) {
     const { output } = await runCommand(cluster, [name, '--help']);
