@@ -103,6 +103,9 @@ slow('a list is right after more changes at once than a watch can hold', () =>
     }
     await world.sleep(100);
     assert.deepEqual(listed(gateway), []);
+    table.set('n1', { name: 'back' });
+    await world.sleep(100);
+    assert.deepEqual(listed(gateway), ['back']);
   }),
 );
 

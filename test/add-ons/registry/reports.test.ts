@@ -107,3 +107,14 @@ slow('the latest ten failed members are reported', () =>
     );
   }),
 );
+
+test('the calls of all services add up to one report, which outlasts them', () =>
+  withFleet(ALONE, async ({ backend: { db, network } }) => {
+    for (const name of ['mail', 'stock']) {
+      await using service = registry(network, name, json());
+      service.register(1);
+      await service.run(() => 1);
+    }
+    const totals = db.node.reports().filter(({ kind }) => kind === 'registry');
+    assert.deepEqual(totals, [{ kind: 'registry', calls: 2, retries: 0, failures: 0 }]);
+  }));
