@@ -1,4 +1,5 @@
 import assert from 'node:assert/strict';
+import { inspect } from 'node:util';
 
 import { registry } from '../../../src/add-ons/registry/index.ts';
 import type { TableCodec, TableOptions } from '../../../src/index.ts';
@@ -408,5 +409,17 @@ slow('a backup with stray entries of the registry is imported without them', asy
   const { exitCode, told } = await shop.run(['import', 'file', '--check'], { input });
   assert.deepEqual([exitCode, tables.map(({ size }) => size)], [0, [1, 0, 0, 1]]);
   assert.match(told.join(), /^note: skipped line 3 and 1 more line of the registry: /);
+  await shop.close();
+});
+
+slow('no part of a warning names a field of a table that hides its keys', async () => {
+  const shop = await Shop.of(1);
+  const warnings: string[] = [];
+  shop.node(1).db.on('warning', (warning) => warnings.push(inspect(warning, { depth: null })));
+  open(shop, 1, json()).set('a', { SECRET: 1 });
+  open(shop, 1, json(schemaOf(() => false, ['SECRET'])), { logKeys: false }).get('a');
+  await shop.sleep(1);
+  assert.match(warnings.join(), /the codec refused a value\n +at /);
+  assert.doesNotMatch(warnings.join(), /SECRET/);
   await shop.close();
 });
