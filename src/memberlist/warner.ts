@@ -71,10 +71,12 @@ export interface WarningTraits {
   readonly isNote?: boolean;
   /** It reports a distinct failure of the application's code, so it is printed even if another had a similar text. */
   readonly isFailure?: boolean;
+  /** Tells whether the cause of a note has been mended. `status` then leaves the note out. */
+  readonly isOver?: (() => boolean) | undefined;
 }
 
 /** How a failure of the application's code is reported. */
-interface FailureKind {
+interface FailureKind extends Pick<WarningTraits, 'isOver'> {
   readonly code: WarningCode;
   /** The group for rate limiting, from a fixed set. Each group has limits of its own, so that none can hide another. */
   readonly group: string;
@@ -148,7 +150,7 @@ export class Warner {
    * that the command `status` reads.
    */
   protected failure(
-    { code, group, what, isNote = false }: FailureKind,
+    { code, group, what, isNote = false, isOver }: FailureKind,
     text: string,
     fields: LogFields,
   ): void {
@@ -157,7 +159,7 @@ export class Warner {
     const unreported = failures.admit(failureSubject(what, fields), fields['error']);
     if (unreported === null) return;
     const error = isNote ? withoutValues(fields['error']) : fields['error'];
-    const traits = { isNote: isNote || !this.throttle.isDue(code, what), isFailure: true };
+    const traits = { isNote: isNote || !this.throttle.isDue(code, what), isFailure: true, isOver };
     this.raise(code, text, { ...fields, error, ...unreported }, traits);
   }
 

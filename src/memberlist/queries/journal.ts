@@ -15,6 +15,7 @@ interface Entry {
   readonly about?: Pick<WarningLine, 'host' | 'path'>;
   /** What a recorded event is about, if that can change again and again. */
   readonly subject?: string | undefined;
+  readonly isOver?: (() => boolean) | undefined;
 }
 
 /**
@@ -43,12 +44,13 @@ export class Journal {
     listeners.on('join', ({ isLocal }) => {
       if (!isLocal) this.#metAt = this.#count;
     });
-    events.onWarning = ({ code, message, fields }, { isNote = false }) => {
+    events.onWarning = ({ code, message, fields }, { isNote = false, isOver }) => {
       const { host, path } = { ...fields };
       this.#keep(isNote ? this.#notes : this.#warnings, MAX_WARNINGS, {
         kind: code,
         text: message,
         about: { host: textOf(host), path: textOf(path) },
+        isOver,
       });
     };
     listeners.on('nameConflict', ({ existing, claimed }) => {
@@ -82,10 +84,11 @@ export class Journal {
     });
   }
 
-  /** The notes, oldest first. */
+  /** The notes that may still apply, oldest first. */
   notes(): NoteLine[] {
     const now = this.#clock.now();
-    return this.#notes.map(({ at, kind, text }) => ({
+    const open = this.#notes.filter(({ isOver }) => isOver?.() !== true);
+    return open.map(({ at, kind, text }) => ({
       note: kind,
       message: text,
       agoMs: Math.round(now - at),

@@ -59,14 +59,20 @@ export class Failures {
   }
 
   /** Counts and reports a value, message or request that a codec could not read. @param from - its writer */
-  unreadable(resource: Resource, from: string, error: GossipError, key?: string): void {
+  unreadable(
+    resource: Resource,
+    from: string,
+    error: GossipError,
+    key?: string,
+    isOver?: () => boolean,
+  ): void {
     this.countUnreadable(resource);
     if (resource.kind === 'service') {
       const text = `the service ${resource.name} could not read a request`;
       this.#serviceLog.error(unreadableFields(resource, from, error), text);
     } else if (resource.kind === 'channel')
       this.#parts.warn.unreadableMessage(resource, from, error);
-    else this.#parts.warn.unreadableValue(resource, from, error, key);
+    else this.#parts.warn.unreadableValue(resource, from, error, key, isOver);
   }
 
   /**

@@ -224,8 +224,8 @@ export class Table<T> {
       guarded(onUnreadable, (error) => failures.listenerThrew('onUnreadable', error, resource));
     const read = readWith(codec, (unreadable, entry) => {
       const { owner, error, key } = unreadable;
-      parts.unreadable.add(entry, error);
-      if (tell === undefined) return failures.unreadable(resource, owner, error, key);
+      const isMended = parts.unreadable.add(entry, error);
+      if (tell === undefined) return failures.unreadable(resource, owner, error, key, isMended);
       failures.countUnreadable(resource);
       tell(unreadable);
     });

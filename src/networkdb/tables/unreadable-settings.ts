@@ -27,10 +27,18 @@ export class UnreadableSettings {
     this.#state = state;
   }
 
-  /** Notes a failed read of any entry. */
-  add(entry: StoredEntry, { message }: GossipError): void {
+  /**
+   * Notes a failed read of any entry.
+   *
+   * @returns for a setting, a test of whether its whole table is mended, because one warning stands for many keys
+   */
+  add(entry: StoredEntry, { message }: GossipError): (() => boolean) | undefined {
     const isSetting = isLasting(entry.keyspace) && !isExpiring(entry.keyspace);
-    if (isSetting && this.#problems.size < MAX_UNREADABLE) this.#problems.set(entry, message);
+    if (!isSetting || this.#problems.size >= MAX_UNREADABLE) return undefined;
+    this.#problems.set(entry, message);
+    const { keyspace, table } = entry;
+    return () =>
+      !this.list().some((it) => it.entry.keyspace === keyspace && it.entry.table === table);
   }
 
   list(): UnreadableSetting[] {

@@ -423,3 +423,17 @@ slow('no part of a warning names a field of a table that hides its keys', async 
   assert.doesNotMatch(warnings.join(), /SECRET/);
   await shop.close();
 });
+
+slow(
+  'doctor drops the note of a failed read once the setting is mended, and events keeps it',
+  async () => {
+    const shop = await Shop.of(1);
+    open(shop, 1, json()).set('a', 1);
+    open(shop, 1).get('a');
+    assert.match((await shop.run(['doctor'])).told.join(), /reads as absent/);
+    await set(shop, 'a', ON);
+    assert.doesNotMatch(JSON.stringify(await shop.run(['doctor'])), /reads as absent/);
+    assert.match((await shop.run(['events'])).output, /reads as absent/);
+    await shop.close();
+  },
+);
