@@ -437,3 +437,15 @@ slow(
     await shop.close();
   },
 );
+
+slow('--prune names the tables that it keeps because the file lacks them', async () => {
+  const shop = await Shop.of(1);
+  assert.deepEqual((await importing(shop, { a: ON }, ['--prune'])).told, []);
+  assert.deepEqual((await importing(shop, { b: ON }, ['--prune'])).told, []);
+  for (const values of [{}, { a: ON }]) {
+    const { exitCode, told } = await importing(shop, values, ['--prune'], { table: 'other' });
+    assert.match(told.join(), /does not name \(shop\/flags\).*networkdb delete/);
+    assert.deepEqual([exitCode, open(shop, 1).size], [0, 1]);
+  }
+  await shop.close();
+});

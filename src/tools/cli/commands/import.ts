@@ -15,6 +15,7 @@ import { unjudgedText } from '../judges.ts';
 import { printResult, tellNotes } from '../output.ts';
 import { registryText } from '../registry-tables.ts';
 import { compareNames, Cursor, paired, Spool } from '../spool.ts';
+import { unprunedNotes } from '../unpruned.ts';
 
 /*
  * An import has two passes. In the first, the members check every line and change nothing, so a bad line
@@ -59,6 +60,8 @@ export const importTables: Command = {
         await checkJson(context, plan, [...named.values()]);
       }
       entries.close();
+      if (context.options.flags.prune === true)
+        tellNotes(context.terminal, await unprunedNotes(cluster, survey, tables));
       return await restore(context, plans, preview);
     } finally {
       entries.close();
