@@ -238,7 +238,7 @@ test('a first member keeps asking another address of its machine, but not its ow
   await simulate({}, async (world) => {
     const dialled = new Set<string>();
     world.network.dropDial = (_, to) => (dialled.add(to.host), 'refuse');
-    const seeds = ['127.0.0.2:7000', '127.0.0.1:7000', `${hostOf(1)}:7000`];
+    const seeds = ['127.0.0.2:7946', '127.0.0.1:7000', `${hostOf(1)}:7000`];
     const { network } = await startReplica(world, 1, seeds, RARE_CHECKS);
     await network.ready();
     await world.sleep(20_000);
