@@ -206,9 +206,10 @@ const BUFFER_FILES = [
   'src/codec/bytes/kept-bytes.ts',
   'src/drivers/socket.io/message.ts',
 ];
-/** These use the application's async context and tracers, and state that copies of the package share. */
+/** These use the application's async context, promises and tracers, and state that copies of the package share. */
 const HOST_FILES = [
   'src/runtime/host/callbacks.ts',
+  'src/runtime/host/dropped-promises.ts',
   'src/runtime/host/shared-state.ts',
   'src/runtime/host/trace-point.ts',
 ];
