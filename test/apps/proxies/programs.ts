@@ -43,7 +43,7 @@ export const PROGRAMS: Readonly<Record<string, Program>> = {
       '-f',
       'upstreams.cfg',
     ],
-    reload: ['sh', '-c', 'echo reload | socat -t 5 - UNIX:haproxy.sock'],
+    reload: ['sh', 'reload-haproxy.sh', 'haproxy.sock'],
   },
   caddy: {
     config: 'Caddyfile',

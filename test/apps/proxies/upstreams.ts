@@ -15,6 +15,7 @@ import { startBackend, startExample } from './commands.ts';
 import { upstreamsFile } from './file.ts';
 import { PROGRAMS } from './programs.ts';
 
+const CONFIGS = 'node_modules/networkdb/examples/upstreams/configs';
 const CHOSEN = (process.env['NETWORKDB_PROXIES'] ?? 'nginx').split(',');
 /** A backend that has given none of this many answers no longer gets requests. */
 const LATEST = 50;
@@ -22,7 +23,7 @@ const LATEST = 50;
 /** Runs examples/upstreams alone, and then with each program that NETWORKDB_PROXIES names. */
 export async function upstreams(t: TestContext, tarball: string): Promise<void> {
   const app = await App.install(t, 'test/apps/proxies', tarball);
-  cpSync(join(app.folder, 'node_modules/networkdb/examples/upstreams/configs'), app.folder, {
+  cpSync(join(app.folder, CONFIGS), app.folder, {
     recursive: true,
   });
   await upstreamsFile(t, app);
@@ -32,6 +33,8 @@ export async function upstreams(t: TestContext, tarball: string): Promise<void> 
     else
       await t.test(`${name} follows the list, and fails no request`, (t) => deploy(t, app, name));
   }
+  if (CHOSEN.includes('haproxy'))
+    await t.test('a reload that haproxy refuses is repeated', (t) => refusedReload(t, app));
 }
 
 /** Besides `orders`, the file has a service without instances, and one with an IPv6 address. */
@@ -56,7 +59,8 @@ async function startProgram(
   } = PROGRAMS[name] ?? assert.fail(`unknown: ${name}`);
   if (prepare !== undefined) await app.run(['sh', '-c', prepare]);
   const [port, path] = [await freeRange(1), join(app.folder, config)];
-  writeFileSync(path, adapt(readFileSync(path, 'utf8').replace('8080', `${port}`)));
+  const sample = readFileSync(join(app.folder, CONFIGS, config), 'utf8');
+  writeFileSync(path, adapt(sample.replace('8080', `${port}`)));
   registry(await app.join(t, 'shop'), 'ip-v6', json()).register({
     url: `http://[::1]:${await freeRange(1)}`,
   });
@@ -129,6 +133,25 @@ async function deploy(t: TestContext, app: App, name: string): Promise<void> {
     [],
   );
   t.diagnostic(`${answers.length} requests`);
+}
+
+async function refusedReload(t: TestContext, app: App): Promise<void> {
+  const { url, feeder } = await startProgram(t, app, 'haproxy');
+  await feeder.prints(/^updated/m, LIMIT_MS);
+  const path = join(app.folder, 'haproxy.cfg');
+  const config = readFileSync(path, 'utf8');
+  writeFileSync(path, `${config}  typo\n`);
+  const backend = await startBackend(t, app);
+  await feeder.prints(/refused the reload[^]*trying again/, LIMIT_MS);
+  writeFileSync(path, config);
+  await untilAnswers(url, backend);
+}
+
+function untilAnswers(url: string, { port }: Backend): Promise<void> {
+  return until(
+    () => `an answer of ${port}`,
+    async () => (await ask(url)).body === `${port}`,
+  );
 }
 
 interface Targets {
