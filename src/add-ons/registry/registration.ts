@@ -69,6 +69,11 @@ export class Registration {
     return this.#value;
   }
 
+  /** The result of the latest check, which goes on during a drain. */
+  get health(): Health {
+    return this.#check.health;
+  }
+
   get state(): InstanceState {
     const wanted = this.#wantedState();
     return wanted === 'listed' && !this.#entries.has('listed') ? 'write refused' : wanted;

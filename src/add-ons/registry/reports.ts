@@ -62,12 +62,13 @@ export function* reportsOf(service: Reported): Generator<AddOnReport> {
     suspect,
   };
   if (service.registrant !== null) {
-    const { state, value } = registration;
+    const { health, state, value } = registration;
     yield {
       kind: 'instance',
       ...about,
       member: node.name,
       state,
+      health,
       value: value && (textOf(value, SHOWN_BYTES) ?? `${value.length} bytes`),
       wholeValue: value !== null && value.length <= WHOLE_BYTES ? textOf(value, WHOLE_BYTES) : null,
     };

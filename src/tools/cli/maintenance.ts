@@ -1,5 +1,5 @@
 import type { DrainLine, FlushLine } from '../../networkdb/index.ts';
-import type { Answered, Status, Survey } from '../survey/index.ts';
+import type { Answered, Status, Survey, SurveyedService } from '../survey/index.ts';
 import {
   answeredOf,
   answersQueries,
@@ -11,6 +11,7 @@ import {
   named,
   queryNotes,
   readStatus,
+  servicesOf,
 } from '../survey/index.ts';
 import { unansweredOf } from './actors.ts';
 import type { CommandContext } from './command.ts';
@@ -32,6 +33,10 @@ export interface OwnInstance {
   readonly state: string;
   /** How many healthy instances the service has now, as that member sees it. */
   readonly listed: number;
+  /** Whether its check fails. After a drain, it then gets no requests even from readers that fail open. */
+  readonly isFailing: boolean;
+  /** The readers of the service that now send requests to instances that are left out. */
+  readonly failingOpen: readonly string[];
 }
 
 /** What a drain or a resume has done. */
@@ -60,7 +65,17 @@ export async function switchMember(context: CommandContext, ask: Ask): Promise<S
   if (ask === 'drain') await cluster.client.pause(GRACE_MS);
   const status = readStatus(await collect(cluster.client.ask(member.via, { ask: 'status' })));
   const missing = [...new Set([...unflushed, ...unaware, ...unansweredOf(survey)])].sort();
-  return { name, hasChanged, instances: ownInstances(status), missing };
+  // Only the readers know whether they fail open.
+  const services =
+    registered(status).length === 0 ? [] : servicesOf(await cluster.surveyor.survey());
+  return { name, hasChanged, instances: ownInstances(status, services), missing };
+}
+
+/** The lines about one instance: a summary, and a warning if its service fails open. */
+export function instanceLines(instance: OwnInstance, summary: string): string[] {
+  const { network, service, failingOpen } = instance;
+  const open = `    the service fails open on ${named(failingOpen)}: requests go to instances that fail their checks or do not answer`;
+  return [`  ${network}/${service}: ${summary}`, ...(failingOpen.length > 0 ? [open] : [])];
 }
 
 function findMember(survey: Survey, name: string, ask: Ask): Answered {
@@ -105,7 +120,7 @@ function tooOld(name: string, ask: Ask): Failure {
 
 /** @returns the members that have not confirmed the changes of the member's instances */
 async function flushInstances({ client }: Cluster, { status, via }: Answered): Promise<string[]> {
-  const used = new Set(ownInstances(status).map(({ network }) => network));
+  const used = new Set(registered(status).map(({ network }) => network));
   const networks = status.networks.filter(({ network }) => used.has(network));
   const answers = await mapSome(networks, FLUSH_WIDTH, ({ network }) =>
     collect<FlushLine>(client.ask(via, { ask: 'flush', network })),
@@ -133,13 +148,25 @@ async function untilKnown(
   return unaware.flat();
 }
 
-function ownInstances({ member, instances, services }: Status): OwnInstance[] {
-  return instances
-    .filter((one) => one.member === member && !['withdrawn', 'left'].includes(one.state))
-    .map(({ network, service, state }) => {
-      const seen = services.find((one) => one.network === network && one.service === service);
-      return { network, service, state, listed: seen?.listed ?? 0 };
-    });
+function registered({ member, instances }: Status): Status['instances'] {
+  return instances.filter(
+    (one) => one.member === member && !['withdrawn', 'left'].includes(one.state),
+  );
+}
+
+function ownInstances(status: Status, services: readonly SurveyedService[]): OwnInstance[] {
+  return registered(status).map(({ network, service, state, health }) => {
+    const isIt = (one: { network: string; service: string }): boolean =>
+      one.network === network && one.service === service;
+    return {
+      network,
+      service,
+      state,
+      listed: status.services.find(isIt)?.listed ?? 0,
+      isFailing: health?.startsWith('check ') === true,
+      failingOpen: services.find(isIt)?.failingOpen ?? [],
+    };
+  });
 }
 
 /** The time for requests that were already on their way, as in the registry's own withdrawal. */

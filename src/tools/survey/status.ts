@@ -99,6 +99,8 @@ interface InstanceReport {
   readonly service: string;
   readonly member: string;
   readonly state: string;
+  /** The result of its latest check. Null for another member's instance, and from a member of 1.5. */
+  readonly health: string | null;
   /** The start of its value, or the size of a binary one. */
   readonly value: string | null;
   /** Null if it is large or binary, and from a member of 1.5. */
@@ -281,6 +283,7 @@ const readInstance = shape<InstanceReport>({
   service: text,
   member: text,
   state: text,
+  health: optional(text),
   value: optional(text),
   wholeValue: optional(text),
 });

@@ -159,3 +159,27 @@ slow('a reader that fails open does not fall back on a drained instance', async 
   assert.match((await shop.run(['resume', 'd2'])).output, /orders: check failed/);
   await shop.close();
 });
+
+slow(
+  'drain says that a service now fails open, and that a failing instance will stay out',
+  async () => {
+    const shop = await Shop.of(3);
+    const orders = registry(shop.node(1).db.network('shop')!, 'orders', json(), { failOpen: true });
+    let isHealthy = true;
+    open(shop, 2).register(2);
+    open(shop, 3).register(3, { check: () => isHealthy });
+    await shop.sleep(3_000);
+    isHealthy = false;
+    await shop.sleep(15_000);
+    assert.deepEqual(orders.list(), [2]);
+    const outputOf = async (...words: string[]): Promise<string> => (await shop.run(words)).output;
+    assert.match(await outputOf('drain', 'd2'), /healthy\n +the service fails open on d1: .*\n$/);
+    assert.deepEqual(orders.list(), [3]);
+    for (const head of ['is drained', 'was drained already'])
+      assert.match(await outputOf('drain', 'd3'), new RegExp(`${head}\n.*\n.*check fails: .*\n$`));
+    const { exitCode, output } = await shop.run(['resume', 'd3']);
+    assert.match(output, /^d3 is no longer drained\n.*no requests until its check passes\n$/);
+    assert.deepEqual([exitCode, orders.list()], [0, []]);
+    await shop.close();
+  },
+);

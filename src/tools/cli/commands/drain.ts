@@ -1,7 +1,7 @@
 import { counted, named } from '../../survey/index.ts';
 import type { Command } from '../command.ts';
 import type { OwnInstance } from '../maintenance.ts';
-import { switchMember } from '../maintenance.ts';
+import { instanceLines, switchMember } from '../maintenance.ts';
 import { printResult } from '../output.ts';
 
 /** `networkdb drain`: takes a member out of service. */
@@ -20,16 +20,19 @@ The command ends when new requests have stopped coming. The drain lasts until ne
         : `; not confirmed by ${named(missing)}, which may still send it requests`;
     await printResult(context, result, [
       `${name} ${hasChanged ? 'is drained' : 'was drained already'}${doubt}`,
-      ...instances.map(instanceText),
+      ...instances.flatMap(linesOf),
     ]);
     return context.clusterView.exitCode(missing.length === 0);
   },
 };
 
-function instanceText({ network, service, listed }: OwnInstance): string {
+function linesOf(instance: OwnInstance): string[] {
+  const { listed, isFailing } = instance;
   const rest =
     listed === 0
       ? 'that was its last instance, or no other is healthy'
       : `${counted(listed, 'instance is', 'instances are')} left`;
-  return `  ${network}/${service}: ${rest}`;
+  const failing =
+    "    this instance's check fails: after a resume, it gets no requests until that passes";
+  return [...instanceLines(instance, rest), ...(isFailing ? [failing] : [])];
 }

@@ -1,6 +1,6 @@
 import { named } from '../../survey/index.ts';
 import type { Command } from '../command.ts';
-import { switchMember } from '../maintenance.ts';
+import { instanceLines, switchMember } from '../maintenance.ts';
 import { printResult } from '../output.ts';
 
 /** `networkdb resume`: ends an operator's drain. */
@@ -13,9 +13,19 @@ export const resume: Command = {
     const result = await switchMember(context, 'resume');
     const { name, hasChanged, instances, missing } = result;
     const doubt = missing.length === 0 ? '' : `; not confirmed by ${named(missing)}`;
+    const outcome = instances.every(({ state }) => state === 'listed')
+      ? 'takes work again'
+      : 'is no longer drained';
     await printResult(context, result, [
-      `${name} ${hasChanged ? 'takes work again' : 'was not drained'}${doubt}`,
-      ...instances.map(({ network, service, state }) => `  ${network}/${service}: ${state}`),
+      `${name} ${hasChanged ? outcome : 'was not drained'}${doubt}`,
+      ...instances.flatMap((one) =>
+        instanceLines(
+          one,
+          hasChanged && one.isFailing
+            ? `${one.state}, so it gets no requests until its check passes`
+            : one.state,
+        ),
+      ),
     ]);
     return context.clusterView.exitCode(missing.length === 0);
   },
