@@ -11,6 +11,7 @@ Keeps the addresses of services in a file, and runs COMMAND after each change.
   --service NAME   a service to list; repeat it for more
   --format NAME    ${Object.keys(FORMATS).join(', ')}
   --file PATH      the file to write
+  --metrics PORT   serve /metrics for Prometheus on this port
   --no-fail-open   leave out failing instances even if most of them fail`;
 
 /**
@@ -27,11 +28,12 @@ export function readArguments(args) {
       service: { type: 'string', multiple: true },
       format: { type: 'string' },
       file: { type: 'string' },
+      metrics: { type: 'string' },
       'no-fail-open': { type: 'boolean' },
       help: { type: 'boolean', short: 'h' },
     },
   });
-  const { network, service, format, file, help } = values;
+  const { network, service, format, file, metrics, help } = values;
   if (help) return null;
   if (!network || !service || !format || !file)
     throw new Error('--network, --service, --format and --file are required');
@@ -42,11 +44,14 @@ export function readArguments(args) {
     throw new Error(`--file must end in ${extensions.join(' or ')} for ${format}`);
   if (!service.every((name) => /^[\w.-]{1,200}$/.test(name)))
     throw new Error('each --service takes one name of up to 200 letters, digits, "_", "." and "-"');
+  if (metrics !== undefined && !(/^[1-9]\d*$/.test(metrics) && Number(metrics) <= 65_535))
+    throw new Error('--metrics must be a port from 1 to 65535');
   return {
     network,
     services: [...new Set(service)],
     format: FORMATS[format],
     file,
+    metricsPort: metrics === undefined ? null : Number(metrics),
     failOpen: !values['no-fail-open'],
     reload: args.slice(end + 1),
   };

@@ -3,19 +3,24 @@ import { registry } from 'networkdb/registry';
 
 import { addressesIn, addressOf } from './addresses.mjs';
 import { readArguments, USAGE } from './arguments.mjs';
+import { listenForScrapes } from './metrics.mjs';
 import { ProxyFile } from './proxy-file.mjs';
 
 /* Keeps the instances of services in a file for a proxy or for Prometheus. See docs/run/proxies.md. */
 
 /** @param {NonNullable<ReturnType<typeof readArguments>>} settings */
 async function main(settings) {
-  const { services, format, failOpen } = settings;
+  const { services, format, failOpen, metricsPort } = settings;
   const file = new ProxyFile(settings.file, settings.reload);
-  const { db, network } = await joinCluster(settings.network, {
-    bindAddress: process.env.GOSSIP_HOST,
-  });
+  const bindAddress = process.env.GOSSIP_HOST;
+  const scrapes = metricsPort === null ? null : await listenForScrapes(metricsPort, bindAddress);
+  const { db, network } = await joinCluster(settings.network, { bindAddress });
+  scrapes?.serve(db);
   db.drain(); // this member does no work, so it must own no shards
-  const stop = () => void db.stop(() => file.close()).catch(console.error);
+  const stop = () => {
+    scrapes?.close();
+    db.stop(() => file.close()).catch(console.error);
+  };
   process.on('SIGTERM', stop).on('SIGINT', stop);
 
   /**

@@ -7,7 +7,8 @@ import { registry } from '../../../src/add-ons/registry/index.ts';
 import { json } from '../../../src/index.ts';
 import type { Child } from '../../../testkit/child.ts';
 import type { App } from '../app.ts';
-import { LIMIT_MS, until } from '../app.ts';
+import { freeRange, HOST, LIMIT_MS, until } from '../app.ts';
+import { ask } from '../load.ts';
 import { startExample } from './commands.ts';
 
 /** What examples/upstreams writes, and when it reloads. No proxy reads these files. */
@@ -104,10 +105,30 @@ export async function upstreamsFile(t: TestContext, app: App): Promise<void> {
     assert.match(read('open'), /127.0.0.2/);
   });
 
+  await t.test('--metrics shows a service that is empty or fails open', async (t) => {
+    const orders = registry(await app.join(t, 'shop'), 'orders', json());
+    const port = await freeRange(1);
+    const child = start(t, 'scraped', `--metrics=${port}`);
+    const untilScraped = (series: RegExp): Promise<void> =>
+      until(
+        () => `${series}: ${child.tail()}`,
+        async () => series.test((await ask(`http://${HOST}:${port}/metrics`)).body),
+      );
+    await untilScraped(/^networkdb_registry_\w*empty\w* 1$/m);
+    let isWell = true;
+    orders.register({ url: 'http://127.0.0.2' }, { check: () => isWell, intervalMs: 100 });
+    await untilHas('scraped', '127.0.0.2');
+    isWell = false;
+    await untilScraped(/^networkdb_registry_\w*open\w* 1$/m);
+    assert.equal((await ask(`http://${HOST}:${port}/cluster.json`)).status, 404);
+    assert.equal((await child.stop()).code, 0);
+  });
+
   await t.test('a wrong argument is named', async (t) => {
     for (const [flag, message] of [
       ['--format=apache', /--format must be one of/],
       ['--format=traefik', /--file must end in .yml/],
+      ['--metrics=all', /--metrics must be a port/],
       ['--service=a,b', /each --service takes one name/],
       ['--file=missing/file', /no such file or directory.*missing/],
     ] as const) {

@@ -175,6 +175,7 @@ slow(
     const outputOf = async (...words: string[]): Promise<string> => (await shop.run(words)).output;
     assert.match(await outputOf('drain', 'd2'), /healthy\n +the service fails open on d1: .*\n$/);
     assert.deepEqual(orders.list(), [3]);
+    assert.match(await outputOf('doctor'), /1 service fails open\n$/);
     for (const head of ['is drained', 'was drained already'])
       assert.match(await outputOf('drain', 'd3'), new RegExp(`${head}\n.*\n.*check fails: .*\n$`));
     const { exitCode, output } = await shop.run(['resume', 'd3']);

@@ -92,6 +92,9 @@ slow(
     const status = await shop.run(['status']);
     assert.equal(status.exitCode, 0);
     assert.match(status.output + status.told.join(), /shop\/mail: members ask for this service/);
+    const doctor = await shop.run(['doctor']);
+    assert.equal(doctor.exitCode, 0);
+    assert.match(doctor.output, /queries: 1 service has no healthy instance\n$/);
     await shop.close();
   },
 );

@@ -1,4 +1,4 @@
-import { answeredOf, counted, describeRevokedInFiles } from '../../survey/index.ts';
+import { answeredOf, counted, describeRevokedInFiles, servicesOf } from '../../survey/index.ts';
 import type { Command } from '../command.ts';
 import { examine } from '../examine.ts';
 import { EXIT } from '../failure.ts';
@@ -20,11 +20,17 @@ export const doctor: Command = {
     const revoked = describeRevokedInFiles(answeredOf(survey));
     // Nor does this count, because a value may be meant for the next release.
     const unreadable = await findUnreadable(await context.session(), survey);
+    // Nor do these, because a program may do without a service. The notes name them.
+    const services = servicesOf(survey);
+    const down = services.filter(({ isDown }) => isDown).length;
+    const failingOpen = services.filter((one) => one.failingOpen.length > 0).length;
     const open = [
       findings.length > 0 && `${findings.length} found`,
       findings.length === 0 && revoked.length > 0 && 'a change of key is unfinished',
       unreadable.length > 0 &&
         `${counted(unreadable.length, 'setting reads', 'settings read')} as absent`,
+      down > 0 && `${counted(down, 'service has', 'services have')} no healthy instance`,
+      failingOpen > 0 && `${counted(failingOpen, 'service fails', 'services fail')} open`,
     ].filter((part) => part !== false);
     const last = open.join(', and ') || 'nothing is wrong';
     const result = {
