@@ -5,6 +5,7 @@ import { registry } from 'networkdb/registry';
 
 import { readArguments, USAGE } from './arguments.mjs';
 import { httpCheck } from './http-check.mjs';
+import { requireFreePort } from './port.mjs';
 import { startProgram } from './program.mjs';
 
 /* Runs a program in any language, and lists it while its health check passes. See docs/run/proxies.md. */
@@ -23,8 +24,9 @@ async function main(settings) {
   });
   try {
     const service = registry(network, settings.service, json());
-    const program = await startProgram(settings);
     const { host } = db.localMember;
+    await requireFreePort(host, port);
+    const program = await startProgram(settings);
     const url = `http://${host.includes(':') ? `[${host}]` : host}:${port}`;
     service.register({ url }, { check: httpCheck(url + check), intervalMs });
 

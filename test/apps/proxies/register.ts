@@ -96,6 +96,15 @@ export async function register(t: TestContext, tarball: string): Promise<void> {
     assert.match(child.output, /signalled[^]*killed sh after 1000 ms/);
   });
 
+  await t.test('a port that another program holds is refused', async (t) => {
+    const holder = await startBackend(t, app);
+    await holder.child.prints(/health passes/, LIMIT_MS);
+    const { child } = await startBackend(t, app, [`--port=${holder.port}`, '--', 'echo', 'it ran']);
+    assert.equal(await child.ended(LIMIT_MS), 2);
+    assert.match(child.output, /another program listens on port/);
+    assert.doesNotMatch(child.output, /it ran/);
+  });
+
   await t.test('a wrong argument is named', async (t) => {
     for (const [args, message] of [
       [[], /a command must follow/],
