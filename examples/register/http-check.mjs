@@ -1,19 +1,24 @@
 import { get } from 'node:http';
 
+/** @typedef {{ ok: boolean, status?: number, error?: Error }} Result - `networkdb events` shows why it failed */
+
 /**
  * Makes a health check that passes on a status of 2xx, and prints each change of its result.
  *
  * @param {string} url
- * @returns {(context: { signal: AbortSignal }) => Promise<boolean>}
+ * @returns {(context: { signal: AbortSignal }) => Promise<Result>}
  */
 export function httpCheck(url) {
   let printed = '';
   return async ({ signal }) => {
-    const problem = await problemOf(url, signal);
-    const line = problem === null ? `${url} passes` : `${url} fails: ${problem}`;
+    const result = await resultOf(url, signal);
+    const problem = signal.aborted
+      ? 'no answer'
+      : (result.error?.message ?? `status ${result.status}`);
+    const line = result.ok ? `${url} passes` : `${url} fails: ${problem}`;
     if (line !== printed) console.error(line);
     printed = line;
-    return problem === null;
+    return result;
   };
 }
 
@@ -22,16 +27,16 @@ export function httpCheck(url) {
  *
  * @param {string} url
  * @param {AbortSignal} signal
- * @returns {Promise<string | null>}
+ * @returns {Promise<Result>}
  */
-function problemOf(url, signal) {
+function resultOf(url, signal) {
   return new Promise((resolve) => {
     /** @param {Error} error */
-    const fail = (error) => resolve(signal.aborted ? 'no answer' : error.message);
+    const fail = (error) => resolve({ ok: false, error });
     get(url, { agent: false, signal }, (response) => {
       const { statusCode = 0 } = response;
-      const problem = statusCode >= 200 && statusCode < 300 ? null : `status ${statusCode}`;
-      response.on('error', fail).on('end', () => resolve(problem));
+      const ok = statusCode >= 200 && statusCode < 300;
+      response.on('error', fail).on('end', () => resolve({ ok, status: statusCode }));
       response.resume();
     }).on('error', fail);
   });

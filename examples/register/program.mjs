@@ -37,6 +37,8 @@ export async function startProgram({ command: [name, ...args], port, stop }) {
   return {
     ended: new Promise((resolve) => {
       child.on('exit', (code, signal) => {
+        if (!isStopping)
+          console.error(`${name} has ended unasked, with ${signal ?? `code ${code}`}`);
         if (signal === null) resolve(Number(code));
         else resolve(isStopping && signal === stop.signal ? 0 : 128 + constants.signals[signal]);
       });

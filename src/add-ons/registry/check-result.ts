@@ -23,12 +23,14 @@ export function isFailure(result: unknown): boolean {
   return responsesIn(result).some((it) => Number(it['statusCode'] ?? it['status']) >= 400);
 }
 
-/** The error status in a result, as words for an event. Empty if it has none. */
-export function statusDetail(result: unknown): string {
-  const status = [fieldsOf(result), ...responsesIn(result)]
+/** The status or the `error` in a failed result, as words for an event. Empty if it has neither. */
+export function failureDetail(result: unknown): string {
+  const statuses = [fieldsOf(result), ...responsesIn(result)]
     .map((it) => it['statusCode'] ?? it['status'])
-    .find((it) => typeof it === 'number' && it >= 400);
-  return status === undefined ? '' : `with status ${Number(status)}`;
+    .filter((it) => typeof it === 'number');
+  const status = statuses.find((it) => it >= 400) ?? statuses.find((it) => it >= 300);
+  const cause = status === undefined ? errorDetail(fieldsOf(result)['error']) : `status ${status}`;
+  return cause && `with ${cause}`;
 }
 
 /** The code or name of what a check threw. Its message may hold a password. Never throws. */

@@ -1,13 +1,14 @@
 import type { Clock, Timer } from '../../runtime/index.ts';
 import { inContext, isThenable, rule, Validator } from '../../runtime/index.ts';
 import type { Readable } from './check-result.ts';
-import { errorDetail, isFailure, releaseBodies, statusDetail } from './check-result.ts';
+import { errorDetail, failureDetail, isFailure, releaseBodies } from './check-result.ts';
 
 /** Options of `Registry.register`. */
 export interface RegisterOptions {
   /**
    * It fails if it throws, rejects, takes longer than `timeoutMs`, or gives `false`, `{ ok: false }` or an HTTP response
    * with an error status, also within an array. Any other result passes. The signal aborts when the time is up.
+   * `networkdb events` shows the status of `{ ok: false, status }`, and the error's code of `{ ok: false, error }`.
    *
    * @defaultValue the instance is always healthy
    */
@@ -123,7 +124,7 @@ export class HealthCheck {
       this.#end(run, 'check threw', errorDetail(error), error);
     const gave = (result: unknown): void => {
       this.#release(result);
-      if (isFailure(result)) this.#end(run, 'check failed', statusDetail(result));
+      if (isFailure(result)) this.#end(run, 'check failed', failureDetail(result));
       else this.#end(run, 'healthy', '');
     };
     try {

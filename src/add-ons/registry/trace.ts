@@ -20,6 +20,7 @@ export class Trace {
   readonly #network: Network;
   readonly #service: string;
   #state: InstanceState = 'withdrawn';
+  #detail = '';
 
   constructor(network: Network, service: string) {
     this.#network = network;
@@ -29,8 +30,10 @@ export class Trace {
   /** Takes the state of this member's instance. @param detail - how its check has failed, or empty */
   own(state: InstanceState, detail: string): void {
     const before = this.#state;
+    const failsOtherwise = isOfCheck(state) && detail !== this.#detail;
     this.#state = state;
-    if (state === before) return;
+    this.#detail = detail;
+    if (state === before && !failsOtherwise) return;
     const { name } = this.#network.node;
     const reason = REASONS[state] ?? `its ${state} ${detail}`.trim();
     if (state === 'listed')

@@ -27,6 +27,8 @@ export async function register(t: TestContext, tarball: string): Promise<void> {
     backend.setSick(true);
     await backend.child.prints(/health fails: status 503/, LIMIT_MS);
     await untilListed(0);
+    const events = ['node_modules/.bin/networkdb', 'events', `--seed=${HOST}:${app.firstPort}`];
+    assert.match(await app.run(events), /its check failed with status 503/);
     backend.setSick(false);
     await untilListed(1);
     const pid = Number((await backend.child.prints(/pid (\d+)/, LIMIT_MS))[1]);
@@ -36,6 +38,7 @@ export async function register(t: TestContext, tarball: string): Promise<void> {
     await untilListed(1);
     process.kill(pid, 'SIGKILL');
     assert.equal(await backend.child.ended(LIMIT_MS), 137);
+    assert.match(backend.child.output, /python3 has ended unasked, with SIGKILL/);
     await untilListed(0);
   });
 

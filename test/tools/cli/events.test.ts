@@ -150,3 +150,16 @@ slow(
     await shop.close();
   },
 );
+
+test('a check that goes on failing for another reason gets another event', async () => {
+  const shop = await Shop.of(2);
+  for (const cause of [{ error: REFUSED }, { status: 302 }]) {
+    orders(shop, 2).register(2, { check: () => ({ ok: false, ...cause }), intervalMs: 100 });
+    await shop.sleep(500);
+  }
+  assert.deepEqual(await eventsOf(shop, 'unlisted'), [
+    'unlisted shop/orders on d2: its check failed with ECONNREFUSED (d2)',
+    'unlisted shop/orders on d2: its check failed with status 302 (d2)',
+  ]);
+  await shop.close();
+});
