@@ -11,7 +11,7 @@ import { App, freeRange, HOST, LIMIT_MS, until } from '../app.ts';
 import type { Answer } from '../load.ts';
 import { ask, startLoad } from '../load.ts';
 import type { Backend } from './commands.ts';
-import { startBackend, startExample } from './commands.ts';
+import { PYTHON, startBackend, startExample } from './commands.ts';
 import { upstreamsFile } from './file.ts';
 import { PROGRAMS } from './programs.ts';
 
@@ -33,6 +33,8 @@ export async function upstreams(t: TestContext, tarball: string): Promise<void> 
     else
       await t.test(`${name} follows the list, and fails no request`, (t) => deploy(t, app, name));
   }
+  if (CHOSEN.includes('nginx'))
+    await t.test('an endless request keeps no old worker of nginx', (t) => oldWorker(t, app));
   if (CHOSEN.includes('haproxy'))
     await t.test('a reload that haproxy refuses is repeated', (t) => refusedReload(t, app));
 }
@@ -145,6 +147,23 @@ async function refusedReload(t: TestContext, app: App): Promise<void> {
   await feeder.prints(/refused the reload[^]*trying again/, LIMIT_MS);
   writeFileSync(path, config);
   await untilAnswers(url, backend);
+}
+
+async function oldWorker(t: TestContext, app: App): Promise<void> {
+  const { url, feeder } = await startProgram(t, app, 'nginx');
+  await feeder.prints(/^updated/m, LIMIT_MS);
+  const path = join(app.folder, 'nginx.conf');
+  writeFileSync(
+    path,
+    readFileSync(path, 'utf8').replace(/(?<=^worker_shutdown_timeout )\w+/m, '1s'),
+  );
+  const backend = await startBackend(t, app, ['--stop-signal=SIGKILL', '--', ...PYTHON]);
+  await untilAnswers(url, backend);
+  // Without the limit, the worker would stay, and answer with 504 after a minute.
+  const cut = assert.rejects(fetch(`${url}/held`), /fetch failed/);
+  await backend.child.prints(/holding/, LIMIT_MS);
+  await app.run(PROGRAMS['nginx']!.reload);
+  await cut;
 }
 
 function untilAnswers(url: string, { port }: Backend): Promise<void> {
