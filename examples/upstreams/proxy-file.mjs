@@ -5,7 +5,7 @@ import { chmod, rename, stat, writeFile } from 'node:fs/promises';
 import { basename, dirname, join } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
 
-/** Changes within this pause share the next reload. It must leave most of a stopping backend's second of grace. */
+/** The least time between the starts of two reloads. It must leave most of a stopping backend's second of grace. */
 const PAUSE_MS = 250;
 const RETRY_MS = 1_000;
 const RELOAD_LIMIT_MS = 10_000;
@@ -59,10 +59,11 @@ export class ProxyFile {
       this.#loaded = '';
       try {
         await this.#write(text);
+        const pause = delay(PAUSE_MS);
         await this.#reload();
         this.#loaded = text;
         console.log(`updated ${this.#path}`);
-        await delay(PAUSE_MS);
+        await pause;
       } catch (error) {
         console.error(`${error.message}; trying again`);
         await delay(RETRY_MS);
