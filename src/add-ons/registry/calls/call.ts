@@ -172,7 +172,7 @@ export class Call<Value, Result> {
 
 /** The outcome that throws an error to the caller. */
 export function thrown(error: unknown, showing: Showing, mayRepeat = false): Outcome<never> {
-  return { showing, mayRepeat, take: () => Promise.reject(error as Error) };
+  return { showing, mayRepeat, take: () => Promise.reject(error) };
 }
 
 /** Whether an error is that of `AbortSignal.timeout()`, or a timeout of ours. */
