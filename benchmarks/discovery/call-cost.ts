@@ -1,7 +1,6 @@
+import { SeededRandom, shuffle } from '../../src/runtime/index.ts';
 import type { ReportTable } from '../../testkit/report/report.ts';
-import { median } from '../../testkit/report/statistics.ts';
 import { Remote } from '../framework/remote.ts';
-import { runOnce } from '../framework/runs.ts';
 import { rangeText, ratiosOf, runsNote } from '../framework/summary.ts';
 import { BACKEND_HOST } from './addresses.ts';
 import type { Commands, Way } from './call-cost-worker.ts';
@@ -9,7 +8,8 @@ import { Hosts } from './hosts.ts';
 
 /*
  * The caller's processor time for a call. The ways to call take many short turns in one process, because the machine's
- * speed changes by more than they differ.
+ * speed changes by more than they differ. A turn has at most a few garbage collections, which in a fixed order would
+ * always hit the same rows. So the order is shuffled, and a run's figure is the mean.
  */
 
 interface Row {
@@ -37,7 +37,7 @@ const ROWS: readonly Row[] = [
   { name: '`run()`, 1,000 instances', way: { call: 'run', instances: 1_000 }, base: RUN },
 ];
 
-export const TURNS = 24;
+export const TURNS = 48;
 /** A quarter as many turns come first, and do not count. */
 const WARM_UP_SHARE = 0.25;
 
@@ -47,17 +47,14 @@ export async function callCostTable(
   runs: number,
   turns: number,
 ): Promise<ReportTable> {
-  const byRun: number[][][] = [];
-  while (byRun.length < runs) byRun.push(await measure(library, turns));
-  const microsOf = (row: Row, run: number[][]): number[] =>
-    run.map((turn) => turn[ROWS.indexOf(row)]!);
+  const byRun: Map<Row, number>[][] = [];
+  while (byRun.length < runs) byRun.push(await measure(library, turns, byRun.length + 1));
+  const microsOf = (row: Row): number[] =>
+    byRun.map((run) => run.reduce((sum, turn) => sum + turn.get(row)!, 0) / run.length);
   const cellsOf = (row: Row): string[] => {
     const { name, base } = row;
-    const micros = byRun.map((run) => median(microsOf(row, run)));
-    const ratios =
-      base === undefined
-        ? []
-        : byRun.map((run) => median(ratiosOf(microsOf(row, run), microsOf(base, run))));
+    const micros = microsOf(row);
+    const ratios = base === undefined ? [] : ratiosOf(micros, microsOf(base));
     return [
       name,
       rangeText(micros, 'µs'),
@@ -74,7 +71,7 @@ export async function callCostTable(
 }
 
 /** @returns for each turn and row, the microseconds of a call */
-async function measure(library: string, turns: number): Promise<number[][]> {
+async function measure(library: string, turns: number, seed: number): Promise<Map<Row, number>[]> {
   const hosts = await Hosts.open();
   const spawn = (): Remote<Commands> =>
     new Remote(new URL('./call-cost-worker.js', import.meta.url), hosts.launcher(BACKEND_HOST));
@@ -82,9 +79,14 @@ async function measure(library: string, turns: number): Promise<number[][]> {
   try {
     await backends.call('listen');
     await caller.call('join', library, [...new Set(ROWS.map(({ way }) => way.instances))]);
-    const micros: number[][] = [];
-    while (micros.length < turns * (1 + WARM_UP_SHARE))
-      micros.push(await runOnce(ROWS, micros.length, ({ way }) => caller.call('burst', way)));
+    const [order, random] = [[...ROWS], new SeededRandom(seed)];
+    const micros: Map<Row, number>[] = [];
+    while (micros.length < turns * (1 + WARM_UP_SHARE)) {
+      const turn = new Map<Row, number>();
+      shuffle(random, order);
+      for (const row of order) turn.set(row, await caller.call('burst', row.way));
+      micros.push(turn);
+    }
     return micros.slice(-turns);
   } finally {
     await Promise.all([backends, caller].map(({ child }) => child.stop('SIGKILL')));
