@@ -172,7 +172,10 @@ export class Call<Value, Result> {
 
 /** The outcome that throws an error to the caller. */
 export function thrown(error: unknown, showing: Showing, mayRepeat = false): Outcome<never> {
-  return { showing, mayRepeat, take: () => Promise.reject(error) };
+  const rethrow = (): never => {
+    throw error;
+  };
+  return { showing, mayRepeat, take: () => new Promise<never>(rethrow) };
 }
 
 /** Whether an error is that of `AbortSignal.timeout()`, or a timeout of ours. */
