@@ -210,7 +210,7 @@ export class SeedSurvey {
   isWorthAsking(address: Address): boolean {
     const key = formatAddress(address);
     if (this.#contacting.has(key) || this.#outcomes.get(key) === 'answered') return false;
-    return this.#isOtherHost(address.host) || !isOwnAddress(this.#context, address);
+    return !isOwnAddress(this.#context, address) || this.#isOtherHost(address.host);
   }
 
   /** Pings the hosts whose refusal of connections may not be their own (`refusing-seeds.ts`). */
