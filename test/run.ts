@@ -3,16 +3,19 @@ import { availableParallelism } from 'node:os';
 import { basename, join } from 'node:path';
 import { parseArgs } from 'node:util';
 
-import { isTooling, testFiles, writeGroups } from './runner/files.ts';
+import { isTooling, OUT, testFiles, writeGroups } from './runner/files.ts';
 import { readGuarantees, unshown } from './runner/promises.ts';
 import type { TestNews } from './runner/reporter.ts';
 import { runGroup } from './runner/run-group.ts';
+import { sizedModules } from './runner/sized.ts';
 
 /*
  * Runs the tests, and prints progress, failures and totals.
  *
  *   npm test                                   quick tests, one or more for each guarantee, and the guards of structure
  *   npm test -- --all                          also slow tests (test/support/slow.ts), and those of our tooling
+ *   npm test -- --full                         the same, with the dear tests at their full size
+ *   npm test -- --full --sized                 only the files to which --full makes a difference
  *   npm test -- radix simulator/               only files whose path contains one of the words
  *   npm test -- --except e2e/                  no file whose path contains the word
  *   npm test -- with-etcd                      tests with a real etcd (`apt-get install etcd-server`)
@@ -26,6 +29,8 @@ const { values, positionals: words } = parseArgs({
   allowPositionals: true,
   options: {
     all: { type: 'boolean', default: false },
+    full: { type: 'boolean', default: false },
+    sized: { type: 'boolean', default: false },
     verbose: { type: 'boolean', default: false },
     dearest: { type: 'string', default: '5' },
     except: { type: 'string', multiple: true, default: [] },
@@ -33,8 +38,10 @@ const { values, positionals: words } = parseArgs({
   },
 });
 const pattern = values['only-pattern'];
-const isQuick = !values.all && words.length === 0 && pattern === undefined;
-process.env['NETWORKDB_TESTS'] = isQuick ? 'quick' : 'all';
+const isQuick =
+  !values.all && !values.full && !values.sized && words.length === 0 && pattern === undefined;
+const size = values.full ? 'full' : 'small';
+process.env['NETWORKDB_TESTS'] = isQuick ? 'quick' : size;
 if (words.some((word) => word.includes('with-etcd'))) process.env['NETWORKDB_WITH_ETCD'] = '1';
 const flags = pattern === undefined ? [] : [`--test-name-pattern=${pattern}`];
 const patience = { testMs: isQuick ? 120_000 : 300_000, exitMs: 20_000 };
@@ -45,8 +52,10 @@ const cited = new Set(
   guarantees.flatMap(({ shownBy }) => shownBy.map(({ file }) => `${file}.test.js`)),
 );
 const excepted = new Set(values.except.flatMap((word) => testFiles([word])));
+const sized = values.sized ? sizedModules(OUT) : undefined;
 const files = testFiles(words)
   .filter((path) => !excepted.has(path))
+  .filter((path) => sized?.has(path) ?? true)
   .filter((path) => !isQuick || !isTooling(path) || cited.has(basename(path)));
 const groups = writeGroups(files, home, isQuick);
 const waiting = [...groups];

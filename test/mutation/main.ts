@@ -69,7 +69,7 @@ if (values.list) console.log(names.join('\n'));
 else await tryAll();
 
 async function tryAll(): Promise<void> {
-  process.env['NETWORKDB_TESTS'] = values.quick ? 'quick' : 'all';
+  process.env['NETWORKDB_TESTS'] = values.quick ? 'quick' : 'full';
   // Without a handler, a signal would leave the copy and the test processes behind.
   for (const signal of ['SIGINT', 'SIGTERM']) process.on(signal, () => process.exit(1));
   const home = copyWithSwitches(mutants, texts);

@@ -1,13 +1,17 @@
 import type { TestContext, TestOptions } from 'node:test';
 import { test } from 'node:test';
 
-/* What a quick run leaves out. `.ci/run` leaves out nothing. */
+/*
+ * The sizes of tests. A quick run skips the slow tests. The run for a change has all tests, the dear ones at a small
+ * size. The full run, for a release, leaves out nothing.
+ */
 
 type Run = (t: TestContext) => Promise<void> | void;
 type Declare = (name: string, ...rest: [run: Run] | [options: TestOptions, run: Run]) => void;
 
 /** Set by `npm test` without arguments, so that it finishes soon. */
 const isQuickRun = process.env['NETWORKDB_TESTS'] === 'quick';
+const isFullRun = !isQuickRun && process.env['NETWORKDB_TESTS'] !== 'small';
 
 function declarer(isSlow: () => boolean): Declare {
   return (name, ...rest) => {
@@ -34,7 +38,16 @@ export function quickOr<Size>(quick: Size, full: Size): Size {
   return isQuickRun ? quick : full;
 }
 
-/** The seeds from 1 to `count`. A quick run has only the first. */
+/**
+ * Returns a size, count or duration: the second in a full run, and the first otherwise. The small size must take the
+ * same path through the code, and cross the same thresholds.
+ */
+export function smallOr<Size>(small: Size, full: Size): Size {
+  return isFullRun ? full : small;
+}
+
+/** The seeds from 1 to `count` in a full run. The run for a change has a third of them, and a quick run the first. */
 export function seedsUpTo(count: number): number[] {
-  return Array.from({ length: quickOr(1, count) }, (_, at) => at + 1);
+  const length = quickOr(1, smallOr(Math.ceil(count / 3), count));
+  return Array.from({ length }, (_, at) => at + 1);
 }
