@@ -9,20 +9,14 @@ import { creates } from './networkdb/creates.bench.ts';
 import { bulkEvents, gossipEvents } from './networkdb/events.bench.ts';
 import { get } from './networkdb/get.bench.ts';
 import { memory } from './networkdb/memory.bench.ts';
-import { writes } from './networkdb/writes.bench.ts';
-import { TODAY } from './networkdb/engine.ts';
 import { idleNetworks, joinsAtOnce, joinsInTurn } from './clusters/networks.bench.ts';
 import { idle, killed } from './clusters/quiet.bench.ts';
 import { LOAD_BENCHES } from './brokers/workloads.ts';
 import { manyCreates, oneCreate } from './clusters/spread.bench.ts';
 import { largeValues, sync, syncCold, syncGoWire } from './clusters/sync.bench.ts';
 import { besideMap } from './situations/beside-map.bench.ts';
-import { busyHost } from './situations/busy-host.bench.ts';
-import { copies } from './situations/copies.bench.ts';
 import { loss } from './situations/loss.bench.ts';
 import { scale } from './situations/scale.bench.ts';
-import { watches } from './situations/watches.bench.ts';
-import { besideSwim, besideSwimFast } from './swim/beside-swim.bench.ts';
 
 /** Encoding and decoding. */
 export const CODEC_BENCHES: readonly AnyBench[] = [
@@ -37,14 +31,7 @@ export const CODEC_BENCHES: readonly AnyBench[] = [
 ];
 
 /** Table operations in one process. */
-export const TABLE_BENCHES: readonly AnyBench[] = [
-  creates,
-  gossipEvents,
-  bulkEvents,
-  writes(TODAY),
-  get(TODAY),
-  memory,
-];
+export const TABLE_BENCHES: readonly AnyBench[] = [creates, gossipEvents, bulkEvents, get, memory];
 
 /** Clusters on loopback. */
 export const CLUSTER_BENCHES: readonly AnyBench[] = [
@@ -65,13 +52,8 @@ export const BENCHES: readonly AnyBench[] = [
   ...CODEC_BENCHES,
   ...TABLE_BENCHES,
   ...CLUSTER_BENCHES,
-  besideSwim,
-  besideSwimFast,
   ...LOAD_BENCHES,
   besideMap,
-  busyHost,
-  watches,
   loss,
-  copies,
   scale,
 ];

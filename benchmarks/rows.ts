@@ -229,17 +229,3 @@ const clusters: readonly Row[] = [
 
 /** All rows, in run order. */
 export const ROWS: readonly Row[] = [...codec, ...tables, ...clusters];
-
-const writes = rowsOf({ bench: 'writes', size: 10_000, unit: 'ns' }, [
-  ['create, one of 10,000', 'create', null],
-  ['overwrite, one of 10,000', 'overwrite', null],
-  ['delete, one of 10,000', 'delete', null],
-  ['create by gossip, one of 10,000', 'gossip-create', null],
-  ['overwrite by gossip, one of 10,000', 'gossip-overwrite', null],
-  ['create by bulk sync, one of 10,000', 'bulk-create', null],
-]);
-
-/** The rows that are compared with 0.1, which has no guards. No time may be longer than its. */
-export const RELEASED_ROWS: readonly Row[] = [...codec, ...tables, ...writes]
-  .filter(({ bench }) => bench !== 'guards')
-  .map((row) => ({ ...row, target: row.unit === 'bytes' ? null : 1 }));

@@ -18,23 +18,20 @@ import { RUNS, runsOf } from './framework/runs.ts';
 import type { Row } from './rows.ts';
 
 /**
- * `npm run bench`: measures this library, optionally against another program or 0.1. Every run of a benchmark
+ * `npm run bench`: measures this library, optionally against another program. Every run of a benchmark
  * has its own processes. The sides take turns, so that other load on the machine affects all of them.
  */
 
 const BENCH: Command = {
   name: 'bench',
-  summary: 'Measures time, memory and traffic, optionally against Go, swim, Redis, NATS or 0.1.',
+  summary: 'Measures time, memory and traffic, optionally against Go, Redis or NATS.',
   help: `  --against go    compare with Go's memberlist and NetworkDB; builds benchmarks/go, needs Go
-  --against swim  compare process clusters with the npm package swim, which it downloads
   --against redis, --against nats
                   compare an HTTP service, tables, presence, channels and socket.io under load;
                   starts a server with TLS on loopback, and downloads its client
   --against floor
                   compare the same loads with the thinnest mesh that Node allows.
                   These three can share a run, as in --against redis,nats
-  --against released
-                  compare the codec and tables with 0.1, which it builds from git
   --rows WORDS    comma-separated rows to run: part of a row name, a benchmark (lzw),
                   or a benchmark and its size or part (creates:10000, load-tables:flood)
   --runs N        runs of each benchmark, each in new processes (default ${RUNS}). Simulations run once

@@ -52,7 +52,7 @@ export function hasRelease(release: Release): boolean {
 
 /** Returns the folder with the release's `package.json` and `dist/`. @throws Error if its commit is missing */
 export function releaseFolder(release: Release): string {
-  return build(release, join(HOME, release), ['src'], 'tsconfig.json', 'dist');
+  return build(release, join(HOME, release));
 }
 
 /**
@@ -68,13 +68,6 @@ export async function loadRelease<Module = Released>(
   return (await import(pathToFileURL(join(releaseFolder(release), 'dist', path)).href)) as Module;
 }
 
-/** Returns the folder with the release's compiled benchmarks. @throws Error if its commit is missing */
-export function releasedBenchmarks(release: Release): string {
-  const home = join(HOME, `${release}-benchmarks`);
-  build(release, home, ['.'], 'tsconfig.test.json', join('.test-dist', 'src'));
-  return join(home, '.test-dist');
-}
-
 /** Copies files of a release into a folder. @throws Error if its commit is missing */
 export function extractRelease(release: Release, paths: readonly string[], folder: string): void {
   if (!hasRelease(release)) {
@@ -87,21 +80,15 @@ export function extractRelease(release: Release, paths: readonly string[], folde
   rmSync(archive);
 }
 
-/** Compiles folders of a release in `home`, once. @param output - where `project` puts the compiled `src` */
-function build(
-  release: Release,
-  home: string,
-  folders: readonly string[],
-  project: string,
-  output: string,
-): string {
+/** Compiles the source of a release in `home`, once. */
+function build(release: Release, home: string): string {
   if (existsSync(home)) return home;
   const made = `${home}-${process.pid}`;
-  extractRelease(release, [...folders, 'scripts', 'tsconfig.json', 'package.json'], made);
-  execFileSync(process.execPath, [COMPILER, '-p', join(made, project), '--noCheck'], {
+  extractRelease(release, ['src', 'scripts', 'tsconfig.json', 'package.json'], made);
+  execFileSync(process.execPath, [COMPILER, '-p', join(made, 'tsconfig.json'), '--noCheck'], {
     stdio: 'pipe',
   });
-  execFileSync(process.execPath, [resolve(made, 'scripts', 'copy-generated.js'), output], {
+  execFileSync(process.execPath, [resolve(made, 'scripts', 'copy-generated.js'), 'dist'], {
     cwd: made,
   });
   try {

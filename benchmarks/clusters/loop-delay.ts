@@ -61,7 +61,7 @@ export function watchLoop(): () => LoopDelay {
 }
 
 /** Processor time of this thread, as Linux counts it. */
-export class ThreadClock {
+class ThreadClock {
   readonly #file: number;
   readonly #line = Buffer.alloc(128);
 

@@ -4,13 +4,12 @@ import { UsageError } from '../../testkit/report/command.ts';
 import { brokerRows } from '../brokers/rows.ts';
 import { brokerVersion } from '../brokers/server.ts';
 import type { Row } from '../rows.ts';
-import { RELEASED_ROWS, ROWS } from '../rows.ts';
+import { ROWS } from '../rows.ts';
 import { SITUATION_ROWS } from '../situations/rows.ts';
-import { SWIM_ROWS } from '../swim/rows.ts';
 import type { Figures } from './bench.ts';
 import { installPackages } from './install.ts';
 import type { Side } from './programs.ts';
-import { buildGo, buildReleased, fetchSwim, OURS, play, playLoad } from './programs.ts';
+import { buildGo, OURS, play, playLoad } from './programs.ts';
 import { runOnce } from './runs.ts';
 
 /* What `--against` can name, and how our side runs beside it. */
@@ -42,18 +41,6 @@ interface Prepared {
   play(run: Run): Promise<Figures[]>;
 }
 
-type Build = () => Promise<Program> | Program;
-interface Program {
-  readonly side: Side;
-  readonly version: string;
-}
-
-const PROGRAMS: ReadonlyMap<string, readonly [string, readonly Row[], Build]> = new Map([
-  ['go', ['Go', ROWS, buildGo]],
-  ['swim', ['swim', SWIM_ROWS, fetchSwim]],
-  ['released', ['release 0.1', RELEASED_ROWS, buildReleased]],
-] as [string, [string, readonly Row[], Build]][]);
-
 /** The systems of the loads, in the order of their columns. */
 const SYSTEMS = [
   { word: 'redis', system: 'redis', name: 'Redis' },
@@ -68,19 +55,18 @@ export function peersOf(against: string | undefined): Peers {
     const alone = { version: null, play: (run: Run) => playPrograms([OURS], run) };
     return { names: [], rows: [...ROWS, ...SITUATION_ROWS], prepare: () => Promise.resolve(alone) };
   }
-  const program = PROGRAMS.get(against);
-  if (program !== undefined) return programPeer(...program);
+  if (against === 'go') return goPeer();
   const words = against.split(',');
   if (words.every((given) => SYSTEMS.some(({ word }) => word === given))) return loadPeers(words);
-  throw new UsageError('--against must be go, swim or released, or some of redis, nats and floor');
+  throw new UsageError('--against must be go, or some of redis, nats and floor');
 }
 
-function programPeer(name: string, rows: readonly Row[], build: Build): Peers {
+function goPeer(): Peers {
   const prepare = async (): Promise<Prepared> => {
-    const { side, version } = await build();
+    const { side, version } = await buildGo();
     return { version, play: (run) => playPrograms([OURS, side], run) };
   };
-  return { names: [name], rows, prepare };
+  return { names: ['Go'], rows: ROWS, prepare };
 }
 
 function playPrograms(sides: readonly Side[], given: Run): Promise<Figures[]> {

@@ -12,7 +12,7 @@ export interface BenchReport {
   readonly cpu: string;
   /** The load average at the start, and the number of CPUs. */
   readonly load: readonly [loadAverage: number, processors: number];
-  /** The version of Go, swim, Redis, NATS or the release. Null if there is none. */
+  /** The version of Go, Redis or NATS. Null if there is none. */
   readonly peer: string | null;
   /** The names of the sides, beginning with ours. */
   readonly sides: readonly string[];

@@ -31,29 +31,18 @@ export function pairOnNetwork(): Pair {
   return { cluster, node, other };
 }
 
-/** What the benchmarks need from one version of the library. */
-export interface Version {
-  readonly pairOnNetwork: () => Pair;
-  readonly Network: typeof Network;
-  /** Hands a received message to a node. */
-  readonly take: (node: FakeNode, message: Uint8Array, from?: Address) => void;
+/** Hands a received message to a node. */
+export function receive(node: FakeNode, message: Uint8Array, from?: Address): void {
+  node.engine.events.onUserMessage(message, from);
 }
 
-export const TODAY: Version = {
-  pairOnNetwork,
-  Network,
-  take: (node, message, from) => {
-    node.engine.events.onUserMessage(message, from);
-  },
-};
-
 /** Opens an empty table on a network of two nodes. */
-export function openTable(version: Version): Table<Uint8Array> {
-  const { cluster, node, other } = version.pairOnNetwork();
+export function openTable(): Table<Uint8Array> {
+  const { cluster, node, other } = pairOnNetwork();
   // Only joining gives a handle, so this needs a second network.
   const name = NETWORK.toUpperCase();
   other.engine.joinNetwork(name);
-  const network = new version.Network(node.engine, name);
+  const network = new Network(node.engine, name);
   cluster.clock.runFor(2_000);
   return network.table(TABLE);
 }
@@ -66,11 +55,10 @@ export function* packedEvents(
   owner: string,
   size: number,
   perMessage: number,
-  eventAt: typeof eventOf = eventOf,
 ): Generator<Uint8Array, void> {
   let parts: Uint8Array[] = [];
   for (let at = 0; at < size; at += 1) {
-    parts.push(wrapGossip(GOSSIP_TYPE.tableEvent, encodeTableEvent(eventAt(at, owner))));
+    parts.push(wrapGossip(GOSSIP_TYPE.tableEvent, encodeTableEvent(eventOf(at, owner))));
     if (parts.length < perMessage && at < size - 1) continue;
     yield encodeCompoundMessage(parts);
     parts = [];

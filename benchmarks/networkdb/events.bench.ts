@@ -4,7 +4,7 @@ import type { AnyBench, Figures } from '../framework/bench.ts';
 import { benchOf, check, checkSame } from '../framework/bench.ts';
 import { cpuMs } from '../framework/timing.ts';
 import { keyOf, NETWORK, nodeName, TABLE, valueOf } from '../framework/workload.ts';
-import { bulkSyncOf, packedEvents, pairOnNetwork, TODAY } from './engine.ts';
+import { bulkSyncOf, packedEvents, pairOnNetwork, receive } from './engine.ts';
 
 /**
  * CPU time to apply `size` events from another node, received by bulk sync or by gossip. Gossiped events are also
@@ -16,7 +16,7 @@ const PER_PACKET = 5;
 const WARM_UP = 5_000;
 const SLICES_MS = 60_000;
 
-const intake = { take: TODAY.take };
+const intake = { take: receive };
 
 const sizeOf = (node: FakeNode): number => node.engine.stats().networks[NETWORK]?.entries ?? 0;
 
@@ -26,7 +26,7 @@ function checkEntries(node: FakeNode, size: number): void {
   checkSame(last?.value, valueOf(size - 1), 'last value');
 }
 
-type Take = typeof TODAY.take;
+type Take = typeof receive;
 
 function takeBulk(take: Take, size: number): Figures {
   const { cluster, node, other } = pairOnNetwork();

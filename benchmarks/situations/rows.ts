@@ -1,10 +1,10 @@
 import type { Row, Unit } from '../rows.ts';
 
-/* The rows that have no peer program: local calls, busy hosts, many watches, packet loss, needless copies and large clusters. */
+/* The rows that have no peer program: local calls, packet loss and large clusters. */
 
 type Line = readonly [name: string, figure: string, unit: Unit, limit?: number];
 
-const SIMULATED = ['loss', 'copies', 'scale'];
+const SIMULATED = ['loss', 'scale'];
 
 function rowsOf(bench: string, size: number, lines: readonly Line[]): Row[] {
   return lines.map(([name, figure, unit, limit]) => ({
@@ -44,15 +44,6 @@ export const SITUATION_ROWS: readonly Row[] = [
     ...toMap('100,000 Chinese keys', 'chinese'),
   ]),
   ...rowsOf('beside-map', 1_000_000, toMap('1,000,000 keys', 'latin')),
-  ...rowsOf('busy-host', 100_000, [
-    ['turns of 20 ms: entries fetched', 'per-second', '1/s'],
-    ['turns of 20 ms: time per entry fetched', 'us-per-entry', 'us', 50],
-    ['turns of 20 ms: our share of the time', 'share', 'times', 0.5],
-  ]),
-  ...rowsOf('watches', 10_000, [
-    ['a write beside 10,000 watches, to one beside 100', 'write', 'times', 2],
-    ['a message beside 10,000 watches, to one beside 100', 'message', 'times', 2],
-  ]),
   ...rowsOf('loss', 5, [
     ['a write at 10/s: packets', 'packets', 'times', 7.1],
     ['a write at 0.1 % loss: packets, to no loss', 'slight.ratio', 'times', 1.05],
@@ -64,22 +55,6 @@ export const SITUATION_ROWS: readonly Row[] = [
     ['a write at 10 % loss: packets, to no loss', 'heavy.ratio', 'times'],
     ['a write at 10 % loss: mean lag', 'heavy.meanMs', 'ms'],
     ['a write at 10 % loss: p99 lag', 'heavy.p99Ms', 'ms'],
-  ]),
-  ...rowsOf('copies', 5, [
-    ['a confirmed write of 900 B: copies per receiver', 'confirmed.copies', 'times', 1.05],
-    ['a confirmed write of 900 B: bytes per byte and receiver', 'confirmed.bytes', 'times', 1.2],
-    ['20 KB at 200/s, two slow members: copies per receiver', 'overload.copies', 'times', 1.1],
-    [
-      '20 KB at 200/s, two slow members: bytes per byte and receiver',
-      'overload.bytes',
-      'times',
-      1.1,
-    ],
-    ['20,000 writes, 40 ms round trips: copies per receiver', 'burst.copies', 'times', 1.05],
-    ['20,000 writes, 40 ms round trips: until confirmed', 'burst.ms', 'ms'],
-  ]),
-  ...rowsOf('copies', 20, [
-    ['20 members, a confirmed write: copies per receiver', 'confirmed.copies', 'times', 1.05],
   ]),
   ...rowsOf('scale', 32, [
     ...costs('32'),

@@ -36,8 +36,6 @@ export interface Experiment {
    * @param onProgress - receives progress, from 0 to 1
    */
   play(input: Plain, onProgress?: OnProgress): Promise<Plain>;
-  /** Removes secrets from an input before it is saved. By default the input is saved unchanged. */
-  keptInput?(input: Plain): Plain;
   /** Builds the report. `outcomes` is in task order. */
   report(tasks: readonly Task[], outcomes: readonly Plain[]): Report;
 }

@@ -95,12 +95,6 @@ export class TableCluster extends Hosts {
     return node.table;
   }
 
-  /** One node leaves the network; no time passes. */
-  exit(node: TableNode): void {
-    node.network?.leave();
-    node.network = null;
-  }
-
   /** Share of the pairs that know each other. */
   #share(nodes: readonly TableNode[], known: (node: TableNode) => number): number {
     return nodes.reduce((sum, node) => sum + known(node), 0) / nodes.length ** 2;

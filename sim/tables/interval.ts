@@ -23,17 +23,3 @@ export function quantileInterval(samples: readonly number[], share: number): Qua
     high: sorted[clamp(Math.ceil(at + half))] ?? Number.NaN,
   };
 }
-
-/** Points of the cumulative distribution, for a plot. */
-export function cumulative(
-  samples: readonly number[],
-  outOf: number = samples.length,
-): (readonly [number, number])[] {
-  const sorted = [...samples].sort((a, b) => a - b);
-  const points = sorted.map((value, at) => [value, (at + 1) / outOf] as const);
-  const step = Math.max(1, Math.ceil(points.length / MAX_POINTS));
-  return points.filter((_, at) => at % step === 0 || at === points.length - 1);
-}
-
-/** A plot cannot resolve more points. */
-const MAX_POINTS = 200;

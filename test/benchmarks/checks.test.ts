@@ -15,7 +15,7 @@ import {
 } from '../../benchmarks/framework/report.ts';
 import { growthOf, resultOf } from '../../benchmarks/framework/results.ts';
 import type { Row } from '../../benchmarks/rows.ts';
-import { RELEASED_ROWS, ROWS } from '../../benchmarks/rows.ts';
+import { ROWS } from '../../benchmarks/rows.ts';
 import { slow } from '../support/slow.ts';
 
 const TINY = { size: 12, budgetMs: 1 };
@@ -42,7 +42,7 @@ const play = async (bench: AnyBench, subject: Subject) => bench.play(subject, TI
 slow('every single-process benchmark reports figures for all its rows', async () => {
   for (const bench of [...CODEC_BENCHES, ...TABLE_BENCHES]) {
     const figures = await play(bench, bench.subject);
-    for (const row of [...ROWS, ...RELEASED_ROWS].filter((each) => each.bench === bench.name)) {
+    for (const row of ROWS.filter((each) => each.bench === bench.name)) {
       const value = figures[row.figure];
       assert.ok(typeof value === 'number' && Number.isFinite(value), row.name);
     }

@@ -22,7 +22,7 @@ slow('invalid arguments give a one-line error before any benchmark runs', (t) =>
     [['--rows', 'get:10000', '--out', join(folder, 'none', 'x')], /cannot write to .*ENOENT/],
     [
       ['--against', 'nobody', '--rows', 'get:10000'],
-      /--against must be go, swim or released, or some of redis, nats and floor/,
+      /--against must be go, or some of redis, nats and floor/,
     ],
     [['compare', kept, kept], /kept\.json is not a report: commit or rows is missing/],
   ];

@@ -74,7 +74,7 @@ test('removals are counted per pair, and separately for faulty observers', () =>
 test("the worst seed decides the aim, and Go's rules have no aim", () => {
   const tasks = rapid.plan({ nodes: '50', seeds: '2', faults: 'deaf' }, 1);
   const rates = { mean: 0, p99: 0, max: 0 };
-  const common = { traffic: { received: rates, sent: rates }, curve: [] };
+  const common = { traffic: { received: rates, sent: rates } };
   const flapsOf = (input: unknown): number => {
     const { rules, seed } = input as { rules: string; seed: number };
     return rules === 'go' ? 22 : seed;
@@ -107,7 +107,7 @@ test('three flaps always miss the aim, and two meet it only in a full-length run
       1,
     );
     const rates = { mean: 0, p99: 0, max: 0 };
-    const common = { traffic: { received: rates, sent: rates }, curve: [] };
+    const common = { traffic: { received: rates, sent: rates } };
     const { aims } = rapid.report(tasks, [
       { wholeMs: 1_000, distinctSizes: 2, ...common },
       {
@@ -129,7 +129,7 @@ test('meeting the startup aim takes several seeds, but one seed can miss it', ()
     const tasks = rapid.plan({ nodes, seeds, faults: 'none' }, 1);
     const rates = { mean: 0, p99: 0, max: 0 };
     const traffic = { received: rates, sent: rates };
-    const outcome = { wholeMs, distinctSizes: 2, traffic, curve: [] };
+    const outcome = { wholeMs, distinctSizes: 2, traffic };
     const { aims } = rapid.report(
       tasks,
       tasks.map(() => outcome),

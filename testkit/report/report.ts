@@ -1,6 +1,6 @@
 /**
- * An experiment's report: plots, and tables that compare our results with the peer's and with the aim. The same object is
- * rendered as text, JSON and SVG.
+ * An experiment's report: tables that compare our results with the peer's and with the aim. The same object is
+ * rendered as text or JSON.
  */
 
 /** A table cell. Null is empty. */
@@ -31,26 +31,10 @@ export function verdict(isGood: boolean, isEnough: boolean): boolean | null {
   return isEnough ? true : null;
 }
 
-/** Curves over one axis. */
-export interface Plot {
-  /** Becomes part of a file's name. */
-  readonly name: string;
-  readonly title: string;
-  readonly x: { readonly label: string; readonly isLog?: boolean };
-  readonly y: { readonly label: string; readonly isLog?: boolean };
-  readonly curves: readonly {
-    readonly label: string;
-    /** Points as `[x, y]`, sorted by x. */
-    readonly points: readonly (readonly [number, number])[];
-    readonly isDashed?: boolean;
-  }[];
-}
-
 /** The results of one command. */
 export interface Report {
   readonly tables: readonly ReportTable[];
   readonly aims: readonly Aim[];
-  readonly plots: readonly Plot[];
 }
 
 /** The report as text for a terminal or a Markdown page. */

@@ -6,7 +6,6 @@ import { InputError } from './command.ts';
 import { mustBeWritable } from './files.ts';
 import type { Report } from './report.ts';
 import { reportText } from './report.ts';
-import { plotSvg } from './svg.ts';
 
 /** How a report was made. */
 export interface Origin {
@@ -35,7 +34,7 @@ export function checkFolder(folder: string, name: string): void {
 }
 
 /**
- * Writes a report into a folder: `name.json`, `name.md` and an SVG per plot.
+ * Writes a report into a folder: `name.json` and `name.md`.
  *
  * @returns the paths
  */
@@ -50,8 +49,6 @@ export function saveReport(folder: string, name: string, origin: Origin, report:
   write(`${name}.json`, `${JSON.stringify({ ...origin, ...report }, null, 1)}\n`);
   const { command, seed, commit, node } = origin;
   const head = `# ${name}\n\nSeed ${seed}, commit ${commit}, Node ${node}. Reproduce with \`${command}\`.\n\n`;
-  const drawings = report.plots.map((plot) => `![${plot.title}](${name}-${plot.name}.svg)\n`);
-  write(`${name}.md`, [head + reportText(report), ...drawings].join('\n'));
-  for (const plot of report.plots) write(`${name}-${plot.name}.svg`, plotSvg(plot));
+  write(`${name}.md`, head + reportText(report));
   return paths;
 }

@@ -1,9 +1,9 @@
 import type { WireName } from '../../../src/codec/index.ts';
-import type { Aim, Cell, Plot, Report, ReportTable } from '../../../testkit/report/report.ts';
+import type { Aim, Cell, Report, ReportTable } from '../../../testkit/report/report.ts';
 import { cellText, verdict } from '../../../testkit/report/report.ts';
 import { quantile, shareOf } from '../../../testkit/report/statistics.ts';
 import { histogramMean, histogramQuantile, merged } from '../../tables/histogram.ts';
-import { cumulative, quantileInterval } from '../../tables/interval.ts';
+import { quantileInterval } from '../../tables/interval.ts';
 import { PACKET_KINDS } from '../../tables/packets.ts';
 import { goTableSends, modelOf } from './model.ts';
 import type { DeliveryInput, DeliveryOutcome, Way } from './play.ts';
@@ -42,7 +42,6 @@ export function deliveryReport(clusters: readonly PlayedRing[]): Report {
       tableOfWrites('Table events on the memberlist wire', of('tables', 'memberlist')),
     ].filter(({ rows }) => rows.length > 0),
     aims: aimsOf(ours),
-    plots: plotsOf(of('go', 'memberlist'), ours),
   };
 }
 
@@ -195,24 +194,3 @@ function isEnough(cell: CellOfRings | undefined): boolean {
 
 /** Fewer events are too few to estimate the tail. */
 const LEAST_EVENTS = 50;
-
-function plotsOf(go: readonly CellOfRings[], ours: readonly CellOfRings[]): readonly Plot[] {
-  const curve = (cell: CellOfRings, who: string, isDashed: boolean): Plot['curves'][number] => ({
-    label: `${who}, ${cell.nodes} nodes`,
-    points: cumulative(cell.allMs, cell.events),
-    isDashed,
-  });
-  const calm = (cell: CellOfRings): boolean => cell.lossPercent === 0;
-  return [
-    {
-      name: 'speed',
-      title: 'Time for one event to reach all nodes, without loss',
-      x: { label: 'milliseconds', isLog: true },
-      y: { label: 'share of events' },
-      curves: [
-        ...ours.filter(calm).map((cell) => curve(cell, 'ours', false)),
-        ...go.filter(calm).map((cell) => curve(cell, "Go's rules", true)),
-      ],
-    },
-  ];
-}

@@ -5,7 +5,7 @@ import type { CommandValues } from '../../../testkit/report/command.ts';
 import { numberOf } from '../../../testkit/report/command.ts';
 import type { OnProgress } from '../../framework/progress.ts';
 import type { PlainOptions } from './config.ts';
-import { readOptions, withChanges, withoutSecrets, withProfile } from './config.ts';
+import { readOptions, withChanges, withProfile } from './config.ts';
 import type { ForecastInput, ForecastOutcome } from './play.ts';
 import { playForecast } from './play.ts';
 import { forecastReport } from './report.ts';
@@ -68,10 +68,6 @@ export const forecast: Experiment = {
   },
   async play(input: Plain, onProgress?: OnProgress): Promise<Plain> {
     return (await playForecast(input as unknown as ForecastInput, onProgress)) as unknown as Plain;
-  },
-  keptInput(input) {
-    const forecast = input as unknown as ForecastInput;
-    return { ...forecast, config: withoutSecrets(forecast.config) };
   },
   report(tasks, outcomes) {
     return forecastReport(

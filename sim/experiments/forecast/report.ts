@@ -1,6 +1,5 @@
-import type { Cell, Plot, Report, ReportTable } from '../../../testkit/report/report.ts';
+import type { Cell, Report, ReportTable } from '../../../testkit/report/report.ts';
 import { quantile } from '../../../testkit/report/statistics.ts';
-import { cumulative } from '../../tables/interval.ts';
 import { PACKET_KINDS } from '../../tables/packets.ts';
 import { STREAM_KINDS } from '../../tables/traffic.ts';
 import { configOf, sharedOptions } from './config.ts';
@@ -32,7 +31,6 @@ export function forecastReport(played: readonly PlayedForecast[]): Report {
   return {
     tables: [...tableOfFigures(forecasts), ...tableOfHints(forecasts)],
     aims: [],
-    plots: plotsOf(forecasts),
   };
 }
 
@@ -112,30 +110,6 @@ function tableOfHints(forecasts: readonly Forecast[]): readonly ReportTable[] {
     return [...hintsFor(configOf(options), input), ...left].map((hint) => [input.name, hint]);
   });
   return rows.length === 0 ? [] : [{ title: 'Hints', columns: ['about', 'hint'], rows }];
-}
-
-function plotsOf(forecasts: readonly Forecast[]): readonly Plot[] {
-  const curves = (read: (outcome: ForecastOutcome) => readonly number[], unitMs: number) =>
-    forecasts.map(({ input, outcomes }) => ({
-      label: input.name,
-      points: cumulative(outcomes.flatMap(read).map((ms) => ms / unitMs)),
-    }));
-  return [
-    {
-      name: 'detection',
-      title: 'Time to detect a crash',
-      x: { label: 'seconds' },
-      y: { label: 'share of nodes that know' },
-      curves: curves((outcome) => outcome.knownMs, 1000),
-    },
-    {
-      name: 'writes',
-      title: 'Time for a write to reach all nodes',
-      x: { label: 'milliseconds', isLog: true },
-      y: { label: 'share of writes' },
-      curves: curves((outcome) => outcome.writeMs, 1),
-    },
-  ];
 }
 
 type Samples = 'firstMs' | 'allMs' | 'knownMs' | 'writeMs';

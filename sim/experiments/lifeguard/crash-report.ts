@@ -1,4 +1,4 @@
-import type { Aim, Cell, Plot, ReportTable } from '../../../testkit/report/report.ts';
+import type { Aim, Cell, ReportTable } from '../../../testkit/report/report.ts';
 import { verdict } from '../../../testkit/report/report.ts';
 import { median, quantile } from '../../../testkit/report/statistics.ts';
 import type { QuantileInterval } from '../../tables/interval.ts';
@@ -90,25 +90,6 @@ const ALPHA_4: Readonly<Record<number, readonly [number, number]>> = {
   1000: [13.7, 17.6],
   2000: [14.9, 19],
 };
-
-/** Plots the time to full detection in the largest cluster. */
-export function crashPlot(runs: readonly CrashRun[]): Plot {
-  const largest = Math.max(...runs.map(({ input }) => input.nodes));
-  const shown = runs.filter(({ input }) => input.nodes === largest);
-  return {
-    name: 'detection',
-    title: `Time until all ${largest} members detect a crash`,
-    x: { label: 'seconds since the crash' },
-    y: { label: '% of crashes' },
-    curves: shown.map(({ input, outcome }) => {
-      const sorted = [...outcome.fullMs].sort((a, b) => a - b);
-      const points = sorted.map((ms, at): readonly [number, number] => {
-        return [ms / 1000, (100 * (at + 1)) / sorted.length];
-      });
-      return { label: input.configuration, points };
-    }),
-  };
-}
 
 /** The aim for crash detection. */
 export function crashAims(runs: readonly CrashRun[]): readonly Aim[] {

@@ -5,7 +5,7 @@ import { ratioOfSums } from '../../../testkit/report/statistics.ts';
 import { CONFIGURATIONS, PAPER_SWIM } from './configurations.ts';
 import type { CrashInput, CrashOutcome } from './crash.ts';
 import type { CrashRun } from './crash-report.ts';
-import { crashAims, crashPlot, crashTable, tuningTable } from './crash-report.ts';
+import { crashAims, crashTable, tuningTable } from './crash-report.ts';
 import type { DistressInput, DistressOutcome, FalseAlarms } from './distress.ts';
 
 interface DistressRun {
@@ -39,7 +39,6 @@ export function reportLifeguard(tasks: readonly Task[], outcomes: readonly Plain
   return {
     tables: tables.filter(({ rows }) => rows.length > 0),
     aims: aimsOf(messages, crashes),
-    plots: crashes.length > 0 ? [crashPlot(crashes)] : [],
   };
 }
 

@@ -45,8 +45,6 @@ export type FaultOutcome = {
   readonly goneMs: number | null;
   /** Smallest cluster that a healthy member saw. */
   readonly leastSize: number;
-  /** Mean size that healthy members saw, by milliseconds. */
-  readonly curve: [number, number][];
   readonly traffic: TrafficSummary;
 };
 
@@ -70,7 +68,6 @@ export async function playFault(
     .map(({ member }) => member);
   const traffic = new Traffic(healthy);
   const startedAt = cluster.clock.now();
-  const curve: [number, number][] = [];
   let goneMs: number | null = null;
   let leastSize = nodes;
   if (fault === 'crash') {
@@ -88,7 +85,6 @@ export async function playFault(
     const seen = healthy.map(({ memberCount }) => memberCount);
     leastSize = seen.reduce((least, each) => Math.min(least, each), leastSize);
     const passedMs = cluster.clock.now() - startedAt;
-    curve.push([passedMs, seen.reduce((sum, each) => sum + each, 0) / seen.length]);
     const isGone = fault === 'crash' && seen.every((size) => size === nodes - faulty.size);
     if (isGone) goneMs ??= passedMs;
   }
@@ -97,7 +93,6 @@ export async function playFault(
     ...countRemovals(cluster.events, faulty, nodes),
     goneMs,
     leastSize,
-    curve,
     traffic: traffic.summary(),
   };
 }

@@ -1,5 +1,5 @@
 import type { Plain, Task } from '../../framework/experiment.ts';
-import type { Aim, Cell, Plot, Report, ReportTable } from '../../../testkit/report/report.ts';
+import type { Aim, Cell, Report, ReportTable } from '../../../testkit/report/report.ts';
 import { verdict } from '../../../testkit/report/report.ts';
 import type { FaultInput, FaultKind, FaultOutcome } from './faults.ts';
 import type { StartupInput, StartupOutcome } from './startup.ts';
@@ -31,7 +31,6 @@ export function reportRapid(tasks: readonly Task[], outcomes: readonly Plain[]):
   return {
     tables: tables.filter(({ rows }) => rows.length > 0),
     aims: [...startupAims(startups), ...faultAims(faults)],
-    plots: [startupPlot(startups), faultPlot(faults)].filter(({ curves }) => curves.length > 0),
   };
 }
 
@@ -207,42 +206,6 @@ function aimsOfFault(name: string, runs: readonly Fault[]): Aim[] {
     isMet: verdict(flapsMost <= 2, isLong),
   };
   return [removed, flaps];
-}
-
-function startupPlot(runs: readonly Startup[]): Plot {
-  return {
-    name: 'startup',
-    title: 'Membership during a mass startup',
-    x: { label: 'seconds since the first start' },
-    y: { label: '% of the cluster that a process knows, mean' },
-    curves: runs.map(({ input, outcome }) => ({
-      label: `N ${input.nodes}, seed ${input.seed}`,
-      points: outcome.curve.map(([ms, share]): readonly [number, number] => {
-        return [ms / 1000, 100 * share];
-      }),
-    })),
-  };
-}
-
-function faultPlot(runs: readonly Fault[]): Plot {
-  return {
-    name: 'faults',
-    title: 'Size of the cluster as healthy members see it',
-    x: { label: 'seconds' },
-    y: { label: 'members missing, mean' },
-    curves: firstSeedOf(runs).map(({ input, outcome }) => ({
-      label: `${FAULT_NAMES[input.fault]}, ${RULES_NAMES[input.rules]} rules`,
-      isDashed: input.rules === 'go',
-      points: outcome.curve.map(([ms, size]): readonly [number, number] => {
-        return [ms / 1000, input.nodes - size];
-      }),
-    })),
-  };
-}
-
-function firstSeedOf(runs: readonly Fault[]): readonly Fault[] {
-  const first = Math.min(...runs.map(({ input }) => input.seed));
-  return runs.filter(({ input }) => input.seed === first);
 }
 
 function secondsOf(ms: number | null): number {

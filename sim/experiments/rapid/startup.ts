@@ -28,8 +28,6 @@ export type StartupOutcome = {
   readonly wholeMs: number | null;
   /** The number of distinct cluster sizes reported, sampled once a second. */
   readonly distinctSizes: number;
-  /** Mean share of the cluster that is known, second by second. */
-  readonly curve: [number, number][];
   readonly traffic: TrafficSummary;
 };
 
@@ -68,7 +66,6 @@ export async function playStartup(
   }
   const traffic = new Traffic(members);
   const sizes = new Set<number>();
-  const curve: [number, number][] = [];
   const isWhole = (): boolean =>
     members.length === nodes && members.every(({ memberCount }) => memberCount === nodes);
   const knownShare = (): number =>
@@ -88,11 +85,10 @@ export async function playStartup(
     nextSampleAt += 1_000;
     const known = members.map(({ memberCount }) => memberCount);
     for (const size of known) sizes.add(size);
-    curve.push([clock.now(), known.reduce((sum, each) => sum + each, 0) / nodes ** 2]);
     traffic.sample();
   }
   onProgress(1, 'cluster formed');
-  return { wholeMs, distinctSizes: sizes.size, curve, traffic: traffic.summary() };
+  return { wholeMs, distinctSizes: sizes.size, traffic: traffic.summary() };
 }
 
 const STARTS_WITHIN_MS = 1_000;

@@ -1,10 +1,9 @@
 import assert from 'node:assert/strict';
-import { execFile, execFileSync, fork, spawn } from 'node:child_process';
+import { execFile, fork, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join, resolve as resolvePath } from 'node:path';
-import type { TestContext } from 'node:test';
 import { test } from 'node:test';
 
 import { experimentCommand, tasksOf } from '../../../sim/framework/experiment-command.ts';
@@ -120,20 +119,16 @@ test('duplicate values give one sample', () => {
   assert.deepEqual(tasks, tasksOf(delivery, once, 5));
 });
 
-slow('an unwritable --save or --keep path fails before any run starts', async () => {
+slow('an unwritable --save path fails before any run starts', async () => {
   const folder = mkdtempSync(join(tmpdir(), 'sim-'));
   const file = join(folder, 'file');
   writeFileSync(file, '');
   try {
     // Runs that would take a day.
     const long = ['delivery', '--nodes', '2000', '--events', '1000000', '--jobs', '1'];
-    const [saved, kept] = await Promise.all([
-      sim(...long, '--save', join(file, 'here')),
-      sim(...long, '--keep', folder),
-    ]);
-    assert.deepEqual([saved.code, kept.code], [2, 2]);
+    const saved = await sim(...long, '--save', join(file, 'here'));
+    assert.equal(saved.code, 2);
     assert.match(saved.err, /^--save: \S+delivery\.json cannot be written: .*\n$/);
-    assert.match(kept.err, /^--keep: \S+ cannot be written: .*\n$/);
     assert.deepEqual(readdirSync(folder), ['file']);
   } finally {
     rmSync(folder, { recursive: true });
@@ -162,8 +157,6 @@ slow('a report is printed as JSON and saved with its seed, commit and command', 
     assert.deepEqual(JSON.parse(readFileSync(join(folder, 'delivery.json'), 'utf8')), printed);
     const page = readFileSync(join(folder, 'delivery.md'), 'utf8');
     assert.match(page, /Seed 7, commit (?:[0-9a-f]{12}\+?|unknown), Node/);
-    assert.match(page, /!\[.*\]\(delivery-speed\.svg\)/);
-    assert.match(readFileSync(join(folder, 'delivery-speed.svg'), 'utf8'), /^<svg /);
   } finally {
     rmSync(folder, { recursive: true });
   }
@@ -187,48 +180,24 @@ slow('progress is shown from the start of a run', async () => {
   }
 });
 
-/** Creates a clean git repository with one commit. */
-function repository(t: TestContext): string {
-  const folder = mkdtempSync(join(tmpdir(), 'sim-'));
-  t.after(() => {
-    rmSync(folder, { recursive: true });
-  });
-  const git = (...args: string[]): void => {
-    execFileSync('git', ['-c', 'user.name=n', '-c', 'user.email=n@example.org', ...args], {
-      cwd: folder,
+slow('a signal stops a parallel run without worker output', NEEDS_UNIX, async () => {
+  const long = 'delivery --nodes 300 --loss 0 --rows default --seeds 2 --jobs 2'.split(' ');
+  for (const signal of ['SIGINT', 'SIGTERM'] as const) {
+    const child = spawn(process.execPath, [resolvePath('.test-dist/sim/main.js'), ...long], {
+      stdio: ['ignore', 'ignore', 'pipe'],
     });
-  };
-  git('init', '--quiet');
-  git('commit', '--quiet', '--allow-empty', '--message', 'one');
-  return folder;
-}
-
-slow(
-  'a signal stops a parallel run without worker output and says how to resume',
-  NEEDS_UNIX,
-  async (t) => {
-    const folder = repository(t);
-    const long =
-      'delivery --nodes 300 --loss 0 --rows default --seeds 2 --jobs 2 --keep kept'.split(' ');
-    for (const signal of ['SIGINT', 'SIGTERM'] as const) {
-      const child = spawn(process.execPath, [resolvePath('.test-dist/sim/main.js'), ...long], {
-        cwd: folder,
-        stdio: ['ignore', 'ignore', 'pipe'],
-      });
-      let err = '';
-      child.stderr.setEncoding('utf8').on('data', (text: string) => {
-        err += text;
-        if (/ 0 %/.test(text)) child.kill(signal);
-      });
-      // The workers share its stderr, so 'close' also waits for them.
-      const [code, by] = (await once(child, 'close')) as [number | null, string | null];
-      assert.deepEqual([code, by], [null, signal]);
-      const words = err.split('\n').filter((line) => !/^ *0 %/.test(line) && line !== '');
-      const kept = '0 of 2 outcomes are in kept; the same command resumes from them';
-      assert.deepEqual(words, [kept, kept]);
-    }
-  },
-);
+    let err = '';
+    child.stderr.setEncoding('utf8').on('data', (text: string) => {
+      err += text;
+      if (/ 0 %/.test(text)) child.kill(signal);
+    });
+    // The workers share its stderr, so 'close' also waits for them.
+    const [code, by] = (await once(child, 'close')) as [number | null, string | null];
+    assert.deepEqual([code, by], [null, signal]);
+    const words = err.split('\n').filter((line) => !/^ *0 %/.test(line) && line !== '');
+    assert.deepEqual(words, []);
+  }
+});
 
 test('a worker exits silently when its parent disconnects', async () => {
   const player = fork('.test-dist/sim/framework/player.js', {

@@ -21,7 +21,7 @@ const DOUBLING: Experiment = {
     if (input === -1) throw new RangeError('below zero');
     return Number(input) * 2;
   },
-  report: () => ({ tables: [], aims: [], plots: [] }),
+  report: () => ({ tables: [], aims: [] }),
 };
 
 /** A forecast that covers a few seconds. */

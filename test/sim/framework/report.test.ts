@@ -57,7 +57,7 @@ test('aims say whether they are met, or that the run was too small to say', () =
   const aim = (isMet: boolean | null): Report['aims'][number] => {
     return { what: 'w', ours: 1, peer: 2, aim: 'at most 3', isMet };
   };
-  const report: Report = { tables: [], aims: [aim(true), aim(false), aim(null)], plots: [] };
+  const report: Report = { tables: [], aims: [aim(true), aim(false), aim(null)] };
   const rows = reportText(report)
     .split('\n')
     .filter((line) => line.includes('at most 3'));
@@ -69,5 +69,5 @@ test('aims say whether they are met, or that the run was too small to say', () =
 
 test('without aims there is no table of aims', () => {
   const tables = [{ title: 'T', columns: ['a'], rows: [] }];
-  assert.equal(reportText({ tables, aims: [], plots: [] }).includes('Aims'), false);
+  assert.equal(reportText({ tables, aims: [] }).includes('Aims'), false);
 });

@@ -13,7 +13,7 @@ import { slow } from '../../../../support/slow.ts';
 
 /*
  * Latency and cost of a burst of creates on one member, in virtual time on 1 ms, 100 Mbit/s links.
- * The bounds are several times the values measured by benchmarks/networkdb/throughput.ts.
+ * The bounds are several times the measured values.
  */
 
 const BYTES_PER_SECOND = 12_500_000;
