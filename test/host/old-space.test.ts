@@ -4,6 +4,7 @@ import type { GCProfilerResult } from 'node:v8';
 import { GCProfiler, setFlagsFromString } from 'node:v8';
 import { runInNewContext } from 'node:vm';
 
+import { registry } from '../../src/add-ons/registry/index.ts';
 import { json, NetworkDB } from '../../src/index.ts';
 import { slow } from '../support/slow.ts';
 
@@ -56,4 +57,12 @@ slow('finished flushes and calls die young, also beside a call that stays open',
   });
   const call = await promotedBytes((_, serial) => echo.call(there.node.name, serial));
   assert.ok(flush < 1_500 && call < 500, `${flush} bytes of a flush, and ${call} of a call`);
+});
+
+slow('finished calls by name die young', async () => {
+  await using db = await NetworkDB.create({ bindAddress: '127.0.0.1', bindPort: 0 });
+  const orders = registry(await db.joinNetwork('shop'), 'orders', json());
+  orders.register({});
+  const bytes = await promotedBytes(() => orders.run(() => new Array<number>(1_000).fill(0)));
+  assert.ok(bytes < 500, `${bytes} bytes of a call`);
 });

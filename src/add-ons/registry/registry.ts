@@ -131,7 +131,7 @@ export class Registry<T> implements AsyncDisposable {
   async fetch(input: string | URL | Request, options?: FetchOptions): Promise<Response> {
     const request = readRequest(input, options ?? {});
     const work = fetchWork('then' in request ? await request : request);
-    return this.#call(work, () => urlsOf(this.#service, this.#listingForCalls()));
+    return await this.#call(work, () => urlsOf(this.#service, this.#listingForCalls()));
   }
 
   /**
@@ -144,7 +144,7 @@ export class Registry<T> implements AsyncDisposable {
     work: (instance: T) => Result | PromiseLike<Result>,
     options: RunOptions = {},
   ): Promise<Result> {
-    return this.#call(runWork(work, options), () => this.#listingForCalls().targets);
+    return await this.#call(runWork(work, options), () => this.#listingForCalls().targets);
   }
 
   /**
@@ -270,7 +270,7 @@ export class Registry<T> implements AsyncDisposable {
     balancer.counts.calls += 1;
     while (targets().length === 0) await this.#waitForTarget(targets, work.signal);
     if (work.signal?.aborted === true) throw work.signal.reason;
-    return new Promise((resolve) => new Call(this.#service, targets, work, resolve).start());
+    return await new Promise((resolve) => new Call(this.#service, targets, work, resolve).start());
   }
 
   async #waitForTarget(targets: () => readonly unknown[], signal?: AbortSignal): Promise<void> {

@@ -182,7 +182,13 @@ export class Balancer {
   }
 }
 
-/** The lower median. */
-function median(values: number[]): number {
-  return values.sort((a, b) => a - b)[(values.length - 1) >> 1] as number;
+/** The lower median of a few values. Counting is cheaper than `sort()`, which allocates a work area at each call. */
+function median(values: readonly number[]): number {
+  let lowest = Infinity;
+  for (const value of values) {
+    let atMost = 0;
+    for (const other of values) if (other <= value) atMost += 1;
+    if (2 * atMost >= values.length) lowest = Math.min(lowest, value);
+  }
+  return lowest;
 }

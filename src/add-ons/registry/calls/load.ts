@@ -1,3 +1,5 @@
+import { PendingSet } from '../../../runtime/index.ts';
+
 /*
  * What this node's calls have shown of one instance. Failures weigh like open calls, and do not exclude the instance. So
  * it is spared while the others have time, and used again when they are overloaded.
@@ -37,7 +39,7 @@ const FAILURE_GROWTH = 4;
 
 /** The open calls and recent failures of one instance. */
 export class Load {
-  readonly open: Set<OpenTry> = new Set();
+  readonly open: PendingSet<OpenTry> = new PendingSet();
   /** The weight of the failures since the last success. */
   penalty = 0;
   /** Whether its check failed when the list last changed. */

@@ -51,7 +51,7 @@ export function readRequest(
   if (typeof options !== 'object') refuse('options', 'the options must be an object');
   const { hedgeMs, idempotent, redirect = 'manual', ...init } = options;
   checkOptions(options, Object.keys(init));
-  const source = 'url' in Object(input) ? (input as Request) : null;
+  const source = typeof input !== 'string' && 'url' in Object(input) ? (input as Request) : null;
   if (source !== null && typeof source.clone !== 'function')
     refuse('input', 'give the url of a request that node:http has received, not the request');
   const path = pathOf(source?.url ?? input);
