@@ -45,7 +45,7 @@ export async function runtimes(t: TestContext, tarball: string): Promise<void> {
     ...others.map(([name, runtime]) => [name, commandOf(runtime)] as const),
   ]) {
     await t.test(`calls by name work on ${name}, also through ky, tRPC and axios`, async () => {
-      const flags = name.startsWith('Node') ? ['--expose-gc'] : [];
+      const flags = [name === 'Deno' ? '--v8-flags=--expose-gc' : '--expose-gc'];
       const output = await app.run([...command, ...flags, 'calls/main.mjs'], { BACKENDS });
       assert.match(output, /checks have passed/);
     });

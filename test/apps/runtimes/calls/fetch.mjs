@@ -108,7 +108,7 @@ function checkStreams(check, send) {
     const caller = new AbortController();
     const reader = (await send(orders, { signal: caller.signal })).body.getReader();
     assert.equal(new TextDecoder().decode((await reader.read()).value), 'first');
-    globalThis.gc?.(); // on Node, a collected Request no longer follows its signal
+    globalThis.gc(); // on Node, a collected Request no longer follows its signal
     caller.abort();
     await assert.rejects(reader.read(), { name: 'AbortError' });
     for (const backend of backends) await backend.untilIdle();
@@ -121,7 +121,7 @@ function checkAborts(check, send) {
     const [caller, reason] = [new AbortController(), new Error('enough')];
     const call = send(orders, { signal: caller.signal });
     await backend.untilAsked();
-    globalThis.gc?.();
+    globalThis.gc();
     caller.abort(reason);
     await assert.rejects(call, (error) => error === reason);
     await assert.rejects(send(orders, { signal: caller.signal }), (error) => error === reason);
