@@ -6,27 +6,22 @@ import process from 'node:process';
 import { setTimeout as wait } from 'node:timers/promises';
 
 /*
- * Draws docs/three-processes.svg: runs the README's example as three real processes, kills one, and
+ * Draws docs/two-terminals.svg: runs the README's example as two real processes, kills one, and
  * shows what each printed, at the time at which it printed it. After `npm run build`:
  *
  *   node scripts/record-readme.js
  */
 
-const OUT = 'docs/three-processes.svg';
-const PANES = [
-  { name: 'a', startMs: 0 },
-  { name: 'b', startMs: 1_500 },
-  { name: 'c', startMs: 3_000 },
-];
-/** How long the third process runs after the other two have seen it. */
-const TOGETHER_MS = 1_500;
+const OUT = 'docs/two-terminals.svg';
+const PORTS = [3001, 3002];
 const GIVE_UP_MS = 40_000;
 /** How long the last frame stays before the animation loops. */
 const STILL_MS = 4_000;
 
-const WIDTH = 296;
+const WIDTH = 400;
 const LINE = 19;
-const ROWS = 6;
+/** The lines that get a colour, by their CSS class. */
+const KINDS = { typed: /^\$/, gone: /^Killed/, second: /3002$/ };
 
 /** The first JavaScript block of the README. */
 function example() {
@@ -42,34 +37,35 @@ async function record() {
   symlinkSync(resolve('.'), join(folder, 'node_modules', 'networkdb'));
   writeFileSync(join(folder, 'service.mjs'), example());
   const began = Date.now();
-  const lines = PANES.map(() => []);
+  const lines = PORTS.map(() => []);
   const running = [];
   const show = (pane, text) => lines[pane].push({ atMs: Date.now() - began, text });
-  try {
-    for (const [pane, { startMs }] of PANES.entries()) {
-      await wait(began + startMs - Date.now());
-      show(pane, '$ node service.mjs');
-      const child = spawn(process.execPath, ['service.mjs'], { cwd: folder });
-      child.stdout.setEncoding('utf8').on('data', (text) => {
-        for (const line of text.trimEnd().split('\n')) show(pane, line.trimEnd());
-      });
-      child.stderr.pipe(process.stderr);
-      running.push(child);
+  /** Waits until a pane has shown this many further lines. */
+  const shows = async (pane, count) => {
+    const wanted = lines[pane].length + count;
+    while (lines[pane].length < wanted) {
+      if (Date.now() - began > GIVE_UP_MS) throw new Error(`${PORTS[pane]} prints no answers`);
+      await wait(20);
     }
-    const bothShow = async (start, times) => {
-      const shows = (pane) =>
-        lines[pane].filter(({ text }) => text.startsWith(start)).length >= times;
-      while (!shows(0) || !shows(1)) {
-        if (Date.now() - began > GIVE_UP_MS)
-          throw new Error(`timed out waiting for a and b to print "${start}"`);
-        await wait(20);
+  };
+  try {
+    for (const [pane, port] of PORTS.entries()) {
+      show(pane, `$ node service.mjs ${port}`);
+      const child = spawn(process.execPath, ['--no-warnings', 'service.mjs', port], {
+        cwd: folder,
+      });
+      for (const stream of [child.stdout, child.stderr]) {
+        stream.setEncoding('utf8').on('data', (text) => {
+          for (const line of text.trimEnd().split('\n')) show(pane, line.trimEnd());
+        });
       }
-    };
-    await bothShow('create', 2);
-    await wait(TOGETHER_MS);
-    running[2].kill('SIGKILL');
-    show(2, 'Killed');
-    await bothShow('delete', 1);
+      running.push(child);
+      await shows(pane, 1);
+    }
+    await shows(1, 3);
+    running[1].kill('SIGKILL');
+    show(1, 'Killed');
+    await shows(0, 3);
     return lines;
   } finally {
     for (const child of running) child.kill('SIGKILL');
@@ -82,7 +78,7 @@ const escape = (text) => text.replace(/&/g, '&amp;').replace(/</g, '&lt;').repla
 /** Draws a line that appears at its recorded time. Viewers without animation show all lines. */
 function drawLine({ atMs, text }, row, left, totalMs) {
   const at = Math.max(atMs / totalMs, 0.001).toFixed(4);
-  const kind = text.startsWith('$') ? 'typed' : /^(delete|Killed)/.test(text) ? 'gone' : '';
+  const kind = Object.keys(KINDS).find((name) => KINDS[name].test(text)) ?? '';
   return (
     `<text x="${left + 12}" y="${52 + row * LINE}" class="${kind}">${escape(text)}` +
     `<animate attributeName="opacity" calcMode="discrete" values="0;1" keyTimes="0;${at}" ` +
@@ -93,21 +89,21 @@ function drawLine({ atMs, text }, row, left, totalMs) {
 function draw(recorded) {
   const last = Math.max(...recorded.flat().map(({ atMs }) => atMs));
   const totalMs = last + STILL_MS;
-  const height = 48 + ROWS * LINE;
+  const height = 48 + Math.max(...recorded.map((lines) => lines.length)) * LINE;
   const panes = recorded.map((lines, pane) => {
     const left = pane * (WIDTH + 8);
     const dots = [0, 1, 2].map((at) => `<circle cx="${left + 16 + at * 14}" cy="15" r="4"/>`);
-    const shown = lines.slice(0, ROWS).map((line, row) => drawLine(line, row, left, totalMs));
+    const shown = lines.map((line, row) => drawLine(line, row, left, totalMs));
     return `<rect x="${left}" width="${WIDTH}" height="${height}" rx="7"/>${dots.join('')}${shown.join('\n')}`;
   });
-  const width = PANES.length * (WIDTH + 8) - 8;
+  const width = PORTS.length * (WIDTH + 8) - 8;
   const style =
-    'rect{fill:#1b1f27}circle{fill:#4a5261}text{font:13px ui-monospace,Menlo,Consolas,"DejaVu Sans Mono",monospace;fill:#d7dce5}.typed{fill:#8fd18b}.gone{fill:#ff9a8b}';
-  return `<svg xmlns="http://www.w3.org/2000/svg" viewBox="0 0 ${width} ${height}" role="img" aria-label="Three processes share a table; one is killed, the others notice"><style>${style}</style>\n${panes.join('\n')}\n</svg>\n`;
+    'rect{fill:#1b1f27}circle{fill:#4a5261}text{font:13px ui-monospace,Menlo,Consolas,"DejaVu Sans Mono",monospace;fill:#d7dce5}.typed{fill:#8fd18b}.second{fill:#8ab8ff}.gone{fill:#ff9a8b}';
+  return `<svg xmlns="http://www.w3.org/2000/svg" viewBox="0 0 ${width} ${height}" role="img" aria-label="Two processes answer in turn; one is killed, and the other answers every call"><style>${style}</style>\n${panes.join('\n')}\n</svg>\n`;
 }
 
 const recorded = await record();
 writeFileSync(OUT, draw(recorded));
 for (const [pane, lines] of recorded.entries()) {
-  for (const { atMs, text } of lines) console.log(`${PANES[pane].name} ${atMs} ms  ${text}`);
+  for (const { atMs, text } of lines) console.log(`${PORTS[pane]} ${atMs} ms  ${text}`);
 }

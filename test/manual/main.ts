@@ -7,9 +7,8 @@ import { test } from 'node:test';
 import type { Child } from '../../testkit/child.ts';
 import { LIMIT_MS } from '../apps/app.ts';
 import { Page } from './page.ts';
-import type { Language } from './reader.ts';
 import { Reader } from './reader.ts';
-import { toggleFlags } from './toggles.ts';
+import { FLAG_SERVICE, toggleFlags } from './toggles.ts';
 
 /*
  * Follows the README and the guide word for word, against the packed package, and compares what they promise.
@@ -18,7 +17,7 @@ import { toggleFlags } from './toggles.ts';
  *   .ci/run manual
  */
 
-const LANGUAGES: readonly Language[] = ['JavaScript', 'strict TypeScript'];
+const PACK = 'npm ci && npm pack';
 
 async function pressCtrlC(terminal: Child): Promise<void> {
   assert.deepEqual(await terminal.stop('SIGINT', LIMIT_MS), { code: 0, signal: null });
@@ -32,141 +31,137 @@ async function followReadme(reader: Reader): Promise<void> {
   const readme = new Page('README.md');
   // The steps demo and stranger of .ci/run run these two.
   assert.deepEqual(readme.nextCommands(), ['npm ci && npm run demo', 'npm ci && npm test']);
+  const installs = readme.nextCommands();
   const program = readme.next('js');
   const snippets: string[] = [];
   while (readme.unread[0] === 'ts') snippets.push(readme.next('ts'));
 
-  await reader.install('networkdb', readme.quotes('npm ci && npm pack'));
+  readme.quotes(PACK);
   await reader.install('tools', 'npm install --prefix . pnpm@10');
   process.env['PATH'] =
     `${process.env['PATH'] ?? ''}:${join(reader.home, 'tools', 'node_modules', '.bin')}`;
-  for (const command of readme.nextCommands()) {
+  for (const command of installs) {
     const project = `with-${command.split(' ')[0]}`;
     assert.doesNotMatch(await reader.install(project, `npm init -y && ${command}`), /\bwarn\b/i);
-    for (const language of LANGUAGES) {
-      reader.save(project, { [readme.quotes('service.mjs')]: program }, language);
-      await runInTwoTerminals(reader, project, readme.quotes('node service.mjs'));
-    }
+    await reader.save(project, { [readme.quotes('service.mjs')]: program });
+    const starts = [3001, 3002].map((port) => readme.quotes(`node service.mjs ${port}`));
+    await runInTwoTerminals(reader, project, starts);
   }
-  for (const language of LANGUAGES) await runSnippets(reader, 'with-npm', snippets, language);
+  await runSnippets(reader, 'with-npm', snippets);
   assert.deepEqual(readme.unread, []);
 }
 
-async function runInTwoTerminals(reader: Reader, project: string, command: string): Promise<void> {
-  const [first, second] = [reader.start(project, command), reader.start(project, command)];
-  const [, nameOfFirst] = await second.prints(/^create (\w+)$/m, LIMIT_MS);
-  const [, nameOfSecond] = await first.prints(/^create (\w+)$/m, LIMIT_MS);
-  assert.notEqual(nameOfFirst, nameOfSecond);
-  await pressCtrlC(second);
-  await first.prints(new RegExp(`^delete ${nameOfSecond}$`, 'm'), LIMIT_MS);
-  await terminate(first);
+async function runInTwoTerminals(
+  reader: Reader,
+  project: string,
+  starts: readonly string[],
+): Promise<void> {
+  const [first, second] = starts.map((command) => reader.start(project, command)) as [Child, Child];
+  for (const terminal of [first, second])
+    await terminal.prints(/^hello from 3002\nhello from 3001$/m, LIMIT_MS);
+  await second.stop('SIGKILL');
+  await first.prints(new RegExp(`^[^]{${first.output.length},}(hello from 3001\n){3}`), LIMIT_MS);
+  await pressCtrlC(first);
+  assert.doesNotMatch(first.output, /Error/);
 }
 
-/** Gives a snippet that registers an address a server, which runs on loopback instead. */
-function withBackend(code: string): string {
-  if (!code.includes('.register(')) return code;
-  return `import { createServer } from 'node:http';
-    createServer((_, answer) => answer.end('{}')).listen(3000, '127.0.0.1');
-    ${code.replace('10.0.0.5', '127.0.0.1')}`;
-}
-
-/** Runs each snippet on a replica with a key. One that reads messages must print that of a second replica. */
+/** Runs each snippet in a member with a key. */
 async function runSnippets(
   reader: Reader,
   project: string,
   snippets: readonly string[],
-  language: Language,
 ): Promise<void> {
   const env = { CLUSTER_KEYS: randomBytes(32).toString('hex') };
   const programs = snippets.map((code, at): [string, string] => {
     const start = code.includes('joinCluster(')
       ? ''
-      : "const { db, network } = await joinCluster('shop');\nconsole.log('joined');";
+      : "const { db, network } = await joinCluster('shop');";
     const imports = "import { joinCluster, json } from 'networkdb';";
     const keys = `const oldKey = String(process.env.CLUSTER_KEYS), newKey = '${'08'.repeat(32)}';`;
     const body = code.includes('keyring')
       ? `${keys}\nfor (const step of [1, 2, 3]) {\n${code}}`
-      : withBackend(code);
+      : code;
     return [`snippet-${at}.mjs`, [imports, start, body, 'process.exit();'].join('\n')];
   });
-  reader.save(project, Object.fromEntries(programs), language);
-  for (const [name, code] of programs) {
-    const replica = reader.start(project, `node ${name}`, env);
-    if (code.includes('for await')) {
-      await replica.prints(/^joined$/m, LIMIT_MS);
-      reader.start(project, `node ${name}`, env);
-      await replica.prints(/^\w+ { changed: '\/prices' }$/m, LIMIT_MS);
-    } else assert.equal(await replica.ended(LIMIT_MS), 0, replica.tail());
-    await reader.closeTerminals();
+  await reader.save(project, Object.fromEntries(programs));
+  for (const [name] of programs) {
+    const member = reader.start(project, `node ${name}`, env);
+    assert.equal(await member.ended(LIMIT_MS), 0, member.tail());
   }
 }
 
-async function followGuide(reader: Reader, language: Language): Promise<void> {
+async function followGuide(reader: Reader): Promise<void> {
   const guide = new Page('docs/start/guide.md');
-  const project = `guide-${LANGUAGES.indexOf(language)}`;
-  const startReplica = async (command: string): Promise<Child> => {
-    const replica = reader.start(project, command);
-    await replica.prints(/^ready on port/m, LIMIT_MS);
-    return replica;
+  const project = 'guide';
+  const run = (...commands: string[]): Promise<string> =>
+    reader.run(project, commands.join(' && '));
+  const start = async (command: string): Promise<Child> => {
+    const terminal = reader.start(project, command);
+    await terminal.prints(/^\w+ serves http/m, LIMIT_MS);
+    return terminal;
   };
 
-  guide.quotes('npm ci && npm pack'); // The README's test has run it.
+  // Steps 1 to 3: install, and write the services.
+  guide.quotes(PACK);
   for (const command of guide.nextCommands()) await reader.install(project, command);
-  const program = guide.next('js');
-  reader.save(project, { [guide.quotes('main.mjs')]: program }, language);
+  const shop = guide.next('js');
+  await reader.save(project, {
+    [guide.quotes('shop.mjs')]: shop,
+    [guide.quotes('products.mjs')]: guide.next('js'),
+    [guide.quotes('orders.mjs')]: guide.next('js'),
+  });
 
+  // Step 4: run them.
   const starts = guide.nextCommands();
-  const replicas = await Promise.all(starts.map(startReplica));
+  const terminals: Child[] = [];
+  for (const command of starts) terminals.push(await start(command));
   const warning = new RegExp(guide.quotes('CLUSTER_KEYS is not set'));
-  for (const replica of replicas) await replica.prints(warning, LIMIT_MS);
-  let printed = '';
-  for (const command of guide.nextCommands()) printed += await reader.run(project, command);
-  const promised = guide.next('text');
-  // Notes follow the verdict.
-  assert.equal(printed.slice(0, promised.length), promised, printed);
+  for (const terminal of terminals) await terminal.prints(warning, LIMIT_MS);
+  const answers = await run(...guide.nextCommands());
+  assert.deepEqual(answers.split('\n').sort(), guide.next('text').split('\n').sort());
 
-  // A client that connects and sends nothing, as a browser may, must not keep a replica from stopping.
+  // A client that connects and sends nothing, as a browser may, must not keep an instance from stopping.
   const idle = `node -e "net.connect(3001, '127.0.0.1', () => console.log('connected'))"`;
   await reader.start(project, idle).prints(/^connected$/m, LIMIT_MS);
-  await pressCtrlC(replicas[0]!);
-  replicas[0] = await startReplica(starts[0]!);
-  assert.equal(await reader.run(project, 'curl localhost:3001/theme'), 'dark\n');
-  for (const replica of replicas) await pressCtrlC(replica);
+  await pressCtrlC(terminals[0]!);
+  assert.match(await run('curl localhost:3003 localhost:3003'), /^(total.*:3002\/price\n){2}$/);
+  const listed = await run(guide.quotes('npx networkdb services'));
+  assert.deepEqual(listed.match(/:300\d\b/g)?.sort(), [':3002', ':3003'], listed);
 
-  for (const command of guide.nextCommands()) await reader.run(project, command);
-  const withKey = guide.quotes('node --env-file=.env main.mjs 3001');
-  const keyedStarts = ['3001', '3002', '3003'].map((port) => withKey.replace('3001', port));
-  const keyed = await Promise.all(keyedStarts.map(startReplica));
-  assert.equal(await reader.run(project, 'curl localhost:3001/theme'), 'not set\n');
+  // Step 5: change the setting.
+  const [set = '', ...asks] = guide.nextCommands();
+  await run(set);
+  assert.equal(await run(...asks), guide.next('text'));
+  await assert.rejects(run(set.replace('25', guide.quotes('250'))), /cannot read/);
+  terminals[0] = await start(starts[0]!);
+  assert.match(await run('curl localhost:3001'), /^tea: 25 % off/);
+  await Promise.all(terminals.map(pressCtrlC));
+
+  // Step 6: add a key, and rotate it.
+  await run(...guide.nextCommands());
+  const keyedStarts = starts.map((command) => command.replace('node', 'node --env-file=.env'));
+  guide.quotes(keyedStarts[0]!);
+  const keyed = await Promise.all(keyedStarts.map(start));
+  assert.match(await run('curl localhost:3001'), /^tea: 0 % off/);
+  for (const terminal of keyed) assert.doesNotMatch(terminal.output, /WARN_UNENCRYPTED/);
+  await run(`${set} --key-file .env`, ...guide.nextCommands());
+
+  // Step 7: tune. The restarts also show that the key in .env still admits a member after the rotation.
+  const tuned = shop.replace(/^.*await joinCluster.*\n/m, guide.next('js'));
+  await reader.save(project, { 'shop.mjs': tuned });
   const status = guide.quotes('npx networkdb status --key-file .env');
-  assert.match(await reader.run(project, status), /^shop: OK, 3 members\n/);
-  for (const replica of keyed) assert.doesNotMatch(replica.output, /WARN_UNENCRYPTED/);
-
-  // The restarts that follow show that the key in .env still admits a replica after the rotation.
-  for (const command of guide.nextCommands()) await reader.run(project, command);
-
-  const tuned = program.replace(/^.*await joinCluster.*\n/m, guide.next('js'));
-  reader.save(project, { 'main.mjs': tuned }, language);
-  for (const [at, start] of keyedStarts.entries()) {
+  for (const [at, command] of keyedStarts.entries()) {
     await pressCtrlC(keyed[at]!);
-    keyed[at] = await startReplica(start);
+    if (command.includes('products')) assert.match(await run('curl localhost:3003'), /^total: 9/);
+    keyed[at] = await start(command);
     if (at > 0) continue;
-    const halfway = await reader.run(project, `${status} || true`);
+    const halfway = await run(`${status} || true`);
     assert.ok(halfway.includes(guide.quotes('a different profile')), halfway);
   }
-  assert.match(await reader.run(project, status), /^shop: OK, 3 members\n/);
-  for (const replica of keyed) await pressCtrlC(replica);
-
-  // Nothing answers at this address of the namespace, so the replica stays joining.
-  const silent = { NETWORKDB_SEEDS: '192.168.77.3', NETWORKDB_SILENT_SEEDS: 'wait' };
-  const joining = reader.start(project, withKey, silent);
-  const probe = 'curl --retry 20 --retry-delay 1 --retry-connrefused -I localhost:3001/ready';
-  await reader.start(project, probe).prints(/^HTTP\S+ 503/m, LIMIT_MS);
-  await pressCtrlC(joining);
-  assert.doesNotMatch(joining.output, /^ +at /m, 'an orderly stop prints no stack');
-
-  // The Compose suite of `npm run test:kubernetes` plays the last step.
-  assert.match(guide.next('sh'), /^docker compose up/m);
+  assert.equal((await run(status)).split('\n')[0], guide.quotes('shop: OK, 3 members'));
+  // Step 8 needs an address that other machines can reach.
+  assert.match(await run('curl localhost:3003'), /^total: 9.00, asked http:..192\.168\.77\.2:/);
+  await Promise.all(keyed.map(terminate));
   assert.deepEqual(guide.unread, []);
 }
 
@@ -189,16 +184,11 @@ await test('a reader follows the manual', async (t) => {
   t.after(() => reader.leave());
   t.afterEach(() => reader.closeTerminals());
   await reader.sitDown();
+  await reader.install('networkdb', PACK);
   await t.test('the README', () => followReadme(reader));
-  for (const language of LANGUAGES)
-    await t.test(`the guide, in ${language}`, () => followGuide(reader, language));
-  await t.test(
-    "the guide's service keeps each confirmed PUT through a freeze and a partition",
-    async (t) => {
-      const guide = new Page('docs/start/guide.md');
-      guide.nextCommands();
-      reader.save('guide-0', { 'main.mjs': guide.next('js') }, 'JavaScript');
-      t.diagnostic(`${await toggleFlags(join(reader.home, 'guide-0'))} PUTs were confirmed`);
-    },
-  );
+  await t.test('the guide', () => followGuide(reader));
+  await t.test('set() and flush() keep each write through a freeze and a partition', async (t) => {
+    await reader.save('guide', { 'main.mjs': FLAG_SERVICE });
+    t.diagnostic(`${await toggleFlags(join(reader.home, 'guide'))} PUTs were confirmed`);
+  });
 });

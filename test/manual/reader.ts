@@ -1,4 +1,4 @@
-import { execFile, execFileSync } from 'node:child_process';
+import { execFile } from 'node:child_process';
 import { cpSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
@@ -11,11 +11,9 @@ const COMMAND_LIMIT_MS = 300_000;
 /** A machine with loopback and one private address, which leads nowhere. */
 const NETWORK = `ip link set lo up && ip link add eth0 type veth peer name wall &&
   ip address add 192.168.77.2/24 dev eth0 && ip link set wall up && ip link set eth0 up`;
-const STRICT = '--strict --module nodenext --target es2022 --types node'.split(' ');
+const STRICT = '--noEmit --strict --module nodenext --target es2022 --types node'.split(' ');
 const COMPILER = resolve('node_modules', 'typescript-native', 'bin', 'tsc');
 const UNCOPIED = /^(\.git|dist|\.test-dist|site)$|(^|\/)node_modules$|\.tgz$/;
-
-export type Language = 'JavaScript' | 'strict TypeScript';
 
 /**
  * The machine of somebody who follows the manual. The manual's programs use fixed ports, so they run in a network
@@ -61,19 +59,15 @@ export class Reader {
     return child;
   }
 
-  /** Saves programs under their names, which end in `.mjs`. TypeScript is saved as `.mts`, and compiled to that name. */
-  save(folder: string, programs: Readonly<Record<string, string>>, language: Language): void {
-    const cwd = join(this.home, folder);
-    const names = Object.entries(programs).map(([name, code]) => {
-      rmSync(join(cwd, name), { force: true });
-      const saved = language === 'JavaScript' ? name : name.replace(/\.mjs$/, '.mts');
-      writeFileSync(join(cwd, saved), code);
-      return saved;
+  /** Saves programs under their names, which end in `.mjs`, and checks that they also compile as strict TypeScript. */
+  async save(folder: string, programs: Readonly<Record<string, string>>): Promise<void> {
+    const copies = Object.entries(programs).map(([name, code]) => {
+      const copy = name.replace(/\.mjs$/, '.mts');
+      for (const file of [name, copy]) writeFileSync(join(this.home, folder, file), code);
+      return copy;
     });
-    if (language === 'JavaScript') return;
     const types = ['--typeRoots', resolve('node_modules', '@types')];
-    const args = [COMPILER, ...STRICT, ...types, ...names];
-    execFileSync(process.execPath, args, { cwd, stdio: 'inherit' });
+    await this.#execute(folder, [process.execPath, COMPILER, ...STRICT, ...types, ...copies]);
   }
 
   /** Ends the programs that still run. */

@@ -7,12 +7,33 @@ import type { Machine } from '../interop/system/namespaces.ts';
 import { createMachines } from '../interop/system/namespaces.ts';
 
 /*
- * The guide's service on three machines of their own. Clients toggle flags while one replica is frozen or cut off, and
+ * A service of flags on three machines of their own. Clients toggle flags while one replica is frozen or cut off, and
  * each flag must end with the value of its last confirmed PUT.
  */
 
 const LIMIT_MS = 120_000;
 const CURL = ['curl', '--silent', '--noproxy', '*'];
+
+/** Writes as the guide advises: `set()`, and then `flush()`. */
+export const FLAG_SERVICE = `
+import { createServer } from 'node:http';
+import { text } from 'node:stream/consumers';
+import { joinCluster, utf8 } from 'networkdb';
+
+const { network } = await joinCluster('shop');
+const flags = network.table('flags', utf8(), { lifetime: 'network' });
+createServer(async (request, response) => {
+  const { method, url = '' } = request;
+  if (method === 'GET') return response.end(flags.get(url) + '\\n');
+  try {
+    flags.set(url, await text(request));
+    const { holders } = await network.flush({ timeoutMs: 2_000 });
+    response.end('saved here and on ' + holders.length + ' other replicas');
+  } catch (error) {
+    response.end('not confirmed: ' + error);
+  }
+}).listen(3000, () => console.log('ready on port 3000'));
+`;
 
 /** A flag for each sequence of three values: from the sick replica, from a healthy one, and from the sick one again. */
 const SEQUENCES = Array.from({ length: 8 }, (_, bits) =>
@@ -49,7 +70,7 @@ class Replica {
   }
 }
 
-/** @param folder - has the guide's `main.mjs`, and the package. @returns how many PUTs were confirmed */
+/** @param folder - has `FLAG_SERVICE` as `main.mjs`, and the package. @returns how many PUTs were confirmed */
 export async function toggleFlags(folder: string): Promise<number> {
   const undos: (() => unknown)[] = [];
   try {

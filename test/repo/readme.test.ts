@@ -4,9 +4,7 @@ import { execFile, spawn } from 'node:child_process';
 import cluster from 'node:cluster';
 import { once } from 'node:events';
 import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
-import { connect } from 'node:net';
-import { join } from 'node:path';
-import { text as textOf } from 'node:stream/consumers';
+import { basename, join } from 'node:path';
 import { test } from 'node:test';
 import { setTimeout as wait } from 'node:timers/promises';
 
@@ -65,27 +63,27 @@ interface Pasted {
 
 type Start = (...args: string[]) => Pasted;
 
+function jsBlocks(page: string): string[] {
+  const text = documents.find(({ path }) => path === page)?.text ?? '';
+  return Array.from(text.matchAll(/^```js\n([\s\S]*?)^```$/gm), ([, code = '']) => code);
+}
+
 /**
  * Saves a page's program, with ports that no other test uses. test/manual/ runs the programs unchanged.
  *
- * @param more - further options for `joinCluster()`, as code
  * @returns a function that starts the page's first program, whose `second` starts the next in the same cluster
  */
-async function paste(page: string, more = ''): Promise<Start & { path: string; second: Start }> {
-  const text = documents.find(({ path }) => path === page)?.text ?? '';
+async function paste(page: string): Promise<Start & { path: string; second: Start }> {
   const from = Math.min(await freePort(), 65_500);
   const options = JSON.stringify({ bindPorts: { from, to: from + 7 }, label: `pasted-${from}` });
-  const blocks = Array.from(
-    text.matchAll(/^```js\n([\s\S]*?)^```$/gm),
-    ([, code = '']) => code,
-  ).filter((code) => CALL.test(code));
+  const blocks = jsBlocks(page).filter((code) => CALL.test(code));
   const save = (at: number): string => {
     const code = blocks[at] ?? '';
     assert.ok(CALL.test(code));
     const path = join(FOLDER, `pasted-${from}-${at}.mjs`);
     mkdirSync(FOLDER, { recursive: true });
     const module = runnableModule({ where: page, code, isRunnable: true }, '..');
-    writeFileSync(path, module.replace(CALL, `joinCluster('shop', { ...${options}, ${more} $1 })`));
+    writeFileSync(path, module.replace(CALL, `joinCluster('shop', { ...${options}, $1 })`));
     return path;
   };
   const first = save(0);
@@ -128,15 +126,15 @@ async function interrupt({ child }: Pasted, signal: NodeJS.Signals = 'SIGINT'): 
 }
 
 test(
-  'the example of the README runs as pasted: two processes see the entry of each other, and stop on either signal',
+  'the example of the README runs as pasted: two processes call each other, and stop on either signal',
   NEEDS_UNIX,
   async () => {
     const start = await paste('README.md');
-    const [a, b] = [start(), start()];
-    const [nameOfB, nameOfA] = [await a.printed(/create (\w+)/), await b.printed(/create (\w+)/)];
-    assert.notEqual(nameOfA, nameOfB);
+    const ports = [await freePort(), await freePort()];
+    const [a, b] = [start(`${ports[0]}`), start(`${ports[1]}`)];
+    await a.printed(new RegExp(`hello from ${ports[1]}`));
+    await b.printed(new RegExp(`hello from ${ports[0]}`));
     await interrupt(b, 'SIGTERM');
-    assert.equal(await a.printed(/delete (\w+)/), nameOfB);
     await interrupt(a);
   },
 );
@@ -187,67 +185,33 @@ slow('the gateway of that page passes requests on', NEEDS_UNIX, async (t) => {
   await gatewaySuite(t, `http://localhost:${port}`, backend, 1024 * 1024);
 });
 
-/** Starts the guide's service, and waits until it is ready. */
-async function startService(): Promise<{ replica: Pasted; port: number }> {
-  const [start, port] = [await paste('docs/start/guide.md'), await freePort()];
-  const replica = start(`${port}`);
-  await replica.printed(/ready on port/);
+/** Starts one of the guide's services alone, and waits until it serves. */
+async function startService(name: string): Promise<{ replica: Pasted; port: number }> {
+  const page = 'docs/start/guide.md';
+  const [shop, port] = [await paste(page), await freePort()];
+  const code = jsBlocks(page).find((block) => block.includes(`${name}.register(`)) ?? '';
+  const path = join(FOLDER, `${name}-${port}.mjs`);
+  writeFileSync(path, code.replace('shop.mjs', basename(shop.path)));
+  const replica = starterOf(path)(`${port}`);
+  await replica.printed(/serves/);
   return { replica, port };
 }
 
-slow('the service of the guide refuses bad requests, and serves no HTML', NEEDS_UNIX, async () => {
-  const { replica, port } = await startService();
-  const ask = (path: string, init?: RequestInit): Promise<Response> =>
-    fetch(`http://127.0.0.1:${port}${path}`, init);
-  const put = (path: string, body: string): Promise<Response> => ask(path, { method: 'PUT', body });
-  assert.match(await (await put('/page', '<script>')).text(), /on 0 other replicas/);
-  assert.match((await ask('/page')).headers.get('content-type') ?? '', /^text\/plain/);
-  const stream = new Blob(['of unknown length']).stream();
-  const answers = [
-    await ask('/ready'),
-    await ask('/absent'),
-    await put(`/${'n'.repeat(2_000)}`, 'v'),
-    await put('/large', 'v'.repeat(65_537)),
-    await ask('/streamed', { method: 'PUT', body: stream, duplex: 'half' }),
-    await ask('/page', { method: 'DELETE' }),
-  ];
-  assert.deepEqual(
-    answers.map(({ status }) => status),
-    [200, 404, 400, 413, 413, 405],
-  );
-  await interrupt(replica);
-});
-
-slow('the service of the guide answers /ready while it is joining', NEEDS_UNIX, async (t) => {
-  const silent =
-    "allowUnencrypted: true, bindAddress: '127.0.0.1', seeds: async function* () { await new Promise(() => {}); },";
-  const [start, port] = [await paste('docs/start/guide.md', silent), await freePort()];
-  const { child } = start(`${port}`);
-  t.after(() => child.kill('SIGKILL'));
-  let answer: Response | null = null;
-  while (answer === null) {
-    assert.equal(child.exitCode ?? child.signalCode, null);
-    answer = await fetch(`http://127.0.0.1:${port}/ready`).catch(() => wait(20, null));
-  }
-  assert.deepEqual([answer.status, await answer.text()], [503, 'still joining\n']);
-});
-
-slow('the service of the guide stops although a client keeps sending', NEEDS_UNIX, async () => {
-  const { replica, port } = await startService();
-  const client = connect(port, '127.0.0.1');
-  client.write('PUT /a HTTP/1.1\r\nHost: x\r\nExpect: 100-continue\r\nContent-Length: 1\r\n\r\n');
-  await once(client, 'readable');
-  const stopped = interrupt(replica);
-  const isListening = (): Promise<boolean> =>
-    fetch(`http://127.0.0.1:${port}/`, { method: 'HEAD' }).then(Boolean, () => false);
-  while (await isListening()) await wait(20);
-  client.write('1GET /a HTTP/1.1\r\nHost: x\r\n\r\n');
-  assert.match(await textOf(client), /connection: close/);
-  await stopped;
-});
+for (const [name, other] of [
+  ['products', 'orders'],
+  ['orders', 'products'],
+] as const) {
+  slow(`without ${other}, the guide's ${name} answers 502 and says why`, NEEDS_UNIX, async () => {
+    const { replica, port } = await startService(name);
+    const answer = await fetch(`http://127.0.0.1:${port}/`);
+    assert.equal(answer.status, 502);
+    assert.match(await answer.text(), new RegExp(other));
+    await interrupt(replica);
+  });
+}
 
 slow('the servers of the manual stop beside clients that linger', NEEDS_UNIX, async () => {
-  const guide = await startService();
+  const guide = await startService('products');
   const [start, port] = [await paste('docs/use/service-discovery.md'), await freePort()];
   const [backend, other, gateway] = [start(), start(), start.second(`${port}`)];
   const url = await backend.printed(/serves (\S+)/);
