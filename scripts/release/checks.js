@@ -3,6 +3,7 @@ import { spawnSync } from 'node:child_process';
 import { readdirSync, readFileSync } from 'node:fs';
 
 const FIGURES = 'docs/reference/performance.md';
+const FURTHER_FIGURES = 'benchmarks/README.md';
 /** Makes a command read its arguments without measuring anything. */
 const DRY_RUN = { bench: '--list', sim: '--help' };
 /** In test/golden/, these are code and reports, which may change. The rest are samples of releases. */
@@ -50,19 +51,25 @@ export function sampleProblems(version, commits) {
   ];
 }
 
-/** Finds commands on the page of figures whose script, options or rows no longer exist. */
+/** Finds commands on the pages of figures whose script, options or rows no longer exist. */
 export function figureProblems() {
-  const { scripts } = JSON.parse(readFileSync('package.json', 'utf8'));
-  const commands = [
-    ...readFileSync(FIGURES, 'utf8').matchAll(/npm run (\S+?)(?: -- ([^`#\n]*?))?(?= *[`#\n])/g),
+  const [, further = ''] = readFileSync(FURTHER_FIGURES, 'utf8').split('## Further results');
+  return [
+    ...commandProblems(FIGURES, readFileSync(FIGURES, 'utf8')),
+    ...commandProblems(FURTHER_FIGURES, further),
   ];
-  if (commands.length === 0) return [`${FIGURES} has no commands`];
+}
+
+function commandProblems(page, markdown) {
+  const { scripts } = JSON.parse(readFileSync('package.json', 'utf8'));
+  const commands = [...markdown.matchAll(/npm run (\S+?)(?: -- ([^`#\n]*?))?(?= *[`#\n])/g)];
+  if (commands.length === 0) return [`${page} has no commands`];
   return commands.flatMap(([command, script, args = '']) => {
-    if (!(script in scripts)) return `${FIGURES}: ${command}: package.json has no such script`;
+    if (!(script in scripts)) return `${page}: ${command}: package.json has no such script`;
     if (!(script in DRY_RUN)) return [];
     const [program] = /\.test-dist\S+$/.exec(scripts[script]);
     const words = args.split(' ').filter((word) => word !== '');
     const { isFine, text } = attempt(process.execPath, program, ...words, DRY_RUN[script]);
-    return isFine ? [] : `${FIGURES}: ${command}: ${text.split('\n', 1)[0]}`;
+    return isFine ? [] : `${page}: ${command}: ${text.split('\n', 1)[0]}`;
   });
 }

@@ -1,8 +1,10 @@
-// Draws the charts of docs/reference/performance.md from the page's own tables. An image `charts/NAME.svg` shows the column
+// Draws the charts of the pages of figures from their own tables. An image `charts/NAME.svg` shows the column
 // "ratio" of the table after it, or of several such columns the one that is worst for us. A cell is a ratio, or a median
 // with its range, such as `0.79 (0.70–0.91)`. `npm run docs:charts` writes them.
 import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { dirname } from 'node:path/posix';
 
+const PAGES = ['docs/reference/performance.md', 'benchmarks/README.md'];
 const CHART_AND_TABLE = /^!\[(.+)\]\((charts\/\w+\.svg)\)\n\n((?:\|.*\n)+)/gm;
 const RATIO = /^([\d.]+)(?: \(([\d.]+)–([\d.]+)\))?/;
 const WIDTH = 860;
@@ -56,22 +58,24 @@ ${[...ticks, ...rows.map(bar)].join('\n')}
 `;
 }
 
-function charts() {
-  const found = readFileSync('docs/reference/performance.md', 'utf8').matchAll(CHART_AND_TABLE);
+function chartsOf(page) {
+  const found = readFileSync(page, 'utf8').matchAll(CHART_AND_TABLE);
   return [...found].map(([, title, path, table]) => [
-    `docs/reference/${path}`,
+    `${dirname(page)}/${path}`,
     draw(title, rowsOf(table)),
   ]);
 }
 
 /** Returns a line for each chart that no longer shows its table. */
 export function staleCharts() {
-  return charts()
+  return PAGES.flatMap(chartsOf)
     .filter(([path, svg]) => !existsSync(path) || readFileSync(path, 'utf8') !== svg)
     .map(([path]) => `${path} is outdated: run npm run docs:charts`);
 }
 
 if (process.argv.includes('--write')) {
-  mkdirSync('docs/reference/charts', { recursive: true });
-  for (const [path, svg] of charts()) writeFileSync(path, svg);
+  for (const [path, svg] of PAGES.flatMap(chartsOf)) {
+    mkdirSync(dirname(path), { recursive: true });
+    writeFileSync(path, svg);
+  }
 }

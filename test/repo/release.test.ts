@@ -50,13 +50,14 @@ slow('a release needs the first section of the changelog, with a change in it', 
 });
 
 slow("a figure's command is refused if its script, option or row is gone", NEEDS_UNIX, (t) => {
-  const folder = copyOf(t, 'package.json', 'docs/reference/performance.md');
+  const folder = copyOf(t, 'package.json', 'docs/reference/performance.md', 'benchmarks/README.md');
   symlinkSync(resolve('.test-dist'), join(folder, '.test-dist'));
   const page = join(folder, 'docs/reference/performance.md');
   writeFileSync(page, 'npm run bench -- --rows aes-gcm # fine\n');
-  appendFileSync(
-    page,
-    '`npm run gone`\nnpm run bench -- --rows gone\nnpm run sim -- rapid --gone\n',
+  appendFileSync(page, '`npm run gone`\nnpm run bench -- --rows gone\n');
+  writeFileSync(
+    join(folder, 'benchmarks/README.md'),
+    '`npm run NAME`\n## Further results\nnpm run sim -- rapid --gone\n',
   );
   assert.match(
     call(folder, 'checks.js', 'figureProblems()'),
