@@ -5,7 +5,7 @@ import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { dirname } from 'node:path/posix';
 
 const PAGES = ['docs/reference/performance.md', 'benchmarks/README.md'];
-const CHART_AND_TABLE = /^!\[(.+)\]\((charts\/\w+\.svg)\)\n\n((?:\|.*\n)+)/gm;
+const CHART_AND_TABLE = /^!\[(.+)\]\(([\w./]*charts\/\w+\.svg)\)\n\n((?:\|.*\n)+)/gm;
 const RATIO = /^([\d.]+)(?: \(([\d.]+)–([\d.]+)\))?/;
 const WIDTH = 860;
 const ROW = 24;

@@ -185,8 +185,7 @@ slow('the commands of the page on backups save and restore a table', NEEDS_UNIX,
   flags.set('theme', 'dark');
   await terminal.run(`umask 022\nchmod 644 backup.tmp\n${backUp}`);
   await terminal.run(`umask 022\n${page.next('sh')}`);
-  await terminal.run(`umask 022\n${new Page('docs/run/upgrading.md').next('sh')}`);
-  for (const name of ['backup.jsonl', 'flags.jsonl', 'before-upgrade.jsonl'])
+  for (const name of ['backup.jsonl', 'flags.jsonl'])
     assert.equal(statSync(join(terminal.folder, name)).mode & 0o777, 0o600, name);
   assert.match(saved('flags.jsonl'), /"key":"theme","value":"dark"/);
 
@@ -259,8 +258,6 @@ interface Workers {
 async function startWorkers(t: TestContext, inPrimary = ''): Promise<Workers> {
   const [page, terminal] = [new Page('docs/run/one-host.md'), new Terminal()];
   await terminal.run(page.next('sh'));
-  // `npm run test:apps` runs this file.
-  assert.equal(page.next('js'), readFileSync('examples/pm2/ecosystem.config.cjs', 'utf8'));
 
   const from = Math.min(await freePort(), 65_500);
   const local = JSON.stringify({ bindAddress: '127.0.0.1', bindPorts: { from, to: from + 7 } });

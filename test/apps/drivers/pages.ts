@@ -9,11 +9,10 @@ import { stopBesideClients, WITH_WEBSOCKETS } from '../../support/lingering-clie
 import type { App } from '../app.ts';
 import { LIMIT_MS, until } from '../app.ts';
 
-/* The code of the manual's pages on frameworks. Each block is a whole program, or a copy of a file that runs elsewhere. */
+/* The code of the manual's pages on frameworks. Each block is a whole program. */
 
 const PAGES = ['start/frameworks', 'use/write-a-driver'];
 const BLOCK = /^```(?:js|typescript)\n([^]*?)^```$/gm;
-const COPIED = ['examples/next-cache-tags/instrumentation.js'];
 const FOLDER = 'pages';
 /** The reader's own part of the recipe for NestJS. It fails if this replica serves before its `onModuleInit()`. */
 const APP_MODULE = `
@@ -37,12 +36,11 @@ export function savePrograms(app: App): void {
   const folder = join(app.folder, FOLDER);
   mkdirSync(join(folder, 'src'), { recursive: true });
   cpSync('examples/drivers', folder, { recursive: true });
-  const copies = COPIED.map((path) => readFileSync(path, 'utf8'));
   for (const page of PAGES) {
     for (const [, code = ''] of readFileSync(`docs/${page}.md`, 'utf8').matchAll(BLOCK)) {
       const name = /^\/\/ ([\w./-]+\.(?:mjs|ts))\n/.exec(code)?.[1];
-      if (name !== undefined) writeFileSync(join(folder, name), code);
-      else assert.ok(copies.includes(code), `${page} shows code that nothing runs:\n${code}`);
+      assert.ok(name !== undefined, `${page} shows code that nothing runs:\n${code}`);
+      writeFileSync(join(folder, name), code);
     }
   }
   writeFileSync(join(folder, 'src/app.module.ts'), APP_MODULE);
