@@ -1,7 +1,7 @@
 // Keeps a report of the public declarations of each subpath in test/golden/api/, so that a changed type shows in
 // review. Without --write it fails if a report is out of date. Needs dist/.
 import { mkdirSync, readFileSync } from 'node:fs';
-import { resolve } from 'node:path';
+import { relative, resolve } from 'node:path';
 
 import { CompilerState, Extractor, ExtractorConfig } from '@microsoft/api-extractor';
 
@@ -41,19 +41,18 @@ function configOf(subpath, types) {
 mkdirSync(REPORTS, { recursive: true });
 const configs = entries.map(([subpath, { types }]) => configOf(subpath, types));
 const compilerState = CompilerState.create(configs[0], { additionalEntryPoints: files });
-const outdated = entries.filter((_, at) => {
+const changed = [];
+for (const [at, [subpath]] of entries.entries()) {
   const messageCallback = (message) => (message.handled = message.logLevel !== 'error');
   const options = { localBuild: isWriting, compilerState, messageCallback };
   const { apiReportChanged, errorCount } = Extractor.invoke(configs[at], options);
-  return errorCount > 0 || (apiReportChanged && !isWriting);
-});
-if (outdated.length === 0) console.log(`declarations of ${entries.length} subpaths: as reported`);
+  if (errorCount > 0) throw new Error(`the declarations of ${subpath} have errors: see above`);
+  if (apiReportChanged) changed.push(relative('.', configs[at].reportFilePath));
+}
+const REVIEW = 'Check in the diff that released programs still compile.';
+if (changed.length === 0) console.log(`declarations of ${entries.length} subpaths: as reported`);
+else if (isWriting) console.log(`updated ${changed.join(', ')}\n${REVIEW}`);
 else {
-  console.error(
-    `the public declarations of ${outdated.map(([subpath]) => subpath).join(', ')} changed.`,
-  );
-  console.error(
-    'Run npm run api:report, and check in the diff that released programs still compile.',
-  );
+  console.error(`out of date: ${changed.join(', ')}\nRun npm run api:report. ${REVIEW}`);
   process.exitCode = 1;
 }
