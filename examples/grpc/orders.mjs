@@ -5,4 +5,7 @@ import { loadSync } from '@grpc/proto-loader';
 
 const file = fileURLToPath(new URL('orders.proto', import.meta.url));
 
-export const { Orders } = loadPackageDefinition(loadSync(file)).shop;
+const { shop } = loadPackageDefinition(loadSync(file));
+
+export const { Orders } =
+  /** @type {{ Orders: import('@grpc/grpc-js').ServiceClientConstructor }} */ (shop);

@@ -19,7 +19,7 @@ const POLL_MS = 50;
  * @param {{ command: string[], port: number, stop: { signal: string, timeoutMs: number } }} settings
  * @returns {Promise<Program>}
  */
-export async function startProgram({ command: [name, ...args], port, stop }) {
+export async function startProgram({ command: [name = '', ...args], port, stop }) {
   const variables = Object.entries(process.env).filter(([key]) => !KEY_VARIABLE.test(key));
   const env = { ...Object.fromEntries(variables), PORT: `${port}` };
   const child = spawn(name, args, { env, stdio: 'inherit', detached: true });

@@ -37,9 +37,10 @@ export function readArguments(args) {
   if (help) return null;
   if (!network || !service || !format || !file)
     throw new Error('--network, --service, --format and --file are required');
-  if (!Object.hasOwn(FORMATS, format))
+  const chosen = Object.hasOwn(FORMATS, format) ? FORMATS[format] : undefined;
+  if (chosen === undefined)
     throw new Error(`--format must be one of ${Object.keys(FORMATS).join(', ')}`);
-  const { extensions } = FORMATS[format];
+  const { extensions } = chosen;
   if (extensions?.includes(extname(file)) === false)
     throw new Error(`--file must end in ${extensions.join(' or ')} for ${format}`);
   if (!service.every((name) => /^[\w.-]{1,200}$/.test(name)))
@@ -49,7 +50,7 @@ export function readArguments(args) {
   return {
     network,
     services: [...new Set(service)],
-    format: FORMATS[format],
+    format: chosen,
     file,
     metricsPort: metrics === undefined ? null : Number(metrics),
     failOpen: !values['no-fail-open'],

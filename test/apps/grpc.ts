@@ -1,11 +1,22 @@
 import assert from 'node:assert/strict';
+import { resolve } from 'node:path';
 import type { TestContext } from 'node:test';
 
 import { App, LIMIT_MS, until } from './app.ts';
 
+const COMPILER = resolve('node_modules', 'typescript-native', 'bin', 'tsc');
+const CHECK =
+  '--allowJs --checkJs --noEmit --strict false --skipLibCheck --module nodenext --types node'.split(
+    ' ',
+  );
+
 /** Runs the client of examples/grpc, while its servers come and go. */
 export async function grpc(t: TestContext, tarball: string): Promise<void> {
   const app = await App.install(t, 'examples/grpc', tarball);
+  // `npm run lint` lacks the types of gRPC.
+  await t.test('its types fit those of gRPC and of this package', async () => {
+    await app.run([process.execPath, COMPILER, ...CHECK, 'client.mjs', 'server.mjs']);
+  });
   const env = { PORT: '0' };
   const client = app.start([process.execPath, 'client.mjs'], env);
   const startServer = async () => {
