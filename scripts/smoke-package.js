@@ -1,7 +1,8 @@
-// Installs the package into empty projects, from a tarball and from a git URL, and loads every exported subpath with
+// Installs the package into an empty project, and loads every exported subpath with
 // import and require(). Peer dependencies are installed last, which shows that only their own subpaths need them.
 //
 //   node scripts/smoke-package.js TARBALL
+//   node scripts/smoke-package.js --git      from this repository's git URL; loads only the main path and the command
 import assert from 'node:assert/strict';
 import { spawnSync } from 'node:child_process';
 import { existsSync, readdirSync, readFileSync, statSync } from 'node:fs';
@@ -64,24 +65,30 @@ function checkWeight(project) {
   assert.ok(bytes < 5e6, 'the package must unpack to under 5 MB');
 }
 
-const fromTarball = new Project();
-assert.doesNotMatch(fromTarball.run('npm', 'install', resolve(process.argv[2])), /npm warn/i);
-checkLoading(
-  fromTarball,
-  subpaths.filter((path) => !guests.includes(path)),
-);
-checkCommand(fromTarball);
-checkStack(fromTarball);
-checkWeight(fromTarball);
-const peers = Object.keys(peerDependenciesMeta).map((peer) => `${peer}@${devDependencies[peer]}`);
-fromTarball.run('npm', 'install', ...peers);
-checkLoading(fromTarball, guests);
+function checkTarball(tarball) {
+  const fromTarball = new Project();
+  assert.doesNotMatch(fromTarball.run('npm', 'install', resolve(tarball)), /npm warn/i);
+  checkLoading(
+    fromTarball,
+    subpaths.filter((path) => !guests.includes(path)),
+  );
+  checkCommand(fromTarball);
+  checkStack(fromTarball);
+  checkWeight(fromTarball);
+  const peers = Object.keys(peerDependenciesMeta).map((peer) => `${peer}@${devDependencies[peer]}`);
+  fromTarball.run('npm', 'install', ...peers);
+  checkLoading(fromTarball, guests);
+}
 
-if (existsSync('.git')) {
+function checkGitUrl() {
   console.log('from a git URL, which has the latest commit:');
   const commit = spawnSync('git', ['rev-parse', 'HEAD'], { encoding: 'utf8' }).stdout.trim();
   const fromGit = new Project();
   fromGit.run('npm', 'install', '--allow-git=root', `git+${pathToFileURL('.').href}#${commit}`);
   checkLoading(fromGit, ['.']);
   checkCommand(fromGit);
-} else console.log('SKIPPED: the install from a git URL, because this folder is no git checkout');
+}
+
+if (process.argv[2] !== '--git') checkTarball(process.argv[2]);
+else if (existsSync('.git')) checkGitUrl();
+else console.log('SKIPPED: the install from a git URL, because this folder is no git checkout');

@@ -1,5 +1,5 @@
-# Runs each step of .ci/run and of .ci/run --release as a job of its own. A job that has begun cannot show as skipped,
-# so there a step that cannot run fails.
+# Runs each step of .ci/run as a job of its own. For a tag, or when started by hand, it adds those of .ci/run --release.
+# A job that has begun cannot show as skipped, so there a step that cannot run fails.
 name: Checks
 
 on:
@@ -7,6 +7,16 @@ on:
     branches: [main]
   pull_request:
   workflow_call:
+    inputs:
+      release:
+        type: boolean
+        required: true
+  workflow_dispatch:
+    inputs:
+      release:
+        description: Add the steps of a release
+        type: boolean
+        default: true
 
 permissions:
   contents: read
@@ -23,8 +33,12 @@ jobs:
       - uses: actions/checkout@v5
       - id: list
         shell: bash
-        run: .ci/run --list | jq -Rrn '"steps=\([inputs | split(" ")[0]] - ["kubernetes"])"' >> "$GITHUB_OUTPUT"
-      - if: vars.KUBERNETES_RUNNER == ''
+        env:
+          RUNS: ${{ inputs.release && 'change release' || 'change' }}
+        run: |
+          for run in $RUNS; do .ci/run --list "$run"; done |
+            jq -Rrn '"steps=\([inputs | split(" ")[0]] - ["kubernetes"])"' >> "$GITHUB_OUTPUT"
+      - if: inputs.release && vars.KUBERNETES_RUNNER == ''
         run: >-
           echo '::warning title=kubernetes is skipped::A release from this run is not tested on Kubernetes or Compose.
           Run .ci/run kubernetes on a machine with control groups of version 1.'
@@ -69,7 +83,7 @@ jobs:
   # This step needs control groups of version 1, and GitHub's runners have version 2. The job shows as skipped, unless
   # the variable KUBERNETES_RUNNER has the label of a runner of your own. Pull requests never get to use that machine.
   kubernetes:
-    if: vars.KUBERNETES_RUNNER != '' && github.event_name != 'pull_request'
+    if: inputs.release && vars.KUBERNETES_RUNNER != ''
     runs-on: ${{ vars.KUBERNETES_RUNNER }}
     timeout-minutes: 45
     steps:

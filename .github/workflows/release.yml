@@ -14,6 +14,8 @@ concurrency: release
 jobs:
   checks:
     uses: ./.github/workflows/checks.yml
+    with:
+      release: true
 
   npm:
     needs: checks

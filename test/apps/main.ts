@@ -31,6 +31,8 @@ import { toolchains } from './toolchains.ts';
  *
  *   npm run test:apps               all of them, a few at a time
  *   npm run test:apps -- nestjs     only those named
+ *   npm run test:apps -- --sample   those that every change must pass
+ *   npm run test:apps -- --rest     all others, which a release must pass too
  *   npm run test:apps -- --newest   with the newest release of each package; needs the newest Node
  */
 
@@ -56,6 +58,16 @@ const APPS = {
   'express-slow-down': expressSlowDown,
   openid,
 };
+/** Service discovery with a real proxy and graceful stops, and one framework. */
+const SAMPLE: readonly string[] = [
+  'upstreams',
+  'register',
+  'fastify',
+] satisfies (keyof typeof APPS)[];
+const GROUPS = new Map([
+  ['--sample', SAMPLE],
+  ['--rest', Object.keys(APPS).filter((name) => !SAMPLE.includes(name))],
+]);
 /** An application waits for about half of its time. More than this would starve the replicas on two cores. */
 const AT_ONCE = 3;
 
@@ -64,7 +76,10 @@ const NO_RUNTIMES =
   'SKIPPED: the locked runtimes are for Linux on x64';
 
 const flags = IS_NEWEST ? ['--newest'] : [];
-const names = process.argv.slice(2).filter((name) => !flags.includes(name));
+const names = process.argv
+  .slice(2)
+  .filter((word) => !flags.includes(word))
+  .flatMap((word) => GROUPS.get(word) ?? word);
 const unknown = names.filter((name) => !Object.hasOwn(APPS, name));
 if (unknown.length > 0) {
   console.error(`unknown: ${unknown.join(', ')}. There are: ${Object.keys(APPS).join(', ')}`);

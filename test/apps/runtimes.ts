@@ -14,8 +14,6 @@ const RUNTIMES = {
   Bun: ['@oven/bun-linux-x64/bin/bun'],
   Deno: ['@deno/linux-x64-glibc/deno', 'run', '--allow-all'],
 };
-/** Bun and Deno have code of their own in `fetch()`. Only a release also makes the calls on every version of Node. */
-const IS_WIDE = process.env['NETWORKDB_RUNTIMES'] === 'all';
 const CLI = 'node_modules/networkdb/dist/cli/networkdb.js';
 
 /** Uses every entry point on other runtimes, and runs copies of the TypeScript examples without a compiler. */
@@ -39,10 +37,9 @@ export async function runtimes(t: TestContext, tarball: string): Promise<void> {
   }
   const backends = app.start([process.execPath, 'calls/backends.mjs']);
   const [, BACKENDS = ''] = await backends.prints(/serving (\S+)\n/, LIMIT_MS);
-  const others = Object.entries(RUNTIMES).filter(([name]) => IS_WIDE || !name.startsWith('Node'));
   for (const [name, command] of [
     [`Node ${process.version}`, [process.execPath]] as const,
-    ...others.map(([name, runtime]) => [name, commandOf(runtime)] as const),
+    ...Object.entries(RUNTIMES).map(([name, runtime]) => [name, commandOf(runtime)] as const),
   ]) {
     await t.test(`calls by name work on ${name}, also through ky, tRPC and axios`, async () => {
       const flags = [name === 'Deno' ? '--v8-flags=--expose-gc' : '--expose-gc'];

@@ -3,15 +3,16 @@ import { mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join, posix } from 'node:path';
 
 import type { Release } from '../../testkit/released.ts';
-import { extractRelease, hasRelease, RELEASES } from '../../testkit/released.ts';
+import { extractRelease, hasRelease } from '../../testkit/released.ts';
 import { tsBlocks } from '../support/repo/doc-blocks.ts';
 import { readFiles } from '../support/repo/source-files.ts';
+import { readChoice } from './released-choice.ts';
 
 /*
  * Compiles programs of each earlier release against today's package in dist/: its examples, the code in its
  * manual, its type tests, and an import of every name that it exported.
  *
- *   npm run build && npm run compile && node .test-dist/test/golden/released-programs.js
+ *   npm run build && npm run compile && node .test-dist/test/golden/released-programs.js [--sample | --rest]
  */
 
 const NAMES = 'test/golden/public-names.json';
@@ -82,7 +83,7 @@ function compiles(release: Release): boolean {
   return spawnSync(process.execPath, [compiler, '-p', home], { stdio: 'inherit' }).status === 0;
 }
 
-for (const release of RELEASES) {
+for (const release of readChoice().releases) {
   if (!hasRelease(release)) console.log(`SKIPPED: the git history lacks release ${release}`);
   else if (compiles(release)) console.log(`programs of ${release} compile against this package`);
   else process.exitCode = 1;

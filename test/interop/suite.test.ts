@@ -11,6 +11,7 @@ import { exitCodeOf, playRows, sumUp } from './suite/play.ts';
 import type { SuiteRow } from './suite/row.ts';
 import { FAMILIES } from './suite/row.ts';
 import { allRows, chooseRows, inTurn, quickRows } from './suite/rows.ts';
+import { PINNED, SAMPLE } from './suite/sample.ts';
 import { BUILDS } from './live/builds.ts';
 import { MODES } from './live/modes.ts';
 import { decodeTags, encodeTags, encodeUserEvent, userEventName } from './serf/messages.ts';
@@ -194,10 +195,16 @@ test('a quick run has each scenario once, one per family first and exclusive row
   assert.deepEqual(inTurn([]), []);
 });
 
-test('the sample has each family and each mode', () => {
-  const sample = chooseRows(readOptions(['--sample']));
-  assert.deepEqual(new Set(sample.map(({ family }) => family)), new Set(FAMILIES));
-  const parts = sample.flatMap(({ title }) => title.split(' | '));
+test('a change and a release together run each quick or pinned row once', () => {
+  const run = ['--sample', '--rest'].flatMap((flag) => chooseRows(readOptions([flag])));
+  const wanted = new Set([...SAMPLE, ...PINNED, ...quickRows().map(({ title }) => title)]);
+  assert.deepEqual(run.map(({ title }) => title).sort(), [...wanted].sort());
+});
+
+test('the sample and the pinned rows have each family and each mode', () => {
+  const rows = allRows().filter(({ title }) => [...SAMPLE, ...PINNED].includes(title));
+  assert.deepEqual(new Set(rows.map(({ family }) => family)), new Set(FAMILIES));
+  const parts = rows.flatMap(({ title }) => title.split(' | '));
   for (const { name } of MODES) assert.ok(parts.includes(name), name);
 });
 

@@ -1,4 +1,4 @@
-// The summary of .ci/run, with made-up steps.
+// The order and the summary of .ci/run, with made-up steps.
 import assert from 'node:assert/strict';
 import type { SpawnSyncReturns } from 'node:child_process';
 import { spawnSync } from 'node:child_process';
@@ -18,15 +18,26 @@ step_kubernetes() { where_possible sh -c 'echo "NOT RUN: no cluster"; exit 2'; }
 step_interop() { where_possible false; }
 if declare -F "step_$1" > /dev/null; then "step_$1"; fi
 `;
+/** The last step and a campaign each wait for the other, so they pass only side by side. */
+const MEETING_STEPS = `
+meet() { timeout 60 sh -c "until grep -qx +$1 order; do sleep 0.05; done"; }
+echo "+$1" >> order
+case $1 in
+  site) meet behaviour; sleep 1 ;;
+  seeds) meet full-size; sleep 1; echo 'a seed fails'; exit 1 ;;
+  full-size) meet seeds; echo order: $(cat order) ;;
+esac
+echo "-$1" >> order
+`;
 
-function run(t: TestContext, steps: string[], env = {}): SpawnSyncReturns<string> {
+function run(t: TestContext, steps: string[], env = {}, bodies = STEPS): SpawnSyncReturns<string> {
   const folder = mkdtempSync(join(tmpdir(), 'ci-'));
   t.after(() => rmSync(folder, { recursive: true }));
   mkdirSync(join(folder, 'node_modules'));
   cpSync('.ci/run', join(folder, '.ci/run'));
   writeFileSync(join(folder, 'npm'), '#!/bin/sh\n', { mode: 0o755 });
   const [helpers] = readFileSync('.ci/steps', 'utf8').split(/^step_/m);
-  writeFileSync(join(folder, '.ci/steps'), `${helpers}${STEPS}`);
+  writeFileSync(join(folder, '.ci/steps'), `${helpers}${bodies}`);
   const PATH = `${folder}:${process.env['PATH']}`;
   const options = { encoding: 'utf8', env: { PATH, ...env } } as const;
   return spawnSync('bash', [join(folder, '.ci/run'), ...steps], options);
@@ -62,6 +73,24 @@ slow('a late run skips nothing, and a release runs all other steps', NEEDS_LINUX
   const release = run(t, ['--release']);
   const defined = readFileSync('.ci/steps', 'utf8').match(/(?<=^step_)[\w-]+/gm) ?? [];
   assert.deepEqual(['build', ...stepsOf(change), ...stepsOf(release)].sort(), defined.sort());
+  for (const [name, ran] of Object.entries({ change, release }))
+    assert.deepEqual(run(t, ['--list', name]).stdout.match(/^\S+/gm), stepsOf(ran));
   assert.match(release.stdout, /^To repeat what failed: .ci\/run kubernetes$/m);
   assert.equal(release.status, 1);
 });
+
+slow(
+  'steps that need an idle machine run alone, and campaigns beside the others',
+  NEEDS_LINUX,
+  (t) => {
+    const { status, stdout } = run(t, ['--release'], {}, MEETING_STEPS);
+    assert.match(
+      stdout,
+      /^order: \+build -build \+rehearsal -rehearsal \+kubernetes -kubernetes /m,
+    );
+    assert.match(stdout, /^order: .* -site .*\+stranger /m);
+    assert.equal(stdout.match(/^== seeds \(in the background\)\na seed fails$/gm)?.length, 1);
+    assert.match(stdout, /^To repeat what failed: .ci\/run seeds$/m);
+    assert.equal(status, 1);
+  },
+);

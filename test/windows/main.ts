@@ -41,7 +41,7 @@ const packed = execFileSync('npm', ['pack', '--silent', NODE], { cwd: home, enco
 execFileSync('tar', ['-xzf', packed.trim()], { cwd: home });
 writeFileSync(output, '');
 
-const words = process.argv.length > 2 ? process.argv.slice(2) : FILES;
+const words = process.argv.length > 2 ? process.argv.slice(2) : ['--full', ...FILES];
 const tests = ['.test-dist/test/windows/launcher.js', output, '.test-dist/test/run.js', ...words];
 // Node refuses to start on the version of Windows that Wine imitates by default.
 const script = 'ip link set lo up && wine winecfg /v win10 && exec wine "$@"';

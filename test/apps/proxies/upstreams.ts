@@ -16,17 +16,18 @@ import { upstreamsFile } from './file.ts';
 import { PROGRAMS } from './programs.ts';
 
 const CONFIGS = 'node_modules/networkdb/examples/upstreams/configs';
-const CHOSEN = (process.env['NETWORKDB_PROXIES'] ?? 'nginx').split(',');
+const NAMED = process.env['NETWORKDB_PROXIES']?.split(',');
+const CHOSEN = NAMED ?? ['nginx'];
 /** A backend that has given none of this many answers no longer gets requests. */
 const LATEST = 50;
 
-/** Runs examples/upstreams alone, and then with each program that NETWORKDB_PROXIES names. */
+/** Runs examples/upstreams alone and with nginx, or only with the programs that NETWORKDB_PROXIES names. */
 export async function upstreams(t: TestContext, tarball: string): Promise<void> {
   const app = await App.install(t, 'test/apps/proxies', tarball);
   cpSync(join(app.folder, CONFIGS), app.folder, {
     recursive: true,
   });
-  await upstreamsFile(t, app);
+  if (NAMED === undefined) await upstreamsFile(t, app);
   for (const name of CHOSEN) {
     if (name === 'prometheus')
       await t.test('prometheus scrapes the listed instances', (t) => scrape(t, app));

@@ -1,5 +1,6 @@
 import type { Release } from '../../../testkit/released.ts';
 import { releaseFolder, RELEASES } from '../../../testkit/released.ts';
+import { readChoice } from '../released-choice.ts';
 import { errorsOf, STRICTNESSES } from './compile.ts';
 import { Declarations } from './declarations.ts';
 import { UPGRADE_STEPS } from './upgrade-steps.ts';
@@ -11,10 +12,11 @@ import { usesOf } from './uses.ts';
  * writes such uses of every public function of each release since 1.0. What compiles with its release must compile with
  * the built package in FOLDER, which is this one by default.
  *
- *   npm run build && npm run compile && node .test-dist/test/golden/released-fakes/main.js [FOLDER]
+ *   npm run build && npm run compile && node .test-dist/test/golden/released-fakes/main.js [--sample | --rest] [FOLDER]
  */
 
-const [, , TODAY = '.'] = process.argv;
+const { releases, positionals } = readChoice();
+const [TODAY = '.'] = positionals;
 
 /** @returns the problems */
 function check(release: Release): string[] {
@@ -44,6 +46,7 @@ function check(release: Release): string[] {
 }
 
 for (const release of RELEASES.slice(RELEASES.indexOf('1.0'))) {
+  if (!releases.includes(release)) continue;
   for (const problem of check(release)) {
     console.error(`${release} ${problem}`);
     process.exitCode = 1;

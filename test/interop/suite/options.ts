@@ -4,6 +4,7 @@ export const HELP = `npm run test:interop -- [options]
 
   --quick           run each scenario once, rotating through builds, modes and roles
   --sample          run the fixed sample of rows that every change must pass
+  --rest            run what a release adds: the other rows of --quick, and each mode on the newest builds
   --only WORDS      run only rows whose title has all these words (case-sensitive); repeatable
   --skip WORDS      skip rows whose title has any of these words
   --list            print the rows and exit
@@ -23,6 +24,7 @@ export class NotUnderstood extends Error {}
 export interface Options {
   readonly isQuick: boolean;
   readonly isSample: boolean;
+  readonly isRest: boolean;
   readonly isList: boolean;
   readonly isLenient: boolean;
   readonly isInstalling: boolean;
@@ -36,6 +38,7 @@ export interface Options {
 const FLAGS: readonly string[] = [
   '--quick',
   '--sample',
+  '--rest',
   '--list',
   '--where-possible',
   '--no-install',
@@ -75,6 +78,7 @@ export function readOptions(words: readonly string[]): Options {
   return {
     isQuick: flags.has('--quick'),
     isSample: flags.has('--sample'),
+    isRest: flags.has('--rest'),
     isList: flags.has('--list'),
     isLenient: flags.has('--where-possible'),
     isInstalling: !flags.has('--no-install'),

@@ -11,7 +11,7 @@ import type { Scenario } from '../system/scenario.ts';
 import type { Options } from './options.ts';
 import type { Company, RowFamily, SuiteRow } from './row.ts';
 import { FAMILIES } from './row.ts';
-import { SAMPLE } from './sample.ts';
+import { PINNED, SAMPLE } from './sample.ts';
 
 /*
  * All rows: Go members, Serf agents, Docker daemons and network faults.
@@ -49,22 +49,34 @@ export function quickRows(): SuiteRow[] {
   return inTurn([...quickLive().map(liveRow), ...others]);
 }
 
-/** Returns the rows of {@link SAMPLE}. @throws Error if one of them no longer exists */
-export function sampleRows(): SuiteRow[] {
+/** @throws Error if one of the rows no longer exists */
+function rowsTitled(titles: readonly string[]): SuiteRow[] {
   const rows = new Map(allRows().map((row) => [row.title, row]));
   return inTurn(
-    SAMPLE.map((title) => {
+    titles.map((title) => {
       const row = rows.get(title);
-      if (row === undefined) throw new Error(`the sample names an unknown row: ${title}`);
+      if (row === undefined) throw new Error(`sample.ts names an unknown row: ${title}`);
       return row;
     }),
   );
 }
 
+/** Returns what a release adds to the sample. */
+function restRows(): SuiteRow[] {
+  const titles = new Set([...quickRows().map(({ title }) => title), ...PINNED]);
+  return rowsTitled([...titles].filter((title) => !SAMPLE.includes(title)));
+}
+
+function rowsFor({ isSample, isRest, isQuick }: Options): SuiteRow[] {
+  if (isSample) return rowsTitled(SAMPLE);
+  if (isRest) return restRows();
+  return isQuick ? quickRows() : allRows();
+}
+
 /** Returns the rows that the options select. */
-export function chooseRows({ isQuick, isSample, only, skip }: Options): SuiteRow[] {
-  const rows = isSample ? sampleRows() : isQuick ? quickRows() : allRows();
-  return rows.filter(({ title }) => {
+export function chooseRows(options: Options): SuiteRow[] {
+  const { only, skip } = options;
+  return rowsFor(options).filter(({ title }) => {
     return only.every((word) => title.includes(word)) && !skip.some((word) => title.includes(word));
   });
 }

@@ -1,8 +1,13 @@
-/**
- * The titles of the rows that every change must pass. They cover each family and each mode. They need only the newest
- * two Go builds, because a build takes longer than its rows.
- */
+/** The titles of the rows that every change must pass. They need one Go build, because a build takes longer than its rows. */
 export const SAMPLE: readonly string[] = [
+  'networkdb-2.0.0-beta.28 | create, update, delete | ipv6 | ours acts',
+  'networkdb-2.0.0-beta.28 | late joiner | plain | go acts',
+  'networkdb-2.0.0-beta.28 | keys changed as Docker does | aes128 | ours acts',
+  'serf | an agent joins through us, and a second one finds the first | encrypted',
+];
+
+/** A release must pass these, whichever rows `--quick` takes. With the sample, they cover each family and each mode on the newest builds. */
+export const PINNED: readonly string[] = [
   'memberlist-0.7.0 | join | plain | ours acts',
   'memberlist-0.7.0 | metadata | aes192 | go acts',
   'memberlist-0.7.0 | user messages | compressed | go acts',
@@ -12,17 +17,13 @@ export const SAMPLE: readonly string[] = [
   'memberlist-0.7.0 | crash and return | ipv6 | go acts',
   'memberlist-0.7.0 | key rotation | aes256 | ours acts',
   'memberlist-0.7.0 | stranger: wrong key | label+aes128 | ours acts',
-  'networkdb-2.0.0-beta.28 | create, update, delete | ipv6 | ours acts',
-  'networkdb-2.0.0-beta.28 | late joiner | plain | go acts',
   'networkdb-2.0.0-beta.28 | quick writes | aes128 | ours acts',
   'networkdb-2.0.0-beta.28 | one key at once | aes192 | go acts',
   'networkdb-2.0.0-beta.28 | large values | aes256 | ours acts',
   'networkdb-2.0.0-beta.28 | leave a network | plain | go acts',
   'networkdb-2.0.0-beta.28 | crash | aes192 | ours acts',
-  'networkdb-2.0.0-beta.28 | keys changed as Docker does | aes128 | ours acts',
   'faults | networkdb-2.0.0-beta.28 | a fifth of all packets is lost for 30 s | aes256 | go acts',
   'faults | ours | one member does not hear another for 30 s: the others vouch for both | protobuf',
-  'serf | an agent joins through us, and a second one finds the first | encrypted',
   'serf | user events and queries pass as opaque messages, and an event of ours reaches the agents | plain',
   'swarm | docker | containers start and stop, and our tables follow',
 ];

@@ -7,7 +7,8 @@ import { delimiter, join } from 'node:path';
  * skipped silently: it fails and says what to install.
  */
 
-const INSTALL_LIMIT_MS = 240_000;
+/** Includes the wait for the installs of other steps of .ci/run. */
+const INSTALL_LIMIT_MS = 600_000;
 
 /** Queries about a machine. Tests supply a fake. */
 export interface Host {
@@ -157,7 +158,5 @@ export function install(needs: readonly string[], say: (line: string) => void): 
     stdio: ['ignore', 'ignore', 'pipe'] as ['ignore', 'ignore', 'pipe'],
     timeout: INSTALL_LIMIT_MS,
   };
-  execFileSync('apt-get', ['update'], options);
-  const flags = ['install', '-y', '--no-install-recommends'];
-  execFileSync('apt-get', [...flags, ...names], options);
+  execFileSync('bash', ['.ci/apt-install', ...names], options);
 }
