@@ -1,0 +1,35 @@
+import assert from 'node:assert/strict';
+import { readdirSync, readFileSync } from 'node:fs';
+import { test } from 'node:test';
+
+/* The page of a node's options is generated from their comments. The pages of add-ons are not, so they can fall behind. */
+
+/** The pages in docs/use/ that are not named after their add-on. */
+const PAGES: Readonly<Record<string, string>> = {
+  agent: 'agents',
+  gateway: 'agents',
+  registry: 'service-discovery',
+};
+const OPTIONS_TYPE = /^export interface \w*Options\b[^]*?^}/gm;
+const FIELD = /(?<=^ {4}(?:readonly )?)\w+(?=\??[:(])/gm;
+const CODE = /```[^]*?```|`[^`]+`/g;
+
+function matchesIn(path: string, pattern: RegExp): string {
+  return readFileSync(path, 'utf8').match(pattern)?.join('\n') ?? '';
+}
+
+test("each option in an add-on's API report is on its page", () => {
+  const addOns = readdirSync('src/add-ons', { withFileTypes: true }).filter((entry) =>
+    entry.isDirectory(),
+  );
+  const missing = addOns.flatMap(({ name }) => {
+    const page = `docs/use/${PAGES[name] ?? name}.md`;
+    const named = new Set(matchesIn(page, CODE).match(/\w+/g));
+    const options = matchesIn(`test/golden/api/${name}.api.md`, OPTIONS_TYPE).match(FIELD);
+    assert.ok(options, `no options of ${name} were found`);
+    return options
+      .filter((option) => !named.has(option))
+      .map((option) => `${page} lacks ${option}`);
+  });
+  assert.deepEqual(missing, []);
+});
