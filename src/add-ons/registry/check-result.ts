@@ -3,15 +3,8 @@
  * has, or by the fields that axios adds.
  */
 
-type Fields = Readonly<Record<string, unknown>>;
-
-/** What we use of a stream of Node. */
-export interface Readable {
-  readonly readableEnded: boolean;
-  on(event: 'error', listener: () => void): this;
-  resume(): this;
-  destroy(): void;
-}
+/** An object of the program, of any shape. */
+export type Fields = Readonly<Record<string, unknown>>;
 
 /** `Promise.all()` and `once()` each wrap a response in an array. */
 const MAX_DEPTH = 3;
@@ -43,41 +36,25 @@ export function errorDetail(error: unknown): string {
   }
 }
 
-/**
- * Discards the bodies that nobody reads, because each holds a connection until then.
- *
- * @returns the streams that are being read to their end, so that their connections can be used again
- */
-export function releaseBodies(result: unknown): Readable[] {
-  const draining: Readable[] = [];
-  for (const response of responsesIn(result)) {
-    for (const body of [response, response['body'], response['data']]) {
-      const { bodyUsed, locked, readableFlowing } = fieldsOf(body);
-      if (locked === false && hasMethod(body, 'cancel'))
-        (body as ReadableStream).cancel().catch(() => undefined);
-      else if (readableFlowing === null && bodyUsed !== true && hasMethod(body, 'resume'))
-        draining.push((body as Readable).on('error', () => undefined).resume());
-    }
-  }
-  return draining;
-}
-
-function responsesIn(result: unknown): Fields[] {
+/** The HTTP responses that a result is or contains. */
+export function responsesIn(result: unknown): Fields[] {
   return [result].flat(MAX_DEPTH).map(fieldsOf).filter(isResponse);
 }
 
 function isResponse(it: Fields): boolean {
-  if (typeof (it['statusCode'] ?? it['status']) !== 'number' || !('headers' in it)) return false;
+  if (!('headers' in it) || typeof (it['statusCode'] ?? it['status']) !== 'number') return false;
   const isOfAxios = 'config' in it && 'statusText' in it;
   return (
     isOfAxios || hasMethod(it, 'json') || hasMethod(it, 'pipe') || hasMethod(it['body'], 'pipe')
   );
 }
 
-function hasMethod(value: unknown, name: string): boolean {
+/** Whether any value has a method of that name. */
+export function hasMethod(value: unknown, name: string): boolean {
   return typeof fieldsOf(value)[name] === 'function';
 }
 
-function fieldsOf(value: unknown): Fields {
+/** Any value as an object. */
+export function fieldsOf(value: unknown): Fields {
   return Object(value) as Fields;
 }

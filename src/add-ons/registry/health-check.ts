@@ -1,13 +1,14 @@
 import type { Clock, Timer } from '../../runtime/index.ts';
 import { inContext, isThenable, rule, Validator } from '../../runtime/index.ts';
-import type { Readable } from './check-result.ts';
-import { errorDetail, failureDetail, isFailure, releaseBodies } from './check-result.ts';
+import { errorDetail, failureDetail, isFailure } from './check-result.ts';
+import { UnreadResponses } from './unread-responses.ts';
 
 /** Options of `Registry.register`. */
 export interface RegisterOptions {
   /**
    * It fails if it throws, rejects, takes longer than `timeoutMs`, or gives `false`, `{ ok: false }` or an HTTP response
    * with an error status, also within an array. Any other result passes. The signal aborts when the time is up.
+   * You can read a response until the next check. If nobody has by then, it is released.
    * `networkdb events` shows the status of `{ ok: false, status }`, and the error's code of `{ ok: false, error }`.
    *
    * @defaultValue the instance is always healthy
@@ -74,8 +75,7 @@ export class HealthCheck {
   #running: AbortController | null = null;
   #startedAt = -Infinity;
   #timer: Timer | null = null;
-  /** The unread bodies of the latest result. One that never ends is cut off at the next. */
-  #draining: readonly Readable[] = [];
+  readonly #responses = new UnreadResponses();
 
   /** @param onResult - called after each check, with whether `health` has changed, and what the check threw */
   constructor(clock: Clock, onResult: (hasChanged: boolean, error: unknown) => void) {
@@ -103,7 +103,7 @@ export class HealthCheck {
     this.#settings = this.#running = null;
     this.#startedAt = -Infinity;
     this.health = 'checking';
-    this.#release(undefined);
+    this.#responses.close();
     running?.abort();
   }
 
@@ -120,10 +120,14 @@ export class HealthCheck {
     const { check, timeoutMs } = this.#settings;
     const run = (this.#running = new AbortController());
     this.#startedAt = this.#clock.now();
-    const threw = (error: unknown): void =>
+    const threw = (error: unknown): void => {
+      // A pool that does not wait throws while the latest response holds its connection.
+      if (this.#running === run) this.#responses.release();
       this.#end(run, 'check threw', errorDetail(error), error);
+    };
     const gave = (result: unknown): void => {
-      this.#release(result);
+      this.#responses.keepOnly(result);
+      if (this.#settings === null) this.#responses.close();
       if (isFailure(result)) this.#end(run, 'check failed', failureDetail(result));
       else this.#end(run, 'healthy', '');
     };
@@ -135,18 +139,22 @@ export class HealthCheck {
       return threw(error);
     }
     if (this.#running !== run) return;
-    // After a stall of this process, the timer is due before the check's answer has been read.
-    this.#timer = this.#clock.schedule(timeoutMs, () => {
-      this.#timer = this.#clock.afterPendingInput(() => {
-        this.#end(run, 'check timed out', `after ${timeoutMs} ms`);
-        run.abort();
-      });
+    const endsAt = this.#clock.now() + timeoutMs;
+    this.#timer = this.#clock.schedule(timeoutMs / 2, () => {
+      // The check may be waiting for the connection that the latest response holds.
+      this.#responses.release();
+      this.#timeOut(run, Math.max(0, endsAt - this.#clock.now()), `after ${timeoutMs} ms`);
     });
   }
 
-  #release(result: unknown): void {
-    for (const body of this.#draining) if (!body.readableEnded) body.destroy();
-    this.#draining = releaseBodies(result);
+  #timeOut(run: AbortController, leftMs: number, detail: string): void {
+    // After a stall of this process, the timer is due before the check's answer has been read.
+    this.#timer = this.#clock.schedule(leftMs, () => {
+      this.#timer = this.#clock.afterPendingInput(() => {
+        this.#end(run, 'check timed out', detail);
+        run.abort();
+      });
+    });
   }
 
   #end(run: AbortController, health: Health, detail: string, error?: unknown): void {

@@ -43,17 +43,59 @@ test('a response that nobody reads is released, and one that never ends is cut o
       ];
     backend.orders.register(VALUE, { check });
     const [unread, endless, own, noResponse] = results[0]!;
+    await world.sleep(1_500);
     assert.deepEqual(
       [unread.bodyUsed, endless.readableFlowing, own.readableFlowing, noResponse.readableFlowing],
       [true, true, false, null],
     );
-    await world.sleep(1_500);
+    await world.sleep(1_000);
     assert.deepEqual(
       [endless.destroyed, own.destroyed, results[1]![1].destroyed],
       [true, false, false],
     );
     await backend.orders.withdraw();
-    assert.ok(results[1]![1].destroyed);
+    assert.ok(results.every(([, body]) => body.destroyed));
+  }));
+
+test('a program can read the response of its latest check, also one that it gives again', () =>
+  withFleet({ gateways: 0, backends: 1 }, async ({ world, backend }) => {
+    const cached = new Response('ok');
+    let latest = message(200);
+    backend.orders.register(VALUE, { check: async () => [cached, (latest = message(200))] });
+    await world.sleep(3_900);
+    assert.deepEqual([cached.bodyUsed, latest.readableFlowing], [false, null]);
+  }));
+
+test('a check that needs the connection of the previous response gets it in time', () =>
+  withFleet({ gateways: 0, backends: 1 }, async ({ world, backend }) => {
+    const lists = listsOf(backend);
+    let latest: Response | undefined;
+    const check = async (): Promise<Response> => {
+      while (latest?.bodyUsed === false) await world.sleep(50);
+      return (latest = new Response('ok'));
+    };
+    backend.orders.register(VALUE, { check });
+    await world.sleep(3_900);
+    assert.deepEqual(lists, ['n1']);
+  }));
+
+test('a fake response that cannot be released passes, and so does a row with a strict getter', () =>
+  withFleet({ gateways: 0, backends: 1 }, async ({ world, backend }) => {
+    const row = Object.defineProperty({}, 'status', { get: () => assert.fail('not selected') });
+    const body = { locked: false, cancel: () => undefined };
+    const check = (): unknown => [row, { status: 200, headers: {}, json: () => null, body }];
+    backend.orders.register(VALUE, { check });
+    await world.sleep(2_500);
+    assert.deepEqual(listed(backend), ['n1']);
+  }));
+
+test('a response that arrives after a withdrawal is cut off', () =>
+  withFleet({ gateways: 0, backends: 1 }, async ({ world, backend }) => {
+    const endless = message(200);
+    backend.orders.register(VALUE, { check: () => world.sleep(100).then(() => endless) });
+    void backend.orders.withdraw();
+    await world.sleep(200);
+    assert.ok(endless.destroyed);
   }));
 
 test("a check's late result does not count, but is released", () =>
