@@ -25,6 +25,17 @@ export interface Observer {
 
 const byNode = sharedState('registries 2', () => new WeakMap<LocalNode, Map<string, Service>>());
 
+/**
+ * Whether another member may have overwritten or deleted a member's entry. Its own writes do not count: a copy of
+ * release 1.5 in the same process shares no state with this one, and the two would answer each other without end.
+ */
+function mayHaveTakenEntry(
+  { key, kind, owner }: { readonly kind: string; readonly key?: string; readonly owner?: string },
+  member: string,
+): boolean {
+  return kind === 'resync' || (key === member && (kind === 'delete' || owner !== member));
+}
+
 /** One service on one network of one node. */
 export class Service {
   readonly name: string;
@@ -122,8 +133,7 @@ export class Service {
       for await (const change of changes) {
         if (change.kind === 'resync') this.instances.refreshAll();
         else this.instances.refresh(change.key);
-        // Another member may have overwritten or deleted this member's entry.
-        if (change.kind === 'resync' || change.key === this.node.name) this.registration.review();
+        if (mayHaveTakenEntry(change, this.node.name)) this.registration.review();
       }
     };
     // The watch ends when the node closes, and rejects if a simulated process crashes.

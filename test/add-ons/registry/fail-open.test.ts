@@ -150,3 +150,16 @@ test("a silent instance goes when another cluster's member takes its address", (
     await world.sleep(5_000);
     assert.deepEqual(lists, ['n3', '']);
   }));
+
+slow(
+  'a copy of 1.5 that registers the same service starts no endless writes',
+  needs('1.5'),
+  async () => {
+    const addOn = await loadRelease<typeof AddOn>('1.5', 'add-ons/registry/index.js');
+    await withFleet({ gateways: 0, backends: 1 }, async ({ world, backend }) => {
+      addOn.registry(backend.network, 'orders', json<Target>()).register({ name: 'later' });
+      await world.sleep(5);
+      assert.deepEqual(listed(backend), ['later']);
+    });
+  },
+);
