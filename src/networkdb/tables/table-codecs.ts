@@ -21,19 +21,26 @@ export interface Refusal {
   readonly replacesReadable: boolean;
 }
 
+interface Opened {
+  readonly tables: Map<string, TableCodec<unknown>[]>;
+  /** How many more codecs the tables may keep, beside the first and the latest of each. */
+  spare: number;
+}
+
 /** The codecs of the lasting tables that this process has opened. */
 export class TableCodecs {
   /** A handle works again after a rejoin, so a leave does not drop its codec. */
-  readonly #opened: PerNetwork<Map<string, TableCodec<unknown>[]>>;
+  readonly #opened: PerNetwork<Opened>;
 
   constructor(networks: NetworkStates) {
-    this.#opened = networks.untilReaped(() => new Map<string, TableCodec<unknown>[]>());
+    this.#opened = networks.untilReaped((): Opened => ({ tables: new Map(), spare: SPARE_CODECS }));
   }
 
   add(network: string, table: string, codec: TableCodec<unknown>): void {
     // A program that takes bytes decodes them elsewhere, so its handle says nothing about a value.
     if (codec === bytes) return;
-    const tables = this.#opened.of(network);
+    const opened = this.#opened.of(network);
+    const { tables } = opened;
     const known = tables.get(table);
     if (known === undefined) {
       if (tables.size < MAX_TABLES) tables.set(table, [codec]);
@@ -42,17 +49,21 @@ export class TableCodecs {
     const identity = identityOf(codec);
     if (known.some((one) => identityOf(one) === identity)) return;
     // A program may build a schema for each read. Those must not push out the ones that it made at its start.
-    known[Math.min(known.length, MAX_CODECS - 1)] = codec;
+    if (known.length > 1) {
+      if (known.length < MAX_CODECS && opened.spare > 0) opened.spare -= 1;
+      else known.pop();
+    }
+    known.push(codec);
   }
 
   /** The tables of a network whose values this process can judge. */
   tables(network: string): string[] {
-    return [...(this.#opened.get(network)?.keys() ?? [])];
+    return [...(this.#opened.get(network)?.tables.keys() ?? [])];
   }
 
   /** A table's codecs. There are none if this process has not opened it. */
   of(network: string, table: string): readonly TableCodec<unknown>[] {
-    return this.#opened.get(network)?.get(table) ?? [];
+    return this.#opened.get(network)?.tables.get(table) ?? [];
   }
 }
 
@@ -97,5 +108,6 @@ function errorOf(codec: TableCodec<unknown>, value: KeptBytes): GossipError | nu
 
 /** For each network. A schema can take much memory, and a program may have a table for each customer. */
 const MAX_TABLES = 1_000;
+const SPARE_CODECS = 256;
 /** For each table. */
 const MAX_CODECS = 32;
