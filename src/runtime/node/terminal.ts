@@ -18,6 +18,8 @@ export function nodeTerminal(): Terminal {
   const isFile = fstatSync(stdout.fd).isFile();
   const isShown = stdout.isTTY as boolean | undefined;
   const isPlain = process.env['NO_COLOR'] !== undefined || process.env['TERM'] === 'dumb';
+  // Many build systems give their scripts a pseudo-terminal, at which nobody answers.
+  const isAttended = /^(?:|0|false)$/i.test(process.env['CI'] ?? '');
   return {
     args: process.argv.slice(2),
     get columns() {
@@ -56,7 +58,7 @@ export function nodeTerminal(): Terminal {
       return Buffer.concat(chunks);
     },
     streamInput: (path) => (path === undefined ? stdin : createReadStream(path)),
-    ...(isShown === true && stdin.isTTY && stderr.isTTY && { confirm }),
+    ...(isAttended && isShown === true && stdin.isTTY && stderr.isTTY && { confirm }),
     openScratch: openScratchFile,
   };
 }

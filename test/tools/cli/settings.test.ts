@@ -181,6 +181,49 @@ slow('a member judges the first 1,000 tables of a network', async () => {
   await shop.close();
 });
 
+slow(
+  'a schema for each read of many tables is not kept, but the first and the latest are',
+  async () => {
+    const shop = await Shop.of(1);
+    const asked = new Set<number>();
+    for (const table of [...'abcdefghi'.split(''), 'flags']) {
+      for (let read = 0; read < 40; read += 1)
+        open(shop, 1, json(schemaOf(() => asked.add(read).size > 0)), {}, table);
+    }
+    await set(shop, 'a', ON, '--check');
+    assert.deepEqual([...asked], [0, 39]);
+    await shop.close();
+  },
+);
+
+slow(
+  'set does not hang at a terminal where nobody answers, and asks nothing with --json',
+  async () => {
+    const shop = await Shop.of(1);
+    const flags = open(shop, 1);
+    flags.set('a', { on: false });
+    const files = new MemoryFiles();
+    files.set('key', KEY);
+    const terminal = { files, confirm: () => new Promise<boolean>(() => undefined) };
+    const args = [
+      'set',
+      'shop',
+      'flags',
+      'a',
+      TYPO,
+      '--seed',
+      shop.node(1).host,
+      '--key-file',
+      'key',
+    ];
+    const { exitCode, told } = await runCommand(shop, args, terminal);
+    assert.deepEqual([exitCode, flags.get('a')], [1, { on: false }]);
+    assert.match(told.join(), /add --yes/);
+    assert.equal((await runCommand(shop, [...args, '--json'], terminal)).exitCode, 0);
+    await shop.close();
+  },
+);
+
 slow('a script writes an unreadable value, and is told so', async () => {
   const shop = await Shop.of(2);
   const flags = open(shop, 2);

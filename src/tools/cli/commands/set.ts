@@ -75,15 +75,24 @@ function requireReadable(change: Change, verdict: Verdict): void {
 
 /** Asks the person at the terminal, if there is one. @throws Failure unless the answer is yes */
 async function askFirst(
-  { options, terminal }: CommandContext,
+  { options, session, terminal }: CommandContext,
   change: Change,
   objection: Objection,
 ): Promise<void> {
   const hasInputEnded = options.words[3] === '-' || options.keyFile === '-';
-  if (terminal.confirm === undefined || options.flags.yes === true || hasInputEnded) return;
+  const isScript = options.flags.yes === true || options.isJson || hasInputEnded;
+  if (terminal.confirm === undefined || isScript) return;
+  const { client } = await session();
   terminal.tell(printable(objectionText(change, 'would read', objection)));
-  if (!(await terminal.confirm('The present value is readable. Replace it anyway?')))
-    throw new Failure(EXIT.problem, UNCHANGED);
+  const isYes = await Promise.race([
+    terminal.confirm('The present value is readable. Replace it anyway?'),
+    client.pause(ANSWER_MS).then(() => null),
+  ]);
+  if (isYes === null) {
+    terminal.tell('');
+    throw new Failure(EXIT.problem, `nobody answered, so ${UNCHANGED}; in a script, add --yes`);
+  }
+  if (!isYes) throw new Failure(EXIT.problem, UNCHANGED);
 }
 
 async function valueOf({ options, terminal }: CommandContext): Promise<Value> {
@@ -109,5 +118,7 @@ async function valueOf({ options, terminal }: CommandContext): Promise<Value> {
 }
 
 const UNCHANGED = 'nothing was changed';
+/** A script under `ssh -t` or `docker run -t` looks like a person, and must not hang. */
+const ANSWER_MS = 60_000;
 /** A hundred years. */
 const MAX_TTL_MS = 3_155_760_000_000;
