@@ -17,6 +17,7 @@ import { FLAG_SERVICE, toggleFlags } from './toggles.ts';
  *   .ci/run manual
  */
 
+/** .ci/run has packed the package, and passes its path. */
 const PACK = 'npm ci && npm pack';
 
 async function pressCtrlC(terminal: Child): Promise<void> {
@@ -132,7 +133,7 @@ async function followGuide(reader: Reader): Promise<void> {
   const [set = '', ...asks] = guide.nextCommands();
   await run(set);
   assert.equal(await run(...asks), guide.next('text'));
-  await assert.rejects(run(set.replace('25', guide.quotes('250'))), /cannot read/);
+  await assert.rejects(run(set.replace('25', guide.quotes('250'))), /nothing was changed/);
   terminals[0] = await start(starts[0]!);
   assert.match(await run('curl localhost:3001'), /^tea: 25 % off/);
   await Promise.all(terminals.map(pressCtrlC));
@@ -183,8 +184,9 @@ await test('a reader follows the manual', async (t) => {
   const reader = new Reader();
   t.after(() => reader.leave());
   t.afterEach(() => reader.closeTerminals());
-  await reader.sitDown();
-  await reader.install('networkdb', PACK);
+  const [tarball] = process.argv.slice(2);
+  assert.ok(tarball, 'pass the path of the packed package');
+  await reader.sitDown(tarball);
   await t.test('the README', () => followReadme(reader));
   await t.test('the guide', () => followGuide(reader));
   await t.test('set() and flush() keep each write through a freeze and a partition', async (t) => {

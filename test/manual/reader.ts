@@ -1,5 +1,5 @@
 import { execFile } from 'node:child_process';
-import { cpSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { cpSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 import { promisify } from 'node:util';
@@ -13,14 +13,13 @@ const NETWORK = `ip link set lo up && ip link add eth0 type veth peer name wall 
   ip address add 192.168.77.2/24 dev eth0 && ip link set wall up && ip link set eth0 up`;
 const STRICT = '--noEmit --strict --module nodenext --target es2022 --types node'.split(' ');
 const COMPILER = resolve('node_modules', 'typescript-native', 'bin', 'tsc');
-const UNCOPIED = /^(\.git|dist|\.test-dist|site)$|(^|\/)node_modules$|\.tgz$/;
 
 /**
  * The machine of somebody who follows the manual. The manual's programs use fixed ports, so they run in a network
  * namespace of their own. Only installs use the real network.
  */
 export class Reader {
-  /** Holds the clone, in `networkdb`, and the reader's projects beside it. */
+  /** Holds the tarball, in `networkdb`, and the reader's projects beside it. */
   readonly home = mkdtempSync(join(tmpdir(), 'networkdb-manual-'));
   readonly #namespace = new Child([
     'unshare',
@@ -31,12 +30,10 @@ export class Reader {
   ]);
   readonly #terminals: Child[] = [];
 
-  /** Copies this repository as a clone has it, and waits for the namespace. */
-  async sitDown(): Promise<void> {
-    cpSync('.', join(this.home, 'networkdb'), {
-      recursive: true,
-      filter: (path) => !UNCOPIED.test(path),
-    });
+  /** Puts the tarball where `npm pack` leaves it in a clone, and waits for the namespace. */
+  async sitDown(tarball: string): Promise<void> {
+    const { version } = JSON.parse(readFileSync('package.json', 'utf8')) as { version: string };
+    cpSync(tarball, join(this.home, 'networkdb', `networkdb-${version}.tgz`));
     await this.#namespace.prints(/^up$/m, LIMIT_MS);
   }
 
