@@ -1,7 +1,7 @@
 import type { Audit } from './ledger.ts';
 import { byTable } from './ledger.ts';
 import type { Met } from './expectations.ts';
-import type { TableName } from './processes/messages.ts';
+import type { TableName, Tally } from './processes/messages.ts';
 import type { Orchestra } from './processes/orchestra.ts';
 
 /** The results of a run, used for `--json` and the summary. */
@@ -36,6 +36,11 @@ export interface ProcessUse {
   readonly cpuMs: number;
 }
 
+/** The requests that the client began in one stage. */
+export interface StageTally extends Tally {
+  readonly stage: string;
+}
+
 /** The output of `--json`. */
 export interface Figures {
   readonly ok: boolean;
@@ -61,6 +66,7 @@ export interface Figures {
   readonly compared: number;
   readonly lost: number;
   readonly ghosts: number;
+  readonly requests: readonly StageTally[];
   readonly comparisons: readonly Audit[];
   readonly processes: Readonly<Record<string, ProcessUse>>;
 }
@@ -69,6 +75,7 @@ export interface Figures {
 export interface Measured {
   readonly times: Times;
   readonly audits: Audit[];
+  readonly requests: StageTally[];
   writesUnderRotation: number;
 }
 
@@ -88,6 +95,7 @@ export function nothingMeasured(): Measured {
       totalMs: null,
     },
     audits: [],
+    requests: [],
     writesUnderRotation: 0,
   };
 }
@@ -121,6 +129,7 @@ export function collectFigures(o: {
     compared: sum((audit) => audit.compared),
     lost: sum((audit) => audit.lost),
     ghosts: sum((audit) => audit.ghosts),
+    requests: o.measured.requests,
     comparisons: audits,
     processes: Object.fromEntries(
       o.orchestra

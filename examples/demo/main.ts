@@ -9,15 +9,17 @@ import type { View } from './screen/view.ts';
 import { LiveView, plainView, silentView } from './screen/view.ts';
 
 /**
- * The demo: five processes form an encrypted cluster and go through a key rotation, a crash, a restart and a leave in
+ * The demo: a client calls HTTP backends by name through a new setting, a key rotation, a crash, a deploy and a freeze, in
  * about half a minute. Every claim is an expectation with a deadline, and the first failure exits with code 1. Child
  * processes are always cleaned up.
  */
 
 const HELP = `Usage: npm run demo [-- --json]
 
-Starts an encrypted cluster of five processes on loopback. The members publish their endpoints and a
-real data set, and rotate the key while writing. Then one is killed and restarted, and another leaves.
+Starts an encrypted cluster on loopback, in which a client calls four HTTP
+backends by name. A setting changes and the key rotates. One backend is killed,
+one is replaced and one freezes. Each step shows who answered, and how many
+requests failed. They are GETs, which the registry may repeat elsewhere.
 
   --json   print only the results, as one line of JSON
   --help   show this help

@@ -18,6 +18,8 @@ export interface Scene {
   readonly measured: Measured;
   /** The cluster's key; rotation replaces it. */
   key: Uint8Array;
+  /** The setting with which the backends must answer. */
+  currency: string;
 }
 
 const WRITES_PER_STEP = 80;

@@ -11,6 +11,8 @@ import {
   tellsTruth,
 } from './checks.ts';
 import { DATASET_MIN_ENTRIES } from './dataset.ts';
+import { FIRST_CURRENCY, SERVICE } from './processes/messages.ts';
+import { allAnswer, backendsOf, CLIENT, listsBackends } from './requests.ts';
 import { seconds } from './screen/frame.ts';
 import type { Scene } from './scene.ts';
 import { agree, close, compare, fingerprintOf, publish, start, writesGoOn } from './scene.ts';
@@ -23,6 +25,8 @@ import { agree, close, compare, fingerprintOf, publish, start, writesGoOn } from
 /** One part of the demo. */
 export interface Stage {
   readonly title: string;
+  /** The name under which its requests are counted, if the client sends any. */
+  readonly countsAs?: string;
   /** @returns a one-line outcome to display */
   readonly run: (scene: Scene) => Promise<string>;
 }
@@ -34,16 +38,39 @@ const PUBLISHER = 'm2';
 const WRITERS = ['m3', 'm4'] as const;
 const VICTIM = 'm4';
 const LEAVER = 'm5';
+const SLEEPER = 'm3';
+const NEXT_CURRENCY = 'USD';
 
 /** The demo, in order. */
 export const STAGES: readonly Stage[] = [
   { title: `start ${NAMES.length} processes and form one encrypted cluster`, run: form },
-  { title: 'each member publishes its endpoint record', run: publishEndpoints },
-  { title: `${PUBLISHER} publishes a data set of media types`, run: publishDataset },
-  { title: `rotate the key while ${WRITERS.join(' and ')} write`, run: rotateKey },
-  { title: `kill ${VICTIM} with SIGKILL`, run: killOne },
-  { title: `restart ${VICTIM}`, run: restartOne },
-  { title: `${LEAVER} leaves`, run: leaveOne },
+  {
+    title: `four HTTP backends register as "${SERVICE}", and ${CLIENT} keeps calling that name`,
+    countsAs: 'registered',
+    run: register,
+  },
+  {
+    title: `change a setting: the currency, from ${FIRST_CURRENCY} to ${NEXT_CURRENCY}`,
+    countsAs: 'changed',
+    run: changeSetting,
+  },
+  {
+    title: `${PUBLISHER} shares a table of media types`,
+    countsAs: 'published',
+    run: publishDataset,
+  },
+  {
+    title: `rotate the key while ${WRITERS.join(' and ')} write`,
+    countsAs: 'rotated',
+    run: rotateKey,
+  },
+  { title: `kill ${VICTIM} with SIGKILL`, countsAs: 'killed', run: killOne },
+  {
+    title: `replace ${LEAVER} with a new ${VICTIM}, as in a deploy`,
+    countsAs: 'replaced',
+    run: replaceOne,
+  },
+  { title: `freeze ${SLEEPER}, and wake it again`, countsAs: 'frozen', run: freezeOne },
   { title: 'shut down the remaining members', run: closeAll },
 ];
 
@@ -81,7 +108,23 @@ async function form(scene: Scene): Promise<string> {
   return `cluster formed in ${secondsOf(measured.times.formedMs)}; pids ${processes.join(', ')}`;
 }
 
-async function publishEndpoints(scene: Scene): Promise<string> {
+async function register(scene: Scene): Promise<string> {
+  await publishEndpoints(scene);
+  const since = performance.now();
+  await Promise.all(backendsOf(scene).map((backend) => backend.ask('serve', null)));
+  await scene.orchestra.member(CLIENT).ask('startRequests', null);
+  const listedMs = await listsBackends(scene, since);
+  await allAnswer(scene);
+  return `${CLIENT} found all four in ${seconds(listedMs)}`;
+}
+
+async function changeSetting(scene: Scene): Promise<string> {
+  scene.currency = NEXT_CURRENCY;
+  await scene.orchestra.member(CLIENT).ask('setCurrency', NEXT_CURRENCY);
+  return `every backend answered in ${NEXT_CURRENCY} within ${seconds(await allAnswer(scene))}, without a restart`;
+}
+
+async function publishEndpoints(scene: Scene): Promise<void> {
   const { orchestra, measured } = scene;
   const since = performance.now();
   await Promise.all(orchestra.live().map((member) => publish(scene, member, 'publishEndpoint')));
@@ -91,7 +134,6 @@ async function publishEndpoints(scene: Scene): Promise<string> {
     since,
   });
   scene.expectations.verify('the endpoint records are correct', tellsTruth(orchestra));
-  return `every member has all five records after ${secondsOf(measured.times.endpointsConvergedMs)}`;
 }
 
 async function publishDataset(scene: Scene): Promise<string> {
@@ -160,6 +202,7 @@ async function rotateKey(scene: Scene): Promise<string> {
   });
   expectations.verify('no member was declared failed', onlyFailed(orchestra, []));
   await compare(scene, 'rotated');
+  await allAnswer(scene);
   const writes = `${measured.writesUnderRotation} concurrent writes`;
   return `key rotated on every member in ${secondsOf(measured.times.rotationMs)}; ${writes}, none lost`;
 }
@@ -171,6 +214,8 @@ async function killOne(scene: Scene): Promise<string> {
   victim.state = 'killed';
   victim.kill();
   ledger.forget(VICTIM);
+  const unlistedMs = await listsBackends(scene, killedAt);
+
   const sightings = (): ReadonlyMap<string, number> =>
     orchestra.firstSightings('fail', VICTIM, killedAt);
   await expectations.until({
@@ -189,10 +234,22 @@ async function killOne(scene: Scene): Promise<string> {
   });
   expectations.verify('no other member was declared failed', onlyFailed(orchestra, [VICTIM]));
   await compare(scene, 'killed');
-  return `the other four detected the failure in ${secondsOf(measured.times.detectedMs)} and dropped its entries`;
+  await allAnswer(scene);
+  return `${CLIENT} unlisted it in ${seconds(unlistedMs)}; all knew of the failure in ${secondsOf(measured.times.detectedMs)}`;
 }
 
-async function restartOne(scene: Scene): Promise<string> {
+async function replaceOne(scene: Scene): Promise<string> {
+  const since = performance.now();
+  await restartOne(scene);
+  await scene.orchestra.member(VICTIM).ask('serve', null);
+  await allAnswer(scene);
+  const servedMs = performance.now() - since;
+  await leaveOne(scene);
+  await listsBackends(scene, performance.now());
+  return `${VICTIM} had the tables and answered after ${seconds(servedMs)}; then ${LEAVER} withdrew and left`;
+}
+
+async function restartOne(scene: Scene): Promise<void> {
   const { orchestra, expectations, measured } = scene;
   const { port } = orchestra.member(VICTIM);
   const targets = orchestra.live().map((member) => `127.0.0.1:${member.port}`);
@@ -226,12 +283,12 @@ async function restartOne(scene: Scene): Promise<string> {
   expectations.verify('the endpoint records are correct again', tellsTruth(orchestra));
   expectations.verify('the new key is the only one', holdsKeys(orchestra, [fingerprintOf(scene)]));
   await compare(scene, 'returned');
-  return `all five members are in sync again after ${secondsOf(measured.times.returnedMs)}`;
 }
 
-async function leaveOne(scene: Scene): Promise<string> {
+async function leaveOne(scene: Scene): Promise<void> {
   const { orchestra, ledger, expectations, measured } = scene;
   const leaver = orchestra.member(LEAVER);
+  await expectations.within(`${LEAVER} withdraws`, 60_000, leaver.ask('withdraw', null));
   const since = performance.now();
   leaver.state = 'leaving';
   ledger.forget(LEAVER);
@@ -262,7 +319,28 @@ async function leaveOne(scene: Scene): Promise<string> {
   });
   expectations.verify(`only ${VICTIM} was ever declared failed`, onlyFailed(orchestra, [VICTIM]));
   await compare(scene, 'left');
-  return `the other four saw it leave and dropped its entries in ${secondsOf(measured.times.leftMs)}`;
+}
+
+async function freezeOne(scene: Scene): Promise<string> {
+  const { orchestra, expectations } = scene;
+  let unlistedMs = 0;
+  await orchestra.member(SLEEPER).freezeDuring(async () => {
+    unlistedMs = await listsBackends(scene, performance.now());
+    // It stays frozen meanwhile, so a request that it holds must move to another backend, or fail.
+    const settled = orchestra.member(CLIENT).ask('settleRequests', null);
+    await expectations.within(`no request waits for ${SLEEPER}`, 60_000, settled);
+    await allAnswer(scene);
+  });
+  await listsBackends(scene, performance.now());
+  await allAnswer(scene);
+  await agree(scene, { name: 'all four members agree on every entry', deadlineMs: 110_000 });
+  // On a busy machine, the freeze can last long enough to count as a failure.
+  expectations.verify(
+    'no healthy member was declared failed',
+    onlyFailed(orchestra, [VICTIM, SLEEPER]),
+  );
+  await compare(scene, 'frozen');
+  return `${CLIENT} unlisted it in ${seconds(unlistedMs)}, and the others took over until it woke`;
 }
 
 async function closeAll(scene: Scene): Promise<string> {

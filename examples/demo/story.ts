@@ -5,6 +5,8 @@ import type { Figures } from './figures.ts';
 import { collectFigures, nothingMeasured } from './figures.ts';
 import { Ledger } from './ledger.ts';
 import type { Orchestra } from './processes/orchestra.ts';
+import { FIRST_CURRENCY } from './processes/messages.ts';
+import { countRequests } from './requests.ts';
 import type { Scene } from './scene.ts';
 import { STAGES } from './stages.ts';
 import type { View } from './screen/view.ts';
@@ -39,7 +41,14 @@ export async function tell(
     endsAt: startedAt + TOTAL_LIMIT_MS,
   });
   const key = new Uint8Array(randomBytes(32));
-  const scene: Scene = { orchestra, ledger: new Ledger(), expectations, measured, key };
+  const scene: Scene = {
+    orchestra,
+    ledger: new Ledger(),
+    expectations,
+    measured,
+    key,
+    currency: FIRST_CURRENCY,
+  };
   const limit = setTimeout(() => {
     const name = 'the demo ends within 5 minutes';
     orchestra.break(new ExpectationFailed(name, 'it is still running', TOTAL_LIMIT_MS));
@@ -60,6 +69,9 @@ async function runStages(scene: Scene, view: View): Promise<void> {
   for (const [at, stage] of STAGES.entries()) {
     view.stage(`${at + 1}/${STAGES.length} ${stage.title}`);
     view.outcome(await stage.run(scene));
+    if (stage.countsAs === undefined) continue;
+    const isLast = STAGES[at + 1]?.countsAs === undefined;
+    view.requests(await countRequests(scene, stage.countsAs, isLast));
   }
 }
 

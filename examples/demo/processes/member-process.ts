@@ -1,3 +1,8 @@
+import { randomUUID } from 'node:crypto';
+import { writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+
 import type { Exit } from '../../../testkit/child.ts';
 import { Child } from '../../../testkit/child.ts';
 import type { CallName, Calls, MemberEvent, Report, Snapshot } from './messages.ts';
@@ -19,7 +24,8 @@ export class MemberProcess {
   /** Port it listens on; 0 until it does. */
   port = 0;
   /** Lifecycle state, shown in the view. */
-  state: 'starting' | 'running' | 'killed' | 'leaving' | 'left' | 'closing' | 'ended' = 'starting';
+  state: 'starting' | 'running' | 'frozen' | 'killed' | 'leaving' | 'left' | 'closing' | 'ended' =
+    'starting';
   /** Calls that were not answered yet. */
   pendingCalls = 0;
   readonly #child: Child<{ id: number; call: CallName; input: unknown }, Report>;
@@ -75,6 +81,14 @@ export class MemberProcess {
       .finally(() => (this.pendingCalls -= 1));
     if ('reason' in answer) throw new Error(`${this.name}: ${answer.reason}`);
     return (answer as Extract<Report, { kind: 'reply' }>).reply as Calls[Name]['reply'];
+  }
+
+  /** Blocks the member's event loop while `work` runs. */
+  async freezeDuring(work: () => Promise<void>): Promise<void> {
+    const until = join(tmpdir(), `networkdb-demo-${randomUUID()}`);
+    this.state = 'frozen';
+    await Promise.all([this.ask('freeze', { until }), work().then(() => writeFileSync(until, ''))]);
+    this.state = 'running';
   }
 
   /** Sends SIGKILL. */

@@ -5,6 +5,9 @@ import { describeEndpoint } from './endpoint.ts';
 import type { CallName, Calls, Report, Request, Snapshot, Written } from './messages.ts';
 import { NETWORK } from './messages.ts';
 import { byTable } from '../ledger.ts';
+import { freezeUntil } from './freeze.ts';
+import { RequestLoad } from './request-load.ts';
+import { Shop } from './shop.ts';
 import { NO_TABLES, Tables } from './tables.ts';
 import { WriteLoad } from './write-load.ts';
 
@@ -20,9 +23,13 @@ type Handlers = {
 };
 
 const PUBLISH_SLICE = 128;
+/** The deadline of the stages that join the network. */
+const JOIN_TIMEOUT_MS = 60_000;
 const ending = new AbortController();
 let node: NetworkDB | null = null;
 let opened: Tables | null = null;
+let application: Shop | null = null;
+let requests: RequestLoad | null = null;
 let load: WriteLoad | null = null;
 
 const handlers: Handlers = {
@@ -51,7 +58,45 @@ const handlers: Handlers = {
   join: ({ targets }) => started().join(targets),
 
   enter: async () => {
-    opened = await Tables.enter(started(), ending.signal, die);
+    const { signal } = ending;
+    const network = await started().joinNetwork(NETWORK, { signal, timeoutMs: JOIN_TIMEOUT_MS });
+    opened = Tables.open(network, signal, die);
+    application = new Shop(network);
+    return null;
+  },
+
+  serve: async () => {
+    await shop().serve(started().name);
+    return null;
+  },
+
+  withdraw: async () => {
+    await shop().withdraw();
+    return null;
+  },
+
+  startRequests: () => {
+    requests ??= new RequestLoad(() => shop().call());
+    return null;
+  },
+
+  settleRequests: async () => {
+    await client().settle();
+    return null;
+  },
+
+  countRequests: ({ isLast }) => {
+    if (isLast) client().stop();
+    return client().take();
+  },
+
+  setCurrency: (currency) => {
+    shop().setCurrency(currency);
+    return null;
+  },
+
+  freeze: ({ until }) => {
+    freezeUntil(until);
     return null;
   },
 
@@ -105,6 +150,7 @@ const handlers: Handlers = {
 
   close: async () => {
     load?.stop();
+    application?.close();
     ending.abort();
     await node?.close();
     return null;
@@ -121,6 +167,9 @@ function takeSnapshot(): Snapshot {
     tables: opened === null ? NO_TABLES : byTable((table) => tables().view(table)),
     pids: Object.fromEntries(endpoints.map(({ key, value }) => [key, value.pid])),
     keys: [...db.keyring.list()],
+    ...(requests && {
+      client: { listed: shop().listed(), tally: requests.tally, currencies: requests.currencies },
+    }),
     healthScore: db.healthScore,
     writes: load?.count ?? 0,
     rssBytes: process.memoryUsage.rss(),
@@ -136,6 +185,16 @@ function started(): NetworkDB {
 function tables(): Tables {
   if (opened === null) throw new Error('this member has not joined the network');
   return opened;
+}
+
+function shop(): Shop {
+  if (application === null) throw new Error('this member has not joined the network');
+  return application;
+}
+
+function client(): RequestLoad {
+  if (requests === null) throw new Error('this member sends no requests');
+  return requests;
 }
 
 function nextTurn(): Promise<void> {

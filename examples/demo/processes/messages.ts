@@ -6,7 +6,40 @@
 /** The network that all members join. */
 export const NETWORK = 'demo';
 
-/** The tables of the demo. */
+/** The service that the backends register. */
+export const SERVICE = 'orders';
+
+/** What the backends answer with until the setting changes. */
+export const FIRST_CURRENCY = 'EUR';
+
+/** The body of a backend's answer. */
+export interface Answer {
+  readonly name: string;
+  readonly currency: string;
+}
+
+/** What became of the client's requests. */
+export interface Tally {
+  sent: number;
+  /** Answers by the name of the backend that gave them. */
+  readonly answered: Record<string, number>;
+  /** Requests that ended with an error, a timeout or an error status. */
+  failed: number;
+  firstError: string | null;
+  slowestMs: number;
+}
+
+/** The client in a {@link Snapshot}. */
+export interface ClientView {
+  /** The backends in its registry's list. */
+  readonly listed: readonly string[];
+  /** The requests of the current stage. */
+  readonly tally: Tally;
+  /** The currency in each backend's latest answer. */
+  readonly currencies: Readonly<Record<string, string>>;
+}
+
+/** The tables that the demo compares with what was written. */
 export const TABLES = ['endpoints', 'dataset', 'writes'] as const;
 
 /** The name of a demo table. */
@@ -68,6 +101,8 @@ export interface Snapshot {
   /** Process id by member, from the endpoint records this member holds. */
   readonly pids: Readonly<Record<string, number>>;
   readonly keys: readonly KeyView[];
+  /** Only on the member that sends requests. */
+  readonly client?: ClientView;
   readonly healthScore: number;
   /** Number of writes by this member's write load so far. */
   readonly writes: number;
@@ -87,6 +122,18 @@ export interface Calls {
   join: { input: { readonly targets: readonly string[] }; reply: number };
   /** Joins the network and opens the tables. */
   enter: { input: null; reply: null };
+  /** Starts an HTTP server, and registers it. */
+  serve: { input: null; reply: null };
+  /** Ends the registration, and then closes the server. */
+  withdraw: { input: null; reply: null };
+  startRequests: { input: null; reply: null };
+  /** Waits for the requests that are open. */
+  settleRequests: { input: null; reply: null };
+  /** Counts the requests since the last such call. After the last one, no more are sent. */
+  countRequests: { input: { readonly isLast: boolean }; reply: Tally };
+  setCurrency: { input: string; reply: null };
+  /** Blocks the process, and replies once this file exists. */
+  freeze: { input: { readonly until: string }; reply: null };
   publishEndpoint: { input: null; reply: readonly Written[] };
   publishDataset: { input: null; reply: readonly Written[] };
   startWrites: { input: null; reply: null };

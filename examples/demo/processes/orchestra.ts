@@ -128,7 +128,7 @@ export class Orchestra {
   #onExit(member: MemberProcess, exit: Exit): void {
     const { state, name } = member;
     if (state === 'closing') member.state = 'ended';
-    if (state !== 'starting' && state !== 'running' && state !== 'leaving') return;
+    if (!['starting', 'running', 'frozen', 'leaving'].includes(state)) return;
     const how = exit.signal ?? `code ${exit.code}`;
     const said = member.errors === '' ? '' : `: ${member.errors}`;
     this.break(

@@ -1,10 +1,10 @@
-import type { NetworkDB, Network, Table } from 'networkdb';
+import type { Network, Table } from 'networkdb';
 import { json } from 'networkdb';
 import type { MediaType } from '../dataset.ts';
 import { digestOf, tableHash } from '../digest.ts';
 import { byTable } from '../ledger.ts';
 import type { Dump, Endpoint, SeenEntry, TableName, TableView } from './messages.ts';
-import { NETWORK, TABLES } from './messages.ts';
+import { TABLES } from './messages.ts';
 import type { LoadValue } from './write-load.ts';
 
 /**
@@ -25,17 +25,12 @@ export class Tables {
   }
 
   /**
-   * Joins the network and opens its tables.
+   * Opens and watches the tables.
    *
    * @param signal - ends the watches
    * @param onError - called when a watch fails
    */
-  static async enter(
-    db: NetworkDB,
-    signal: AbortSignal,
-    onError: (error: unknown) => void,
-  ): Promise<Tables> {
-    const network = await db.joinNetwork(NETWORK, { signal, timeoutMs: JOIN_TIMEOUT_MS });
+  static open(network: Network, signal: AbortSignal, onError: (error: unknown) => void): Tables {
     const tables = new Tables(network);
     for (const name of TABLES) {
       tables.#follow(name, signal).catch((error: unknown) => {
@@ -85,6 +80,3 @@ export const NO_TABLES: Readonly<Record<TableName, TableView>> = byTable(() => (
   entries: 0,
   hash: tableHash([]),
 }));
-
-/** The deadline of the stages that join the network. */
-const JOIN_TIMEOUT_MS = 60_000;

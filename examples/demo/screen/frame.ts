@@ -1,10 +1,10 @@
 import type { Met } from '../expectations.ts';
-import type { Snapshot } from '../processes/messages.ts';
+import type { Snapshot, Tally } from '../processes/messages.ts';
 import { TABLES } from '../processes/messages.ts';
 
 /**
- * Renders one frame of the live view as plain lines: finished stages, the pending check, a row per member and an
- * agreement bar. It is a pure function of the latest snapshots.
+ * Renders one frame of the live view as plain lines: finished stages, the pending check, the requests, a row per
+ * member and an agreement bar. It is a pure function of the latest snapshots.
  */
 
 /** A member's row in a frame. */
@@ -39,8 +39,10 @@ export function drawFrame(
   model: FrameModel,
   size: { readonly columns: number; readonly rows: number },
 ): readonly string[] {
+  const tally = model.members.find(({ latest }) => latest?.client)?.latest?.client?.tally;
   const now = [
     ...(model.open === null ? [] : [`    … ${model.open}`]),
+    ...(tally === undefined || tally.sent === 0 ? [] : [requestsLine(tally)]),
     '',
     ...memberRows(model.members),
     '',
@@ -50,6 +52,14 @@ export function drawFrame(
   const room = Math.max(size.rows - now.length, 1);
   const lines = [...told.slice(-room), ...now].slice(0, size.rows);
   return lines.map((line) => line.slice(0, size.columns));
+}
+
+/** Says who answered how many requests, and how many failed. */
+export function requestsLine({ answered, failed, slowestMs }: Tally): string {
+  const shares = Object.entries(answered)
+    .map(([name, count]) => `${name} ×${count}`)
+    .sort();
+  return `      answered by ${shares.join(', ') || 'none'}; ${failed} failed; slowest ${seconds(slowestMs)}`;
 }
 
 /** A row for each member, under a row of titles. */

@@ -1,6 +1,7 @@
 import type { Paint } from './colour.ts';
 import type { Met } from '../expectations.ts';
-import { drawFrame } from './frame.ts';
+import { drawFrame, requestsLine } from './frame.ts';
+import type { Tally } from '../processes/messages.ts';
 import type { Orchestra } from '../processes/orchestra.ts';
 
 /** Displays the demo's progress. */
@@ -13,6 +14,8 @@ export interface View {
   met(met: Met): void;
   /** A stage finished with this outcome. */
   outcome(text: string): void;
+  /** The requests of that stage have all ended. */
+  requests(tally: Tally): void;
   /** Leaves the output ready for other text. */
   end(): void;
 }
@@ -23,10 +26,10 @@ function noop(): void {
 
 /** For `--json`: prints nothing. */
 export function silentView(): View {
-  return { stage: noop, open: noop, met: noop, outcome: noop, end: noop };
+  return { stage: noop, open: noop, met: noop, outcome: noop, requests: noop, end: noop };
 }
 
-/** For pipes and files: two lines for each stage. */
+/** For pipes and files: each stage's title, outcome and requests. */
 export function plainView(output: NodeJS.WritableStream, paint: Paint): View {
   const write = (line: string): void => {
     output.write(`${paint(line)}\n`);
@@ -36,6 +39,9 @@ export function plainView(output: NodeJS.WritableStream, paint: Paint): View {
     stage: write,
     outcome: (text) => {
       write(outcomeLine(text));
+    },
+    requests: (tally) => {
+      write(requestsLine(tally));
     },
   };
 }
@@ -89,6 +95,10 @@ export class LiveView implements View {
     this.#story.push(outcomeLine(text));
     this.#met = [];
     this.#draw();
+  }
+
+  requests(tally: Tally): void {
+    this.#story.push(requestsLine(tally));
   }
 
   end(): void {
