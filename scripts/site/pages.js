@@ -31,6 +31,10 @@ const LANGUAGES = {
   '.cjs': 'js',
   '.json': 'json',
   '.yaml': 'yaml',
+  '.yml': 'yaml',
+  '.sh': 'sh',
+  '.conf': 'nginx',
+  '.cfg': 'text',
   '': 'text',
 };
 const LINK_OR_CODE = /^ *```[^]*?^ *```|`[^`]*`|(?<=\]\()([^\s)#]+)/gm;
