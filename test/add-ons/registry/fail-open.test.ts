@@ -157,8 +157,15 @@ slow(
   async () => {
     const addOn = await loadRelease<typeof AddOn>('1.5', 'add-ons/registry/index.js');
     await withFleet({ gateways: 0, backends: 1 }, async ({ world, backend }) => {
+      const changes = backend.network.table('registry:1:orders').watch({ local: true });
       addOn.registry(backend.network, 'orders', json<Target>()).register({ name: 'later' });
-      await world.sleep(5);
+      void world.sleep(100).then(() => changes.return());
+      let updates = 0;
+      for await (const { kind } of changes) {
+        // Endless writes would stop the simulated time, so end them.
+        if (kind === 'update' && (updates += 1) === 10) void backend.orders.withdraw();
+      }
+      assert.equal(updates, 1);
       assert.deepEqual(listed(backend), ['later']);
     });
   },
