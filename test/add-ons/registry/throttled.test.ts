@@ -3,10 +3,10 @@ import assert from 'node:assert/strict';
 
 import { SeededRandom } from '../../../src/runtime/index.ts';
 import type { SimulateOptions } from '../../../src/simulator/index.ts';
-import { slow } from '../../support/slow.ts';
+import { slow, smallOr } from '../../support/slow.ts';
 import { listed, withFleet } from './fleet.ts';
 
-const MINUTES = 5;
+const MINUTES = smallOr(1, 5);
 const MAX_TURN_MS = 600;
 
 /** How often a gateway drops one of four throttled backends. Its calls must succeed meanwhile. */
