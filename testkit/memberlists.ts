@@ -118,7 +118,10 @@ export class MemberCluster {
   }
 }
 
+/** Shared, because the test runner tracks each new promise, and a turn follows every simulated event. */
+const RESOLVED = Promise.resolve();
+
 /** Lets pending promise callbacks run. */
 async function turn(): Promise<void> {
-  for (let i = 0; i < 10; i += 1) await Promise.resolve();
+  for (let i = 0; i < 10; i += 1) await RESOLVED;
 }
