@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import fc from 'fast-check';
 
 import { BroadcastQueue, retransmitLimit } from '../../src/memberlist/queues/broadcast-queue.ts';
-import { slow } from '../support/slow.ts';
+import { slow, smallOr } from '../support/slow.ts';
 
 /*
  * Compares the queue with a naive model: one array, sorted before each use and searched linearly. The
@@ -143,6 +143,6 @@ slow('the queue agrees with a sorted array on every message, callback and count'
         }
       },
     ),
-    { numRuns: 300 },
+    { numRuns: smallOr(100, 300) },
   );
 });

@@ -16,9 +16,10 @@ import { sample, SeededRandom } from '../../src/runtime/index.ts';
 import type { FakeNode } from '../../testkit/peers/fake-membership.ts';
 import { FakeCluster, view } from '../../testkit/peers/fake-membership.ts';
 import { PLAIN } from '../../testkit/plain-write.ts';
-import { slow } from '../support/slow.ts';
+import { slow, smallOr } from '../support/slow.ts';
 
-const SEEDS = 6;
+/** Three seeds in a row have all sizes of tables. */
+const SEEDS = smallOr(3, 6);
 const STEPS = 60;
 
 const UINT32S = [0, 1, 33, 2 ** 31, 2 ** 32 - 1];

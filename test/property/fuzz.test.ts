@@ -9,10 +9,10 @@ import { sizeOf } from '../fuzz/sizes.ts';
 import type { FuzzTarget } from '../fuzz/target.ts';
 import { allTargets } from '../fuzz/targets.ts';
 import { CodecError } from '../../src/runtime/errors.ts';
-import { slow } from '../support/slow.ts';
+import { slow, smallOr } from '../support/slow.ts';
 
 const now = (): number => performance.now();
-const slice = { count: 1000, seed: 1, now };
+const slice = { count: smallOr(300, 1_000), seed: 1, now };
 const seeds = [Uint8Array.of(1, 2, 3, 4, 5, 6, 7, 8), new Uint8Array(100).fill(7)];
 
 for (const target of allTargets()) {

@@ -6,7 +6,7 @@ import { RadixTree } from '../../src/networkdb/store/radix.ts';
 import type { Pair, Reader } from '../networkdb/store/radix-map.ts';
 import { pairsOf, put } from '../networkdb/store/radix-map.ts';
 import { anyCharacter } from '../support/characters.ts';
-import { slow } from '../support/slow.ts';
+import { slow, smallOr } from '../support/slow.ts';
 
 /*
  * Compares the radix tree with a `Map` sorted by Buffer.compare. Keys share prefixes, are prefixes of
@@ -129,6 +129,6 @@ slow('the tree and all its snapshots agree with a map under any writes', () => {
       assertSame(tree, model);
       for (const [snapshot, then] of held) assertSame(snapshot, then);
     }),
-    { numRuns: 100 },
+    { numRuns: smallOr(30, 100) },
   );
 });

@@ -13,7 +13,7 @@ import { SKIPPED } from '../../src/runtime/index.ts';
 import { VirtualClock } from '../../src/simulator/index.ts';
 import { idleEngine } from '../../testkit/peers/fake-membership.ts';
 import { PLAIN } from '../../testkit/plain-write.ts';
-import { quickOr } from '../support/slow.ts';
+import { smallOr } from '../support/slow.ts';
 
 /*
  * A watch reader must end up with the table's contents, even if it starts late, reads slowly or is
@@ -144,6 +144,6 @@ test('a watch reader always ends up with the contents of the table', () => {
         assert.deepEqual([...follower.seen].sort(), held.sort());
       }
     }),
-    { numRuns: quickOr(40, 200) },
+    { numRuns: smallOr(40, 200) },
   );
 });

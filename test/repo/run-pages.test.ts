@@ -45,11 +45,12 @@ class Terminal {
   /** Repeats commands until they succeed and print a match. */
   async until(commands: string, pattern: RegExp): Promise<void> {
     const deadline = Date.now() + LIMIT_MS;
-    for (;;) {
+    // Each attempt starts a process, and a change of keys takes many seconds.
+    for (let pauseMs = 1_000; ; pauseMs = Math.min(2 * pauseMs, 4_000)) {
       const printed = await this.run(commands).catch(String);
       if (pattern.test(printed)) return;
       assert.ok(Date.now() < deadline, `${commands} printed ${printed}`);
-      await wait(500);
+      await wait(pauseMs);
     }
   }
 

@@ -3,11 +3,11 @@ import { test } from 'node:test';
 
 import { playRotations } from '../../sim/rotations/play.ts';
 import { KEY_EVENTS, playRules } from '../../sim/rotations/rules.ts';
-import { quickOr, slow } from '../support/slow.ts';
+import { slow, smallOr } from '../support/slow.ts';
 
 test('continuous key rotation loses no member and no write', async () => {
   const outcome = await playRotations({
-    members: quickOr(5, 10),
+    members: smallOr(5, 10),
     rotations: 25,
     lossRate: 0.2,
     seed: 21,

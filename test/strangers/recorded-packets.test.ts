@@ -11,7 +11,7 @@ import { recordedTransport } from '../../testkit/peers/recorder.ts';
 import { loadRelease, RELEASES } from '../../testkit/released.ts';
 import { toHexText } from '../codec/support.ts';
 import { needs } from '../support/releases.ts';
-import { slow } from '../support/slow.ts';
+import { firstAndLast, slow } from '../support/slow.ts';
 
 const SEALED = { encryption: { keys: [new Uint8Array(32).fill(9)] } };
 
@@ -107,7 +107,7 @@ slow(
   },
 );
 
-for (const release of RELEASES) {
+for (const release of firstAndLast(RELEASES)) {
   slow(
     `a member of ${release} sends nothing to a stranger that replays our pings`,
     needs(release),

@@ -51,3 +51,8 @@ export function seedsUpTo(count: number): number[] {
   const length = quickOr(1, smallOr(Math.ceil(count / 3), count));
   return Array.from({ length }, (_, at) => at + 1);
 }
+
+/** All items in a full run, and otherwise the two at the ends, such as the oldest and the newest release. */
+export function firstAndLast<Item>(items: readonly Item[]): readonly Item[] {
+  return items.filter((_, at) => isFullRun || at === 0 || at === items.length - 1);
+}

@@ -7,7 +7,7 @@ import type { World } from '../../../src/simulator/index.ts';
 import { simulate } from '../../../src/simulator/index.ts';
 import { DbCluster } from '../../../testkit/cluster.ts';
 import { PERIOD_MS, Schedule } from './schedule.ts';
-import { slow } from '../../support/slow.ts';
+import { seedsUpTo, slow } from '../../support/slow.ts';
 
 /*
  * All members schedule a task every second. Each run must start exactly once despite churn and faults.
@@ -21,7 +21,7 @@ async function scheduled(world: World, options = {}): Promise<Schedule> {
 }
 
 slow('while one member is killed, one leaves and one joins, each run begins once', async () => {
-  for (const seed of [1, 2, 3, 4]) {
+  for (const seed of seedsUpTo(4)) {
     await simulate({ seed, nodes: 5, network: { lossRate: 0.02, jitterMs: 2 } }, async (world) => {
       const below = (limit: number): number => world.random.uint32() % limit;
       for (const node of world.nodes) node.jumpClock(below(100));

@@ -7,7 +7,7 @@ import type { SimNode, World } from '../../../src/simulator/index.ts';
 import { simulate } from '../../../src/simulator/index.ts';
 import { loadRelease } from '../../../testkit/released.ts';
 import { needs } from '../../support/releases.ts';
-import { slow } from '../../support/slow.ts';
+import { seedsUpTo, slow, smallOr } from '../../support/slow.ts';
 import { releasedSpawner } from '../../support/spawn-released.ts';
 
 /* Members call `run()` from interval timers and from cron expressions, in virtual time. */
@@ -91,7 +91,7 @@ slow('interval timers give one run per period, whatever their phases and drift',
 });
 
 slow('runs stay about a period apart while members with skewed clocks are replaced', async () => {
-  for (let seed = 1; seed <= 12; seed += 1) {
+  for (const seed of smallOr([1, 3], seedsUpTo(12))) {
     await simulate({ seed, nodes: 3, network: { jitterMs: 2 } }, async (world) => {
       const below = (limit: number): number => world.random.uint32() % limit;
       const job = new Job(world);

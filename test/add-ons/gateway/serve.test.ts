@@ -16,7 +16,7 @@ import type { ServeAgentsOptions } from '../../../src/add-ons/gateway/index.ts';
 import { serveAgents } from '../../../src/add-ons/gateway/index.ts';
 import type { LogFields } from '../../../src/index.ts';
 import { json, NetworkDB } from '../../../src/index.ts';
-import { slow } from '../../support/slow.ts';
+import { slow, smallOr } from '../../support/slow.ts';
 
 /*
  * A gateway on a real HTTP server.
@@ -206,12 +206,15 @@ test('the gateway declines compression', async (t) => {
   assert.equal(headers['sec-websocket-extensions'], undefined);
 });
 
-slow('one change reaches 1,000 agents', async (t) => {
+/** Both are more than the 256 that a gateway serves in one turn. */
+const CROWD = smallOr(300, 1_000);
+
+slow(`one change reaches ${CROWD} agents`, async (t) => {
   const { db, connect, gateway } = await start(t, {
     tables: () => [{ table: db.network('prod')!.table('news', json<string>()) }],
   });
   const news = (await db.joinNetwork('prod')).table('news', json<string>());
-  const agents = Array.from({ length: 1_000 }, (_, at) => connect(`a${at}`));
+  const agents = Array.from({ length: CROWD }, (_, at) => connect(`a${at}`));
   await Promise.all(agents.map((agent) => status(agent, 'connected')));
   const heard = agents.map((agent) => {
     return new Promise<void>((resolve) => {
@@ -222,7 +225,7 @@ slow('one change reaches 1,000 agents', async (t) => {
   });
   news.set('last', 'it');
   await Promise.all(heard);
-  assert.equal(gateway.stats().agents, 1_000);
+  assert.equal(gateway.stats().agents, CROWD);
   for (const agent of agents) agent.close();
 });
 

@@ -4,7 +4,7 @@ import { test } from 'node:test';
 import { registry } from '../../../src/add-ons/registry/index.ts';
 import { json } from '../../../src/index.ts';
 import { simulate } from '../../../src/simulator/index.ts';
-import { quickOr, seedsUpTo, slow, slowAfterFirst } from '../../support/slow.ts';
+import { quickOr, seedsUpTo, slow, slowAfterFirst, smallOr } from '../../support/slow.ts';
 import type { Replica } from './fleet.ts';
 import { listed, listsOf, msUntil, names, QUIET_MS, replicaOf, withFleet } from './fleet.ts';
 
@@ -17,7 +17,8 @@ for (const [gateways, backends, killed] of [
   [1, 1, 1],
   [1, 4, 4],
   [2, 4, 3],
-  [4, 36, 1],
+  // More members than an instance keeps connections to, or writes to directly.
+  [4, smallOr(14, 36), 1],
 ] as const) {
   killTest(
     `${killed} of ${backends} quiet backends leave the list within half a second of a kill`,
@@ -49,7 +50,7 @@ slow('a kill is noticed at once after the keys have changed, and all watchers ar
 slow(
   'an instance opens eight connections in a cluster of any size, and others open none',
   async () => {
-    await simulate({ nodes: 30 }, async (world) => {
+    await simulate({ nodes: smallOr(12, 30) }, async (world) => {
       const [backend, ...readers] = await Promise.all(world.nodes.map(replicaOf));
       backend!.orders.register({ name: 'n1' });
       await world.sleep(QUIET_MS);

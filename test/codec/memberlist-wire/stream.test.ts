@@ -26,7 +26,7 @@ import {
   noSource,
   utf8,
 } from '../support.ts';
-import { quickOr, slow } from '../../support/slow.ts';
+import { slow, smallOr } from '../../support/slow.ts';
 
 const NO_BYTES = new Uint8Array(0);
 
@@ -326,7 +326,7 @@ slow('a mutated stream decodes, stays incomplete or throws a typed error', () =>
         decodesOrRefuses(() => read(wire, wire.streams.initiate().reply, cut(bytes, 50)));
       },
     ),
-    { numRuns: quickOr(60, 300) },
+    { numRuns: smallOr(60, 300) },
   );
 });
 

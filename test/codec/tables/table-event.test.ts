@@ -22,7 +22,7 @@ import {
 } from '../../../src/codec/index.ts';
 import { TableEventReader } from '../../../src/codec/tables/table-event.ts';
 import { PLAIN } from '../../../testkit/plain-write.ts';
-import { quickOr, slow } from '../../support/slow.ts';
+import { slow, smallOr } from '../../support/slow.ts';
 
 const KINDS = ['invalid', 'create', 'update', 'delete'] as const;
 const text = new TextEncoder();
@@ -130,7 +130,7 @@ test('any bytes decode or fail exactly as with the generated code', () => {
         assert.deepEqual(readByHand(each), readGenerated(each));
       }
     }),
-    { numRuns: quickOr(150, 600) },
+    { numRuns: smallOr(150, 600) },
   );
 });
 

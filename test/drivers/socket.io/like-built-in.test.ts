@@ -9,7 +9,7 @@ import type * as Adapter from '../../../src/drivers/socket.io/index.ts';
 import { createAdapter } from '../../../src/drivers/socket.io/index.ts';
 import { loadRelease } from '../../../testkit/released.ts';
 import { needs } from '../../support/releases.ts';
-import { slow } from '../../support/slow.ts';
+import { seedsUpTo, slow, smallOr } from '../../support/slow.ts';
 import { releasedSpawner } from '../../support/spawn-released.ts';
 import { Client, serverOf } from './in-memory.ts';
 
@@ -121,7 +121,7 @@ slow('three servers behave like one with the built-in adapter', async () => {
 });
 
 slow('they do so for many scripts', async () => {
-  for (let seed = 10; seed < 40; seed += 1)
+  for (let seed = 10; seed < smallOr(16, 40); seed += 1)
     await compare(seed, (world, at) => ours(world, routed(seed, at)));
 });
 
@@ -133,5 +133,5 @@ slow('they do so when one of them is a server of 0.2', needs('0.2'), async () =>
     const { db } = await spawnReleased(world);
     return serverOf({ adapter: released.createAdapter(await db.joinNetwork('chat')) });
   };
-  for (let seed = 1; seed <= 10; seed += 1) await compare(seed, start, (at) => at === 1);
+  for (const seed of seedsUpTo(10)) await compare(seed, start, (at) => at === 1);
 });

@@ -7,7 +7,7 @@ import { RawPeer } from '../../../testkit/peers/raw-peer.ts';
 import type { MemberNode } from '../../../testkit/memberlists.ts';
 import { MemberCluster } from '../../../testkit/memberlists.ts';
 import { alive, dead, ClaimsBench, startId, suspect } from '../../support/claims-bench.ts';
-import { slow } from '../../support/slow.ts';
+import { seedsUpTo, slow } from '../../support/slow.ts';
 
 const OFF = { suspicion: { secondChance: false } } as const;
 
@@ -238,7 +238,7 @@ for (const wire of ['protobuf', 'memberlist'] as const) {
         return `${deaths} dead, ${answered} answered`;
       };
       const saved: number[] = [];
-      for (let seed = 1; seed <= 10; seed += 1) {
+      for (const seed of seedsUpTo(10)) {
         const withLook = await play(seed, true);
         assert.doesNotMatch(withLook, /1 dead/, `seed ${seed}`);
         const without = await play(seed, false);

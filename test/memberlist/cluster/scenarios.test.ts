@@ -4,7 +4,7 @@ import { test } from 'node:test';
 import type { MemberlistOptions } from '../../../src/memberlist/index.ts';
 import type { MemberNode } from '../../../testkit/memberlists.ts';
 import { MemberCluster } from '../../../testkit/memberlists.ts';
-import { slow } from '../../support/slow.ts';
+import { seedsUpTo, slow } from '../../support/slow.ts';
 
 /*
  * Whole clusters in virtual time, with the published LAN timings unless a test says otherwise. Bounds
@@ -137,7 +137,7 @@ test('a member that briefly cannot send refutes the suspicion and stays', async 
 });
 
 slow('a partition of twenty seconds heals by itself', async () => {
-  for (const seed of [1, 2, 3]) {
+  for (const seed of seedsUpTo(3)) {
     const cluster = new MemberCluster({ seed });
     const nodes = await cluster.spawnJoined(8);
     cluster.runFor(5000);

@@ -9,7 +9,7 @@ import { RawPeer } from '../../../testkit/peers/raw-peer.ts';
 import type { MemberNode } from '../../../testkit/memberlists.ts';
 import { MemberCluster } from '../../../testkit/memberlists.ts';
 import { alive, dead, ClaimsBench, startId, suspect } from '../../support/claims-bench.ts';
-import { slow } from '../../support/slow.ts';
+import { seedsUpTo, slow } from '../../support/slow.ts';
 
 /*
  * Bugs reported against Go's memberlist, with their upstream tracker numbers. Each test shows that
@@ -247,7 +247,7 @@ test('members that left are reaped, and accusations of unknown nodes leave no re
 
 slow('an update that gossip misses still reaches every member (209, 247)', async () => {
   let missedByGossip = 0;
-  for (let seed = 1; seed <= 8; seed += 1) {
+  for (const seed of seedsUpTo(8)) {
     const cluster = new MemberCluster({ lossRate: 0.6, seed });
     const nodes = await cluster.spawnJoined(12, { gossip: { retransmitMult: 1 } });
     let metadata = note('');

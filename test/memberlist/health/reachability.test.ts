@@ -9,7 +9,7 @@ import { ClaimsBench } from '../../support/claims-bench.ts';
 import { LIMITS } from '../../support/ports/transport-harness.ts';
 import type { MemberNode } from '../../../testkit/memberlists.ts';
 import { MemberCluster } from '../../../testkit/memberlists.ts';
-import { slow } from '../../support/slow.ts';
+import { slow, smallOr } from '../../support/slow.ts';
 
 const MINUTE = 60_000;
 const CODES = ['WARN_UNREACHED', 'WARN_ADVERTISE_MISMATCH'];
@@ -74,10 +74,10 @@ async function forward(
 
 for (const [size, minutes, options] of [
   [1, 60, {}],
-  [2, 240, {}],
+  [2, smallOr(60, 240), {}],
   [2, 60, { wire: 'memberlist' }],
-  [5, 60, {}],
-  [30, 10, {}],
+  [5, smallOr(30, 60), {}],
+  [smallOr(12, 30), 10, {}],
 ] satisfies [number, number, MemberlistOptions][]) {
   const wire = (options as MemberlistOptions).wire ?? 'protobuf';
   slow(

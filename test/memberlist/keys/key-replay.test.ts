@@ -8,7 +8,7 @@ import { DbCluster } from '../../../testkit/cluster.ts';
 import { loadRelease, RELEASES } from '../../../testkit/released.ts';
 import { settleFully } from '../../support/command.ts';
 import { needs } from '../../support/releases.ts';
-import { slow } from '../../support/slow.ts';
+import { firstAndLast, slow } from '../../support/slow.ts';
 
 const [KEY, NEXT] = [new Uint8Array(32).fill(7), new Uint8Array(32).fill(8)];
 const encryption = { keys: [KEY] };
@@ -73,7 +73,7 @@ slow(
   },
 );
 
-for (const release of RELEASES) {
+for (const release of firstAndLast(RELEASES)) {
   slow(
     `keys change beside ${release}, through an upgrade and a rollback under one name`,
     needs(release),

@@ -7,7 +7,7 @@ import { createMemoryRuntime, MemoryFiles } from '../../../src/simulator/index.t
 import { DbCluster } from '../../../testkit/cluster.ts';
 import { loadRelease } from '../../../testkit/released.ts';
 import { needs } from '../../support/releases.ts';
-import { seedsUpTo, slow } from '../../support/slow.ts';
+import { slow, smallOr } from '../../support/slow.ts';
 
 /*
  * A change of key after a leak, also by the procedures of 0.3. A process with the leaked key is a member before, during and after the procedure.
@@ -119,13 +119,14 @@ async function play(
   for (const { db } of [...pods, outsider]) await cluster.settle(db.close());
 }
 
+// With seed 1, the outsider only joins. With the others, it also rotates.
 for (const [name, steps] of Object.entries(PROCEDURES)) {
   slow(`after a leak, an active holder of the old key reads nothing: ${name}`, async () => {
-    for (const seed of seedsUpTo(3)) await play(steps, NetworkDB, seed);
+    for (const seed of smallOr([1, 2], [1, 2, 3])) await play(steps, NetworkDB, seed);
   });
 
   slow(`after a leak, a holder that runs 0.2 reads nothing: ${name}`, needs('0.2'), async () => {
     const released = await loadRelease('0.2');
-    for (const seed of seedsUpTo(2)) await play(steps, released.NetworkDB, seed);
+    for (const seed of smallOr([2], [1, 2])) await play(steps, released.NetworkDB, seed);
   });
 }

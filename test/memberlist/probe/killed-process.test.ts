@@ -5,7 +5,7 @@ import { test } from 'node:test';
 
 import type { MemberNode } from '../../../testkit/memberlists.ts';
 import { MemberCluster } from '../../../testkit/memberlists.ts';
-import { quickOr, slow } from '../../support/slow.ts';
+import { quickOr, seedsUpTo, slow, smallOr } from '../../support/slow.ts';
 
 /** Records the names that any of the nodes declares dead. */
 function failures(nodes: readonly MemberNode[]): string[] {
@@ -23,7 +23,7 @@ function isWhole(nodes: readonly MemberNode[]): boolean {
 slow('all members detect a killed process in under two seconds on average', async () => {
   for (const count of [5, 20]) {
     let totalMs = 0;
-    const seeds = 10;
+    const seeds = smallOr(4, 10);
     for (let seed = 1; seed <= seeds; seed += 1) {
       const cluster = new MemberCluster({ seed });
       const nodes = await cluster.spawnJoined(count);
@@ -70,7 +70,7 @@ slow('a paused member refuses no connections and gets the full suspicion timeout
     await cluster.close();
     return Math.round(elapsedMs);
   };
-  for (const seed of [1, 2, 3]) {
+  for (const seed of seedsUpTo(3)) {
     // With five members and enough confirmations, the timeout is four probe intervals.
     const pausedMs = await suspicionMs(seed, ({ runtime }) => runtime.pause(60_000));
     const killedMs = await suspicionMs(seed, ({ runtime }) => runtime.crash());

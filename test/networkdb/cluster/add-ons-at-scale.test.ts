@@ -7,11 +7,12 @@ import { simulate } from '../../../src/simulator/index.ts';
 import { createAdapter } from '../../../src/drivers/socket.io/index.ts';
 import { Client, serverOf } from '../../drivers/socket.io/in-memory.ts';
 import { gather } from '../../support/channels.ts';
-import { slow } from '../../support/slow.ts';
+import { slow, smallOr } from '../../support/slow.ts';
 
-const SIZE = 200;
+/** Both are more than the 15 members that get a write directly, and the 32 that a joiner syncs with. */
+const SIZE = smallOr(40, 200);
 
-slow('channels, socket.io, cron and rate limits work among 200 members', async () => {
+slow(`channels, socket.io, cron and rate limits work among ${SIZE} members`, async () => {
   await simulate({ seed: 1, nodes: SIZE, trace: { maxLines: 100 } }, async (world) => {
     const networks = await Promise.all(world.nodes.map(({ db }) => db.joinNetwork('n')));
     while (networks.some((network) => network.peers().length < SIZE)) await world.sleep(1_000);
@@ -44,7 +45,7 @@ slow('channels, socket.io, cron and rate limits work among 200 members', async (
     );
     assert.equal(runs, 1);
 
-    // Limiters on all members would open 40,000 connections, which takes a simulation minutes.
+    // Limiters on 200 members would open 40,000 connections, which takes a simulation minutes.
     const limiters = networks
       .slice(0, 8)
       .map((each) => rateLimiter(each, { name: 'api', windowMs: 3_600_000 }));

@@ -7,12 +7,12 @@ import type { SimNode, World } from '../../../src/simulator/index.ts';
 import { simulate } from '../../../src/simulator/index.ts';
 import type { Talker } from '../../support/channels.ts';
 import { talker, talkers } from '../../support/channels.ts';
-import { quickOr, slow } from '../../support/slow.ts';
+import { slow, smallOr } from '../../support/slow.ts';
 
 const NODES = 4;
-const SEND_EVERY_MS = quickOr(250, 40);
+const SEND_EVERY_MS = smallOr(250, 40);
 const CHAOS_MS = 40_000;
-const SEEDS = 3;
+const SEEDS = smallOr(1, 3);
 
 /** One process and its send count. Messages are `life number`. */
 interface Life extends Talker {

@@ -7,7 +7,7 @@ import { utf8 } from '../../../src/index.ts';
 import type { World } from '../../../src/simulator/index.ts';
 import { simulate } from '../../../src/simulator/index.ts';
 import { needs } from '../../support/releases.ts';
-import { slow } from '../../support/slow.ts';
+import { seedsUpTo, slow } from '../../support/slow.ts';
 import { hostOf, joinAll, startReplica } from '../node/readiness/replicas.ts';
 
 /** Probes and push/pulls would each tell a member of a joiner. In a large cluster, both can take many seconds. */
@@ -79,7 +79,7 @@ async function restartTwo(world: World): Promise<void> {
 slow(
   'two members that restart together at new addresses are soon ready, and list each other',
   async () => {
-    for (const seed of [1, 2, 3, 4]) await simulate({ seed, nodes: 3 }, restartTwo);
+    for (const seed of seedsUpTo(4)) await simulate({ seed, nodes: 3 }, restartTwo);
   },
 );
 

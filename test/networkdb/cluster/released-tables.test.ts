@@ -7,7 +7,7 @@ import { createMemoryRuntime, MemoryFiles } from '../../../src/simulator/index.t
 import { DbCluster } from '../../../testkit/cluster.ts';
 import { loadRelease, RELEASES } from '../../../testkit/released.ts';
 import { needs } from '../../support/releases.ts';
-import { slow } from '../../support/slow.ts';
+import { firstAndLast, slow } from '../../support/slow.ts';
 
 const LASTING = { lifetime: 'network' } as const;
 
@@ -35,7 +35,7 @@ class Mixed extends DbCluster {
   }
 }
 
-for (const release of RELEASES) {
+for (const release of firstAndLast(RELEASES)) {
   const knowsExpiry = release >= '0.3';
   const title = knowsExpiry
     ? 'holds expiring tables without repair'

@@ -7,22 +7,22 @@ import { createMemoryRuntime } from '../../../src/simulator/index.ts';
 import { DbCluster } from '../../../testkit/cluster.ts';
 import { loadRelease, RELEASES } from '../../../testkit/released.ts';
 import { needs } from '../../support/releases.ts';
-import { slow } from '../../support/slow.ts';
+import { firstAndLast, seedsUpTo, slow, smallOr } from '../../support/slow.ts';
 
 /*
  * A rolling upgrade from each earlier release, in virtual time, while all members keep writing.
  * Upgraded members also share lasting entries and try to rotate the key.
  */
 
-const MEMBERS = 6;
+const MEMBERS = smallOr(4, 6);
 const ENCRYPTION = { keys: [new Uint8Array(32).fill(9)] };
 
-const CASES = RELEASES.flatMap((release) =>
+const CASES = firstAndLast(RELEASES).flatMap((release) =>
   (['protobuf', 'memberlist'] as const).map((wire) => ({ release, wire })),
 );
 
 for (const { release, wire } of CASES) {
-  for (const seed of release === RELEASES.at(-1) ? [1, 2] : [1]) {
+  for (const seed of release === RELEASES.at(-1) ? seedsUpTo(2) : [1]) {
     slow(
       `an upgrade from ${release}, member by member: ${wire}, seed ${seed}`,
       needs(release),

@@ -5,7 +5,7 @@ import type { Table } from '../../../src/index.ts';
 import { json } from '../../../src/index.ts';
 import type { ClusterNode } from '../../../testkit/cluster.ts';
 import { DbCluster } from '../../../testkit/cluster.ts';
-import { slow } from '../../support/slow.ts';
+import { slow, smallOr } from '../../support/slow.ts';
 
 /*
  * A rolling restart as on Kubernetes: members with fixed names restart one by one at new addresses.
@@ -23,7 +23,7 @@ interface Running {
   readonly services: Table<Service>;
 }
 
-const COUNT = 6;
+const COUNT = smallOr(4, 6);
 const LOOK_MS = 20;
 
 /** A cluster that restarts its members and records violations. */

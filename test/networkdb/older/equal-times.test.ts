@@ -8,9 +8,10 @@ import type { FakeNode } from '../../../testkit/peers/fake-membership.ts';
 import { encode, view } from '../../../testkit/peers/fake-membership.ts';
 import type { GoNode } from '../../../testkit/peers/go-node.ts';
 import { MixedCluster } from '../../../testkit/peers/go-node.ts';
-import { slow } from '../../support/slow.ts';
+import { slow, smallOr } from '../../support/slow.ts';
 
-const HOUR_MS = 3_600_000;
+/** Long enough for many rounds of bulk syncs. */
+const LONG_MS = smallOr(300_000, 3_600_000);
 const at = (key: string) => ({ keyspace: asKeyspace('prod'), table: 't', key });
 /** Metadata that makes a Go node look like one of our nodes, which disables rewrites. */
 const DISGUISE = encodeCapabilities(1, new Uint8Array(0));
@@ -68,7 +69,7 @@ for (const [name, rank] of [
   slow(`a collision with Go converges on our write when our name sorts ${rank} theirs`, () => {
     const apart = mixed([name, 'other'], ['go', 'go2'], DISGUISE);
     collide(apart);
-    apart.cluster.clock.runFor(HOUR_MS);
+    apart.cluster.clock.runFor(LONG_MS);
     const winner = name === 'zulu' ? 'of ours' : 'of go';
     const expected = [winner, winner, 'of go', 'of ours'];
     assert.deepEqual(apart.values(), expected, 'with Go the first arrival stays for ever');
@@ -78,7 +79,7 @@ for (const [name, rank] of [
     together.cluster.clock.runFor(120_000);
     assert.deepEqual(new Set(together.values()), new Set(['of ours']));
     assert.equal(written(together.nodes), 1);
-    together.cluster.clock.runFor(HOUR_MS);
+    together.cluster.clock.runFor(LONG_MS);
     assert.equal(written(together.nodes), 1, 'once is enough');
     // The writer must have seen the other write to rewrite. Other nodes see it only by chance.
     const [told, ...others] = together.nodes.map((node) => node.conflicts.length);
@@ -101,7 +102,7 @@ slow(
       b.engine.writer.set(at('k'), encode('of b'));
       m.cluster.clock.runFor(500);
       m.go[0].isDeaf = null;
-      m.cluster.clock.runFor(HOUR_MS);
+      m.cluster.clock.runFor(LONG_MS);
       return m;
     };
     assert.deepEqual(setUp(DISGUISE).values(), ['of b', 'of b', 'of b', 'of a']);
@@ -120,7 +121,7 @@ slow('many colliding writers in a mixed cluster converge after a few rewrites', 
     alignClocks(m);
     for (const node of m.go) node.write('k', `of ${node.name}`);
     for (const node of m.nodes) node.engine.writer.set(at('k'), encode(`of ${node.localName}`));
-    m.cluster.clock.runFor(HOUR_MS);
+    m.cluster.clock.runFor(LONG_MS);
     return m;
   };
   assert.ok(new Set(setUp(DISGUISE).values()).size > 1);

@@ -15,7 +15,7 @@ import {
 import { MAX_ACCEPTED_TIME } from '../../../../src/networkdb/store/clocks.ts';
 import { randomBelow, SeededRandom } from '../../../../src/runtime/index.ts';
 import { encode, FakeCluster } from '../../../../testkit/peers/fake-membership.ts';
-import { quickOr } from '../../../support/slow.ts';
+import { smallOr } from '../../../support/slow.ts';
 
 /*
  * Corrupt, truncated and forged messages never throw. Each is either applied or counted, and the node
@@ -69,7 +69,7 @@ test('thousands of corrupt messages throw nothing and the node keeps working', (
   assert.ok(a && b);
   a.engine.writer.create({ keyspace: asKeyspace('prod'), table: 't', key: 'own' }, encode('v'));
   const originals = samples();
-  for (let i = 0; i < quickOr(4_000, 20_000); i += 1) {
+  for (let i = 0; i < smallOr(4_000, 20_000); i += 1) {
     const original = originals[randomBelow(random, originals.length)] as Uint8Array;
     const bytes = mutated(random, original);
     try {

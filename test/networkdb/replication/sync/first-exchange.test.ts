@@ -22,7 +22,7 @@ import { DEFAULT_TABLES_OPTIONS } from '../../../../testkit/default-options.ts';
 import type { FakeNode } from '../../../../testkit/peers/fake-membership.ts';
 import { encode, FakeCluster, FIRST_FEATURES } from '../../../../testkit/peers/fake-membership.ts';
 import { PLAIN } from '../../../../testkit/plain-write.ts';
-import { quickOr, seedsUpTo, slow } from '../../../support/slow.ts';
+import { seedsUpTo, slow, smallOr } from '../../../support/slow.ts';
 import { joinAll } from '../../node/readiness/replicas.ts';
 
 /* The initial sync on joining a network: peer selection, completeness and chunking. */
@@ -513,7 +513,7 @@ slow('a lone node with many entries waits for the newcomer to request the sync',
 });
 
 test('large tables on either side are exchanged in slices', () => {
-  const count = quickOr(5_000, 100_000);
+  const count = smallOr(5_000, 100_000);
   const cluster = new FakeCluster({ tables: OFF });
   const a = cluster.start('a');
   const b = cluster.start('b');
@@ -544,8 +544,8 @@ test('large tables on either side are exchanged in slices', () => {
   killAll(cluster);
 });
 
-slow('leaving with 100,000 entries hides them immediately and deletes them in slices', () => {
-  const count = 100_000;
+slow('leaving with thousands of entries hides them immediately and deletes them in slices', () => {
+  const count = smallOr(5_000, 100_000);
   const cluster = new FakeCluster({ tables: OFF });
   const [a] = cluster.startOn('prod', ['a']);
   assert.ok(a);
@@ -557,12 +557,12 @@ slow('leaving with 100,000 entries hides them immediately and deletes them in sl
   assert.ok(a.engine.stats().tombstones <= 128);
   // Rejoin before the leave has finished. New writes must survive.
   a.engine.joinNetwork('prod');
-  a.engine.writer.create(at('k99999'), encode('again'));
+  a.engine.writer.create(at(`k${count - 1}`), encode('again'));
   cluster.clock.runFor(100);
   const after = a.engine.stats();
   assert.equal(after.entries, count);
   assert.equal(after.tombstones, count - 1);
-  assert.deepEqual(a.get(at('k99999'))?.value, encode('again'));
+  assert.deepEqual(a.get(at(`k${count - 1}`))?.value, encode('again'));
   assert.equal(after.slices.largestItems, 128);
   assert.ok(after.slices.slices - before.slices.slices >= (count - 128) / 128);
   killAll(cluster);

@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 
 import { utf8 } from '../../../../src/networkdb/index.ts';
 import { simulate } from '../../../../src/simulator/index.ts';
-import { slow } from '../../../support/slow.ts';
+import { seedsUpTo, slow } from '../../../support/slow.ts';
 
 /** Only gossip and initial syncs deliver entries. */
 const config = { tables: { bulkSyncIntervalMs: false } } as const;
@@ -12,7 +12,7 @@ slow(
   'a member that joins several networks at once has the entries of each when its join resolves',
   async () => {
     const names = ['a', 'b', 'c', 'd'];
-    for (const seed of [1, 2, 3, 4, 5, 6]) {
+    for (const seed of seedsUpTo(6)) {
       await simulate({ seed, nodes: 4, config, network: { latencyMs: 5 } }, async (world) => {
         const [late, ...holders] = world.nodes;
         assert.ok(late);

@@ -7,9 +7,10 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import type { Network } from '../../../../src/index.ts';
 import { NetworkDB, utf8 } from '../../../../src/index.ts';
 import { simulate } from '../../../../src/simulator/index.ts';
+import type { Release } from '../../../../testkit/released.ts';
 import { loadRelease } from '../../../../testkit/released.ts';
 import { needs } from '../../../support/releases.ts';
-import { slow } from '../../../support/slow.ts';
+import { slow, smallOr } from '../../../support/slow.ts';
 import { names } from './scripted-node.ts';
 
 const plans = (network: Network) => network.table('plans', utf8(), { lifetime: 'network' });
@@ -111,7 +112,7 @@ slow('over real sockets, joins wait for a member that has no room for a connecti
   assert.equal((await joined).empty, 0);
 });
 
-for (const release of ['0.3', '1.3'] as const) {
+for (const release of smallOr<Release[]>(['1.3'], ['0.3', '1.3'])) {
   slow(
     `a member of ${release} answers the joins of hundreds of networks at once`,
     needs(release),

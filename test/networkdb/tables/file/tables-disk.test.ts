@@ -10,7 +10,7 @@ import { MemoryFiles, VirtualClock } from '../../../../src/simulator/index.ts';
 import type { FakeNode } from '../../../../testkit/peers/fake-membership.ts';
 import { idleEngine } from '../../../../testkit/peers/fake-membership.ts';
 import { PLAIN } from '../../../../testkit/plain-write.ts';
-import { slow } from '../../../support/slow.ts';
+import { slow, smallOr } from '../../../support/slow.ts';
 
 const PATH = '/data/tables';
 
@@ -107,7 +107,7 @@ slow(
   'after a power loss at any byte, a restart recovers all completed writes and can write again',
   async () => {
     let cuts = 0;
-    for (let isCut = true; isCut; cuts += 1) {
+    for (let isCut = true; isCut; cuts += smallOr(11, 1)) {
       const disk = new Disk();
       disk.left = cuts;
       let written: ReadonlyMap<string, number> = new Map();

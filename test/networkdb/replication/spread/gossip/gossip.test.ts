@@ -16,7 +16,7 @@ import {
   FakeCluster,
   FIRST_FEATURES,
 } from '../../../../../testkit/peers/fake-membership.ts';
-import { slow } from '../../../../support/slow.ts';
+import { slow, smallOr } from '../../../../support/slow.ts';
 
 /* Table gossip: neighbours, retransmits, relaying by stream, and failures. */
 
@@ -412,7 +412,7 @@ slow('the queue stays bounded at any event rate that the link can carry', () => 
     assert.ok(a);
     const value = new Uint8Array(100);
     const lengths: number[] = [];
-    for (let tenth = 0; tenth < 100; tenth += 1) {
+    for (let tenth = 0; tenth < smallOr(40, 100); tenth += 1) {
       const written = perSecond / 20;
       for (let i = 0; i < written; i += 1) {
         a.engine.writer.create(at(`${tenth} ${i}`), value);
