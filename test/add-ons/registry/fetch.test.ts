@@ -514,3 +514,10 @@ webTest(
     );
   },
 );
+
+webTest("a call is repeated whatever body a test's fake gives", async ({ send, serve }) => {
+  for (const body of [undefined, 'text', { cancel: () => undefined }]) {
+    serve((_, count) => (count === 1 ? ({ status: 503, body } as never) : status(200)));
+    assert.equal((await send('/')).status, 200);
+  }
+});

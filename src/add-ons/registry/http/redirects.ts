@@ -38,7 +38,7 @@ export async function followRedirects(base: string, first: Hop): Promise<Respons
 
 /** Frees the connection of an answer that nobody will read. A test's fake may have any body, or none. */
 export function discardBody(response: Response): void {
-  (response.body as Partial<ReadableStream> | null)?.cancel?.().catch(() => undefined);
+  new Promise((resolve) => resolve(response.body?.cancel())).catch(() => undefined);
 }
 
 function destinationOf({ response, url }: Hop, base: string): string | null {
