@@ -45,7 +45,6 @@ const MIN_MS = 10;
 /** @throws ConfigError `ERR_CONFIG_INVALID` */
 export function readCheckOptions(options: RegisterOptions): CheckSettings {
   const validator = new Validator();
-  rule.requireGroup(options, validator);
   const time = rule.checked<number | undefined>(undefined, (given, path) => {
     if (validator.duration(path, given))
       validator.check(Number(given) >= MIN_MS, path, given, `${MIN_MS} milliseconds or more`);

@@ -303,7 +303,7 @@ export class Registry<T> implements AsyncDisposable {
   ): Promise<Result> {
     const observer: Observer = {
       changed: () => look((result) => waiter.resolve(result)),
-      ended: () => waiter.reject(closedError()),
+      ended: () => waiter.reject(this.#closedError()),
     };
     const waiters = new Waiters(this.#open().node.clock);
     const waiter = waiters.create<Result>(what, wait, () => this.#remove(observer));
@@ -312,8 +312,13 @@ export class Registry<T> implements AsyncDisposable {
   }
 
   #open(): Service {
-    if (this.#closing !== null || !this.#service.node.isOpen) throw closedError();
+    if (this.#closing !== null || !this.#service.node.isOpen) throw this.#closedError();
     return this.#service;
+  }
+
+  #closedError(): StateError {
+    if (!this.#service.node.isOpen) return closedError();
+    return new StateError('ERR_CLOSED', `this handle of the service ${this.name} is closed`);
   }
 
   #add(observer: Observer): void {

@@ -22,7 +22,10 @@ test("close() ends a handle's subscriptions and waits, and leaves those of anoth
     const { signal } = new AbortController();
     orders.subscribe(() => undefined, { signal });
     const waits = [orders.waitForInstance({ timeoutMs: 500 }), orders.run(() => 1)];
-    await Promise.all([...waits.map((it) => assert.rejects(it, CLOSED)), orders.close()]);
+    await Promise.all([
+      ...waits.map((it) => assert.rejects(it, { ...CLOSED, message: /handle/ })),
+      orders.close(),
+    ]);
     backend.orders.register({ name: 'back' });
     await world.sleep(1);
     assert.deepEqual([ended, kept, getEventListeners(signal, 'abort')], [[''], ['', 'back'], []]);
@@ -159,4 +162,15 @@ test('a leave of the cluster takes the instance off the lists at once', () =>
     await world.sleep(50);
     assert.deepEqual(listed(gateway), []);
     await leaving;
+  }));
+
+test('a check that withdraws its own instance leaves no timer', () =>
+  withFleet(ALONE, async ({ backend }) => {
+    await backend.orders.withdraw();
+    const timersAfter = (result: unknown): number => {
+      const check = (): unknown => (void backend.orders.withdraw(), result);
+      backend.orders.register({ name: 'n1' }, { check });
+      return timerCount(backend);
+    };
+    assert.equal(timersAfter(false), timersAfter(new Promise(() => undefined)));
   }));

@@ -70,3 +70,15 @@ test('a suspect that answers stays in use, and one whose silence counts gets no 
     );
   });
 });
+
+test('changes during a round send its witness no further pings', async () => {
+  await simulate({}, async (world) => {
+    const witness = { ...down(world, 'answered'), silence: null };
+    const silences = judge(world, [down(world, 'silent'), witness]);
+    for (const pauseMs of [10, 10, 10]) {
+      await world.sleep(pauseMs);
+      silences.review();
+    }
+    assert.equal(witness.pings.length, 1);
+  });
+});
