@@ -248,3 +248,9 @@ test('retries have a reserve of 100, and then add a fifth', () => {
   traffic.send(50, 50, () => WELL);
   assert.equal(retries(), 10);
 });
+
+test('a broken instance keeps its share of long polls until the first have been answered', () => {
+  const [traffic, answer] = [new Traffic(3), firstIs(BROKEN, [6_000, 'success'])];
+  assert.ok(traffic.send(60, 100, answer)[0]! >= 15);
+  assert.ok(traffic.send(120, 100, answer)[0]! <= 5);
+});
