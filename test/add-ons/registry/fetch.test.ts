@@ -521,3 +521,16 @@ webTest("a call is repeated whatever body a test's fake gives", async ({ send, s
     assert.equal((await send('/')).status, 200);
   }
 });
+
+// The global `fetch` frees the connection of an unread response when that is collected. The connection keeps the body.
+webTest('an unread response is collected while its body is still open', async ({ send, serve }) => {
+  const { signal } = new AbortController();
+  const bodies: ReadableStream[] = [];
+  serve(() => new Response(bodies[bodies.push(new ReadableStream()) - 1]));
+  const drop = async (init: FetchOptions): Promise<WeakRef<Response>> =>
+    new WeakRef(await send('/', init));
+  const dropped = await Promise.all([{}, { signal }, { ...POST, signal }].map(drop));
+  await nextTurn();
+  collectGarbage();
+  assert.deepEqual([dropped.filter((it) => it.deref()).length, bodies.length], [0, 3]);
+});

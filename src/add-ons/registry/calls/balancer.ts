@@ -91,7 +91,7 @@ export class Balancer {
     load.end(attempt);
     if (showing === 'failure') {
       this.#failuresInARow += 1;
-      load.fail(attempt, this.#now());
+      load.fail(attempt.startedAt, this.#now());
     } else if (showing === 'success') {
       this.#failuresInARow = 0;
       this.#successes += 1;
@@ -100,10 +100,15 @@ export class Balancer {
     }
   }
 
-  /** Counts a failure that shows only after its try has ended, as when the body of an answer breaks off. */
-  failLate({ member }: Instance, attempt: OpenTry): void {
-    this.counts.failures += 1;
-    this.#loads.get(member)?.fail(attempt, this.#now());
+  /**
+   * Returns the function that counts a failure after its try has ended, as when the body of an answer breaks off. An open
+   * connection keeps that function, so it must not keep the call: an unread response is freed only when it is collected.
+   */
+  lateFailure(member: string, startedAt: number): () => void {
+    return () => {
+      this.counts.failures += 1;
+      this.#loads.get(member)?.fail(startedAt, this.#now());
+    };
   }
 
   /** Whether a try has run much longer than this service's calls usually do. */

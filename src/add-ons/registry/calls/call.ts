@@ -113,7 +113,7 @@ export class Call<Value, Result> {
     if (at < 0) return outcome.discard?.();
     this.#running.splice(at, 1);
     this.#endTry(attempt, outcome.showing);
-    outcome.onLateFailure?.(() => this.#balancer.failLate(attempt.instance, attempt));
+    outcome.onLateFailure?.(this.#balancer.lateFailure(attempt.instance.member, attempt.startedAt));
     // A try that a later one has overtaken counts as failed. Otherwise a frozen instance would look idle.
     if (outcome.showing !== 'failure')
       return this.#end(outcome, (other) => other.startedAt < attempt.startedAt);

@@ -88,7 +88,7 @@ export class Load {
    * A failure adds weight only if it is news about this instance: the try began after the last failure, and another
    * instance has succeeded since. Otherwise the first instance to recover from a shared outage would get all calls.
    */
-  fail({ startedAt }: OpenTry, now: Moment): void {
+  fail(startedAt: number, now: Moment): void {
     const last = this.#failedAt;
     if (last === null || (startedAt >= last.ms && now.successes > last.successes)) {
       this.penalty = this.penalty * FAILURE_GROWTH || 1;
