@@ -10,6 +10,11 @@ import { split } from './steps.ts';
 const WITHIN_MS = 120_000;
 /** A partition of more members takes long to notice and to heal. */
 const MAX_NODES = 6;
+/**
+ * A silence counts after two pings, and each waits longer by three of the round trips that were last measured. A slow
+ * uplink leaves measurements of up to the default probe timeout behind.
+ */
+const DISTANT_MS = 2 * 3 * 500;
 
 /** Cuts two readers off from all backends. One of the two then serves for a while, so that the silence counts. */
 export async function cutOffGateways(fleet: Fleet): Promise<void> {
@@ -53,6 +58,7 @@ export async function cutOffGateways(fleet: Fleet): Promise<void> {
 
   second.directory.register(false);
   await untilListed([second]);
+  if (settings.faults.includes('slowUplink')) await world.sleep(DISTANT_MS);
   noteSteady();
   await second.directory.withdraw();
   await untilListed([]);
