@@ -44,7 +44,8 @@ const size = values.full ? 'full' : 'small';
 process.env['NETWORKDB_TESTS'] = isQuick ? 'quick' : size;
 if (words.some((word) => word.includes('with-etcd'))) process.env['NETWORKDB_WITH_ETCD'] = '1';
 const flags = pattern === undefined ? [] : [`--test-name-pattern=${pattern}`];
-const patience = { testMs: isQuick ? 120_000 : 300_000, exitMs: 20_000 };
+const slowTestMs = values.full ? 600_000 : 300_000;
+const patience = { testMs: isQuick ? 120_000 : slowTestMs, exitMs: 20_000 };
 
 const home = join('.test-dist', `groups-${process.pid}`);
 const guarantees = isQuick ? readGuarantees() : [];
