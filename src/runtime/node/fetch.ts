@@ -10,6 +10,7 @@ const { Bun, Deno } = globalThis as {
   Deno?: { createHttpClient?(options: object): unknown };
 };
 let unpooledClient: unknown;
+const responsesByBody = new WeakMap<object, Response>();
 
 /** The global `fetch` as it is now, so that a test or a tracer may replace it at any time. */
 export function nodeFetch(url: string, init: RequestInit): Promise<Response> {
@@ -25,6 +26,15 @@ export function forbidResending(init: RequestInit & { client?: unknown }): void 
     init.client ??= unpooledClient ??= Deno.createHttpClient?.({ poolMaxIdlePerHost: 0 });
   else if (Bun !== undefined && !/^(?:POST|PATCH)$/i.test(init.method ?? ''))
     init.keepalive = false;
+}
+
+/**
+ * In Deno, an abort no longer ends a body once its response has been collected, so there the body keeps the response.
+ * In Node it must not, because only that collection frees the connection of an unread body.
+ */
+export function keepAbortable(response: Response): void {
+  if (Deno !== undefined && response.body instanceof ReadableStream)
+    responsesByBody.set(response.body, response);
 }
 
 /** Calls a function if a body ends with an error, without reading it. Only Node can tell. */

@@ -1,4 +1,4 @@
-import { nodeFetch, onBodyError } from '../../../runtime/node/index.ts';
+import { keepAbortable, nodeFetch, onBodyError } from '../../../runtime/node/index.ts';
 import type { Outcome, Work } from '../calls/call.ts';
 import { isTimeout, thrown } from '../calls/call.ts';
 import { linkBody } from './body-signal.ts';
@@ -55,6 +55,7 @@ function answered(
     showing: hasFailed ? 'failure' : 'success',
     mayRepeat: request.isIdempotent && status >= 502 && status <= 504,
     take: () => {
+      keepAbortable(response);
       linkBody(response, request, controller);
       return response;
     },
