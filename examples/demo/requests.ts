@@ -63,9 +63,14 @@ export async function countRequests(
   return tally;
 }
 
+/** A stage that fails never reaches its count, so an unmet check names the failed requests itself. */
 function atClient({ orchestra }: Scene, look: (client: ClientView) => string | null): Check {
   return () => {
     const client = orchestra.member(CLIENT).latest?.client;
-    return client === undefined ? `${CLIENT} has not reported yet` : look(client);
+    if (client === undefined) return `${CLIENT} has not reported yet`;
+    const seen = look(client);
+    const { failed, sent, firstError } = client.tally;
+    if (seen === null || failed === 0) return seen;
+    return `${seen}, and ${failed} of ${sent} requests failed: ${firstError}`;
   };
 }
