@@ -18,7 +18,7 @@ for (const [gateways, backends, killed] of [
   [1, 4, 4],
   [2, 4, 3],
   // More members than an instance keeps connections to, or writes to directly.
-  [4, smallOr(14, 36), 1],
+  [4, smallOr(30, 36), 1],
 ] as const) {
   killTest(
     `${killed} of ${backends} quiet backends leave the list within half a second of a kill`,

@@ -9,7 +9,10 @@ import { Client, serverOf } from '../../drivers/socket.io/in-memory.ts';
 import { gather } from '../../support/channels.ts';
 import { slow, smallOr } from '../../support/slow.ts';
 
-/** Both are more than the 15 members that get a write directly, and the 32 that a joiner syncs with. */
+/**
+ * Both are more than the 15 members that get a write directly, and the 32 that a joiner syncs with. Only the full size
+ * exceeds the 128 that a joiner notifies.
+ */
 const SIZE = smallOr(40, 200);
 
 slow(`channels, socket.io, cron and rate limits work among ${SIZE} members`, async () => {

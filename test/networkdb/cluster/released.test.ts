@@ -14,7 +14,7 @@ import { firstAndLast, seedsUpTo, slow, smallOr } from '../../support/slow.ts';
  * Upgraded members also share lasting entries and try to rotate the key.
  */
 
-const MEMBERS = smallOr(4, 6);
+const MEMBERS = smallOr(5, 6);
 const ENCRYPTION = { keys: [new Uint8Array(32).fill(9)] };
 
 const CASES = firstAndLast(RELEASES).flatMap((release) =>

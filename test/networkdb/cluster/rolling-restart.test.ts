@@ -23,7 +23,7 @@ interface Running {
   readonly services: Table<Service>;
 }
 
-const COUNT = smallOr(4, 6);
+const COUNT = smallOr(5, 6);
 const LOOK_MS = 20;
 
 /** A cluster that restarts its members and records violations. */
