@@ -38,7 +38,11 @@ export interface MoleculerSettings {
 }
 
 export type Settings =
-  OurSettings | EtcdSettings | ConsulSettings | HaproxySettings | MoleculerSettings;
+  | OurSettings
+  | EtcdSettings
+  | ConsulSettings
+  | HaproxySettings
+  | MoleculerSettings;
 
 export interface Side<Its extends Settings = Settings> {
   /** For `--sides`. */

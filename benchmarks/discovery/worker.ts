@@ -20,7 +20,8 @@ import type { Settings } from './sides.ts';
 
 /** A gateway's list has changed, or a backend works on a POST. */
 export type News =
-  { readonly ports: readonly number[]; readonly at: number } | { readonly post: string };
+  | { readonly ports: readonly number[]; readonly at: number }
+  | { readonly post: string };
 
 export type Commands = typeof commands;
 

@@ -1,5 +1,11 @@
 export type Work =
-  'request' | 'event' | 'throttle' | 'graphql' | 'graphql-clients' | 'moleculer' | 'bentocache';
+  | 'request'
+  | 'event'
+  | 'throttle'
+  | 'graphql'
+  | 'graphql-clients'
+  | 'moleculer'
+  | 'bentocache';
 
 /** Tells a worker to start `count` operations at a steady rate, and to answer once it has timed `arrivals` of them. */
 export interface Order {

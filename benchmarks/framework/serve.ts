@@ -10,7 +10,8 @@ export interface Call {
 
 /** The result of a call, or news that nobody has asked for. */
 export type Reply<News> =
-  { readonly id: number; readonly result: unknown } | { readonly news: News };
+  | { readonly id: number; readonly result: unknown }
+  | { readonly news: News };
 
 /** Runs the parent's calls. A command that throws ends this process, and so does the parent's end. */
 export function serve<T extends Commands<T>>(commands: T): void {

@@ -4,7 +4,7 @@
 // refused, because the page would then show a default that does not always hold.
 import { existsSync, readFileSync, writeFileSync } from 'node:fs';
 
-import { format, resolveConfig } from 'prettier';
+import { format } from 'oxfmt';
 import ts from 'typescript';
 
 const PAGE = 'docs/reference/options.md';
@@ -119,8 +119,9 @@ async function optionsPage() {
       ...[...options.values()].map(entry),
     ]),
   ];
-  const text = await format(parts.join('\n\n'), { ...(await resolveConfig(PAGE)), filepath: PAGE });
-  return { text, problems };
+  const style = JSON.parse(readFileSync('.oxfmtrc.json', 'utf8'));
+  const { code, errors } = await format(PAGE, parts.join('\n\n'), style);
+  return { text: code, problems: [...problems, ...errors.map(({ message }) => message)] };
 }
 
 /** Returns a line for each fault of an option's doc comment, and one if the page is outdated. */

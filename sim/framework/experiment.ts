@@ -9,7 +9,12 @@ import type { OnProgress } from './progress.ts';
 
 /** A JSON value. */
 export type Plain =
-  null | boolean | number | string | readonly Plain[] | { readonly [key: string]: Plain };
+  | null
+  | boolean
+  | number
+  | string
+  | readonly Plain[]
+  | { readonly [key: string]: Plain };
 
 /** One run of an experiment, as plain data. */
 export interface Task {

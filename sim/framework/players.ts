@@ -16,7 +16,9 @@ export interface PlayOrder {
 
 /** A worker's reply: an outcome, an input error (`refusal`) or an internal error. */
 export type PlayAnswer =
-  { readonly outcome: Plain } | { readonly refusal: string } | { readonly error: string };
+  | { readonly outcome: Plain }
+  | { readonly refusal: string }
+  | { readonly error: string };
 
 /** A worker's progress update. */
 export interface PlayWord {

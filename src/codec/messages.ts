@@ -172,4 +172,9 @@ export interface StandingMessage {
 
 /** A stream message. A stream carries at most one in each direction. */
 export type StreamMessage =
-  PushPullMessage | UserMessage | StandingMessage | PingMessage | AckMessage | ErrorMessage;
+  | PushPullMessage
+  | UserMessage
+  | StandingMessage
+  | PingMessage
+  | AckMessage
+  | ErrorMessage;

@@ -13,8 +13,7 @@ export function utf8Length(text: string): number {
     const unit = text.charCodeAt(i);
     if (unit < 0x80) bytes += 1;
     else if (unit < 0x800) bytes += 2;
-    else if (unit >= 0xd800 && unit < 0xe000)
-      bytes += 2; // A surrogate pair takes four bytes in total.
+    else if (unit >= 0xd800 && unit < 0xe000) bytes += 2; // A surrogate pair takes four bytes in total.
     else bytes += 3;
   }
   return bytes;

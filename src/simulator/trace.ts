@@ -14,7 +14,14 @@ import { checkArgument, checkOptions } from './arguments.ts';
  * change, a node's `log` line, a scenario's `note` and, if enabled, a `packet`, `stream` or table `entry`.
  */
 export type TraceKind =
-  'process' | 'member' | 'network' | 'log' | 'note' | 'packet' | 'stream' | 'entry';
+  | 'process'
+  | 'member'
+  | 'network'
+  | 'log'
+  | 'note'
+  | 'packet'
+  | 'stream'
+  | 'entry';
 
 /** One thing that happened. */
 export interface TraceLine {

@@ -22,7 +22,9 @@ export interface AgentGrant {
 
 /** The decision about an agent. `unavailable` means that it may try again. */
 export type Verdict =
-  { readonly id: string; readonly validForMs: number } | 'refused' | 'unavailable';
+  | { readonly id: string; readonly validForMs: number }
+  | 'refused'
+  | 'unavailable';
 
 /** Runs the user's `authorize`. Its errors and results may contain the token, so only their type and frames are logged. */
 export class Authorizer<Request> {

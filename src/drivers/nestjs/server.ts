@@ -171,7 +171,8 @@ export class NetworkServer extends Server implements CustomTransportStrategy {
   /** Nest's tracing wraps each handler with these hooks. Before Nest 11.1, a server has neither. */
   #withHooks<T>(context: BaseRpcContext, run: () => Promise<T>): Promise<T> {
     const start = this.onProcessingStartHook as
-      ((...args: Parameters<typeof this.onProcessingStartHook>) => unknown) | undefined;
+      | ((...args: Parameters<typeof this.onProcessingStartHook>) => unknown)
+      | undefined;
     const end = this.onProcessingEndHook as typeof this.onProcessingEndHook | undefined;
     if (start === undefined) return run();
     return new Promise((resolve, reject) => {

@@ -119,7 +119,7 @@ export type KeyCause =
 /** The next role. Of two roles, the first is for a secret key and the second for a sendable one. */
 type Cell = KeyRole | readonly [secret: KeyRole, sendable: KeyRole];
 
-// prettier-ignore
+// oxfmt-ignore
 const TABLE: Readonly<Record<KeyCause, readonly [Cell, Cell, Cell, Cell, Cell, Cell]>> = {
   //              absent             spare              learnt     own        added                  revoked
   // Calls, and edits of the key file

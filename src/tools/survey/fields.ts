@@ -16,7 +16,8 @@ export type Received<Line> = [Line] extends [AnswerLine]
 /** The fields of a line that a reader takes. Those in `Maybe` are null where a member leaves them out. */
 export type Read<Line, Sure extends NameOf<Line>, Maybe extends NameOf<Line> = never> = {
   readonly [Name in Sure | Maybe]:
-    NonNullable<ValueOf<Line, Name>> | (Name extends Maybe ? null : never);
+    | NonNullable<ValueOf<Line, Name>>
+    | (Name extends Maybe ? null : never);
 };
 
 /** Turns any value into a value of one type. */

@@ -18,7 +18,12 @@ export interface Pair {
 
 /** A fault on the path between two members. */
 export type PairFault =
-  'key missing' | 'no path' | 'UDP blocked' | 'TCP blocked' | 'TCP one way' | 'small packets';
+  | 'key missing'
+  | 'no path'
+  | 'UDP blocked'
+  | 'TCP blocked'
+  | 'TCP one way'
+  | 'small packets';
 
 /**
  * Asks members to probe each other, a few members at a time.

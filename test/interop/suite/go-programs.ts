@@ -10,7 +10,9 @@ import type { UndoList } from '../system/undo.ts';
 
 /** A Go program that was built, or why it was not. */
 export type Built =
-  { readonly program: string } | { readonly missing: string } | { readonly failure: string };
+  | { readonly program: string }
+  | { readonly missing: string }
+  | { readonly failure: string };
 
 /** Where rows get their Go programs from. */
 export interface Programs {

@@ -11,7 +11,8 @@ export interface Setup {
   readonly office: string;
   readonly ttlMs: number;
   readonly store:
-    { readonly etcd: string } | { readonly kubeconfig: string; readonly shared: string };
+    | { readonly etcd: string }
+    | { readonly kubeconfig: string; readonly shared: string };
 }
 
 export interface Told {

@@ -73,7 +73,7 @@ test('learnt, own and added keys admit a process, and the others do not', () => 
 });
 
 /** The rows for a secret key, and for a sendable one where that differs. A learnt key is always sendable. */
-// prettier-ignore
+// oxfmt-ignore
 const CAUSES: Record<KeyCause, readonly [secret: string, sendable?: string]> = {
   //               absent  spare   learnt  own     added   revoked
   add:           ['added   added   added   own     added   own'],
@@ -109,7 +109,7 @@ const restart = (configured: RingKey[], hasFile: boolean): Events => {
   return (keys) => [{ type: 'start', configured, saved: hasFile ? saved(keys) : null }];
 };
 
-// prettier-ignore
+// oxfmt-ignore
 const EVENTS: readonly (readonly [string, string, Events])[] = [
   //                                           absent  spare   learnt  own     added   revoked
   ['keyring.add(X)',                          'added   added   added   own     added   own    ', () => [{ type: 'add', key: X }]],
@@ -161,7 +161,7 @@ const fetching = (keys: KeyState, from: KeyState): KeyState =>
 const CHANGING = fetching(start([A, X]), ROTATED);
 const RENEWING = after(CHANGING, ...rotation(OTHER, 'random', false).slice(0, 1));
 
-// prettier-ignore
+// oxfmt-ignore
 const SEALS: readonly (readonly [string, 'sent' | 'withheld', KeyState, RingKey])[] = [
   ['the first key',                                'sent',     CHANGING, A],
   ['itself',                                       'sent',     CHANGING, R],

@@ -6,7 +6,10 @@ import { GrpcError } from '../../../runtime/node/http2/index.ts';
  */
 
 export type StoreCode =
-  'ERR_STORE_UNREACHABLE' | 'ERR_STORE_NO_QUORUM' | 'ERR_STORE_REFUSED' | 'ERR_STORE_FAILED';
+  | 'ERR_STORE_UNREACHABLE'
+  | 'ERR_STORE_NO_QUORUM'
+  | 'ERR_STORE_REFUSED'
+  | 'ERR_STORE_FAILED';
 
 /** A failure at one endpoint. */
 export interface Failure {

@@ -97,7 +97,14 @@ type Context = Uses<
  * along the ring, and `link` is any other use of a link.
  */
 export type EventPath =
-  'gossip' | 'direct' | 'stream' | 'link' | 'relay-link' | 'bulk-sync' | 'repair' | 'push-pull';
+  | 'gossip'
+  | 'direct'
+  | 'stream'
+  | 'link'
+  | 'relay-link'
+  | 'bulk-sync'
+  | 'repair'
+  | 'push-pull';
 
 /** In a network with up to this many other members, the writer sends a packet to each instead of using the ring. */
 const MAX_DIRECT = 15;
