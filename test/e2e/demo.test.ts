@@ -6,7 +6,7 @@ import { test } from 'node:test';
 import { setTimeout as delay } from 'node:timers/promises';
 
 import type { Figures } from '../../examples/demo/figures.ts';
-import { slow } from '../support/slow.ts';
+import { fullOnly, slow } from '../support/slow.ts';
 import { NEEDS_UNIX } from '../support/systems.ts';
 
 /*
@@ -143,7 +143,7 @@ void test('an unknown option prints the help and exits with 2', async () => {
   assert.match(stderr, /--unknown[^]*Usage:/);
 });
 
-slow('the demo tells its whole story in at most 30 lines', async () => {
+fullOnly('the demo tells its whole story in at most 30 lines', async () => {
   const { code, stdout } = await startDemo([]).ended;
   assert.equal(code, 0, stdout);
   assert.match(stdout, /all \d+ checks passed/);

@@ -12,7 +12,7 @@ import { test } from 'node:test';
 
 import { resolveNetworkDBConfig } from '../../src/networkdb/index.ts';
 import { simulate } from '../../src/simulator/index.ts';
-import { slow } from '../support/slow.ts';
+import { fullOnly, slow } from '../support/slow.ts';
 import { ELSEWHERE } from './elsewhere.ts';
 import { Scene } from './scene.ts';
 import { AGENTS } from './walks/agents.ts';
@@ -65,8 +65,9 @@ test('the tests that stand in for a walk exist', () => {
 });
 
 for (const [row, walks] of WALKS) {
-  for (const { of = '', config = {}, told, reach } of walks) {
-    slow(`the limit on ${row}${of && ` (${of})`} is reported, and has a way back`, async () => {
+  for (const { of = '', config = {}, isDear = false, told, reach } of walks) {
+    const walk = isDear ? fullOnly : slow;
+    walk(`the limit on ${row}${of && ` (${of})`} is reported, and has a way back`, async () => {
       await simulate({ seed: 1, nodes: 0, config }, async (world) => {
         const scene = await Scene.start(world);
         const cure = await reach(scene);

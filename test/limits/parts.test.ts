@@ -13,12 +13,12 @@ import { Counters } from '../../src/runtime/index.ts';
 import { VirtualClock } from '../../src/simulator/index.ts';
 import { MemberCluster } from '../../testkit/memberlists.ts';
 import { Wires } from '../networkdb/links/wires.ts';
-import { slow } from '../support/slow.ts';
+import { fullOnly } from '../support/slow.ts';
 import { keys } from './scene.ts';
 
 const LANE_X = laneId(LANE.writes, 'n', 'x');
 
-slow('a member keeps 4,096 links, and those that it refuses get through later', async () => {
+fullOnly('a member keeps 4,096 links, and those that it refuses get through later', async () => {
   const wires = new Wires();
   const hub = wires.add('hub');
   const ends = keys(4_110).map((name) => wires.add(name));

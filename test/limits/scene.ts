@@ -10,6 +10,8 @@ export interface Walk {
   readonly of?: string;
   /** For every member, to bring the limit within reach. */
   readonly config?: NetworkDBOptions;
+  /** The limit is fixed, and takes many seconds to reach. Only a full run has this walk. */
+  readonly isDear?: true;
   /** Must match a line of {@link Scene.told} once the limit is reached. */
   readonly told: RegExp;
   /** Reaches the limit. @returns what removes the cause, if that does not end by itself */

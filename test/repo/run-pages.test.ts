@@ -14,7 +14,7 @@ import { joinCluster, utf8 } from '../../src/index.ts';
 import { Child } from '../../testkit/child.ts';
 import { freePort } from '../interop/system/ports.ts';
 import { Page } from '../manual/page.ts';
-import { slow } from '../support/slow.ts';
+import { fullOnly, slow } from '../support/slow.ts';
 import { NEEDS_UNIX } from '../support/systems.ts';
 
 /* Runs the commands and programs of the pages on keys, key files, backups, settings and workers, against real members on loopback. */
@@ -136,7 +136,7 @@ slow(
   },
 );
 
-slow('the commands of the page on key files shut the old key out', NEEDS_UNIX, async (t) => {
+fullOnly('the commands of the page on key files shut the old key out', NEEDS_UNIX, async (t) => {
   const [page, terminal] = [new Page('docs/run/key-file.md'), new Terminal()];
   await terminal.run(page.next('sh'));
   const keyFile = (await terminal.run('echo "$NETWORKDB_KEY_FILE"')).trim();

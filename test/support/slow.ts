@@ -2,8 +2,8 @@ import type { TestContext, TestOptions } from 'node:test';
 import { test } from 'node:test';
 
 /*
- * The sizes of tests. A quick run skips the slow tests. The run for a change has all tests, the dear ones at a small
- * size. The full run, for a release, leaves out nothing.
+ * The sizes of tests. A quick run skips the slow tests. The run for a change gives the dear tests a small size,
+ * and skips the few that have none. The full run, for a release, leaves out nothing.
  */
 
 type Run = (t: TestContext) => Promise<void> | void;
@@ -13,10 +13,10 @@ type Declare = (name: string, ...rest: [run: Run] | [options: TestOptions, run: 
 const isQuickRun = process.env['NETWORKDB_TESTS'] === 'quick';
 const isFullRun = !isQuickRun && process.env['NETWORKDB_TESTS'] !== 'small';
 
-function declarer(isSlow: () => boolean): Declare {
+function declarer(isSkipped: () => boolean): Declare {
   return (name, ...rest) => {
     const [options, run] = rest.length === 1 ? [{}, ...rest] : rest;
-    void test(name, isSlow() && isQuickRun ? { ...options, skip: 'slow' } : options, run);
+    void test(name, isSkipped() ? { ...options, skip: 'slow' } : options, run);
   };
 }
 
@@ -25,12 +25,18 @@ function declarer(isSlow: () => boolean): Declare {
  * even with a smaller size from {@link quickOr}, unless it guards the structure, or is the only one that shows a
  * guarantee.
  */
-export const slow: Declare = declarer(() => true);
+export const slow: Declare = declarer(() => isQuickRun);
+
+/**
+ * Declares a test that only a full run has. Use it for a test that takes several seconds and has no smaller size, as when
+ * it must reach a fixed limit.
+ */
+export const fullOnly: Declare = declarer(() => !isFullRun);
 
 /** Returns a function that declares the variants of a slow test. A quick run has only the first. */
 export function slowAfterFirst(): Declare {
   let declared = 0;
-  return declarer(() => (declared += 1) > 1);
+  return declarer(() => (declared += 1) > 1 && isQuickRun);
 }
 
 /** Returns a size, count or duration: the first in a quick run, and the second otherwise. */

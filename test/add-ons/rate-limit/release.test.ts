@@ -6,7 +6,7 @@ import type { ExpressStore } from '../../../src/add-ons/rate-limit/index.ts';
 import { expressStore, rateLimiter } from '../../../src/add-ons/rate-limit/index.ts';
 import { simulate } from '../../../src/simulator/index.ts';
 import { collectGarbage } from '../../support/garbage.ts';
-import { slow } from '../../support/slow.ts';
+import { fullOnly, slow } from '../../support/slow.ts';
 import { HOUR, limiterOn } from './limiters.ts';
 
 const SKIPPING = { windowMs: 5_000, limit: 1, skipSuccessfulRequests: true };
@@ -74,7 +74,7 @@ slow('a refusal does not keep the counts of its window for longer than the next 
   });
 });
 
-slow('a flood of refused keys makes a store forget the earliest refusals', async () => {
+fullOnly('a flood of refused keys makes a store forget the earliest refusals', async () => {
   await simulate({ nodes: 1 }, async (world) => {
     const network = await world.node('n1').db.joinNetwork('web');
     let limitOfAnn = 1;

@@ -12,7 +12,7 @@ import {
 } from '../../../src/codec/memberlist-wire/messages.ts';
 import { anyCharacter } from '../../support/characters.ts';
 import { decodesOrRefuses, fromHex, noSource, toHexText, usualVersions } from '../support.ts';
-import { slow } from '../../support/slow.ts';
+import { slow, smallOr } from '../../support/slow.ts';
 
 const NO_BYTES = new Uint8Array(0);
 const bytesOf = (...lengths: number[]) =>
@@ -102,6 +102,7 @@ test('an invalid ping fails alike on both wires, even if its source is already c
 });
 
 slow('corrupt and truncated input is refused, or gives a message that can be relayed', () => {
+  const numRuns = smallOr(500, 2_000);
   let accepted = 0;
   const flips = fc.array(fc.tuple(fc.nat(), fc.nat(255)), { maxLength: 2 });
   fc.assert(
@@ -124,9 +125,12 @@ slow('corrupt and truncated input is refused, or gives a message that can be rel
       );
       accepted += read.length;
     }),
-    { numRuns: 2_000 },
+    { numRuns },
   );
-  assert.ok(accepted > 100 && accepted < 1_900, `${accepted} inputs were accepted`);
+  assert.ok(
+    accepted > 0.05 * numRuns && accepted < 0.95 * numRuns,
+    `${accepted} inputs were accepted`,
+  );
 });
 
 test('messages from either Go codec are decoded', () => {

@@ -8,7 +8,7 @@ import fc from 'fast-check';
 
 import { sessionStore } from '../../../src/drivers/express-session/index.ts';
 import { simulate } from '../../../src/simulator/index.ts';
-import { slow } from '../../support/slow.ts';
+import { slow, smallOr } from '../../support/slow.ts';
 
 /*
  * Random scripts go through the real express-session, once with its MemoryStore and once with our store on three members.
@@ -176,6 +176,6 @@ for (const [at, [form, cookie]] of Object.entries(COOKIES).entries()) {
         assert.deepEqual(await play(script, cookie, stores, (ms) => world.sleep(ms)), expected);
       });
     });
-    await fc.assert(property, { seed: 10 * seed + at, numRuns: 4 });
+    await fc.assert(property, { seed: 10 * seed + at, numRuns: smallOr(2, 4) });
   });
 }

@@ -581,6 +581,7 @@ export const CALLS: Walks = {
   ],
   'cron tasks whose runs are remembered': [
     {
+      isDear: true,
       told: /^forgotten/,
       reach: async (scene) => {
         const { network, node } = scene.a;
@@ -595,6 +596,7 @@ export const CALLS: Walks = {
   ],
   "one member's watches and topics": [
     {
+      isDear: true,
       told: /^sent everything/,
       reach: async (scene) => {
         const { a, b, world } = scene;

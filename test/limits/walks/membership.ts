@@ -127,6 +127,7 @@ export const MEMBERSHIP: Walks = {
   ],
   'members whose tables a member fetches when a whole cluster starts': [
     {
+      isDear: true,
       told: /^ready without some/,
       reach: async (scene) => {
         const { world } = scene;

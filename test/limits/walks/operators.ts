@@ -109,6 +109,7 @@ export const OPERATORS: Walks = {
     [
       {
         config: { encryption },
+        isDear: true,
         told: /^remembered: 100, 32, 1000$/,
         reach: async (scene) => {
           const { a, b, c } = scene;
@@ -150,6 +151,7 @@ export const OPERATORS: Walks = {
       {
         of: 'time',
         config: { encryption },
+        isDear: true,
         told: /^ended after 1[01] s/,
         reach: async (scene) => {
           const { a, b, c, world } = scene;

@@ -4,7 +4,7 @@ import { test } from 'node:test';
 import type { MemberlistOptions } from '../../../src/memberlist/index.ts';
 import { MemberCluster } from '../../../testkit/memberlists.ts';
 import { alive, ClaimsBench, dead, suspect } from '../../support/claims-bench.ts';
-import { seedsUpTo, slow } from '../../support/slow.ts';
+import { seedsUpTo, slow, smallOr } from '../../support/slow.ts';
 
 const SENDER = { host: '10.0.0.9', port: 7946 };
 
@@ -64,7 +64,7 @@ for (const [size, cutOff] of [
     `when ${cutOff} of ${size} members return, nobody fails a member of its own side`,
     async () => {
       const failures: string[] = [];
-      for (const cutMs of [6_000, 16_000, 25_000, 40_000]) {
+      for (const cutMs of smallOr([6_000, 25_000], [6_000, 16_000, 25_000, 40_000])) {
         for (const seed of seedsUpTo(4)) {
           const cluster = new MemberCluster({ seed });
           const nodes = await cluster.spawnJoined(size);

@@ -74,9 +74,9 @@ async function forward(
 
 for (const [size, minutes, options] of [
   [1, 60, {}],
-  [2, smallOr(60, 240), {}],
-  [2, 60, { wire: 'memberlist' }],
-  [5, smallOr(30, 60), {}],
+  [2, smallOr(30, 240), {}],
+  [2, smallOr(30, 60), { wire: 'memberlist' }],
+  [5, smallOr(20, 60), {}],
   [smallOr(12, 30), 10, {}],
 ] satisfies [number, number, MemberlistOptions][]) {
   const wire = (options as MemberlistOptions).wire ?? 'protobuf';

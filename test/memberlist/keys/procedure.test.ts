@@ -10,7 +10,7 @@ import type { MemberNode } from '../../../testkit/memberlists.ts';
 import { MemberCluster } from '../../../testkit/memberlists.ts';
 import { loadRelease } from '../../../testkit/released.ts';
 import { needs } from '../../support/releases.ts';
-import { slow } from '../../support/slow.ts';
+import { slow, smallOr } from '../../support/slow.ts';
 
 /*
  * "Changing the key" in docs/reference/keys.md, by each way in which members get their keys. A member that keeps the old key
@@ -185,11 +185,13 @@ const CIRCUMSTANCES: Record<
   },
 };
 
-for (const way of WAYS) {
+for (const [at, way] of WAYS.entries()) {
   slow(`three steps through the ${way} make the old key worthless`, async () => {
     for (const [seed, [what, { before, between, everyMs }]] of Object.entries(
       CIRCUMSTANCES,
     ).entries()) {
+      // A small run deals the circumstances out among the ways.
+      if (smallOr(seed % WAYS.length !== at, false)) continue;
       const service = await Service.start(way, [OLD], seed, everyMs);
       const { cluster } = service;
       const [outsider] = await service.visit([OLD]);

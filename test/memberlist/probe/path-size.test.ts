@@ -13,7 +13,7 @@ import { SeededRandom } from '../../../src/runtime/index.ts';
 import { seededEntropy } from '../../../src/simulator/index.ts';
 import type { MemberNode } from '../../../testkit/memberlists.ts';
 import { MemberCluster } from '../../../testkit/memberlists.ts';
-import { slow } from '../../support/slow.ts';
+import { slow, smallOr } from '../../support/slow.ts';
 
 /*
  * Some paths, such as a filtered VPN, silently drop large packets while small ones get through.
@@ -154,7 +154,7 @@ describe('a path that drops full packets', () => {
   });
 
   slow('is not inferred from random packet loss or a stalled member', async () => {
-    for (const lossRate of [0.05, 0.3]) {
+    for (const lossRate of smallOr([0.3], [0.05, 0.3])) {
       const cluster = new MemberCluster({ lossRate, jitterMs: 50 });
       const { nodes, warnings } = await start(cluster, 5, { suspicion: { mult: 10 } });
       for (let minute = 0; minute < 15; minute += 1) {

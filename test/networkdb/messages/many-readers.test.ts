@@ -4,7 +4,7 @@ import { test } from 'node:test';
 import type { Network } from '../../../src/index.ts';
 import { json, NetworkDB } from '../../../src/index.ts';
 import { countCalls, upTo, withPair } from '../../support/readers.ts';
-import { slow } from '../../support/slow.ts';
+import { fullOnly, slow } from '../../support/slow.ts';
 
 async function loop<T>(items: AsyncIterable<T>, listener: (item: T) => unknown): Promise<void> {
   for await (const item of items) listener(item);
@@ -73,7 +73,7 @@ slow('a burst overflows no reader that only waits for the others', () =>
   }),
 );
 
-slow("a table's readers stop waiting for each other when they are 16,384 changes behind", () =>
+fullOnly("a table's readers stop waiting for each other when they are 16,384 changes behind", () =>
   withPair(async (a) => {
     let count = 0;
     const all = upTo(50).map(() =>

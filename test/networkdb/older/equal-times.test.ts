@@ -8,7 +8,7 @@ import type { FakeNode } from '../../../testkit/peers/fake-membership.ts';
 import { encode, view } from '../../../testkit/peers/fake-membership.ts';
 import type { GoNode } from '../../../testkit/peers/go-node.ts';
 import { MixedCluster } from '../../../testkit/peers/go-node.ts';
-import { slow, smallOr } from '../../support/slow.ts';
+import { fullOnly, slow, smallOr } from '../../support/slow.ts';
 
 /** Long enough for many rounds of bulk syncs. */
 const LONG_MS = smallOr(300_000, 3_600_000);
@@ -219,7 +219,7 @@ test('nothing is rewritten or forwarded on a network without Go nodes', () => {
   for (const node of m.nodes) assert.equal(count(node, 'tables.rewrites.forwarded'), 0);
 });
 
-slow('thousands of simultaneous collisions use bounded memory and all converge', () => {
+fullOnly('thousands of simultaneous collisions use bounded memory and all converge', () => {
   const m = mixed(['zulu'], ['go']);
   const [zulu] = m.nodes;
   const [go] = m.go;

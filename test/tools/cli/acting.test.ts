@@ -10,7 +10,7 @@ import { bytes, json } from '../../../src/index.ts';
 import { DbCluster } from '../../../testkit/cluster.ts';
 import { readExport, runCommand } from '../../support/command.ts';
 import { KEY, Shop } from '../../support/shop.ts';
-import { slow } from '../../support/slow.ts';
+import { fullOnly, slow } from '../../support/slow.ts';
 
 /*
  * Tests `networkdb set`, `delete`, `export` and `import` against simulated clusters.
@@ -279,23 +279,26 @@ test('a bad line is named, and nothing before it is imported', async () => {
   await shop.close();
 });
 
-slow('a large backup goes in batches, and a bad last line still stops all of them', async () => {
-  const shop = await Shop.of(2);
-  const entries = Array.from({ length: 21_000 }, (_, at) => flag(`k${at}`, String(at)));
-  entries.push(flag('large', JSON.stringify('x'.repeat(200_000))));
-  const bad = await shop.run(['import', 'backup'], {
-    input: fileOf(...entries, flag('k'.repeat(2_000), '1')),
-  });
-  assert.match(bad.told.at(-1) ?? '', /line 21003: /);
-  assert.equal(shop.flags(1).size, 0);
-  const { exitCode, told } = await shop.run(['import', 'backup'], { input: fileOf(...entries) });
-  assert.deepEqual([exitCode, shop.flags(2).size], [0, 21_001]);
-  assert.equal(told.at(-1), 'shop: wrote 20000 of 21001');
-  assert.equal((await shop.run(['export', 'shop', 'flags'])).output.split('\n').length, 21_004);
-  await shop.close();
-});
+fullOnly(
+  'a large backup goes in batches, and a bad last line still stops all of them',
+  async () => {
+    const shop = await Shop.of(2);
+    const entries = Array.from({ length: 21_000 }, (_, at) => flag(`k${at}`, String(at)));
+    entries.push(flag('large', JSON.stringify('x'.repeat(200_000))));
+    const bad = await shop.run(['import', 'backup'], {
+      input: fileOf(...entries, flag('k'.repeat(2_000), '1')),
+    });
+    assert.match(bad.told.at(-1) ?? '', /line 21003: /);
+    assert.equal(shop.flags(1).size, 0);
+    const { exitCode, told } = await shop.run(['import', 'backup'], { input: fileOf(...entries) });
+    assert.deepEqual([exitCode, shop.flags(2).size], [0, 21_001]);
+    assert.equal(told.at(-1), 'shop: wrote 20000 of 21001');
+    assert.equal((await shop.run(['export', 'shop', 'flags'])).output.split('\n').length, 21_004);
+    await shop.close();
+  },
+);
 
-slow('the JSON of get says how many entries it leaves out', async () => {
+fullOnly('the JSON of get says how many entries it leaves out', async () => {
   const shop = await Shop.of(1);
   const flags = shop.flags(1);
   for (let at = 0; at < 100_002; at += 1) flags.set(`k${at}`, 1);

@@ -11,7 +11,7 @@ import { pageOfMembers } from '../../../src/tools/page/describe.ts';
 import type { EntriesAnswer, View, ViewAnswer, ViewMember } from '../../../src/tools/page/view.ts';
 import { settleFully } from '../../support/command.ts';
 import { KEY, Shop } from '../../support/shop.ts';
-import { slow } from '../../support/slow.ts';
+import { fullOnly, slow } from '../../support/slow.ts';
 
 /*
  * Tests the data of the page. `page-in-chromium.ts` tests what a browser makes of it.
@@ -185,19 +185,22 @@ test('the page names a revoked key that a read-only file still lists', async () 
   assert.match(notes.join(), /file of d1 still lists the revoked key/);
 });
 
-slow('the page lists the tables of every service, and counts those beyond its limit', async () => {
-  const shop = await Shop.of(18);
-  for (const { db } of shop.dbs)
-    (await shop.settle(db.joinNetwork(`of-${db.name}`))).table('t', json()).set('k', 1);
-  const handler = diagnostics(shop.node(1).db);
-  const { tables, omittedTables } = await viewOf(shop, handler);
-  assert.deepEqual([tables.length, omittedTables], [18, 0]);
-  for (let at = 0; at < 1_000; at += 1)
-    shop.node(1).db.network('of-d1')!.table(`t${at}`, json()).set('k', 1);
-  const full = await viewOf(shop, handler);
-  assert.deepEqual([full.tables.length, full.omittedTables], [1_000, 18]);
-  await shop.close();
-});
+fullOnly(
+  'the page lists the tables of every service, and counts those beyond its limit',
+  async () => {
+    const shop = await Shop.of(18);
+    for (const { db } of shop.dbs)
+      (await shop.settle(db.joinNetwork(`of-${db.name}`))).table('t', json()).set('k', 1);
+    const handler = diagnostics(shop.node(1).db);
+    const { tables, omittedTables } = await viewOf(shop, handler);
+    assert.deepEqual([tables.length, omittedTables], [18, 0]);
+    for (let at = 0; at < 1_000; at += 1)
+      shop.node(1).db.network('of-d1')!.table(`t${at}`, json()).set('k', 1);
+    const full = await viewOf(shop, handler);
+    assert.deepEqual([full.tables.length, full.omittedTables], [1_000, 18]);
+    await shop.close();
+  },
+);
 
 slow(
   'the page lists the instances that are left out first, and their values only if asked',

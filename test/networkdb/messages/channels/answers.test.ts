@@ -5,7 +5,7 @@ import type { Channel, Network } from '../../../../src/index.ts';
 import { bytes } from '../../../../src/index.ts';
 import type { World } from '../../../../src/simulator/index.ts';
 import { simulate } from '../../../../src/simulator/index.ts';
-import { slow } from '../../../support/slow.ts';
+import { firstAndLast, slow } from '../../../support/slow.ts';
 
 const JOBS = 600;
 const [JOB, ANSWER] = [1, 2];
@@ -48,7 +48,7 @@ function queuedBytes(world: World): number {
   return Math.max(0, ...links.flatMap(({ lanes }) => lanes.map((lane) => lane.queuedBytes)));
 }
 
-for (const [way, { answer, count }] of Object.entries(WAYS)) {
+for (const [way, { answer, count }] of firstAndLast(Object.entries(WAYS))) {
   slow(
     `two members that flood each other and answer in their watches ${way} get all answers`,
     async () => {

@@ -4,14 +4,14 @@ import { test } from 'node:test';
 import type { Network } from '../../../../src/index.ts';
 import type { SimNode } from '../../../../src/simulator/index.ts';
 import { simulate } from '../../../../src/simulator/index.ts';
-import { slow, slowAfterFirst } from '../../../support/slow.ts';
+import { slow, slowAfterFirst, smallOr } from '../../../support/slow.ts';
 import { joinAll, ownedBy, SHARDS } from './replicas.ts';
 
 for (const [nodes, apart] of [
   [3, 1],
   [5, 2],
   [8, 4],
-  [48, 1],
+  ...smallOr([], [[48, 1] as const]),
   [32, 15],
 ] as const) {
   const name = `${apart} of ${nodes} members that are cut off give up their keys within five probe intervals`;

@@ -13,7 +13,7 @@ import {
 } from '../../../../testkit/peers/fake-membership.ts';
 import { MixedCluster } from '../../../../testkit/peers/go-node.ts';
 import { PLAIN } from '../../../../testkit/plain-write.ts';
-import { slow } from '../../../support/slow.ts';
+import { fullOnly, slow } from '../../../support/slow.ts';
 import { at, count } from './two-members.ts';
 
 const views = (nodes: readonly FakeNode[]) => nodes.map((node) => view(node));
@@ -165,7 +165,7 @@ slow('an entry that its owner has since replaced or deleted is not rewritten', (
   }
 });
 
-slow('thousands of pending rewrites use bounded memory and all become visible', () => {
+fullOnly('thousands of pending rewrites use bounded memory and all become visible', () => {
   const keys = Array.from({ length: 6_000 }, (_, i) => `k${i}`);
   const { cluster, witnesses, newcomer } = scene('sets', keys);
   cluster.join(newcomer);

@@ -15,7 +15,7 @@ import { DEFAULT_TABLES_OPTIONS } from '../../../../testkit/default-options.ts';
 import { DbCluster } from '../../../../testkit/cluster.ts';
 import { encode, FakeCluster } from '../../../../testkit/peers/fake-membership.ts';
 import type { FakeNode } from '../../../../testkit/peers/fake-membership.ts';
-import { slow } from '../../../support/slow.ts';
+import { fullOnly, slow } from '../../../support/slow.ts';
 
 /*
  * In a large cluster, sending and merging attachments must not block the event loop or exceed the
@@ -88,7 +88,7 @@ test('the push/pull state reflects every attachment change', () => {
   assert.deepEqual(told(self), []);
 });
 
-slow('long names cannot make a push/pull larger than peers accept', () => {
+fullOnly('long names cannot make a push/pull larger than peers accept', () => {
   const cluster = new FakeCluster();
   const self = cluster.start('self');
   const names = introduceMany(self, 45, 250);

@@ -19,7 +19,7 @@ import {
   FIRST_FEATURES,
   view,
 } from '../../../../testkit/peers/fake-membership.ts';
-import { slow } from '../../../support/slow.ts';
+import { fullOnly, slow } from '../../../support/slow.ts';
 
 const at = (key: string) => ({ keyspace: asKeyspace('prod'), table: 't', key });
 
@@ -307,29 +307,32 @@ test('a joiner asks the other members when the full copy stalls', () => {
   assert.equal(Object.keys(view(late)).length, 2);
 });
 
-slow('tables that exceed one comparison are fetched whole if more than a third is missing', () => {
-  // Each network takes 17 ranges, and one comparison has room for 2,048.
-  const networks = Array.from({ length: 130 }, (_, i) => `n${i}`);
-  for (const [size, wholeRequests] of [
-    [512, 1],
-    [300, 0],
-  ] as const) {
-    const cluster = new FakeCluster(NO_LINKS);
-    const nodes = cluster.startAll(['a', 'b']);
-    const [a, b] = nodes as [FakeNode, FakeNode];
-    for (const { engine } of nodes) for (const network of networks) engine.joinNetwork(network);
-    cluster.clock.runFor(2_000);
-    deaf(cluster, nodes, () => {
-      for (let time = 1; time <= size; time += 1) {
-        const holders = (time * 256) % size < 256 ? nodes : [a];
-        for (const network of networks) storeLasting(holders, network, time);
-      }
-    });
-    cluster.clock.runFor(40_000);
-    assert.equal(b.engine.stats().entries, size * networks.length);
-    assert.equal(counter(nodes, 'tables.comparisons.whole'), wholeRequests);
-  }
-});
+fullOnly(
+  'tables that exceed one comparison are fetched whole if more than a third is missing',
+  () => {
+    // Each network takes 17 ranges, and one comparison has room for 2,048.
+    const networks = Array.from({ length: 130 }, (_, i) => `n${i}`);
+    for (const [size, wholeRequests] of [
+      [512, 1],
+      [300, 0],
+    ] as const) {
+      const cluster = new FakeCluster(NO_LINKS);
+      const nodes = cluster.startAll(['a', 'b']);
+      const [a, b] = nodes as [FakeNode, FakeNode];
+      for (const { engine } of nodes) for (const network of networks) engine.joinNetwork(network);
+      cluster.clock.runFor(2_000);
+      deaf(cluster, nodes, () => {
+        for (let time = 1; time <= size; time += 1) {
+          const holders = (time * 256) % size < 256 ? nodes : [a];
+          for (const network of networks) storeLasting(holders, network, time);
+        }
+      });
+      cluster.clock.runFor(40_000);
+      assert.equal(b.engine.stats().entries, size * networks.length);
+      assert.equal(counter(nodes, 'tables.comparisons.whole'), wholeRequests);
+    }
+  },
+);
 
 function storeLasting(nodes: readonly FakeNode[], network: string, time: number): void {
   const write = {

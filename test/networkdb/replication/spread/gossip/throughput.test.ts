@@ -9,7 +9,7 @@ import {
   entryCounts,
 } from '../../../../../testkit/burst.ts';
 import { DbCluster } from '../../../../../testkit/cluster.ts';
-import { slow } from '../../../../support/slow.ts';
+import { slow, smallOr } from '../../../../support/slow.ts';
 
 /*
  * Latency and cost of a burst of creates on one member, in virtual time on 1 ms, 100 Mbit/s links.
@@ -53,7 +53,7 @@ for (const [members, creates, maxMs] of [
   [5, 1_000, 500],
   [20, 1_000, 1_000],
   [5, 10_000, 3_000],
-  [20, 10_000, 5_000],
+  ...smallOr([], [[20, 10_000, 5_000] as const]),
 ] as const) {
   slow(`${creates} creates reach all ${members} members within ${maxMs} ms`, async () => {
     const { toAllMs, copies } = await burst(members, creates);
