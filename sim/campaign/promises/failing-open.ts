@@ -24,7 +24,9 @@ export const FAILING_OPEN_RULES: readonly Rule[] = [
         // The runner does not choose the moment at which a joining member becomes ready.
         const isNews = ({ n, atMs }: Event): boolean => n < point.n && atMs > point.atMs - KNOWN_MS;
         if (stays.some((stay) => during(stay, 'offered').some(isNews))) continue;
-        for (const reader of stays) yield* wrongLists(history, reader, point);
+        // A failed check makes two writes. A send queue of one drops the first, which then waits for a sync.
+        const { isCramped } = history.conditions;
+        for (const reader of stays) yield* wrongLists(history, reader, point, isCramped);
       }
       for (const read of history.finalReads) {
         const reader = history.stayOf(read);
@@ -69,7 +71,12 @@ function proofsOf(backend: Stay): ReadonlyMap<string, number> {
 type Point = Pick<Event<'steady'>, 'n' | 'atMs' | 'side' | 'forMs'>;
 
 /** Describes how a reader's lists differ from what the two rules give. */
-function* wrongLists(history: History, reader: Stay, point: Point): Generator<string> {
+function* wrongLists(
+  history: History,
+  reader: Stay,
+  point: Point,
+  mayLackFailing = false,
+): Generator<string> {
   const { life, network } = reader;
   // A reader may know nothing of a backend that ended under faults, except that it is silent.
   const lost = history.stays.filter(
@@ -83,13 +90,16 @@ function* wrongLists(history: History, reader: Stay, point: Point): Generator<st
   const answering = all.filter((it) => point.side?.includes(it.life) ?? true);
   const remaining = answering.length > 0 ? answering : all;
   const passing = remaining.filter(({ passes }) => passes);
-  const due = (passing.length >= remaining.length / 2 ? passing : remaining).map((it) => it.value);
+  const chosen = passing.length >= remaining.length / 2 ? passing : remaining;
   const optional = answering.length > 0 ? [] : lost.flatMap((stay) => valuesOf(stay));
 
   const lists = during(reader, 'listedOpenly').filter(({ n }) => n < point.n);
   const since = lists.findLastIndex(({ atMs }) => atMs <= point.atMs - point.forMs);
   for (const list of lists.slice(Math.max(0, since))) {
     const values = list.values.filter((it) => !optional.includes(it));
+    const due = chosen
+      .filter(({ passes, value }) => passes || !mayLackFailing || values.includes(value))
+      .map(({ value }) => value);
     yield* differences(`${when(point)}, the list that ${life.id} got ${when(list)}`, values, due);
   }
 }

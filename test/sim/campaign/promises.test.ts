@@ -25,11 +25,11 @@ class Story {
   readonly history: History;
   #nowMs = 0;
 
-  constructor(isPrompt = true) {
+  constructor(isPrompt = true, isCramped = false) {
     this.history = new History({
       reapEntryMs: 1_800_000,
       hasLinks: true,
-      isCramped: false,
+      isCramped,
       isPrompt,
     });
     for (const life of ALL) this.start(life);
@@ -1004,5 +1004,22 @@ test('a withdrawn instance may return only under faults, just after a stop and a
       const isBroken = breachesOf(s.history, [rule]).length > 0;
       assert.equal(isBroken, story !== lateWrite, `${rule.name}: ${JSON.stringify(story)}`);
     }
+  }
+});
+
+test('a full send queue excuses only the lack of a failing instance, and not in the end', () => {
+  const rules = RULES.filter(({ name }) => name === 'outvoted');
+  for (const [values, isFinal, isBroken] of [
+    [['v'], false, false],
+    [['d', 'e'], false, true],
+    [['v'], true, true],
+  ] as const) {
+    const s = new Story(true, true);
+    s.offer('v');
+    s.addFailing(['d', 'e']);
+    s.listOpenly([...values]);
+    if (isFinal) s.rest(() => ({}));
+    else s.steady();
+    assert.equal(breachesOf(s.history, rules).length > 0, isBroken, `${values.join()}, ${isFinal}`);
   }
 });
