@@ -128,7 +128,6 @@ export const ELSEWHERE: Readonly<Record<string, readonly Test[]>> = {
   packet: [['memberlist/cluster/upstream-bugs-unreported', 'a packet inflates to at most 1 MiB']],
   // The join works with a smaller state.
   'push/pull': [['memberlist/push-pull/push-pull', 'and a later join works']],
-  "For `--check`, a node keeps up to 32 codecs for each of a network's first 1,000 lasting tables": [
-    ['tools/cli/settings', 'a member judges the first 1,000 tables of a network'],
-  ],
+  "For `--check`, a node keeps up to 32 codecs for each of a network's first 1,000 lasting tables":
+    [['tools/cli/settings', 'a member judges the first 1,000 tables of a network']],
 };
