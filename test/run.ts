@@ -14,7 +14,7 @@ import { sizedModules } from './runner/sized.ts';
  *
  *   npm test                                   quick tests, one or more for each guarantee, and the guards of structure
  *   npm test -- --all                          also slow tests (test/support/slow.ts), and those of our tooling
- *   npm test -- --full                         the same, with the dear tests at their full size
+ *   npm test -- --full                         every test, at its full size
  *   npm test -- --full --sized                 only the files to which --full makes a difference
  *   npm test -- radix simulator/               only files whose path contains one of the words
  *   npm test -- --except e2e/                  no file whose path contains the word
