@@ -16,14 +16,14 @@ import type { Endpoint } from './endpoint.ts';
 import { namesWebSocket } from './tunnel.ts';
 import type { Upload } from './upload.ts';
 
-/** What a try needs of the exchange that it belongs to. */
-export interface TryExchange {
+/** What an upstream request needs of the exchange that it belongs to. */
+export interface UpstreamExchange {
   readonly gateway: { readonly pool: ConnectionPool; readonly clock: Clock };
   readonly client: Client;
   readonly upload: Upload | null;
   readonly isRetryable: boolean;
   readonly isWebSocket: boolean;
-  relay(winner: Try, answer: IncomingMessage, from: Endpoint, body: OpenBody): void;
+  relay(winner: UpstreamRequest, answer: IncomingMessage, from: Endpoint, body: OpenBody): void;
   fail(status: number, error: unknown): void;
 }
 
@@ -31,11 +31,11 @@ export interface TryExchange {
 const CONNECT_MS = 1_000;
 
 /** One request to one instance, until its answer begins. It is its own outcome. */
-export class Try implements Outcome<null>, TryListener {
+export class UpstreamRequest implements Outcome<null>, TryListener {
   result: AttemptResult = 'failure';
   mayRepeat = false;
   isUnsent = false;
-  readonly #exchange: TryExchange;
+  readonly #exchange: UpstreamExchange;
   readonly #endpoint: Endpoint;
   readonly #attempt: Attempt<null>;
   readonly #outgoing: ClientRequest;
@@ -45,7 +45,7 @@ export class Try implements Outcome<null>, TryListener {
   #error: Error | null = null;
 
   constructor(
-    exchange: TryExchange,
+    exchange: UpstreamExchange,
     endpoint: Endpoint,
     attempt: Attempt<null>,
     outgoing: ClientRequest,
