@@ -1,6 +1,6 @@
 import type { Terminal } from '../../runtime/index.ts';
 import type { Cluster } from './connect.ts';
-import type { Secrets } from './keys.ts';
+import type { Secrets } from './keys/secrets.ts';
 import type { FlagName, Options } from './options.ts';
 import type { ClusterView } from './cluster-view.ts';
 

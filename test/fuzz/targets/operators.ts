@@ -2,8 +2,12 @@ import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 
 import { fileText } from '../../../src/runtime/index.ts';
-import { ExportReader, FIRST_LINE, LAST_LINE } from '../../../src/tools/cli/export-format.ts';
-import { parseSettings, settingsText } from '../../../src/tools/cli/settings-file.ts';
+import {
+  ExportReader,
+  FIRST_LINE,
+  LAST_LINE,
+} from '../../../src/tools/cli/import-export/export-format.ts';
+import { parseSettings, settingsText } from '../../../src/tools/cli/import-export/settings-file.ts';
 import { LineReader } from '../../../src/memberlist/delegates/query.ts';
 import { CodecError, utf8 } from '../../../src/runtime/index.ts';
 import { readStatus } from '../../../src/tools/survey/index.ts';

@@ -1,6 +1,10 @@
 import assert from 'node:assert/strict';
 
-import { entryLine, FIRST_LINE, LAST_LINE } from '../../../src/tools/cli/export-format.ts';
+import {
+  entryLine,
+  FIRST_LINE,
+  LAST_LINE,
+} from '../../../src/tools/cli/import-export/export-format.ts';
 import { toHex } from '../../../src/codec/index.ts';
 import type { AnswerLine, MemberQueries } from '../../../src/memberlist/index.ts';
 import { startCommand } from '../../support/command.ts';

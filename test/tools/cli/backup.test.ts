@@ -1,8 +1,12 @@
 // How `import` refuses a file without holding it.
 import assert from 'node:assert/strict';
 
-import { readBackup } from '../../../src/tools/cli/backup.ts';
-import { entryLine, FIRST_LINE, LAST_LINE } from '../../../src/tools/cli/export-format.ts';
+import { readBackup } from '../../../src/tools/cli/import-export/backup.ts';
+import {
+  entryLine,
+  FIRST_LINE,
+  LAST_LINE,
+} from '../../../src/tools/cli/import-export/export-format.ts';
 import { slow } from '../../support/slow.ts';
 
 const MIB = 2 ** 20;

@@ -4,7 +4,11 @@ import { test } from 'node:test';
 
 import fc from 'fast-check';
 
-import { compactOf, indented, readFields } from '../../../src/tools/cli/exact-json.ts';
+import {
+  compactOf,
+  indented,
+  readFields,
+} from '../../../src/tools/cli/import-export/exact-json.ts';
 import { isJson } from '../../../src/tools/cli/json-tables.ts';
 
 const RUNS = { seed: 1, numRuns: 200 };

@@ -4,8 +4,8 @@ import { test } from 'node:test';
 
 import type { Table } from '../../../src/index.ts';
 import { bytes, json, utf8 } from '../../../src/index.ts';
-import { FIRST_LINE, LAST_LINE } from '../../../src/tools/cli/export-format.ts';
-import { readSettings } from '../../../src/tools/cli/settings-file.ts';
+import { FIRST_LINE, LAST_LINE } from '../../../src/tools/cli/import-export/export-format.ts';
+import { readSettings } from '../../../src/tools/cli/import-export/settings-file.ts';
 import type { CommandResult } from '../../support/command.ts';
 import { chunksOf, readExport } from '../../support/command.ts';
 import { needs } from '../../support/releases.ts';

@@ -5,7 +5,11 @@ import { test } from 'node:test';
 import type { TableCodec } from '../../../src/index.ts';
 import { json, NetworkDB, utf8 } from '../../../src/index.ts';
 import { createMemoryRuntime, MemoryFiles } from '../../../src/simulator/index.ts';
-import { entryLine, FIRST_LINE, LAST_LINE } from '../../../src/tools/cli/export-format.ts';
+import {
+  entryLine,
+  FIRST_LINE,
+  LAST_LINE,
+} from '../../../src/tools/cli/import-export/export-format.ts';
 import type * as Judging from '../../../src/tools/cli/judges.ts';
 import { answeredOf, Surveyor } from '../../../src/tools/survey/index.ts';
 import { loadRelease } from '../../../testkit/released.ts';

@@ -12,8 +12,8 @@ import {
 } from '../../survey/index.ts';
 import type { Command } from '../command.ts';
 import { EXIT, Failure } from '../failure.ts';
-import type { Reading } from '../key-change.ts';
-import { readKeyChange } from '../key-change.ts';
+import type { Reading } from '../keys/key-change.ts';
+import { readKeyChange } from '../keys/key-change.ts';
 import { printJson, tellNotes } from '../output.ts';
 import type { Column } from '../columns.ts';
 import { tableText } from '../columns.ts';

@@ -6,7 +6,7 @@ import type { Command } from '../command.ts';
 import type { Session } from '../connect.ts';
 import { EXIT, Failure } from '../failure.ts';
 import { holdersOf } from '../holders.ts';
-import { AFTER_A_LEAK, isWaitingForKey } from '../key-change.ts';
+import { AFTER_A_LEAK, isWaitingForKey } from '../keys/key-change.ts';
 import { printResult } from '../output.ts';
 
 /** `networkdb rotate-key`: has a member rotate the key, and waits for all others. */

@@ -1,7 +1,7 @@
-import type { Survey } from '../survey/index.ts';
-import { answeredOf, countTables, named, reportsInFull } from '../survey/index.ts';
+import type { Survey } from '../../survey/index.ts';
+import { answeredOf, countTables, named, reportsInFull } from '../../survey/index.ts';
 import type { Backup } from './backup.ts';
-import type { Cluster } from './connect.ts';
+import type { Cluster } from '../connect.ts';
 
 /**
  * A file names a table only through its entries, so `--prune` cannot delete a table's last key. This names the lasting

@@ -1,6 +1,6 @@
-import { MAX_NAME_BYTES } from '../../networkdb/index.ts';
-import { excerpt, utf8Length } from '../../runtime/index.ts';
-import type { Change, Value } from './change.ts';
+import { MAX_NAME_BYTES } from '../../../networkdb/index.ts';
+import { excerpt, utf8Length } from '../../../runtime/index.ts';
+import type { Change, Value } from '../change.ts';
 import { JsonMistake, readFields } from './exact-json.ts';
 
 /*

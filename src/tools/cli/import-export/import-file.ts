@@ -1,16 +1,16 @@
-import type { Survey } from '../survey/index.ts';
-import { counted } from '../survey/index.ts';
-import { Actor, surveyToAct } from './actors.ts';
+import type { Survey } from '../../survey/index.ts';
+import { counted } from '../../survey/index.ts';
+import { Actor, surveyToAct } from '../actors.ts';
 import type { Backup, Tally } from './backup.ts';
 import { readBackup } from './backup.ts';
-import type { CommandContext } from './command.ts';
+import type { CommandContext } from '../command.ts';
 import { NoBackup } from './export-format.ts';
-import { EXIT, Failure } from './failure.ts';
+import { EXIT, Failure } from '../failure.ts';
 import { backupOfSettings } from './import-settings.ts';
-import type { Options } from './options.ts';
-import { ttlMsOf } from './options.ts';
-import { tellNotes } from './output.ts';
-import { isRegistryTable, REGISTRY_ADVICE, registryText } from './registry-tables.ts';
+import type { Options } from '../options.ts';
+import { ttlMsOf } from '../options.ts';
+import { tellNotes } from '../output.ts';
+import { isRegistryTable, REGISTRY_ADVICE, registryText } from '../registry-tables.ts';
 import { readSettings } from './settings-file.ts';
 
 /* Reads the file of `import`, which is a backup or a plain file of settings. A bad file is refused without a cluster. */

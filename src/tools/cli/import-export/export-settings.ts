@@ -1,10 +1,10 @@
-import { counted, named } from '../survey/index.ts';
-import type { Actor } from './actors.ts';
-import type { CommandContext } from './command.ts';
+import { counted, named } from '../../survey/index.ts';
+import type { Actor } from '../actors.ts';
+import type { CommandContext } from '../command.ts';
 import { compactOf } from './exact-json.ts';
-import { EXIT, Failure } from './failure.ts';
-import { isJson } from './json-tables.ts';
-import { tellNotes } from './output.ts';
+import { EXIT, Failure } from '../failure.ts';
+import { isJson } from '../json-tables.ts';
+import { tellNotes } from '../output.ts';
 import { MAX_SETTINGS_LENGTH, settingsText } from './settings-file.ts';
 import type { Held } from './settings-table.ts';
 import { SettingsTable } from './settings-table.ts';

@@ -1,10 +1,10 @@
-import { NOT_VALID_JSON } from '../../networkdb/index.ts';
-import type { Actor } from './actors.ts';
-import type { Value } from './change.ts';
-import type { Merged } from './copies.ts';
-import { isJson } from './json-tables.ts';
-import type { Scratch } from './spool.ts';
-import { Spool } from './spool.ts';
+import { NOT_VALID_JSON } from '../../../networkdb/index.ts';
+import type { Actor } from '../actors.ts';
+import type { Value } from '../change.ts';
+import type { Merged } from '../copies.ts';
+import { isJson } from '../json-tables.ts';
+import type { Scratch } from '../spool.ts';
+import { Spool } from '../spool.ts';
 
 /*
  * A plain file says `"currency": "EUR"` both for a table of JSON, which stores the quotes, and for one of text, which

@@ -1,9 +1,9 @@
-import { counted } from '../survey/index.ts';
-import type { Actor } from './actors.ts';
-import type { Change } from './change.ts';
-import { isJson } from './json-tables.ts';
-import type { Objection } from './judges.ts';
-import { adviceOn, excusedText, objectionText } from './judges.ts';
+import { counted } from '../../survey/index.ts';
+import type { Actor } from '../actors.ts';
+import type { Change } from '../change.ts';
+import { isJson } from '../json-tables.ts';
+import type { Objection } from '../judges.ts';
+import { adviceOn, excusedText, objectionText } from '../judges.ts';
 
 /** A change, with its line in the backup, and whether the key has that value already. A delete has neither. */
 type Line = Change & { readonly line?: number; readonly isUnchanged?: boolean };

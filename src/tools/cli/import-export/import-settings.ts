@@ -1,16 +1,16 @@
-import { counted } from '../survey/index.ts';
-import type { Actor } from './actors.ts';
+import { counted } from '../../survey/index.ts';
+import type { Actor } from '../actors.ts';
 import type { Backup, Tally } from './backup.ts';
 import { isPadded, tallied } from './backup.ts';
-import type { CommandContext } from './command.ts';
+import type { CommandContext } from '../command.ts';
 import { compactOf } from './exact-json.ts';
 import type { NumberedEntry } from './export-format.ts';
-import { EXIT, Failure } from './failure.ts';
-import { ttlMsOf } from './options.ts';
-import { tellNotes } from './output.ts';
+import { EXIT, Failure } from '../failure.ts';
+import { ttlMsOf } from '../options.ts';
+import { tellNotes } from '../output.ts';
 import type { Settings } from './settings-file.ts';
 import { SettingsTable } from './settings-table.ts';
-import { byKey, paired, Spool } from './spool.ts';
+import { byKey, paired, Spool } from '../spool.ts';
 
 /**
  * Turns a file of settings into the backup that `import` restores. A key whose value differs only in its layout keeps

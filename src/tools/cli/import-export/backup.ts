@@ -1,10 +1,10 @@
-import { decodePieces, splitLines } from '../../runtime/index.ts';
+import { decodePieces, splitLines } from '../../../runtime/index.ts';
 import type { NumberedEntry } from './export-format.ts';
 import { ExportReader } from './export-format.ts';
-import { isJson } from './json-tables.ts';
-import { isRegistryTable } from './registry-tables.ts';
-import type { Scratch } from './spool.ts';
-import { compareNames, Spool } from './spool.ts';
+import { isJson } from '../json-tables.ts';
+import { isRegistryTable } from '../registry-tables.ts';
+import type { Scratch } from '../spool.ts';
+import { compareNames, Spool } from '../spool.ts';
 
 /** What the members are asked about a table before its entries are compared. */
 export interface BackupTable {

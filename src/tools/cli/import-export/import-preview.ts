@@ -1,11 +1,11 @@
-import type { Terminal } from '../../runtime/index.ts';
-import { printable } from '../../runtime/index.ts';
-import { counted } from '../survey/index.ts';
-import type { Actor } from './actors.ts';
-import type { Change } from './change.ts';
-import { tellNotes, writeAll } from './output.ts';
-import type { Scratch } from './spool.ts';
-import { Spool } from './spool.ts';
+import type { Terminal } from '../../../runtime/index.ts';
+import { printable } from '../../../runtime/index.ts';
+import { counted } from '../../survey/index.ts';
+import type { Actor } from '../actors.ts';
+import type { Change } from '../change.ts';
+import { tellNotes, writeAll } from '../output.ts';
+import type { Scratch } from '../spool.ts';
+import { Spool } from '../spool.ts';
 
 /** One change that an import would make. */
 interface Planned {

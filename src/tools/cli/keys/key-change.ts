@@ -1,5 +1,5 @@
-import type { Answered } from '../survey/index.ts';
-import { describeRemoved } from '../survey/index.ts';
+import type { Answered } from '../../survey/index.ts';
+import { describeRemoved } from '../../survey/index.ts';
 
 /*
  * How far a change of key has come ("Change the key" in `docs/run/keys.md`). Each member reports the keys that its operator
