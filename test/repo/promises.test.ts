@@ -69,6 +69,7 @@ const index = sectionsOf('test/guarantees.md');
 const EXCEPTIONS = new Map([
   ['Rare cases', 'docs/reference/failures.md'],
   ['Known defects', 'docs/reference/guarantees.md'],
+  ['Limits of the design', 'docs/reference/guarantees.md'],
 ]);
 
 test('each promise of the manual has rows in the index of tests', () => {
@@ -86,7 +87,7 @@ test('each claim of the page on security has rows in its index of tests', () => 
     assert.ok(promisesOf(text).length > 0, `${claim} has no rows`);
 });
 
-test('the manual and the index of tests list the same rare cases and known defects', () => {
+test('the manual and the index of tests list the same rare cases, known defects and limits', () => {
   for (const [heading, page] of EXCEPTIONS) {
     const rows = promisesOf(index.get(heading) ?? '').map(({ row }) => row.replace('|', '-'));
     assert.deepEqual(titlesOf(sectionsOf(page).get(heading)), titlesOf(rows.join('\n')));

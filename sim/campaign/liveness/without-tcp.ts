@@ -2,7 +2,7 @@ import { isDeepStrictEqual } from 'node:util';
 
 import type { EventFields } from '../history/events.ts';
 
-/* The two known defects of a member whose TCP is blocked (`docs/reference/guarantees.md`). Each makes a flush to all time out. */
+/* The two limits of a member whose TCP is blocked (`docs/reference/guarantees.md`). Each makes a flush to all time out. */
 
 /** What a member holds. Reads do not show tombstones, so those are counted. */
 export interface Contents {

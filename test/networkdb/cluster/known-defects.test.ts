@@ -10,7 +10,7 @@ import { joinAll } from '../node/readiness/replicas.ts';
 import { counted, fill, memberOf } from '../replication/spread/outboxes/members.ts';
 
 /*
- * Shows the faults that "Known defects" in `docs/reference/guarantees.md` lists. If one of these tests fails because the defect
+ * Shows the known defects and the limits that `docs/reference/guarantees.md` lists. If one of these tests fails because the defect
  * has been fixed, remove it from that page, and its allowance from `sim/campaign/`.
  */
 
