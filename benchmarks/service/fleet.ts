@@ -5,8 +5,8 @@ import { join } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
 import { fileURLToPath } from 'node:url';
 
-import type { Machine } from '../../test/interop/system/namespaces.ts';
-import { createMachines } from '../../test/interop/system/namespaces.ts';
+import type { Machine } from '../../testkit/system/namespaces.ts';
+import { createMachines } from '../../testkit/system/namespaces.ts';
 import { Child } from '../../testkit/child.ts';
 import { temporaryFolder } from '../framework/output.ts';
 import type { KeyStep, Order, Role, Setup, Side, Told } from './messages.ts';

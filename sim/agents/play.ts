@@ -4,8 +4,8 @@ import { randomBelow } from '../../src/runtime/index.ts';
 import type { SimNode, World } from '../../src/simulator/index.ts';
 import { simulate } from '../../src/simulator/index.ts';
 import { losing } from '../framework/loss.ts';
-import { SimFleet } from './fleet.ts';
-import type { SimGateway } from './sockets.ts';
+import { SimFleet } from '../../testkit/agents/fleet.ts';
+import type { SimGateway } from '../../testkit/agents/sockets.ts';
 
 /*
  * All agents connect at once. Gateways are then killed and replaced, paused, drained, cut off from agents

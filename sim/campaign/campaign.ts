@@ -3,7 +3,8 @@ import { run } from './run/run.ts';
 import type { Plan, Variant } from './run/settings.ts';
 import { planOf, reduced } from './run/plan.ts';
 import { PLAIN } from './run/settings.ts';
-import { programOf, releasesOf } from './run/released.ts';
+import { programOf } from '../../testkit/released-program.ts';
+import { releasesOf } from './run/mixes.ts';
 import { playHere, playShared } from './players.ts';
 import { shrink } from './shrink.ts';
 

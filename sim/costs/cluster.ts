@@ -1,7 +1,7 @@
 import type { Network, NetworkDBOptions, Table } from '../../src/networkdb/index.ts';
 import { utf8 } from '../../src/networkdb/index.ts';
 import type { SimNode, SpawnOptions, World } from '../../src/simulator/index.ts';
-import type { Program } from '../campaign/run/released.ts';
+import type { Program } from '../../testkit/released-program.ts';
 
 export const UNITS = ['bytes', 'sends', 'ms'] as const;
 

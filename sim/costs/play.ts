@@ -1,5 +1,5 @@
 import { simulate } from '../../src/simulator/index.ts';
-import type { Program } from '../campaign/run/released.ts';
+import type { Program } from '../../testkit/released-program.ts';
 import type { Cost, Series } from './cluster.ts';
 import { MeteredCluster } from './cluster.ts';
 

@@ -17,13 +17,13 @@ import {
 } from '../../src/memberlist/key-state/state.ts';
 import type { KeyEvent, Outcome } from '../../src/memberlist/key-state/next-keys.ts';
 import { nextKeys } from '../../src/memberlist/key-state/next-keys.ts';
-import { messageOf, openingKeys, storedOf } from '../../src/memberlist/key-state/outgoing.ts';
+import { keyMessageOf, openingKeys, storedOf } from '../../src/memberlist/key-state/outgoing.ts';
 import type { StoredKeys } from '../../src/memberlist/key-state/stored-keys.ts';
 import { parseKeyFile } from '../../src/memberlist/keys/key-file-text.ts';
 
 /*
  * A cluster that consists of nothing but its members' keys. Every change goes through the library's `nextKeys()`, and
- * every message comes from its `messageOf()`. The model adds only the operator, the key files and a thief.
+ * every message comes from its `keyMessageOf()`. The model adds only the operator, the key files and a thief.
  */
 
 /** The ways in which members get their keys. A secret is a key file that the member cannot write. */
@@ -187,7 +187,7 @@ export class Model {
     count: number,
   ): KeyMessage {
     const { keys } = this.apply(at, { type: 'send', kind, seal }, count);
-    const message = messageOf(keys, { kind, seal, token }, momentWith(count));
+    const message = keyMessageOf(keys, { kind, seal, token }, momentWith(count));
     if (keysIn(message).some((key) => includesKey([OLD, NEW], key)))
       throw new Violation(`m${at} sends a key of the operator`);
     if (!isSameKey(seal, NEW) && this.#overhear(message, seal)) this.#letThiefAsk();
@@ -209,11 +209,15 @@ export class Model {
       if (keys.sendable.every((key) => includesKey(this.#stolen, key))) return [];
       const seals = this.#stolen.filter((seal) => {
         const thief = { ...NO_KEYS, ring: [seal] };
-        const message = messageOf(thief, { kind: 'ask', seal, token: FIRST_REQUEST_TOKEN }, moment);
+        const message = keyMessageOf(
+          thief,
+          { kind: 'ask', seal, token: FIRST_REQUEST_TOKEN },
+          moment,
+        );
         const request = { type: 'message', message, seal, hasOnlyRotatedKeys: true } as const;
         return includesKey(openingKeys(keys), seal) && this.#rules(keys, request, moment).answers;
       });
-      return seals.map((seal) => messageOf(keys, { kind: 'answer', seal, token: 0 }, moment));
+      return seals.map((seal) => keyMessageOf(keys, { kind: 'answer', seal, token: 0 }, moment));
     });
     if (this.#steal(answers.flatMap(keysIn))) this.#letThiefAsk();
   }

@@ -5,7 +5,7 @@ import { createMemoryRuntime, MemoryFiles } from '../../src/simulator/index.ts';
 import type { MemberNode } from '../../testkit/memberlists.ts';
 import { MemberCluster } from '../../testkit/memberlists.ts';
 import { losing } from '../framework/loss.ts';
-import { Wiretap } from './wiretap.ts';
+import { Wiretap } from '../../testkit/peers/wiretap.ts';
 
 /*
  * Plays random events in the life of a cluster's keys, and checks the promises of `docs/reference/keys.md` after each.

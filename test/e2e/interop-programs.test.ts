@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 
-import { run } from '../interop/system/programs.ts';
+import { run } from '../../testkit/system/programs.ts';
 import { slow } from '../support/slow.ts';
 
 /*

@@ -5,7 +5,7 @@ import { join } from 'node:path';
 
 import { endpointRecords, peerRecords } from '../../examples/docker-swarm-watch/records.ts';
 import { NetworkDB } from '../../src/index.ts';
-import { startProgram } from '../interop/system/programs.ts';
+import { startProgram } from '../../testkit/system/programs.ts';
 import { slow } from '../support/slow.ts';
 import { NEEDS_UNIX } from '../support/systems.ts';
 

@@ -16,8 +16,8 @@ import { BUILDS } from './live/builds.ts';
 import { MODES } from './live/modes.ts';
 import { decodeTags, encodeTags, encodeUserEvent, userEventName } from './serf/messages.ts';
 import { junkCounters } from './system/junk.ts';
-import type { Host } from './system/needs.ts';
-import { missing, NEEDS } from './system/needs.ts';
+import type { Host } from '../../testkit/system/needs.ts';
+import { missing, NEEDS } from '../../testkit/system/needs.ts';
 import { playScenario } from './system/play.ts';
 import { UndoList } from './system/undo.ts';
 

@@ -3,8 +3,8 @@ import { randomBytes } from 'node:crypto';
 import { setTimeout as sleep } from 'node:timers/promises';
 
 import { Child } from '../../testkit/child.ts';
-import type { Machine } from '../interop/system/namespaces.ts';
-import { createMachines } from '../interop/system/namespaces.ts';
+import type { Machine } from '../../testkit/system/namespaces.ts';
+import { createMachines } from '../../testkit/system/namespaces.ts';
 
 /*
  * A service of flags on three machines of their own. Clients toggle flags while one replica is frozen or cut off, and

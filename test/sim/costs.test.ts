@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { test } from 'node:test';
 
-import { programOf } from '../../sim/campaign/run/released.ts';
+import { programOf } from '../../testkit/released-program.ts';
 import type { Series } from '../../sim/costs/cluster.ts';
 import { SERIES } from '../../sim/costs/events.ts';
 import type { Costs } from '../../sim/costs/play.ts';

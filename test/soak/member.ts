@@ -1,7 +1,7 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 
 import type { Told as Event } from '../../sim/campaign/history/events.ts';
-import { TODAY } from '../../sim/campaign/history/events.ts';
+import { TODAY } from '../../testkit/released-program.ts';
 import { arrive, perform, useEverything } from '../../sim/campaign/service/acts.ts';
 import { outcomeOf } from '../../sim/campaign/service/caller.ts';
 import { Service } from '../../sim/campaign/service/service.ts';

@@ -6,7 +6,7 @@ import type { KeyState, Moment } from '../../src/memberlist/key-state/state.ts';
 import { NO_KEYS } from '../../src/memberlist/key-state/state.ts';
 import type { KeyEvent, Outcome } from '../../src/memberlist/key-state/next-keys.ts';
 import { nextKeys } from '../../src/memberlist/key-state/next-keys.ts';
-import { messageOf, storedOf } from '../../src/memberlist/key-state/outgoing.ts';
+import { keyMessageOf, storedOf } from '../../src/memberlist/key-state/outgoing.ts';
 import type { StoredKeys } from '../../src/memberlist/key-state/stored-keys.ts';
 import { parseKeyFile } from '../../src/memberlist/keys/key-file-text.ts';
 
@@ -63,7 +63,7 @@ export interface Sending {
 
 export function hear(keys: KeyState, { fields, from, isAlone, kind, seal }: Sending): Outcome {
   const token = kind === 'ask' || kind === 'answer' ? FIRST_REQUEST_TOKEN : 0;
-  const message = { ...messageOf(from, { kind, seal, token }, MOMENT), ...fields };
+  const message = { ...keyMessageOf(from, { kind, seal, token }, MOMENT), ...fields };
   const heard = { message, seal, hasOnlyRotatedKeys: message.lineage !== null };
   const moment = { ...MOMENT, memberCount: isAlone === true ? 1 : 3 };
   return nextKeys(keys, { type: kind === 'answer' ? 'answer' : 'message', ...heard }, moment);

@@ -1,7 +1,7 @@
 import { runEpisodes, Stage } from '../run/episodic.ts';
 import type { Outcome, RunOptions } from '../run/outcome.ts';
-import type { Program } from '../run/released.ts';
-import { programsOf } from '../run/released.ts';
+import type { Program } from '../../../testkit/released-program.ts';
+import { programsOf } from '../run/mixes.ts';
 import type { Plan } from '../run/settings.ts';
 import { fillCluster } from './cluster.ts';
 

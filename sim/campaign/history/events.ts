@@ -1,4 +1,4 @@
-import type { Release as Earlier } from '../../../testkit/released.ts';
+import type { Release } from '../../../testkit/released-program.ts';
 
 /*
  * What callers asked for and what they were told, as plain data. Simulated and real processes record the same
@@ -7,12 +7,6 @@ import type { Release as Earlier } from '../../../testkit/released.ts';
  * A life is one process from its start to its end; a name may have several after one another. Values and messages
  * are recorded by their labels (`service/labels.ts`), keys of the cluster by their fingerprints.
  */
-
-/** The code in this checkout. It has no number, so it is never mistaken for the release that it started from. */
-export const TODAY = 'today';
-
-/** Releases compare as text, which puts {@link TODAY} last. */
-export type Release = Earlier | typeof TODAY;
 
 /** Where an entry is. */
 export interface EntryRef {

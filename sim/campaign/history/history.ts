@@ -1,4 +1,5 @@
-import type { Event, Kind, EntryRef, Release, Stamped } from './events.ts';
+import type { Event, Kind, EntryRef, Stamped } from './events.ts';
+import type { Release } from '../../../testkit/released-program.ts';
 import { placeText } from './events.ts';
 
 /** One process from its start to its end. */

@@ -4,7 +4,7 @@ import { randomBelow } from '../../../src/runtime/index.ts';
 import type { SimNode, SpawnOptions, World } from '../../../src/simulator/index.ts';
 import { TABLES_FILE } from '../run/disk.ts';
 import { BrokenPromise } from '../run/episodic.ts';
-import type { Program } from '../run/released.ts';
+import type { Program } from '../../../testkit/released-program.ts';
 import type { Settings } from '../run/settings.ts';
 import type { Write } from './ledger.ts';
 import { DELETED, Ledger } from './ledger.ts';

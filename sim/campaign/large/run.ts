@@ -1,6 +1,6 @@
 import { runEpisodes } from '../run/episodic.ts';
 import type { Outcome, RunOptions } from '../run/outcome.ts';
-import { programsOf } from '../run/released.ts';
+import { programsOf } from '../run/mixes.ts';
 import type { Plan } from '../run/settings.ts';
 import { LargeCluster } from './cluster.ts';
 import { EPISODES } from './episodes.ts';

@@ -2,7 +2,7 @@ import { always } from '../../../src/coordination/discovery/index.ts';
 import type { Clock } from '../../../src/runtime/index.ts';
 import { randomBelow } from '../../../src/runtime/index.ts';
 import type { SimNode } from '../../../src/simulator/index.ts';
-import { Sidecar } from '../../clusters/sidecar.ts';
+import { Sidecar } from '../../../testkit/peers/sidecar.ts';
 import type { Fleet, Start, Instance } from '../run/fleet.ts';
 import type { Liveness, Sickness, Stalls } from './settings.ts';
 import { Replica } from './replica.ts';

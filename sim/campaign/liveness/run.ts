@@ -4,7 +4,7 @@ import { Fleet } from '../run/fleet.ts';
 import { endFaults } from '../run/calm.ts';
 import { playFaults, simulationOf } from '../run/faults.ts';
 import type { Outcome, RunOptions } from '../run/outcome.ts';
-import { programsOf } from '../run/released.ts';
+import { programsOf } from '../run/mixes.ts';
 import type { Plan } from '../run/settings.ts';
 import { boundsOf } from './bounds.ts';
 import { avoidBrokenServer } from './broken-server.ts';

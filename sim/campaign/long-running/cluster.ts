@@ -3,7 +3,7 @@ import { utf8 } from '../../../src/index.ts';
 import type { SimNode, World } from '../../../src/simulator/index.ts';
 import { MemoryFiles } from '../../../src/simulator/index.ts';
 import type { Settings } from '../run/settings.ts';
-import type { Program } from '../run/released.ts';
+import type { Program } from '../../../testkit/released-program.ts';
 import { BrokenPromise } from '../run/episodic.ts';
 import { Ledger } from './ledger.ts';
 

@@ -1,8 +1,8 @@
 import type { World } from '../../../src/simulator/index.ts';
 import { runEpisodes } from '../run/episodic.ts';
 import type { Plan } from '../run/settings.ts';
-import type { Program } from '../run/released.ts';
-import { programsOf } from '../run/released.ts';
+import type { Program } from '../../../testkit/released-program.ts';
+import { programsOf } from '../run/mixes.ts';
 import type { Outcome, RunOptions } from '../run/outcome.ts';
 import { agree, PeersCheck, POLL_MS } from './checks.ts';
 import { OldCluster, REAP_ENTRY_MS } from './cluster.ts';

@@ -1,4 +1,5 @@
-import type { Event, Release } from '../history/events.ts';
+import type { Event } from '../history/events.ts';
+import type { Release } from '../../../testkit/released-program.ts';
 import type { History, ProcessLife } from '../history/history.ts';
 
 /** One promise to callers, and its check. */

@@ -1,4 +1,4 @@
-import { TODAY } from '../history/events.ts';
+import { TODAY } from '../../../testkit/released-program.ts';
 import { during } from '../history/history.ts';
 import type { Breach } from '../promises/index.ts';
 import { breachesOf, BreachError, RULES } from '../promises/index.ts';

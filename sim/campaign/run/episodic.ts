@@ -2,7 +2,7 @@ import type { SimulateOptions, World } from '../../../src/simulator/index.ts';
 import { simulate } from '../../../src/simulator/index.ts';
 import { History } from '../history/history.ts';
 import type { Outcome, RunOptions } from './outcome.ts';
-import type { Program } from './released.ts';
+import type { Program } from '../../../testkit/released-program.ts';
 import type { Settings } from './settings.ts';
 
 /* Runs the kinds of seed that check their own promises: `old/`, `host/`, `turnover/`, `shop/`, `tenants/`, `endings/`, `full/` and `liveness/`. */

@@ -3,7 +3,7 @@ import type { JoinAttempt, Memberlist } from '../../../src/memberlist/index.ts';
 import type { SimNode, World } from '../../../src/simulator/index.ts';
 import { losing } from '../../framework/loss.ts';
 import type { Told } from '../history/events.ts';
-import { TODAY } from '../history/events.ts';
+import { TODAY } from '../../../testkit/released-program.ts';
 import { History } from '../history/history.ts';
 import { arrive } from '../service/acts.ts';
 import { nth } from '../service/caller.ts';
@@ -15,7 +15,7 @@ import type { Step } from './script.ts';
 import type { Fault, Settings } from './settings.ts';
 import { isRecentRelease } from './settings.ts';
 import { NO_MTU } from './plan.ts';
-import type { Program } from './released.ts';
+import type { Program } from '../../../testkit/released-program.ts';
 
 /** A node and its service. */
 export interface Instance {

@@ -1,5 +1,5 @@
 import type { NetworkDBOptions } from '../../../src/networkdb/index.ts';
-import type { Release } from '../history/events.ts';
+import type { Release } from '../../../testkit/released-program.ts';
 import type { Workload } from '../service/caller.ts';
 import { FEATURES, ADDED_FEATURES } from '../service/caller.ts';
 import { KEY_FILE, TABLES_FILE } from './disk.ts';

@@ -1,4 +1,4 @@
-import { TODAY } from '../history/events.ts';
+import { TODAY } from '../../../testkit/released-program.ts';
 import { nth } from '../service/caller.ts';
 import type { Gateway } from '../service/gateway.ts';
 import type { Address, Backends } from '../service/simulated-http.ts';

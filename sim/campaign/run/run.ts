@@ -21,7 +21,7 @@ import { introduceForger } from './forger.ts';
 import type { Outcome, RunOptions } from './outcome.ts';
 import type { Plan } from './settings.ts';
 import { registryRound } from './registry-round.ts';
-import { programsOf } from './released.ts';
+import { programsOf } from './mixes.ts';
 import { CALM_KINDS } from './script.ts';
 import { take } from './steps.ts';
 

@@ -4,7 +4,8 @@ import type { sessionStore } from '../../../src/drivers/express-session/index.ts
 import type { NetworkDB } from '../../../src/index.ts';
 import type { rateLimiter } from '../../../src/add-ons/rate-limit/index.ts';
 import type { registry } from '../../../src/add-ons/registry/index.ts';
-import type { Release, Told } from '../history/events.ts';
+import type { Release } from '../../../testkit/released-program.ts';
+import type { Told } from '../history/events.ts';
 
 /** The parts of the product that a run may leave unused. */
 export const FEATURES = [

@@ -1,5 +1,5 @@
 import type { Registry } from '../../../src/add-ons/registry/index.ts';
-import type { Release } from '../history/events.ts';
+import type { Release } from '../../../testkit/released-program.ts';
 import { RECOVERY_ROUNDS } from '../history/events.ts';
 import type { Caller } from './caller.ts';
 import { codeOf, nth, outcomeOf } from './caller.ts';

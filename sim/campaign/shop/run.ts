@@ -1,8 +1,8 @@
 import { randomBelow, SeededRandom } from '../../../src/runtime/index.ts';
 import { runEpisodes } from '../run/episodic.ts';
 import type { Outcome, RunOptions } from '../run/outcome.ts';
-import type { Program } from '../run/released.ts';
-import { programsOf } from '../run/released.ts';
+import type { Program } from '../../../testkit/released-program.ts';
+import { programsOf } from '../run/mixes.ts';
 import type { Plan } from '../run/settings.ts';
 import { EPISODES, ROUNDS } from './episodes.ts';
 import type { Episode } from './plan.ts';

@@ -2,7 +2,7 @@ import type { NetworkDBOptions } from '../../../src/networkdb/index.ts';
 import type { SimNode, World } from '../../../src/simulator/index.ts';
 import { TABLES_FILE } from '../run/disk.ts';
 import { BrokenPromise } from '../run/episodic.ts';
-import type { Program } from '../run/released.ts';
+import type { Program } from '../../../testkit/released-program.ts';
 import type { Settings } from '../run/settings.ts';
 import type { Contents } from './member.ts';
 import { Member } from './member.ts';

@@ -1,4 +1,4 @@
-import { messageOf } from '../../memberlist/index.ts';
+import { messageOf } from '../../runtime/index.ts';
 import type { Clock } from '../../runtime/index.ts';
 import { LONGEST_RETRY_MS } from './follow.ts';
 

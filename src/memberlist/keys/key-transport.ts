@@ -22,7 +22,7 @@ export interface Envelope {
 }
 
 /**
- * Sends and decrypts key datagrams. All that it sends comes from `messageOf()` in `key-state/outgoing.ts`, which leaves
+ * Sends and decrypts key datagrams. All that it sends comes from `keyMessageOf()` in `key-state/outgoing.ts`, which leaves
  * out the keys that must not be sent.
  */
 export class KeyTransport {

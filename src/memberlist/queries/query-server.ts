@@ -1,5 +1,4 @@
-import { closedError, CodecError, utf8 } from '../../runtime/index.ts';
-import { messageOf } from '../warner.ts';
+import { closedError, CodecError, utf8, messageOf } from '../../runtime/index.ts';
 import type { Uses } from '../member-context.ts';
 import { callHook } from '../member-context.ts';
 import type { AcceptedStream, LongLivedStream } from '../delegates/long-lived.ts';

@@ -28,6 +28,11 @@ export function readThrown(error: unknown): Thrown {
   }
 }
 
+/** Returns the message of whatever was thrown. */
+export function messageOf(error: unknown): string {
+  return error instanceof Error ? error.message : readThrown(error).message;
+}
+
 /** Formats an error like its `stack`, with control characters escaped. */
 export function stackText({ name, message, frames }: Thrown): string {
   return [`${name}: ${message}`, ...frames].map(printable).join('\n');

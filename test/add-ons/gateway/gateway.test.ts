@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
-import type { SimGateway } from '../../../sim/agents/sockets.ts';
-import { SimFleet } from '../../../sim/agents/fleet.ts';
+import type { SimGateway } from '../../../testkit/agents/sockets.ts';
+import { SimFleet } from '../../../testkit/agents/fleet.ts';
 import type { Agent, AgentEvent } from '../../../src/add-ons/agent/index.ts';
 import { GatewayDirectory } from '../../../src/add-ons/gateway/directory.ts';
 import type { GatewayOptions } from '../../../src/add-ons/gateway/gateway.ts';

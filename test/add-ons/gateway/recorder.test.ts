@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
-import { SimFleet } from '../../../sim/agents/fleet.ts';
+import { SimFleet } from '../../../testkit/agents/fleet.ts';
 import { Etcd } from '../../../src/coordination/etcd/etcd.ts';
 import { decodeAgent } from '../../../src/coordination/etcd/agents.ts';
 import type { AgentInfo, AgentStore } from '../../../src/add-ons/gateway/index.ts';

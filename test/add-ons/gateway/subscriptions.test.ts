@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
-import { SimFleet } from '../../../sim/agents/fleet.ts';
+import { SimFleet } from '../../../testkit/agents/fleet.ts';
 import { json } from '../../../src/index.ts';
 import { simulate } from '../../../src/simulator/index.ts';
 import { slow } from '../../support/slow.ts';

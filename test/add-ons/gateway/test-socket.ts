@@ -1,4 +1,4 @@
-import type { AnyGatewayOptions } from '../../../sim/agents/fleet.ts';
+import type { AnyGatewayOptions } from '../../../testkit/agents/fleet.ts';
 import type { GatewayOptions } from '../../../src/add-ons/gateway/gateway.ts';
 import { Gateway } from '../../../src/add-ons/gateway/gateway.ts';
 import type { TextSocket, TextSocketHandlers } from '../../../src/runtime/index.ts';

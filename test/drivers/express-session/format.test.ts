@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { test } from 'node:test';
 
-import { programOf } from '../../../sim/campaign/run/released.ts';
+import { programOf } from '../../../testkit/released-program.ts';
 import { cookieOf } from '../../../src/drivers/express-session/cookies.ts';
 import type * as Sessions from '../../../src/drivers/express-session/index.ts';
 import { utf8 } from '../../../src/index.ts';

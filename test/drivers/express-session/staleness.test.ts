@@ -1,8 +1,8 @@
 // A replica that a writer has skipped serves no old session, and the healthy ones do not wait for a killed one.
 import assert from 'node:assert/strict';
 
-import { programOf } from '../../../sim/campaign/run/released.ts';
-import { Sidecar } from '../../../sim/clusters/sidecar.ts';
+import { programOf } from '../../../testkit/released-program.ts';
+import { Sidecar } from '../../../testkit/peers/sidecar.ts';
 import type { SessionStoreOptions } from '../../../src/drivers/express-session/index.ts';
 import { NetworkStore } from '../../../src/drivers/keyv/index.ts';
 import type { SimNode, World } from '../../../src/simulator/index.ts';

@@ -1,7 +1,7 @@
 // Web replicas share their network with workers, which never open the store.
 import assert from 'node:assert/strict';
 
-import { Sidecar } from '../../../sim/clusters/sidecar.ts';
+import { Sidecar } from '../../../testkit/peers/sidecar.ts';
 import type { World } from '../../../src/simulator/index.ts';
 import { simulate } from '../../../src/simulator/index.ts';
 import { seedsUpTo, slow } from '../../support/slow.ts';

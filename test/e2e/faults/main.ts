@@ -6,7 +6,7 @@ import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { parseArgs } from 'node:util';
 
-import { missing } from '../../interop/system/needs.ts';
+import { missing } from '../../../testkit/system/needs.ts';
 import type { Report } from './stage.ts';
 import { Stage, TOOLS } from './stage.ts';
 

@@ -6,9 +6,9 @@ import { fileURLToPath } from 'node:url';
 
 import type { View, ViewAnswer } from '../../../src/tools/page/view.ts';
 import { Child } from '../../../testkit/child.ts';
-import type { Machine } from '../../interop/system/namespaces.ts';
-import { createMachines } from '../../interop/system/namespaces.ts';
-import type { Defer } from '../../interop/system/scenario.ts';
+import type { Machine } from '../../../testkit/system/namespaces.ts';
+import { createMachines } from '../../../testkit/system/namespaces.ts';
+import type { Defer } from '../../../testkit/system/defer.ts';
 import type { Order, Setup } from './member.ts';
 
 /** What one tool says. */

@@ -2,8 +2,8 @@ import assert from 'node:assert/strict';
 
 import { RemoteMember } from '../system/member.ts';
 import type { EntryPlace, MemberState } from '../system/member-messages.ts';
-import type { Machine } from '../system/namespaces.ts';
-import { createMachines } from '../system/namespaces.ts';
+import type { Machine } from '../../../testkit/system/namespaces.ts';
+import { createMachines } from '../../../testkit/system/namespaces.ts';
 import type { ScenarioContext } from '../system/scenario.ts';
 import { until } from '../system/until.ts';
 

@@ -9,7 +9,7 @@ import type { Kind } from '../live/peer.ts';
 import type { InteropCluster, MemberNode, StartOptions } from '../live/cluster.ts';
 import type { Scenario } from '../live/scenario.ts';
 import { otherKind, shown } from '../live/scenario.ts';
-import type { Machine } from '../system/namespaces.ts';
+import type { Machine } from '../../../testkit/system/namespaces.ts';
 
 /*
  * Our members and Go members on machines with network faults. During a fault every member writes

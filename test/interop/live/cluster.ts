@@ -1,6 +1,6 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 
-import type { Machine } from '../system/namespaces.ts';
+import type { Machine } from '../../../testkit/system/namespaces.ts';
 import type { Build } from './builds.ts';
 import type { Fields, ListedMember, NodeOptions, PeerEvent, Reply, Request } from './lines.ts';
 import type { Mode } from './modes.ts';

@@ -1,5 +1,5 @@
 import type { Outcome } from '../suite/row.ts';
-import { createMachines } from '../system/namespaces.ts';
+import { createMachines } from '../../../testkit/system/namespaces.ts';
 import type { UndoList } from '../system/undo.ts';
 import { countLate, findTrouble } from './judge.ts';
 import type { Row } from './matrix.ts';

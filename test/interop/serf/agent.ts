@@ -1,7 +1,7 @@
 import type { Child } from '../../../testkit/child.ts';
 import { freePort } from '../../../testkit/ports.ts';
 import { LATE } from '../live/judge.ts';
-import { run, startProgram } from '../system/programs.ts';
+import { run, startProgram } from '../../../testkit/system/programs.ts';
 import type { ScenarioContext } from '../system/scenario.ts';
 
 /*

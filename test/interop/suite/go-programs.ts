@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import type { GoProgram } from '../live/builds.ts';
 import { buildProgram, goVersion, Missing } from '../live/builds.ts';
 import { shown } from '../live/scenario.ts';
-import { markedName } from '../system/marks.ts';
+import { markedName } from '../../../testkit/system/marks.ts';
 import type { UndoList } from '../system/undo.ts';
 
 /** A Go program that was built, or why it was not. */

@@ -1,7 +1,7 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 
 import { shown } from '../live/scenario.ts';
-import { install } from '../system/needs.ts';
+import { install } from '../../../testkit/system/needs.ts';
 import { removeLeftovers } from '../system/play.ts';
 import { UndoList } from '../system/undo.ts';
 import { GoPrograms } from './go-programs.ts';

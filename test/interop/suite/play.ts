@@ -1,5 +1,5 @@
 import { shown } from '../live/scenario.ts';
-import { missing } from '../system/needs.ts';
+import { missing } from '../../../testkit/system/needs.ts';
 import { UndoList } from '../system/undo.ts';
 import type { Programs } from './go-programs.ts';
 import type { Options } from './options.ts';

@@ -10,9 +10,9 @@ import { join } from 'node:path';
 
 import { keysOfText } from '../../../examples/docker-swarm-watch/keys.ts';
 import type { Child } from '../../../testkit/child.ts';
-import { isLeftover, markedName } from '../system/marks.ts';
-import type { Machine } from '../system/namespaces.ts';
-import { run, startProgram } from '../system/programs.ts';
+import { isLeftover, markedName } from '../../../testkit/system/marks.ts';
+import type { Machine } from '../../../testkit/system/namespaces.ts';
+import { run, startProgram } from '../../../testkit/system/programs.ts';
 import type { ScenarioContext } from '../system/scenario.ts';
 import { until } from '../system/until.ts';
 import { isolated, makeFolders } from './isolated.ts';

@@ -1,7 +1,7 @@
 import { existsSync, mkdirSync, readdirSync, rmdirSync } from 'node:fs';
 import { join } from 'node:path';
 
-import type { Defer } from '../system/scenario.ts';
+import type { Defer } from '../../../testkit/system/defer.ts';
 
 /*
  * Runs a daemon in its own process and mount namespaces. Private mounts catch its writes outside its

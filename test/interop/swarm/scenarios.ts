@@ -5,9 +5,9 @@ import { endpointRecords } from '../../../examples/docker-swarm-watch/records.ts
 import { keyFile, networkdb } from '../system/command.ts';
 import { junkCounters } from '../system/junk.ts';
 import type { RemoteMember } from '../system/member.ts';
-import type { Machine } from '../system/namespaces.ts';
-import { createMachines } from '../system/namespaces.ts';
-import { startProgram } from '../system/programs.ts';
+import type { Machine } from '../../../testkit/system/namespaces.ts';
+import { createMachines } from '../../../testkit/system/namespaces.ts';
+import { startProgram } from '../../../testkit/system/programs.ts';
 import type { Scenario, ScenarioContext } from '../system/scenario.ts';
 import { until } from '../system/until.ts';
 import type { DockerDaemon } from './daemon.ts';

@@ -5,8 +5,8 @@ import type { EndpointRecord, PeerRecord } from '../../../examples/docker-swarm-
 import { endpointRecords, peerRecords } from '../../../examples/docker-swarm-watch/records.ts';
 import { RemoteMember } from '../system/member.ts';
 import type { EntryState } from '../system/member-messages.ts';
-import type { Machine } from '../system/namespaces.ts';
-import { run } from '../system/programs.ts';
+import type { Machine } from '../../../testkit/system/namespaces.ts';
+import { run } from '../../../testkit/system/programs.ts';
 import type { ScenarioContext } from '../system/scenario.ts';
 import { until } from '../system/until.ts';
 import { DockerDaemon } from './daemon.ts';

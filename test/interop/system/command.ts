@@ -2,8 +2,8 @@ import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 
-import type { Machine } from './namespaces.ts';
-import { startProgram } from './programs.ts';
+import type { Machine } from '../../../testkit/system/namespaces.ts';
+import { startProgram } from '../../../testkit/system/programs.ts';
 import type { ScenarioContext } from './scenario.ts';
 
 /*

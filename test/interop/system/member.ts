@@ -8,8 +8,8 @@ import type {
   MemberSetup,
   MemberState,
 } from './member-messages.ts';
-import type { Machine } from './namespaces.ts';
-import { startProgram } from './programs.ts';
+import type { Machine } from '../../../testkit/system/namespaces.ts';
+import { startProgram } from '../../../testkit/system/programs.ts';
 import type { ScenarioContext } from './scenario.ts';
 
 /*

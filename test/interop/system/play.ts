@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 
 import type { Outcome } from '../suite/row.ts';
-import { isLeftover, markedName } from './marks.ts';
+import { isLeftover, markedName } from '../../../testkit/system/marks.ts';
 import type { Scenario } from './scenario.ts';
 import type { UndoList } from './undo.ts';
 

@@ -1,12 +1,9 @@
+import type { Defer } from '../../../testkit/system/defer.ts';
+
 /*
  * Types for scenarios against real processes. A scenario throws if a check fails. It passes the cleanup
  * of everything it starts to `defer`.
  */
-
-/** Registers cleanup steps. They run in reverse order, after success or failure. */
-export interface Defer {
-  defer(undo: () => unknown): void;
-}
 
 export interface ScenarioContext extends Defer {
   /** One of the scenario's modes; empty when it has none. */
@@ -26,7 +23,7 @@ export interface Scenario {
   readonly name: string;
   /** Variants, each a row of its own. */
   readonly modes?: readonly string[];
-  /** Prerequisites, as keys of `NEEDS` in `needs.ts`. */
+  /** Prerequisites, as keys of `NEEDS` in `testkit/system/needs.ts`. */
   readonly needs: readonly string[];
   run(context: ScenarioContext): Promise<void>;
 }

@@ -3,7 +3,7 @@ import { existsSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node
 import { homedir } from 'node:os';
 import { join } from 'node:path';
 
-import { hasProgram, missing } from '../../interop/system/needs.ts';
+import { hasProgram, missing } from '../../../testkit/system/needs.ts';
 import { run, shell } from './programs.ts';
 
 /*

@@ -12,7 +12,7 @@ import { includesKey, NO_KEYS, roleOf } from '../../../src/memberlist/key-state/
 import { allowSending, move } from '../../../src/memberlist/key-state/moves.ts';
 import type { KeyEvent } from '../../../src/memberlist/key-state/next-keys.ts';
 import { nextKeys } from '../../../src/memberlist/key-state/next-keys.ts';
-import { messageOf, openingKeys, storedOf } from '../../../src/memberlist/key-state/outgoing.ts';
+import { keyMessageOf, openingKeys, storedOf } from '../../../src/memberlist/key-state/outgoing.ts';
 import type { StoredKeys } from '../../../src/memberlist/key-state/stored-keys.ts';
 import { parseKeyFile } from '../../../src/memberlist/keys/key-file-text.ts';
 
@@ -34,7 +34,7 @@ const handWritten = (...keys: RingKey[]): StoredKeys =>
 /** A message from a peer that has only the seal. */
 function news(fields: Partial<KeyMessage>, seal = A): KeyEvent {
   const message = {
-    ...messageOf(start([seal]), { kind: 'tell', seal, token: 0 }, MOMENT),
+    ...keyMessageOf(start([seal]), { kind: 'tell', seal, token: 0 }, MOMENT),
     ...fields,
   };
   return { type: 'message', message, seal, hasOnlyRotatedKeys: true };
@@ -151,7 +151,7 @@ const ROTATED = after(start([A]), ...rotation(R, 'random', false));
 
 /** A member's answer under a seal, as it arrives. */
 function answerOf(keys: KeyState, seal: RingKey): KeyMessage {
-  const message = messageOf(keys, { kind: 'answer', seal, token: 0 }, MOMENT);
+  const message = keyMessageOf(keys, { kind: 'answer', seal, token: 0 }, MOMENT);
   return decodeKeyBody(encodeKeyBody(message), [32])!;
 }
 

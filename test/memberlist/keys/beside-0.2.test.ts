@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 
-import { Wiretap } from '../../../sim/rotations/wiretap.ts';
+import { Wiretap } from '../../../testkit/peers/wiretap.ts';
 import { keyFingerprint, toHex } from '../../../src/codec/index.ts';
 import { Memberlist } from '../../../src/memberlist/index.ts';
 import { createMemoryRuntime, MemoryFiles } from '../../../src/simulator/index.ts';

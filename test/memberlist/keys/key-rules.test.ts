@@ -14,7 +14,7 @@ import { test } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
 
 import { ReadOnlyFiles } from '../../../sim/rotations/rules.ts';
-import { Wiretap } from '../../../sim/rotations/wiretap.ts';
+import { Wiretap } from '../../../testkit/peers/wiretap.ts';
 import {
   keyFingerprint,
   KeyMessageCodec,

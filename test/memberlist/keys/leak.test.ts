@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 
-import { Wiretap } from '../../../sim/rotations/wiretap.ts';
+import { Wiretap } from '../../../testkit/peers/wiretap.ts';
 import { keyFingerprint, toHex } from '../../../src/codec/index.ts';
 import { NetworkDB, utf8 } from '../../../src/networkdb/index.ts';
 import { createMemoryRuntime, MemoryFiles } from '../../../src/simulator/index.ts';

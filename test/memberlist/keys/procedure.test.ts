@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
 import { ReadOnlyFiles } from '../../../sim/rotations/rules.ts';
-import { Wiretap } from '../../../sim/rotations/wiretap.ts';
+import { Wiretap } from '../../../testkit/peers/wiretap.ts';
 import { keyFingerprint, toHex } from '../../../src/codec/index.ts';
 import type { Memberlist } from '../../../src/memberlist/index.ts';
 import { createMemoryRuntime, MemoryFiles } from '../../../src/simulator/index.ts';

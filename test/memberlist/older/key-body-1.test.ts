@@ -17,14 +17,14 @@ import {
 } from '../../support/key-events.ts';
 import type { KeyMessage } from '../../../src/memberlist/key-state/key-message.ts';
 import type { KeyState } from '../../../src/memberlist/key-state/state.ts';
-import { messageOf } from '../../../src/memberlist/key-state/outgoing.ts';
+import { keyMessageOf } from '../../../src/memberlist/key-state/outgoing.ts';
 import { readVersion1, writeVersion1 } from '../../../src/memberlist/older/index.ts';
 
 /* The key datagram of 0.2. `keys/beside-0.2.test.ts` tries it against that release. */
 
 function written(keys: KeyState, kind: KeyMessage['kind'], seal: RingKey): Uint8Array | null {
   return writeVersion1(
-    messageOf(keys, { kind, seal, token: 7 }, { ...MOMENT, now: 5000 }),
+    keyMessageOf(keys, { kind, seal, token: 7 }, { ...MOMENT, now: 5000 }),
     seal,
     keys,
   );

@@ -2,8 +2,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
-import { programOf } from '../../../sim/campaign/run/released.ts';
-import { Sidecar } from '../../../sim/clusters/sidecar.ts';
+import { programOf } from '../../../testkit/released-program.ts';
+import { Sidecar } from '../../../testkit/peers/sidecar.ts';
 import type { FlushOptions, FlushResult } from '../../../src/index.ts';
 import { json } from '../../../src/index.ts';
 import type { SimNode, World } from '../../../src/simulator/index.ts';

@@ -2,13 +2,8 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
 import type { Entry, EventFields, Told } from '../../../sim/campaign/history/events.ts';
-import {
-  presenceLine,
-  replyTo,
-  SHARDS,
-  TICKER,
-  TODAY,
-} from '../../../sim/campaign/history/events.ts';
+import { presenceLine, replyTo, SHARDS, TICKER } from '../../../sim/campaign/history/events.ts';
+import { TODAY } from '../../../testkit/released-program.ts';
 import { History } from '../../../sim/campaign/history/history.ts';
 import { breachesOf, RULES } from '../../../sim/campaign/promises/index.ts';
 

@@ -4,9 +4,9 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { test } from 'node:test';
 
-import type { Machine } from '../../interop/system/namespaces.ts';
-import { createMachines } from '../../interop/system/namespaces.ts';
-import { run, startProgram } from '../../interop/system/programs.ts';
+import type { Machine } from '../../../testkit/system/namespaces.ts';
+import { createMachines } from '../../../testkit/system/namespaces.ts';
+import { run, startProgram } from '../../../testkit/system/programs.ts';
 import { until } from '../../interop/system/until.ts';
 
 /*

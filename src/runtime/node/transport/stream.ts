@@ -1,6 +1,7 @@
 import { Socket } from 'node:net';
 
 import type { GossipError } from '../../errors.ts';
+import { messageOf } from '../../host/thrown.ts';
 import {
   dialFailed,
   dialRefused,
@@ -261,8 +262,4 @@ const NO_HANDLERS: StreamHandlers = { onData: () => undefined, onClose: () => un
 /** Only IP addresses can be dialled. Names must go through the resolver first. */
 function refuseName(name: string, _options: unknown, answer: (error: Error, address: '') => void) {
   soon(() => answer(new Error(`${JSON.stringify(name)} is not an IP address`), ''));
-}
-
-function messageOf(cause: unknown): string {
-  return cause instanceof Error ? cause.message : String(cause);
 }

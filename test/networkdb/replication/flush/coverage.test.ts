@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
-import { programOf } from '../../../../sim/campaign/run/released.ts';
+import { programOf } from '../../../../testkit/released-program.ts';
 import type { Table } from '../../../../src/networkdb/index.ts';
 import { utf8 } from '../../../../src/networkdb/index.ts';
 import { simulate } from '../../../../src/simulator/index.ts';

@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { createHash } from 'node:crypto';
 import { test } from 'node:test';
 
-import { programOf } from '../../../../sim/campaign/run/released.ts';
+import { programOf } from '../../../../testkit/released-program.ts';
 import { needs } from '../../../support/releases.ts';
 import type { SimNode, World } from '../../../../src/simulator/index.ts';
 import { simulate } from '../../../../src/simulator/index.ts';

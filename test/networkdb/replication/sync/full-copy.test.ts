@@ -1,7 +1,7 @@
 // A joiner's source: how it is replaced when it is slow or its connections fail, and what a start from a file waits for.
 import assert from 'node:assert/strict';
 
-import { Sidecar } from '../../../../sim/clusters/sidecar.ts';
+import { Sidecar } from '../../../../testkit/peers/sidecar.ts';
 import type { SimNode, World } from '../../../../src/simulator/index.ts';
 import { simulate } from '../../../../src/simulator/index.ts';
 import { atMost } from '../../../support/costs.ts';

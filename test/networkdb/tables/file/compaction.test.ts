@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
-import { programOf } from '../../../../sim/campaign/run/released.ts';
+import { programOf } from '../../../../testkit/released-program.ts';
 import { needs } from '../../../support/releases.ts';
 import { bytes, utf8 } from '../../../../src/index.ts';
 import { logHead } from '../../../../src/networkdb/tables/file/tables-file-text.ts';

@@ -1,4 +1,4 @@
-import { Child } from '../../../testkit/child.ts';
+import { Child } from '../child.ts';
 import { hasProgram } from './needs.ts';
 
 /*

@@ -4,7 +4,7 @@ import { join } from 'node:path';
 
 import { isLeftover, markedName } from './marks.ts';
 import { run } from './programs.ts';
-import type { Defer } from './scenario.ts';
+import type { Defer } from './defer.ts';
 
 /*
  * Machines made of network namespaces, on a network that the host cannot see:

@@ -1,23 +1,27 @@
-import type * as Cron from '../../../src/add-ons/cron/index.ts';
-import { cronCoordinator } from '../../../src/add-ons/cron/index.ts';
-import type * as Sessions from '../../../src/drivers/express-session/index.ts';
-import { sessionStore } from '../../../src/drivers/express-session/index.ts';
-import { NetworkDB } from '../../../src/index.ts';
-import type * as Inspectors from '../../../src/networkdb/node/inspector.ts';
-import type { Inspector } from '../../../src/networkdb/node/inspector.ts';
-import { setInspector } from '../../../src/networkdb/node/inspector.ts';
-import type { FrozenTable, StoreWatcher } from '../../../src/networkdb/store/store.ts';
-import type * as RateLimit from '../../../src/add-ons/rate-limit/index.ts';
-import { rateLimiter } from '../../../src/add-ons/rate-limit/index.ts';
-import type * as Registries from '../../../src/add-ons/registry/index.ts';
-import { registry } from '../../../src/add-ons/registry/index.ts';
-import type { CreateDb } from '../../../src/simulator/process.ts';
-import { loadRelease, RELEASES } from '../../../testkit/released.ts';
-import type { Release } from '../history/events.ts';
-import { TODAY } from '../history/events.ts';
-import type { Settings } from './settings.ts';
+import type * as Cron from '../src/add-ons/cron/index.ts';
+import { cronCoordinator } from '../src/add-ons/cron/index.ts';
+import type * as Sessions from '../src/drivers/express-session/index.ts';
+import { sessionStore } from '../src/drivers/express-session/index.ts';
+import { NetworkDB } from '../src/index.ts';
+import type * as Inspectors from '../src/networkdb/node/inspector.ts';
+import type { Inspector } from '../src/networkdb/node/inspector.ts';
+import { setInspector } from '../src/networkdb/node/inspector.ts';
+import type { FrozenTable, StoreWatcher } from '../src/networkdb/store/store.ts';
+import type * as RateLimit from '../src/add-ons/rate-limit/index.ts';
+import { rateLimiter } from '../src/add-ons/rate-limit/index.ts';
+import type * as Registries from '../src/add-ons/registry/index.ts';
+import { registry } from '../src/add-ons/registry/index.ts';
+import type { CreateDb } from '../src/simulator/process.ts';
+import type { Release as Earlier } from './released.ts';
+import { loadRelease } from './released.ts';
 
 /* Runs the real code of earlier releases in today's simulator. Only the hooks for the checkers are translated. */
+
+/** The code in this checkout. It has no number, so it is never mistaken for the release that it started from. */
+export const TODAY = 'today';
+
+/** Releases compare as text, which puts {@link TODAY} last. */
+export type Release = Earlier | typeof TODAY;
 
 /** The code that a process runs. */
 export interface Program {
@@ -34,51 +38,6 @@ type ReleasedHooks = Omit<Inspector, 'isOpen' | 'watchState'> & {
   readonly isOpen: boolean;
   watchState(watcher: object): void;
 };
-
-const LATEST = RELEASES.slice(-1);
-const WITH_LATEST: readonly Release[] = [...LATEST, TODAY];
-const OLDER_PAIRS = RELEASES.slice(0, -1).map((release): Release[] => [release, TODAY]);
-
-/** Today's code beside each release, and beside all at once. A seed picks by position, so keep the order. */
-const MIXES: readonly (readonly Release[])[] = [
-  WITH_LATEST,
-  ...OLDER_PAIRS.slice(0, 3),
-  ['0.1', TODAY, ...RELEASES.slice(1)],
-  ...OLDER_PAIRS.slice(3),
-  [TODAY, ...LATEST],
-];
-
-/** Every release that some run of a campaign uses. */
-export function releasesOf({ isLiveness, releases }: Settings['variant']): readonly Release[] {
-  // The bounds of a liveness run hold only since 1.2.
-  if (releases === 'mixed') return isLiveness === true ? WITH_LATEST : [...new Set(MIXES.flat())];
-  return [releases === 'today' ? TODAY : releases];
-}
-
-/** The programs that the processes of a run take in turn. @throws Error if the git history lacks a release */
-export async function programsOf(settings: Settings): Promise<readonly Program[]> {
-  const { large, seed, variant } = settings;
-  const isDrawn = variant.releases === 'mixed' && variant.isLiveness !== true;
-  const mix = large === undefined ? mixOf(seed).map((it) => standIn(it, settings)) : WITH_LATEST;
-  return Promise.all((isDrawn ? mix : releasesOf(variant)).map(programOf));
-}
-
-/**
- * When its neighbour fails, a member of 0.2 sends its last burst again, however old that is. If the members have
- * forgotten the deletes by then, the entries return. So 0.3 takes its place in runs that can get that far.
- */
-function standIn(release: Release, { faults, isForgetting }: Settings): Release {
-  return release === '0.2' && isForgetting && faults.includes('burst') ? '0.3' : release;
-}
-
-/**
- * Picks a seed's mix of releases. Other settings also cycle with the seed, so each pass through the list is shifted by
- * one. Every mix then meets every setting.
- */
-function mixOf(seed: number): readonly Release[] {
-  const round = Math.trunc((seed - 1) / MIXES.length);
-  return MIXES[(seed + round) % MIXES.length] ?? [];
-}
 
 /** Loads a release, and builds it if needed. */
 export async function programOf(release: Release): Promise<Program> {

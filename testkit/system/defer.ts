@@ -1,0 +1,4 @@
+/** Registers cleanup steps. They run in reverse order, after success or failure. */
+export interface Defer {
+  defer(undo: () => unknown): void;
+}
