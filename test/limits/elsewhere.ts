@@ -126,6 +126,7 @@ export const ELSEWHERE: Readonly<Record<string, readonly Test[]>> = {
   'headers of a request to `proxy()`': [
     ['add-ons/registry/proxy/requests', 'may have 999 headers'],
   ],
+  'headers of an answer to `proxy()`': [['add-ons/registry/proxy/answers', 'may have 999 headers']],
   '`proxy()` gateways that a request may pass': [
     ['add-ons/registry/proxy/requests', 'may have passed seven gateways'],
   ],

@@ -44,7 +44,9 @@ function delayWriteErrors(socket: Socket): void {
   patched.add(socket);
   const write = socket._write.bind(socket);
   const writev = socket._writev?.bind(socket);
-  socket._write = (chunk, encoding, done) => write(chunk, encoding, delayed(done));
+  // `failOnReset()` needs the error of its empty write at once.
+  socket._write = (chunk: string | Uint8Array, encoding, done) =>
+    write(chunk, encoding, chunk.length === 0 && socket.readableEnded ? done : delayed(done));
   if (writev !== undefined) socket._writev = (chunks, done) => writev(chunks, delayed(done));
 }
 

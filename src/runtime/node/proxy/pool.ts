@@ -150,6 +150,7 @@ export class ConnectionPool {
     hooks.reuseSocket = (socket, request) => {
       const connection = this.#connections.get(socket);
       if (connection !== undefined) connection.usedAt = this.#activeAt;
+      socket.off('data', closeOnStrayBytes);
       reuse(socket, request);
     };
     this.#agents.set(name, agent);
@@ -164,7 +165,7 @@ export class ConnectionPool {
     connection.expiresAt = (usedAt < this.#silenceEndedAt ? usedAt : now) + idleMs;
     if (connection.expiresAt <= now) return false;
     if (connection.expiresAt < this.#sweepAt) this.#planSweep(connection.expiresAt);
-    socket.unref();
+    socket.on('data', closeOnStrayBytes).unref();
     return true;
   }
 
@@ -196,6 +197,11 @@ export class ConnectionPool {
     }
     this.#planSweep(nextAt);
   }
+}
+
+/** More may follow, such as the rest of a body after the answer to a HEAD. The next request would take that for its answer. */
+function closeOnStrayBytes(this: Socket): void {
+  this.destroy();
 }
 
 /** The methods that Node's manual offers for overriding. Its types do not say that the sockets are those of TCP. */

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { once } from 'node:events';
-import type { IncomingMessage, ServerResponse } from 'node:http';
+import type { IncomingMessage, RequestListener, ServerResponse } from 'node:http';
 import { Agent, createServer } from 'node:http';
 import { createServer as createHttpsServer } from 'node:https';
 import type { Socket } from 'node:net';
@@ -11,14 +11,17 @@ import { setTimeout as delay } from 'node:timers/promises';
 import { connect as connectTls } from 'node:tls';
 
 import { slow } from '../../../support/slow.ts';
+import type { Gateway } from './gateway.ts';
 import {
   answering,
   answerTo,
   ask,
+  askHttp2,
   begin,
   gateway,
   headOf,
   inFlight,
+  overHttp2,
   raw,
   start,
   until,
@@ -70,11 +73,169 @@ test("a Location within the instance's URL becomes a path of the gateway", async
     [{}, '/v2/a'],
     [{}, 'a'],
     [{ baseUrl: '/api' }, 'https://other.test/v1/a'],
+    [{ baseUrl: '/api', originalUrl: '/api/a?b', url: '/api/a' }, '/v1/api/b', '/api/b'],
   ];
   for (const row of rows) {
     [mount, location] = row;
     assert.equal((await ask(to)).headers.location, row[2] ?? location);
   }
+});
+
+test("a Location that the instance has built from the client's Host stays under the mount", async (t) => {
+  let location = '';
+  let mount = '';
+  const redirect: RequestListener = (_, response) => response.writeHead(308, { location }).end();
+  const middleware = (message: IncomingMessage): unknown =>
+    Object.assign(message, { baseUrl: mount });
+  const plain = await gateway(t, [redirect], { middleware });
+  const prefixed = await gateway(t, [redirect], { middleware, prefix: '/v1' });
+  const rows: [to: Gateway, mount: string, path: string, given: string, expected?: string][] = [
+    [plain, '/api', '/a?b', 'http://shop.test/a/?b', '/api/a/?b'],
+    [plain, '/api', '/a', 'http://SHOP.test:80/login', '/api/login'],
+    [plain, '/api', '/api', 'http://shop.test/api/', '/api/api/'],
+    [plain, '/api', '/%7ea/', 'https://shop.test/~a', 'https://shop.test/api/~a'],
+    [prefixed, '', '/a', 'http://shop.test/v1/a/', '/a/'],
+    [prefixed, '', '/a', 'http://shop.test/v1//other.test', '/.//other.test'],
+    [prefixed, '/api', '/a', 'http://shop.test/v1/login', '/api/login'],
+    // These are public already, or lead elsewhere.
+    [plain, '', '/a', 'http://shop.test/a/'],
+    [plain, '/api', '/a', 'http://shop.test/api/login'],
+    [plain, '/api', '/login', 'https://shop.test/login'],
+    [plain, '/api', '/a', '//shop.test/login'],
+    [plain, '/api', '/a', 'http://shop.test:81/a/'],
+    [plain, '/api', '/a', 'http://shop.test.other.test/a/'],
+    [prefixed, '/api', '/a', 'http://shop.test/login'],
+  ];
+  for (const [to, base, path, given, expected = given] of rows) {
+    [mount, location] = [base, given];
+    const { headers } = await ask(to, { path, headers: { host: 'shop.test' } });
+    assert.equal(headers.location, expected);
+  }
+});
+
+test('a repeated header keeps its lines, unless an answer can have only one', async (t) => {
+  const repeated = ['www-authenticate', 'strict-transport-security', 'x-robots-tag'];
+  const single = ['content-type', 'x-content-type-options'];
+  const lines = [...repeated, ...single].map(
+    (name) => `${name}: a\r\n${name.toUpperCase()}: b, c\r\n`,
+  );
+  const to = await gateway(t, [answering(`${OK}${lines.join('')}Content-Length: 0\r\n\r\n`)]);
+  const { headersDistinct } = (await ask(to)).message;
+  for (const name of repeated) assert.deepEqual(headersDistinct[name], ['a', 'b, c']);
+  assert.deepEqual(headersDistinct['content-type'], ['a']);
+  const stream = (await overHttp2(t, to.proxy)).request();
+  const [, , rawHeaders] = (await once(stream, 'response')) as [unknown, unknown, string[]];
+  assert.deepEqual(
+    [...repeated, ...single].map((name) => rawHeaders.filter((it) => it === name).length),
+    [2, 2, 2, 1, 1],
+  );
+});
+
+test('an answer may have 999 headers, of 16 KiB together', async (t) => {
+  let lines = '';
+  const to = await gateway(t, [
+    ({ socket }) => socket.end(`${OK}${lines}Connection: close\r\n\r\n`),
+  ]);
+  const statusWith = async (given: string): Promise<string> => {
+    lines = given;
+    return (await raw(to, 'GET / HTTP/1.0\r\n\r\n')).slice(9, 12);
+  };
+  assert.equal(await statusWith('a: 1\r\n'.repeat(999)), '502');
+  assert.equal(await statusWith('a: 1\r\n'.repeat(998)), '200');
+  assert.equal(await statusWith(`a: ${'1'.repeat(16_400)}\r\n`), '502');
+  assert.equal(await statusWith(`a: ${'1'.repeat(16_300)}\r\n`), '200');
+});
+
+test('a client of HTTP/2 gets no length or body that its protocol forbids', async (t) => {
+  const answers = [
+    'HTTP/1.1 204 No Content\r\nContent-Length: 2\r\n\r\n',
+    'HTTP/1.1 205 Reset Content\r\nContent-Length: 2\r\n\r\nab',
+    'HTTP/1.1 205 Reset Content\r\nContent-Length: 200000\r\n\r\n' + 'a'.repeat(200_000),
+    `HTTP/1.1 103 Early Hints\r\nContent-Length: 2\r\n\r\n${OK}Content-Length: 0\r\n\r\n`,
+  ];
+  const instance = createTcpServer((socket) =>
+    socket.on('error', () => undefined).on('data', () => socket.write(answers.shift()!)),
+  );
+  const to = await gateway(t, [instance]);
+  const session = await overHttp2(t, to.proxy);
+  for (const expected of [204, 205, 205, 200]) {
+    const { body, status } = await askHttp2(session);
+    assert.deepEqual([status, body], [expected, '']);
+  }
+  assert.deepEqual(to.failures, []);
+});
+
+test("a 502 for a status that HTTP/2 lacks has none of the instance's headers", async (t) => {
+  const theirs = 'Cache-Control: max-age=60\r\nContent-Encoding: gzip\r\nSet-Cookie: a=1\r\n';
+  const to = await gateway(t, [
+    answering(`HTTP/1.1 600 Odd\r\n${theirs}Content-Length: 0\r\n\r\n`),
+  ]);
+  const session = await overHttp2(t, (request, response) => {
+    response.setHeader('x-id', '7');
+    to.proxy(request, response);
+  });
+  const { headers, status } = await askHttp2(session);
+  assert.deepEqual(
+    [status, Object.keys(headers).sort()],
+    [502, [':status', 'content-length', 'content-type', 'date', 'x-id']],
+  );
+});
+
+test('a 426 names the protocol that the instance demands', async (t) => {
+  const demand = 'Connection: upgrade\r\nUpgrade: websocket\r\nContent-Length: 0\r\n\r\n';
+  const to = await gateway(t, [answering(`HTTP/1.1 426 Upgrade Required\r\n${demand}`)]);
+  const { headers } = await ask(to);
+  assert.deepEqual([headers.upgrade, headers.connection], ['websocket', 'upgrade, close']);
+  assert.equal((await askHttp2(await overHttp2(t, to.proxy))).status, 426);
+});
+
+test('stray bytes after a whole answer end only its connection', async (t) => {
+  const rows = [
+    ['HEAD', `${OK}Content-Length: 2\r\n\r\nab`, ''],
+    ['GET', 'HTTP/1.1 204 No Content\r\n\r\nab', ''],
+    ['POST', `${OK}Content-Length: 2\r\n\r\nab\0`, 'ab'],
+    ['GET', `${OK}Transfer-Encoding: chunked\r\n\r\n2\r\nab\r\n0\r\n\r\n0\r\n\r\n`, 'ab'],
+    ['GET', `${OK}Content-Length: 2\r\n\r\nab${OK}Content-Length: 2\r\n\r\ncd`, 'ab'],
+    ['GET', `${OK}Content-Length: 200000\r\n\r\n${'a'.repeat(200_001)}`, 'a'.repeat(200_000)],
+  ] as const;
+  const to = await gateway(t, [({ socket, url }) => socket.write(rows[Number(url!.slice(1))]![1])]);
+  for (const [at, [method, , expected]] of rows.entries()) {
+    const { body, status } = await ask(to, { method, path: `/${at}` });
+    assert.ok(status < 300 && body === expected, `row ${at}: ${status}`);
+  }
+  assert.deepEqual([to.failures, to.balancer.counts.failures], [[], 0]);
+});
+
+test('an idle connection on which stray bytes arrive gets no further request', async (t) => {
+  const sockets: Socket[] = [];
+  const instance = answering(`${OK}Keep-Alive: timeout=60\r\nContent-Length: 9\r\n\r\n`);
+  const to = await gateway(t, [instance.on('connection', (socket) => sockets.push(socket))]);
+  await ask(to, { method: 'HEAD' });
+  sockets[0]!.write('half');
+  await until(() => sockets[0]!.destroyed);
+  assert.equal((await ask(to, { method: 'HEAD' })).status, 200);
+});
+
+test('an answer without a length is whole after a close, and broken after a reset', async (t) => {
+  const instance = createTcpServer();
+  const to = await gateway(t, [instance]);
+  const download = async (finish: (socket: Socket) => unknown): Promise<string> => {
+    const asked = headOf(begin(to).end());
+    const [socket] = (await once(instance, 'connection')) as [Socket];
+    await once(socket, 'data');
+    socket.write('HTTP/1.0 200 OK\r\n\r\n');
+    const message = await asked;
+    finish(socket);
+    return text(message).catch(() => 'broken');
+  };
+  assert.equal(await download((socket) => socket.end('all')), 'all');
+  assert.equal(await download((socket) => socket.resetAndDestroy()), 'broken');
+  const withLastData = (socket: Socket): unknown => (
+    socket.write('half'),
+    socket.resetAndDestroy()
+  );
+  assert.equal(await download(withLastData), 'broken');
+  assert.deepEqual([to.failures.length, to.balancer.counts.failures], [2, 2]);
 });
 
 test('interim answers and trailers reach each client that can take them', async (t) => {

@@ -10,6 +10,8 @@ import type {
   ServerOptions,
 } from 'node:http';
 import { createServer, request } from 'node:http';
+import type { ClientHttp2Session } from 'node:http2';
+import { connect as connectHttp2, createServer as createHttp2Server } from 'node:http2';
 import type { Server, Socket } from 'node:net';
 import { connect, createServer as createTcpServer } from 'node:net';
 import { text } from 'node:stream/consumers';
@@ -45,6 +47,7 @@ export interface Gateway {
   /** What `onError` has heard. */
   readonly failures: { status: number; tried: number[]; error: Error }[];
   readonly warnings: string[];
+  readonly placeOf: (member: string) => number;
 }
 
 interface Setup extends ProxyOptions<Value> {
@@ -116,7 +119,7 @@ export async function gateway(
   const server = createServer(serverOptions, middleware === undefined ? proxy : afterMiddleware);
   const port = await start(t, server.on('upgrade', proxy.upgrade));
   const { balancer } = Service.open(members[0]!.network('shop')!, 'orders');
-  return { port, server, proxy, balancer, orders, urls, failures, warnings };
+  return { port, server, proxy, balancer, orders, urls, failures, warnings, placeOf };
 }
 
 /** The tries and streams that count as load. */
@@ -180,6 +183,27 @@ export function ask(
   body?: string,
 ): Promise<Answer> {
   return answerTo(begin(to, options).end(body));
+}
+
+/** Serves a proxy over HTTP/2, and connects to it. */
+export async function overHttp2(
+  t: TestContext,
+  listener: Parameters<typeof createHttp2Server>[1],
+): Promise<ClientHttp2Session> {
+  const port = await start(t, createHttp2Server({}, listener));
+  const session = connectHttp2(`http://${HOST}:${port}`).on('error', () => undefined);
+  t.after(() => session.destroy());
+  return session;
+}
+
+/** Sends a request without a body over HTTP/2. It rejects for a protocol error. */
+export async function askHttp2(
+  session: ClientHttp2Session,
+  headers: Record<string, string> = {},
+): Promise<Omit<Answer, 'message'>> {
+  const stream = session.request(headers, { endStream: true });
+  const [head] = (await once(stream, 'response')) as [IncomingHttpHeaders];
+  return { status: Number(head[':status']), headers: head, body: await text(stream) };
 }
 
 /** Sends bytes, and returns all that comes back until the gateway closes the connection. */

@@ -20,6 +20,7 @@ test('wrong options are refused', async (t) => {
     trustProxy: ['true', 1],
     route: [{}],
     onError: ['log'],
+    onEnd: ['log'],
     timeout: [5],
   };
   for (const [argument, values] of Object.entries(wrong)) {

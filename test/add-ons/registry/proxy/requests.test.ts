@@ -2,12 +2,21 @@ import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import type { IncomingMessage } from 'node:http';
 import { createServer } from 'node:http';
-import { connect, createServer as createHttp2Server } from 'node:http2';
 import { connect as connectTcp } from 'node:net';
 import { text } from 'node:stream/consumers';
 import { test } from 'node:test';
 
-import { answerTo, ask, begin, gateway, mirror, raw, seenIn, start } from './gateway.ts';
+import {
+  answerTo,
+  ask,
+  askHttp2,
+  begin,
+  gateway,
+  mirror,
+  overHttp2,
+  raw,
+  seenIn,
+} from './gateway.ts';
 
 const CLOSE = 'Host: shop\r\nConnection: close\r\n';
 const CLAIMS = {
@@ -58,6 +67,32 @@ test("a middleware's headers arrive, but it cannot change how the body is framed
   );
 });
 
+test("a client cannot make the proxy drop a middleware's header by sending another value", async (t) => {
+  const set = { 'x-roles': 'staff, guest', 'x-forwarded-groups': 'staff, guest' };
+  const to = await gateway(t, [mirror], {
+    middleware: ({ headers }) => Object.assign(headers, set),
+  });
+  for (const value of ['', 'f', 'guest', ['', ''], ['root', 'staff']]) {
+    const sent = { connection: 'x-roles', 'x-roles': value, 'x-forwarded-groups': value };
+    const { headers } = seenIn(await ask(to, { headers: sent }));
+    assert.deepEqual(headers, { ...headers, ...set }, String(value));
+  }
+});
+
+test("a client's claims are removed even if they are repeated, empty, or extended by a middleware", async (t) => {
+  const to = await gateway(t, [mirror], {
+    middleware: ({ headers }) =>
+      (headers['x-forwarded-for'] = `${String(headers['x-forwarded-for'])}, 192.0.2.9`),
+  });
+  const lines = ['X-Forwarded-For: 192.0.2.1', 'X-Real-IP: 192.0.2.1', 'X-Real-IP:', 'Forwarded:'];
+  const hops = ['Connection: cookie, from', 'Cookie: a=1', 'Cookie: b=2', 'From: a', 'From: b'];
+  const head = [...lines, ...hops].join('\r\n');
+  const { headers } = seenIn({ body: await raw(to, `GET / HTTP/1.1\r\n${CLOSE}${head}\r\n\r\n`) });
+  assert.equal(headers['x-forwarded-for'], '127.0.0.1');
+  for (const name of ['x-real-ip', 'forwarded', 'cookie', 'from'])
+    assert.equal(headers[name], undefined, name);
+});
+
 test('a body keeps its framing with any method, whatever Connection names', async (t) => {
   const to = await gateway(t, [mirror]);
   const inner = 'GET /inner HTTP/1.1\r\nHost: a\r\n\r\n';
@@ -93,6 +128,9 @@ test('a request that an instance could read otherwise is refused, even if the pa
     [400, get('/', 'a\r\nX-Odd: \x01')],
     [400, get('ftp://a/')],
     [400, get('http://user@a/')],
+    [400, get('http://a/admin')],
+    [400, get('HTTPS://a?b')],
+    [400, 'GET / HTTP/2.0\r\nHost: a\r\n\r\n'],
     [400, get('*')],
     ...escapes.map((target) => [400, get(target)] as const),
   ] as const;
@@ -100,13 +138,11 @@ test('a request that an instance could read otherwise is refused, even if the pa
     assert.match(await raw(to, bytes), RegExp(`^HTTP/1.1 ${status} `), bytes.slice(0, 99));
   for (const path of ['/.well-known/a', '/a..b/...', '/a%2Fb', '/a?to=/../b'])
     assert.equal((await ask(to, { path })).status, 200, path);
-  assert.equal(count, 4);
+  assert.deepEqual([count, to.warnings], [4, []]);
 });
 
-test('a whole URL as the target names the host, but never where the request goes', async (t) => {
+test('OPTIONS may ask for the whole server, and HTTP/1.0 needs no host', async (t) => {
   const to = await gateway(t, [mirror], { prefix: '/v1' });
-  const seen = seenIn({ body: await raw(to, `GET http://other.test?a HTTP/1.1\r\n${CLOSE}\r\n`) });
-  assert.deepEqual([seen.url, seen.headers.host], ['/v1/?a', 'other.test']);
   assert.equal(seenIn(await ask(to, { method: 'OPTIONS', path: '*' })).url, '*');
   const old = seenIn({ body: await raw(to, 'GET / HTTP/1.0\r\n\r\n') });
   assert.deepEqual(
@@ -180,9 +216,7 @@ test('a body that a parser has read gives 500 and a warning, and reaches no inst
 
 test('a client may speak HTTP/2', async (t) => {
   const { proxy } = await gateway(t, [mirror]);
-  const port = await start(t, createHttp2Server(proxy));
-  const session = connect(`http://127.0.0.1:${port}`);
-  t.after(() => session.destroy());
+  const session = await overHttp2(t, proxy);
   const stream = session.request({ ':method': 'POST', ':path': '/a', ':authority': 'shop' });
   await once(stream.end('whole'), 'response');
   const { body, headers, url } = seenIn({ body: await text(stream) });
@@ -192,6 +226,32 @@ test('a client may speak HTTP/2', async (t) => {
   );
   const plain = seenIn({ body: await text(session.request({ ':path': '/' })) });
   assert.equal(plain.headers['transfer-encoding'], undefined);
+});
+
+test('in HTTP/2, a second host or a method in lower case is refused, and blames no instance', async (t) => {
+  const to = await gateway(t, [mirror]);
+  const session = await overHttp2(t, (request, response) => {
+    if (request.url === '/renamed') request.headers.host = 'inner';
+    to.proxy(request, response);
+  });
+  const shop = { ':authority': 'shop' };
+  for (const odd of [{ host: 'admin' }, { ':method': 'delete' }, { ':method': 'connect' }])
+    assert.equal((await askHttp2(session, { ...shop, ...odd })).status, 400);
+  assert.equal(to.balancer.counts.calls, 0);
+  assert.equal(seenIn(await askHttp2(session, { ...shop, host: 'Shop' })).headers.host, 'Shop');
+  const renamed = await askHttp2(session, { ...shop, host: 'shop', ':path': '/renamed' });
+  assert.equal(seenIn(renamed).headers.host, 'inner');
+});
+
+test('a malformed trailer is left out, and its request goes on', async (t) => {
+  const to = await gateway(t, [mirror], { server: { insecureHTTPParser: true } });
+  const head = `PUT / HTTP/1.1\r\n${CLOSE}Transfer-Encoding: chunked\r\n\r\n1\r\na\r\n0\r\n`;
+  for (const odd of ['X-Odd: a\x01b', 'X-Odd: \x7f']) {
+    const { body, trailers } = seenIn({
+      body: await raw(to, `${head}${odd}\r\nX-Sum: 97\r\n\r\n`),
+    });
+    assert.deepEqual([body, trailers], ['a', { 'x-sum': '97' }]);
+  }
 });
 
 test('the bytes of a header stay the same, whenever the body comes', async (t) => {

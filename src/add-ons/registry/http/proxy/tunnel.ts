@@ -17,7 +17,7 @@ export function namesWebSocket({ headers }: IncomingMessage): boolean {
 /** Passes on the instance's 101, and then all bytes both ways, until either side closes. */
 export function tunnel(client: Duplex, answer: IncomingMessage, open: OpenBody): void {
   const instance = answer.socket;
-  const headers = { ...headersToClient(answer.headers), ...WEBSOCKET };
+  const headers = { ...headersToClient(answer), ...WEBSOCKET };
   client.write(interimHead(101, 'Switching Protocols', headers), 'latin1');
   (client as Partial<Socket>).setKeepAlive?.(true, PROBE_AFTER_MS);
   open.countAsLoad(() => true);

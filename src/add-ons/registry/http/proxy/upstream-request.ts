@@ -6,7 +6,7 @@ import type {
   IncomingMessage,
   Socket,
 } from '../../../../runtime/node/proxy/index.ts';
-import { soon } from '../../../../runtime/node/proxy/index.ts';
+import { failOnReset, soon } from '../../../../runtime/node/proxy/index.ts';
 import type { Attempt, AttemptResult, OpenBody, Outcome, TryListener } from '../../calls/work.ts';
 import { mayRepeatAfterError, mayRepeatAfterStatus, resultOf } from '../policy.ts';
 import { flawOf, relayInterim } from './answer.ts';
@@ -41,6 +41,7 @@ export class UpstreamRequest implements Outcome<null>, TryListener {
   readonly #outgoing: ClientRequest;
   #state: 'unsent' | 'sent' | 'ended' = 'unsent';
   #connectTimer: Deadline | null = null;
+  /** Set as soon as a valid head has arrived. */
   #answer: IncomingMessage | null = null;
   #error: Error | null = null;
 
@@ -60,7 +61,7 @@ export class UpstreamRequest implements Outcome<null>, TryListener {
     const outgoing = this.#outgoing;
     const { client, gateway } = this.#exchange;
     this.#attempt.listener = this;
-    outgoing.on('error', (error) => this.#fail(error));
+    outgoing.on('error', (error) => this.#broke(error));
     outgoing.on('response', (answer) => this.#answered(answer, flawOf(answer)));
     outgoing.on('information', (interim) => relayInterim(client, interim));
     outgoing.on('upgrade', (answer, socket, head) => this.#upgraded(answer, socket, head));
@@ -133,6 +134,8 @@ export class UpstreamRequest implements Outcome<null>, TryListener {
       const text = `proxy: ${this.#endpoint.url} answered with ${flaw}`;
       return this.#fail(new GossipError('ERR_REMOTE', text));
     }
+    if (this.#state === 'ended') return;
+    this.#answer = answer;
     const { gateway, isRetryable } = this.#exchange;
     const keepAlive = answer.headers['keep-alive'];
     if (typeof keepAlive === 'string') gateway.pool.noteKeepAlive(answer.socket, keepAlive);
@@ -140,7 +143,7 @@ export class UpstreamRequest implements Outcome<null>, TryListener {
     soon(() => {
       if (this.#state === 'ended') return;
       const status = answer.statusCode ?? 0;
-      this.#answer = answer;
+      if (!answer.complete) failOnReset(answer);
       this.result = resultOf(status);
       this.mayRepeat = mayRepeatAfterStatus(status, isRetryable);
       this.#end();
@@ -148,8 +151,17 @@ export class UpstreamRequest implements Outcome<null>, TryListener {
     });
   }
 
+  /** The connection has failed. After a whole answer, such as one with stray bytes behind it, that harms nobody. */
+  #broke(error: Error): void {
+    if (this.#answer?.complete === true) return;
+    this.#fail(error);
+    // Node would take the error for the end of an answer that has no length.
+    this.#answer?.destroy(error);
+  }
+
   #fail(error: Error): void {
     if (this.#state === 'ended') return;
+    this.#answer = null;
     this.#error = error;
     this.isUnsent = this.#state === 'unsent';
     this.mayRepeat = mayRepeatAfterError(this.#state, this.#exchange.isRetryable);
