@@ -9,6 +9,7 @@ import { json } from '../../../src/index.ts';
 import { App, LIMIT_MS, until } from '../app.ts';
 import { ask } from '../load.ts';
 import { Database } from './database.ts';
+import { compareUnderOverload } from './overload.ts';
 
 const BACKENDS = 2;
 const POOL_SIZE = 2;
@@ -25,13 +26,14 @@ function manualsCheck(): string {
   return code.replace(/^import .*/gm, '');
 }
 
-/** Runs the manual's health check against a real Postgres. */
+/** Runs the manual's health check and its recipe for an overload against a real Postgres. */
 export async function postgres(t: TestContext, tarball: string): Promise<void> {
   const app = await App.install(t, 'test/apps/postgres', tarball);
   appendFileSync(join(app.folder, 'backend.mjs'), manualsCheck());
   const database = await Database.create(t);
+  const network = await app.join(t, 'shop');
   // The list of this handle is strict, so it shows what the checks say. Its calls fail open.
-  const orders = registry(await app.join(t, 'shop'), 'orders', json<{ url: string }>());
+  const orders = registry(network, 'orders', json<{ url: string }>());
   const env = { DATABASE_URL: database.url, NETWORKDB_PORTS: app.gossipPorts };
   const backends = Array.from({ length: BACKENDS }, () =>
     app.start([process.execPath, 'backend.mjs'], env),
@@ -106,4 +108,9 @@ export async function postgres(t: TestContext, tarball: string): Promise<void> {
       assert.match(backend.output, /timers left: 0/);
     }
   });
+
+  await t.test(
+    'an overloaded backend answers in time only if it bounds the wait for its pool',
+    () => compareUnderOverload(app, database, registry(network, 'busy', json())),
+  );
 }
