@@ -1,10 +1,11 @@
 import assert from 'node:assert/strict';
 import { spawnSync } from 'node:child_process';
-import { cpSync } from 'node:fs';
-import { join } from 'node:path';
+import { cpSync, writeFileSync } from 'node:fs';
+import { join, resolve } from 'node:path';
 import type { TestContext } from 'node:test';
 
 import { EtcdServer } from '../support/etcd/etcd-server.ts';
+import { mainJobBlocks, usesClients } from '../support/repo/main-job.ts';
 import { App, LIMIT_MS } from './app.ts';
 
 const RUNTIMES = {
@@ -15,6 +16,8 @@ const RUNTIMES = {
   Deno: ['@deno/linux-x64-glibc/deno', 'run', '--allow-all'],
 };
 const CLI = 'node_modules/networkdb/dist/cli/networkdb.js';
+const COMPILER = resolve('node_modules/typescript-native/bin/tsc');
+const STRICT = '--ignoreConfig --noEmit --strict --skipLibCheck --module nodenext'.split(' ');
 
 /** Uses every entry point on other runtimes, and runs copies of the TypeScript examples without a compiler. */
 export async function runtimes(t: TestContext, tarball: string): Promise<void> {
@@ -47,6 +50,20 @@ export async function runtimes(t: TestContext, tarball: string): Promise<void> {
       assert.match(output, /checks have passed/);
     });
   }
+  await t.test(
+    "the manual's lines for ky, tRPC and axios compile as strict TypeScript",
+    async () => {
+      const files = mainJobBlocks()
+        .filter(usesClients)
+        .map(({ code }, at) => {
+          writeFileSync(join(app.folder, `client-${at}.ts`), code);
+          return `client-${at}.ts`;
+        });
+      assert.ok(files.length > 0);
+      const types = ['--types', 'node', '--typeRoots', resolve('node_modules/@types')];
+      await app.run([process.execPath, COMPILER, ...STRICT, ...types, ...files]);
+    },
+  );
   const NETWORKDB_PORTS = `${app.firstPort}-${app.firstPort + 3}`;
   await t.test('under Bun, a project starts beside one with another key', async (t) => {
     const command = [...commandOf(RUNTIMES.Bun), 'project.mjs'];

@@ -12,6 +12,7 @@ import { freePort } from '../../testkit/ports.ts';
 import { stopBesideClients, WITH_WEBSOCKETS } from '../support/lingering-clients.ts';
 import type { DocBlock } from '../support/repo/doc-blocks.ts';
 import { compileBlocks, runnableModule, tsBlocks } from '../support/repo/doc-blocks.ts';
+import { blocksForBoth, mainJobBlocks, usesClients } from '../support/repo/main-job.ts';
 import { readFiles } from '../support/repo/source-files.ts';
 import { slow } from '../support/slow.ts';
 import { NEEDS_UNIX } from '../support/systems.ts';
@@ -49,9 +50,19 @@ function run(block: DocBlock, name: string, timeLimitMs: number): Promise<Outcom
   });
 }
 
-test('every TypeScript block of the documents compiles', () => {
-  assert.ok(documents.length > 0);
-  assert.deepEqual(compileBlocks(blocks, FOLDER), []);
+test('every TypeScript block compiles, and so does the JavaScript of the main job', () => {
+  const untyped = mainJobBlocks().filter((block) => !usesClients(block));
+  assert.ok(blocks.length > 0 && untyped.length > 0);
+  assert.deepEqual(compileBlocks([...blocks, ...untyped], FOLDER), []);
+});
+
+test('only its typed form excuses a JavaScript block from compiling', () => {
+  const [js, ts] = ['```js\nf();\n```', '```ts\nf();\n```'];
+  const text = [js, 'In TypeScript, write:', ts, js, 'Then:', ts].join('\n');
+  assert.deepEqual(
+    blocksForBoth({ path: 'doc.md', text }).map(({ where }) => where),
+    ['doc.md:8'],
+  );
 });
 
 /** A process that runs the first JavaScript block of a page. */

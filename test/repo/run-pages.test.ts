@@ -215,7 +215,9 @@ slow(
       t.after(() => child.stop('SIGKILL'));
       return child;
     };
-    const [service, set] = [page.next('js'), page.next('sh')];
+    const service = page.next('js');
+    page.next('ts'); // the same schema with types, which readme.test.ts compiles
+    const set = page.next('sh');
     const replica = start(service);
     await replica.prints(/^ready$/m, LIMIT_MS);
     await terminal.run(set);

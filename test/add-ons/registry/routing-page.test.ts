@@ -4,6 +4,8 @@ import { test } from 'node:test';
 import { compileFunction } from 'node:vm';
 import * as zlib from 'node:zlib';
 
+import ts from 'typescript';
+
 import type { Registry } from '../../../src/add-ons/registry/index.ts';
 import { registry } from '../../../src/add-ons/registry/index.ts';
 import { json } from '../../../src/index.ts';
@@ -18,7 +20,7 @@ type Get = (id: string) => Promise<Response>;
 
 /** Runs the first block under a heading. @returns one of its constants */
 function recipe({ gateway, stock }: Service, heading: string, constant: string): unknown {
-  const [, code = ''] = new RegExp(`## ${heading}\n[^]*?\`\`\`js\n([^]*?)\`\`\``).exec(PAGE) ?? [];
+  const [, code = ''] = new RegExp(`## ${heading}\n[^]*?\`\`\`ts\n([^]*?)\`\`\``).exec(PAGE) ?? [];
   const scope = {
     ...zlib,
     json,
@@ -28,7 +30,7 @@ function recipe({ gateway, stock }: Service, heading: string, constant: string):
     registry: (...[network, , ...rest]: Parameters<typeof registry>) =>
       registry(network, 'stock', ...rest),
   };
-  const body = `{ ${code.replace(/^import .*/gm, '')}; return ${constant}; }`;
+  const body = `{ ${ts.transpile(code.replace(/^import .*/gm, ''), { target: ts.ScriptTarget.ES2023 })}; return ${constant}; }`;
   return (compileFunction(body, [], { contextExtensions: [scope] }) as () => unknown)();
 }
 

@@ -46,17 +46,31 @@ const SUBPATHS: Readonly<Record<string, string>> = {
   'networkdb/simulator': 'src/simulator/index',
 };
 
-const BLOCK = /(?:^<!-- given\n([\s\S]*?)^-->\n+)?^```ts([^\n]*)\n([\s\S]*?)^```$/gm;
+const BLOCK = /(?:^<!-- given\n((?:(?!-->).*\n)*)-->\n+)?^```(\w+)([^\n]*)\n([\s\S]*?)^```$/gm;
+
+/** A block in any language, with the prose between it and the block before it. */
+export interface FencedBlock extends DocBlock {
+  readonly language: string;
+  readonly lead: string;
+}
+
+/** The code blocks of a document, in order. */
+export function fencedBlocks(doc: SourceFile): FencedBlock[] {
+  let end = 0;
+  return [...doc.text.matchAll(BLOCK)].map((match) => {
+    const [whole, given = '', language = '', info = '', code = ''] = match;
+    const fence = match.index + whole.indexOf('```');
+    const where = `${doc.path}:${doc.text.slice(0, fence).split('\n').length}`;
+    const lead = doc.text.slice(end, match.index).trim();
+    end = match.index + whole.length;
+    const isRunnable = info.trim().split(/\s+/).includes('run');
+    return { where, code: `${given}${code}export {};\n`, isRunnable, language, lead };
+  });
+}
 
 /** The TypeScript blocks of a document, in order. */
 export function tsBlocks(doc: SourceFile): DocBlock[] {
-  return [...doc.text.matchAll(BLOCK)].map((match) => {
-    const [whole, given = '', info = '', code = ''] = match;
-    const fence = match.index + whole.indexOf('```ts');
-    const line = doc.text.slice(0, fence).split('\n').length;
-    const isRunnable = info.trim().split(/\s+/).includes('run');
-    return { where: `${doc.path}:${line}`, code: `${given}${code}export {};\n`, isRunnable };
-  });
+  return fencedBlocks(doc).filter(({ language }) => language === 'ts');
 }
 
 /**
