@@ -72,8 +72,10 @@ function menu() {
     readdirSync('docs', { recursive: true }).map((path) => `docs/${path.replaceAll('\\', '/')}`),
   );
   const sections = readFileSync(CONTENTS, 'utf8').split(/^## /m).slice(1);
-  const groups = sections.map((section) => ({
+  const groups = sections.map((section, index) => ({
     text: section.split('\n', 1)[0],
+    // A newcomer sees only the first group's pages. VitePress also opens the group of the current page.
+    collapsed: index > 0,
     items: [...section.matchAll(/^\| \[(.+?)\]\((.+?)\)/gm)].map(([, text, link]) => {
       const path = posix.join('docs', link);
       unlisted.delete(path);

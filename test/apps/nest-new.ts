@@ -19,7 +19,7 @@ export async function nestNew(t: TestContext, tarball: string): Promise<void> {
   );
   const shop = join(app.folder, 'shop');
   assert.doesNotMatch(readFileSync(join(shop, 'package.json'), 'utf8'), /"type": "module"/);
-  const page = readFileSync('docs/start/frameworks.md', 'utf8');
+  const page = readFileSync('docs/use/nestjs.md', 'utf8');
   const packages = /^npm install (@nestjs.*)$/m.exec(page)![1]!.split(' ');
   const env = {
     PORT: `${await freePort()}`,

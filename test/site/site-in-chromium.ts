@@ -142,38 +142,35 @@ void test('the reference shows only constructors that a user can call', () => {
   assert.equal(hasConstructor('networkdb_simulator.VirtualClock'), true);
 });
 
-void test('the menu is open on a laptop, and the search finds an option', async (t) => {
+void test("the menu shows a newcomer eight pages, and opens the current page's group", async (t) => {
   const site = await openSite(t);
   await site.resize(WIDTHS.laptop);
-  await site.visit('index.html');
-  const shown = await site.read<string[]>(`[...document.querySelectorAll('.VPSidebar a')]
-    .filter((link) => link.offsetHeight > 0 && link.getBoundingClientRect().left >= 0).map((link) => link.innerText)`);
-  for (const name of ['Guide', 'Tuning', 'Keys', 'Options']) assert.ok(shown.includes(name), name);
+  const shownOn = async (page: string): Promise<string[]> => {
+    await site.visit(page);
+    return site.read(`[...document.querySelectorAll('.VPSidebar a')]
+      .filter((link) => link.offsetHeight > 0 && link.getBoundingClientRect().left >= 0).map((link) => link.innerText)`);
+  };
+  assert.deepEqual(await shownOn('index.html'), [
+    'Guide',
+    'Service discovery',
+    'Load balancing',
+    'Settings and feature flags',
+    'Start and stop',
+    'Deploy',
+    'Keys',
+    'Tuning',
+  ]);
+  await site.photograph('menu', WIDTHS.laptop);
+  const besideRouting = await shownOn('docs/use/routing.html');
+  assert.ok(besideRouting.includes('Gateways') && !besideRouting.includes('Counters'));
+});
 
+void test('the search finds an option', async (t) => {
+  const site = await openSite(t);
+  await site.resize(WIDTHS.laptop);
   const found = await site.search('gossip.intervalMs');
   assert.ok(found.includes('/docs/reference/options.html#gossipintervalms'), found.join());
   await site.photograph('search', WIDTHS.laptop);
-});
-
-void test('the menu follows the folders', async (t) => {
-  const site = await openSite(t);
-  await site.resize(WIDTHS.laptop);
-  await site.visit('index.html');
-  const groups = await site.read<
-    [string, string[]][]
-  >(`[...document.querySelectorAll('.VPSidebarItem.level-0')]
-    .map((group) => [group.querySelector('h2').innerText, [...group.querySelectorAll('a')].map((link) => link.pathname)])`);
-  assert.deepEqual(
-    groups.map(([title]) => title),
-    ['Start', 'Use', 'Run', 'Reference'],
-  );
-  for (const [title, paths] of groups) {
-    const ofManual = paths.filter((path) => path.startsWith('/docs/'));
-    assert.deepEqual(
-      ofManual.filter((path) => !path.startsWith(`/docs/${title.toLowerCase()}/`)),
-      [],
-    );
-  }
 });
 
 void test('a search for a standard term finds the page that explains it', async (t) => {
@@ -210,6 +207,9 @@ void test('a search leads to the task page before the reference', async (t) => {
     'rate limit': 'use/rate-limit',
     backup: 'run/backups',
     pm2: 'run/one-host',
+    Express: 'use/express',
+    Fastify: 'use/fastify',
+    NestJS: 'use/nestjs',
     'Fly.io': 'run/platforms',
     'graceful shutdown': 'use/starting',
     'firewall ports': 'run/deploy',
@@ -219,16 +219,7 @@ void test('a search leads to the task page before the reference', async (t) => {
   };
   for (const [text, page] of Object.entries(firstPages))
     assert.match((await site.search(text))[0] ?? '', new RegExp(`^/docs/${page}\\.html`), text);
-  for (const name of [
-    'Express',
-    'Fastify',
-    'NestJS',
-    'Next.js',
-    'GraphQL',
-    'Moleculer',
-    'BentoCache',
-    'Keyv',
-  ]) {
+  for (const name of ['Next.js', 'GraphQL', 'Moleculer', 'BentoCache', 'Keyv']) {
     const found = await site.search(name);
     assert.ok(
       found.some((path) => path.startsWith('/docs/start/frameworks.html')),

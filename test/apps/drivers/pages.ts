@@ -11,7 +11,13 @@ import { LIMIT_MS, until } from '../app.ts';
 
 /* The code of the manual's pages on frameworks. Each block is a whole program. */
 
-const PAGES = ['start/frameworks', 'use/write-a-driver'];
+const PAGES = [
+  'use/express',
+  'use/fastify',
+  'use/nestjs',
+  'start/frameworks',
+  'use/write-a-driver',
+];
 const BLOCK = /^```(?:js|typescript)\n([^]*?)^```$/gm;
 const FOLDER = 'pages';
 /** The reader's own part of the recipe for NestJS. It fails if this replica serves before its `onModuleInit()`. */
@@ -37,6 +43,7 @@ export function savePrograms(app: App): void {
   const folder = join(app.folder, FOLDER);
   mkdirSync(join(folder, 'src'), { recursive: true });
   cpSync('examples/drivers', folder, { recursive: true });
+  cpSync('examples/fastify/rate-limit-store.mjs', join(folder, 'rate-limit-store.mjs'));
   for (const page of PAGES) {
     for (const [, code = ''] of readFileSync(`docs/${page}.md`, 'utf8').matchAll(BLOCK)) {
       const name = /^\/\/ ([\w./-]+\.(?:mjs|ts))\n/.exec(code)?.[1];
@@ -108,6 +115,7 @@ export async function runPrograms(t: TestContext, app: App): Promise<void> {
       withTwo(file, async (a, b) => {
         const first = await fetch(a);
         assert.equal(await first.text(), '1');
+        assert.match(first.headers.get('x-ratelimit-remaining') ?? '', /^5?99$/);
         const cookie = first.headers.get('set-cookie')?.split(';')[0] ?? '';
         assert.equal(await (await fetch(b, { headers: { cookie } })).text(), '2');
       }),

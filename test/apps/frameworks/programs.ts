@@ -2,9 +2,13 @@ import assert from 'node:assert/strict';
 import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 
-const PAGE = 'docs/start/frameworks.md';
-/** The programs from here on are about drivers, and `drivers/pages.ts` runs them. */
-const DRIVERS = '\n## Find your driver\n';
+/** Each page, with the heading from which on its programs are about drivers. `drivers/pages.ts` runs those. */
+const PAGES = {
+  'docs/use/express.md': 'Share sessions and rate limits',
+  'docs/use/fastify.md': 'Share sessions',
+  'docs/start/frameworks.md': 'Find your driver',
+  'docs/use/nestjs.md': 'Replace Redis',
+};
 const PROGRAM = /^\/\/ ([\w./-]+\.(?:mjs|ts))\n[^]*?(?=^```)/gm;
 
 /** The reader's own part of the recipe for NestJS. */
@@ -23,8 +27,7 @@ const APP_MODULE = `
  * @returns the names
  */
 export function savePrograms(folder: string): string[] {
-  const [text = '', rest] = readFileSync(PAGE, 'utf8').split(DRIVERS);
-  assert.ok(rest !== undefined, `${PAGE} has lost a heading`);
+  const text = Object.entries(PAGES).map(textAbove).join('\n');
   const programs = new Map(Array.from(text.matchAll(PROGRAM), ([code, name = '']) => [name, code]));
   const names = [...programs.keys()];
   programs.set('src/app.module.ts', APP_MODULE);
@@ -32,6 +35,12 @@ export function savePrograms(folder: string): string[] {
   mkdirSync(join(folder, 'src'));
   for (const [name, code] of programs) writeFileSync(join(folder, name), code);
   return names;
+}
+
+function textAbove([page, heading]: [string, string]): string {
+  const [text = '', rest] = readFileSync(page, 'utf8').split(`\n## ${heading}\n`);
+  assert.ok(rest !== undefined, `${page} has lost a heading`);
+  return text;
 }
 
 function onFastify(main: string): string {

@@ -7,7 +7,7 @@ import { SHUTDOWNS } from './shutdowns.ts';
 import type { Contract, TransportName } from './stage.ts';
 import { openStage } from './stage.ts';
 
-/* One script for our NestJS transport, and Nest's own for Redis and NATS. docs/start/frameworks.md lists the differences. */
+/* One script for our NestJS transport, and Nest's own for Redis and NATS. docs/use/nestjs.md lists the differences. */
 
 async function playOn(name: TransportName, play: Contract['play']): Promise<unknown> {
   const stage = await openStage(name);
