@@ -264,7 +264,7 @@ test('a bad line is named, and nothing before it is imported', async () => {
     [fileOf(good, { ...flag('b', '1'), expiresAt: 5 }), /line 3: all entries of a table/],
     [fileOf({ ...good, expiresAt: 1_900_000_000 }), /line 2: .* seems to be in seconds/],
     [fileOf(good, { ...flag('b', '1'), ttl: 5 }), /line 3: an entry has no field "ttl"/],
-    [fileOf(good).replace('"a"', 'a'), /line 2: it is not a JSON object/],
+    [fileOf(good).replace('"a"', 'a'), /line 2: expected a value/],
     [fileOf(good).replace('"version":1', '"version":2'), /line 1: .* only version 1/],
     [fileOf(good).replace('{"end":true}', ''), /it is cut short/],
     ['', /it is empty/],

@@ -1,5 +1,6 @@
 // How `import` refuses a file without holding it.
 import assert from 'node:assert/strict';
+import { test } from 'node:test';
 
 import { readBackup } from '../../../src/tools/cli/import-export/backup.ts';
 import {
@@ -67,4 +68,17 @@ slow('a file with too many tables is refused, and one with a table fewer is read
   });
   const { tables } = await read([FIRST_LINE, lines.slice(1).join(''), LAST_LINE]);
   assert.equal(tables.get('n')?.size, 100_000);
+});
+
+test('a line that is not JSON is refused with the cause', async () => {
+  const start = '{"network":"n","table":"t","key":"k","value":';
+  for (const [end, message] of [
+    ['"v",}', /^line 2: JSON allows no trailing comma$/],
+    ['[1,2,]}', /^line 2: JSON allows no trailing comma$/],
+    ['NaN}', /^line 2: expected a value: text in double quotes, a number/],
+    ["'v'}", /^line 2: JSON needs straight double quotes$/],
+    ['"v"},', /^line 2: expected nothing after the last bracket$/],
+    ['"v"', /^line 2: it is cut short$/],
+  ] as const)
+    await assert.rejects(read([FIRST_LINE, `${start}${end}\n`, LAST_LINE]), { message });
 });

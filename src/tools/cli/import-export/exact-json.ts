@@ -24,9 +24,14 @@ export class JsonMistake extends SyntaxError {
   }
 }
 
-/** Reads one object, whose lines end in LF. @throws JsonMistake */
-export function readFields(text: string): ReadonlyMap<string, Field> {
-  return new Reader(text, 'refuse').wholeObject();
+/**
+ * Reads one object, whose lines end in LF.
+ *
+ * @param maxLength - a value that is clearly longer is refused before it is built, which takes many times its size
+ * @throws JsonMistake
+ */
+export function readFields(text: string, maxLength = Infinity): ReadonlyMap<string, Field> {
+  return new Reader(text, 'refuse', maxLength).wholeObject();
 }
 
 /**
@@ -81,14 +86,31 @@ function endOfString(text: string, start: number): number {
   return -1;
 }
 
+/** Whether the list or object at `start` is longer than this in the compact form. An escape counts as one character. */
+function isLonger(text: string, start: number, maxLength: number): boolean {
+  let [depth, length, isQuoted] = [0, 0, false];
+  for (let at = start; at < text.length && length <= maxLength; at += 1) {
+    const sign = text.charAt(at);
+    if (isQuoted || sign > ' ') length += 1;
+    if (sign === '"') isQuoted = !isQuoted;
+    else if (sign === '\\') at += text[at + 1] === 'u' ? 5 : 1;
+    else if (isQuoted) continue;
+    else if (sign === '{' || sign === '[') depth += 1;
+    else if ((sign === '}' || sign === ']') && (depth -= 1) === 0) break;
+  }
+  return length > maxLength;
+}
+
 class Reader {
   readonly #text: string;
   readonly #duplicates: 'accept' | 'refuse';
+  readonly #maxLength: number;
   #at = 0;
   #line = 1;
 
-  constructor(text: string, duplicates: 'accept' | 'refuse') {
+  constructor(text: string, duplicates: 'accept' | 'refuse', maxLength = Infinity) {
     this.#text = text;
+    this.#maxLength = maxLength;
     this.#duplicates = duplicates;
   }
 
@@ -111,6 +133,9 @@ class Reader {
     if (sign === '"') return JSON.stringify(this.#string());
     if (sign !== '{' && sign !== '[') return this.#word();
     if (depth > MAX_DEPTH) this.#fail(`the value is nested more than ${MAX_DEPTH} levels deep`);
+    const mayBeLonger = depth === 1 && this.#text.length > this.#maxLength;
+    if (mayBeLonger && isLonger(this.#text, this.#at, this.#maxLength))
+      this.#fail('the value is too large');
     const items: string[] = [];
     if (sign === '[') {
       this.#eachItem(']', () => items.push(this.#value(depth + 1)));

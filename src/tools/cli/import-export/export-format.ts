@@ -30,7 +30,7 @@ export const FIRST_LINE: string = `${JSON.stringify({ format: FORMAT, version: 1
 export const LAST_LINE = '{"end":true}\n';
 
 /** A member takes 8 MiB as the body of one query, which leaves this much for a value as JSON. */
-const MAX_VALUE_BYTES = 7 * 1024 * 1024;
+export const MAX_VALUE_BYTES: number = 7 * 1024 * 1024;
 /** Fits everything on a line but the value. */
 const MAX_SHORT_LENGTH = 65_536;
 /** An escape takes up to six characters, for at least one byte. */
@@ -135,10 +135,12 @@ export class ExportReader {
   #fieldsOf(text: string): Readonly<Record<string, unknown>> {
     // `JSON.parse()` is faster, but each item of a long list takes it many times the memory of its text.
     if (text.length <= MAX_SHORT_LENGTH) {
-      const fields = objectIn(text) ?? this.#fail(NOT_AN_OBJECT);
-      const { value = '' } = fields;
-      if (typeof value === 'string' || isLoneHex(value)) return fields;
+      const fields = objectIn(text);
+      if (fields === null && this.#place === 'before') this.#fail(NOT_AN_OBJECT);
+      const { value = '' } = fields ?? {};
+      if (fields !== null && (typeof value === 'string' || isLoneHex(value))) return fields;
     }
+    // Unlike `JSON.parse()`, this names the mistake in a bad line.
     try {
       const fields = Array.from(readFields(text.trimEnd()), ([name, { json }]) => {
         return [name, name === 'value' ? valueOf(json) : scalarOf(json)] as const;
