@@ -5,7 +5,7 @@ import type { KeyRequests } from './key-requests.ts';
 import type { KeyStore } from './key-store.ts';
 
 export type ForeignTrafficContext = Uses<
-  'config' | 'endpoints' | 'ports' | 'reachability' | 'table' | 'warn'
+  'config' | 'endpoints' | 'loopHealth' | 'ports' | 'reachability' | 'table' | 'warn'
 > & {
   readonly journal: { excuse(host: string): void };
   readonly seeds: { readonly hasAny: boolean };
@@ -20,6 +20,8 @@ interface Pending {
 
 /** Delay before warning about an unknown key. A key request takes up to 1.6 s. */
 const WARNING_DELAY_MS = 3000;
+/** A rotation waits for a live member, and none is declared failed sooner than this. */
+const MISSED_ROTATION_MS = 3000;
 /** Maximum number of hosts that are remembered. */
 const MAX_HOSTS = 64;
 
@@ -61,10 +63,21 @@ export class ForeignTraffic {
     const isLooking = isNew && (seeds.hasAny || config.bindPorts !== null);
     if (isMember) this.#requests.ask(from);
     if (isNew && this.#refusedAlone.size < MAX_HOSTS) this.#refusedAlone.add(from.host);
+    if (this.#hasJustWoken()) return;
     if (!isMember && !hasRotated && !isLooking) return warn();
     if (this.#pending.has(from.host) || this.#pending.size >= MAX_HOSTS) return;
     const timer = ports.clock.schedule(WARNING_DELAY_MS, () => this.warnNow(from.host));
     this.#pending.set(from.host, { what, timer, warn });
+  }
+
+  /**
+   * After a long stall, we read traffic that has waited, from members whose rotations we have missed. It says nothing
+   * about their keys. A sender that really has another key tries again.
+   */
+  #hasJustWoken(): boolean {
+    const { loopHealth, ports } = this.#context;
+    const { endedAt = 0, stallMs = 0 } = loopHealth.lastLong ?? {};
+    return stallMs >= MISSED_ROTATION_MS && ports.clock.now() - endedAt < WARNING_DELAY_MS;
   }
 
   /** Drops the warning that waits for a key exchange with this host. */

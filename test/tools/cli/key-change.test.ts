@@ -483,3 +483,44 @@ slow('doctor blames the key when one member has taken all three steps alone', as
   assert.doesNotMatch(output, /are blocked|key of this command/);
   await shop.close();
 });
+
+slow('status says what to do after a rotation that has revoked the old key', async () => {
+  const shop = await Shop.of(2);
+  await shop.settle(shop.node(1).db.rotateKey({ key: NEW, revoke: true }));
+  const args = ['status', '--seed', shop.node(1).host, '--key-file', '-'];
+  assert.match(
+    (await runCommand(shop, args, { piped: NEW })).output,
+    /^keys: \w+ no longer admits, .*; if the removed key has leaked, change the key in the three steps/m,
+  );
+  await shop.close();
+});
+
+slow(
+  'a member that hung through rotations blames nobody, but still warns of a stranger',
+  async () => {
+    for (const rotations of [1, 4]) {
+      const shop = await Shop.of(3);
+      const warnings: string[] = [];
+      shop
+        .node(3)
+        .db.on('warning', ({ code, fields }) => warnings.push(`${code} ${String(fields['host'])}`));
+      shop.node(3).runtime.pause(100_000);
+      await shop.sleep(40_000);
+      for (let count = 0; count < rotations; count += 1) {
+        await shop.settle(shop.node(1).db.rotateKey());
+        await shop.sleep(10_000);
+      }
+      await shop.sleep(130_000);
+      assert.equal(warnings.join(), '');
+      assert.match(
+        (await shop.run(['doctor'])).output,
+        /3 of them answered queries: nothing is wrong/,
+      );
+      const stranger = await shop.spawnDb({ encryption: { keys: [NEW] } });
+      await assert.rejects(shop.settle(stranger.db.join([shop.node(3).host])));
+      await shop.sleep(5_000);
+      assert.ok(warnings.includes(`WARN_FOREIGN_TRAFFIC ${stranger.host}`));
+      await shop.close();
+    }
+  },
+);

@@ -1,5 +1,5 @@
 import type { Answered } from '../../survey/index.ts';
-import { describeRemoved } from '../../survey/index.ts';
+import { adviceOnRemoved, describeRemoved } from '../../survey/index.ts';
 
 /*
  * How far a change of key has come ("Change the key" in `docs/run/keys.md`). Each member reports the keys that its operator
@@ -162,11 +162,8 @@ function adviceAfterChange(
   }
   if (unknown.length > 0)
     return `check the keys of ${listed(unknown)}, which did not report them, or run networkdb forget for a member that is gone or shut out`;
-  if (isRetirementDue(members))
-    return 'wait half a minute, in which the members give up that key, and check again';
-  // The key that was fetched came from `rotateKey()` and is the only way in, so the members cannot give it up.
-  if (describeRemoved(members).length > 0)
-    return 'if the removed key has leaked, change the key in the three steps of docs/run/keys.md';
+  if (isRetirementDue(members) || describeRemoved(members).length > 0)
+    return adviceOnRemoved(members);
   const outdated = members.flatMap(({ name, status }) =>
     status.revokedInFile.length > 0 ? name : [],
   );

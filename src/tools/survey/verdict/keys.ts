@@ -8,7 +8,7 @@ export function describeKeys(members: readonly Answered[]): string[] {
   );
   return [
     ...(isPlain ? [] : [describeAdmitting(members)]),
-    ...describeRemoved(members),
+    ...describeRemoved(members).map((line) => `${line}; ${adviceOnRemoved(members)}`),
     ...describeRevokedInFiles(members),
   ];
 }
@@ -47,6 +47,14 @@ export function describeRemoved(members: readonly Answered[]): string[] {
   const removed = [...exposedTo].filter((key) => !admitting.includes(key)).sort();
   if (removed.length === 0) return [];
   return [`${named(removed)} no longer admits, but could have fetched a key that is still valid`];
+}
+
+/** What to do about the keys that {@link describeRemoved} names. */
+export function adviceOnRemoved(members: readonly Answered[]): string {
+  // Otherwise the key that was fetched came from `rotateKey()` and is the only way in, so the members cannot give it up.
+  return members.some(({ status }) => status.isRetiring)
+    ? 'wait half a minute, in which the members give up that key, and check again'
+    : 'if the removed key has leaked, change the key in the three steps of docs/run/keys.md';
 }
 
 /** Names the revoked keys that key files still list, if there are any. */
