@@ -1,5 +1,5 @@
 import type { CalledService } from '../survey/index.ts';
-import { groupBy, named } from '../survey/index.ts';
+import { failingCallersOf, groupBy, named } from '../survey/index.ts';
 import { layOut } from './map-layout.ts';
 import type { ViewBox, ViewEdge, ViewMap, ViewService } from './view.ts';
 
@@ -85,14 +85,14 @@ function callerBoxes(boxOfService: ReadonlyMap<CalledService, Box>): Map<string,
 }
 
 function edgesTo(service: CalledService, to: Box, boxOfCaller: ReadonlyMap<string, Box>): Edge[] {
-  const { calls, isDown } = service;
-  const failing = new Set(calls.failing?.callers);
+  const { calls } = service;
+  const failing = failingCallersOf(service);
   const groups = groupBy(callersOf(service), (member) => boxOfCaller.get(member) as Box);
   return [...groups].map(([from, members]) => {
     const reports = members.flatMap((member) => calls.byCaller.get(member) ?? []);
     const sum = (field: 'count' | 'failures' | 'perSecond'): number =>
       reports.reduce((total, report) => total + report[field], 0);
-    const isFailing = members.some((one) => failing.has(one)) || (isDown && sum('failures') > 0);
+    const isFailing = members.some((one) => failing.has(one));
     return {
       from,
       to,
