@@ -12,6 +12,7 @@ import { expressRateLimit } from './express-rate-limit.ts';
 import { expressSlowDown } from './express-slow-down.ts';
 import { fastify } from './fastify.ts';
 import { frameworks } from './frameworks/main.ts';
+import { gateways } from './gateways/main.ts';
 import { grpc } from './grpc.ts';
 import { hotReload } from './hot-reload.ts';
 import { nestNew } from './nest-new.ts';
@@ -48,6 +49,7 @@ const APPS = {
   'sharded-worker': shardedWorker,
   upstreams,
   frameworks,
+  gateways,
   'hot-reload': hotReload,
   runtimes,
   register,
