@@ -30,7 +30,7 @@ export class JsonMistake extends SyntaxError {
  * @param maxLength - a value that is clearly longer is refused before it is built, which takes many times its size
  * @throws JsonMistake
  */
-export function readFields(text: string, maxLength = Infinity): ReadonlyMap<string, Field> {
+export function readFields(text: string, maxLength: number = Infinity): ReadonlyMap<string, Field> {
   return new Reader(text, 'refuse', maxLength).wholeObject();
 }
 
