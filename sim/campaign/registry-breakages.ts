@@ -178,8 +178,8 @@ export const REGISTRY_BREAKAGES: readonly Breakage[] = [
   {
     name: 'an ejected instance gets no trial call',
     file: 'add-ons/registry/calls/stats/circuit-breaker.js',
-    find: 'if (!choice.isFirst) return false;',
-    replace: 'return false;',
+    find: "? 'halfOpen' : 'open'",
+    replace: "? 'open' : 'open'",
     noticedBy: 83,
   },
 ];

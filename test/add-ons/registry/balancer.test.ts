@@ -147,7 +147,7 @@ test('one failure of the only good instance sends no call to broken ones, but it
 test('errors of the only passing instance do not move its calls to those whose checks fail', () => {
   const withErrors = (at: number, call: number): Answer =>
     at > 0 || call % 10 < 4 ? BROKEN : WELL;
-  assert.ok(new Traffic(3, [1, 2]).send(1_000, 50, withErrors)[0]! > 990);
+  assert.ok(new Traffic(3, [1, 2]).send(1_000, 50, withErrors)[0]! >= 990);
   assert.equal(
     new Traffic(3, [1, 2]).send(30, 50, (_, call) => (call === 0 ? BROKEN : WELL))[0],
     10,

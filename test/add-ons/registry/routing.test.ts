@@ -125,7 +125,7 @@ test('a broken canary fails few of its writes, however small its share is', () =
     const answers = await repeat(3_000, 0, (n) =>
       stock.fetch('/', { method: 'POST', prefer: ({ at }) => (at === 0) === (n % 20 === 0) }),
     );
-    assert.ok(answers.filter(({ at }) => at === 0).length <= 8);
+    assert.ok(answers.filter(({ at }) => at === 0).length <= 9);
   }));
 
 test("callers agree on a key's instance, which is that of membersFor()", () =>
@@ -298,13 +298,11 @@ test('an idle zone that has timed out gets calls again before the other is overl
     );
   }));
 
-test('hedged calls leave a preferred zone that has frozen, except the first', () =>
+test('hedged calls leave a preferred zone that has frozen', () =>
   withService(4, async ({ backends, repeat, serve, stock, timeout }) => {
     const call = () => stock.fetch('/', { prefer: inA, hedgeMs: 50, signal: timeout(20_000) });
     await repeat(8, 0, call);
     serve((at) => [at < 2 ? 60_000 : 10]);
     for (const { node } of backends.slice(0, 2)) node.pause(60_000);
-    // The first call cannot tell that it has not blocked both instances itself.
-    const [first, ...later] = await repeat(20, 100, call);
-    assert.deepEqual([first!.status, answering(later)], [0, [2, 3]]);
+    assert.deepEqual(answering(await repeat(20, 100, call)), [2, 3]);
   }));

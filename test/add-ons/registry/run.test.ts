@@ -32,7 +32,7 @@ test('run() repeats a call only with retryIf, on up to three different instances
 for (const [what, usualMs, afterMs, reason, used] of [
   ['an early abort does not count', 0, 50, undefined, 2],
   ['a timeout counts', 0, 50, new DOMException('late', 'TimeoutError'), 1],
-  ['a late abort counts', 0, 1_000, undefined, 1],
+  ['a single late abort does not count', 0, 1_000, undefined, 2],
   ['an abort within the usual time does not count', 1_000, 1_000, undefined, 2],
 ] as const) {
   test(`${what} against the instance`, () =>

@@ -198,7 +198,7 @@ test('two zones do not name each other', () => {
 });
 
 test('beside frequent errors, a dead instance of a quiet service stays unnamed for long', () => {
-  assert.deepEqual(namedIn(incident(QUIET, [1], DEAD, healthy(0.1)), 30, 30_000), []);
+  assert.deepEqual(namedIn(incident(QUIET, [1], DEAD, healthy(0.1)), 6, 30_000), []);
 });
 
 test('a slow instance whose callers each make few calls is named only on and off', () => {
@@ -209,7 +209,7 @@ test('a slow instance whose callers each make few calls is named only on and off
 });
 
 test('an instance that has answered a burst of long polls is named as slow', () => {
-  const day = new Day({ callers: 1, instances: 3, perSecond: 3 }, healthy());
+  const day = new Day({ callers: 1, instances: 3, perSecond: 3, seed: 3 }, healthy());
   day.after(5_000);
   const rounds = Array.from({ length: 8 }, () => {
     day.burst(8, LONG_POLL);

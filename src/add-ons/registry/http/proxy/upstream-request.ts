@@ -8,7 +8,8 @@ import type {
 } from '../../../../runtime/node/proxy/index.ts';
 import { failOnReset, soon } from '../../../../runtime/node/proxy/index.ts';
 import type { Attempt, AttemptResult, OpenBody, Outcome, TryListener } from '../../calls/work.ts';
-import { mayRepeatAfterError, mayRepeatAfterStatus, resultOf } from '../policy.ts';
+import { resultOf } from '../../calls/work.ts';
+import { mayRepeatAfterError, mayRepeatAfterStatus } from '../policy.ts';
 import { flawOf, relayInterim } from './answer.ts';
 import type { Client } from './client.ts';
 import { Deadline } from './deadline.ts';
@@ -35,6 +36,8 @@ export class UpstreamRequest implements Outcome<null>, TryListener {
   result: AttemptResult = 'failure';
   mayRepeat = false;
   isUnsent = false;
+  status: number | undefined = undefined;
+  waitsForClient = false;
   readonly #exchange: UpstreamExchange;
   readonly #endpoint: Endpoint;
   readonly #attempt: Attempt<null>;
@@ -145,6 +148,8 @@ export class UpstreamRequest implements Outcome<null>, TryListener {
       const status = answer.statusCode ?? 0;
       if (!answer.complete) failOnReset(answer);
       this.result = resultOf(status);
+      this.status = status;
+      this.waitsForClient = this.#exchange.upload?.waitsForClient === true;
       this.mayRepeat = mayRepeatAfterStatus(status, isRetryable);
       this.#end();
       this.#attempt.end(this);
@@ -164,6 +169,7 @@ export class UpstreamRequest implements Outcome<null>, TryListener {
     this.#answer = null;
     this.#error = error;
     this.isUnsent = this.#state === 'unsent';
+    this.waitsForClient = this.#exchange.upload?.waitsForClient === true;
     this.mayRepeat = mayRepeatAfterError(this.#state, this.#exchange.isRetryable);
     this.discard();
     this.#attempt.end(this);
