@@ -42,6 +42,28 @@ test('get says that it reads from a joining member', async () => {
   await shop.close();
 });
 
+slow(
+  'status, doctor and members say why a member waits for an existing network, and how to go on',
+  async () => {
+    const shop = new Shop();
+    const { db } = await shop.spawnDb({ encryption: { keys: [KEY] }, existingNetworks: ['*'] });
+    db.on('warning', () => undefined);
+    await shop.settle(db.joinNetwork('shop'));
+    const printed = async (command: string): Promise<string> => {
+      const { output, told } = await shop.run([command]);
+      return [output, ...told].join(' ').replaceAll(/\s+/g, ' ');
+    };
+    const reason =
+      /because existingNetworks .*start one member without NETWORKDB_EXISTING_NETWORKS/;
+    for (const command of ['status', 'members']) assert.match(await printed(command), reason);
+    await shop.sleep(60_000);
+    assert.match(await printed('status'), /DEGRADED/);
+    assert.match(await printed('doctor'), reason);
+    assert.match(await printed('doctor'), /and then import your backup/);
+    await shop.close();
+  },
+);
+
 slow('members that have joined no network are a note, and the verdict stays OK', async () => {
   const shop = await Shop.of(2);
   const notes = async (): Promise<string> => {

@@ -98,7 +98,8 @@ export interface NetworkStats {
   readonly joiningReason: string | null;
   /**
    * The kind of `joiningReason`. `name`: another process has this node's name. `tables`: the node waits for tables.
-   * `refused`: a seed refuses it. `seeds`: its seeds do not yet show whether a cluster exists.
+   * `refused`: a seed refuses it. `seeds`: its seeds do not yet show whether a cluster exists, or lead to no
+   * copy of a network in `existingNetworks`.
    */
   readonly joiningCause: 'name' | 'tables' | 'refused' | 'seeds' | null;
   /** How long this node has been joining the network; 0 if it is not joining. */

@@ -12,6 +12,10 @@ import type { Finding } from './finding.ts';
 /** Longer than a first member waits for DNS. */
 const STUCK_MS = 60_000;
 const MAX_NOTES = 3;
+const FIX =
+  'remove the cause that it names: it needs seeds that answer, the key and label of the cluster, a name of its own, and TCP to the members';
+const NO_COPY_FIX =
+  'if members with the tables still run, correct the seeds or the firewall that keeps it from them; at a first start, or if every copy is lost, start one member without NETWORKDB_EXISTING_NETWORKS, and then import your backup';
 
 /** The network on which a member has been joining longest. */
 export interface Joining {
@@ -39,7 +43,7 @@ export function findStuckJoiners(survey: Survey): Finding[] {
       code: 'joining',
       member,
       problem: text,
-      fix: 'remove the cause that it names: it needs seeds that answer, the key and label of the cluster, a name of its own, and TCP to the members',
+      fix: text.includes('because existingNetworks ') ? NO_COPY_FIX : FIX,
     }));
 }
 

@@ -9,7 +9,7 @@ import type {
 } from '../../../../src/networkdb/node/one-call/cluster-options.ts';
 import { planCluster } from '../../../../src/networkdb/node/one-call/cluster-options.ts';
 import { readClusterEnvironment } from '../../../../src/networkdb/node/one-call/environment.ts';
-import { withSilentSeedsVariable } from '../../../../src/networkdb/node/seeds/seeds-variable.ts';
+import { withReadinessVariables } from '../../../../src/networkdb/node/seeds/seeds-variable.ts';
 
 const CLUSTER_KEYS = 'ab'.repeat(32);
 
@@ -17,7 +17,7 @@ function plan(variables: NodeJS.ProcessEnv, options: ClusterOptions = {}): Clust
   const { env } = process;
   process.env = variables;
   try {
-    return planCluster(withSilentSeedsVariable(options), readClusterEnvironment());
+    return planCluster(withReadinessVariables(options), readClusterEnvironment());
   } finally {
     process.env = env;
   }

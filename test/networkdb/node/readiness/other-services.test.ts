@@ -241,7 +241,7 @@ for (const release of ['0.5', '1.3'] as const) {
   );
 }
 
-// A known defect. See "Known defects" in `docs/reference/guarantees.md`.
+// Only `existingNetworks` prevents this. See "Limits of the design" in `docs/reference/guarantees.md`.
 test('a new member overlooks a frozen worker on another host, whose successor answers for that host', async () => {
   await simulate({ seed: 1 }, async (world) => {
     const holder = await start(world, 'billing', 1, [1]);
