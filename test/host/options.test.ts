@@ -104,6 +104,7 @@ const REFUSING: Record<string, Call> = {
   'Registry.pick': ({ here }, o) => registry(here, 's', bytes).pick(o),
   'Registry.subscribe': ({ here }, o) => registry(here, 's', bytes).subscribe(() => 1, o),
   'Registry.waitForInstance': ({ here }, o) => registry(here, 's', bytes).waitForInstance(o),
+  'Registry.waitUntilServing': ({ here }, o) => registry(here, 's', bytes).waitUntilServing(o),
   cronCoordinator: ({ here }, o) => cronCoordinator(here, o),
   'CronCoordinator.run': ({ here }, o) => cronCoordinator(here).run('task', () => 1, o),
   createAdapter: ({ here }, o) => createAdapter(here, o),

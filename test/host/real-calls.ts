@@ -121,6 +121,7 @@ export const REAL_CALLS: Record<string, () => Promise<unknown>> = {
   'Registry.*': alone(async (network) => {
     await using orders = registry(network, 'orders', utf8());
     orders.register('here', { check: () => Promise.resolve() });
+    await orders.waitUntilServing();
     assert.equal(await orders.waitForInstance(), 'here');
     assert.equal(await orders.run((value) => value), 'here');
     await orders.withdraw();

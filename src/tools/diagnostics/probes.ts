@@ -1,0 +1,47 @@
+import type { AddOnReport, NetworkDB } from '../../networkdb/index.ts';
+
+/*
+ * The answers of the routes `ready` and `serving`. Both are open to all, so they name no service.
+ */
+
+/**
+ * The nodes whose route `serving` has answered 200. It then ignores the checks for good, because a database that all
+ * replicas share would otherwise take all of them out at once.
+ */
+const served = new WeakSet<NetworkDB>();
+
+/** Returns why the node is not ready, or null if it is. */
+export function whyNotReady(db: NetworkDB): string | null {
+  if (!db.node.isOpen) return 'the node is closed';
+  if (db.localMember.state === 'left') return 'the node has left its cluster';
+  const { membership, tables } = db.stats();
+  const networks = Object.entries(tables.networks);
+  if (networks.length === 0 && membership.refusedBy.length > 0) return 'the seeds refuse this node';
+  for (const [name, { joiningReason, standing }] of networks) {
+    if (standing === 'left') return 'the node has left its cluster';
+    if (standing === 'joining')
+      return `the node is still joining ${name}, because ${joiningReason}`;
+  }
+  return null;
+}
+
+/** Returns why the node is not ready, or why its instances have not all served yet. Null if it may take traffic. */
+export function whyNotServing(db: NetworkDB): string | null {
+  const reason = whyNotReady(db) ?? (served.has(db) ? null : whyUnproven(db.node.reports()));
+  if (reason === null) served.add(db);
+  return reason;
+}
+
+function whyUnproven(reports: readonly AddOnReport[]): string | null {
+  // Only the rows of this node's own instances have the result of a check.
+  const own = reports.filter((row) => row.kind === 'instance' && 'health' in row);
+  const unproven = own.find((row) => !hasServed(row) && row['state'] !== 'withdrawn');
+  if (unproven !== undefined) return `an instance has not served yet: ${String(unproven['state'])}`;
+  if (own.some(hasServed)) return null;
+  return 'nothing is registered yet; for a program that registers nothing, probe ready instead';
+}
+
+/** The registry of an older copy of this package in the same process reports only the state. */
+function hasServed(instance: AddOnReport): boolean {
+  return instance['hasServed'] === true || instance['state'] === 'listed';
+}
