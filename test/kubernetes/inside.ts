@@ -3,6 +3,7 @@ import { isolate } from './sandbox/sandbox.ts';
 import { compose } from './service/compose.ts';
 import { image } from './service/image.ts';
 import { deployment, statefulset } from './service/kubernetes.ts';
+import { rollouts } from './service/rollouts.ts';
 import type { Stage } from './stage.ts';
 
 /* Plays one suite inside its sandbox. Its end is the end of everything that it has started. */
@@ -12,6 +13,7 @@ const SUITES: Record<string, (stage: Stage) => Promise<void>> = {
   image,
   compose,
   deployment,
+  rollouts,
   statefulset,
 };
 

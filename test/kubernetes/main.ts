@@ -13,14 +13,14 @@ import { prepareBuild } from './service/image.ts';
  *
  *   npm run test:kubernetes                   everything, in about half an hour
  *   npm run test:kubernetes -- --short        what .ci/run plays
- *   npm run test:kubernetes -- compose        only the suites named
+ *   npm run test:kubernetes -- rollouts       only the suites named
  *
  * On a machine that lacks something, it says what, and exits with 2. With --keep, the logs stay. On a busy machine,
  * start it with `nice -n -10`.
  */
 
-const SUITES = ['leaders', 'compose', 'deployment', 'statefulset'];
-const SHORT_SUITES = ['leaders', 'compose', 'deployment'];
+const SUITES = ['leaders', 'compose', 'deployment', 'rollouts', 'statefulset'];
+const SHORT_SUITES = ['leaders', 'compose', 'deployment', 'rollouts'];
 
 const flag = { type: 'boolean', default: false } as const;
 const { values, positionals } = parseArgs({

@@ -90,14 +90,27 @@ export class Node {
   async cutOff(): Promise<void> {
     const betweenPods = `ip saddr ${POD_NETWORK} ip daddr ${POD_NETWORK} drop`;
     const rules = `iifname eth0 ${betweenPods}; oifname eth0 ${betweenPods};`;
+    await this.#filter(rules);
+  }
+
+  /** Refuses the members' traffic between these pods and all others, as a network policy does that lacks the others. */
+  async shield(podHosts: readonly string[]): Promise<void> {
+    const known = `{ ${podHosts.join(', ')} }`;
+    const refuse = 'meta l4proto { tcp, udp } th dport 7946-7977 reject';
+    const rules = `ip daddr ${known} ip saddr != ${known} ${refuse}; ip saddr ${known} ip daddr != ${known} ${refuse};`;
+    await this.#filter(rules);
+  }
+
+  /** Undoes `cutOff()` or `shield()`. */
+  async mend(): Promise<void> {
+    await this.run('nft', 'delete table ip cut');
+  }
+
+  async #filter(rules: string): Promise<void> {
     await this.run(
       'nft',
       `add table ip cut { chain cut { type filter hook forward priority 0; ${rules} }; }`,
     );
-  }
-
-  async mend(): Promise<void> {
-    await this.run('nft', 'delete table ip cut');
   }
 
   /** Runs a program with the node's network and files. */

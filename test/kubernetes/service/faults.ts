@@ -6,7 +6,7 @@ import type { Node } from '../sandbox/cluster.ts';
 import { kubectl } from '../sandbox/control-plane.ts';
 import { LIMIT_MS } from '../sandbox/programs.ts';
 import type { Pod, Shop } from './shop.ts';
-import { pods } from './shop.ts';
+import { askOps, pods, uidOf } from './shop.ts';
 
 /* What goes wrong with DNS and nodes. A rollout or a drain may stall, and must go on once the cause is gone. */
 
@@ -100,15 +100,6 @@ async function untilRolloutStalls(shop: Shop, reason: RegExp): Promise<void> {
   assert.ok((await pods()).filter((each) => old.includes(uidOf(each))).length >= old.length - 1);
 }
 
-async function askOps({ status }: Pod, route: string): Promise<string> {
-  const signal = AbortSignal.timeout(10_000);
-  return (await fetch(`http://${status.podIP}:9100/${route}`, { signal })).text();
-}
-
 function drainCommand({ name }: Node): string[] {
   return ['drain', name, '--delete-emptydir-data', `--timeout=${LIMIT_MS}ms`];
-}
-
-function uidOf({ metadata }: Pod): string {
-  return metadata.uid;
 }

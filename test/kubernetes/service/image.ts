@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict';
-import { cpSync, readFileSync, realpathSync } from 'node:fs';
+import { cpSync, mkdirSync, readFileSync, realpathSync, writeFileSync } from 'node:fs';
 import { dirname, join, resolve } from 'node:path';
 
 import { startDocker } from '../sandbox/docker.ts';
@@ -16,7 +16,7 @@ export const EXAMPLE = resolve('examples', 'service');
 
 /** Where a run keeps its copy of the example, with the packed library in it. */
 export const projectIn = (shared: string): string => join(shared, 'project');
-/** Where a run keeps the images `shop:1`, `shop:2` and `pause:1`. */
+/** Where a run keeps the images `shop:1`, `shop:2`, `shop:database` and `pause:1`. */
 export const imagesIn = (shared: string): string => join(shared, 'images.tar');
 
 /** The part that needs the network, so it runs outside the sandbox. */
@@ -56,6 +56,7 @@ export async function image({ shared, step }: Stage): Promise<void> {
   await step('the Dockerfile builds', async () => {
     const [, base] = /^FROM (\S+)/m.exec(readFileSync(join(EXAMPLE, 'Dockerfile'), 'utf8')) ?? [];
     assert.ok(base !== undefined);
+    writeDatabaseRelease(join(shared, 'database'));
     await startDocker();
     await shell(
       `mkdir -p small/bin small/etc small/usr/bin; cp $(find '${TOOLS}/debian' -type f -name busybox -path '*/bin/*') small/bin
@@ -65,8 +66,19 @@ export async function image({ shared, step }: Stage): Promise<void> {
       cp -a small/. base; tar -C base -c . | docker import -c 'ENV PATH=/usr/bin:/bin' - ${base}
       docker build --network=none -t shop:1 '${projectIn(shared)}'
       printf 'FROM shop:1\\nLABEL version=2\\n' | docker build -t shop:2 -
-      docker save -o '${imagesIn(shared)}' pause:1 shop:1 shop:2`,
+      docker build -t shop:database database
+      docker save -o '${imagesIn(shared)}' pause:1 shop:1 shop:2 shop:database`,
       shared,
     );
   });
+}
+
+/** Replaces the example's health check, as its users do. The new one asks the server at `DATABASE_URL`. */
+function writeDatabaseRelease(folder: string): void {
+  const main = readFileSync(join(EXAMPLE, 'main.mjs'), 'utf8');
+  const changed = main.replace(/(const check = .*fetch\()`.*`/, '$1process.env.DATABASE_URL');
+  assert.notEqual(changed, main);
+  mkdirSync(folder);
+  writeFileSync(join(folder, 'main.mjs'), changed);
+  writeFileSync(join(folder, 'Dockerfile'), 'FROM shop:1\nCOPY main.mjs ./\n');
 }

@@ -95,6 +95,14 @@ export class Shop {
     await this.#setImage(this.#otherImage);
   }
 
+  /** Begins to roll out another image and its variables, in one step. */
+  async beginRelease(image: string, variables: Readonly<Record<string, string>>): Promise<void> {
+    this.#image = image;
+    const env = Object.entries(variables).map(([name, value]) => ({ name, value }));
+    const patch = { spec: { template: { spec: { containers: [{ name: 'shop', image, env }] } } } };
+    await kubectl('patch', this.#workload, '--patch', JSON.stringify(patch));
+  }
+
   async rollOut(): Promise<void> {
     await this.beginRollout();
     await this.settled();
@@ -135,9 +143,13 @@ export class Shop {
     await this.settled();
   }
 
-  async scale(count: number): Promise<void> {
+  async beginScaling(count: number): Promise<void> {
     this.#count = count;
     await kubectl('scale', this.#workload, `--replicas=${count}`);
+  }
+
+  async scale(count: number): Promise<void> {
+    await this.beginScaling(count);
     await this.settled();
   }
 
@@ -274,6 +286,16 @@ export async function pods(): Promise<readonly Pod[]> {
   return (
     JSON.parse(await kubectl('get', '--raw=/api/v1/namespaces/default/pods')) as { items: Pod[] }
   ).items;
+}
+
+/** The body of a route of a pod's `diagnostics()`. */
+export async function askOps({ status }: Pod, route: string): Promise<string> {
+  const signal = AbortSignal.timeout(10_000);
+  return (await fetch(`http://${status.podIP}:9100/${route}`, { signal })).text();
+}
+
+export function uidOf({ metadata }: Pod): string {
+  return metadata.uid;
 }
 
 async function setKeys(...keys: readonly string[]): Promise<void> {
