@@ -56,7 +56,7 @@ slow(
     const reason =
       /because existingNetworks .*start one member without NETWORKDB_EXISTING_NETWORKS/;
     for (const command of ['status', 'members']) assert.match(await printed(command), reason);
-    await shop.sleep(60_000);
+    await shop.sleep(10_000);
     assert.match(await printed('status'), /DEGRADED/);
     assert.match(await printed('doctor'), reason);
     assert.match(await printed('doctor'), /and then import your backup/);

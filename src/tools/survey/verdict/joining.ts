@@ -11,6 +11,8 @@ import type { Finding } from './finding.ts';
 
 /** Longer than a first member waits for DNS. */
 const STUCK_MS = 60_000;
+/** The wait for a copy of an existing network has no limit, so it is a problem as soon as the member warns of it. */
+const NO_COPY_STUCK_MS = 10_000;
 const MAX_NOTES = 3;
 const FIX =
   'remove the cause that it names: it needs seeds that answer, the key and label of the cluster, a name of its own, and TCP to the members';
@@ -38,17 +40,17 @@ export function joiningOf(status: Status | null): Joining | null {
 
 export function findStuckJoiners(survey: Survey): Finding[] {
   return joinersOf(survey)
-    .filter(({ forMs }) => forMs >= STUCK_MS)
-    .map(({ member, text }) => ({
+    .filter(({ isStuck }) => isStuck)
+    .map(({ fix, member, text }) => ({
       code: 'joining',
       member,
       problem: text,
-      fix: text.includes('because existingNetworks ') ? NO_COPY_FIX : FIX,
+      fix,
     }));
 }
 
 export function joiningNotes(survey: Survey): string[] {
-  const notes = joinersOf(survey).flatMap(({ forMs, text }) => (forMs < STUCK_MS ? text : []));
+  const notes = joinersOf(survey).flatMap(({ isStuck, text }) => (isStuck ? [] : text));
   if (notes.length <= MAX_NOTES) return notes;
   const rest = counted(notes.length - MAX_NOTES, 'more member is', 'more members are');
   return [...notes.slice(0, MAX_NOTES), `${rest} joining`];
@@ -64,12 +66,16 @@ export function noNetworkNotes(members: readonly Answered[]): string[] {
   return [`${named(names)} ${has} joined no network, so ${it} no tables yet`];
 }
 
-function joinersOf(survey: Survey): { member: string; forMs: number; text: string }[] {
+function joinersOf(
+  survey: Survey,
+): { member: string; isStuck: boolean; text: string; fix: string }[] {
   return answeredOf(survey).flatMap(({ name, status }) => {
     const joining = joiningOf(status);
     if (joining === null) return [];
     const { forMs, network, reason } = joining;
     const text = `${name} has been joining ${network} for ${duration(forMs)}, because ${reason}`;
-    return { member: name, forMs, text };
+    const lacksCopy = reason.startsWith('existingNetworks ');
+    const isStuck = forMs >= (lacksCopy ? NO_COPY_STUCK_MS : STUCK_MS);
+    return { member: name, isStuck, text, fix: lacksCopy ? NO_COPY_FIX : FIX };
   });
 }
