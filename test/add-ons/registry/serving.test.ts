@@ -75,7 +75,7 @@ test('after its first 200, the route equals ready', async () => {
 test('a replica that drains from its start serves once its check passes', async () => {
   await besideOldReplica(async ({ gateway: { db, orders }, world }) => {
     let passes = false;
-    await db.drain();
+    db.drain();
     orders.register({ name: 'new' }, { check: () => passes });
     const serving = orders.waitUntilServing({ timeoutMs: 10_000 });
     await world.sleep(3_000);
