@@ -6,7 +6,10 @@ import type * as Ours from '../../../src/drivers/opentelemetry/index.ts';
 import type { World } from '../../../src/simulator/index.ts';
 import { withThree } from '../../support/networks.ts';
 
-interface Scene extends Pick<typeof Ours, 'contextOf' | 'instrument'> {
+export interface Scene extends Pick<
+  typeof Ours,
+  'contextOf' | 'instrument' | 'instrumentRegistry'
+> {
   readonly api: typeof Api;
   readonly world: World;
   readonly networks: [Network, Network, Network];

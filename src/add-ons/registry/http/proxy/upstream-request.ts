@@ -36,6 +36,7 @@ export class UpstreamRequest implements Outcome<null>, TryListener {
   result: AttemptResult = 'failure';
   mayRepeat = false;
   isUnsent = false;
+  error: Error | undefined = undefined;
   status: number | undefined = undefined;
   waitsForClient = false;
   readonly #exchange: UpstreamExchange;
@@ -46,7 +47,6 @@ export class UpstreamRequest implements Outcome<null>, TryListener {
   #connectTimer: Deadline | null = null;
   /** Set as soon as a valid head has arrived. */
   #answer: IncomingMessage | null = null;
-  #error: Error | null = null;
 
   constructor(
     exchange: UpstreamExchange,
@@ -74,7 +74,7 @@ export class UpstreamRequest implements Outcome<null>, TryListener {
 
   take(body: OpenBody): null {
     const answer = this.#answer;
-    if (answer === null) this.#exchange.fail(502, this.#error);
+    if (answer === null) this.#exchange.fail(502, this.error);
     else this.#exchange.relay(this, answer, this.#endpoint, body);
     return null;
   }
@@ -167,7 +167,7 @@ export class UpstreamRequest implements Outcome<null>, TryListener {
   #fail(error: Error): void {
     if (this.#state === 'ended') return;
     this.#answer = null;
-    this.#error = error;
+    this.error = error;
     this.isUnsent = this.#state === 'unsent';
     this.waitsForClient = this.#exchange.upload?.waitsForClient === true;
     this.mayRepeat = mayRepeatAfterError(this.#state, this.#exchange.isRetryable);
