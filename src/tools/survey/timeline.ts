@@ -52,7 +52,7 @@ export class Timeline {
     );
     const alike = new Map<string, OpenEvent[]>();
     const listOf = ({ kind, text, subject }: Omit<ClusterEvent, 'by'>): OpenEvent[] => {
-      const id = `${kind} ${subject || text}`;
+      const id = `${isOfCaller(kind) ? 'caller' : kind} ${subject || text}`;
       return alike.get(id) ?? (alike.set(id, []).get(id) as OpenEvent[]);
     };
     for (const event of this.#events) listOf(event).push(event);
@@ -60,14 +60,15 @@ export class Timeline {
     for (const line of told.flat().sort((a, b) => a.at - b.at)) {
       const { member, number, ...event } = line;
       if (event.at <= (event.subject === null ? builtInFrom : recordedFrom)) continue;
-      let same = findSame(listOf(event), line);
+      let same = (isOfCaller(event.kind) ? findAgreeing : findSame)(listOf(event), line);
       if (same === undefined) {
         same = { ...event, by: [], numbers: new Map() };
         listOf(event).push(same);
         fresh.push(same);
       }
       if (event.subject !== null) same.numbers.set(member, number);
-      if (event.text.length > same.text.length) same.text = event.text;
+      // A caller's text says how long the failures had lasted, which fits only the time of the first.
+      if (!isOfCaller(event.kind) && event.text.length > same.text.length) same.text = event.text;
       if (same.by.length < MAX_WITNESSES && !same.by.includes(member)) same.by.push(member);
     }
     this.#events = latestEvents(
@@ -109,6 +110,24 @@ function findSame(
   );
 }
 
+function isOfCaller(kind: string): boolean {
+  return kind === 'ejected' || kind === 'returned';
+}
+
+/**
+ * Each caller ejects an instance and takes it back in its own time, which can differ by minutes. So a caller joins the
+ * latest event about that instance if it agrees with it.
+ */
+function findAgreeing(
+  ofInstance: readonly OpenEvent[],
+  { at, kind, member, number }: Told,
+): OpenEvent | undefined {
+  const near = ofInstance.filter((event) => Math.abs(event.at - at) < AGREEING_MS + SAME_MS);
+  const known = near.find((event) => event.kind === kind && event.numbers.get(member) === number);
+  const latest = near.findLast((event) => event.at <= at && at - event.at < AGREEING_MS);
+  return known ?? (latest?.kind === kind && !latest.numbers.has(member) ? latest : undefined);
+}
+
 /**
  * The last `max` of the recorded events, and as many of the others. So checks that flap on many members hide no
  * failure and no warning.
@@ -139,6 +158,7 @@ const WIDTH = 64;
 const ASK_MS = 5_000;
 const SAME_MS = 15_000;
 const SAME_RECORDED_MS = 3_000;
+const AGREEING_MS = 600_000;
 const START_MS = 5_000;
 const MAX_EVENTS = 1_000;
 const MAX_WITNESSES = 100;

@@ -3,8 +3,13 @@ import { test } from 'node:test';
 
 import { registry } from '../../../src/add-ons/registry/index.ts';
 import { json } from '../../../src/index.ts';
+import type * as Survey from '../../../src/tools/survey/index.ts';
 import { answeredOf, Surveyor, Timeline } from '../../../src/tools/survey/index.ts';
+import { loadRelease } from '../../../testkit/released.ts';
+import { Callers } from '../../support/callers.ts';
 import { settleFully } from '../../support/command.ts';
+import { needs } from '../../support/releases.ts';
+import { addReleased } from '../../support/settings.ts';
 import { Shop } from '../../support/shop.ts';
 import { slow } from '../../support/slow.ts';
 
@@ -161,5 +166,86 @@ test('a check that goes on failing for another reason gets another event', async
     'unlisted shop/orders on d2: its check failed with ECONNREFUSED (d2)',
     'unlisted shop/orders on d2: its check failed with status 302 (d2)',
   ]);
+  await shop.close();
+});
+
+/** d1 and d2 call `orders` on d3 to d5, at different rates. d4 fails for a while, and recovers. */
+async function afterIncident(logged: string[] = []): Promise<Shop> {
+  const info = (fields: object, message: string): void => {
+    if ('service' in fields) logged.push(message);
+    throw new Error('the logger is broken');
+  };
+  const ignore = (): void => undefined;
+  const shop = await Shop.of(5, { logger: { debug: ignore, info, warn: ignore, error: ignore } });
+  const callers = new Callers(shop);
+  for (const number of [3, 4, 5]) callers.register(shop.node(number), 'orders');
+  await shop.sleep(1_000);
+  callers.call(shop.node(1), 'orders', 30, true);
+  callers.call(shop.node(2), 'orders', 10, true);
+  callers.faults.set('d4', { failureRate: 1 });
+  await shop.sleep(25_000);
+  callers.faults.clear();
+  await shop.sleep(20_000);
+  await callers.stop();
+  return shop;
+}
+
+slow(
+  'an ejection and a return are one line each, although each caller has its own time',
+  async () => {
+    const logged: string[] = [];
+    const shop = await afterIncident(logged);
+    assert.match(
+      (await eventsOf(shop, 'ejected', 'returned')).join('\n'),
+      /^ejected shop\/orders on d4: its last 3 calls have failed, .* \(d1,d2\)\nreturned shop\/orders on d4: .* \(d1,d2\)$/,
+    );
+    assert.deepEqual(
+      logged.map((line) => /returned/.test(line)),
+      [false, false, true, true],
+    );
+    assert.equal((await shop.run(['status'])).output, 'shop: OK, 5 members\n');
+    await shop.close();
+  },
+);
+
+test('a caller that ejects an instance after its return elsewhere gets a line of its own', async () => {
+  const shop = await Shop.of(2);
+  const timeline = new Timeline(shop.node(1).db.queries);
+  const surveyor = new Surveyor(shop.node(1).db.queries, () => [shop.node(1).db.localMember]);
+  const followed: string[] = [];
+  for (const [number, kind] of [
+    [1, 'ejected'],
+    [1, 'returned'],
+    [2, 'ejected'],
+    [1, 'ejected'],
+  ] as const) {
+    shop.node(number).db.node.recordEvent?.(kind, 'x', 'calls to x');
+    await shop.sleep(5_000);
+    const members = answeredOf(await settleFully(shop, surveyor.survey()));
+    followed.push(...(await settleFully(shop, timeline.update(members))).map((it) => it.kind));
+  }
+  assert.deepEqual(
+    followed.filter((kind) => kind !== 'join'),
+    ['ejected', 'returned', 'ejected'],
+  );
+  assert.deepEqual(await eventsOf(shop, 'ejected', 'returned'), [
+    'ejected x (d1)',
+    'returned x (d1)',
+    'ejected x (d1,d2)',
+  ]);
+  await shop.close();
+});
+
+slow('the tools of 1.7 show the ejections that newer callers record', needs('1.7'), async () => {
+  const shop = await afterIncident();
+  await addReleased(shop, '1.7');
+  const old = await loadRelease<typeof Survey>('1.7', 'tools/survey/index.js');
+  const { queries, localMember } = shop.node(6).db;
+  const survey = await settleFully(shop, new old.Surveyor(queries, () => [localMember]).survey());
+  const events = await settleFully(shop, new old.Timeline(queries).update(old.answeredOf(survey)));
+  assert.deepEqual(
+    events.filter(({ subject }) => subject?.startsWith('calls')).map(({ kind }) => kind),
+    ['ejected', 'ejected', 'returned', 'returned'],
+  );
   await shop.close();
 });
