@@ -5,7 +5,16 @@ import type { RealFleet } from './real-fleet.ts';
 /* What happens to a fleet. A run plays the events in this order, and replaces the backends that they end. */
 
 /** The lists should change with these, or rest. */
-export const LIST_EVENTS = ['start', 'idle', 'stop', 'kill', 'freeze', 'check', 'outage'] as const;
+export const LIST_EVENTS = [
+  'start',
+  'idle',
+  'steady',
+  'stop',
+  'kill',
+  'freeze',
+  'check',
+  'outage',
+] as const;
 export type ListEvent = (typeof LIST_EVENTS)[number];
 /** In the further ones, checks and probes miss a fault, or see one that harms no request. */
 export const EVENTS = [
@@ -31,10 +40,10 @@ const WARM_UP = { roundMs: 1_000, maxRounds: 10 };
 const MARGIN_MS = 300;
 /** A fault comes up to this much later, so that it meets checks and probes in any phase. */
 const PHASE_MS = 1_000;
-/** The time for the news of the last start to die down. */
-const REST_MS = 3_000;
-/** It holds a whole number of each side's checks and renewals. */
-const IDLE_MS = 10_000;
+/** The rest lets the news of the last start die down. The measured time holds a whole number of each side's checks and renewals. */
+const IDLE = { restMs: 3_000, measuredMs: 10_000 };
+/** By then, Node has compiled the busiest code and shrunk its heap. A whole minute also holds the rarer tasks. */
+export const STEADY = { restMs: 120_000, measuredMs: 60_000 };
 
 /** Each resolves to its figures. `start` adds a backend, and the faults each take one away. */
 export const PLAY_ANYWHERE: Record<ListEvent, (fleet: Fleet) => Promise<Figures>> = {
@@ -49,18 +58,8 @@ export const PLAY_ANYWHERE: Record<ListEvent, (fleet: Fleet) => Promise<Figures>
       return { importMs, joinMs, listedMs, rightMs, cpuMs: await backend.cpuMs() };
     }),
 
-  async idle(fleet) {
-    await fleet.sleep(REST_MS);
-    const [before, start] = [await fleet.usage(), fleet.now()];
-    await fleet.sleep(IDLE_MS);
-    const [after, seconds] = [await fleet.usage(), (fleet.now() - start) / 1_000];
-    return {
-      cpuMs: (after.cpuMs - before.cpuMs) / seconds,
-      bytes: (after.bytes - before.bytes) / seconds,
-      packets: (after.packets - before.packets) / seconds,
-    };
-  },
-
+  idle: (fleet) => idleCost(fleet, IDLE),
+  steady: (fleet) => idleCost(fleet, STEADY),
   stop: (fleet) => fault(fleet, (victim) => victim.stop()),
   kill: (fleet) => fault(fleet, (victim) => victim.kill()),
   freeze: (fleet) => fault(fleet, (victim) => victim.freeze()),
@@ -97,6 +96,19 @@ export async function warmUp(fleet: Fleet): Promise<void> {
     await fleet.sleep(WARM_UP.roundMs);
     if ((await fleet.endRequests()).failed === 0) return;
   }
+}
+
+/** Measures what a second without requests costs. */
+async function idleCost(fleet: Fleet, { restMs, measuredMs }: typeof IDLE): Promise<Figures> {
+  await fleet.sleep(restMs);
+  const [before, start] = [await fleet.usage(), fleet.now()];
+  await fleet.sleep(measuredMs);
+  const [after, seconds] = [await fleet.usage(), (fleet.now() - start) / 1_000];
+  return {
+    cpuMs: (after.cpuMs - before.cpuMs) / seconds,
+    bytes: (after.bytes - before.bytes) / seconds,
+    packets: (after.packets - before.packets) / seconds,
+  };
 }
 
 /** Harms the oldest backend for a time. Then that one is replaced, so that no balancer still avoids one in the next event. */

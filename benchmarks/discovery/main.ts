@@ -107,9 +107,13 @@ async function simulated(
   runs: number,
   backends: number,
 ): Promise<number> {
-  const playable = LIST_EVENTS.filter((event) => event !== 'outage' && events.includes(event));
+  const playable = LIST_EVENTS.filter(
+    (event) => event !== 'outage' && event !== 'steady' && events.includes(event),
+  );
   if (playable.length === 0)
-    throw new UsageError('the simulator has no server to lose, and no real requests');
+    throw new UsageError(
+      'the simulator has no server to lose, no processor time and no real requests',
+    );
   const outcomes: Outcome[][] = [];
   for (let seed = 1; seed <= runs; seed += 1) {
     console.error(`seed ${seed}`);

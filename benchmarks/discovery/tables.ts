@@ -3,7 +3,7 @@ import type { Figures } from '../framework/bench.ts';
 import type { Samples } from '../framework/summary.ts';
 import { rangeText, runsNote } from '../framework/summary.ts';
 import type { EventName } from './events.ts';
-import { CUT_OFF_MS, EVENTS, FAULT_MS, OUTAGE_MS } from './events.ts';
+import { CUT_OFF_MS, EVENTS, FAULT_MS, OUTAGE_MS, STEADY } from './events.ts';
 import type { Side } from './sides.ts';
 import { BALANCER_SIDES } from './sides.ts';
 
@@ -37,10 +37,13 @@ const EVENT_TITLES = {
 
 function forEachEvent(figure: string, unit: string): Row[] {
   return EVENTS.flatMap((event) =>
-    event === 'idle' ? [] : { name: EVENT_TITLES[event], event, figure, unit },
+    event === 'idle' || event === 'steady'
+      ? []
+      : { name: EVENT_TITLES[event], event, figure, unit },
   );
 }
 
+const STEADY_TITLE = `an idle second of all after ${STEADY.restMs / 60_000} min`;
 const TWICE = 'POSTs that ran twice';
 
 const TABLES: Readonly<Record<string, readonly Row[]>> = {
@@ -59,6 +62,9 @@ const TABLES: Readonly<Record<string, readonly Row[]>> = {
     { name: 'an idle second of all: CPU time', event: 'idle', figure: 'cpuMs', unit: 'ms' },
     { name: 'an idle second of all: bytes', event: 'idle', figure: 'bytes', unit: '' },
     { name: 'an idle second of all: packets', event: 'idle', figure: 'packets', unit: '' },
+    { name: `${STEADY_TITLE}: CPU time`, event: 'steady', figure: 'cpuMs', unit: 'ms' },
+    { name: `${STEADY_TITLE}: bytes`, event: 'steady', figure: 'bytes', unit: '' },
+    { name: `${STEADY_TITLE}: packets`, event: 'steady', figure: 'packets', unit: '' },
   ],
 };
 
