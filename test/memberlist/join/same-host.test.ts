@@ -133,3 +133,62 @@ test('the other ports of a host are not tried once one of its workers has answer
   assert.ok(dials > 0 && dials < 24, `${dials} dials`);
   await cluster.close();
 });
+
+/** Starts a worker whose system lists some ports as bound. @returns a function that tells the ports it dials in a time */
+async function startListingWorker(
+  cluster: DbCluster,
+  listed: () => readonly number[] | null,
+): Promise<{ db: NetworkDB; dialsWithin: (ms: number) => number[] }> {
+  const runtime = createMemoryRuntime({ network: cluster.network, host: ONE, seed: 9 });
+  const { transport } = runtime;
+  const dial = transport.dial.bind(transport);
+  const dialled = new Set<number>();
+  transport.dial = (to, handlers) => {
+    dialled.add(to.port);
+    return dial(to, handlers);
+  };
+  const boundPorts = (): ReadonlySet<number> | null => listed() && new Set(listed());
+  Object.assign(transport, { boundPorts });
+  const db = await cluster.settle(NetworkDB.create({ bindAddress: ONE, bindPorts, runtime }));
+  const dialsWithin = (ms: number): number[] => {
+    dialled.clear();
+    cluster.runFor(ms);
+    return [...dialled].sort((a, b) => a - b);
+  };
+  return { db, dialsWithin };
+}
+
+test('the periodic search dials only the bound ports, or all if the system lists none', async () => {
+  const cluster = new DbCluster();
+  let listed: number[] | null = [7946];
+  const { db, dialsWithin } = await startListingWorker(cluster, () => listed);
+  assert.deepEqual(dialsWithin(130_000), []);
+  listed = null;
+  assert.deepEqual(dialsWithin(70_000), [7947, 7948, 7949, 7950, 7951, 7952, 7953]);
+  // This member has no range, so it does not look for the worker.
+  await cluster.spawnDb({ bindPort: 7950 }, ONE);
+  listed = [7946, 7950];
+  assert.deepEqual(dialsWithin(70_000), [7950]);
+  assert.equal(db.members().length, 2);
+  await cluster.settle(db.close());
+  await cluster.close();
+});
+
+test('a start finds a worker that the system does not list', async () => {
+  const cluster = new DbCluster();
+  await cluster.spawnDb({ bindPorts }, ONE);
+  const { db } = await startListingWorker(cluster, () => [7947]);
+  assert.equal(db.members().length, 2);
+  await cluster.settle(db.close());
+  await cluster.close();
+});
+
+test('the periodic search goes on dialling an unlisted port at which a process has refused it', async () => {
+  const cluster = new DbCluster();
+  await cluster.spawnDb({ bindPort: 7950, encryption: { keys: ['a'.repeat(64)] } }, ONE);
+  const { db, dialsWithin } = await startListingWorker(cluster, () => [7946]);
+  cluster.runFor(120_000);
+  assert.deepEqual(dialsWithin(70_000), [7950]);
+  await cluster.settle(db.close());
+  await cluster.close();
+});
