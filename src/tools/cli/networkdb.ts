@@ -1,5 +1,7 @@
 #!/usr/bin/env node
-import { endProcess, nodeTerminal } from '../../runtime/node/index.ts';
-import { run } from './run.ts';
+import { useCompileCache } from '../../runtime/node/index.ts';
 
-endProcess(await run(nodeTerminal()));
+// The cache serves only the modules that load after this call, so the rest of the command is imported late.
+useCompileCache();
+const { main } = await import('./main.ts');
+await main();
