@@ -32,15 +32,21 @@ const compilerOptions = {
   noEmit: true,
 };
 
+/** Imports a subpath. It compiles only if each value that the subpath declares exists at run time. */
+async function useOf(path, at) {
+  const specifier = path.replace('.', name);
+  const values = JSON.stringify(Object.keys(await import(specifier)));
+  return `import * as part${at} from '${specifier}';
+    declare const declared${at}: keyof typeof part${at};
+    console.log((${values} as const).includes(declared${at}));`;
+}
+
 try {
   const modules = join(folder, 'node_modules');
   mkdirSync(modules);
   symlinkSync(resolve('.'), join(modules, name));
   symlinkSync(resolve('node_modules/@types'), join(modules, '@types'));
-  const lines = subpaths.flatMap((path, at) => {
-    const specifier = path.replace('.', name);
-    return [`import * as part${at} from '${specifier}';`, `console.log(Object.keys(part${at}));`];
-  });
+  const lines = await Promise.all(subpaths.map(useOf));
   writeFileSync(join(folder, 'package.json'), '{ "private": true, "type": "module" }\n');
   writeFileSync(join(folder, 'all.ts'), `${lines.join('\n')}\n`);
   const config = { compilerOptions, files: ['all.ts'] };

@@ -51,7 +51,7 @@ function checkStack(project) {
   console.log(`with --enable-source-maps, a stack names ${path}:${line}`);
 }
 
-/** The package must unpack to under 5 MB, and no source map may contain the text of its sources. */
+/** The package must stay small, and no source map may contain the text of its sources. */
 function checkWeight(project) {
   const home = join(project.folder, 'node_modules', name);
   const files = readdirSync(home, { recursive: true })
@@ -62,7 +62,7 @@ function checkWeight(project) {
   assert.deepEqual(maps.filter(hasText), [], 'these maps contain source text');
   const bytes = files.reduce((sum, path) => sum + statSync(path).size, 0);
   console.log(`unpacked: ${(bytes / 1e6).toFixed(2)} MB in ${files.length} files`);
-  assert.ok(bytes < 5e6, 'the package must unpack to under 5 MB');
+  assert.ok(bytes <= 4.4e6, 'the package must unpack to at most 4.4 MB');
 }
 
 function checkTarball(tarball) {

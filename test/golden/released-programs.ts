@@ -25,6 +25,9 @@ const EXTRAS = [
 const WITH_FRAMEWORKS = ['nestjs', 'drivers'];
 /** Exports that no release has declared in its types. */
 const UNTYPED = ['StreamCodec'];
+/** The type tests pass options to this function, which the package neither exports nor declares. */
+const INTERNAL_FUNCTION =
+  "declare function resolveNetworkDBConfig(options: import('networkdb').NetworkDBOptions): any;";
 const COMPILER_OPTIONS = {
   target: 'es2023',
   lib: ['es2023', 'esnext.disposable'],
@@ -35,6 +38,7 @@ const COMPILER_OPTIONS = {
   noUncheckedIndexedAccess: true,
   skipLibCheck: true,
   allowImportingTsExtensions: true,
+  declaration: true,
   noEmit: true,
 };
 
@@ -61,9 +65,9 @@ function compiles(release: Release): boolean {
   for (const { path } of readFiles([home], ['package.json'])) rmSync(path);
   for (const { path, text } of readFiles([home], ['.ts'])) {
     const dist = posix.relative(posix.dirname(path), 'dist');
-    // The type tests and an example of 0.2 import two modules by their place in src/, which has changed.
+    // An example of 0.2 imports a module by its place in src/, which has changed.
     const moved = text
-      .replace('/config/config.ts', '/config.ts')
+      .replace(/^import \{ resolveNetworkDBConfig \}.*/m, INTERNAL_FUNCTION)
       .replaceAll('/src/etcd/', '/src/coordination/etcd/');
     writeFileSync(path, moved.replace(/(?<=from ')[./]+\/src(\/.*)\.ts(?=')/g, `${dist}$1.js`));
   }

@@ -1,5 +1,5 @@
 import { checkWait, Feed, FeedIterator, Fifo, StateError } from '../../runtime/index.ts';
-import type { ToleratedFields } from '../../runtime/index.ts';
+import type { Opaque, ToleratedFields } from '../../runtime/index.ts';
 
 /** An item in an event stream: the event's name and its payload. */
 export type EventItem<Events extends { [Name in keyof Events]: unknown[] }> =
@@ -49,7 +49,7 @@ export class EventStream<Events extends { [Name in keyof Events]: unknown[] }> e
    * @param onLost - runs for each event that was dropped
    * @throws StateError with `ERR_ARGUMENT_INVALID`
    */
-  constructor(source: EventSource, options: EventStreamOptions, onLost: () => void) {
+  constructor(source: Opaque<EventSource>, options: EventStreamOptions, onLost: () => void) {
     const given: unknown = options;
     checkWait(typeof given === 'object' && given !== null ? { signal: options.signal } : given);
     const { signal, buffer = DEFAULT_EVENT_BUFFER } = options;

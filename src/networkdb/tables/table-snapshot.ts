@@ -5,7 +5,7 @@ import type { EntryStore, FrozenTable } from '../store/store.ts';
 import { checkOptions, FLAG, integer, TEXT } from '../arguments.ts';
 import type { ValueReader } from '../replica/watch/change.ts';
 import { ABSENT } from '../replica/watch/change.ts';
-import type { ToleratedFields, UsageWarner } from '../../runtime/index.ts';
+import type { Opaque, ToleratedFields, UsageWarner } from '../../runtime/index.ts';
 import { tolerateFields } from '../../runtime/index.ts';
 
 /** An alias that keeps the constructor's published type declaration unchanged. That calls a keyspace `Space`. */
@@ -46,12 +46,12 @@ export class TableSnapshot<T> {
    * are left out, even if the store has not expired them yet
    */
   constructor(
-    store: EntryStore,
-    space: Space,
+    store: Opaque<EntryStore>,
+    space: Opaque<Space>,
     table: string,
-    read: ValueReader<T>,
+    read: Opaque<ValueReader<T>>,
     takenAt = 0,
-    warn?: UsageWarner,
+    warn?: Opaque<UsageWarner>,
   ) {
     this.#warn = warn;
     this.#takenAt = takenAt;

@@ -3,6 +3,7 @@ import type {
   GossipError,
   InterfaceAddress,
   ListenOptions,
+  Opaque,
   StreamConnection,
   StreamHandlers,
   StreamLimits,
@@ -77,7 +78,11 @@ export class MemoryTransport implements Transport, StreamAcceptor {
   #limits: StreamLimits = NO_LIMITS;
   #hasCrashed = false;
 
-  constructor(fabric: Fabric, ports: PortTable<MemoryTransport>, options: MemoryTransportOptions) {
+  constructor(
+    fabric: Opaque<Fabric>,
+    ports: Opaque<PortTable<MemoryTransport>>,
+    options: MemoryTransportOptions,
+  ) {
     const host = canonicalHost(options.host);
     if (host === null) {
       throw new TransportError('ERR_ARGUMENT_INVALID', `${options.host} is not an IP address`);

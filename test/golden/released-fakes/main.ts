@@ -3,6 +3,7 @@ import { releaseFolder, RELEASES } from '../../../testkit/released.ts';
 import { readChoice } from '../released-choice.ts';
 import { errorsOf, STRICTNESSES } from './compile.ts';
 import { Declarations } from './declarations.ts';
+import { declarationErrorsOf, inferredExportsOf, RESOLUTIONS } from './inferred-exports.ts';
 import { UPGRADE_STEPS } from './upgrade-steps.ts';
 import type { Use } from './uses.ts';
 import { usesOf } from './uses.ts';
@@ -10,7 +11,7 @@ import { usesOf } from './uses.ts';
 /*
  * An overload or a union keeps every call compiling, yet breaks programs that fake, wrap or pass the function. So this
  * writes such uses of every public function of each release since 1.0. What compiles with its release must compile with
- * the built package in FOLDER, which is this one by default.
+ * the built package in FOLDER, which is this one by default. So must exports with inferred types, under `declaration: true`.
  *
  *   npm run build && npm run compile && node .test-dist/test/golden/released-fakes/main.js [--sample | --rest] [FOLDER]
  */
@@ -26,13 +27,30 @@ function check(release: Release): string[] {
   const uses = callables.flatMap((callable) => usesOf(api, callable));
   const checked = new Set<Use>();
   const broken = new Map<string, string>();
-  for (const [mode, strictness] of Object.entries(STRICTNESSES)) {
-    const invalid = errorsOf(api.imports, uses, folder, strictness);
-    const valid = uses.filter((use) => !invalid.has(use));
+  const compare = (
+    mode: string,
+    all: readonly Use[],
+    errorsWith: (some: readonly Use[], home: string) => Map<Use, string>,
+  ): void => {
+    const invalid = errorsWith(all, folder);
+    const valid = all.filter((use) => !invalid.has(use));
     for (const use of valid) checked.add(use);
-    for (const [{ name, form, code }, error] of errorsOf(api.imports, valid, TODAY, strictness))
+    for (const [{ name, form, code }, error] of errorsWith(valid, TODAY))
       broken.set(`${name}, ${form} (${mode})`, `\n  ${code}\n  ${error}`);
-  }
+  };
+  for (const [mode, strictness] of Object.entries(STRICTNESSES))
+    compare(mode, uses, (some, home) => errorsOf(api.imports, some, home, strictness));
+  const exported = callables.flatMap(inferredExportsOf);
+  for (const [mode, resolution] of Object.entries(RESOLUTIONS))
+    compare(mode, exported, (some, home) =>
+      declarationErrorsOf(api.imports, some, home, resolution),
+    );
+  // The compiler knows fewer names if a program imports fewer entry points.
+  compare(
+    'main entry alone',
+    exported.filter(({ name }) => name.startsWith('networkdb: ')),
+    (some, home) => declarationErrorsOf(api.imports.slice(0, 1), some, home, RESOLUTIONS.nodenext),
+  );
   const names = new Set(Array.from(checked, ({ name }) => name));
   const known = UPGRADE_STEPS[release] ?? [];
   console.log(

@@ -1,5 +1,5 @@
 import { LANE, laneId } from '../../../codec/index.ts';
-import type { WaitOptions } from '../../../runtime/index.ts';
+import type { Opaque, WaitOptions } from '../../../runtime/index.ts';
 import {
   addAbortListener,
   checkFields,
@@ -156,7 +156,7 @@ export class Service<Request, Reply> {
 
   /** @throws StateError `ERR_NAME_INVALID`, `ERR_ARGUMENT_INVALID` */
   constructor(
-    parts: ServiceParts,
+    parts: Opaque<ServiceParts>,
     network: string,
     name: string,
     codec: ServiceCodec<Request, Reply>,

@@ -1,4 +1,4 @@
-import type { GossipError } from '../../../runtime/index.ts';
+import type { GossipError, Opaque } from '../../../runtime/index.ts';
 import { checkFields, checkWait, Feed, SKIPPED, StateError } from '../../../runtime/index.ts';
 import { checkArgument, CODEC } from '../../arguments.ts';
 import type { Uses } from '../../replica/context.ts';
@@ -49,7 +49,7 @@ export class Presence<T> {
   readonly #encode = (state: T): Uint8Array => encodeState(this.#codec, state);
 
   /** @throws StateError `ERR_ARGUMENT_INVALID` */
-  constructor(state: Context, withTopic: WithTopic, codec: TableCodec<T>) {
+  constructor(state: Opaque<Context>, withTopic: Opaque<WithTopic>, codec: TableCodec<T>) {
     checkArgument('presence', 'codec', codec, CODEC);
     this.#state = state;
     this.#withTopic = withTopic;
