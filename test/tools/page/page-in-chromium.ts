@@ -306,6 +306,27 @@ void test('in Chromium, the page shows who calls whom, and an incident', async (
   await shop.close();
 });
 
+void test('in Chromium, the page shows an ejection, and a cause before its effect', async (t) => {
+  const { shop, callers } = await startServices({ web: ['api'], api: ['orders'] }, { orders: 3 });
+  const { client, photograph, shows } = await browse(t, shop);
+  await shows('#members', / Library /);
+  callers.faults.set('orders-2', { failureRate: 1 });
+  await shop.sleep(120_000);
+  callers.faults.clear();
+  await shop.sleep(120_000);
+  await shows(
+    '#timeline',
+    /returned shop\/orders on orders-2: .* ejected shop\/orders on orders-2: /,
+  );
+  for (const member of ['api-1', 'orders-1', 'orders-2', 'orders-3'])
+    callers.faults.set(member, { failureRate: 1 });
+  await shows('#verdict.bad', /to shop\/orders fail.* to shop\/api fail.* depends on shop\/orders/);
+  await photograph('cause', 1200, 'light');
+  await callers.stop();
+  await shop.settle(client.close());
+  await shop.close();
+});
+
 void test('in Chromium, the map has room for 30 services', async (t) => {
   const callees = {
     gateway: 'catalog search cart checkout accounts reviews recommendations orders',
