@@ -55,12 +55,12 @@ export class Latency {
   calmMs = 0;
   /** The quickest of its latest three answers. One slow route does not raise it, and one quick answer lowers it. */
   recentMs = 0;
+  /** When the youngest try began that it has answered. */
+  answeredUpTo: number = -Infinity;
   readonly #pause: Pause;
   #calmCount = 0;
   #lastMs = Infinity;
   #beforeLastMs = Infinity;
-  /** When the youngest try began that it has answered. */
-  #answeredUpTo = -Infinity;
   /** The calls that it has got in a row although it was slow. */
   #slowTrials = 0;
 
@@ -74,8 +74,8 @@ export class Latency {
     if (queuedBehind < CALM_TRIES)
       this.calmMs = geometricMean(this.calmMs, tookMs, WEIGHT.slow, (this.#calmCount += 1));
     // A try that a later one has overtaken was slow by its own nature, as a long poll is.
-    if (startedAt < this.#answeredUpTo) return;
-    this.#answeredUpTo = startedAt;
+    if (startedAt < this.answeredUpTo) return;
+    this.answeredUpTo = startedAt;
     this.recentMs = Math.min(tookMs, this.#lastMs, this.#beforeLastMs);
     this.#beforeLastMs = this.#lastMs;
     this.#lastMs = tookMs;

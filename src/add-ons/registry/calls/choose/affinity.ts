@@ -20,20 +20,15 @@ export function homeOf<To extends Target>(among: readonly To[], key: string): To
   return home;
 }
 
-/**
- * @param among - not empty
- * @param isAvailable - asked in the key's order, until it accepts an instance
- */
-export function byAffinity<To extends Target>(
+/** The key's next instance that is available. Sorting costs ten times as much as `homeOf()`, and is rarely needed. */
+export function nextHomeOf<To extends Target>(
   among: readonly To[],
   key: string,
   isAvailable: (target: To) => boolean,
 ): To | undefined {
-  const home = homeOf(among, key);
-  if (isAvailable(home)) return home;
-  // Sorting costs ten times as much as the search for the home, and is rarely needed.
   const seed = rendezvousHash(0, key);
-  const scoreOf = ({ instance }: Target): number => rendezvousHash(seed, instance.member);
-  const others = among.flatMap((it) => (it === home ? [] : { target: it, score: scoreOf(it) }));
-  return others.sort((a, b) => a.score - b.score).find((it) => isAvailable(it.target))?.target;
+  return among
+    .map((target) => ({ target, score: rendezvousHash(seed, target.instance.member) }))
+    .sort((a, b) => a.score - b.score)
+    .find(({ target }) => isAvailable(target))?.target;
 }

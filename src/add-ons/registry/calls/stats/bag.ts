@@ -25,6 +25,12 @@ export class Bag<Item extends Bagged> {
     return true;
   }
 
+  /** Whether more than `count` items match. It stops as soon as it knows. */
+  hasMoreThan(count: number, matches: (item: Item) => boolean): boolean {
+    let found = 0;
+    return this.#items.length > count && this.#items.some((it) => matches(it) && ++found > count);
+  }
+
   /** A copy, so that a loop over it may delete items. */
   list(): Item[] {
     return [...this.#items];
