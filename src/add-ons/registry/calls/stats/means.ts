@@ -2,7 +2,12 @@
 export const WEIGHT = { quick: 0.1, slow: 0.02 } as const;
 
 /** @param count - of the values so far. The first few get equal weights, so that the mean does not start at 0 */
-export function mean(before: number, value: number, weight: number, count = Infinity): number {
+export function mean(
+  before: number,
+  value: number,
+  weight: number,
+  count: number = Infinity,
+): number {
   return before + Math.max(weight, 1 / count) * (value - before);
 }
 

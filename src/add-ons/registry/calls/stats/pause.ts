@@ -24,7 +24,10 @@ export const LONGEST_PAUSE = { rounds: 64, maxMs: 50_000 } as const;
 /** For a trial that may fail a call. */
 const MAX_RISKY_MS = 300_000;
 
-const PAUSES = {
+/** Why an instance pauses. */
+export type PauseReason = 'firstFailure' | 'failsAgain' | 'checkFailsToo';
+
+const PAUSES: Record<PauseReason, Record<'rounds' | 'harmlessMs' | 'riskyMs', number>> = {
   firstFailure: { rounds: 16, harmlessMs: LONGEST_PAUSE.maxMs, riskyMs: MAX_RISKY_MS },
   failsAgain: {
     rounds: LONGEST_PAUSE.rounds,
@@ -38,9 +41,6 @@ const PAUSES = {
 const SLOW_FAILURE = { factor: 10, maxMs: 10_000 };
 /** A call that may be repeated comes first as a trial, because its failure harms nobody. */
 const RETRYABLE_SHARE = 0.75;
-
-/** Why an instance pauses. */
-export type PauseReason = keyof typeof PAUSES;
 
 /** The latest failure of an instance. */
 export interface Failure {
