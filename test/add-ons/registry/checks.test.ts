@@ -3,6 +3,7 @@ import { PassThrough } from 'node:stream';
 import { test } from 'node:test';
 
 import { isFailure } from '../../../src/add-ons/registry/health/check-result.ts';
+import { Table } from '../../../src/index.ts';
 import { listed, listsOf, withFleet } from './fleet.ts';
 
 const VALUE = { name: 'n1' };
@@ -135,4 +136,16 @@ test('a withdrawal aborts the running check, and the next registration must pass
     assert.deepEqual([signals.map(({ aborted }) => aborted), listed(backend)], [[true, false], []]);
     await world.sleep(100);
     assert.deepEqual(listed(backend), ['n1']);
+  }));
+
+test('a check that passes again does not write the entry again', (t) =>
+  withFleet({ gateways: 1, backends: 1 }, async ({ world, gateway, backend }) => {
+    const check = t.mock.fn(() => true);
+    backend.orders.register(VALUE, { check });
+    await world.sleep(500);
+    const set = t.mock.method(Table.prototype, 'set');
+    await world.sleep(5_000);
+    assert.ok(check.mock.callCount() >= 5);
+    assert.equal(set.mock.callCount(), 0);
+    assert.equal(listed(gateway).length, 1);
   }));

@@ -131,7 +131,12 @@ export class HealthCheck {
       else this.#end(run, 'healthy', '');
     };
     try {
-      const result = check?.({ signal: run.signal });
+      // Making a signal costs more than a simple check, and most checks do not use it.
+      const result = check?.({
+        get signal() {
+          return run.signal;
+        },
+      });
       if (!isThenable(result)) return gave(result);
       Promise.resolve(result).then(gave).catch(threw);
     } catch (error) {
