@@ -65,6 +65,16 @@ function checkWeight(project) {
   assert.ok(bytes <= 4.4e6, 'the package must unpack to at most 4.4 MB');
 }
 
+/** The compile cache affects a whole process, so only the command may turn it on. */
+function checkCompileCache(project) {
+  const dist = join(project.folder, 'node_modules', name, 'dist');
+  const users = readdirSync(dist, { recursive: true }).filter(
+    (path) =>
+      path.endsWith('.js') && /enableCompileCache/.test(readFileSync(join(dist, path), 'utf8')),
+  );
+  assert.deepEqual(users, [join('cli', 'networkdb.js')]);
+}
+
 function checkTarball(tarball) {
   const fromTarball = new Project();
   assert.doesNotMatch(fromTarball.run('npm', 'install', resolve(tarball)), /npm warn/i);
@@ -73,6 +83,7 @@ function checkTarball(tarball) {
     subpaths.filter((path) => !guests.includes(path)),
   );
   checkCommand(fromTarball);
+  checkCompileCache(fromTarball);
   checkStack(fromTarball);
   checkWeight(fromTarball);
   const peers = Object.keys(peerDependenciesMeta).map((peer) => `${peer}@${devDependencies[peer]}`);
