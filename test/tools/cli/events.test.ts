@@ -197,7 +197,7 @@ slow(
     const shop = await afterIncident(logged);
     assert.match(
       (await eventsOf(shop, 'ejected', 'returned')).join('\n'),
-      /^ejected shop\/orders on d4: its last 3 calls have failed, .* \(d1,d2\)\nreturned shop\/orders on d4: .* \(d1,d2\)$/,
+      /^ejected shop\/orders on d4: 3 calls in a row failed .* \(d1,d2\)\nreturned shop\/orders on d4: .* \(d1,d2\)$/,
     );
     assert.deepEqual(
       logged.map((line) => /returned/.test(line)),
@@ -249,3 +249,27 @@ slow('the tools of 1.7 show the ejections that newer callers record', needs('1.7
   );
   await shop.close();
 });
+
+slow(
+  'an instance that gets only the retries of bad requests is not said to be ejected',
+  async () => {
+    const shop = await Shop.of(3);
+    for (const number of [2, 3]) orders(shop, number).register(number);
+    await shop.sleep(1_000);
+    const options = { prefer: (value: unknown) => value === 2, retryIf: () => true };
+    const handle = orders(shop, 1);
+    const retried = new Set<unknown>();
+    for (let call = 1; call <= 1_500; call += 1) {
+      const work = (value: unknown): void => {
+        if (call % 100 !== 0) return;
+        retried.add(value);
+        throw new Error('a bad request');
+      };
+      await handle.run(work, options).catch(() => undefined);
+      if (call % 100 === 0) await shop.sleep(1_000);
+    }
+    assert.equal(retried.size, 2);
+    assert.deepEqual(await eventsOf(shop, 'ejected'), []);
+    await shop.close();
+  },
+);

@@ -81,7 +81,7 @@ slow('equal instances are never told, however often they fail', () => {
 slow('an outage that all instances share blames none, at its start or its end', () => {
   for (const seed of seedsUpTo(10)) {
     for (const share of [0.2, 0.5, 0.9, 1]) {
-      const day = warmedUp({ ...BUSY, seed }, 20_000);
+      const day = warmedUp({ ...BUSY, seed, isRetried: seed % 2 === 0 }, 20_000);
       const told = [toldDuring(day, 10_000, failing(share)), toldDuring(day, 10_000, failing(0))];
       assert.deepEqual(told.flat(), [], `${seed} ${share}`);
     }
