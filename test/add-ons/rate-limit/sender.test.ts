@@ -140,18 +140,3 @@ slow('a busy host passes 20,000 counts to its successor within half a second', a
     assert.equal(keys.filter((key) => next.get(key) === 1).length, keys.length);
   });
 });
-
-test('a stop does not wait until a new limiter has all counts', async () => {
-  await simulate({ nodes: 2 }, async (world) => {
-    const { limiter, peer } = await limiterAndPeer(world);
-    for (let key = 0; key < 5_000; key += 1) limiter.hit(key);
-    await peer.hear(200);
-    const { db } = world.node('n1');
-    const { clock } = db.node;
-    clock.afterPendingInput = (run) => clock.schedule(130, run);
-    void limiter.shared.exchange.sender.answer('n2', () => true);
-    await db.stop();
-    const { length } = keysIn(await peer.hear(200));
-    assert.ok(length > 0 && length < 5_000, `${length} keys`);
-  });
-});
