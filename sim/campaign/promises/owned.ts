@@ -177,10 +177,11 @@ function hasLost(stay: Stay, owner: Stay, n: number): boolean {
 }
 
 /**
- * Whether an entry of a stay may have vanished because an earlier leave under its name arrived late, which is a known
- * defect. On a healthy network that news takes a second at most. Faults can hold it up for as long as they last.
+ * Whether an entry of a stay may have vanished because an earlier leave under its name arrived late, as it can beside
+ * older members. On a healthy network that news takes a second at most. Faults can hold it up for as long as they last.
  */
 function mayBeLateLeave(history: History, { entering, life, network }: Stay, saw: Event): boolean {
+  if (!history.mayLackEndedStays(saw)) return false;
   const leaves = life.stays.flatMap((stay) => (stay.network === network && stay.over) || []);
   const isRestart = history
     .of('start')

@@ -129,7 +129,7 @@ export function valuesOf(stay: Stay, before = Infinity): readonly string[] {
 }
 
 /**
- * Whether a listed value fits the known defect of a late write (`docs/reference/guarantees.md`): under faults, the
+ * Whether a listed value fits a late write beside older members (`docs/run/older-releases.md`): under faults, the
  * backend has stopped and a new process has just taken its name. The reader was rid of the value by then.
  */
 function isLateWrite(
@@ -139,6 +139,7 @@ function isLateWrite(
   list: Event,
   value: string,
 ): boolean {
+  if (!history.mayLackEndedStays(list)) return false;
   if (history.isCalmAt(list) || life.end?.isKilled !== false) return false;
   const restart = [...history.lives.values()].findLast(
     ({ name, start }) => name === life.name && life.start.n < start.n && start.n < list.n,
@@ -149,10 +150,11 @@ function isLateWrite(
 }
 
 /**
- * Whether a list fits the known defect of a late copy (`docs/reference/guarantees.md`): the backend has just joined the
+ * Whether a list fits a late copy beside older members (`docs/run/older-releases.md`): the backend has just joined the
  * network again, and packets may be reordered. A prompt run counts as calm, but reorders them.
  */
 function isLateCopy(history: History, backend: Stay, list: Event): boolean {
+  if (!history.mayLackEndedStays(list)) return false;
   if (history.isCalmAt(list) && !history.conditions.isPrompt) return false;
   return history.stays.some(
     ({ entering, life, network }) =>

@@ -11,7 +11,7 @@ export type RecordWatcher<Change = 'changed' | 'forgotten'> = (
   what: Change,
 ) => void;
 
-/** `reencoded` means that only the byte form of the address has changed. */
+/** `reencoded` means that only its push/pull form has changed, such as the bytes of the address. */
 type TableChange = 'changed' | 'reencoded' | 'forgotten';
 
 /**

@@ -178,7 +178,7 @@ export function tableTargets(): FuzzTarget[] {
       name: 'network push/pull',
       seeds: [pushPull, withFailedMember],
       run: (data) => {
-        Array.from(readPushPull(data, []));
+        Array.from(readPushPull(data, { failed: [], stops: [] }));
         return decodeNetworkPushPull(data);
       },
     },

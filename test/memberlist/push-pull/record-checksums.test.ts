@@ -39,7 +39,8 @@ function crowdedBench(): Bench {
 function recordsOf({ parts }: Bench): PushPullNode[] {
   return parts.table
     .all()
-    .map(({ name, addressBytes, address, metadata, incarnation, state, versions, startId: id }) => {
+    .map(({ facts, incarnation, state }) => {
+      const { name, addressBytes, address, metadata, versions, retiredStartId } = facts;
       return {
         name,
         address: addressBytes,
@@ -48,7 +49,8 @@ function recordsOf({ parts }: Bench): PushPullNode[] {
         incarnation,
         state,
         versions,
-        startId: id,
+        startId: facts.startId,
+        ...(retiredStartId.length > 0 && { replacedStartId: retiredStartId }),
       };
     })
     .sort((a, b) => (a.name < b.name ? -1 : 1));

@@ -1,7 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
-import { registry } from '../../../src/add-ons/registry/index.ts';
 import type { Network } from '../../../src/index.ts';
 import { utf8 } from '../../../src/index.ts';
 import { simulate } from '../../../src/simulator/index.ts';
@@ -13,119 +12,6 @@ import { counted, fill, memberOf } from '../replication/spread/outboxes/members.
  * Shows the known defects and the limits that `docs/reference/guarantees.md` lists. If one of these tests fails because the defect
  * has been fixed, remove it from that page, and its allowance from `sim/campaign/`.
  */
-
-test('a restarted member whose clock is behind is taken for its predecessor, and is not told of lost messages', async () => {
-  await simulate({ nodes: 3 }, async (world) => {
-    await joinAll(world);
-    const [seed, former, outdated] = [world.node('n1'), world.node('n2'), world.node('n3')];
-    world.partition([[outdated]]);
-    former.crash();
-    const receiver = await world.spawn({ name: 'n2', join: [seed], dateOffsetMs: -60_000 });
-    const received: string[] = [];
-    const joined = await receiver.db.joinNetwork('prod', { waitForSync: false });
-    joined.channel('news', utf8()).subscribe(({ message }) => void received.push(message));
-    await world.until(() => seed.db.member('n2')?.host === receiver.host);
-    const sender = await world.spawn({ join: [seed] });
-    const network = await sender.db.joinNetwork('prod', { waitForSync: false });
-    const listedHost = (): string | undefined => sender.db.member('n2')?.host;
-    assert.equal(listedHost(), receiver.host);
-
-    world.partition([[receiver]]);
-    await outdated.db.join([sender.host]);
-    await world.until(() => listedHost() === former.host, { withinMs: 1_000 });
-    world.heal();
-    const healedAt = world.now;
-    const told = new Set<string>();
-    for (const { db, name } of [sender, receiver])
-      db.on('messagesLost', ({ from }) => from === sender.name && told.add(name));
-    await world.until(() => network.peers().includes('n2'));
-    await network.channel('news', utf8()).publish('lost');
-
-    await world.until(() => listedHost() === receiver.host, { withinMs: 120_000 });
-    assert.ok(world.now - healedAt > 30_000);
-    await world.sleep(5_000);
-    await network.channel('news', utf8()).publish('delivered');
-    await world.sleep(5_000);
-    assert.deepEqual([received, [...told]], [['delivered'], [sender.name]]);
-  });
-});
-
-test('a joiner is ready before the entries of a last holder that leaves and joins again at once', async () => {
-  await simulate({ nodes: 2, network: { latencyMs: 20 } }, async (world) => {
-    const settingsOf = (network: Network) =>
-      network.table('settings', utf8(), { lifetime: 'network' });
-    const { db } = world.node('n1');
-    const network = await db.joinNetwork('tenant');
-    for (let at = 0; at < 1_500; at += 1) settingsOf(network).set(`${at}`, 'value');
-    await world.sleep(2_000);
-    const joined = await world.node('n2').db.joinNetwork('tenant', { waitForSync: false });
-    await world.until(() => network.peers().length === 2);
-    network.leave();
-    await db.joinNetwork('tenant', { waitForSync: false });
-    await joined.ready();
-    assert.ok(settingsOf(joined).size < 1_500);
-    await world.until(() => settingsOf(joined).size === 1_500, { withinMs: 2_000 });
-  });
-});
-
-test('a late write lists a withdrawn instance for a moment when its member restarts under its name', async () => {
-  await simulate({ nodes: 2, network: { latencyMs: 10 } }, async (world) => {
-    const [network, reader] = await joinAll(world);
-    await world.sleep(3_000);
-    const lists: string[] = [];
-    registry(reader!, 'orders', utf8()).subscribe((list) => void lists.push(list.join()));
-    // The registration arrives only after its member has stopped.
-    world.setLinks({ reorderRate: 1, reorderMs: 4_000 });
-    registry(network!, 'orders', utf8()).register('former');
-    await world.sleep(5);
-    world.setLinks({ reorderRate: 0 });
-    await world.node('n1').db.stop();
-    await world.sleep(3_000);
-    lists.length = 0;
-    const { db } = await world.spawn({ name: 'n1', join: [world.node('n2')] });
-    await db.joinNetwork('prod');
-    await world.sleep(1_000);
-    assert.deepEqual(lists, ['former', '']);
-  });
-});
-
-test('a late copy restores an entry for a moment after its owner has left and joined again', async () => {
-  const seen: string[] = [];
-  // Only some orders of the packets show it: the copy must arrive after the join, and before the tombstone.
-  for (let seed = 1; seed <= 50 && seen.length <= 2; seed += 1) {
-    await simulate({ seed, nodes: 3, network: { latencyMs: 25 } }, async (world) => {
-      const [network, reader] = await joinAll(world);
-      await world.sleep(1_500);
-      seen.length = 0;
-      reader!.table('t', utf8()).subscribe(({ kind }) => void seen.push(kind));
-      world.setLinks({ reorderRate: 0.5, reorderMs: 200 });
-      network!.table('t', utf8()).set('k', 'v');
-      await world.sleep(250);
-      network!.leave();
-      await world.node('n1').db.joinNetwork('prod', { waitForSync: false });
-      await world.sleep(1_500);
-    });
-  }
-  assert.deepEqual(seen, ['create', 'delete', 'create', 'delete']);
-});
-
-test('a late leave removes for a moment what its owner wrote after joining again', async () => {
-  await simulate({ nodes: 2, network: { latencyMs: 10 } }, async (world) => {
-    const [network, reader] = await joinAll(world);
-    await world.sleep(3_000);
-    const seen: string[] = [];
-    reader!.table('t', utf8()).subscribe(({ kind }) => void seen.push(kind));
-    // The leave and the join take 10 ms longer than the write.
-    world.setLinks({ reorderRate: 1, reorderMs: 10 });
-    network!.leave();
-    const again = await world.node('n1').db.joinNetwork('prod', { waitForSync: false });
-    await world.sleep(5);
-    world.setLinks({ reorderRate: 0 });
-    again.table('t', utf8()).set('k', 'v');
-    await world.sleep(1_000);
-    assert.deepEqual(seen, ['create', 'delete', 'create']);
-  });
-});
 
 test('a member without TCP that missed the gossip of a join never lists the new member, whose flushes time out', async () => {
   await simulate({ nodes: 2 }, async (world) => {

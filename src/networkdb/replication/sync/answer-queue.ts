@@ -43,7 +43,8 @@ const DELIVERED_MS = 5_000;
 const MAX_NUMBERS = 4_096;
 
 /** An answer that has not started yet. Its sets grow in place, because a joiner may add thousands of requests. */
-interface Queued extends Omit<SyncContent, 'networks' | 'numbers'> {
+interface Queued extends Omit<SyncContent, 'left' | 'networks' | 'numbers'> {
+  readonly left: Set<string>;
   readonly networks: Set<string>;
   readonly numbers: Set<number>;
   /** Runs while the answer cannot be sent, and drops it once its requester has given up. */
@@ -98,9 +99,12 @@ export class AnswerQueue {
     const joined = networks.filter((name) => attachments.joined(name) !== undefined);
     const merged = {
       networks: queued?.networks ?? new Set<string>(),
+      left: queued?.left ?? new Set<string>(),
       numbers: queued?.numbers ?? new Set<number>(),
     };
     for (const name of joined) merged.networks.add(name);
+    for (const name of [...networks, ...(request.left ?? [])])
+      if (attachments.own(name)?.isLeaving === true) merged.left.add(name);
     for (const number of numbers) merged.numbers.add(number);
     for (const oldest of merged.numbers) {
       if (merged.numbers.size <= MAX_NUMBERS) break;
@@ -187,7 +191,8 @@ export class AnswerQueue {
 }
 
 function contentOf(queued: Queued): SyncContent {
-  return { ...queued, networks: [...queued.networks], numbers: [...queued.numbers] };
+  const { left, networks, numbers } = queued;
+  return { ...queued, left: [...left], networks: [...networks], numbers: [...numbers] };
 }
 
 /** The choice of lasting entries that satisfies two requests. */

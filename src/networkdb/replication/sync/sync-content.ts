@@ -60,6 +60,8 @@ export interface SyncContent extends SyncWishes {
   readonly readsBrotli?: boolean;
   /** In an answer to requests without numbers: the requested networks that we are not on. */
   readonly absent?: readonly string[];
+  /** In an answer: the requested networks that we have left. Their leaves tell the requester that this is no copy. */
+  readonly left?: readonly string[];
   /** Overrides `scope`: only these owners' attachments and entries. */
   readonly owners?: readonly string[];
   /** Overrides `scope`: only these entries. */
@@ -77,6 +79,8 @@ export class SyncWalk {
   readonly #hasAttachments: boolean;
   /** Owners whose attachments are sent even without entries. Cleared after the first chunk. */
   #owners: readonly string[];
+  /** The networks whose leaves are sent. Cleared after the first chunk. */
+  #left: readonly string[];
   readonly #entries: Iterator<StoredEntry, void>;
 
   constructor(state: Context, content: SyncContent, lists: readonly Iterable<StoredEntry>[]) {
@@ -85,6 +89,7 @@ export class SyncWalk {
     this.#networks = networks;
     this.#hasAttachments = owners !== undefined || takesAttachments(state, peer);
     this.#owners = owners ?? [];
+    this.#left = content.left ?? [];
     this.#entries = concat(lists);
   }
 
@@ -104,7 +109,14 @@ export class SyncWalk {
         yield bytes;
       }
     }
-    this.#owners = [];
+    for (const network of this.#left) {
+      const { attachments, localName } = this.#state;
+      const hasLeft = attachments.own(network)?.isLeaving === true;
+      const bytes = hasLeft ? this.#addAttachment(chunk, network, localName) : 0;
+      chunkBytes += bytes;
+      yield bytes;
+    }
+    this.#owners = this.#left = [];
     do {
       const { done, value: entry } = this.#entries.next();
       if (done === true) {

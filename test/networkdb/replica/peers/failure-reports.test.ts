@@ -35,7 +35,7 @@ function create(): { reports: FailureReports; countdown: ReaperClock } {
 
 function read(runs: readonly Uint8Array[]): FailedMemberEntry[] {
   const failed: FailedMemberEntry[] = [];
-  assert.deepEqual([...readPushPull(joinNetworkPushPull(SENDER, runs), failed)], []);
+  assert.deepEqual([...readPushPull(joinNetworkPushPull(SENDER, runs), { failed, stops: [] })], []);
   return failed;
 }
 

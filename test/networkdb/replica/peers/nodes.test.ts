@@ -19,6 +19,7 @@ function record(name: string, host: string, state: NodeState = 'active'): NodeRe
     time: 0,
     expiresAt: 0,
     heardAt: null,
+    lastStop: null,
   };
 }
 
