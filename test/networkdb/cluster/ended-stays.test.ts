@@ -15,7 +15,9 @@ const tableOf = (network: Network) => network.table('t', utf8());
 
 function changesOf(network: Network): string[] {
   const seen: string[] = [];
-  tableOf(network).subscribe(({ key, kind }) => void seen.push(`${kind} ${key}`));
+  tableOf(network).subscribe((change) => {
+    if (change.kind !== 'resync') seen.push(`${change.kind} ${change.key}`);
+  });
   return seen;
 }
 
