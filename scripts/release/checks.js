@@ -1,7 +1,8 @@
 // What a release must have. Each check returns a line for each problem.
 import { spawnSync } from 'node:child_process';
-import { readdirSync, readFileSync } from 'node:fs';
+import { existsSync, readdirSync, readFileSync } from 'node:fs';
 
+const WIRE = 'test/golden/wire';
 const FIGURES = 'docs/reference/performance.md';
 const FURTHER_FIGURES = 'benchmarks/README.md';
 /** Makes a command read its arguments without measuring anything. */
@@ -31,22 +32,31 @@ export function changelogProblems(version) {
   return /^- /m.test(newest) ? [] : [`CHANGELOG.md lists no change under ${heading}`];
 }
 
+/** The samples that have changed or gone since a commit. A file of the wire may go if another has the same entries. */
+export function changedSamples(commit) {
+  const diff = ['diff', '--name-only', '--no-renames', '--diff-filter=MD', commit];
+  const { text } = attempt('git', ...diff, '--', 'test/golden', ...NO_SAMPLES);
+  const entriesOf = (json) => JSON.stringify(JSON.parse(json).entries);
+  const kept = readdirSync(WIRE).map((file) => entriesOf(readFileSync(`${WIRE}/${file}`, 'utf8')));
+  const isKept = (path) =>
+    path.startsWith(`${WIRE}/`) &&
+    !existsSync(path) &&
+    kept.includes(entriesOf(attempt('git', 'show', `${commit}:${path}`).text));
+  return text.split('\n').filter((path) => path !== '' && !isKept(path));
+}
+
 /** @param commits - the commit of each earlier release, by its name */
 export function sampleProblems(version, commits) {
-  const untested = readdirSync('test/golden/wire')
-    .map((file) => file.replace(/\.json$/, ''))
-    .filter((other) => other !== version && other.endsWith('.0') && !(nameOf(other) in commits))
-    .map((other) => `testkit/released.ts lacks the commit of ${nameOf(other)}`);
+  const untested = [...readFileSync('CHANGELOG.md', 'utf8').matchAll(/^## (\d+\.\d+)\s*$/gm)]
+    .filter(([, other]) => other !== nameOf(version) && !(other in commits))
+    .map(([, other]) => `testkit/released.ts lacks the commit of ${other}`);
   const [newest, commit] = Object.entries(commits).at(-1);
-  const diff = ['diff', '--name-only', '--no-renames', '--diff-filter=MD', commit];
-  const changed = attempt('git', ...diff, '--', 'test/golden', ...NO_SAMPLES);
+  const changed = changedSamples(commit).join(', ');
   const tests = attempt(process.execPath, '.test-dist/test/run.js', 'golden/');
   return [
     ...(nameOf(version) in commits ? [`${version} is already released`] : []),
     ...untested,
-    ...(changed.text === ''
-      ? []
-      : [`the samples of ${newest} must stay as they were: ${changed.text}`]),
+    ...(changed === '' ? [] : [`the samples of ${newest} must stay as they were: ${changed}`]),
     ...(tests.isFine ? [] : ['the samples do not fit the code: run npm test -- golden/']),
   ];
 }

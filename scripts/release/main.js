@@ -1,6 +1,6 @@
 // Prepares, checks or publishes a release such as 1.2.3, or a prerelease such as 1.2.3-rc.1. It never commits or tags.
 //
-//   npm run release -- 1.2.3              sets the version, writes its sample of the wire, and checks
+//   npm run release -- 1.2.3              sets the version, writes changed samples of the wire, and checks
 //   npm run release -- --check 1.2.3      only checks
 //   npm run release -- --publish 1.2.3    checks, and publishes to npm. With --dry-run, npm uploads nothing
 import { execSync } from 'node:child_process';
@@ -31,7 +31,7 @@ if (isPreparing) setVersion(version);
 run('npm run --silent compile');
 // An existing sample may be that of a published release, so only a person may rewrite it.
 if (isPreparing && !existsSync(`test/golden/wire/${release}.json`))
-  run('node .test-dist/test/golden/write-wire.js --write');
+  run(`node .test-dist/test/golden/write-wire.js --write ${release}`);
 
 const { RELEASE_COMMITS } = await import('../../.test-dist/testkit/released.js');
 const problems = [

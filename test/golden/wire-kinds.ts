@@ -1,5 +1,8 @@
 import type {
   BulkSync,
+  JoinLists,
+  LinkGreeting,
+  LinkStatus,
   NetworkEvent,
   NetworkPushPull,
   NodeEvent,
@@ -9,6 +12,7 @@ import type {
   StreamSealer,
   TableEvent,
   Wire,
+  WriteAck,
 } from '../../src/codec/index.ts';
 import {
   compoundParts,
@@ -16,21 +20,36 @@ import {
   createWire,
   decodeBulkSync,
   decodeGossip,
+  decodeLinkGreeting,
+  decodeLinkRecord,
   decodeNetworkEvent,
   decodeNetworkPushPull,
   decodeNodeEvent,
   decodeTableEvent,
+  decodeWriteAck,
   decompressLzw,
   encodeBulkSync,
   encodeCompound,
   encodeCompoundMessage,
+  encodeFailedMembers,
+  encodeLinkGreeting,
   encodeNetworkEvent,
   encodeNetworkPushPull,
   encodeNodeEvent,
+  encodeStops,
   encodeTableEvent,
+  encodeWriteAck,
+  joinNetworkPushPull,
   keyFingerprint,
   Keyring,
   KeyMessageCodec,
+  laneId,
+  LinkRecordWriter,
+  longLivedKeys,
+  parseLaneKey,
+  readPushPull,
+  RecordOpener,
+  RecordSealer,
   ringKeyOf,
   splitCompound,
   wrapGossip,
@@ -209,6 +228,76 @@ const capabilities: WireKind<CapabilitiesValue> = {
   },
 };
 
+const joinLists: WireKind<JoinLists> = {
+  write: ({ failed, stops }) =>
+    joinNetworkPushPull({ time: 1, node: 'n1' }, [
+      ...encodeFailedMembers(failed),
+      encodeStops(stops),
+    ]),
+  read: (bytes) => {
+    const lists: JoinLists = { failed: [], stops: [] };
+    Array.from(readPushPull(bytes, lists));
+    return lists;
+  },
+};
+
+type LaneName = readonly [kind: number, network: string, name: string];
+
+function laneNameOf(key: string): LaneName {
+  const { kind, network, name } = parseLaneKey(key);
+  return [kind, network, name];
+}
+
+const linkFrames: WireKind<{
+  readonly first: number;
+  readonly frames: readonly { lane: LaneName; itemBytes: number; bytes: Uint8Array }[];
+}> = {
+  write: ({ first, frames }) => {
+    const writer = new LinkRecordWriter();
+    writer.begin(first);
+    for (const { lane, itemBytes, bytes } of frames)
+      writer.add({ laneId: laneId(...lane), itemBytes, parts: [bytes], sizeBytes: bytes.length });
+    return writer.finish();
+  },
+  read: (bytes) => {
+    const record = decodeLinkRecord(bytes);
+    if (record.kind !== 'frames') return null;
+    const frames = record.frames.map((frame) => ({ ...frame, lane: laneNameOf(frame.lane) }));
+    return { first: record.first, frames };
+  },
+};
+
+const linkStatus: WireKind<Omit<LinkStatus, 'paused'> & { readonly paused: readonly LaneName[] }> =
+  {
+    write: ({ arrived, paused, ...flags }) =>
+      new LinkRecordWriter().status(
+        arrived,
+        paused.map((lane) => laneId(...lane)),
+        flags,
+      ),
+    read: (bytes) => {
+      const record = decodeLinkRecord(bytes);
+      if (record.kind !== 'status' || record.paused === 'all') return null;
+      const { arrived, isReceiving, paused, stallMs, wantsStatus } = record;
+      return { arrived, paused: paused.map(laneNameOf), wantsStatus, isReceiving, stallMs };
+    },
+  };
+
+/** What the dialler of a long-lived stream sends, with the secrets of the dialler and the acceptor. */
+const sealedRecords: WireKind<{
+  readonly secrets: readonly [Uint8Array, Uint8Array];
+  readonly records: readonly Uint8Array[];
+}> = {
+  write: ({ records, secrets }) => {
+    const sealer = new RecordSealer(longLivedKeys(...secrets).ofDialler);
+    return joined(records.map((record) => sealer.seal([record])));
+  },
+  read: (bytes, { secrets }) => {
+    const records = new RecordOpener(longLivedKeys(...secrets).ofDialler).push(bytes);
+    return { secrets, records: records.map((record) => new Uint8Array(record)) };
+  },
+};
+
 /** Every kind by name. */
 export const WIRE_KINDS = {
   packetMessage,
@@ -239,6 +328,15 @@ export const WIRE_KINDS = {
     read: decodeNetworkPushPull,
   } satisfies WireKind<NetworkPushPull>,
   bulkSync: { write: encodeBulkSync, read: decodeBulkSync } satisfies WireKind<BulkSync>,
+  joinLists,
+  linkGreeting: {
+    write: encodeLinkGreeting,
+    read: decodeLinkGreeting,
+  } satisfies WireKind<LinkGreeting>,
+  linkFrames,
+  linkStatus,
+  sealedRecords,
+  writeAck: { write: encodeWriteAck, read: decodeWriteAck } satisfies WireKind<WriteAck>,
   gossip,
   gossipCompound,
   capabilities,

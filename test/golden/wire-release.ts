@@ -1,10 +1,11 @@
-import { readFileSync } from 'node:fs';
+import { readdirSync, readFileSync } from 'node:fs';
 
 import type { WireTime } from '../../src/codec/index.ts';
-import { GOSSIP_TYPE } from '../../src/codec/index.ts';
+import { GOSSIP_TYPE, LANE, longLivedSecret } from '../../src/codec/index.ts';
 import {
   NETWORK_PUSH_PULL,
   PACKET_MESSAGES,
+  PUSH_PULL_NODES,
   STREAM_MESSAGES,
   SUMMED_PUSH_PULLS,
   TABLE_EVENTS,
@@ -16,8 +17,13 @@ import { wireKind } from './wire-kinds.ts';
 
 /*
  * Builds the current version's golden file, which every later version must decode. The file is
- * self-contained: it has each value, its encoding and the random bytes used.
+ * self-contained: it has each value, its encoding and the random bytes used. A release gets a file only if its
+ * samples differ from those of the newest one.
  */
+
+type Add = (kind: WireKindName, value: unknown) => Uint8Array;
+
+const FOLDER = 'test/golden/wire';
 
 /** One value and its bytes. */
 export interface GoldenEntry {
@@ -41,7 +47,21 @@ export function presentRelease(): string {
 }
 
 export function goldenPath(release: string): string {
-  return `test/golden/wire/${release}.json`;
+  return `${FOLDER}/${release}.json`;
+}
+
+/** The releases that have a file, oldest first. */
+export function goldenReleases(): string[] {
+  const releases = readdirSync(FOLDER).map((name) => name.replace(/\.json$/, ''));
+  return releases.sort(new Intl.Collator('en', { numeric: true }).compare);
+}
+
+export function readGolden(release: string): GoldenFile {
+  return JSON.parse(readFileSync(goldenPath(release), 'utf8')) as GoldenFile;
+}
+
+export function newestGolden(): GoldenFile {
+  return readGolden(goldenReleases().at(-1) as string);
 }
 
 /** Formats a golden file with one entry per line. */
@@ -54,7 +74,7 @@ export function goldenText(file: GoldenFile): string {
 /** Encodes every sample with the current version. */
 export function presentEntries(): GoldenEntry[] {
   const entries: GoldenEntry[] = [];
-  const add = (kind: WireKindName, value: unknown): Uint8Array => {
+  const add: Add = (kind, value) => {
     const bytes = wireKind(kind).write(value);
     entries.push({ kind, value: pack(value), hex: toHex(bytes) });
     return bytes;
@@ -99,10 +119,12 @@ export function presentEntries(): GoldenEntry[] {
     ageMs: 2 ** 33,
   });
   add('keyFingerprint', { key: new Uint8Array(32).fill(1) });
+  addExtensions(add);
+  addLinks(add);
   return entries;
 }
 
-function addTables(add: (kind: WireKindName, value: unknown) => Uint8Array): void {
+function addTables(add: Add): void {
   const times: WireTime[] = [0, 1, 2 ** 53 - 1, 2n ** 53n, 2n ** 64n - 1n];
   const nodeEvents = times.map((time) => add('nodeEvent', { kind: 'join', time, node: 'n1' }));
   add('nodeEvent', { kind: 'leave', time: 5, node: 'ñandú' });
@@ -122,6 +144,61 @@ function addTables(add: (kind: WireKindName, value: unknown) => Uint8Array): voi
   const sync = { time: 9, isRequest: true, node: 'n1', networks: ['prod', 'test'], payload };
   add('bulkSync', sync);
   add('bulkSync', { ...sync, isRequest: false, networks: [], payload: new Uint8Array(0) });
+}
+
+/** The optional fields that Docker's messages and our first release lack. */
+function addExtensions(add: Add): void {
+  const [date, n1] = [221_000_000_000, { time: 7, node: 'n1' }];
+  const write = { kind: 'update', time: date, owner: 'n1', network: 'prod', table: 't', key: 'k' };
+  for (const extension of [
+    { serial: 2 ** 40 },
+    { outlasts: date + 60_000 },
+    { sameSince: date - 1 },
+    { seenBefore: 5, blindSince: date - 2 },
+  ])
+    add('tableEvent', { ...write, value: utf8('v'), residualReapSeconds: 0, ...extension });
+  const standings = [
+    { isJoining: true },
+    { readyMs: 90_000 },
+    { readyMs: 90_000, endedUpTo: date },
+    { isJoining: true, isHandingOver: true, endedUpTo: date },
+  ];
+  const attachment = { ...n1, network: 'prod' };
+  for (const standing of standings)
+    add('networkEvent', { kind: 'join', ...attachment, ...standing });
+  const leave = { isHandingOver: true, endedUpTo: date };
+  add('networkEvent', { kind: 'leave', ...attachment, ...leave, keptChecksum: utf8('checksum') });
+  const networks = [
+    ...standings.map((standing) => ({ ...attachment, isLeaving: false, ...standing })),
+    { ...attachment, isLeaving: true, ...leave },
+  ];
+  add('networkPushPull', { ...n1, networks });
+  add('nodeEvent', { kind: 'leave', ...n1, keepsTables: true, endedUpTo: date });
+  add('joinLists', {
+    failed: [{ node: 'n2', host: '10.0.0.2', port: 7946, networks: ['prod'], keptSeconds: 600 }],
+    stops: [{ node: 'n3', endedUpTo: date }],
+  });
+  const nodes = [{ ...PUSH_PULL_NODES[0], replacedStartId: Uint8Array.of(9, 8, 7, 6) }];
+  add('streamMessage', { type: 'pushPull', join: true, nodes, userState: new Uint8Array(0) });
+}
+
+function addLinks(add: Add): void {
+  const greeting = { from: 'n1', to: 'ñandú', process: 2 ** 31, serial: 3 };
+  add('linkGreeting', { ...greeting, since: 2, address: '10.0.0.1:7946' });
+  const ack = { number: 300, isLeaving: false, isJoining: true, fullSize: 5, lacking: [0, 9] };
+  const item = add('writeAck', ack);
+  const channel = [LANE.channel, 'prod', 'news'];
+  const frames = [
+    { lane: [LANE.confirmations, 'prod', ''], itemBytes: item.length, bytes: item },
+    { lane: channel, itemBytes: 100_000, bytes: utf8('the first piece') },
+  ];
+  const flags = { wantsStatus: true, isReceiving: true, stallMs: 300 };
+  const records = [
+    add('linkFrames', { first: 200, frames }),
+    add('linkStatus', { arrived: 2 ** 33, paused: [channel], ...flags }),
+  ];
+  const secrets = [1, 2].map((byte) => longLivedSecret((secret) => secret.fill(byte)));
+  add('sealedRecords', { secrets, records });
 }
 
 function sealings(): Sealing[] {

@@ -1,23 +1,22 @@
 // The current code must decode every release's golden file to the same values, because old and new
 // nodes talk to each other during a rolling upgrade.
 import assert from 'node:assert/strict';
-import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { test } from 'node:test';
+import { isDeepStrictEqual } from 'node:util';
 
 import { MESSAGE_TYPE } from '../../src/codec/index.ts';
 import { slow } from '../support/slow.ts';
 import { fromHex, toHex } from './values.ts';
 import { WIRE_KINDS, wireKind } from './wire-kinds.ts';
-import type { GoldenFile } from './wire-release.ts';
-import { goldenPath, goldenText, presentEntries, presentRelease, valueOf } from './wire-release.ts';
+import {
+  goldenReleases,
+  newestGolden,
+  presentEntries,
+  readGolden,
+  valueOf,
+} from './wire-release.ts';
 
-const releases = readdirSync('test/golden/wire').map((name) => name.replace(/\.json$/, ''));
-
-function readGolden(release: string): GoldenFile {
-  return JSON.parse(readFileSync(goldenPath(release), 'utf8')) as GoldenFile;
-}
-
-for (const release of releases) {
+for (const release of goldenReleases()) {
   test(`the bytes that ${release} sent decode to the original values`, () => {
     const { entries } = readGolden(release);
     assert.ok(entries.length > 50);
@@ -30,19 +29,16 @@ for (const release of releases) {
   });
 }
 
-slow('the current release has a golden file and still encodes the same bytes', () => {
-  const release = presentRelease();
-  assert.ok(existsSync(goldenPath(release)), 'node .test-dist/test/golden/write-wire.js --write');
-  const { entries } = readGolden(release);
+slow('today still encodes the bytes of the newest golden file, which has every sample', () => {
+  const { entries } = newestGolden();
   for (const entry of entries) {
     assert.equal(toHex(wireKind(entry.kind).write(valueOf(entry))), entry.hex, entry.kind);
   }
-  const text = goldenText({ release, wire: 'protobuf', entries: presentEntries() });
-  assert.equal(text, readFileSync(goldenPath(release), 'utf8'));
+  assert.ok(isDeepStrictEqual(presentEntries(), entries), 'see test/golden/write-wire.ts');
 });
 
 test('the golden file covers every value kind and every packet and stream message', () => {
-  const { entries } = readGolden(presentRelease());
+  const { entries } = newestGolden();
   assert.deepEqual(new Set(entries.map(({ kind }) => kind)), new Set(Object.keys(WIRE_KINDS)));
   const firstBytes = new Set(
     entries
@@ -60,7 +56,7 @@ test('the golden file covers every value kind and every packet and stream messag
 });
 
 test('a changed byte in a golden file is detected', () => {
-  const { entries } = readGolden(presentRelease());
+  const { entries } = newestGolden();
   const [first] = entries;
   assert.ok(first !== undefined);
   const damaged = { ...first, hex: first.hex.replace(/..$/, '00') };

@@ -1,6 +1,14 @@
 import assert from 'node:assert/strict';
 import { execFileSync } from 'node:child_process';
-import { appendFileSync, cpSync, mkdtempSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
+import {
+  appendFileSync,
+  cpSync,
+  mkdirSync,
+  mkdtempSync,
+  rmSync,
+  symlinkSync,
+  writeFileSync,
+} from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 import type { TestContext } from 'node:test';
@@ -47,6 +55,25 @@ slow('a release needs the first section of the changelog, with a change in it', 
   assert.equal(problems('## 9.1\n\n- A change.\n'), '');
   assert.match(problems('## 9.0\n\n- A change.\n'), /must begin with "## 9.1"/);
   assert.match(problems('## 9.1\n\n## 9.0\n\n- A change.\n'), /lists no change/);
+});
+
+slow('a released sample must stay, unless it is a file of the wire that another repeats', (t) => {
+  const folder = copyOf(t);
+  const wire = join(folder, 'test/golden/wire');
+  mkdirSync(wire, { recursive: true });
+  const write = (release: string, hex: string): void =>
+    writeFileSync(join(wire, `${release}.json`), JSON.stringify({ release, entries: [{ hex }] }));
+  for (const [at, hex] of ['00', '01', '01', '02'].entries()) write(`1.${at}.0`, hex);
+  const git = (...args: string[]): string =>
+    execFileSync('git', args, { cwd: folder, encoding: 'utf8' }).trim();
+  git('init', '--quiet');
+  git('add', '.');
+  const changed = `changedSamples('${git('write-tree')}')`;
+  rmSync(join(wire, '1.2.0.json'));
+  assert.equal(call(folder, 'checks.js', changed), '');
+  rmSync(join(wire, '1.0.0.json'));
+  write('1.3.0', '03');
+  assert.match(call(folder, 'checks.js', changed), /^\S+1\.0\.0\.json\n\S+1\.3\.0\.json$/);
 });
 
 slow("a figure's command is refused if its script, option or row is gone", NEEDS_UNIX, (t) => {
