@@ -159,13 +159,23 @@ slow('a node on two thousand networks at once is seen on all of them', () => {
   b.kill();
 });
 
+/** A write from before its owner's join would be refused as late. */
+const AFTER_JOINS = 10 ** 12;
+
 /** Builds `count` create events from `owner`, one per message. */
 const writes = (owner: string, count: number): Uint8Array[] =>
   Array.from({ length: count }, (_, i) =>
     wrapGossip(
       GOSSIP_TYPE.tableEvent,
       encodeTableEvent({
-        ...{ kind: 'create', time: 1, owner, network: 'prod', table: 't', key: `${owner}${i}` },
+        ...{
+          kind: 'create',
+          time: AFTER_JOINS,
+          owner,
+          network: 'prod',
+          table: 't',
+          key: `${owner}${i}`,
+        },
         ...{ value: encode('0123456789'), residualReapSeconds: 0 },
       }),
     ),
