@@ -1,7 +1,7 @@
 import type { Timer } from '../../runtime/index.ts';
 import type { Uses } from '../replica/context.ts';
 import type { Write } from '../replica/write.ts';
-import { messageOf } from '../replica/write.ts';
+import { bundled } from '../replica/write.ts';
 import { WriteQueue } from '../replica/write-queue.ts';
 import { tupleKey } from '../store/map-keys.ts';
 import { networkOf } from '../store/keyspaces.ts';
@@ -145,7 +145,7 @@ export class OneWayStreams {
     const batch = { isRelayed, writes: queue.take(BATCH_BYTES) };
     if (queue.length > 0) lines.set(name, line);
     if (batch.writes.length === 0) return;
-    const message = messageOf(batch.writes);
+    const message = bundled(batch.writes);
     pacer.spend(message.length);
     counters.add('tables.sent.streams');
     counters.add('tables.sent.events', batch.writes.length);

@@ -32,7 +32,7 @@ export function writeOf(
 }
 
 /** Returns the message that carries these events. A single event needs no compound. */
-export function messageOf(events: readonly { readonly message: Uint8Array }[]): Uint8Array {
+export function bundled(events: readonly { readonly message: Uint8Array }[]): Uint8Array {
   const messages = events.map(({ message }) => message);
   return messages.length === 1 ? (messages[0] as Uint8Array) : encodeCompoundMessage(messages);
 }

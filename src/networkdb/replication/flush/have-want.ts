@@ -2,7 +2,7 @@ import type { WriteAck, WritesKind } from '../../../codec/index.ts';
 import { encodeTableEventMessage, MAX_ITEM_EVENTS, WRITES_KIND } from '../../../codec/index.ts';
 import type { Uses } from '../../replica/context.ts';
 import type { StoreContext, Write } from '../../replica/write.ts';
-import { currentWrite, eventOf, messageOf } from '../../replica/write.ts';
+import { currentWrite, eventOf, bundled } from '../../replica/write.ts';
 import type { StoredEntry } from '../../store/entry.ts';
 import type { Outcome } from '../spread/outboxes/ack-progress.ts';
 import type { Outbox } from '../spread/outboxes/outbox.ts';
@@ -75,7 +75,7 @@ export class HaveWant {
       const haves: Have[] = [];
       yield* wait((done) => this.#state.slices.start(this.#collect(rest, haves), done));
       if (haves.length === 0) return 'holds';
-      const answer = yield* this.ask(WRITES_KIND.have, messageOf(haves));
+      const answer = yield* this.ask(WRITES_KIND.have, bundled(haves));
       if (isFailure(answer)) return answer;
       const wanted = answer.lacking.flatMap((position) => haves[position]?.entry ?? []);
       const outcome = yield* this.#send(wanted);
@@ -129,7 +129,7 @@ export class HaveWant {
       bytes += write?.message.length ?? 0;
       if (write !== null) writes.push(write);
     }
-    const body = messageOf(writes);
+    const body = bundled(writes);
     countSent(state, writes.length, body.length);
     return body;
   }

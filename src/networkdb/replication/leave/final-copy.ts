@@ -6,7 +6,7 @@ import {
   WRITES_KIND,
 } from '../../../codec/index.ts';
 import type { Uses } from '../../replica/context.ts';
-import { eventOf, messageOf } from '../../replica/write.ts';
+import { eventOf, bundled } from '../../replica/write.ts';
 import type { StoredEntry } from '../../store/entry.ts';
 import { isLasting, keyspacesFor } from '../../store/keyspaces.ts';
 import { checksumFor } from '../flush/reconcile.ts';
@@ -108,7 +108,7 @@ export class FinalCopy {
         bytes += message.length;
         batch.push({ message });
       }
-      const body = messageOf(batch);
+      const body = bundled(batch);
       countSent(state, batch.length, body.length);
       if ((await exchange.ask(WRITES_KIND.direct, body)).length > 0) exchange.failure = 'refuses';
     }

@@ -16,7 +16,7 @@ import {
   WRITES_KIND,
 } from '../../../../src/codec/index.ts';
 import type { TablesOptions } from '../../../../src/networkdb/index.ts';
-import { messageOf } from '../../../../src/networkdb/replica/write.ts';
+import { bundled } from '../../../../src/networkdb/replica/write.ts';
 import { checksumFor } from '../../../../src/networkdb/replication/flush/reconcile.ts';
 import { digestOf } from '../../../../src/networkdb/replication/flush/have-want.ts';
 import { WriteReceiver } from '../../../../src/networkdb/replication/inbound/receiver.ts';
@@ -43,7 +43,7 @@ const USUAL = {
 const LANE_ID = laneId(LANE.writes, 'prod', 'd0:t');
 
 const bodyOf = (...events: Fields[]): Uint8Array =>
-  messageOf(
+  bundled(
     events.map((fields) => ({ message: encodeTableEventMessage({ ...USUAL, ...fields }).slice() })),
   );
 
@@ -203,7 +203,7 @@ test('an item with anything but table events is applied up to that point, and is
   const event = bodyOf({});
   const other = wrapGossip(GOSSIP_TYPE.nodeEvent, event.subarray(4)).slice();
   const disguised = Uint8Array.of(event[0] ?? 0, GOSSIP_TYPE.nodeEvent, ...event.subarray(2));
-  const compound = messageOf([event, disguised, event].map((message) => ({ message })));
+  const compound = bundled([event, disguised, event].map((message) => ({ message })));
   const bodies = [other, disguised, compound];
   assert.deepEqual(
     bodies.map((body) => node.lacking({ body })),
@@ -216,7 +216,7 @@ test('no more events than an item may hold are applied', () => {
   const node = new Receiving();
   const message = bodyOf({});
   const lacking = node.lacking({
-    body: messageOf(Array.from({ length: MAX_ITEM_EVENTS + 1 }, () => ({ message }))),
+    body: bundled(Array.from({ length: MAX_ITEM_EVENTS + 1 }, () => ({ message }))),
   });
   assert.deepEqual([node.applied.length, lacking?.length], [MAX_ITEM_EVENTS, MAX_ITEM_EVENTS]);
 });

@@ -3,7 +3,7 @@ import { DIRECT_OVERHEAD_BYTES, encodeDirectPacket, NO_BYTES } from '../../../..
 import type { Timer } from '../../../../runtime/index.ts';
 import { sample, utf8Length } from '../../../../runtime/index.ts';
 import type { Uses } from '../../../replica/context.ts';
-import { messageOf } from '../../../replica/write.ts';
+import { bundled } from '../../../replica/write.ts';
 import type { EntryLocation } from '../../../store/entry.ts';
 import { networkOf } from '../../../store/keyspaces.ts';
 import type { GossipRing, GossipRings } from '../gossip-ring.ts';
@@ -229,7 +229,7 @@ export class DirectPackets {
     this.#resendTimer ??= this.#resendIn(options.gossipIntervalMs);
     const isOverloaded = this.#isOverloaded();
     if (life.isClosed || (sent.sends > 1 && (isOverloaded || !pacer.hasSpareCredit()))) return;
-    const writes = messageOf(events);
+    const writes = bundled(events);
     const send = (members: readonly string[], to: string): void =>
       this.#postWrites(members, { to, number, writes }, events.length);
     send([...missing], '');

@@ -3,7 +3,7 @@ import { encodeWritesItem, NO_BYTES, WRITES_KIND } from '../../../../codec/index
 import type { Uses } from '../../../replica/context.ts';
 import type { Item, LaneSource } from '../../../links/lane.ts';
 import type { Write } from '../../../replica/write.ts';
-import { messageOf } from '../../../replica/write.ts';
+import { bundled } from '../../../replica/write.ts';
 import { WriteQueue } from '../../../replica/write-queue.ts';
 
 /*
@@ -167,7 +167,7 @@ export class TableLane implements LaneSource {
   }
 
   #itemOf(writes: readonly Write[]): Item {
-    const body = messageOf(writes);
+    const body = bundled(writes);
     countSent(this.#state, writes.length, body.length);
     const { mode } = this.kind;
     if (typeof mode === 'object') {
