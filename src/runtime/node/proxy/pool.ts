@@ -28,6 +28,7 @@ export interface Origin {
 
 interface Connection {
   readonly isSecure: boolean;
+  state: 'new' | 'idle' | 'reused';
   /** The header `Keep-Alive` of its last answer. */
   keepAlive: string;
   /** When it got its last request. */
@@ -126,9 +127,9 @@ export class ConnectionPool {
   #createAgent(origin: Origin): Agent {
     const { isSecure, name } = origin;
     const agent = new (this.#moduleFor(origin).Agent)({ keepAlive: true });
-    // Each request copies the constructor's options, so this one is set afterwards.
     agent.maxFreeSockets = Infinity;
     const hooks = agent as unknown as AgentHooks;
+    spareCopies(hooks, origin);
     const connect = hooks.createConnection.bind(agent);
     hooks.createConnection = (...args) => {
       const socket = connect(...args);
@@ -137,6 +138,7 @@ export class ConnectionPool {
       socket.setDefaultEncoding('latin1');
       this.#connections.set(socket, {
         isSecure,
+        state: 'new',
         keepAlive: '',
         usedAt: this.#activeAt,
         idleMs: IDLE_MS,
@@ -149,8 +151,10 @@ export class ConnectionPool {
     const reuse = hooks.reuseSocket.bind(agent);
     hooks.reuseSocket = (socket, request) => {
       const connection = this.#connections.get(socket);
-      if (connection !== undefined) connection.usedAt = this.#activeAt;
-      socket.off('data', closeOnStrayBytes);
+      if (connection !== undefined) {
+        connection.usedAt = this.#activeAt;
+        connection.state = 'reused';
+      }
       reuse(socket, request);
     };
     this.#agents.set(name, agent);
@@ -165,7 +169,9 @@ export class ConnectionPool {
     connection.expiresAt = (usedAt < this.#silenceEndedAt ? usedAt : now) + idleMs;
     if (connection.expiresAt <= now) return false;
     if (connection.expiresAt < this.#sweepAt) this.#planSweep(connection.expiresAt);
-    socket.on('data', closeOnStrayBytes).unref();
+    if (connection.state === 'new') closeOnStrayBytes(socket, connection);
+    connection.state = 'idle';
+    socket.unref();
     return true;
   }
 
@@ -199,13 +205,28 @@ export class ConnectionPool {
   }
 }
 
-/** More may follow, such as the rest of a body after the answer to a HEAD. The next request would take that for its answer. */
-function closeOnStrayBytes(this: Socket): void {
-  this.destroy();
+/**
+ * Closes a connection that gets data while it is idle. More may follow, such as the rest of a body after the answer to a
+ * HEAD, and the next request would take that for its answer.
+ */
+function closeOnStrayBytes(socket: Socket, connection: Connection): void {
+  socket.on('data', () => connection.state === 'idle' && socket.destroy());
+}
+
+/** An agent merges the options of each request with its own, in a slow way. It needs only those that say where to connect. */
+function spareCopies(agent: AgentHooks, { host, port, servername }: Origin): void {
+  const add = agent.addRequest?.bind(agent);
+  if (add === undefined) return;
+  const options = { host, port, servername };
+  agent.options = {};
+  agent.addRequest = (request) => add(request, options);
 }
 
 /** The methods that Node's manual offers for overriding. Its types do not say that the sockets are those of TCP. */
 interface AgentHooks {
+  /** These two are not in the manual, and the pool works without them. */
+  addRequest?(request: ClientRequest, options: object): void;
+  options?: object;
   createConnection(...args: unknown[]): Socket;
   getName(): string;
   keepSocketAlive(socket: Socket): boolean;

@@ -48,6 +48,22 @@ test('a WebSocket passes a closed port, loses no early byte, and ends with eithe
   assert.deepEqual(to.failures, []);
 });
 
+test('a WebSocket loses no early byte on a connection that has served a request', async (t) => {
+  let connections = 0;
+  const instance = createServer(mirror).on('connection', () => (connections += 1));
+  const to = await gateway(t, [instance]);
+  await ask(to);
+  const client = connect(to.port, '127.0.0.1');
+  let got = '';
+  client.on('data', (chunk) => (got += String(chunk))).write(HANDSHAKE);
+  const socket = await nextUpgrade(instance);
+  socket.write(`${GRANTED}hello `);
+  await until(() => got.endsWith('hello '));
+  socket.write('again');
+  await until(() => got.endsWith('\r\n\r\nhello again'));
+  assert.equal(connections, 1);
+});
+
 test('a refused WebSocket gets the answer, and what its client has sent ahead goes nowhere', async (t) => {
   const seen: unknown[] = [];
   const to = await gateway(t, [
