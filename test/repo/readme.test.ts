@@ -12,7 +12,12 @@ import { freePort } from '../../testkit/ports.ts';
 import { stopBesideClients, WITH_WEBSOCKETS } from '../support/lingering-clients.ts';
 import type { DocBlock } from '../support/repo/doc-blocks.ts';
 import { compileBlocks, runnableModule, tsBlocks } from '../support/repo/doc-blocks.ts';
-import { blocksForBoth, mainJobBlocks, usesClients } from '../support/repo/main-job.ts';
+import {
+  blocksForBoth,
+  mainJobBlocks,
+  usesClients,
+  usesGatewayPackages,
+} from '../support/repo/main-job.ts';
 import { readFiles } from '../support/repo/source-files.ts';
 import { slow } from '../support/slow.ts';
 import { NEEDS_UNIX } from '../support/systems.ts';
@@ -51,7 +56,9 @@ function run(block: DocBlock, name: string, timeLimitMs: number): Promise<Outcom
 }
 
 test('every TypeScript block compiles, and so does the JavaScript of the main job', () => {
-  const untyped = mainJobBlocks().filter((block) => !usesClients(block));
+  const untyped = mainJobBlocks().filter(
+    (block) => !usesClients(block) && !usesGatewayPackages(block),
+  );
   assert.ok(blocks.length > 0 && untyped.length > 0);
   assert.deepEqual(compileBlocks([...blocks, ...untyped], FOLDER), []);
 });

@@ -5,22 +5,27 @@ import type { IncomingMessage, RequestOptions } from 'node:http';
 import { createServer, request } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { connect } from 'node:net';
-import { join } from 'node:path';
+import { join, resolve } from 'node:path';
 import { text } from 'node:stream/consumers';
 import type { TestContext } from 'node:test';
 import { gzipSync } from 'node:zlib';
 
 import type { Socket } from 'socket.io-client';
 import { io } from 'socket.io-client';
+import ts from 'typescript';
 
 import { registry } from '../../../src/add-ons/registry/index.ts';
 import type { Network } from '../../../src/index.ts';
 import { json } from '../../../src/index.ts';
 import type { Child } from '../../../testkit/child.ts';
+import { mainJobBlocks, usesGatewayPackages } from '../../support/repo/main-job.ts';
 import { readFiles } from '../../support/repo/source-files.ts';
 import { App, freeRange, HOST, LIMIT_MS, until } from '../app.ts';
 
-const PROGRAM = /^\/\/ ([\w-]+-gateway\.mjs|chat-server\.mjs)\n[^]*?(?=^```)/gm;
+const PROGRAM = /^\/\/ ([\w-]+-gateway|chat-server)\.(?:mjs|ts)\n[^]*?(?=^```)/gm;
+const AS_MODULE = { module: ts.ModuleKind.ESNext, target: ts.ScriptTarget.ESNext };
+const COMPILER = resolve('node_modules/typescript-native/bin/tsc');
+const STRICT = '--ignoreConfig --noEmit --strict --skipLibCheck --module nodenext'.split(' ');
 const PYTHON_PACKAGES = 'python-packages';
 
 interface Stage {
@@ -33,11 +38,12 @@ export async function gateways(t: TestContext, tarball: string): Promise<void> {
   const app = await App.install(t, 'test/apps/gateways/package', tarball);
   for (const page of readFiles(['docs'], ['.md']))
     for (const [code, name = ''] of page.text.matchAll(PROGRAM))
-      writeFileSync(join(app.folder, name), code);
+      writeFileSync(join(app.folder, `${name}.mjs`), ts.transpile(code, AS_MODULE));
   const pip = ['python3', '-m', 'pip', 'install', '--disable-pip-version-check'];
   await app.run([...pip, '--target', PYTHON_PACKAGES, '-r', 'requirements.txt']);
   const stage = { app, network: await app.join(t, 'shop') };
 
+  await t.test('the gateways with pino and Hono compile as strict TypeScript', () => compile(app));
   await t.test('pino logs each request with the member that answered', (t) => log(t, stage));
   await t.test('default socket.io clients connect, and stay while a server is added', (t) =>
     chat(t, stage),
@@ -48,6 +54,17 @@ export async function gateways(t: TestContext, tarball: string): Promise<void> {
     await t.test(`the redirects of ${backend} stay under the mount`, (t) =>
       redirects(t, stage, backend),
     );
+}
+
+async function compile(app: App): Promise<void> {
+  const blocks = mainJobBlocks().filter(usesGatewayPackages);
+  const files = blocks.map(({ code }, at) => {
+    writeFileSync(join(app.folder, `block-${at}.ts`), code);
+    return `block-${at}.ts`;
+  });
+  assert.equal(files.length, 2);
+  const types = ['--types', 'node', '--typeRoots', resolve('node_modules/@types')];
+  await app.run([process.execPath, COMPILER, ...STRICT, ...types, ...files]);
 }
 
 async function log(t: TestContext, stage: Stage): Promise<void> {

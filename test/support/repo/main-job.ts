@@ -39,3 +39,8 @@ export function mainJobBlocks(): DocBlock[] {
 export function usesClients({ code }: DocBlock): boolean {
   return /^import .* from '(ky|axios|@trpc\/client)';$/m.test(code);
 }
+
+/** Whether a block needs a package that only test/apps/gateways/ installs, which therefore compiles it. */
+export function usesGatewayPackages({ code }: DocBlock): boolean {
+  return /^import .* from '(pino|hono)';$/m.test(code);
+}
