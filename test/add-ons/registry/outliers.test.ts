@@ -92,6 +92,11 @@ test('equal instances keep even shares of slow routes and 404s', () => {
   }
 });
 
+test('equal instances keep their calls when every fourth request is slow', () => {
+  const got = new Traffic(4).send(2_000, 400, (_, call) => [call % 4 === 0 ? 300 : 5, 'success']);
+  assertEven(got, 0.3);
+});
+
 test('errors on all instances alike eject none', () => {
   const random = seeded();
   const traffic = new Traffic(4);

@@ -1,3 +1,4 @@
+import type { Bag } from './stats/bag.ts';
 import type { OpenTry } from './stats/in-flight.ts';
 import type { Choice, Pause } from './stats/pause.ts';
 import { LONGEST_PAUSE } from './stats/pause.ts';
@@ -55,10 +56,12 @@ export class Latency {
   calmMs = 0;
   /** The quickest of its latest three answers. One slow route does not raise it, and one quick answer lowers it. */
   recentMs = 0;
-  /** When the youngest try began that it has answered. */
-  answeredUpTo: number = -Infinity;
   readonly #pause: Pause;
   #calmCount = 0;
+  /** The most tries that it has had when it took on a further one, and answered that. */
+  #longestQueue = 0;
+  /** When the youngest try began that it has answered. */
+  #answeredUpTo = -Infinity;
   #lastMs = Infinity;
   #beforeLastMs = Infinity;
   /** The calls that it has got in a row although it was slow. */
@@ -73,12 +76,26 @@ export class Latency {
     this.meanMs = mean(this.meanMs, tookMs, WEIGHT.slow, (this.count += 1));
     if (queuedBehind < CALM_TRIES)
       this.calmMs = geometricMean(this.calmMs, tookMs, WEIGHT.slow, (this.#calmCount += 1));
+    this.#longestQueue = Math.max(this.#longestQueue, queuedBehind);
     // A try that a later one has overtaken was slow by its own nature, as a long poll is.
-    if (startedAt < this.answeredUpTo) return;
-    this.answeredUpTo = startedAt;
+    if (startedAt < this.#answeredUpTo) return;
+    this.#answeredUpTo = startedAt;
     this.recentMs = Math.min(tookMs, this.#lastMs, this.#beforeLastMs);
     this.#beforeLastMs = this.#lastMs;
     this.#lastMs = tookMs;
+  }
+
+  /** Whether more than `count` tries that began before some time still wait. Those that have been overtaken are no queue. */
+  queueExceeds(count: number, tries: Bag<OpenTry>, before: number = Infinity): boolean {
+    return tries.hasMoreThan(
+      count,
+      (it) => it.startedAt >= this.#answeredUpTo && it.startedAt < before,
+    );
+  }
+
+  /** Whether the queue before a try is nearer to the longest that the instance has accepted than to a calm one. */
+  isFullBefore({ startedAt }: OpenTry, tries: Bag<OpenTry>): boolean {
+    return this.queueExceeds((this.#longestQueue + CALM_TRIES) / 2, tries, startedAt);
   }
 
   /**

@@ -2,9 +2,9 @@
 export interface InstanceStats {
   /** The name of the instance's member. */
   readonly member: string;
-  /** The calls that have ended, except those that the caller has cancelled early. */
+  /** The calls that have ended, except those that the caller has cancelled. */
   readonly calls: number;
-  /** How many of them failed: by an error, a timeout, a late abort, a broken body, or a status of 429 or from 500 on. */
+  /** How many of them failed by an error, a timeout, a broken body or a status of 429 or 5xx, unless a client caused that. */
   readonly failures: number;
   /** The calls that wait for an answer now, or whose answer is still being read. */
   readonly inFlight: number;

@@ -21,7 +21,7 @@ import { ServerPool } from './server-pool.ts';
 
 type Context = PoolContext & Uses<'life' | 'networks' | 'waiters'>;
 
-/** Spreads calls over the members that serve. */
+/** Spreads calls over the members that serve. The registry has another balancer, in `add-ons/registry/calls/`. */
 export class Balancer {
   readonly #state: Context;
   readonly #parts: PoolParts;

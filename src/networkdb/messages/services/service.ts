@@ -142,6 +142,7 @@ export interface ServeOptions {
   readonly graceMs?: number | undefined;
 }
 
+// The registry has an internal class of this name, in `add-ons/registry/service.ts`.
 /** Request and reply between the members of a network. A request is handled at most once. */
 export class Service<Request, Reply> {
   /** The name that it was opened with. */

@@ -1,4 +1,6 @@
+import { lateMs } from '../latency.ts';
 import type { OpenTry } from './in-flight.ts';
+import type { Moment } from './service-record.ts';
 
 /** Fewer tries in a row may be unanswered or fail by chance, as long polls or one user's requests do. */
 const RUN = 3;
@@ -9,15 +11,17 @@ export const WORKS_MS = 2_000;
 export class Silence {
   /** When it last gave an answer that was no failure. */
   servedAt: number = -Infinity;
+  /** Its faults since then. */
+  faults = 0;
+  /** Since when it keeps failing, or Infinity. */
+  failingSince: number = Infinity;
   /** When it got the first try since its last answer. Null while it has no try. */
   #since: number | null = null;
   #tries = 0;
-  /** Since it last served. */
-  #faults = 0;
 
   /** Whether several faults have come in a row. */
   get keepsFailing(): boolean {
-    return this.#faults >= RUN;
+    return this.faults >= RUN;
   }
 
   /** How long it has owed an answer. */
@@ -34,9 +38,10 @@ export class Silence {
     return (this.#since ?? Infinity) < startedAt;
   }
 
-  /** Whether a try is one of several in a row that it has not answered. */
-  covers({ startedAt }: OpenTry): boolean {
-    return this.#tries >= RUN && (this.#since ?? Infinity) <= startedAt;
+  /** Whether a try is one of several in a row that it has not answered, and an answer is long overdue. */
+  covers({ startedAt }: OpenTry, now: Moment): boolean {
+    const isInRun = this.#tries >= RUN && (this.#since ?? Infinity) <= startedAt;
+    return isInRun && this.ms(now.ms) >= lateMs(now.usualMs);
   }
 
   begin(nowMs: number): void {
@@ -52,13 +57,18 @@ export class Silence {
   /** Notes an answer that was no failure. */
   serve(nowMs: number): void {
     this.servedAt = nowMs;
-    this.#faults = 0;
+    this.forgetFaults();
+  }
+
+  forgetFaults(): void {
+    this.faults = 0;
+    this.failingSince = Infinity;
   }
 
   /** Tries that are given up together, as in a page reload, count once. So the next blame takes another try. */
-  fail(): void {
+  fail(nowMs: number): void {
     this.#tries = Math.min(RUN - 1, this.#tries);
-    this.#faults += 1;
+    if ((this.faults += 1) === RUN) this.failingSince = nowMs;
   }
 
   /** Notes that its last open try has ended. */
