@@ -21,6 +21,7 @@ export const RESOLUTIONS = {
     options: { module: 'commonjs', moduleResolution: 'node10', ignoreDeprecations: '6.0' },
   },
 };
+export type Resolution = (typeof RESOLUTIONS)[keyof typeof RESOLUTIONS];
 const COMPILER_OPTIONS = {
   target: 'es2023',
   lib: ['es2023', 'esnext.disposable'],
@@ -55,7 +56,7 @@ export function declarationErrorsOf(
   imports: readonly string[],
   uses: readonly Use[],
   folder: string,
-  { compiler, options }: (typeof RESOLUTIONS)[keyof typeof RESOLUTIONS],
+  { compiler, options }: Resolution,
 ): Map<Use, string> {
   rmSync(HOME, { recursive: true, force: true });
   const installed = join(HOME, 'node_modules', 'networkdb');

@@ -3,6 +3,7 @@ import { releaseFolder, RELEASES } from '../../../testkit/released.ts';
 import { readChoice } from '../released-choice.ts';
 import { errorsOf, STRICTNESSES } from './compile.ts';
 import { Declarations } from './declarations.ts';
+import type { Resolution } from './inferred-exports.ts';
 import { declarationErrorsOf, inferredExportsOf, RESOLUTIONS } from './inferred-exports.ts';
 import { UPGRADE_STEPS } from './upgrade-steps.ts';
 import type { Use } from './uses.ts';
@@ -41,16 +42,16 @@ function check(release: Release): string[] {
   for (const [mode, strictness] of Object.entries(STRICTNESSES))
     compare(mode, uses, (some, home) => errorsOf(api.imports, some, home, strictness));
   const exported = callables.flatMap(inferredExportsOf);
-  for (const [mode, resolution] of Object.entries(RESOLUTIONS))
-    compare(mode, exported, (some, home) =>
-      declarationErrorsOf(api.imports, some, home, resolution),
-    );
+  const exporting =
+    (imports: readonly string[], resolution: Resolution) => (some: readonly Use[], home: string) =>
+      declarationErrorsOf(imports, some, home, resolution);
+  compare('nodenext', exported, exporting(api.imports, RESOLUTIONS.nodenext));
   // The compiler knows fewer names if a program imports fewer entry points.
-  compare(
-    'main entry alone',
-    exported.filter(({ name }) => name.startsWith('networkdb: ')),
-    (some, home) => declarationErrorsOf(api.imports.slice(0, 1), some, home, RESOLUTIONS.nodenext),
-  );
+  const ofMain = exported.filter(({ name }) => name.startsWith('networkdb: '));
+  compare('main entry alone', ofMain, exporting(api.imports.slice(0, 1), RESOLUTIONS.nodenext));
+  // Its compiler is slow, and the last release has the functions of all others.
+  if (release === RELEASES.at(-1))
+    compare('node10', exported, exporting(api.imports, RESOLUTIONS.node10));
   const names = new Set(Array.from(checked, ({ name }) => name));
   const known = UPGRADE_STEPS[release] ?? [];
   console.log(
