@@ -35,13 +35,15 @@ export function whyNotServing(db: NetworkDB): string | null {
 function whyUnproven(reports: readonly AddOnReport[]): string | null {
   // Only the rows of this node's own instances have the result of a check.
   const own = reports.filter((row) => row.kind === 'instance' && 'health' in row);
-  const unproven = own.find((row) => !hasServed(row) && row['state'] !== 'withdrawn');
-  if (unproven !== undefined) return `an instance has not served yet: ${String(unproven['state'])}`;
-  if (own.some(hasServed)) return null;
-  return 'nothing is registered yet; for a program that registers nothing, probe ready instead';
+  if (own.length === 0)
+    return 'nothing is registered yet; for a program that registers nothing, probe ready instead';
+  const unproven = own.filter((row) => !hasServed(row)).map((row) => String(row['state']));
+  const state = unproven.find((it) => it !== 'withdrawn');
+  if (state === undefined && unproven.length < own.length) return null;
+  return `an instance has not served yet: ${state === 'listed' ? 'checking' : (state ?? 'withdrawn')}`;
 }
 
 /** The registry of an older copy of this package in the same process reports only the state. */
 function hasServed(instance: AddOnReport): boolean {
-  return instance['hasServed'] === true || instance['state'] === 'listed';
+  return (instance['hasServed'] ?? instance['state'] === 'listed') === true;
 }

@@ -35,6 +35,7 @@ test('a replica serves from its first good check on, and later failures change n
     orders.register({ name: 'new' }, { check: () => passes });
     await world.sleep(30_000);
     assert.equal(probe(db), '503 an instance has not served yet: check failed');
+    assert.equal(probe(db, '/serving/'), probe(db));
     assert.deepEqual([isServing, probe(db, '/ready')], [false, '200 ready']);
 
     passes = true;
@@ -52,11 +53,26 @@ test('the route waits for every registration, except one that is withdrawn', asy
     const mail = registry(network, 'mail', json());
     mail.register({}, { check: () => false });
     void mail.withdraw();
-    assert.match(probe(db), /^503 nothing is registered/);
+    assert.equal(probe(db), '503 an instance has not served yet: withdrawn');
     orders.register({ name: 'new' });
     mail.register({}, { check: () => false });
     assert.match(probe(db), /^503 .*check failed/);
     void mail.withdraw();
+    assert.equal(probe(db), '200 ready');
+  });
+});
+
+test('an instance that is listed without a check, and then gets one, must pass it', async () => {
+  await besideOldReplica(async ({ gateway: { db, orders } }) => {
+    let passes = false;
+    const serving = orders.waitUntilServing({ timeoutMs: 5_000 });
+    orders.register({ name: 'new' });
+    orders.register({ name: 'new' }, { check: () => Promise.resolve(passes) });
+    assert.equal(probe(db), '503 an instance has not served yet: checking');
+    await assert.rejects(serving, { message: /its check failed/ });
+    passes = true;
+    await orders.waitUntilServing({ timeoutMs: 5_000 });
+    orders.register({ name: 'newer' }, { check: () => false });
     assert.equal(probe(db), '200 ready');
   });
 });
