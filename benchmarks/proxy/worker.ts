@@ -17,7 +17,7 @@ export type Commands = typeof commands;
 
 interface HttpProxy {
   createProxyServer(options: object): {
-    web(message: IncomingMessage, response: ServerResponse, options: object): void;
+    web(message: IncomingMessage, response: ServerResponse): void;
   };
 }
 
@@ -27,8 +27,7 @@ type Fastify = () => {
 };
 
 let turn = 0;
-const nextPort = (): number => BACKEND_PORTS[(turn += 1) % BACKEND_PORTS.length]!;
-const nextUrl = (): string => `http://${HOST}:${nextPort()}`;
+const nextOf = <Item>(items: readonly Item[]): Item => items[(turn += 1) % items.length]!;
 /** With a timeout, it closes idle connections before the backends do. */
 const agent = new Agent({ keepAlive: true, timeout: 4_000 });
 
@@ -65,7 +64,8 @@ const commands = {
   minimal(port: number): Promise<void> {
     return listen(port, (message, response) => {
       const { headers, method, url: path } = message;
-      const outgoing = request({ agent, host: HOST, port: nextPort(), method, path, headers });
+      const to = nextOf(BACKEND_PORTS);
+      const outgoing = request({ agent, host: HOST, port: to, method, path, headers });
       outgoing.on('response', (answer) =>
         answer.pipe(response.writeHead(answer.statusCode!, answer.headers)),
       );
@@ -73,17 +73,30 @@ const commands = {
     });
   },
 
-  /** @param packages - the folder in which the peers are installed */
+  /**
+   * Its targets are objects, because it would parse a URL for each request.
+   *
+   * @param packages - the folder in which the peers are installed
+   */
   'http-proxy'(port: number, packages: string): Promise<void> {
     const library = createRequire(join(packages, 'package.json'))('http-proxy') as HttpProxy;
-    const proxy = library.createProxyServer({ agent, xfwd: true });
-    return listen(port, (message, response) => proxy.web(message, response, { target: nextUrl() }));
+    const proxies = BACKEND_PORTS.map((to) =>
+      library.createProxyServer({ agent, xfwd: true, target: { host: HOST, port: to } }),
+    );
+    return listen(port, (message, response) => nextOf(proxies).web(message, response));
   },
 
+  /** Undici's pool balances, which costs less than choosing a URL with `getUpstream`. */
   async '@fastify/http-proxy'(port: number, packages: string): Promise<void> {
     const load = createRequire(join(packages, 'package.json'));
     const app = (load('fastify') as Fastify)();
-    const options = { upstream: '', replyOptions: { getUpstream: nextUrl } };
+    const { BalancedPool } = load('undici') as { BalancedPool: new (urls: string[]) => unknown };
+    const urls = BACKEND_PORTS.map((to) => `http://${HOST}:${to}`);
+    const options = {
+      upstream: urls[0],
+      undici: new BalancedPool(urls),
+      disableRequestLogging: true,
+    };
     await app.register(load('@fastify/http-proxy'), options);
     await app.listen({ host: HOST, port });
   },
