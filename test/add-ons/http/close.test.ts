@@ -171,3 +171,20 @@ test('close() may be repeated, and may follow the close of the application', LIM
     assert.equal(Object.hasOwn(server, 'closeIdleConnections'), false);
   }
 });
+
+test(
+  'fetch() can tell that a stream which began during the close was cut off',
+  LIMIT,
+  async (t) => {
+    const server = createServer();
+    const { url, close } = await serve(t, server, { graceMs: 500 });
+    const asked = fetch(url);
+    const [, response] = (await once(server, 'request')) as [unknown, ServerResponse];
+    const closed = close();
+    response.write('half');
+    const answer = await asked;
+    assert.equal(answer.headers.get('connection'), 'close');
+    await assert.rejects(answer.text());
+    await closed;
+  },
+);
