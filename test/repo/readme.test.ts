@@ -56,11 +56,10 @@ function run(block: DocBlock, name: string, timeLimitMs: number): Promise<Outcom
 }
 
 test('every TypeScript block compiles, and so does the JavaScript of the main job', () => {
-  const untyped = mainJobBlocks().filter(
-    (block) => !usesClients(block) && !usesGatewayPackages(block),
-  );
+  const untyped = mainJobBlocks().filter((block) => !usesClients(block));
   assert.ok(blocks.length > 0 && untyped.length > 0);
-  assert.deepEqual(compileBlocks([...blocks, ...untyped], FOLDER), []);
+  const installed = [...blocks, ...untyped].filter((block) => !usesGatewayPackages(block));
+  assert.deepEqual(compileBlocks(installed, FOLDER), []);
 });
 
 test('only its typed form excuses a JavaScript block from compiling', () => {

@@ -8,17 +8,19 @@ import { connect } from 'node:net';
 import { join, resolve } from 'node:path';
 import { text } from 'node:stream/consumers';
 import type { TestContext } from 'node:test';
-import { gzipSync } from 'node:zlib';
+import { createGunzip, gzipSync } from 'node:zlib';
 
 import type { Socket } from 'socket.io-client';
 import { io } from 'socket.io-client';
 import ts from 'typescript';
+import { WebSocket, WebSocketServer } from 'ws';
 
 import { registry } from '../../../src/add-ons/registry/index.ts';
 import type { Network } from '../../../src/index.ts';
 import { json } from '../../../src/index.ts';
 import type { Child } from '../../../testkit/child.ts';
-import { mainJobBlocks, usesGatewayPackages } from '../../support/repo/main-job.ts';
+import { fencedBlocks } from '../../support/repo/doc-blocks.ts';
+import { usesGatewayPackages } from '../../support/repo/main-job.ts';
 import { readFiles } from '../../support/repo/source-files.ts';
 import { App, freeRange, HOST, LIMIT_MS, until } from '../app.ts';
 
@@ -48,7 +50,9 @@ export async function gateways(t: TestContext, tarball: string): Promise<void> {
   await t.test('default socket.io clients connect, and stay while a server is added', (t) =>
     chat(t, stage),
   );
-  await t.test('Hono forwards its Request', (t) => forward(t, stage));
+  await t.test('Hono passes a request to the proxy, and its Request to fetch()', (t) =>
+    forward(t, stage),
+  );
   await t.test('the gateway on Fastify keeps the headers of @fastify/cors', (t) => cors(t, stage));
   for (const backend of ['flask_backend.py', 'starlette_backend.py', 'starlette_backend.py /api'])
     await t.test(`the redirects of ${backend} stay under the mount`, (t) =>
@@ -57,7 +61,9 @@ export async function gateways(t: TestContext, tarball: string): Promise<void> {
 }
 
 async function compile(app: App): Promise<void> {
-  const blocks = mainJobBlocks().filter(usesGatewayPackages);
+  const blocks = readFiles(['docs/use/gateways.md'], ['.md'])
+    .flatMap(fencedBlocks)
+    .filter(usesGatewayPackages);
   const files = blocks.map(({ code }, at) => {
     writeFileSync(join(app.folder, `block-${at}.ts`), code);
     return `block-${at}.ts`;
@@ -139,15 +145,16 @@ async function forward(t: TestContext, stage: Stage): Promise<void> {
   const usual = { 'x-user': 'ann', 'accept-encoding': 'gzip' };
   const body = 'x'.repeat(200_000);
   for (const more of [{}, { 'transfer-encoding': 'chunked' }, { expect: '100-continue' }]) {
-    const options = { method: 'PUT', headers: { ...usual, ...more } };
-    const answer = await send(`${origin}/api/orders?a`, options, body);
-    assert.deepEqual(
-      [answer.body, answer.headers['content-encoding']],
-      [`PUT /orders?a ann ${body.length}`, undefined],
-    );
+    const options = { method: 'POST', headers: { ...usual, ...more } };
+    const fetched = await send(`${origin}/checkout`, options, body);
+    assert.equal(fetched.body, `POST /orders ann ${body.length}`);
+    const proxied = await send(`${origin}/api/orders?a`, options, body);
+    assert.equal(proxied.headers['content-encoding'], 'gzip');
+    assert.equal(proxied.body, `POST /orders?a ann ${body.length}`);
   }
   assert.equal((await send(`${origin}/api`, { headers: usual })).body, 'GET / ann 0');
-  assert.equal((await send(`${origin}/api/moved`)).status, 303);
+  const [, reason] = (await once(new WebSocket(`${origin}/api/chat`), 'close')) as [number, Buffer];
+  assert.equal(String(reason), '/chat');
 }
 
 async function cors(t: TestContext, stage: Stage): Promise<void> {
@@ -180,7 +187,7 @@ async function redirects(t: TestContext, stage: Stage, backend: string): Promise
   await untilListening(child, port);
   await using orders = registry(stage.network, 'orders', json());
   orders.register({ url: `http://${HOST}:${port}` });
-  for (const gateway of ['express-gateway.mjs', 'fastify-gateway.mjs']) {
+  for (const gateway of ['express-gateway.mjs', 'fastify-gateway.mjs', 'hono-gateway.mjs']) {
     const { origin } = await startGateway(t, stage, gateway);
     for (const path of ['/api/items', '/api/old']) {
       const answer = await fetch(origin + path);
@@ -194,7 +201,6 @@ async function serveOrders(t: TestContext, { network }: Stage): Promise<string> 
   const server = createServer((incoming, response) => {
     const { headers, method, url } = incoming;
     if (url === '/lost') return void response.destroy();
-    if (url === '/moved') return void response.writeHead(303, { location: '/orders' }).end();
     void text(incoming).then(({ length }) => {
       const body = `${method} ${url} ${String(headers['x-user'])} ${length}`;
       response.setHeader('vary', 'Accept-Encoding');
@@ -202,6 +208,10 @@ async function serveOrders(t: TestContext, { network }: Stage): Promise<string> 
       else response.setHeader('content-encoding', 'gzip').end(gzipSync(body));
     });
   });
+  const sockets = new WebSocketServer({ noServer: true, clientTracking: false, maxPayload: 100 });
+  server.on('upgrade', (incoming, connection, head) =>
+    sockets.handleUpgrade(incoming, connection, head, (socket) => socket.close(1000, incoming.url)),
+  );
   await once(server.listen(0, HOST), 'listening');
   const orders = registry(network, 'orders', json());
   orders.register({ url: `http://${HOST}:${(server.address() as AddressInfo).port}` });
@@ -256,5 +266,7 @@ async function send(
 ): Promise<Pick<IncomingMessage, 'headers'> & { status: number | undefined; body: string }> {
   const outgoing = request(url, { agent: false, ...options }).end(body);
   const [answer] = (await once(outgoing, 'response')) as [IncomingMessage];
-  return { status: answer.statusCode, headers: answer.headers, body: await text(answer) };
+  const { headers, statusCode: status } = answer;
+  const isPacked = headers['content-encoding'] === 'gzip';
+  return { status, headers, body: await text(isPacked ? answer.pipe(createGunzip()) : answer) };
 }

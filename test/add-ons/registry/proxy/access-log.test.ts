@@ -103,6 +103,12 @@ test("a stream is logged at its end, with the instance's status even if it break
   assert.ok(to.summaries.every(({ durationMs }) => durationMs >= 25));
 });
 
+test('in HTTP/2, a request is logged with its answer, even if its upload never ends', async (t) => {
+  const to = await logged(t, [mirror], { timeoutMs: 200 });
+  (await overHttp2(t, to.proxy)).request({ ':method': 'POST' }).write('half');
+  assert.match((await to.lines(1)).join(), /^\/ (?:408|504) null \[0\]$/);
+});
+
 test('a WebSocket gives 101 when it closes', async (t) => {
   const instance = createServer();
   const to = await logged(t, [instance]);

@@ -243,6 +243,15 @@ test('in HTTP/2, a second host or a method in lower case is refused, and blames 
   assert.equal(seenIn(renamed).headers.host, 'inner');
 });
 
+test('in HTTP/2, announced trailers arrive even if the body has a length', async (t) => {
+  const session = await overHttp2(t, (await gateway(t, [mirror])).proxy);
+  const head = { ':method': 'PUT', 'content-length': 1, trailer: 'x-sum' };
+  const stream = session.request(head, { waitForTrailers: true });
+  stream.on('wantTrailers', () => stream.sendTrailers({ 'x-sum': '97' })).end('a');
+  const { body, trailers } = seenIn({ body: await text(stream) });
+  assert.deepEqual([body, trailers], ['a', { 'x-sum': '97' }]);
+});
+
 test('a malformed trailer is left out, and its request goes on', async (t) => {
   const to = await gateway(t, [mirror], { server: { insecureHTTPParser: true } });
   const head = `PUT / HTTP/1.1\r\n${CLOSE}Transfer-Encoding: chunked\r\n\r\n1\r\na\r\n0\r\n`;

@@ -1,6 +1,10 @@
 import type { Clock } from '../../../../runtime/index.ts';
 import { inContext } from '../../../../runtime/index.ts';
-import type { IncomingMessage, ServerResponse } from '../../../../runtime/node/proxy/index.ts';
+import type {
+  Duplex,
+  IncomingMessage,
+  ServerResponse,
+} from '../../../../runtime/node/proxy/index.ts';
 import { soon } from '../../../../runtime/node/proxy/index.ts';
 import type { ProxySummary } from './options.ts';
 
@@ -38,6 +42,8 @@ export function logAtEnd(
     });
   });
   response.on('close', log);
+  // In HTTP/2, a response closes only when the upload has ended too.
+  if (request.httpVersionMajor > 1) (response as { stream?: Duplex }).stream?.on('finish', log);
   // Either may have happened while a middleware ran.
   if (request.socket.destroyed || response.writableEnded) soon(log);
   // If its client leaves, a pipelined request's response emits nothing, and neither does that to a HEAD in HTTP/2.
