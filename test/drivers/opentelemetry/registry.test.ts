@@ -167,9 +167,9 @@ slow(
     ];
     assert.deepEqual(JSON.parse(stdout), {
       'fetch/503': call('503'),
-      'fetch/reset': call('TypeError'),
+      'fetch/reset': call('UND_ERR_SOCKET'),
       'proxy/503': proxied('503'),
-      'proxy/reset': proxied('Error'),
+      'proxy/reset': proxied('ECONNRESET'),
     });
   },
 );
