@@ -2,6 +2,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
+import { registry } from '../../../src/add-ons/registry/index.ts';
+import { json } from '../../../src/index.ts';
 import { describeServices } from '../../../src/tools/page/services.ts';
 import type { ServiceProblem } from '../../../src/tools/survey/index.ts';
 import { servicesOf, surveyCalls, Surveyor } from '../../../src/tools/survey/index.ts';
@@ -50,7 +52,7 @@ test('doctor and the page name the cause first, and say what depends on it', () 
     const [cause, , effect, fix] = (await shop.run(['doctor'])).output.split('\n');
     assert.match(cause!, /^service: calls to shop\/orders fail: [^;]*$/);
     assert.match(effect!, /^service: calls to shop\/api fail: .*; it depends on shop\/orders,/);
-    assert.equal(fix, '  fix: repair shop/orders first');
+    assert.match(fix!, /^  fix: begin with shop\/orders; if that is not the cause, read the logs/);
 
     const { queries, localMember } = shop.node(1).db;
     const survey = await settleFully(shop, new Surveyor(queries, () => [localMember]).survey());
@@ -87,4 +89,17 @@ slow('a service that copes with a failing one passes no blame on', () =>
     ],
     ['api', 'stock'],
   ),
+);
+
+slow('an empty service that its callers can do without is no cause', () =>
+  during([{ calls: ['api'] }, { is: 'api' }], async (shop) => {
+    const extras = registry(shop.node(2).db.network('shop')!, 'extras', json(), { optional: true });
+    for (let call = 0; call < 20; call += 1) {
+      extras.run(() => 1).catch(() => undefined);
+      await shop.sleep(500);
+    }
+    const { output } = await shop.run(['doctor']);
+    assert.match(output, /calls to shop\/api fail[^]*calls to shop\/extras fail/);
+    assert.doesNotMatch(output, /it depends on shop/);
+  }),
 );

@@ -36,7 +36,9 @@ export function causesOf(
 
 /** For each service, itself and those that it calls in vain, directly or through others. */
 function reachOf(failing: readonly CalledService[]): Map<CalledService, Set<CalledService>> {
-  const calls = failing.flatMap((to) => [...failingCallersOf(to)].map((by) => ({ by, to })));
+  // The callers of a service that is empty but not down have said that they can do without it.
+  const needed = failing.filter(({ isDown, listed }) => isDown || listed > 0);
+  const calls = needed.flatMap((to) => [...failingCallersOf(to)].map((by) => ({ by, to })));
   const byCaller = groupBy(calls, ({ by }) => by);
   const reach = new Map(failing.map((one) => [one, new Set([one])]));
   for (const [{ rows }, reached] of reach)
