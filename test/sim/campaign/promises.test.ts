@@ -18,9 +18,11 @@ const ALL = ['a', 'b', 'c'];
 /** Writes a history, one event per millisecond. */
 class Story {
   readonly history: History;
+  readonly #release: '0.5' | 'today';
   #nowMs = 0;
 
-  constructor(isPrompt = true, isCramped = false) {
+  constructor(isPrompt = true, isCramped = false, release: '0.5' | 'today' = '0.5') {
+    this.#release = release;
     this.history = new History({
       reapEntryMs: 1_800_000,
       hasLinks: true,
@@ -40,7 +42,7 @@ class Story {
   }
 
   start(life: string, disk = life === 'a' ? 'disk' : null): void {
-    this.tell(life, { kind: 'start', name: life, release: '0.5', disk });
+    this.tell(life, { kind: 'start', name: life, release: this.#release, disk });
     this.tell(life, { kind: 'member' });
     this.enter(life);
   }
@@ -105,7 +107,7 @@ class Story {
   /** A member stops, and a process with its name enters the network. */
   restart(life: string): string {
     this.tell(life, { kind: 'end', isKilled: false });
-    this.tell(`${life}~2`, { kind: 'start', name: life, release: '0.5', disk: null });
+    this.tell(`${life}~2`, { kind: 'start', name: life, release: this.#release, disk: null });
     this.enter(`${life}~2`);
     return `${life}~2`;
   }
@@ -994,7 +996,7 @@ test('faults delay the report of a loss only until later messages get through', 
   }
 });
 
-test('a withdrawn instance may return only under faults, just after a stop and a restart under its name', () => {
+test('beside older members, a withdrawn instance may return only under faults, just after a stop and a restart under its name', () => {
   const lateWrite = { isPrompt: false, isKilled: false, name: 'a', afterMs: 4_000 };
   const others = [{ isPrompt: true }, { isKilled: true }, { name: 'd' }, { afterMs: 5_000 }];
   for (const story of [lateWrite, ...others]) {
@@ -1014,7 +1016,7 @@ test('a withdrawn instance may return only under faults, just after a stop and a
   }
 });
 
-test('a dropped instance may return just after its member has left the network and joined it again', () => {
+test('beside older members, a dropped instance may return just after its member has left the network and joined it again', () => {
   for (const [joinsAgain, afterMs, isBroken] of [
     [true, 100, false],
     [true, 5_000, true],
@@ -1030,6 +1032,31 @@ test('a dropped instance may return just after its member has left the network a
     s.list(['b'], ['v']);
     const rules = RULES.filter(({ name }) => name === 'dropped');
     assert.equal(breachesOf(s.history, rules).length > 0, isBroken, `${joinsAgain}, ${afterMs}`);
+  }
+});
+
+test('only older members excuse an entry that vanishes or returns after a leave or a restart', () => {
+  const rules = RULES.filter(({ name }) => ['steady', 'withdrawn', 'dropped'].includes(name));
+  const comeBack = (s: Story, how: string): string => {
+    if (how === 'restart') return s.restart('a');
+    s.tell('a', { kind: 'exited', network });
+    s.enter('a');
+    return 'a';
+  };
+  for (const release of ['0.5', 'today'] as const) {
+    for (const how of ['restart', 'leave']) {
+      const vanishing = new Story(true, false, release);
+      vanishing.set(comeBack(vanishing, how), 't0', 'v');
+      vanishing.saw('b', 't0', null, 'v');
+      const returning = new Story(false, false, release);
+      returning.offer('v');
+      returning.list(ALL, ['v']);
+      returning.withdraw(how === 'restart' ? ['b'] : []);
+      comeBack(returning, how);
+      returning.list(['b'], ['v']);
+      const areBroken = [vanishing, returning].map((s) => breachesOf(s.history, rules).length > 0);
+      assert.deepEqual(areBroken, [release === 'today', release === 'today'], `${release}, ${how}`);
+    }
   }
 });
 
