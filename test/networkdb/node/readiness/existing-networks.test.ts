@@ -183,6 +183,22 @@ test('a tables file counts as a copy only if it has entries of the network', asy
   }
 });
 
+// A known defect: the file does not say whether its member was ready.
+test('what another waiting member has written counts as a copy after a restart', async () => {
+  await simulate({}, async (world) => {
+    const options = { ...EXISTING, tables: { file: '/tables' } };
+    const writer = await startReplica(world, 1, [hostOf(1)], EXISTING);
+    const former = await startReplica(world, 2, [hostOf(1)], options);
+    writer.settings.set('default', 'on');
+    await world.sleep(2_000);
+    assertWaiting(writer, former);
+    await former.db.stop();
+    const disk = { files: former.process.files };
+    const next = await startReplica(world, 2, [hostOf(1)], { ...options, nodeName: 'next' }, disk);
+    assert.equal(await sizeWhenReady(next), 1);
+  });
+});
+
 const DEPARTURES = {
   stops: async ({ db }: Replica) => db.stop(),
   leaves: ({ network }: Replica) => network.leave(),
