@@ -52,7 +52,8 @@ export class ModelInstance {
       this.#busyUntil += REFUSAL_COST * queuedMs;
       return { status: sheds.status, afterMs: 0, bodyMs: 0 };
     }
-    if (this.#happens(errorShare)) return { status: 500, afterMs: 0, bodyMs: 0 };
+    if (this.#happens(errorShare))
+      return { status: behaviour.errorStatus ?? 500, afterMs: 0, bodyMs: 0 };
 
     const ownMs = workMs(this.#random, queuedMs);
     this.#busyUntil = now + backlogMs + ownMs;

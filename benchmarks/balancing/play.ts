@@ -1,7 +1,7 @@
 import { registry } from '../../src/add-ons/registry/index.ts';
 import { json } from '../../src/index.ts';
 import type { Random } from '../../src/runtime/index.ts';
-import { randomBelow, SeededRandom } from '../../src/runtime/index.ts';
+import { randomBelow, randomFraction, SeededRandom } from '../../src/runtime/index.ts';
 import type { World } from '../../src/simulator/index.ts';
 import { simulate } from '../../src/simulator/index.ts';
 import { quantile } from '../../testkit/report/statistics.ts';
@@ -27,11 +27,11 @@ export interface Result {
 }
 
 /** Makes a call, and reads the answer. @returns its status */
-type Caller = (signal: AbortSignal) => Promise<number>;
+type Caller = (signal: AbortSignal, method: string) => Promise<number>;
 type Send = (instance: number, signal: AbortSignal | null | undefined) => Promise<Response>;
 
 /** Each use of random numbers has its own sequence, so that one balancer's choices do not shift another's work. */
-const STREAMS = { arrivals: 0, callers: 1, choices: 2, instances: 3 };
+const STREAMS = { arrivals: 0, callers: 1, choices: 2, instances: 3, methods: 999 };
 
 export async function play(scenario: Scenario, policy: Policy, seed: number): Promise<Result> {
   const { instances = 4 } = scenario;
@@ -58,15 +58,18 @@ class Stage {
   readonly callerCount: number;
   readonly #scenario: Scenario;
   readonly #seed: number;
+  readonly #methods: Random;
   readonly #successMs: number[] = [];
   #calls = 0;
   #tries = 0;
-  #startedAt = 0;
+  /** Null while the members start. */
+  #startedAt: number | null = null;
 
   constructor(world: World, scenario: Scenario, seed: number) {
     this.world = world;
     this.#scenario = scenario;
     this.#seed = seed;
+    this.#methods = this.random(STREAMS.methods);
     this.callerCount = scenario.callers ?? 1;
     this.instances = Array.from(
       { length: scenario.instances ?? 4 },
@@ -83,6 +86,16 @@ class Stage {
     const behaviour = this.#scenario.behaviour(instance, this.#elapsedMs / 1_000);
     return this.instances[instance]!.fetch(behaviour, signal);
   };
+
+  /** Each instance passes until the calls begin, because one that has never passed is not listed. */
+  passesCheck(instance: number): boolean {
+    if (this.#startedAt === null) return true;
+    return this.#scenario.behaviour(instance, this.#elapsedMs / 1_000).failsCheck !== true;
+  }
+
+  get hasChecks(): boolean {
+    return this.instances.some((_, at) => this.#scenario.behaviour(at, 0).failsCheck === true);
+  }
 
   async run(callers: readonly Caller[]): Promise<Result> {
     const { arrivals, seconds, burst = 1 } = this.#scenario;
@@ -107,7 +120,8 @@ class Stage {
   }
 
   async #call(caller: Caller): Promise<void> {
-    const { timeoutMs } = this.#scenario;
+    const { timeoutMs, writeShare = 0 } = this.#scenario;
+    const method = randomFraction(this.#methods) < writeShare ? 'POST' : 'GET';
     const counts = this.#counts;
     const start = this.world.now;
     const timeout = new AbortController();
@@ -116,7 +130,7 @@ class Stage {
       void this.world.sleep(timeoutMs).then(() => {
         if (!hasEnded) timeout.abort(new DOMException('the call has timed out', 'TimeoutError'));
       });
-    const status = await caller(timeout.signal).catch((error: unknown) => {
+    const status = await caller(timeout.signal, method).catch((error: unknown) => {
       // The model knows no other error, so that would be a fault of the benchmark or of the library.
       if (!timeout.signal.aborted) throw error;
     });
@@ -127,7 +141,7 @@ class Stage {
   }
 
   get #elapsedMs(): number {
-    return this.world.now - this.#startedAt;
+    return this.world.now - (this.#startedAt ?? this.world.now);
   }
 
   get #counts(): boolean {
@@ -152,8 +166,9 @@ async function ourCallers(stage: Stage, hedgeMs: number | undefined): Promise<Ca
   };
   for (const [at, instance] of instances.entries()) {
     instance.blockMember = (ms) => members[at]!.pause(ms);
+    const options = stage.hasChecks ? { check: () => stage.passesCheck(at) } : {};
     for (const service of await servicesOn(at))
-      service.register({ url: `http://instance-${at}.invalid` });
+      service.register({ url: `http://instance-${at}.invalid` }, options);
   }
   const services = await servicesOn(instances.length);
   await world.until(() => services.every((service) => service.list().length === instances.length));
@@ -164,7 +179,8 @@ async function ourCallers(stage: Stage, hedgeMs: number | undefined): Promise<Ca
   };
   const options = hedgeMs === undefined ? {} : { hedgeMs };
   return services.map(
-    (service) => async (signal) => read(await service.fetch('/', { ...options, signal })),
+    (service) => async (signal, method) =>
+      read(await service.fetch('/', { ...options, method, signal })),
   );
 }
 

@@ -15,8 +15,12 @@ export interface Behaviour {
   /** The time from the headers to the end of the body. */
   readonly bodyMs?: number;
   readonly roundTripMs?: number;
-  /** The share of the requests that get a 500 at once. */
+  /** The share of the requests that get an error at once. */
   readonly errorShare?: number;
+  /** @defaultValue 500 */
+  readonly errorStatus?: number;
+  /** Whether the instance's health check fails. The baselines know no checks. */
+  readonly failsCheck?: boolean;
   /** While its queue is longer than this, the instance refuses requests at once. */
   readonly sheds?: { readonly aboveMs: number; readonly status: number };
 }
@@ -39,6 +43,8 @@ export interface Scenario {
   /** Calls that start before this second do not count. */
   readonly countsFrom?: number;
   readonly timeoutMs?: number;
+  /** The share of the calls that are POSTs, which `fetch()` does not repeat. */
+  readonly writeShare?: number;
   /** With it, `fetch()` plays the row a second time, and hedges. */
   readonly hedgeMs?: number;
   /** @param instance - its position in the order of the members' names */
@@ -157,6 +163,41 @@ function besideFlakyInstance(perSecond: number): Scenario {
   };
 }
 
+/** Instances that fail every call, and their recovery. */
+function besideBrokenInstances(): Scenario[] {
+  const [well, broken] = [{ waitMs: 20 }, { errorShare: 1 }];
+  const steady = { arrivals: { perSecond: 50 }, seconds: 60 };
+  const rare = { arrivals: { perSecond: 0.2 }, seconds: 1_500 };
+  return [
+    { ...steady, name: 'one answers 500, 50/s', behaviour: split(1, broken, well) },
+    { ...rare, name: 'one answers 500, a call every 5 s', behaviour: split(1, broken, well) },
+    {
+      ...steady,
+      name: 'one answers 503, half the calls are writes',
+      writeShare: 0.5,
+      behaviour: split(1, { ...broken, errorStatus: 503 }, well),
+    },
+    {
+      ...steady,
+      name: 'two of three fail their checks and calls',
+      instances: 3,
+      behaviour: split(2, { ...broken, failsCheck: true }, well),
+    },
+    {
+      name: '75 % load of writes, 5 s after two have recovered',
+      callers: 10,
+      arrivals: { perSecond: 0.75 * CAPACITY },
+      seconds: 30,
+      countsFrom: 15,
+      writeShare: 1,
+      behaviour: (instance, second) =>
+        instance < 2 && second < 10
+          ? { ...broken, errorStatus: 503 }
+          : { ...QUEUE, sheds: { aboveMs: 200, status: 503 } },
+    },
+  ];
+}
+
 function withStalls(perSecond: number): Scenario {
   return {
     name: `3 % of the answers take 1 s, ${perSecond}/s`,
@@ -184,6 +225,7 @@ export const SCENARIOS: readonly Scenario[] = [
   besideSlowGroup(6, 20),
   besideSlowGroup(3, 5),
   ...[20, 500].map(besideFlakyInstance),
+  ...besideBrokenInstances(),
   {
     name: '3 of 6 are 30 ms away, 1,000/s',
     instances: 6,
