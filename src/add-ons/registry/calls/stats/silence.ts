@@ -3,7 +3,7 @@ import type { OpenTry } from './in-flight.ts';
 import type { Moment } from './service-record.ts';
 
 /** Fewer tries in a row may be unanswered or fail by chance, as long polls or one user's requests do. */
-const RUN = 3;
+export const RUN = 3;
 /** An instance that has served nobody for this long may be broken, whatever its clients do. */
 export const WORKS_MS = 2_000;
 
