@@ -1,5 +1,6 @@
 // With `existingNetworks`, a member becomes ready only with a copy of the tables, whatever its seeds show.
 import assert from 'node:assert/strict';
+import { randomBytes } from 'node:crypto';
 import { test } from 'node:test';
 
 import type {
@@ -196,6 +197,28 @@ test('what another waiting member has written counts as a copy after a restart',
     const disk = { files: former.process.files };
     const next = await startReplica(world, 2, [hostOf(1)], { ...options, nodeName: 'next' }, disk);
     assert.equal(await sizeWhenReady(next), 1);
+  });
+});
+
+// The same known defect.
+slow('half of a first sync counts as a copy after a restart', async () => {
+  await simulate({}, async (world) => {
+    const options = { ...EXISTING, tables: { file: '/tables' } };
+    const holder = await startHolder(world, 0);
+    for (let at = 0; at < 3_000; at += 1)
+      holder.settings.set(`key ${at}`, randomBytes(600).toString('base64'));
+    await world.sleep(1_000);
+    world.network.setBandwidth(hostOf(1), 200_000);
+    const former = await startReplica(world, 2, [hostOf(1)], options);
+    await world.until(() => former.settings.size > 0);
+    holder.process.crash();
+    await world.sleep(2_000);
+    assert.equal(former.network.standing, 'joining');
+    former.process.crash();
+    const disk = { files: former.process.files };
+    const next = await startReplica(world, 2, [hostOf(2)], { ...options, nodeName: 'next' }, disk);
+    const size = await sizeWhenReady(next);
+    assert.ok(size > 0 && size < 3_000, `${size}`);
   });
 });
 
