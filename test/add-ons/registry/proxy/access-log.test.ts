@@ -104,9 +104,9 @@ test("a stream is logged at its end, with the instance's status even if it break
 });
 
 test('in HTTP/2, a request is logged with its answer, even if its upload never ends', async (t) => {
-  const to = await logged(t, [mirror], { timeoutMs: 200 });
+  const to = await logged(t, [CLOSED]);
   (await overHttp2(t, to.proxy)).request({ ':method': 'POST' }).write('half');
-  assert.match((await to.lines(1)).join(), /^\/ (?:408|504) null \[0\]$/);
+  assert.deepEqual(await to.lines(1), ['/ 502 null [0]']);
 });
 
 test('a WebSocket gives 101 when it closes', async (t) => {

@@ -6,6 +6,7 @@ import { connect as connectTcp } from 'node:net';
 import { text } from 'node:stream/consumers';
 import { test } from 'node:test';
 
+import { slow } from '../../../support/slow.ts';
 import {
   answerTo,
   ask,
@@ -16,6 +17,7 @@ import {
   overHttp2,
   raw,
   seenIn,
+  until,
 } from './gateway.ts';
 
 const CLOSE = 'Host: shop\r\nConnection: close\r\n';
@@ -250,6 +252,15 @@ test('in HTTP/2, announced trailers arrive even if the body has a length', async
   stream.on('wantTrailers', () => stream.sendTrailers({ 'x-sum': '97' })).end('a');
   const { body, trailers } = seenIn({ body: await text(stream) });
   assert.deepEqual([body, trailers], ['a', { 'x-sum': '97' }]);
+});
+
+slow('in HTTP/2, a stalled upload gets its whole 408, and then its stream is closed', async (t) => {
+  const session = await overHttp2(t, (await gateway(t, [mirror], { timeoutMs: 1_000 })).proxy);
+  const stream = session.request({ ':method': 'POST' });
+  let body = '';
+  stream.on('data', (chunk) => (body += String(chunk))).write('half');
+  await until(() => stream.closed);
+  assert.deepEqual([body, stream.rstCode], ['the body did not arrive in time\n', 0]);
 });
 
 test('a malformed trailer is left out, and its request goes on', async (t) => {
