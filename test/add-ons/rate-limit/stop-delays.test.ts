@@ -7,8 +7,8 @@ import type { SimNode, World } from '../../../src/simulator/index.ts';
 import { simulate } from '../../../src/simulator/index.ts';
 import { slow } from '../../support/slow.ts';
 
-const open = async ({ db }: SimNode) =>
-  rateLimiter(await db.joinNetwork('shop'), { name: 'exports', windowMs: 86_400_000 });
+const OPTIONS = { name: 'exports', windowMs: 86_400_000 };
+const open = async ({ db }: SimNode) => rateLimiter(await db.joinNetwork('shop'), OPTIONS);
 
 /** Counts one hit for each key on a host whose turns of the event loop take 130 ms. */
 async function busyFormer(world: World, keys: number): Promise<SimNode> {
@@ -53,6 +53,29 @@ test('a member without a limiter delays a stop only briefly, and only if it has 
   }
   const [fresh, settled] = times as [number, number];
   assert.ok(settled < 250 && fresh < settled + 600, `${times.join(' and ')} ms`);
+});
+
+// A known defect: only a member's arrival makes a stop expect a question.
+test('a stop within moments of a new limiter loses the counts, unless that member has just appeared under a new name', async () => {
+  for (const how of ['a restart under its name', 'a late limiter']) {
+    for (const waitMs of [0, 100]) {
+      await simulate({ nodes: 2, network: { latencyMs: 5 } }, async (world) => {
+        const [former, other] = [world.node('n1'), world.node('n2')];
+        (await open(former)).consume('ann', 1);
+        const isRestart = how === 'a restart under its name';
+        const network = await other.db.joinNetwork('shop');
+        if (isRestart) rateLimiter(network, OPTIONS);
+        await world.sleep(3_300);
+        if (isRestart) await other.db.stop();
+        const limiter = isRestart
+          ? await open(await world.restart(other))
+          : rateLimiter(network, OPTIONS);
+        if (waitMs > 0) await world.sleep(waitMs);
+        await former.db.stop();
+        assert.equal(limiter.consume('ann', 1).isAllowed, waitMs === 0, `${how}, ${waitMs} ms`);
+      });
+    }
+  }
 });
 
 slow('a stop does not wait for the answer to a frozen member', async () => {
