@@ -55,8 +55,8 @@ slow('a mixed campaign runs all earlier releases in its workers', needs('0.1'), 
   const variant = { ...PLAIN, releases: 'mixed' } as const;
   assert.match(replayLine(planOf(1, variant)), / --mixed/);
   const oneOfEachMix = Array.from({ length: RELEASES.length + 2 }, (_, i) => i + 1);
-  // The first seed that mixes in 1.5 starts only one process of it.
-  const seeds = [...oneOfEachMix, 25, 65];
+  // The first seeds that mix in 1.5 and 1.6 start fewer than two processes of them.
+  const seeds = [...oneOfEachMix, 26, 27];
   const { failures, counts } = await campaign({ seeds, variant, jobs: 2 });
   assert.deepEqual(
     failures.map((each) => failureText(each)),
