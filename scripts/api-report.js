@@ -1,6 +1,6 @@
 // Keeps a report of the public declarations of each subpath in test/golden/api/, so that a changed type shows in
 // review. Without --write it fails if a report is out of date. Needs dist/.
-import { mkdirSync, readFileSync } from 'node:fs';
+import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { relative, resolve } from 'node:path';
 
 import { CompilerState, Extractor, ExtractorConfig } from '@microsoft/api-extractor';
@@ -49,6 +49,9 @@ for (const [at, [subpath]] of entries.entries()) {
   if (errorCount > 0) throw new Error(`the declarations of ${subpath} have errors: see above`);
   if (apiReportChanged) changed.push(relative('.', configs[at].reportFilePath));
 }
+// The extractor indents with spaces, and keeps the tabs of our declarations behind those.
+for (const path of isWriting ? changed : [])
+  writeFileSync(path, readFileSync(path, 'utf8').replace(/(?<=^ *)\t+/gm, ''));
 const REVIEW = 'Check in the diff that released programs still compile.';
 if (changed.length === 0) console.log(`declarations of ${entries.length} subpaths: as reported`);
 else if (isWriting) console.log(`updated ${changed.join(', ')}\n${REVIEW}`);

@@ -80,6 +80,15 @@ const ROWS: Record<string, Row> = {
     assert.deepEqual(Object.values(value!).flat(), []);
   },
   'MemberlistOptions.allowedNetworks': refused((stage) => stage.node({ allowedNetworks: [] })),
+  'NetworkDBOptions.existingNetworks': async (stage) => {
+    const { db, network } = await joinCluster('app', {
+      ...stage.options(),
+      seeds: [],
+      existingNetworks: [],
+    });
+    assert.equal(network.standing, 'ready');
+    await db.close();
+  },
   'EncryptionInput.keys': refused((stage) => stage.node({ encryption: { keys: [] } })),
   'RingKeys.replaceKeys(keys)': async (stage) => {
     const { keyring } = await stage.node({ encryption: { keys: [KEY, 'cd'.repeat(32)] } });

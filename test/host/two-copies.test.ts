@@ -151,6 +151,7 @@ const PRIVATE_STATE = {
     'runtime/node/transport/receive-buffer.ts',
   ],
   'a node reports to a logger that its own copy has wrapped': ['runtime/host/host-logger.ts'],
+  "a probe's route is served by one copy": ['tools/diagnostics/probes.ts'],
   'each copy keeps connections of its own': [
     'add-ons/registry/http/proxy/proxy.ts',
     'runtime/node/proxy/early-answer.ts',

@@ -109,7 +109,7 @@ export const OPERATORS: Walks = {
       },
     },
   ],
-  'A node remembers 100 events of members, 200 other events (ten for each instance), 32 warnings and 1,000 failed members':
+  'A node remembers 100 events of members, 200 other events (of each instance, ten about the list and ten about ejections), 32 warnings and 1,000 failed members':
     [
       {
         config: { encryption },
