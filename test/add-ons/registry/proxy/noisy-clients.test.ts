@@ -13,7 +13,7 @@ import { io } from 'socket.io-client';
 import { slow } from '../../../support/slow.ts';
 import { HOST } from '../../http/servers.ts';
 import type { Gateway } from './gateway.ts';
-import { ask, begin, gateway } from './gateway.ts';
+import { ask, begin, gateway, headOf } from './gateway.ts';
 
 const CLIENTS = 8;
 
@@ -23,7 +23,7 @@ function instance(t: TestContext, at: number): HttpServer {
     if (request.url === '/throttled') response.writeHead(429).end();
     else if (request.url === '/missing') response.writeHead(404).end();
     // It gives up on a client that stalls.
-    else if (request.url === '/upload') setTimeout(() => request.destroy(), 300);
+    else if (request.url === '/upload') setTimeout(() => request.destroy(), 600);
     else if (request.url === '/') setTimeout(() => response.end(`${at}`), 5);
   });
   const chat = new Server(server);
@@ -51,7 +51,7 @@ async function makeNoise(to: Gateway): Promise<void> {
   const page = Array.from({ length: 6 }, () => begin(to, { path: '/report' }).end());
   const upload = begin(to, { method: 'POST', path: '/upload', headers: { 'content-length': 9 } });
   upload.write('a');
-  for (let count = 0; count < 10; count += 1) {
+  for (let count = 0; count < 20; count += 1) {
     await ask(to, { path: '/throttled', headers: { 'x-user': 'bot' } });
     await Promise.all([ask(to, { path: '/missing' }), delay(35)]);
   }
@@ -104,4 +104,16 @@ slow('noisy clients of a gateway neither move the other users nor blame an insta
     [0, 1],
   );
   assert.equal(to.balancer.counts.failures, 1);
+});
+
+slow('an instance that resets an upload between two chunks is blamed', async (t) => {
+  const to = await gateway(t, [
+    (request, response) => (request.method === 'GET' ? response.end() : request.destroy()),
+  ]);
+  await ask(to);
+  const upload = begin(to, { method: 'POST', headers: { 'content-length': 9 } });
+  upload.write('a');
+  assert.equal((await headOf(upload)).statusCode, 502);
+  upload.destroy();
+  assert.equal(to.orders.stats()[0]!.failures, 1);
 });

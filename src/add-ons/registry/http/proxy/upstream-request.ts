@@ -7,6 +7,7 @@ import type {
   Socket,
 } from '../../../../runtime/node/proxy/index.ts';
 import { failOnReset, soon } from '../../../../runtime/node/proxy/index.ts';
+import { lateMs } from '../../calls/latency.ts';
 import type { Attempt, AttemptResult, OpenBody, Outcome, TryListener } from '../../calls/work.ts';
 import { resultOf } from '../../calls/work.ts';
 import { mayRepeatAfterError, mayRepeatAfterStatus } from '../policy.ts';
@@ -149,7 +150,7 @@ export class UpstreamRequest implements Outcome<null>, TryListener {
       if (!answer.complete) failOnReset(answer);
       this.result = resultOf(status);
       this.status = status;
-      this.waitsForClient = this.#exchange.upload?.waitsForClient === true;
+      this.waitsForClient = this.#hasUploadStalled();
       this.mayRepeat = mayRepeatAfterStatus(status, isRetryable);
       this.#end();
       this.#attempt.end(this);
@@ -169,10 +170,15 @@ export class UpstreamRequest implements Outcome<null>, TryListener {
     this.#answer = null;
     this.error = error;
     this.isUnsent = this.#state === 'unsent';
-    this.waitsForClient = this.#exchange.upload?.waitsForClient === true;
+    this.waitsForClient = this.#hasUploadStalled();
     this.mayRepeat = mayRepeatAfterError(this.#state, this.#exchange.isRetryable);
     this.discard();
     this.#attempt.end(this);
+  }
+
+  #hasUploadStalled(): boolean {
+    const { gateway, upload } = this.#exchange;
+    return upload?.waitsForClient === true && gateway.clock.now() - upload.movedAt >= lateMs(0);
   }
 
   #end(): void {
