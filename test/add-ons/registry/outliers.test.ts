@@ -93,7 +93,11 @@ test('equal instances keep even shares of slow routes and 404s', () => {
 });
 
 test('equal instances keep their calls when every fourth request is slow', () => {
-  const got = new Traffic(4).send(2_000, 400, (_, call) => [call % 4 === 0 ? 300 : 5, 'success']);
+  const [traffic, got] = [new Traffic(4), [0, 0, 0, 0]];
+  for (let call = 0; call < 400; call += 1) {
+    const ms = call % 4 === 0 ? 300 : 5;
+    got[traffic.send(1, ms, () => [ms, 'success']).indexOf(1)]! += 1;
+  }
   assertEven(got, 0.3);
 });
 
