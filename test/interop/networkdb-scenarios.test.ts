@@ -45,6 +45,7 @@ for (const { name, steps } of scenarios) {
     const oursBefore: Counts = { tombstones: 0, table: 0, network: 0 };
     const theirsBefore: Counts = { tombstones: 0, table: 0, network: 0 };
     let ticksAhead = 0;
+    let tableTicksAhead = 0;
     for (const step of steps) {
       const result = step.results.find(({ versions }) => versions.includes(VERSION));
       if (result === undefined || step.op === 'start') continue;
@@ -59,10 +60,20 @@ for (const { name, steps } of scenarios) {
       if (couldBecomeReady && !self.engine.standings.isAnyJoining) ticksAhead += 1;
       else if (isWitnessed)
         ticksAhead = Math.max(0, ticksAhead - (recorded.counts.network - theirsBefore.network));
+      // Likewise, a join or a leave takes a tick of the tables' clock, to state up to which time our writes are over.
+      if (isOk && (step.op === 'joinNetwork' || step.op === 'leaveNetwork')) tableTicksAhead += 1;
+      else if (isWitnessed) {
+        const moved = recorded.counts.table - theirsBefore.table;
+        tableTicksAhead = Math.max(0, tableTicksAhead - moved);
+      }
       const { counts, seen } = await summary(self, watch, isOk, result.state);
       const ours = movedBy(oursBefore, {
         seen,
-        counts: { ...counts, network: counts.network - ticksAhead },
+        counts: {
+          ...counts,
+          network: counts.network - ticksAhead,
+          table: counts.table - tableTicksAhead,
+        },
       });
       const theirs = movedBy(theirsBefore, recorded);
       const at = `${name}: ${step.description}`;
