@@ -188,7 +188,7 @@ void test('in Chromium, the page follows a cluster through a split and back', as
     '#verdict',
     /SPLIT.* api-1 api-2 api-3 \| api-4 api-5 api-6: UDP and TCP are blocked.*\(checkout\)/,
   );
-  await shows('#members', /Version Networks api-7 failed .* api-4 cut off/);
+  await shows('#members', /Library Networks api-7 failed .* api-4 cut off/);
   await shows('#timeline', /fail api-7/);
   await shows('#traffic', /last [3-9]\d s|min/);
   assert.equal(await evaluate('document.activeElement.value'), 'ER-217');
