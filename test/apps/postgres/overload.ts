@@ -52,7 +52,9 @@ export async function compareUnderOverload(
   const page = readFileSync('docs/use/overload.md', 'utf8');
   const recipe = /(?<=```js\n)[^]*?(?=```)/.exec(page)?.[0] ?? '';
   assert.match(recipe, BOUND);
-  const psql = database.session(`create view orders as select pg_sleep(${QUERY_SECONDS})`);
+  const psql = database.session(
+    `create view orders as select 1 as id from pg_sleep(${QUERY_SECONDS})`,
+  );
   assert.equal(await psql.ended(LIMIT_MS), 0, psql.tail());
 
   const statusesWith = async (code: string): Promise<number[]> => {
