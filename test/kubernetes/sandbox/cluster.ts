@@ -25,6 +25,7 @@ import { runInSandbox } from './sandbox.ts';
 
 /** As in most clusters. It also holds for the answer that a name does not exist. */
 const DNS_CACHE_SECONDS = 30;
+const BETWEEN_PODS = `ip saddr ${POD_NETWORK} ip daddr ${POD_NETWORK}`;
 
 export interface KubernetesCluster {
   readonly dns: Server;
@@ -88,15 +89,14 @@ export class Node {
 
   /** Drops the packets between its pods and those of other nodes, as a broken overlay does. DNS and the kubelet work. */
   async cutOff(): Promise<void> {
-    const betweenPods = `ip saddr ${POD_NETWORK} ip daddr ${POD_NETWORK} drop`;
-    const rules = `iifname eth0 ${betweenPods}; oifname eth0 ${betweenPods};`;
-    await this.#filter(rules);
+    await this.#filter(`iifname eth0 ${BETWEEN_PODS} drop; oifname eth0 ${BETWEEN_PODS} drop;`);
   }
 
   /** Refuses the members' traffic between these pods and all others, as a network policy does that lacks the others. */
   async shield(podHosts: readonly string[]): Promise<void> {
     const known = `{ ${podHosts.join(', ')} }`;
-    const refuse = 'meta l4proto { tcp, udp } th dport 7946-7977 reject';
+    // Only between pods: kube-proxy gives a customer's connection a random port, which can be one of the members'.
+    const refuse = `${BETWEEN_PODS} meta l4proto { tcp, udp } th dport 7946-7977 reject`;
     const rules = `ip daddr ${known} ip saddr != ${known} ${refuse}; ip saddr ${known} ip daddr != ${known} ${refuse};`;
     await this.#filter(rules);
   }

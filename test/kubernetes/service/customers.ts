@@ -84,7 +84,7 @@ export class Customers {
         connectMs: isLast ? REQUEST_MS : CONNECT_MS,
         localPort: PORTS.first + (this.#connections % PORTS.count),
       });
-      const answer = await (isLast ? sent : sent.catch(() => null));
+      const answer = await sent.catch((error: unknown) => (isLast ? String(error) : null));
       if (answer === null) continue;
       if (answer !== `200 ${path}`) throw new Error(`${method} ${target}: ${answer}`);
       if (isWrite) this.#confirmed.push(path);
