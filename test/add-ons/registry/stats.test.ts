@@ -102,22 +102,24 @@ test('a scrape during a body that later breaks does not count its call twice', (
     balancer.history.totals = new ServiceTotals(db.node, about, balancer);
     const answer = (): AnswerBody => {
       balancer.history.add(clock.now(), 1, 'success');
-      const body = new AnswerBody(balancer, balancer.records.of(instance), clock.now());
+      const body = new AnswerBody(balancer, balancer.records.of(instance), {
+        startedAt: clock.now(),
+      });
       body.countAsLoad(() => true);
       return body;
     };
     const long = answer();
     await world.sleep(1_000);
     assert.deepEqual(outcomesOf(db, 'files'), [0, 0, 0]);
-    long.end(true);
+    long.end('broken');
     assert.deepEqual(outcomesOf(db, 'files'), [0, 1, 0]);
 
     // This body is too young to count as being read, so its success is reported. The counter must not fall.
     const young = answer();
     assert.deepEqual(outcomesOf(db, 'files'), [1, 1, 0]);
-    young.end(true);
+    young.end('broken');
     assert.deepEqual(outcomesOf(db, 'files'), [1, 2, 0]);
-    answer().end(false);
+    answer().end('whole');
     assert.deepEqual(outcomesOf(db, 'files'), [1, 2, 0]);
   }));
 

@@ -117,3 +117,21 @@ slow('an instance that resets an upload between two chunks is blamed', async (t)
   upload.destroy();
   assert.equal(to.orders.stats()[0]!.failures, 1);
 });
+
+slow(
+  'an instance that resets every paused upload is blamed, if another finishes them',
+  async (t) => {
+    const to = await gateway(t, [
+      (request) => void setTimeout(() => request.destroy(), 300),
+      (request, response) => void request.resume().on('end', () => response.end()),
+    ]);
+    const upload = async (): Promise<void> => {
+      const request = begin(to, { method: 'POST', headers: { 'content-length': 2 } });
+      request.write('a');
+      await Promise.all([headOf(request), delay(500).then(() => request.end('b'))]);
+      request.destroy();
+    };
+    for (let round = 0; round < 5; round += 1) await Promise.all(Array.from({ length: 8 }, upload));
+    assert.equal(to.orders.stats().filter(({ failures }) => failures > 0).length, 1);
+  },
+);

@@ -23,7 +23,7 @@ export function tunnel(client: Duplex, answer: IncomingMessage, open: OpenBody):
   open.countAsLoad(() => true);
   instance.on('close', () => {
     // Applications end WebSockets abruptly for many reasons, so that is no failure of the instance.
-    open.end(false);
+    open.end('left');
     client.end(() => client.destroy());
   });
   client.on('close', () => instance.end(() => instance.destroy()));

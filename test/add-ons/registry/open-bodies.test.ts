@@ -1,0 +1,111 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+
+import { slow } from '../../support/slow.ts';
+import type { Service } from './service-of.ts';
+import { shareOf, withService } from './service-of.ts';
+
+const HEADERS = { 'content-type': 'text/event-stream' };
+
+/** Lets the backends answer after `headersMs`, with a body that takes as long as `bodyMs` says. */
+function serveBodies(
+  { tries, world }: Service,
+  bodyMs: (at: number, path: string) => number,
+  headersMs = 1,
+): void {
+  globalThis.fetch = async (url, init) => {
+    const { hostname, pathname } = new URL(url as string);
+    const at = Number(hostname[1]);
+    const ms = bodyMs(at, pathname);
+    tries.push(at);
+    await world.sleep(headersMs);
+    const start = (stream: ReadableStreamDefaultController): void => {
+      if (ms < Infinity) void world.sleep(ms).then(() => stream.close());
+      else init?.signal?.addEventListener('abort', () => stream.error(init.signal?.reason));
+    };
+    return new Response(new ReadableStream({ start }), { headers: HEADERS });
+  };
+}
+
+async function read(answer: Promise<Response>): Promise<Response> {
+  await (await answer).text();
+  return answer;
+}
+
+function failuresOf({ stock }: Service): number {
+  return stock.stats().reduce((sum, { failures }) => sum + failures, 0);
+}
+
+for (const [size, everyMs, headersMs] of [
+  [2, 200, 1],
+  [3, 200, 1],
+  [3, 10, 60],
+] as const)
+  slow(
+    `one of ${size} that is slow after its headers is avoided until it recovers, at a call every ${everyMs} ms`,
+    () =>
+      withService(size, async (service) => {
+        const { repeat, stock, tries } = service;
+        const shareWith = async (slowMs: number): Promise<number> => {
+          serveBodies(service, (at) => (at === 0 ? slowMs : 20), headersMs);
+          await repeat(400, everyMs, () => read(stock.fetch('/')));
+          return shareOf(tries.splice(0), (at) => at === 0);
+        };
+        const shares = [await shareWith(4_000), await shareWith(20)] as const;
+        assert.ok(shares[0] < 0.12 && shares[1] > 0.9 / size, shares.join());
+      }),
+  );
+
+slow("one user's idle streams keep no calls off their instance", () =>
+  withService(2, async (service) => {
+    const { repeat, stock, tries, world } = service;
+    serveBodies(service, (_, path) => (path === '/events' ? Infinity : 5));
+    const others: number[] = [];
+    for (const streams of [5, 60, 5]) {
+      for (let count = 0; count < streams; count += 1) {
+        void read(stock.fetch('/events', { affinity: 'ann' }));
+        await world.sleep(500);
+      }
+      await repeat(60, 20, () => read(stock.fetch('/')));
+      others.push(shareOf(tries.slice(-60), (at) => at === tries[0]));
+    }
+    assert.ok(Math.min(...others) > 0.35, others.join());
+  }),
+);
+
+test('event streams that time out count against an instance that finishes none, while the others do', async () => {
+  for (const wellMs of [15, 1_000])
+    await withService(3, async (service) => {
+      const { repeat, stock, timeout } = service;
+      serveBodies(service, (at) => (at === 0 ? Infinity : wellMs));
+      const answers = await repeat(150, 300, () =>
+        read(stock.fetch('/', { signal: timeout(1_500) })),
+      );
+      const lost = shareOf(answers, ({ status }) => status === 0);
+      assert.ok(lost < 0.15 && failuresOf(service) > 0, `${wellMs}: ${lost}`);
+    });
+});
+
+slow('event streams that time out anywhere, or for one user, count against nobody', async () => {
+  for (const [share, hasKeys] of [
+    [1, false],
+    [0.8, false],
+    [0.3, false],
+    [0.3, true],
+  ] as const)
+    await withService(2, async (service) => {
+      const { random, repeat, stock, timeout } = service;
+      serveBodies(service, (_, path) => (path === '/events' ? Infinity : 5));
+      await repeat(150, 300, () => {
+        const isIdle = random() < share;
+        const route = {
+          affinity: `${isIdle}`,
+          only: ({ at }: { at: number }) => at === Number(isIdle),
+        };
+        return read(
+          stock.fetch(isIdle ? '/events' : '/', { ...(hasKeys && route), signal: timeout(1_500) }),
+        );
+      });
+      assert.equal(failuresOf(service), 0, `${share}`);
+    });
+});
