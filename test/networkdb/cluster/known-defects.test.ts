@@ -206,3 +206,29 @@ test('a member at maxBytes keeps fetching tombstones of two tables that push eac
     assert.ok(warnings.has('WARN_LIMIT'));
   });
 });
+
+test('a flush overlooks a restarted member whose third packet is lost, and the stop warns', async () => {
+  await simulate({ nodes: 1 }, async (world) => {
+    const start = async () => {
+      const node = await world.spawn({ name: 'b', host: '10.0.9.2' });
+      const network = await node.db.joinNetwork('prod');
+      await network.ready();
+      return { node, flags: network.table('flags', utf8(), { lifetime: 'network' }) };
+    };
+    const { db } = world.node('n1');
+    const network = await db.joinNetwork('prod');
+    const former = await start();
+    await world.sleep(5_000);
+    former.node.crash();
+    await world.sleep(3_000);
+    let sent = 0;
+    world.network.dropPacket = (from) => from.host === '10.0.9.2' && (sent += 1) === 3;
+    const { flags } = await start();
+    const warnings: string[] = [];
+    db.on('warning', ({ code }) => warnings.push(code));
+    network.table('flags', utf8(), { lifetime: 'network' }).set('key', 'value');
+    const { holders, missing } = await network.flush();
+    await db.stop();
+    assert.deepEqual([holders, missing, flags.size, warnings], [[], [], 0, ['WARN_LASTING_LOST']]);
+  });
+});

@@ -337,3 +337,20 @@ test('NETWORKDB_EXISTING_NETWORKS fills in the option, and what would protect no
     await assert.rejects(NetworkDB.create({ existingNetworks }), { message });
   }
 });
+
+// A known defect: the joiner has never seen the holder ready, so it cannot tell the entries from a waiting member's.
+test('a member that joins just as the last holder stops keeps waiting, although it has the entries', async () => {
+  await simulate({ nodes: 1 }, async (world) => {
+    const open = (network: Network) => network.table('settings', utf8(), { lifetime: 'network' });
+    const holder = world.node('n1');
+    open(await holder.db.joinNetwork('prod')).set('key', 'value');
+    await world.sleep(LONG_MS);
+    const { db } = await world.spawn({ config: EXISTING });
+    const [network] = await Promise.all([db.joinNetwork('prod'), holder.db.stop()]);
+    await world.sleep(LONG_MS);
+    assert.deepEqual([network.standing, open(network).size], ['joining', 1]);
+    const next = await (await world.spawn()).db.joinNetwork('prod');
+    await Promise.all([network, next].map((it) => it.ready({ timeoutMs: 5_000 })));
+    assert.equal(open(next).size, 1);
+  });
+});
