@@ -14,7 +14,7 @@ function serveBodies(
   headersMs = 1,
 ): void {
   globalThis.fetch = async (url, init) => {
-    const { hostname, pathname } = new URL(url as string);
+    const { hostname, pathname } = new URL(url);
     const at = Number(hostname[1]);
     const ms = bodyMs(at, pathname);
     tries.push(at);
