@@ -43,6 +43,11 @@ function boostDocument(id, term, { titles }) {
   return (/\/docs\/reference\//.test(id) ? 1 : 0.3) * ofTop;
 }
 
+/** Forgives a typing mistake, but not in a term with a digit: 503 is not 502. The browser gets this function as text. */
+function fuzzy(term) {
+  return /\d/.test(term) ? false : 0.2;
+}
+
 /** Splits text into words, and keeps a name such as `WARN_LIMIT` whole. The browser gets this function as text. */
 function tokenize(text) {
   return text.split(/[^\p{L}\p{N}_]+/u).filter((word) => word !== '');
@@ -83,7 +88,7 @@ export default {
       provider: 'local',
       options: {
         detailedView: true,
-        miniSearch: { options: { tokenize }, searchOptions: { boostDocument } },
+        miniSearch: { options: { tokenize }, searchOptions: { boostDocument, fuzzy } },
       },
     },
   },
