@@ -115,7 +115,9 @@ export async function runPrograms(t: TestContext, app: App): Promise<void> {
       withTwo(file, async (a, b) => {
         const first = await fetch(a);
         assert.equal(await first.text(), '1');
-        assert.match(first.headers.get('x-ratelimit-remaining') ?? '', /^5?99$/);
+        // Express also counts the two requests for /absent, of which the other replica's may still be on its way.
+        const remaining = file === 'express.mjs' ? /^9[78]$/ : /^5?99$/;
+        assert.match(first.headers.get('x-ratelimit-remaining') ?? '', remaining);
         const cookie = first.headers.get('set-cookie')?.split(';')[0] ?? '';
         assert.equal(await (await fetch(b, { headers: { cookie } })).text(), '2');
       }),
