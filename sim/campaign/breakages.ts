@@ -219,7 +219,7 @@ export const BREAKAGES: readonly Breakage[] = [
     file: 'networkdb/replication/reaper.js',
     find: 'expiringBy(countdown.after(LAST_SECOND_MS))',
     replace: 'expiringBy(Infinity)',
-    noticedBy: 141,
+    noticedBy: 'networkdb/replication/reaper',
   },
   {
     name: 'what waits for a neighbour that is gone waits for good',
