@@ -35,6 +35,30 @@ for (const [nodes, apart] of [
   });
 }
 
+slow(
+  'a member that is cut off again just after a partition gives up its keys as quickly',
+  async () => {
+    for (let awayMs = 20_000; awayMs < 28_000; awayMs += 1_000)
+      await simulate({ seed: 1, nodes: 5 }, async (world) => {
+        const networks = await joinAll(world);
+        const hasMajority = (): boolean =>
+          networks[2]!.membersFor('key', { majorityOf: 3 }).length > 0;
+        assert.ok(hasMajority());
+        // Its poor health now stretches each probe over several intervals.
+        world.partition([['n3']]);
+        await world.sleep(awayMs);
+        world.heal();
+        await world.until(hasMajority);
+        await world.sleep(500);
+        for (const network of networks) void network.channel('news').publish(Uint8Array.of(1));
+        await world.sleep(200);
+        world.partition([['n3']]);
+        await world.sleep(5_000);
+        assert.ok(!hasMajority(), `after ${awayMs} ms`);
+      });
+  },
+);
+
 slow('a member that is first asked for a majority after it was cut off has none', async () => {
   await simulate({ seed: 1, nodes: 8 }, async (world) => {
     const [network] = await joinAll(world);
