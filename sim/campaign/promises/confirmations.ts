@@ -27,13 +27,14 @@ export const CONFIRMATION_RULES: readonly Rule[] = [
         if (read.why !== 'entered' || stay === undefined || !history.isCalmAt(stay.entering))
           continue;
         const sinceMs = stay.entering.atMs - KNOWN_MS;
-        // Release 0.2 takes the answer to an abandoned join for that of the next (`docs/run/older-releases.md`).
+        // With 0.2 on either side, the answer to an abandoned join can pass for that of the next (`docs/run/older-releases.md`).
         const followsJoin = stay.life.stays.some(
           ({ entering, network }) =>
             network === stay.network && entering.n < stay.entering.n && entering.atMs > sinceMs,
         );
-        if (followsJoin && !keep('0.3', stay.life)) continue;
-        for (const other of history.staysDuring(read.network, stay.entering.n, read.n)) {
+        const others = history.staysDuring(read.network, stay.entering.n, read.n);
+        if (followsJoin && [stay, ...others].some(({ life }) => !keep('0.3', life))) continue;
+        for (const other of others) {
           if (other.entering.atMs > sinceMs || !knew(history, stay, other, sinceMs)) continue;
           const wanted = writesOf(other, stay.entering.n).filter(({ isDeleted }) => !isDeleted);
           yield* lacks(history, read, wanted, `${other.life.id} had written`);
