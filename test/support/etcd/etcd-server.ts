@@ -25,6 +25,7 @@ export interface ServerTls {
 }
 
 const START_LIMIT_MS = 30_000;
+const LOG_LENGTH = 2_000;
 
 /** Waits until etcd answers at a URL. */
 export async function untilReady(url: string, options: { isStale?: boolean } = {}): Promise<void> {
@@ -48,6 +49,7 @@ export class EtcdServer {
   readonly #args: readonly string[];
   readonly #folder: string;
   #child: ChildProcess | null = null;
+  #log = '';
 
   private constructor(url: string, args: readonly string[], folder: string) {
     this.url = url;
@@ -127,7 +129,7 @@ export class EtcdServer {
       learner.wipe();
     });
     learner.run();
-    await untilReady(url, { isStale: true });
+    await learner.ready({ isStale: true });
     return learner;
   }
 
@@ -140,16 +142,21 @@ export class EtcdServer {
   /** Starts the process, or restarts it after a kill. */
   run(): void {
     assert.equal(this.#child, null);
-    const child = spawn('etcd', this.#args, { stdio: 'ignore' });
+    const child = spawn('etcd', this.#args, { stdio: ['ignore', 'ignore', 'pipe'] });
     this.#child = child;
+    child.stderr.setEncoding('utf8').on('data', (text: string) => {
+      this.#log = (this.#log + text).slice(-LOG_LENGTH);
+    });
     child.on('exit', () => {
       if (this.#child === child) this.#child = null;
     });
   }
 
-  /** Waits until the server has a quorum and answers. */
-  async ready(): Promise<void> {
-    await untilReady(this.url);
+  /** Waits until the server answers, which needs a quorum unless the read may be stale. */
+  async ready(options: { isStale?: boolean } = {}): Promise<void> {
+    await untilReady(this.url, options).catch((error: unknown) => {
+      throw new Error(`etcd is not ready. Its log ends with:\n${this.#log}`, { cause: error });
+    });
   }
 
   async kill(): Promise<void> {
