@@ -162,8 +162,8 @@ export const REGISTRY_BREAKAGES: readonly Breakage[] = [
   {
     name: 'hedging never backs off',
     file: 'add-ons/registry/calls/hedging.js',
-    find: 'this.#pressure > PRESSURE.limit',
-    replace: 'false',
+    find: 'this.#pressure <= PRESSURE.limit',
+    replace: 'true',
     noticedBy: 36,
   },
   // routed
