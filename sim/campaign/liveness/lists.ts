@@ -16,13 +16,14 @@ export class Lists {
 
   inspect(): void {
     for (const { node, instances, openInstances } of this.#cluster.healthy) {
-      if (instances !== null) this.#compare(node, node.name, instances.list());
+      if (instances !== null) this.#compare(node, node.name, instances.list(), 1);
+      // Such a reader takes a second step: once the strict list has lost an instance, it waits for a ping to time out.
       if (openInstances !== null)
-        this.#compare(node, `${node.name}, failing open,`, openInstances.list());
+        this.#compare(node, `${node.name}, failing open,`, openInstances.list(), 2);
     }
   }
 
-  #compare(node: SimNode, reader: string, listed: readonly string[]): void {
+  #compare(node: SimNode, reader: string, listed: readonly string[], stepsToUnlist: number): void {
     const { dead, fleet, healthy } = this.#cluster;
     fleet.count('liveness: lists');
     for (const backend of healthy) {
@@ -33,14 +34,14 @@ export class Lists {
     // A reader that hears nobody keeps its list.
     for (const name of healthy.length > 1 ? dead.keys() : []) {
       const isDropped = node.db.members().every((member) => member.name !== name);
-      this.#note(`${reader} to unlist ${name}`, isDropped && listed.includes(name));
+      this.#note(`${reader} to unlist ${name}`, isDropped && listed.includes(name), stepsToUnlist);
     }
   }
 
-  #note(what: string, isWrong: boolean): void {
+  #note(what: string, isWrong: boolean, steps = 1): void {
     if (!isWrong) return void this.#wrongSince.delete(what);
     const since = this.#wrongSince.get(what) ?? this.#cluster.fleet.world.now;
     this.#wrongSince.set(what, since);
-    this.#referee.waited({ duty: 'lists', what, needsEverybody: false }, since);
+    this.#referee.waited({ duty: 'lists', what, needsEverybody: false, steps }, since);
   }
 }
