@@ -245,6 +245,21 @@ test('in HTTP/2, a second host or a method in lower case is refused, and blames 
   assert.equal(seenIn(renamed).headers.host, 'inner');
 });
 
+test("in HTTP/2, only the scheme's default port may differ between the two hosts", async (t) => {
+  const session = await overHttp2(t, (await gateway(t, [mirror])).proxy);
+  for (const [scheme, authority, host, status] of [
+    ['http', 'shop', 'shop:80', 200],
+    ['https', 'shop:443', 'shop', 200],
+    ['http', '[::80]', '[::80]:80', 200],
+    ['http', 'shop', 'shop:443', 400],
+    ['https', 'shop', 'shop:80', 400],
+    ['http', 'shop', 'shop:8080', 400],
+  ] as const) {
+    const head = { ':scheme': scheme, ':authority': authority, host };
+    assert.equal((await askHttp2(session, head)).status, status, `${scheme} ${host}`);
+  }
+});
+
 test('in HTTP/2, announced trailers arrive even if the body has a length', async (t) => {
   const session = await overHttp2(t, (await gateway(t, [mirror])).proxy);
   const head = { ':method': 'PUT', 'content-length': 1, trailer: 'x-sum' };
