@@ -44,11 +44,13 @@ const CLIENT_ERROR = -2;
 
 /** How the tries of one instance, or the calls of one service, have ended. */
 export class CallHistory {
-  /** The last several hundred calls, however old. They tell how often calls fail normally. */
+  /** The last several hundred calls, however old. */
   readonly longTerm: { calls: number; failures: number } = { calls: 0, failures: 0 };
   totals: Totals | null = null;
   /** When the latest call ended that did not fail. */
   answeredAt: number = -Infinity;
+  /** How many of the long-term failures were part of an outage. */
+  #inOutages = 0;
   readonly #slowest = { answers: 0, ms: 0, formerMs: 0 };
   /** Oldest first. */
   readonly #slots: Slot[] = [];
@@ -75,6 +77,7 @@ export class CallHistory {
     if ((longTerm.calls += 1) >= LONG_TERM_CALLS) {
       longTerm.calls /= 2;
       longTerm.failures /= 2;
+      this.#inOutages /= 2;
     }
     if (result !== 'failure') {
       this.#addAnswer(nowMs, tookMs);
@@ -102,6 +105,17 @@ export class CallHistory {
     if (this.#latest.length > 0 && this.#latest[this.#indexOf(1)] !== FAILURE)
       this.#resultCount -= 1;
     this.#addLatest(FAILURE);
+  }
+
+  /** Notes that the failure which has just been added was part of an outage of the whole service. */
+  noteOutage(): void {
+    this.#inOutages += 1;
+  }
+
+  /** How often calls fail normally. An outage is left out, or any error rate would look normal for minutes after it. */
+  get normalErrorRate(): number {
+    const { calls, failures } = this.longTerm;
+    return Math.max(0, failures - this.#inOutages) / Math.max(1, calls - this.#inOutages);
   }
 
   /** How long the slowest of the recent answers took, or null before the first. */
