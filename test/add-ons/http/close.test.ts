@@ -188,3 +188,21 @@ test(
     await closed;
   },
 );
+
+test(
+  'a stream that began during the close looks whole to fetch() if its process dies',
+  LIMIT,
+  async (t) => {
+    const server = createServer();
+    const { url, close } = await serve(t, server);
+    const asked = fetch(url);
+    const [, response] = (await once(server, 'request')) as [unknown, ServerResponse];
+    const closed = close();
+    response.write('half');
+    const answer = await asked;
+    // That is what the kernel does with the sockets of a killed process.
+    response.socket?.destroy();
+    assert.equal(await answer.text(), 'half');
+    await closed;
+  },
+);
