@@ -109,3 +109,46 @@ slow('event streams that time out anywhere, or for one user, count against nobod
       assert.equal(failuresOf(service), 0, `${share}`);
     });
 });
+
+test('an instance that hangs on its event streams is blamed, although it finishes other calls', () =>
+  withService(3, async (service) => {
+    const { repeat, stock, timeout } = service;
+    serveBodies(service, (at) => (at === 0 ? Infinity : 100));
+    const streams = globalThis.fetch;
+    globalThis.fetch = (url, init) =>
+      (url as string).endsWith('/ping') ? Promise.resolve(new Response('ok')) : streams(url, init);
+    const answers = await repeat(300, 80, (n) =>
+      read(stock.fetch(n % 3 ? '/' : '/ping', { affinity: `${n}`, signal: timeout(1_500) })),
+    );
+    const lost = shareOf(answers.slice(150), ({ status }) => status === 0);
+    assert.ok(lost < 0.1 && failuresOf(service) > 0, `${lost}`);
+  }));
+
+slow('an instance that hangs on half of its event streams is not blamed', () =>
+  withService(3, async (service) => {
+    const { repeat, stock, timeout } = service;
+    let count = 0;
+    serveBodies(service, (at) => (at === 0 && (count += 1) % 2 === 0 ? Infinity : 100));
+    const answers = await repeat(150, 80, () => read(stock.fetch('/', { signal: timeout(1_500) })));
+    const lost = answers.filter(({ status }) => status === 0).length;
+    assert.deepEqual([lost > 3, failuresOf(service)], [true, 0]);
+  }),
+);
+
+test('failed uploads count against an instance that finishes none, but not if all instances fail some', async () => {
+  for (const isOnlyFirst of [true, false])
+    await withService(3, async (service) => {
+      const { random, repeat, stock, world } = service;
+      globalThis.fetch = async (url, init) => {
+        if (init?.method !== 'PUT') return new Response();
+        await world.sleep(400);
+        const fails = isOnlyFirst ? (url as string).includes('b0') : random() < 0.3;
+        if (fails) throw new TypeError('fetch failed');
+        return new Response();
+      };
+      await repeat(400, 50, (n) =>
+        stock.fetch('/', n % 5 ? {} : { method: 'PUT', body: new ReadableStream() }),
+      );
+      assert.equal(failuresOf(service) > 0, isOnlyFirst);
+    });
+});

@@ -3,11 +3,22 @@ import { WEIGHT } from './means.ts';
 import { CHANCE } from './routed-breaker.ts';
 import { RUN } from './silence.ts';
 
+/** The calls that a client can leave unfinished: an upload may stall, and an event stream may time out. */
+export type LongCall = 'upload' | 'eventStream';
+
+/** What one instance has left unfinished. Each kind is judged alone, because its other routes may work. */
+export type UnfinishedCalls = Readonly<Record<LongCall, Unfinished>>;
+
+export function unfinishedCalls(): UnfinishedCalls {
+  return { upload: new Unfinished('upload'), eventStream: new Unfinished('eventStream') };
+}
+
 /**
- * The calls that one instance has not finished, for a reason that is usually the client's: an upload has stalled, or an
- * event stream has timed out. That is no excuse for an instance that finishes nothing while the others do.
+ * The calls of one kind that an instance has not finished, which is usually the client's doing. That is no excuse for an
+ * instance that finishes none of them while the others do.
  */
 export class Unfinished {
+  readonly #kind: LongCall;
   /** These two count its recent calls. */
   #calls = 0;
   #unfinished = 0;
@@ -16,11 +27,15 @@ export class Unfinished {
   #changedAt = -Infinity;
   #lastKey: string | undefined = undefined;
 
+  constructor(kind: LongCall) {
+    this.#kind = kind;
+  }
+
   /** Notes such a call. Calls that overlap or share a key may be one client's, and count once. @returns whether it is one too many */
   add(
     { key, startedAt }: Pick<OpenTry, 'key' | 'startedAt'>,
     nowMs: number,
-    all: Iterable<{ readonly unfinished: Unfinished }>,
+    all: Iterable<{ readonly unfinished: UnfinishedCalls }>,
   ): boolean {
     this.#note(1);
     if (startedAt >= this.#changedAt && (key === undefined || key !== this.#lastKey)) {
@@ -31,7 +46,8 @@ export class Unfinished {
     if (this.#inARow < RUN) return false;
     // Starting at 1 makes the share 1 until another instance has finished a call.
     let [calls, unfinished] = [1, 1];
-    for (const { unfinished: other } of all) {
+    for (const record of all) {
+      const other = record.unfinished[this.#kind];
       if (other === this) continue;
       calls += other.#calls;
       unfinished += other.#unfinished;
