@@ -166,7 +166,13 @@ await test('Fly.io and ECS check readiness as the Compose file does, which runs 
   const compose = readFileSync('examples/service/compose.yaml', 'utf8');
   const script = /"(http\.get.*)"/.exec(compose)?.[1] ?? '';
   const { healthCheck } = JSON.parse(ecsJson) as { healthCheck: { command: string[] } };
-  assert.deepEqual(healthCheck.command, ['CMD', 'node', '-e', script]);
+  // ECS replaces a task that fails its check, so it must not wait for the service's database.
+  assert.deepEqual(healthCheck.command, [
+    'CMD',
+    'node',
+    '-e',
+    script.replace('/serving', '/ready'),
+  ]);
   const [, port, path] = /^port = (\d+)\npath = "(.+)"$/m.exec(flyToml) ?? [];
   assert.ok(script.includes(`:${port}${path}'`));
 });
