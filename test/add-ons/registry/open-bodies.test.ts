@@ -152,3 +152,43 @@ test('failed uploads count against an instance that finishes none, but not if al
       assert.equal(failuresOf(service) > 0, isOnlyFirst);
     });
 });
+
+test('event streams that used to end count as failures when they all time out', async () => {
+  for (const size of [1, 3])
+    await withService(size, async (service) => {
+      const { repeat, stock, timeout } = service;
+      const call = (): Promise<Response> => read(stock.fetch('/', { signal: timeout(1_500) }));
+      serveBodies(service, () => 100);
+      await repeat(30, 300, call);
+      serveBodies(service, () => Infinity);
+      await repeat(60, 300, call);
+      assert.ok(failuresOf(service) > 20, `${size}: ${failuresOf(service)}`);
+    });
+});
+
+test('uploads that stall everywhere count against nobody, although earlier ones were finished', () =>
+  withService(3, async (service) => {
+    const { repeat, stock, world } = service;
+    let isStalled = false;
+    globalThis.fetch = async (_, init) => {
+      if (init?.method !== 'PUT' || !isStalled) return new Response();
+      await world.sleep(400);
+      throw new TypeError('fetch failed');
+    };
+    const call = (n: number): Promise<Response> =>
+      stock.fetch('/', n % 20 ? {} : { method: 'PUT', body: new ReadableStream() });
+    await repeat(600, 10, call);
+    isStalled = true;
+    await repeat(600, 40, call);
+    assert.equal(failuresOf(service), 0);
+  }));
+
+test('idle streams keep calls off their instance if most answers are streamed', () =>
+  withService(3, async (service) => {
+    const { repeat, stock, tries } = service;
+    serveBodies(service, (_, path) => (path === '/events' ? Infinity : 150));
+    for (let count = 0; count < 30; count += 1)
+      void read(stock.fetch('/events', { affinity: 'ann' }));
+    await repeat(150, 70, () => read(stock.fetch('/')));
+    assert.equal(tries.slice(-100).includes(tries[0]!), false);
+  }));

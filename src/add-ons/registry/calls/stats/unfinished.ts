@@ -3,67 +3,72 @@ import { WEIGHT } from './means.ts';
 import { CHANCE } from './routed-breaker.ts';
 import { RUN } from './silence.ts';
 
-/** The calls that a client can leave unfinished: an upload may stall, and an event stream may time out. */
-export type LongCall = 'upload' | 'eventStream';
+/*
+ * An upload that stalls, or an event stream that times out, is usually the client's doing. That is no excuse once an
+ * instance has left more of them unfinished in a row than the service's finished ones explain. Each kind is judged
+ * alone, because the instance's other routes may work.
+ *
+ * Any earlier event stream shows that the service's streams do end, so a hang of all instances is noticed too. But a client
+ * can stall uploads at will, so only instances that finish some meanwhile speak against this one.
+ */
 
-/** What one instance has left unfinished. Each kind is judged alone, because its other routes may work. */
-export type UnfinishedCalls = Readonly<Record<LongCall, Unfinished>>;
+type Kind = 'upload' | 'eventStream';
+
+/** What one instance has left unfinished. */
+export type UnfinishedCalls = Readonly<Record<Kind, Unfinished>>;
 
 export function unfinishedCalls(): UnfinishedCalls {
   return { upload: new Unfinished('upload'), eventStream: new Unfinished('eventStream') };
 }
 
-/**
- * The calls of one kind that an instance has not finished, which is usually the client's doing. That is no excuse for an
- * instance that finishes none of them while the others do.
- */
+/** The calls of one kind that an instance has not finished. */
 export class Unfinished {
-  readonly #kind: LongCall;
-  /** These two count its recent calls. */
-  #calls = 0;
-  #unfinished = 0;
-  #inARow = 0;
-  /** When it last finished a call, or the run grew. */
-  #changedAt = -Infinity;
+  readonly #kind: Kind;
+  /** Its recent calls, up to the last one that it finished. */
+  readonly #past = { calls: 0, unfinished: 0, endedAt: -Infinity };
+  /** The calls since then. Those that overlap or share a key may be one client's, and count once in `length`. */
+  readonly #run = { calls: 0, length: 0, startedAt: 0, grewAt: -Infinity };
   #lastKey: string | undefined = undefined;
 
-  constructor(kind: LongCall) {
+  constructor(kind: Kind) {
     this.#kind = kind;
   }
 
-  /** Notes such a call. Calls that overlap or share a key may be one client's, and count once. @returns whether it is one too many */
+  /** Notes such a call. @returns whether it is one too many */
   add(
     { key, startedAt }: Pick<OpenTry, 'key' | 'startedAt'>,
     nowMs: number,
     all: Iterable<{ readonly unfinished: UnfinishedCalls }>,
   ): boolean {
-    this.#note(1);
-    if (startedAt >= this.#changedAt && (key === undefined || key !== this.#lastKey)) {
-      this.#inARow += 1;
-      this.#changedAt = nowMs;
+    const run = this.#run;
+    if ((run.calls += 1) === 1) run.startedAt = nowMs;
+    const isLater = startedAt >= Math.max(run.grewAt, this.#past.endedAt);
+    if (isLater && (key === undefined || key !== this.#lastKey)) {
+      run.length += 1;
+      run.grewAt = nowMs;
       this.#lastKey = key;
     }
-    if (this.#inARow < RUN) return false;
-    // Starting at 1 makes the share 1 until another instance has finished a call.
+    if (run.length < RUN) return false;
+    // Starting at 1 makes the share 1 until an instance has finished a call.
     let [calls, unfinished] = [1, 1];
     for (const record of all) {
-      const other = record.unfinished[this.#kind];
-      if (other === this) continue;
-      calls += other.#calls;
-      unfinished += other.#unfinished;
+      const past = record.unfinished[this.#kind].#past;
+      if (this.#kind === 'upload' && past.endedAt <= run.startedAt) continue;
+      calls += past.calls;
+      unfinished += past.unfinished;
     }
-    return (unfinished / calls) ** this.#inARow < CHANCE;
+    return (unfinished / calls) ** run.length < CHANCE;
   }
 
-  /** Notes an answer that has come whole. */
+  /** Notes a call whose answer has come whole. */
   finish(nowMs: number): void {
-    this.#note(0);
-    this.#inARow = 0;
-    this.#changedAt = nowMs;
-  }
-
-  #note(value: number): void {
-    this.#calls = this.#calls * (1 - WEIGHT.slow) + 1;
-    this.#unfinished = this.#unfinished * (1 - WEIGHT.slow) + value;
+    const [past, run] = [this.#past, this.#run];
+    // The bound lets a long outage be forgotten as soon as a short one.
+    const unfinished = Math.min(run.calls, 1 / WEIGHT.slow);
+    past.calls = past.calls * (1 - WEIGHT.slow) + unfinished + 1;
+    past.unfinished = past.unfinished * (1 - WEIGHT.slow) + unfinished;
+    past.endedAt = nowMs;
+    run.calls = 0;
+    run.length = 0;
   }
 }
