@@ -225,3 +225,19 @@ slow('each write in a long sequence reaches a Go node within 20 ms', () => {
     if (i >= 4) assert.equal(view[`k${i - 4}`], 'v', `write ${i - 4}`);
   }
 });
+
+test("a Go node loses the entry of a member's former process, although it cannot reach the new one", () => {
+  const all = scene(['moved', 'other'], ['g1'], { bulkSyncIntervalMs: 30_000 });
+  const { cluster } = all;
+  const [go] = all.theirs as [GoNode];
+  const deliver = cluster.deliver.bind(cluster);
+  cluster.deliver = (from, to, ...rest) =>
+    to === 'moved' ? undefined : deliver(from, to, ...rest);
+  go.entries.set('former', { time: 1, owner: 'moved', isDeleted: false, value: 'v' });
+  go.sync('other');
+  cluster.clock.runFor(120_000);
+  assert.deepEqual(
+    [go.view()['former'], ...all.ours.map((it) => view(it)['former'])],
+    [undefined, undefined, undefined],
+  );
+});

@@ -1,5 +1,6 @@
 import type { NetworkEvent, NodeEvent, StopEntry } from '../../../codec/index.ts';
 import { MAX_STOPS } from '../../../codec/index.ts';
+import { isGo } from '../../older/index.ts';
 import type { Uses } from '../../replica/context.ts';
 import type { Attachment } from '../../replica/peers/attachments.ts';
 import type { NodeRecord } from '../../replica/peers/nodes.ts';
@@ -20,11 +21,16 @@ import { EARLY_EVENT_MS } from './early-events.ts';
  * rival that has lost the name. So neither is final. The owner itself can still send such a write, and such a leave
  * counts in the end. Deletes and lasting entries are never affected.
  *
+ * A Go member can still send such a write too. It keeps the entry until the owner deletes it, and sends its syncs to the
+ * owner's former address. So the owner learns of the entry only from a member that has accepted it.
+ *
  * A successor's clock may be behind its predecessor's. So members tell a joiner of the latest stops, and it moves its
  * table clock past the one with its name. Its joins then end the predecessor's writes too.
  */
 
-type Context = Uses<'attachments' | 'clock' | 'life' | 'localName' | 'store' | 'tableClock'>;
+type Context = Uses<
+  'attachments' | 'clock' | 'life' | 'localName' | 'nodes' | 'store' | 'tableClock'
+>;
 
 /** A write may arrive this long after the news that its stay has ended. */
 const LATE_MS = 10_000;
@@ -61,8 +67,9 @@ export class EndedStays {
    */
   isOver(write: EntryVersion, join: Attachment, sender: string | undefined): boolean {
     if (write.isDeleted || write.time > (join.endedUpTo ?? -1)) return false;
-    // Even the owner's own copy can have been on its way since before the leave.
-    return sender !== write.owner || isRecent(this.#state, join.leftBeforeAt);
+    const isHeard = sender === write.owner || (sender !== undefined && isGo(this.#state, sender));
+    // Even such a copy can have been on its way since before the leave.
+    return !isHeard || isRecent(this.#state, join.leftBeforeAt);
   }
 
   /** Whether we hold a write that a member has made after a leave, so that it must have joined again. */
