@@ -202,7 +202,10 @@ test(
     const answer = await asked;
     // That is what the kernel does with the sockets of a killed process.
     response.socket?.destroy();
-    assert.equal(await answer.text(), 'half');
+    const text = await answer.text().catch(() => null);
+    assert.equal(answer.headers.get('connection'), 'close');
+    // Node 22.24 and 24.24 notice the missing chunk. Earlier releases of those lines may not.
+    if (process.versions.node.startsWith('20.')) assert.equal(text, 'half');
     await closed;
   },
 );
