@@ -134,6 +134,21 @@ test('a reply does not wait for a caller that has left, but reaches one whose re
   }, 2);
 });
 
+test('a message overtakes its write if the receiver leaves and joins again while it is on its way', async () => {
+  await withMembers(async ([a, b], world) => {
+    world.setLinks({ latencyMs: 50 });
+    await announce(a.network, 'k');
+    await world.sleep(1_000);
+    await a.network.channel('c', json(), ORDERED).publish('k');
+    await world.sleep(10);
+    b.network.leave();
+    const again = await b.node.db.joinNetwork('n', { waitForSync: false });
+    const heard = hear(again);
+    await world.sleep(1_000);
+    assert.deepEqual([heard, found(again, 'k')], [['k early'], 'k']);
+  }, 2);
+});
+
 slow('a frozen receiver delays only itself, and callAny() passes it by', async () => {
   await withMembers(async ([a, b, c], world) => {
     await announce(a.network, 'first');

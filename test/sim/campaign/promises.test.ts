@@ -701,6 +701,12 @@ const STORIES: Readonly<Record<string, (s: Story, isKept: boolean) => void>> = {
     const told = { kind: 'announced', network, by: 'reply', key: 'k', isListed: true } as const;
     s.tell('b', { ...told, number: 2, read: isKept ? 3 : 1 });
   },
+  'preceded: a message finds no write, long after its receiver has joined again': (s, isKept) => {
+    for (const kind of ['exited', 'entering', 'entered'] as const) s.tell('b', { kind, network });
+    s.wait(isKept ? 100 : 1_500);
+    const told = { kind: 'announced', network, by: 'message', key: 'k', isListed: true } as const;
+    s.tell('b', { ...told, number: 1, read: 0 });
+  },
   'once: callAny() runs a request on two members': (s, isKept) => {
     s.tell('a', { kind: 'calling', network, id: 'r', to: null });
     for (const life of isKept ? ['b'] : ['b', 'c']) s.tell(life, { kind: 'handled', id: 'r' });
