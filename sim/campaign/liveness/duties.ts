@@ -190,10 +190,13 @@ export class Duties {
   /**
    * A call that reaches a sick member may fail, so the handler repeats it, once for each of those. After a round of
    * other calls, a repeat can become the trial call of a server that has failed before. Such a repeat does not count.
+   * Nor does the first failure at a process that a crash loop has started meanwhile, because that is one more sick member.
    */
   async #callAny(replica: Replica, request: string): Promise<string> {
     const wait = { timeoutMs: this.#referee.bounds.promptMs };
     const failedAfterCalls = new Map<unknown, number>();
+    const { dead, fleet } = this.#cluster;
+    const known = new Set([...fleet.world.nodes.map(({ name }) => name), ...dead.keys()]);
     for (let left = this.#cluster.plan.sick.length; ;) {
       const number = (replica.anyCallCount += 1);
       try {
@@ -203,8 +206,11 @@ export class Duties {
         const callsSince = number - (failedAfterCalls.get(member) ?? Infinity);
         // The shortest round has the healthy members and that server. Other sick members may no longer count as servers.
         const wasTrial = member !== undefined && callsSince >= this.#cluster.plan.core + 1;
+        const isHealthy = this.#cluster.core.some(({ node }) => node.name === member);
+        const isNew = member !== undefined && !known.has(member) && !isHealthy;
+        if (isNew) known.add(member);
         failedAfterCalls.set(member, replica.anyCallCount);
-        if (!wasTrial && (left -= 1) < 0) throw error;
+        if (!wasTrial && !isNew && (left -= 1) < 0) throw error;
       }
     }
   }
