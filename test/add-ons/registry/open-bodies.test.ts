@@ -192,3 +192,19 @@ test('idle streams keep calls off their instance if most answers are streamed', 
     await repeat(150, 70, () => read(stock.fetch('/')));
     assert.equal(tries.slice(-100).includes(tries[0]!), false);
   }));
+
+test('keys are slow to leave instances that hang on their event streams, if most do', () =>
+  withService(3, async (service) => {
+    const { repeat, stock, timeout } = service;
+    const lostOf = async (count: number): Promise<number> => {
+      const answers = await repeat(count, 80, (n) =>
+        read(stock.fetch('/', { affinity: `${n}`, signal: timeout(1_500) })),
+      );
+      return shareOf(answers, ({ status }) => status === 0);
+    };
+    serveBodies(service, () => 100);
+    await lostOf(40);
+    serveBodies(service, (at) => (at < 2 ? Infinity : 100));
+    const lost = [await lostOf(100), await lostOf(200), await lostOf(100)] as const;
+    assert.ok(lost[0] > 0.5 && lost[2] < 0.25, lost.join());
+  }));
