@@ -24,6 +24,7 @@ export const RELEASE_COMMITS = {
   '1.5': '23caabd',
   '1.6': '1cf4c6f',
   '1.7': 'd1a29b0',
+  '1.8': '348f986',
 } as const;
 
 export type Release = keyof typeof RELEASE_COMMITS;
