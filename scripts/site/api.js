@@ -3,8 +3,38 @@ import { readFileSync } from 'node:fs';
 
 import { importTool } from './install.js';
 
+/** The front page lists the entry points in this order: the main job first, and the layers below it last. */
+const BY_USE = [
+  '.',
+  './registry',
+  './http',
+  './diagnostics',
+  './opentelemetry',
+  './simulator',
+  './discovery',
+  './cron',
+  './rate-limit',
+  './kubernetes',
+  './etcd',
+  './express-session',
+  './keyv',
+  './socket.io',
+  './nestjs',
+  './nestjs-throttler',
+  './graphql-subscriptions',
+  './gateway',
+  './agent',
+  './memberlist',
+  './codec',
+];
+
 const { name, exports } = JSON.parse(readFileSync('package.json', 'utf8'));
-const subpaths = Object.entries(exports).filter(([, target]) => typeof target !== 'string');
+const unlisted = Object.keys(exports).filter(
+  (path) => exports[path].types && !BY_USE.includes(path),
+);
+if (unlisted.length > 0)
+  throw new Error(`scripts/site/api.js does not list ${unlisted.join(', ')}`);
+const subpaths = BY_USE.map((path) => [path, exports[path]]);
 const sourceOf = ({ types }) => types.replace('dist', 'src').replace('.d.ts', '.ts');
 
 const OPTIONS = {
@@ -20,6 +50,7 @@ const OPTIONS = {
   skipErrorChecking: true, // the build does that
   searchInComments: true,
   sortEntryPoints: false,
+  useFirstParagraphOfCommentAsSummary: true,
   highlightLanguages: ['typescript', 'javascript', 'bash', 'json', 'yaml'],
   ignoredHighlightLanguages: ['text'],
   validation: { notDocumented: true, notExported: false },
@@ -29,7 +60,15 @@ const OPTIONS = {
     'networkdb.Schema.__type.parse',
     'networkdb.Schema.__type.~standard.__type.validate',
   ],
-  requiredToBeDocumented: ['Class', 'Interface', 'TypeAlias', 'Function', 'Variable', 'Method'],
+  requiredToBeDocumented: [
+    'Module',
+    'Class',
+    'Interface',
+    'TypeAlias',
+    'Function',
+    'Variable',
+    'Method',
+  ],
 };
 
 /**

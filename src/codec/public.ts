@@ -1,3 +1,9 @@
+/**
+ * Encodes and decodes the protocol's packets and streams, for tools.
+ *
+ * @module
+ */
+
 export { crc32 } from './bytes/crc32.ts';
 export {
   addChecksum,

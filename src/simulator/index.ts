@@ -1,3 +1,9 @@
+/**
+ * Runs whole clusters in a test, on virtual time and under network faults.
+ *
+ * @module
+ */
+
 export { CheckError } from './checkers/checker.ts';
 export { ClockView } from './time/clock-view.ts';
 export { VirtualClock } from './time/clock.ts';

@@ -1,5 +1,7 @@
-/*
- * `networkdb/agent`: a light client for browsers and Node that talks to `networkdb/gateway`. It imports nothing.
+/**
+ * The client of `networkdb/gateway`, for browsers and Node. It has no dependencies.
+ *
+ * @module
  */
 
 import type { Agent, AgentOptions } from './agent.ts';

@@ -1,5 +1,7 @@
-/*
- * `networkdb/cron`: runs each scheduled task on one member only.
+/**
+ * Runs each scheduled task on one member only.
+ *
+ * @module
  */
 
 export type { CronOptions, CronRunOptions } from './coordinator.ts';

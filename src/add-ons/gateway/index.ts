@@ -1,5 +1,7 @@
-/*
- * `networkdb/gateway`: members that serve light clients over WebSockets.
+/**
+ * Serves tables to browsers and devices over WebSockets. For an HTTP gateway, see `proxy()` in `networkdb/registry`.
+ *
+ * @module
  */
 
 export type { AgentInfo, Agents } from './agents.ts';

@@ -1,5 +1,7 @@
-/*
- * `networkdb/rate-limit`: counts hits per key and window, across all members.
+/**
+ * Counts hits per key and window, across all members.
+ *
+ * @module
  */
 
 export type { ExpressStore, ExpressStoreOptions, StoreCount } from './express-store.ts';

@@ -1,5 +1,8 @@
-/*
- * `networkdb/discovery`: sources of seeds for `db.join()`. They propose addresses and never remove a member.
+/**
+ * Sources of seeds, through which a node finds its cluster. They propose addresses and never remove a member. For
+ * service discovery, see `networkdb/registry`.
+ *
+ * @module
  */
 
 export { env } from './env.ts';

@@ -1,5 +1,7 @@
-/*
- * `networkdb/etcd`: leader election and a node registry on top of an existing etcd.
+/**
+ * Leader election, locks, seeds and a list of nodes, on an existing etcd.
+ *
+ * @module
  */
 
 export type { RecordedAgent } from './agents.ts';

@@ -1,5 +1,7 @@
-/*
- * `networkdb/kubernetes`: leader election on a Lease of the Kubernetes cluster that the service runs in.
+/**
+ * Leader election and locks, on a Lease of the Kubernetes cluster that the service runs in.
+ *
+ * @module
  */
 
 export type { Term } from '../leadership/index.ts';

@@ -1,5 +1,7 @@
-/*
- * `networkdb/express-session`: keeps the sessions of express-session or @fastify/session on every replica.
+/**
+ * Keeps the sessions of express-session or `@fastify/session` on every replica.
+ *
+ * @module
  */
 
 export type { SessionStoreOptions } from './store.ts';

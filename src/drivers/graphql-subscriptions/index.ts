@@ -1,5 +1,7 @@
-/*
- * `networkdb/graphql-subscriptions`: a `PubSubEngine`. Requires the `graphql-subscriptions` package.
+/**
+ * A `PubSubEngine` for GraphQL subscriptions. Requires the `graphql-subscriptions` package.
+ *
+ * @module
  */
 
 export type { NetworkPubSubOptions } from './pubsub.ts';

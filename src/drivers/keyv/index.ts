@@ -1,5 +1,7 @@
-/*
- * `networkdb/keyv`: a store for Keyv 5 and 6, and so for cache-manager and NestJS.
+/**
+ * A store for Keyv 5 and 6, and so for cache-manager and NestJS.
+ *
+ * @module
  */
 
 export { NetworkStore } from './store.ts';

@@ -1,5 +1,7 @@
-/*
- * `networkdb/nestjs-throttler`: a storage for @nestjs/throttler.
+/**
+ * A storage for `@nestjs/throttler`.
+ *
+ * @module
  */
 
 export { NetworkThrottlerStorage } from './storage.ts';

@@ -1,5 +1,7 @@
-/*
- * `networkdb/nestjs`: a transport for NestJS, in place of `Transport.REDIS`. Requires the `@nestjs/microservices` package.
+/**
+ * A transport for NestJS, in place of `Transport.REDIS`. Requires the `@nestjs/microservices` package.
+ *
+ * @module
  */
 
 export { NetworkClient } from './client.ts';

@@ -1,5 +1,7 @@
-/*
- * `networkdb/socket.io`: a socket.io server adapter. Requires the `socket.io-adapter` package.
+/**
+ * A socket.io server adapter. Requires the `socket.io-adapter` package.
+ *
+ * @module
  */
 
 export type { SocketIoAdapterOptions } from './create-adapter.ts';

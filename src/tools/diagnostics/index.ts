@@ -1,5 +1,7 @@
-/*
- * `networkdb/diagnostics`: a page, JSON and metrics of the cluster, on your own HTTP server.
+/**
+ * Readiness probes, metrics and the operators' page, on your own HTTP server.
+ *
+ * @module
  */
 
 export type {
