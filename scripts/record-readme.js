@@ -15,7 +15,7 @@ import { setTimeout as wait } from 'node:timers/promises';
 const OUT = 'docs/two-terminals.svg';
 const PORTS = [3001, 3002];
 const GIVE_UP_MS = 40_000;
-/** How long the last frame stays before the animation loops. */
+/** How long the last frame stays. The animation begins with it, so that a visitor never meets empty terminals. */
 const STILL_MS = 4_000;
 
 const WIDTH = 400;
@@ -77,11 +77,11 @@ const escape = (text) => text.replace(/&/g, '&amp;').replace(/</g, '&lt;').repla
 
 /** Draws a line that appears at its recorded time. Viewers without animation show all lines. */
 function drawLine({ atMs, text }, row, left, totalMs) {
-  const at = Math.max(atMs / totalMs, 0.001).toFixed(4);
+  const times = [0, STILL_MS, STILL_MS + atMs].map((ms) => (ms / totalMs).toFixed(4)).join(';');
   const kind = Object.keys(KINDS).find((name) => KINDS[name].test(text)) ?? '';
   return (
     `<text x="${left + 12}" y="${52 + row * LINE}" class="${kind}">${escape(text)}` +
-    `<animate attributeName="opacity" calcMode="discrete" values="0;1" keyTimes="0;${at}" ` +
+    `<animate attributeName="opacity" calcMode="discrete" values="1;0;1" keyTimes="${times}" ` +
     `dur="${totalMs}ms" repeatCount="indefinite"/></text>`
   );
 }

@@ -6,6 +6,7 @@ import { test } from 'node:test';
 
 import type { Child } from '../../testkit/child.ts';
 import { LIMIT_MS } from '../apps/app.ts';
+import { FIRST_SCREEN_OUTPUT, firstScreenProgram } from '../support/repo/first-screen.ts';
 import { Page } from './page.ts';
 import { Reader } from './reader.ts';
 import { FLAG_SERVICE, toggleFlags } from './toggles.ts';
@@ -37,6 +38,7 @@ async function terminate(terminal: Child): Promise<void> {
 
 async function followReadme(reader: Reader): Promise<void> {
   const readme = new Page('README.md');
+  const firstScreen = firstScreenProgram(readme.next('ts'));
   // The steps demo and stranger of .ci/run run these two.
   assert.deepEqual(readme.nextCommands(), ['npm ci && npm run demo', 'npm ci && npm test']);
   const installs = readme.nextCommands();
@@ -55,6 +57,11 @@ async function followReadme(reader: Reader): Promise<void> {
     const starts = [3001, 3002].map((port) => readme.quotes(`node service.mjs ${port}`));
     await runInTwoTerminals(reader, project, starts);
   }
+  await reader.save('with-npm', { 'first-screen.mjs': firstScreen });
+  assert.equal(
+    await reader.run('with-npm', 'node --no-warnings first-screen.mjs'),
+    FIRST_SCREEN_OUTPUT,
+  );
   await runSnippets(reader, 'with-npm', snippets);
   assert.deepEqual(readme.unread, []);
 }

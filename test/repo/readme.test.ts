@@ -9,9 +9,11 @@ import { test } from 'node:test';
 import { setTimeout as wait } from 'node:timers/promises';
 
 import { freePort } from '../../testkit/ports.ts';
+import { Page } from '../manual/page.ts';
 import { stopBesideClients, WITH_WEBSOCKETS } from '../support/lingering-clients.ts';
 import type { DocBlock } from '../support/repo/doc-blocks.ts';
 import { compileBlocks, runnableModule, tsBlocks } from '../support/repo/doc-blocks.ts';
+import { FIRST_SCREEN_OUTPUT, firstScreenProgram } from '../support/repo/first-screen.ts';
 import {
   blocksForBoth,
   mainJobBlocks,
@@ -69,6 +71,16 @@ test('only its typed form excuses a JavaScript block from compiling', () => {
     blocksForBoth({ path: 'doc.md', text }).map(({ where }) => where),
     ['doc.md:8'],
   );
+});
+
+test("the README's first lines call a backend by name, and write a table", async () => {
+  const lines = new Page('README.md').next('ts');
+  const code = firstScreenProgram(lines.replace(CALL, "joinCluster('shop', { bindPort: 0 })"));
+  const block = { where: 'README.md', code, isRunnable: true };
+  assert.deepEqual(await run(block, 'first-screen', TIME_LIMIT_MS), {
+    error: null,
+    output: FIRST_SCREEN_OUTPUT,
+  });
 });
 
 /** A process that runs the first JavaScript block of a page. */

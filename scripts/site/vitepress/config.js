@@ -2,6 +2,7 @@
 import { readFileSync } from 'node:fs';
 import { resolve } from 'node:path';
 
+const { description } = JSON.parse(readFileSync('package.json', 'utf8'));
 const menu = JSON.parse(readFileSync(new URL('menu.json', import.meta.url), 'utf8'));
 
 /** The anchors that GitHub gives to headings, so that one link works there and here. */
@@ -55,8 +56,7 @@ function tokenize(text) {
 
 export default {
   title: 'networkdb',
-  description:
-    'Node.js replicas that know each other, share tables and send messages, with no server to run.',
+  description,
   base: process.env.SITE_BASE ?? '/',
   outDir: resolve('site'),
   // The menu and the index of pages are shared, not repeated in every page.
