@@ -94,11 +94,7 @@ function readOptions() {
   return { sections, problems };
 }
 
-function commonRow({ path, byDefault, text }) {
-  const oneLine = (cell) => cell.replace(/\s+/g, ' ').replaceAll('|', '\\|');
-  const [summary] = oneLine(text).split(/(?<=\.) (?=[A-Z`])/);
-  return `| [\`${path}\`](#${path.toLowerCase().replaceAll('.', '')}) | ${summary} | ${oneLine(byDefault)} |`;
-}
+const linkTo = (path) => `[\`${path}\`](#${path.toLowerCase().replaceAll('.', '')})`;
 
 function entry({ path, shown, byDefault, text }) {
   return `### ${path}\n\n${text}\n\nType: \`${shown}\`. Default: ${byDefault.replace(/\.$/, '')}.`;
@@ -108,11 +104,9 @@ async function optionsPage() {
   const { sections, problems } = readOptions();
   const all = new Map([...sections.values()].flatMap(({ options }) => [...options]));
   problems.push(...COMMON.filter((path) => !all.has(path)).map((path) => `${path} is no option`));
-  const rows = COMMON.filter((path) => all.has(path)).map((path) => commonRow(all.get(path)));
   const parts = [
     INTRO,
-    '## The options that most services need',
-    ['| option | meaning | default |', '| - | - | - |', ...rows].join('\n'),
+    `Most services need only these:\n${COMMON.map(linkTo).join(',\n')}.`,
     ...[...sections].flatMap(([group, { intro, options }]) => [
       `## ${group === '' ? 'General' : group}`,
       intro,
