@@ -6,11 +6,16 @@ import { counterNames, documentedCounters } from '../support/repo/counter-names.
 import { readFiles } from '../support/repo/source-files.ts';
 
 /*
- * The operations docs must list every counter and warning that operators can see.
+ * The docs must list every counter and warning that operators can see. Counters of the protocol's steps are in docs/internals/.
  */
 
 const pages = readFiles(
-  ['docs/run', 'docs/reference/warnings.md', 'docs/reference/counters.md'],
+  [
+    'docs/run',
+    'docs/reference/warnings.md',
+    'docs/reference/counters.md',
+    'docs/internals/counters.md',
+  ],
   ['.md'],
 );
 const doc = { path: 'docs/operations', text: pages.map((page) => page.text).join('\n') };
