@@ -50,6 +50,12 @@ export class Failures {
     this.callbackThrew(hook, error, resource);
   }
 
+  /** The function of a table's index threw for a key, or returned no terms of a valid type. */
+  indexThrew(resource: Resource, key: string, error: unknown): void {
+    this.#parts.counters.add('listeners.failed');
+    logInPresentContext(() => this.#parts.warn.indexThrew(resource, key, error));
+  }
+
   /** A service's handler threw or rejected, or its reply could not be encoded. */
   handlerThrew(resource: Resource, from: string, error: unknown): void {
     const text = `the handler of the service ${resource.name} failed`;

@@ -30,6 +30,8 @@ const STEP_SHARE = 0.125;
 
 /** Compares the size of the tables with the memory of the process. */
 export class MemoryWatch {
+  /** The estimated memory of the secondary indexes, which counts as that of the tables. Each index adds its own. */
+  indexBytes = 0;
   readonly #state: Context;
   readonly #memory: Memory;
   #checksAbove = STEP_BYTES;
@@ -62,11 +64,12 @@ export class MemoryWatch {
    * fill the memory between two of them.
    */
   start(): void {
-    this.#state.store.watchers.push({
-      stored: () => {
-        if (this.#tablesBytes > this.#checksAbove) this.check();
-      },
-    });
+    this.#state.store.watchers.push({ stored: () => this.checkIfGrown() });
+  }
+
+  /** Like `check()`, but cheap enough to call after each change. */
+  checkIfGrown(): void {
+    if (this.#tablesBytes > this.#checksAbove) this.check();
   }
 
   /** Warns if the tables are too large. Also call it periodically, because the rest of the process may grow. */
@@ -75,11 +78,12 @@ export class MemoryWatch {
     if (this.#tablesBytes < STEP_BYTES) return;
     const { used, allowed } = this.use;
     this.#checksAbove = used + Math.max(STEP_BYTES, STEP_SHARE * (allowed - used));
-    if (used >= allowed) this.#state.warn.memoryLow(used, allowed);
+    if (used >= allowed) this.#state.warn.memoryLow(used, allowed, this.indexBytes);
   }
 
   get #tablesBytes(): number {
     const { bytes, occupied, tombstoneCount } = this.#state.store;
-    return bytes.live + bytes.ended + ENTRY_OVERHEAD_BYTES * (occupied + tombstoneCount);
+    const overhead = ENTRY_OVERHEAD_BYTES * (occupied + tombstoneCount);
+    return bytes.live + bytes.ended + overhead + this.indexBytes;
   }
 }
