@@ -1,12 +1,13 @@
 import { field } from '../survey/index.ts';
 import type { Actor } from './actors.ts';
 import type { Change } from './change.ts';
-import { beating, spreadText } from './actors.ts';
+import { beating } from './actors.ts';
 import type { CommandContext } from './command.ts';
 import { EXIT, Failure } from './failure.ts';
 import { valueShown } from './holders.ts';
 import { printResult, tellNotes } from './output.ts';
 import { isRegistryTable, REGISTRY_ADVICE, registryText } from './registry-tables.ts';
+import { spreadText } from './spread.ts';
 
 /**
  * Makes one change, and prints the old and new value and how many members hold it.
@@ -29,19 +30,21 @@ export async function changeEntry(
     throw new Failure(EXIT.problem, `${registryText(table)}\n${REGISTRY_ADVICE}`);
   // The member still gets a delete of a key that nobody holds, since it knows if the table is of the wrong kind.
   const due = value === null && old === null ? change : beating(change, held);
-  const [{ problem, done, expiresAt } = {}] = await actor.write([due], { wantsExpiry: true });
-  if (problem !== undefined) throw new Failure(EXIT.problem, field.text(problem));
-  if (done === 'expired') {
-    throw new Failure(
-      EXIT.problem,
-      `by the clock of ${actor.member.name}, the entry has expired already`,
-    );
-  }
-  if (old === null && done === 'same' && value === null) {
-    const text = `there is no key ${JSON.stringify(key)} in the table ${JSON.stringify(table)}`;
-    throw new Failure(EXIT.problem, text);
-  }
-  const spread = await actor.flush();
+  const { made: expiresAt, spread } = await actor.commit(async (write) => {
+    const [{ problem, done, expiresAt: deadline } = {}] = await write([due], { wantsExpiry: true });
+    if (problem !== undefined) throw new Failure(EXIT.problem, field.text(problem));
+    if (done === 'expired') {
+      throw new Failure(
+        EXIT.problem,
+        `by the clock of ${actor.member.name}, the entry has expired already`,
+      );
+    }
+    if (old === null && done === 'same' && value === null) {
+      const text = `there is no key ${JSON.stringify(key)} in the table ${JSON.stringify(table)}`;
+      throw new Failure(EXIT.problem, text);
+    }
+    return deadline;
+  });
   const shown = (one: unknown): string => (one === null ? '(none)' : valueShown(one));
   await printResult(
     context,

@@ -1,7 +1,7 @@
 import type { Terminal } from '../../runtime/index.ts';
 import { printable } from '../../runtime/index.ts';
 import type { Survey } from '../survey/index.ts';
-import { answeredOf, cutOffOf, isOutOfReach, named } from '../survey/index.ts';
+import { answeredOf, cutOffOf, isOutOfReach, isPresent, named } from '../survey/index.ts';
 import type { Cluster } from './connect.ts';
 import { EXIT } from './failure.ts';
 import type { Holder } from './holders.ts';
@@ -34,9 +34,18 @@ export class ClusterView {
     return isDone && !this.#isDivided && !this.#lacksTables ? EXIT.fine : EXIT.problem;
   }
 
-  /** Asks all members. @param effect - what a split means for this command */
+  /**
+   * Asks all members. If some do not answer because they have just left, it asks again.
+   *
+   * @param effect - what a split means for this command
+   */
   async survey(effect = ''): Promise<Survey> {
-    return this.#note(await (await this.#session()).surveyor.survey(), effect);
+    const { surveyor } = await this.#session();
+    const survey = await surveyor.survey();
+    const isOutdated =
+      survey.members.some((one) => isPresent(one) && one.queryError !== null) &&
+      (await surveyor.hasAnyLeft(survey));
+    return this.#note(isOutdated ? await surveyor.survey() : survey, effect);
   }
 
   /** Notes each network whose answering members are all still joining. No change or backup counts as complete then. */

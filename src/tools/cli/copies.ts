@@ -41,6 +41,10 @@ export interface MergedTable {
   readonly doubts: readonly string[];
   /** Whether every copy was read to its end. */
   readonly isWhole: boolean;
+  /** The members that have failed to give their copies. */
+  readonly unread: readonly Answered[];
+  /** Frees the temporary files, in place of reading the keys. */
+  close(): void;
 }
 
 /** A lasting table, or one key of it. */
@@ -83,9 +87,10 @@ export async function mergeCopies(
   const doubts: string[] = [];
   const odd: string[] = [];
   const sources: string[] = [];
+  const unread: Answered[] = [];
   const read = async ({ member, joinTime }: Holder, copy: Spool<KeyedVersion>): Promise<void> => {
     const { name, via } = member;
-    let unread = 0;
+    let announced = 0;
     const query = {
       ask: reportsInFull(member) ? 'copy' : 'entries',
       ...place,
@@ -93,14 +98,16 @@ export async function mergeCopies(
     };
     for await (const line of linesOf<CopyLine | EntriesHead>(client.ask(via, query, LONGEST_MS))) {
       if (typeof line.key === 'string') copy.add({ time: 0, ...line } as never);
-      else if (place.key === undefined) unread += field.number(line.entries);
+      else if (place.key === undefined) announced += field.number(line.entries);
     }
-    if (unread > copy.length)
+    if (announced > copy.length)
       doubts.push(`${name} runs 0.2, which gives only a part of so large a table`);
     if (reportsInFull(member)) sources.push(name);
   };
-  const doubt = ({ name }: Answered, error: unknown): void =>
-    void doubts.push(`the copy of ${name} could not be read: ${(error as Error).message}`);
+  const doubt = (member: Answered, error: unknown): void => {
+    unread.push(member);
+    doubts.push(`the copy of ${member.name} could not be read: ${(error as Error).message}`);
+  };
   const readAny = async ([first, ...rest]: Holders): Promise<Spool<KeyedVersion>> => {
     const copy = new Spool<KeyedVersion>(scratch, byKey);
     try {
@@ -120,6 +127,7 @@ export async function mergeCopies(
     .filter((member) => !reportsInFull(member))
     .map((member): Holders => [{ member }]);
   let merged: Iterable<Merging> = [];
+  let open: { close(): void } | undefined;
   for (const [at, holders] of [...(await distinct(client, able, place, doubt)), ...old].entries()) {
     const [{ member }] = holders;
     const copy = await readAny(holders);
@@ -127,10 +135,20 @@ export async function mergeCopies(
       odd.push(`${member.name} holds other values, and runs 0.2, which does not tell their age`);
     merged = withCopy(merged, closing(copy), reportsInFull(member), onOdd);
     // Merging at once keeps the temporary files at three copies, however many members differ.
-    if (at > 0 || !reportsInFull(member)) merged = spooled(merged, scratch);
+    const spool = at > 0 || !reportsInFull(member) ? spooled(merged, scratch) : undefined;
+    if (spool !== undefined) merged = closing(spool);
+    open = spool ?? copy;
   }
   const keys = finished(merged, sources.length);
-  return { keys, sources, doubts: [...doubts, ...odd], isWhole: doubts.length === 0 };
+  const isWhole = doubts.length === 0;
+  return {
+    keys,
+    sources,
+    doubts: [...doubts, ...odd],
+    isWhole,
+    unread,
+    close: () => open?.close(),
+  };
 }
 
 /** @param onOdd - called once if the copy has no versions, and differs */
@@ -171,10 +189,10 @@ function liveOf({ newest, older }: Merging): Version | null {
   return newest.value === null ? older : newest;
 }
 
-function spooled<Item>(items: Iterable<Item>, scratch: Scratch): Iterable<Item> {
+function spooled<Item>(items: Iterable<Item>, scratch: Scratch): Spool<Item> {
   const spool = new Spool<Item>(scratch);
   for (const item of items) spool.add(item);
-  return closing(spool);
+  return spool;
 }
 
 function* closing<Item>(spool: Spool<Item>): Generator<Item, void> {
