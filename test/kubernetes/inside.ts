@@ -1,6 +1,7 @@
 import { leaders } from './leaders/suite.ts';
 import { isolate } from './sandbox/sandbox.ts';
 import { compose } from './service/compose.ts';
+import { crashingDeployment, crashingStatefulset } from './service/crashes.ts';
 import { image } from './service/image.ts';
 import { deployment, statefulset } from './service/kubernetes.ts';
 import { rollouts } from './service/rollouts.ts';
@@ -15,6 +16,8 @@ const SUITES: Record<string, (stage: Stage) => Promise<void>> = {
   deployment,
   rollouts,
   statefulset,
+  'crashing-deployment': crashingDeployment,
+  'crashing-statefulset': crashingStatefulset,
 };
 
 const [home = '', suite = '', shared = '', form] = process.argv.slice(2);

@@ -11,7 +11,7 @@ import { prepareBuild } from './service/image.ts';
 /*
  * Deploys examples/service to a real Kubernetes with three nodes and a real Docker engine, and elects leaders in both stores.
  *
- *   npm run test:kubernetes                   everything, in about half an hour
+ *   npm run test:kubernetes                   everything, in about 40 minutes
  *   npm run test:kubernetes -- --short        what .ci/run plays
  *   npm run test:kubernetes -- rollouts       only the suites named
  *
@@ -19,8 +19,8 @@ import { prepareBuild } from './service/image.ts';
  * start it with `nice -n -10`.
  */
 
-const SUITES = ['leaders', 'compose', 'deployment', 'rollouts', 'statefulset'];
-const SHORT_SUITES = ['leaders', 'compose', 'deployment', 'rollouts'];
+const SHORT_SUITES = ['leaders', 'compose', 'deployment', 'rollouts', 'crashing-deployment'];
+const SUITES = [...SHORT_SUITES, 'statefulset', 'crashing-statefulset'];
 
 const flag = { type: 'boolean', default: false } as const;
 const { values, positionals } = parseArgs({

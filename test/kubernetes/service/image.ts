@@ -16,7 +16,7 @@ export const EXAMPLE = resolve('examples', 'service');
 
 /** Where a run keeps its copy of the example, with the packed library in it. */
 export const projectIn = (shared: string): string => join(shared, 'project');
-/** Where a run keeps the images `shop:1`, `shop:2`, `shop:database` and `pause:1`. */
+/** Where a run keeps the images `shop:1`, `shop:2`, `shop:database`, `shop:crashing` and `pause:1`. */
 export const imagesIn = (shared: string): string => join(shared, 'images.tar');
 
 /** The part that needs the network, so it runs outside the sandbox. */
@@ -56,7 +56,17 @@ export async function image({ shared, step }: Stage): Promise<void> {
   await step('the Dockerfile builds', async () => {
     const [, base] = /^FROM (\S+)/m.exec(readFileSync(join(EXAMPLE, 'Dockerfile'), 'utf8')) ?? [];
     assert.ok(base !== undefined);
-    writeDatabaseRelease(join(shared, 'database'));
+    // Users replace the example's health check. This one asks the server at `DATABASE_URL`.
+    writeRelease(
+      join(shared, 'database'),
+      /(const check = .*fetch\()`.*`/,
+      '$1process.env.DATABASE_URL',
+    );
+    writeRelease(
+      join(shared, 'crashing'),
+      /register\(server\.url\);/,
+      '$& setTimeout(() => process.exit(1), 20_000);',
+    );
     await startDocker();
     await shell(
       `mkdir -p small/bin small/etc small/usr/bin; cp $(find '${TOOLS}/debian' -type f -name busybox -path '*/bin/*') small/bin
@@ -66,17 +76,17 @@ export async function image({ shared, step }: Stage): Promise<void> {
       cp -a small/. base; tar -C base -c . | docker import -c 'ENV PATH=/usr/bin:/bin' - ${base}
       docker build --network=none -t shop:1 '${projectIn(shared)}'
       printf 'FROM shop:1\\nLABEL version=2\\n' | docker build -t shop:2 -
-      docker build -t shop:database database
-      docker save -o '${imagesIn(shared)}' pause:1 shop:1 shop:2 shop:database`,
+      for name in database crashing; do docker build -t shop:$name $name; done
+      docker save -o '${imagesIn(shared)}' pause:1 shop:1 shop:2 shop:database shop:crashing`,
       shared,
     );
   });
 }
 
-/** Replaces the example's health check, as its users do. The new one asks the server at `DATABASE_URL`. */
-function writeDatabaseRelease(folder: string): void {
+/** Writes the sources of an image that differs from the example in one place. */
+function writeRelease(folder: string, place: RegExp, replacement: string): void {
   const main = readFileSync(join(EXAMPLE, 'main.mjs'), 'utf8');
-  const changed = main.replace(/(const check = .*fetch\()`.*`/, '$1process.env.DATABASE_URL');
+  const changed = main.replace(place, replacement);
   assert.notEqual(changed, main);
   mkdirSync(folder);
   writeFileSync(join(folder, 'main.mjs'), changed);

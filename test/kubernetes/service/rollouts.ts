@@ -64,7 +64,7 @@ async function release(shop: Shop, databaseUrl: string): Promise<void> {
   await shop.beginRelease('shop:database', { DATABASE_URL: databaseUrl });
 }
 
-async function declareExisting(): Promise<void> {
+export async function declareExisting(): Promise<void> {
   await kubectl('create', 'configmap', 'shop', '--from-literal=existing-networks=*');
 }
 

@@ -64,7 +64,12 @@ export class Shop {
     this.change = changesOn({ logs, upstreams, replicas }, stage);
   }
 
-  static async start(stage: Stage, kind: 'deployment' | 'statefulset'): Promise<Shop> {
+  /** @param keepsPace - whether `minReadySeconds` stays, which adds minutes to every rollout */
+  static async start(
+    stage: Stage,
+    kind: 'deployment' | 'statefulset',
+    { keepsPace = false } = {},
+  ): Promise<Shop> {
     let shop!: Shop;
     const applyFile = (name: string) =>
       kubectl('apply', '-f', join(EXAMPLE, 'kubernetes', `${name}.yaml`));
@@ -85,6 +90,8 @@ export class Shop {
     });
     await shop.change('the first start', 'outage', async () => {
       await applyFile(kind);
+      if (!keepsPace)
+        await kubectl('patch', shop.#workload, '--patch', '{"spec":{"minReadySeconds":0}}');
       await shop.settled();
       await shop.assertSpread();
     });
@@ -138,8 +145,13 @@ export class Shop {
     const hasBegun = async () =>
       (await pods()).some((pod) => isTouched(pod) && before.has(pod.metadata.uid));
     await until('the rollout to begin', hasBegun, LIMIT_MS, () => '', 250);
+    await this.undo(former);
+  }
+
+  /** @param image - that of the former release */
+  async undo(image: string): Promise<void> {
     await kubectl('rollout', 'undo', this.#workload);
-    this.#image = former;
+    this.#image = image;
     await this.settled();
   }
 
