@@ -26,6 +26,8 @@ export interface Pings {
     },
     done: (hasAnswered: boolean, isRefused?: boolean) => void,
   ): void;
+  /** When a member last answered one of this node's probes, directly or by way of a helper. -Infinity if never. */
+  probeAnsweredAt(member: string): number;
   /** Probes a member out of turn, because it is late in acknowledging writes. */
   overdue(member: string): void;
 }

@@ -66,8 +66,8 @@ export class TableLane implements LaneSource {
    */
   answeredCount = 0;
   /**
-   * When the outbox placed its periodic barrier, which shows whether the member keeps up. Null if no such barrier is
-   * outstanding.
+   * When the outbox placed its periodic barrier, which shows whether the member keeps up. Moved on while the
+   * link is silent. Null if no such barrier is outstanding.
    */
   watchedSince: number | null = null;
   readonly #state: Context;
