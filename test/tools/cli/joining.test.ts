@@ -80,3 +80,30 @@ slow('members that have joined no network are a note, and the verdict stays OK',
   assert.doesNotMatch(await notes(), /no network/);
   await shop.close();
 });
+
+slow(
+  'doctor names a listed network that no member has joined, and keeps its exit code',
+  async () => {
+    const shop = await Shop.of(2);
+    const existingNetworks = ['shop', 'shpo', 'billing'];
+    const { db } = await shop.spawnDb({ encryption: { keys: [KEY] }, existingNetworks });
+    await shop.settle(db.join([shop.node(1).host]));
+    await shop.settle(db.joinNetwork('shop'));
+    await shop.settle(shop.node(1).db.joinNetwork('billing'));
+    await shop.sleep(2_000);
+    const { output, exitCode } = await shop.run(['doctor']);
+    const text = output.replaceAll(/\s+/g, ' ');
+    assert.match(
+      text,
+      /no member has joined shpo, which NETWORKDB_EXISTING_NETWORKS .* lists on d3/,
+    );
+    assert.match(text, /: 1 existing network has no member/);
+    assert.equal(exitCode, 0);
+    const json = JSON.parse((await shop.run(['doctor', '--json'])).output) as {
+      unjoinedNetworks: { network: string; members: string[] }[];
+    };
+    const found = json.unjoinedNetworks.map(({ members, network }) => [network, members]);
+    assert.deepEqual(found, [['shpo', ['d3']]]);
+    await shop.close();
+  },
+);
