@@ -1,10 +1,11 @@
 import type { MemberlistOptions, RuntimeOptions } from '../../memberlist/index.ts';
 import { QueryClient } from '../../memberlist/index.ts';
-import type { Clock } from '../../runtime/index.ts';
+import type { Clock, Timer } from '../../runtime/index.ts';
 
 /**
  * Runs attempts together, and returns the first result that is not null. The first attempt has a head start, so
- * that a healthy first seed is always the one that answers.
+ * that a healthy first seed is always the one that answers. Then a few more start, and a few for each failure, because
+ * a DNS name may list hundreds of members. After a second, all have started.
  */
 export async function firstOf<T>(
   attempts: readonly (() => Promise<T | null>)[],
@@ -12,26 +13,31 @@ export async function firstOf<T>(
 ): Promise<T | null> {
   const waiting = [...attempts];
   let running = 0;
-  return new Promise((resolve, reject) => {
-    const start = (count: number): void => {
-      for (const attempt of waiting.splice(0, count)) {
-        running += 1;
-        attempt()
-          .finally(() => headStart.cancel())
-          .then(onResult, reject);
-      }
-      if (running > 0) return;
-      headStart.cancel();
-      resolve(null);
-    };
-    const onResult = (result: T | null): void => {
-      running -= 1;
-      if (result === null) start(Infinity);
-      else resolve(result);
-    };
-    const headStart = clock.schedule(HEAD_START_MS, () => start(Infinity));
-    start(1);
-  });
+  const timers: Timer[] = [];
+  try {
+    return await new Promise((resolve, reject) => {
+      const start = (count: number): void => {
+        for (const attempt of waiting.splice(0, count)) {
+          running += 1;
+          attempt().then(onResult, reject);
+        }
+        if (running === 0) resolve(null);
+      };
+      const onResult = (result: T | null): void => {
+        running -= 1;
+        if (result === null) start(FEW);
+        else resolve(result);
+      };
+      timers.push(
+        clock.schedule(HEAD_START_MS, () => start(FEW)),
+        clock.schedule(ALL_STARTED_MS, () => start(Infinity)),
+      );
+      start(1);
+    });
+  } finally {
+    waiting.length = 0;
+    for (const timer of timers) timer.cancel();
+  }
 }
 
 /** The clients of attempts that run together. */
@@ -65,3 +71,5 @@ export class Clients {
 }
 
 const HEAD_START_MS = 250;
+const ALL_STARTED_MS = 1_000;
+const FEW = 8;

@@ -50,7 +50,7 @@ export interface Survey {
   readonly members: readonly Surveyed[];
   /** The running members, in groups that do not list each other. More than one is a split. */
   readonly groups: readonly (readonly string[])[];
-  /** Seeds that did not give their member list. */
+  /** Seeds that were asked, and did not give their member list. */
   readonly silentSeeds: readonly SilentSeed[];
 }
 

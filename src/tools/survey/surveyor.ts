@@ -38,14 +38,22 @@ export class Surveyor {
     this.#indirectReports = new IndirectReports(client);
   }
 
-  /** Asks all seeds and all members. @throws GossipError if nobody answers */
+  /** Asks the seeds and all members. @throws GossipError if nobody answers */
   async survey(): Promise<Survey> {
     const { lists, all } = await this.lists();
     const found = await search(this.client, lists, false);
     const results = await all;
     const whole = results.filter((result) => 'nodes' in result);
     // A slow seed may be the only way to another group.
-    const latest = whole.length > lists.length ? await search(this.client, whole, false) : found;
+    const heard = new Set(
+      found.members.flatMap((one) => (one.isRunning && one.queryError === null ? one.name : [])),
+    );
+    const hasNews = whole.some(
+      (list) =>
+        !lists.includes(list) &&
+        list.nodes.some((node) => isPresent(node) && !heard.has(node.name)),
+    );
+    const latest = hasNews ? await search(this.client, whole, false) : found;
     return { ...latest, silentSeeds: results.filter((result) => 'message' in result) };
   }
 
@@ -58,7 +66,7 @@ export class Surveyor {
   async hasAnyLeft({ members }: Survey): Promise<boolean> {
     const present = new Set(members.filter(isPresent).map(({ name }) => name));
     const stayers = members.filter(({ status }) => status?.hasLeft === false);
-    const { lists } = await this.#fetch(stayers.slice(0, MAX_FORMER).map(({ via }) => via));
+    const { lists } = await this.#fetch(stayers.slice(0, WITNESSES).map(({ via }) => via));
     return lists.some(({ nodes }) =>
       nodes.some(({ name, state }) => state === 'left' && present.has(name)),
     );
@@ -71,7 +79,7 @@ export class Surveyor {
   }
 
   /**
-   * Asks all seeds together.
+   * Asks the seeds for their member lists.
    *
    * @returns the lists that have come a second after the first, in the order of the seeds, and all outcomes
    * @throws GossipError if nobody answers, or with `ERR_KEY_MISMATCH` if members have stopped taking our key.
@@ -79,7 +87,7 @@ export class Surveyor {
    */
   async lists(): Promise<Fetched> {
     const accepting = this.#accepting;
-    const { lists: given, all } = await this.#fetch(this.#seeds());
+    const { lists: given, all } = await this.#fetchSeeds();
     const answered = given.map(({ from }) => formatAddress(from));
     const isMissed =
       given.length === 0 || [...accepting.seeds].some((seed) => !answered.includes(seed));
@@ -124,20 +132,41 @@ export class Surveyor {
     this.#former = present.map(({ host, port }) => ({ host, port }));
   }
 
-  async #fetch(addresses: readonly Address[]): Promise<Fetched> {
+  /**
+   * Of many seeds, asks the first few, and then those that their lists lack. A DNS name may list every member, and a
+   * listed member's status shows whether its list differs.
+   */
+  async #fetchSeeds(): Promise<Fetched> {
+    const seeds = this.#seeds();
+    if (seeds.length <= FEW_SEEDS) return this.#fetch(seeds);
+    const first = await this.#fetch(seeds.slice(0, FIRST_SEEDS));
+    const listed = new Set(
+      first.lists.flatMap(({ nodes }) => nodes.filter(isPresent).map(formatAddress)),
+    );
+    const unlisted = seeds.slice(FIRST_SEEDS).filter((seed) => !listed.has(formatAddress(seed)));
+    if (unlisted.length === 0) return first;
+    const rest = await this.#fetch(unlisted, first.lists.length > 0);
+    const all = Promise.all([first.all, rest.all]).then((both) => both.flat());
+    return { lists: [...first.lists, ...rest.lists], all };
+  }
+
+  /** @param hasList - whether the caller has a list already, so that the time for slow seeds runs from the start */
+  async #fetch(addresses: readonly Address[], hasList = false): Promise<Fetched> {
     const lists: (MemberList | undefined)[] = [];
     let goOn = (): void => undefined;
-    let grace: Promise<void> | undefined;
+    const isLate = new Promise<void>((resolve) => (goOn = resolve));
+    const startGrace = (): Promise<void> => this.client.pause(GRACE_MS).then(goOn, goOn);
+    let grace = hasList ? startGrace() : undefined;
     const all = Promise.all(
       addresses.map(async (address, at) => {
         const result = await fetchList(this.client, address);
         if ('message' in result) return result;
         lists[at] = result;
-        if (addresses.length > 1) grace ??= this.client.pause(GRACE_MS).then(goOn, goOn);
+        if (addresses.length > 1) grace ??= startGrace();
         return result;
       }),
     );
-    await Promise.race([all, new Promise<void>((resolve) => (goOn = resolve))]);
+    await Promise.race([all, isLate]);
     return { lists: lists.filter((list) => list !== undefined), all };
   }
 }
@@ -151,5 +180,8 @@ function refusalsOf(results: readonly (MemberList | SilentSeed)[]): SilentSeed[]
   return results.filter((result) => 'message' in result).filter(({ isRefusal }) => isRefusal);
 }
 
+const FEW_SEEDS = 16;
+const FIRST_SEEDS = 3;
+const WITNESSES = 4;
 const MAX_FORMER = 16;
 const GRACE_MS = 1_000;

@@ -1,5 +1,5 @@
 import type { Survey, Surveyed } from '../../survey/index.ts';
-import { entriesOf, isAiling, ratesOf } from '../../survey/index.ts';
+import { entriesOf, isAiling, pauseAfter, ratesOf } from '../../survey/index.ts';
 import type { Command } from '../command.ts';
 import { EXIT } from '../failure.ts';
 import { printJson } from '../output.ts';
@@ -7,7 +7,7 @@ import type { Column } from '../columns.ts';
 import { tableText } from '../columns.ts';
 import { retryThroughRestart } from '../retry.ts';
 
-/** `networkdb top`: totals and the busiest members, refreshed every two seconds. Prints once in a pipe. */
+/** `networkdb top`: totals and the busiest members, refreshed as often as the page. Prints once in a pipe. */
 export const top: Command = {
   summary: 'shows totals and the busiest members, live',
   run: async (context) => {
@@ -16,7 +16,7 @@ export const top: Command = {
     const isLive = terminal.columns !== null && !options.isJson;
     let before = await clusterView.survey();
     for (;;) {
-      await session.client.pause(isLive ? EVERY_MS : SAMPLE_MS);
+      await session.client.pause(isLive ? pauseAfter(before) : SAMPLE_MS);
       const look = (): Promise<Survey> => clusterView.survey();
       const survey = await (isLive ? retryThroughRestart(session.client, look) : look());
       const rows = describe(survey, before);
@@ -95,7 +95,6 @@ const COLUMNS: readonly Column<Row>[] = [
   { title: 'KB/S', cell: ({ kilobytes }) => kilobytes, isNumber: true },
 ];
 const NOTHING_TOLD = 'no member reports its traffic: only members that run networkdb can';
-const EVERY_MS = 2_000;
 /** Sampling interval when the output is a pipe or JSON. */
 const SAMPLE_MS = 1_000;
 const MAX_COLUMNS = 100;
