@@ -9,6 +9,11 @@ export interface ViewFinding {
   readonly fix: string;
 }
 
+/** One line that stands for `count` findings. */
+export interface ViewFindingGroup extends ViewFinding {
+  readonly count: number;
+}
+
 /** One row of the member list. Null marks what the member did not report. */
 export interface ViewMember {
   readonly name: string;
@@ -177,8 +182,10 @@ export interface View {
   readonly summary: string;
   readonly findings: readonly ViewFinding[];
   readonly cured: readonly ViewFinding[];
+  /** Both lists as the page shows them, with one line for a problem that many members share. */
+  readonly grouped: Readonly<Record<'findings' | 'cured', readonly ViewFindingGroup[]>>;
   /** The problems of members that no longer answer, with the age of their last answer. */
-  readonly lastKnown: readonly (ViewFinding & { readonly ageMs: number })[];
+  readonly lastKnown: readonly (ViewFindingGroup & { readonly ageMs: number })[];
   readonly notes: readonly string[];
   /** Age of the survey. */
   readonly ageMs: number;

@@ -1,5 +1,5 @@
 import type { MemberQueries, PathLine } from '../../memberlist/index.ts';
-import { linesOf, mapSome } from './asking.ts';
+import { groupBy, linesOf, mapSome } from './asking.ts';
 import type { Survey, Surveyed } from './surveyed.ts';
 import { groupNumbers, hasOtherKey, isPresent } from './surveyed.ts';
 
@@ -25,45 +25,78 @@ export type PairFault =
   | 'TCP one way'
   | 'small packets';
 
-/**
- * Asks members to probe each other, a few members at a time.
- *
- * @param surveyed - the members to probe, at most 50
- */
+/** A member that is asked to probe another. */
+export type Route = readonly [from: Surveyed, to: Surveyed];
+
+/** The probes of one test. Each costs a connection, and so does each member that is asked to probe. */
+export class Probes {
+  readonly #client: MemberQueries;
+  readonly #members: readonly Surveyed[];
+  /** By the name of the member that probes, and then of its target. Null while there is no result. */
+  readonly #trials = new Map<string, Map<string, Trial | null>>();
+
+  /** @param members - all that the routes may have, in the order of the results */
+  constructor(client: MemberQueries, members: readonly Surveyed[]) {
+    this.#client = client;
+    this.#members = members;
+  }
+
+  /** Tests the routes that have not been tried. It never rejects. @param width - how many members probe at once */
+  async run(routes: readonly Route[], width: number): Promise<void> {
+    const able = routes.filter(([from, to]) => from.status !== null && from !== to);
+    await mapSome([...groupBy(able, ([from]) => from)], width, async ([{ name, via }, own]) => {
+      const trials = this.#trials.get(name) ?? new Map<string, Trial | null>();
+      this.#trials.set(name, trials);
+      const members = [...new Set(own.map(([, to]) => to.name))].filter((to) => !trials.has(to));
+      if (members.length === 0) return;
+      for (const to of members) trials.set(to, null);
+      try {
+        const answer = this.#client.ask(via, { ask: 'probe', members });
+        for await (const line of linesOf<PathLine>(answer)) {
+          trials.set(String(line.to), {
+            udpMs: numberOr(line.udpMs),
+            hasTcp: line.tcp === 'answered',
+            packetBytes: numberOr(line.packetBytes),
+            maxPacketBytes: Number(line.maxPacketBytes),
+          });
+        }
+      } catch {
+        // Keep the partial answer and the other members' results.
+      }
+    });
+  }
+
+  /** The pairs with a result in at least one direction. */
+  pairs(): Pair[] {
+    const trialOf = (from: Surveyed, to: Surveyed): Trial | null =>
+      this.#trials.get(from.name)?.get(to.name) ?? null;
+    return this.#members.flatMap((a, at) =>
+      this.#members.slice(at + 1).flatMap((b) => {
+        const [fromA, fromB] = [trialOf(a, b), trialOf(b, a)];
+        if (fromA === null && fromB === null) return [];
+        const lacksKey =
+          lacksKeyOf(a.status, b.status) ||
+          lacksKeyOf(b.status, a.status) ||
+          hasOtherKey(a) !== hasOtherKey(b);
+        return { a: a.name, b: b.name, fromA, fromB, lacksKey };
+      }),
+    );
+  }
+}
+
+/** Asks members to probe each other, a few members at a time. @param surveyed - at most {@link MAX_PAIRED} */
 export async function tryPaths(
   client: MemberQueries,
   surveyed: readonly Surveyed[],
 ): Promise<readonly Pair[]> {
-  const names = surveyed.map(({ name }) => name);
-  const found = new Map<string, Map<string, Trial>>();
-  const answered = surveyed.filter(({ status }) => status !== null);
-  await mapSome(answered, CONCURRENCY, async ({ name, via }) => {
-    const trials = new Map<string, Trial>();
-    try {
-      const members = names.filter((other) => other !== name);
-      for await (const line of linesOf<PathLine>(client.ask(via, { ask: 'probe', members }))) {
-        trials.set(String(line.to), {
-          udpMs: numberOr(line.udpMs),
-          hasTcp: line.tcp === 'answered',
-          packetBytes: numberOr(line.packetBytes),
-          maxPacketBytes: Number(line.maxPacketBytes),
-        });
-      }
-    } catch {
-      // Keep the partial answer and the other members' results.
-    }
-    found.set(name, trials);
-  });
-  const foreign = new Set(surveyed.filter(hasOtherKey).map(({ name }) => name));
-  return surveyed.flatMap(({ name: a, status: ofA }, at) =>
-    surveyed.slice(at + 1).flatMap(({ name: b, status: ofB }) => {
-      const lacksKey =
-        lacksKeyOf(ofA, ofB) || lacksKeyOf(ofB, ofA) || foreign.has(a) !== foreign.has(b);
-      const fromA = found.get(a)?.get(b) ?? null;
-      const fromB = found.get(b)?.get(a) ?? null;
-      return fromA === null && fromB === null ? [] : [{ a, b, fromA, fromB, lacksKey }];
-    }),
-  );
+  const probes = new Probes(client, surveyed);
+  await probes.run(routesAmong(surveyed), CONCURRENCY);
+  return probes.pairs();
+}
+
+/** From each member to each. */
+export function routesAmong(members: readonly Surveyed[]): Route[] {
+  return members.flatMap((from) => members.map((to): Route => [from, to]));
 }
 
 /** A rotated key does not count: a member fetches it as soon as the network allows. */
@@ -81,7 +114,7 @@ export function testable({ members }: Survey): readonly Surveyed[] {
 }
 
 /** Selects the members to probe, by name. Every group gets its turn. */
-export function chooseForPaths(survey: Survey, most: number = MAX_MEMBERS): readonly Surveyed[] {
+export function chooseForPaths(survey: Survey, most: number = MAX_PAIRED): readonly Surveyed[] {
   const groups = groupNumbers(survey);
   const taken = new Map<number | undefined, number>();
   return testable(survey)
@@ -118,4 +151,5 @@ function numberOr(value: unknown): number | null {
 
 /** Number of members that probe concurrently. */
 const CONCURRENCY = 4;
-const MAX_MEMBERS = 50;
+/** The most members among which all pairs are tested. */
+export const MAX_PAIRED = 50;

@@ -4,7 +4,7 @@ import type { Address } from '../../runtime/index.ts';
 import { formatAddress, GossipError, namesChecksum, sameAddress } from '../../runtime/index.ts';
 import { collect, groupBy, mapSome } from './asking.ts';
 import type { Status } from './status.ts';
-import { readStatus } from './status.ts';
+import { MAX_REPORTED_FAILURES, readStatus } from './status.ts';
 import type { SilentSeed, Survey, Surveyed } from './surveyed.ts';
 import { answeredOf, isPresent, NOT_ASKED } from './surveyed.ts';
 import { answersQueries, reportsInFull, traitsOf } from './older/index.ts';
@@ -12,7 +12,7 @@ import { answersQueries, reportsInFull, traitsOf } from './older/index.ts';
 /*
  * Finds the whole cluster, also the parts that the seeds have lost:
  *
- *   member lists of all seeds ─▶ status of each node ─▶ the failed members that they remember
+ *   member lists of the seeds ─▶ status of each node ─▶ the failed members that they remember
  *                                     ▲                  member lists with a new checksum
  *                                     └───────────────────────────┘
  *
@@ -236,10 +236,11 @@ function withFailures(members: readonly Surveyed[]): readonly Surveyed[] {
     witnesses.flatMap(({ status }) => status.failed),
     ({ name }) => name,
   );
+  const isComplete = witnesses.some(({ status }) => status.failed.length < MAX_REPORTED_FAILURES);
   return members.flatMap((member) => {
     const told = reports.get(member.name);
     const isDown = member.state === 'dead' && !member.isRunning;
-    if (told === undefined) return isDown && witnesses.length > 0 ? [] : [member];
+    if (told === undefined) return isDown && isComplete ? [] : [member];
     const failedAgoMs = told.reduce((most, { agoMs }) => Math.max(most, agoMs), 0);
     const isReplaced = isDown && told.every((report) => report.isReplaced);
     return [{ ...member, failedAgoMs, isReplaced }];

@@ -368,3 +368,19 @@ void test('in Chromium, the map has room for 30 services', async (t) => {
   await shop.settle(client.close());
   await shop.close();
 });
+
+void test('in Chromium, a stall of many members is counted in full, and takes one line', async (t) => {
+  const shop = await Shop.of(24);
+  for (const { runtime } of shop.dbs) runtime.pause(3_000);
+  await shop.sleep(8_000);
+  const { client, evaluate, photograph, shows } = await browse(t, shop);
+  await shows(
+    '#verdict',
+    /DEGRADED, 24 members, 24 problems 24 members stall \(d1, d10, d11 and 21 more\)/,
+  );
+  assert.equal(await evaluate('document.querySelectorAll(".findings p:not(.dim)").length'), 1);
+  await shows('#members', /24 unwell/);
+  await photograph('stall', 1200, 'light');
+  await shop.settle(client.close());
+  await shop.close();
+});

@@ -22,12 +22,13 @@ export function toneOf({ verdict, serviceProblems }: View): Tone {
 
 /** The verdict, the findings and the problems of services with their fixes, and what is cured. */
 export function Verdict({ view }: { view: View }): JSX.Element {
-  const { summary, lastKnown, cured, notes, agents, serviceProblemCount } = view;
-  const findings = [...view.findings, ...view.serviceProblems];
+  const { summary, grouped, lastKnown, notes, agents, serviceProblemCount } = view;
+  const { cured } = grouped;
+  const findings = [...grouped.findings, ...view.serviceProblems];
   const tone = toneOf(view);
   const fixes = [...new Set(findings.map(({ fix }) => fix))];
   // Each instance in trouble has a fix of its own, and those must not fill the screen.
-  const unfolded = new Set(view.findings.map(({ fix }) => fix)).size + UNFOLDED_FIXES;
+  const unfolded = new Set(grouped.findings.map(({ fix }) => fix)).size + UNFOLDED_FIXES;
   const items = fixes.map((fix) => (
     <Problems key={fix} fix={fix} findings={findings.filter((one) => one.fix === fix)} />
   ));
@@ -54,17 +55,22 @@ export function Verdict({ view }: { view: View }): JSX.Element {
       )}
       {lastKnown.length > 0 && (
         <ul class="findings past">
-          {lastKnown.map(({ problem, ageMs }) => (
+          {lastKnown.map(({ problem, ageMs, count }) => (
             <li>
               <p>{problem}</p>
-              <p class="dim">Last known, {duration(ageMs)} ago. That member no longer answers.</p>
+              <p class="dim">
+                Last known, {duration(ageMs)} ago.{' '}
+                {count > 1 ? 'Those members no longer answer.' : 'That member no longer answers.'}
+              </p>
             </li>
           ))}
         </ul>
       )}
       {cured.length > 0 && (
         <details>
-          <summary>{cured.length} cured in the last ten minutes</summary>
+          <summary>
+            {cured.reduce((sum, { count }) => sum + count, 0)} cured in the last ten minutes
+          </summary>
           <ul>
             {cured.map(({ problem }) => (
               <li>{problem}</li>

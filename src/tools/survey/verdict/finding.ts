@@ -8,6 +8,18 @@ export interface Finding {
   readonly member?: string;
   /** Whether the problem is over. */
   readonly isCured?: boolean;
+  /** Set if many members can have this problem at once. */
+  readonly shared?: Shared;
+}
+
+/** What a finding has in common with others. Findings are alike if their code, fix, `what` and `cause` are equal. */
+export interface Shared {
+  readonly members: readonly string[];
+  /** Completes the sentence "120 members …". */
+  readonly what: string;
+  readonly cause?: string;
+  /** The highest is given as the example. */
+  readonly severity?: number;
 }
 
 /** A problem that is over is still shown for this long. */

@@ -4,6 +4,7 @@ import type { PastWarning, Status } from '../status.ts';
 import type { Answered } from '../surveyed.ts';
 import type { Finding } from './finding.ts';
 import { RECENT_MS } from './finding.ts';
+import { sharedText } from './grouping.ts';
 import { comparedKeys } from './keys.ts';
 
 /*
@@ -25,22 +26,28 @@ export function findStalls(members: readonly Answered[]): Finding[] {
         member: name,
         problem: `${loop} stalls: up to ${duration(longestMs)}${part}`,
         fix,
+        shared: { members: [name], what: 'stall', severity: longestMs },
       };
     }
     if (lastLong === null || lastLong.agoMs >= RECENT_MS) return [];
     const problem = `${loop} stalled for ${duration(lastLong.stallMs)}, ${duration(lastLong.agoMs)} ago`;
-    return { code: 'stall', problem, fix, isCured: true };
+    const shared = { members: [name], what: 'have stalled', severity: lastLong.stallMs };
+    return { code: 'stall', problem, fix, isCured: true, shared };
   });
 }
 
 /** Stalls that are too short and too rare to be a problem, as a garbage collection or a busy host causes them. */
 export function stallNotes(members: readonly Answered[]): string[] {
-  const notes = members.flatMap(({ name, status }) => {
+  const noted = members.flatMap(({ name, status }) => {
     const { isProblem, longestMs } = stallsOf(status);
     if (isProblem || longestMs < NOTED_STALL_MS) return [];
-    return `the event loop of ${name} stalled for ${duration(longestMs)} within the last minute`;
+    const text = `the event loop of ${name} stalled for ${duration(longestMs)} within the last minute`;
+    return { name, longestMs, text };
   });
-  return notes.slice(0, MAX_NAMED);
+  if (noted.length <= MAX_NAMED) return noted.map(({ text }) => text);
+  const worst = noted.reduce((a, b) => (b.longestMs > a.longestMs ? b : a));
+  const names = noted.map(({ name }) => name);
+  return [sharedText(names, 'have stalled briefly', worst.text)];
 }
 
 /** The longest stall of the last minute, and the share of that minute that was lost. */
@@ -88,7 +95,7 @@ function outliers(
 ): string[] {
   const kinds = [...groupBy(members, ({ status }) => valueOf(status)).values()];
   const [most = [], ...others] = kinds.sort((a, b) => b.length - a.length);
-  return others.slice(0, MAX_NAMED).map((odd) => {
+  return others.map((odd) => {
     const [theirs, usual] = [odd[0].status, (most[0] as Answered).status];
     return `${named(odd.map(({ name }) => name))}: ${valueOf(theirs, usual)}; most members have ${valueOf(usual, theirs)}`;
   });
@@ -124,6 +131,7 @@ export function findFullLimits(members: readonly Answered[]): Finding[] {
         fix:
           LIMIT_FIXES.get(limit) ??
           `raise limits.${limit} on all members, or find the member that causes the load; docs/reference/limits.md says what happens at the limit`,
+        shared: { members: [name], what: `are near the limit ${limit}`, severity: used / allowed },
       })),
   );
 }
@@ -136,10 +144,12 @@ export function findUnwritable(members: readonly Answered[]): Finding[] {
     status.files.flatMap(({ path, error, sinceMs }): Finding | [] => {
       if (error !== null) {
         const problem = `${name} has been unable to write ${path} for ${duration(sinceMs)}: ${error.replace(`cannot write ${path}: `, '')}`;
-        return { code: 'file', member: name, problem, fix };
+        const shared = { members: [name], what: 'cannot write a file' };
+        return { code: 'file', member: name, problem, fix, shared };
       }
       const problem = `${name} could not write ${path} until ${duration(sinceMs)} ago`;
-      return sinceMs < RECENT_MS ? { code: 'file', problem, fix, isCured: true } : [];
+      const shared = { members: [name], what: 'could not write a file' };
+      return sinceMs < RECENT_MS ? { code: 'file', problem, fix, isCured: true, shared } : [];
     }),
   );
 }
@@ -153,13 +163,22 @@ export function findWarnings(members: readonly Answered[]): Finding[] {
     .filter(({ member, path }) => !member.status.files.some((file) => file.path === path))
     .sort((a, b) => a.agoMs - b.agoMs);
   const causes = groupBy(recent, (one) => `${one.warning} ${one.message.replace(/:\d+\b/g, '')}`);
-  return [...causes.values()].map(([latest]) => ({
+  return [...causes.values()].map(([latest, ...earlier]) => ({
     code: latest.warning,
     problem: `${latest.member.name} warned ${duration(latest.agoMs)} ago, ${latest.warning}: ${latest.message}`,
     fix:
       FIXES.get(latest.warning) ??
       'the message says what to do; docs/reference/warnings.md has more on each code',
     isCured: isOver(latest, latest.member, members),
+    shared: {
+      members: [latest, ...earlier].map(({ member }) => member.name),
+      what: 'have warned',
+      // Messages that differ only in figures, addresses or numbered names have one cause.
+      cause: latest.message
+        .split(' ')
+        .filter((word) => !/\d/.test(word))
+        .join(' '),
+    },
   }));
 }
 

@@ -46,6 +46,7 @@ export function findStuckJoiners(survey: Survey): Finding[] {
       member,
       problem: text,
       fix,
+      shared: { members: [member], what: 'are stuck joining' },
     }));
 }
 

@@ -2,7 +2,8 @@ import { duration, formatAddress } from '../../../runtime/index.ts';
 import { counted, groupBy, MAX_NAMED, named } from '../asking.ts';
 import type { Pair, PairFault } from '../paths.ts';
 import { faultOf } from '../paths.ts';
-import type { Survey, Surveyed } from '../surveyed.ts';
+import { MAX_REPORTED_FAILURES } from '../status.ts';
+import type { Answered, Survey, Surveyed } from '../surveyed.ts';
 import {
   answeredOf,
   groupNumbers,
@@ -99,11 +100,7 @@ export function findFailed(survey: Survey): Finding[] {
   const together = new Set(cutOffOf(survey).members);
   const open = dead.filter((one) => !one.isReplaced && !together.has(one));
   const replaced = dead.filter((one) => one.isReplaced && (one.failedAgoMs ?? 0) < RECENT_MS);
-  const findings = open.slice(0, MAX_NAMED).map(describeFailed);
-  if (open.length > MAX_NAMED) {
-    const problem = `${counted(open.length - MAX_NAMED, 'more member is', 'more members are')} dead`;
-    findings.push({ code: 'failed', problem, fix: 'networkdb members lists them' });
-  }
+  const findings = open.map(describeFailed);
   if (replaced.length > 0) {
     const problem = `failed and replaced by new members: ${named(replaced.map(({ name }) => name))}`;
     const fix = 'call leave() before a process ends, so that the others need not wait for it';
@@ -119,6 +116,7 @@ function describeFailed(member: Surveyed): Finding {
       code: 'failed',
       problem: `${placeOf(member)} answers this machine, but the other members consider it dead`,
       fix: 'open that port for UDP and TCP from the other members, and check that they have its key; after a partition they reconnect within a minute',
+      shared: { members: [member.name], what: 'run, but count as dead' },
     };
   }
   const since = failedAgoMs === null ? '' : ` for ${duration(failedAgoMs)}`;
@@ -127,15 +125,25 @@ function describeFailed(member: Surveyed): Finding {
     code: 'failed',
     problem: `${placeOf(member)} is dead${since}: ${sign}`,
     fix: `${start}; if it is running, set its NETWORKDB_ADVERTISE (or advertiseAddress and advertisePort) to an address the others can reach; if it is gone for good, use networkdb forget`,
+    shared: { members: [member.name], what: 'are dead' },
   };
+}
+
+/** Says that more members may have failed than a status has room for. */
+export function uncountedNotes(members: readonly Answered[]): string[] {
+  if (!members.some(({ status }) => status.failed.length >= MAX_REPORTED_FAILURES)) return [];
+  return [
+    `more members may have failed, because each member reports at most ${MAX_REPORTED_FAILURES} of them`,
+  ];
 }
 
 /** Members that should have answered this machine. Go members can only be pinged. */
 export function findUnanswered({ members }: Survey): Finding[] {
-  const findings = members.flatMap((member): Finding | [] => {
+  return members.flatMap((member): Finding | [] => {
     const { queryError, roundTripMs } = member;
     const found = (problem: string, fix: string): Finding => {
-      return { code: 'unanswered', problem: `${placeOf(member)} ${problem}`, fix };
+      const shared = { members: [member.name], what: 'do not answer this machine' };
+      return { code: 'unanswered', problem: `${placeOf(member)} ${problem}`, fix, shared };
     };
     if (!isPresent(member) || isUnasked(member)) return [];
     if (!answersQueries(member) && roundTripMs === null) {
@@ -174,7 +182,6 @@ export function findUnanswered({ members }: Survey): Finding[] {
         : openPort,
     );
   });
-  return findings.slice(0, MAX_NAMED);
 }
 
 /** Whether a listed member lets pings and queries time out, also those through others. Its paths prove nothing. */
@@ -196,14 +203,16 @@ const NOT_ADMITTED =
 export function findRefusals(survey: Survey): Finding[] {
   const seeds = survey.silentSeeds
     .filter(({ isRefusal }) => isRefusal)
-    .map(({ address }) => `the seed ${formatAddress(address)} has another key or label`);
+    .map(({ address }) => ({
+      problem: `the seed ${formatAddress(address)} has another key or label`,
+    }));
   const refused = answeredOf(survey).flatMap(({ name, status: { refusedBy } }) =>
-    refusedBy.slice(0, 1).map(({ message }) => `${name} is refused by its seeds: ${message}`),
+    refusedBy.slice(0, 1).map(({ message }) => ({
+      problem: `${name} is refused by its seeds: ${message}`,
+      shared: { members: [name], what: 'are refused by their seeds' },
+    })),
   );
-  const fix = NOT_ADMITTED;
-  return [...seeds, ...refused]
-    .slice(0, MAX_NAMED)
-    .map((problem) => ({ code: 'refused', problem, fix }));
+  return [...seeds, ...refused].map((one) => ({ code: 'refused', ...one, fix: NOT_ADMITTED }));
 }
 
 /** Path faults within a group. A member that has the same fault with all its peers is reported once. */
@@ -229,12 +238,13 @@ export function findBadPaths(survey: Survey, pairs: readonly Pair[]): Finding[] 
       .map(([name]) => name);
     const others = bad.filter(({ a, b }) => !alone.includes(a) && !alone.includes(b));
     const { problem, fix } = PATH_FAULTS[fault];
+    const found = (who: string, members: readonly string[], what: string): Finding => {
+      return { code: 'path', problem: `${problem} between ${who}`, fix, shared: { members, what } };
+    };
     return [
-      ...alone.map((name) => `${name} and all others`),
-      ...others.map(({ a, b }) => `${a} and ${b}`),
-    ]
-      .slice(0, MAX_NAMED)
-      .map((who) => ({ code: 'path', problem: `${problem} between ${who}`, fix }));
+      ...alone.map((name) => found(`${name} and all others`, [name], 'have only faulty paths')),
+      ...others.map(({ a, b }) => found(`${a} and ${b}`, [a, b], 'have some faulty paths')),
+    ];
   });
 }
 

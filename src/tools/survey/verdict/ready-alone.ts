@@ -26,7 +26,8 @@ export function findReadyAlone(survey: Survey): Finding[] {
     if (outcome === 'unknown') return [];
     const fix =
       'pause the deploy, and repair the way to that seed; if it is gone for good, take it off the seeds';
-    return { code: past.warning, problem: textOf(past), fix, isCured: outcome === 'cured' };
+    const shared = { members: [past.member.name], what: 'became ready alone' };
+    return { code: past.warning, problem: textOf(past), fix, isCured: outcome === 'cured', shared };
   });
 }
 
