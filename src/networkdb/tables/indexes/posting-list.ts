@@ -15,7 +15,7 @@ const MIN_PAGE = MAX_PAGE / 4;
 /** The items that have one term. Their keys differ. */
 export class PostingList<Item extends Keyed> {
   readonly term: string;
-  /** Only the last page of an empty list is empty. */
+  /** An empty list has one empty page. Otherwise no page is empty. */
   readonly #pages: Item[][];
   #frozen: readonly Item[] | null = null;
 
@@ -33,18 +33,18 @@ export class PostingList<Item extends Keyed> {
     return (this.#frozen ??= Object.freeze(([] as Item[]).concat(...this.#pages)));
   }
 
-  /** Adds an item whose key the list lacks. The list must not be empty. */
-  add(item: Item): void {
-    const pages = this.#pages;
-    let at = pages.length - 1;
-    let page = pages[at] as Item[];
-    // An index is built in key order, so most items belong at the end.
-    if (endsBefore(page, item.key)) page.push(item);
-    else {
-      at = this.#pageOf(item.key);
-      page = pages[at] as Item[];
-      page.splice(positionIn(page, item.key), 0, item);
-    }
+  /** Adds an item whose key comes after all others. */
+  append(item: Item): void {
+    const at = this.#pages.length - 1;
+    if ((this.#pages[at] as Item[]).push(item) > MAX_PAGE) this.#repack(at, 1);
+    this.#frozen = null;
+  }
+
+  /** Adds an item whose key the list lacks. */
+  insert(item: Item): void {
+    const at = this.#pageOf(item.key);
+    const page = this.#pages[at] as Item[];
+    page.splice(positionIn(page, item.key), 0, item);
     if (page.length > MAX_PAGE) this.#repack(at, 1);
     this.#frozen = null;
   }

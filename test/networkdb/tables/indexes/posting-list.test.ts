@@ -20,7 +20,10 @@ test('a list of many pages stays in key order while it grows and shrinks in any 
       );
     };
     for (const key of added) {
-      list.add(items.set(key, { key }).get(key)!);
+      const item = { key };
+      if (at === 0 && key > 'm') list.append(item);
+      else list.insert(item);
+      items.set(key, item);
       check();
     }
     for (const key of [...orders[(at + 1) % orders.length]!, 'm']) {
