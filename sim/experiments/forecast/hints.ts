@@ -77,6 +77,13 @@ function pathHints({ memberlist }: NetworkDBConfig, about: Circumstances): strin
       `probe.timeoutMs ${probe.timeoutMs} leaves little margin above the slowest round trip of ${roundTripMs} ms.`,
     );
   }
+  const indirectMs = probe.timeoutMs + 2 * roundTripMs;
+  if (indirectMs > probe.intervalMs) {
+    hints.push(
+      `probe.intervalMs ${probe.intervalMs} ends a probe before other members can answer for its target, which takes ` +
+        `probe.timeoutMs and two round trips: lost packets then cause suspicions. Raise it to ${indirectMs} or more.`,
+    );
+  }
   // A probe fails when the direct way and all helpers' ways lose a packet of two or four.
   const loss = lossPercent / 100;
   const direct = 1 - (1 - loss) ** 2;

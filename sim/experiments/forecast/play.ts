@@ -38,6 +38,8 @@ export interface ForecastOutcome {
   /** Times that a node took a running one for dead, and running ones that were taken so. */
   readonly falseEvents: number;
   readonly falseVictims: number;
+  /** Times that a node suspected a running one. */
+  readonly falseSuspicions: number;
   /** Virtual hours in which that could happen. */
   readonly hours: number;
   /** Milliseconds until all nodes had a write. */
@@ -92,11 +94,12 @@ export async function playForecast(
   const found = crashSome(cluster, deaths, input, stage(onProgress, livedAt, 1));
   const hours = (cluster.clock.now() - startedAt) / 3_600_000;
   cluster.crash();
-  const { falseEvents, victims } = deaths;
+  const { falseEvents, falseSuspicions, victims } = deaths;
   return {
     ...found,
     falseEvents,
     falseVictims: victims.size,
+    falseSuspicions,
     hours,
     writeMs: writeTimes.writeMs,
     lacking,
@@ -201,6 +204,7 @@ function runWrites(
 class Deaths {
   readonly victims = new Set<string>();
   falseEvents = 0;
+  falseSuspicions = 0;
   readonly #crashed = new Set<string>();
   readonly #lostHosts = new Set<string>();
   readonly #knownBy = new Map<string, number[]>();
@@ -212,6 +216,9 @@ class Deaths {
     for (const { db } of cluster.nodes) {
       db.on('fail', ({ name }) => {
         this.#heard(name);
+      });
+      db.on('suspect', ({ name }) => {
+        if (!this.#crashed.has(name)) this.falseSuspicions += 1;
       });
     }
   }

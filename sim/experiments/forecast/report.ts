@@ -56,6 +56,10 @@ const ROWS: readonly {
     what: 'false fail events on all nodes, per hour',
     read: (f) => perHour(f, (o) => o.falseEvents),
   },
+  {
+    what: 'false suspect events on all nodes, per hour',
+    read: (f) => perHour(f, (o) => o.falseSuspicions),
+  },
   { what: 'write reaches all nodes, median (ms)', read: (f) => of(f, 'writeMs', 0.5) },
   { what: 'write reaches all nodes, p99 (ms)', read: (f) => of(f, 'writeMs', 0.99) },
   { what: 'writes that some node lacked a minute later', read: (f) => sum(f, (o) => o.lacking) },
