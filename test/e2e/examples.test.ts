@@ -100,6 +100,15 @@ slow('members that restart one by one lose nothing', async (t) => {
   assert.equal(said.match(/in sync after \d+ ms/g)?.length, 5, said);
 });
 
+slow(
+  "a fleet's routes outlast their writer, and its machines a deploy, but not their host",
+  async (t) => {
+    const { code, said } = await new Program(t, 'fleet').ended();
+    assert.equal(code, 0, said);
+    assert.match(said, /^the admin .*\na deploy .*\nm3 has gone .* \[ 'm1', 'm2' \]\n$/);
+  },
+);
+
 slow('processes rotate the cluster key without losing a member', async (t) => {
   const { code, said } = await new Program(t, 'key-rotation').ended();
   assert.equal(code, 0, said);
