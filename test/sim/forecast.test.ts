@@ -140,6 +140,7 @@ test('each risky setting gets a hint that names the option', () => {
       /below the slowest round trip of 120 ms/,
     ],
     [{ probe: { timeoutMs: 100 } }, { latencyMs: 40 }, /leaves little margin above .* 80 ms/],
+    [{ probe: { timeoutMs: 800 } }, { latencyMs: 75 }, /probe\.intervalMs 1000 ends .* to 1100 or/],
     [{ probe: { streamFallback: false } }, { lossPercent: 25 }, /14 % of the probes of healthy/],
     [
       { gossip: { retransmitMult: 1 } },

@@ -21,6 +21,8 @@ export interface ProbeOptions {
   readonly intervalMs: number | false;
   /**
    * Milliseconds to wait for a direct ack. Must be below `intervalMs`; aim for the 99th percentile round-trip time.
+   * Keep `intervalMs` at least two round trips above it. The indirect probes begin only after this timeout, the ping
+   * over TCP after a quarter of it, and both must answer within the interval. So raising it alone causes more suspicions.
    *
    * @remarks Too short a timeout causes needless indirect probes.
    * @defaultValue lan 500, wan 3000, local 200; half of `intervalMs` if you lower that to this value or below
