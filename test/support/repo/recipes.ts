@@ -5,17 +5,27 @@ import { readFileSync } from 'node:fs';
  *
  * @param result - an expression, evaluated after the block
  */
-export async function runRecipe(
+export function runRecipe(
   path: string,
   library: string,
   scope: Readonly<Record<string, unknown>>,
   result = 'undefined',
 ): Promise<unknown> {
+  return runBlock(path, `from '${library}'`, scope, result);
+}
+
+/** Like {@link runRecipe}, for the first block that contains a text. */
+export async function runBlock(
+  path: string,
+  text: string,
+  scope: Readonly<Record<string, unknown>>,
+  result: string,
+): Promise<unknown> {
   // The compiler takes a second to load, and a quick run does not need it.
   const { default: ts } = await import('typescript');
   const { tsBlocks } = await import('./doc-blocks.ts');
   const blocks = tsBlocks({ path, text: readFileSync(path, 'utf8') });
-  const { code } = blocks.find((block) => block.code.includes(`from '${library}'`))!;
+  const { code } = blocks.find((block) => block.code.includes(text))!;
   const body = ts.transpile(code.replace(/^(import .*|export {};|export )/gm, ''), {
     target: ts.ScriptTarget.ES2023,
   });
