@@ -1,4 +1,5 @@
 import assert from 'node:assert/strict';
+import { subscribe, unsubscribe } from 'node:diagnostics_channel';
 import { once } from 'node:events';
 import { createServer } from 'node:http';
 import type { AddressInfo, Server } from 'node:net';
@@ -96,4 +97,30 @@ slow("an upload with redirect: 'error' is not held in memory", async () => {
   });
   await tryOn(server, 'http', upload(64));
   assert.ok(atEnd - before < 32 * MB, `${atEnd - before} bytes`);
+});
+
+test("a tracer's headers replace those of a forwarded request, which stay if it adds none", async () => {
+  const headers = { TraceParent: 'client', tracestate: 'a=1', baggage: 'b=2' };
+  const echo = (): Server =>
+    createServer(({ headers: got }, response) =>
+      response.end([got['traceparent'], got['tracestate'], got['baggage']].join(' ')),
+    );
+  for (const [added, expected] of [
+    [{}, 'client a=1 b=2'],
+    [{ traceparent: 'try' }, 'try a=1 b=2'],
+    [{ traceparent: 'try', tracestate: 'a=3' }, 'try a=3 b=2'],
+  ] as const) {
+    const tracer = (message: unknown): void => {
+      const { request } = message as { request: { addHeader(name: string, value: string): void } };
+      for (const [name, value] of Object.entries<string>(added)) request.addHeader(name, value);
+    };
+    subscribe('undici:request:create', tracer);
+    const forwarded = [new Request('http://gateway/', { headers }), { headers }];
+    const sent = await Promise.all(
+      forwarded.map(async (options) =>
+        (await (await tryOn(echo(), 'http', options)).take(NO_BODY)).text(),
+      ),
+    ).finally(() => unsubscribe('undici:request:create', tracer));
+    assert.deepEqual(sent, [expected, expected]);
+  }
 });

@@ -168,6 +168,8 @@ slow(
     assert.deepEqual(JSON.parse(stdout), {
       'fetch/503': call('503'),
       'fetch/reset': call('UND_ERR_SOCKET'),
+      'forward/503': call('503'),
+      'forward/reset': call('UND_ERR_SOCKET'),
       'proxy/503': proxied('503'),
       'proxy/reset': proxied('ECONNRESET'),
     });

@@ -80,6 +80,10 @@ function linesBelow(id: string): string[] {
 await until(() => orders.list().length === 2);
 const ways = {
   fetch: (path: string) => orders.fetch(path),
+  forward: (path: string) => {
+    const headers = { traceparent: `00-${'a'.repeat(32)}-${'b'.repeat(16)}-01` };
+    return orders.fetch(path, new Request(url, { headers }));
+  },
   proxy: (path: string) => fetch(new URL(path, url)),
 };
 const traces: Record<string, string[]> = {};
