@@ -1,5 +1,6 @@
-import type { Fields } from './check-result.ts';
-import { fieldsOf, hasMethod, responsesIn } from './check-result.ts';
+import type { Fields } from '../responses.ts';
+import { fieldsOf, hasMethod } from '../responses.ts';
+import { responsesIn } from './check-result.ts';
 
 /*
  * A response holds a connection until its body has been read. But the program may still read the one that its check has
