@@ -56,6 +56,34 @@ for (const [size, everyMs, headersMs] of [
       }),
   );
 
+test('an instance with slow bodies keeps its share if it also has a quick route', () =>
+  withService(3, async (service) => {
+    const { random, repeat, stock, tries } = service;
+    serveBodies(service, (at, path) => (at === 0 && path === '/list' ? 1_000 : 5));
+    await repeat(150, 100, () => read(stock.fetch(random() < 0.4 ? '/list' : '/ping')));
+    assert.ok(shareOf(tries, (at) => at === 0) > 0.25);
+  }));
+
+slow('an instance that hangs on half of its bodies with a length gets few calls', () =>
+  withService(3, async ({ random, repeat, stock, world }) => {
+    let hangs = 0;
+    globalThis.fetch = (url) => {
+      if (!(url as string).includes('b0') || random() < 0.5) return Promise.resolve(new Response());
+      hangs += 1;
+      const headers = { 'content-length': '100' };
+      return Promise.resolve(new Response(new ReadableStream(), { headers }));
+    };
+    await repeat(300, 100, async () => {
+      const response = await stock.fetch('/');
+      const reader = response.body?.getReader();
+      void world.sleep(3_000).then(() => reader?.cancel());
+      return response;
+    });
+    // Round robin would give 50.
+    assert.ok(hangs < 20, `${hangs}`);
+  }),
+);
+
 slow("one user's idle streams keep no calls off their instance", () =>
   withService(2, async (service) => {
     const { repeat, stock, tries, world } = service;
@@ -152,6 +180,32 @@ test('failed uploads count against an instance that finishes none, but not if al
       assert.equal(failuresOf(service) > 0, isOnlyFirst);
     });
 });
+
+slow(
+  'an instance that hangs on all uploads loses most of them, although it answers other calls',
+  () =>
+    withService(3, async ({ random, repeat, stock, timeout, world }) => {
+      globalThis.fetch = async (url, init) => {
+        await world.sleep(init?.method === 'PUT' && (url as string).includes('b0') ? 60_000 : 10);
+        return { status: 200, body: null } as never;
+      };
+      const uploads: Promise<boolean>[] = [];
+      await repeat(1_500, 100, (n) => {
+        const options = { affinity: `${n}`, signal: timeout(1_000) };
+        if (random() < 0.4) return stock.fetch('/', options);
+        const upload = stock.fetch('/', { ...options, method: 'PUT', body: new ReadableStream() });
+        uploads.push(
+          upload.then(
+            () => false,
+            () => true,
+          ),
+        );
+        return upload;
+      });
+      const lost = shareOf(await Promise.all(uploads), (hasFailed) => hasFailed);
+      assert.ok(lost < 0.15, `${lost}`);
+    }),
+);
 
 test('event streams that used to end count as failures when they all time out', async () => {
   for (const size of [1, 3])
