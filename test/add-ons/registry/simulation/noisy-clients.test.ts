@@ -1,27 +1,31 @@
-// NOISY_SEEDS=1000-1099 plays other seeds. Judge a change of the balancer on seeds that you have not tuned it to.
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
-import { seedsUpTo, slowAfterFirst } from '../../../support/slow.ts';
+import { slow, slowAfterFirst } from '../../../support/slow.ts';
 import { harmsOf } from './harms.ts';
-import { mixOf } from './mix.ts';
+import { describe, mixOf } from './mix.ts';
 import type { Result } from './play.ts';
 import { compare } from './play.ts';
-
-const [first, last = first] = process.env['NOISY_SEEDS']?.split('-').map(Number) ?? [];
-const seeds =
-  first === undefined
-    ? seedsUpTo(45)
-    : Array.from({ length: last! - first + 1 }, (_, at) => first + at);
+import { seedsToPlay } from './seeds.ts';
 
 const variant = slowAfterFirst();
-for (const seed of seeds) {
+for (const seed of seedsToPlay(45)) {
   variant(`noisy clients harm no other user, and hide no bad instance, seed ${seed}`, async () => {
     const mix = mixOf(seed);
-    const about = JSON.stringify({ ...mix, requests: mix.requests.length });
     const harms = harmsOf(mix, await compare(mix));
-    assert.deepEqual(harms, [], `${harms.join('; ')} in ${about}`);
+    assert.deepEqual(harms, [], `${harms.join('; ')} in ${describe(mix)}`);
   });
+}
+
+for (const seed of seedsToPlay(12)) {
+  slow(
+    `pages of parallel calls and plain aborts harm no healthy service, seed ${seed}`,
+    async () => {
+      const mix = mixOf(seed, { sickness: null, pageSize: 3 + (seed % 6), isPlainAbort: true });
+      const harms = harmsOf(mix, await compare(mix));
+      assert.deepEqual(harms, [], `${harms.join('; ')} in ${describe(mix)}`);
+    },
+  );
 }
 
 test('the comparison with round robin notices each kind of harm', () => {

@@ -7,7 +7,7 @@ import type { Comparison, Result } from './play.ts';
  * What is wrong with a run. On healthy instances, ordinary users must fare about as well as with round robin, and stay on
  * their routes. Beside a bad instance, they must lose at most a quarter as many calls.
  */
-export function harmsOf({ fault }: Mix, comparison: Comparison): string[] {
+export function harmsOf({ fault }: Mix, comparison: Omit<Comparison, 'spoiled'>): string[] {
   const { inventedFailures, ours, roundRobin } = comparison;
   const failed = (results: readonly Result[]): number =>
     results.filter(({ atMs, isGood }) => !isGood && (fault === null || atMs >= BREAKS_AT_MS))

@@ -3,7 +3,7 @@ import { json } from '../../../../src/index.ts';
 import type { Backend, Service } from '../service-of.ts';
 import { withService } from '../service-of.ts';
 import type { Mix, Request } from './mix.ts';
-import { BREAKS_AT_MS, FAULTS, SECONDS } from './mix.ts';
+import { BREAKS_AT_MS, FAULTS, RESET, SECONDS } from './mix.ts';
 
 /* Plays a mix through the registry, and through plain round robin. */
 
@@ -25,11 +25,14 @@ export interface Comparison {
   readonly roundRobin: readonly Result[];
   /** The failures in `stats()` beyond the answers of 429 or 5xx. */
   readonly inventedFailures: number;
+  /** How many tries have met the fault, whether or not a retry has hidden that. */
+  readonly spoiled: { readonly ours: number; readonly roundRobin: number };
 }
 
 /** Each has one queue, and works it off also for clients that have left. */
 class Instances {
   errors = 0;
+  spoiled = 0;
   readonly #fault: Partial<Request>;
   readonly #freeAt: number[] = [];
   readonly #busyUntil: number[] = [];
@@ -43,7 +46,8 @@ class Instances {
   }
 
   serve(at: number, request: Request, nowMs: number): { status: number; afterMs: number } {
-    const isBad = at === 0 && nowMs >= BREAKS_AT_MS;
+    const isBad = at === 0 && nowMs >= BREAKS_AT_MS && request.isAffected;
+    if (isBad) this.spoiled += 1;
     const { status, waitMs, workMs } = isBad ? { ...request, ...this.#fault } : request;
     const doneAt = Math.max(nowMs, this.#freeAt[at] ?? 0) + workMs;
     this.#freeAt[at] = doneAt;
@@ -59,8 +63,12 @@ export async function compare(mix: Mix): Promise<Comparison> {
     mix.instances,
     async (service) => {
       const homesOf = homesIn(mix, service);
-      const ours = await playOurs(mix, service, homesOf);
-      comparison = { ...ours, roundRobin: playRoundRobin(mix, homesOf) };
+      const [ourInstances, theirs] = [new Instances(mix), new Instances(mix)];
+      comparison = {
+        ...(await playOurs(mix, ourInstances, service, homesOf)),
+        roundRobin: playRoundRobin(mix, theirs, homesOf),
+        spoiled: { ours: ourInstances.spoiled, roundRobin: theirs.spoiled },
+      };
     },
     mix.callers,
   );
@@ -80,8 +88,7 @@ function homesIn({ instances, routing }: Mix, { backends, gateway }: Service): H
 }
 
 /** It needs no clock, because no choice depends on an answer. */
-function playRoundRobin(mix: Mix, homesOf: HomesOf): Result[] {
-  const instances = new Instances(mix);
+function playRoundRobin(mix: Mix, instances: Instances, homesOf: HomesOf): Result[] {
   const turns = Array.from({ length: mix.callers }, (_, at) => at);
   return mix.requests.flatMap((request) => {
     const { atMs, caller, isOrdinary } = request;
@@ -95,10 +102,10 @@ function playRoundRobin(mix: Mix, homesOf: HomesOf): Result[] {
 
 async function playOurs(
   mix: Mix,
+  instances: Instances,
   { gateways, world }: Service,
   homesOf: HomesOf,
-): Promise<Omit<Comparison, 'roundRobin'>> {
-  const instances = new Instances(mix);
+): Promise<Pick<Comparison, 'ours' | 'inventedFailures'>> {
   const handles = gateways.map(({ network }) => registry(network, 'stock', json<Backend>()));
   const startedAt = world.now;
   const now = (): number => world.now - startedAt;
@@ -109,6 +116,7 @@ async function playOurs(
     if (!strays.has(request)) strays.set(request, !hasReason);
     const { afterMs, status } = instances.serve(at, request, now());
     await (afterMs < Infinity ? world.sleep(afterMs) : new Promise(() => undefined));
+    if (status === RESET) throw new TypeError('fetch failed');
     // A real response costs more than the call that is tested.
     if (!request.isStream) return { status, body: null } as never;
     return new Response(new ReadableStream(), { status });
@@ -136,7 +144,7 @@ async function playOurs(
   const make = async (request: Request, id: number): Promise<void> => {
     const { atMs, isOrdinary, leavesAfterMs } = request;
     const client = new AbortController();
-    const reason = isOrdinary ? { name: 'TimeoutError' } : { name: 'AbortError' };
+    const reason = { name: isOrdinary && !mix.isPlainAbort ? 'TimeoutError' : 'AbortError' };
     let isOpen = true;
     if (isOrdinary || leavesAfterMs !== null)
       void world.sleep(leavesAfterMs ?? TIMEOUT_MS).then(() => isOpen && client.abort(reason));
