@@ -81,6 +81,20 @@ export function checkClients(check) {
       assert.equal(tried.size, 1);
     }
   });
+  check('a timeout of ky or axios counts against the instance', async () => {
+    const signal = () => AbortSignal.timeout(200);
+    for (const get of [
+      ({ fetch }) => ky(ORIGIN, { fetch, retry: 0, timeout: false, signal: signal() }),
+      ({ fetch }) => {
+        const env = { fetch: (url, init) => fetch(url, { ...init, signal: signal() }) };
+        return axios(ORIGIN, { adapter: 'fetch', env });
+      },
+    ]) {
+      const [orders] = await serviceOf('hangs');
+      await assert.rejects(get(orders));
+      assert.equal(orders.stats()[0].failures, 1);
+    }
+  });
   check('ky and axios pass hedgeMs on', async () => {
     const hedged = { hedgeMs: 50 };
     for (const get of [
