@@ -64,6 +64,13 @@ export class DeadlineQueue<T extends { readonly deadline: number; index: number 
     return this.#heap[0];
   }
 
+  /** Counts the items whose deadline is at most `date`. Linear in their number. */
+  countUpTo(date: number, at = 0): number {
+    const item = this.#heap[at];
+    if (item === undefined || item.deadline > date) return 0;
+    return 1 + this.countUpTo(date, 2 * at + 1) + this.countUpTo(date, 2 * at + 2);
+  }
+
   add(item: T): void {
     this.#settle(item, this.#heap.length);
   }

@@ -12,48 +12,34 @@ interface Item {
   index: number;
 }
 
-/** The deadlines of the entries that an index has looked at. */
+/** The deadlines of an index's listed entries. */
 export class IndexDeadlines {
   readonly #items = new Map<StoredEntry, Item>();
   readonly #queue = new DeadlineQueue<Item>();
-  /** The entries whose deadline has passed, until the store expires them. */
-  readonly #overdue = new Set<StoredEntry>();
-  #now = -Infinity;
+  /** The latest deadline for which an entry was left out. */
+  #leftOutUpTo = -Infinity;
 
-  /** Whether `advance()` would report an entry at this date. */
-  hasNews(now: number): boolean {
-    const first = this.#queue.first;
-    return (first !== undefined && first.deadline <= now) || this.#isSetBack(now);
+  /** Whether the date is before the deadline of an entry that was left out, so that it may be visible again. */
+  isSetBack(now: number): boolean {
+    return now < this.#leftOutUpTo;
   }
 
-  /**
-   * Moves to a date, and forgets or sets aside the entries that it reports.
-   *
-   * @param onOverdue - gets each entry whose deadline has passed
-   * @param onRevived - gets each overdue entry if the date was set back, because it may be visible again
-   */
-  advance(
-    now: number,
-    onOverdue: (stored: StoredEntry) => void,
-    onRevived: (stored: StoredEntry) => void,
-  ): void {
-    if (this.#isSetBack(now)) {
-      for (const stored of this.#overdue) onRevived(stored);
-      this.#overdue.clear();
-    }
-    this.#now = now;
-    for (let item = this.#queue.first; item && item.deadline <= now; item = this.#queue.first) {
-      this.delete(item.stored);
-      this.#overdue.add(item.stored);
-      onOverdue(item.stored);
-    }
+  /** Counts the listed entries whose deadline has passed. */
+  countOverdue(now: number): number {
+    return this.#queue.countUpTo(now);
   }
 
-  /** Sets an entry aside if its deadline had passed at the last `advance()`. @returns whether it did */
-  setAsideIfOverdue(stored: StoredEntry): boolean {
-    const isOverdue = (stored.deadline ?? Infinity) <= this.#now;
-    if (isOverdue) this.#overdue.add(stored);
-    return isOverdue;
+  /** Returns a listed entry whose deadline has passed, if there is one. */
+  firstOverdue(now: number): StoredEntry | undefined {
+    const { first } = this.#queue;
+    return first !== undefined && this.leavesOut(first, now) ? first.stored : undefined;
+  }
+
+  /** Whether an entry's deadline has passed. If so, the caller must leave it out. */
+  leavesOut({ deadline = Infinity }: Pick<StoredEntry, 'deadline'>, now: number): boolean {
+    if (deadline > now) return false;
+    this.#leftOutUpTo = Math.max(this.#leftOutUpTo, deadline);
+    return true;
   }
 
   add(stored: StoredEntry): void {
@@ -65,12 +51,8 @@ export class IndexDeadlines {
   /** Forgets an entry, if it is known. */
   delete(stored: StoredEntry): void {
     const item = this.#items.get(stored);
-    if (item === undefined) return void this.#overdue.delete(stored);
+    if (item === undefined) return;
     this.#items.delete(stored);
     this.#queue.delete(item);
-  }
-
-  #isSetBack(now: number): boolean {
-    return now < this.#now && this.#overdue.size > 0;
   }
 }

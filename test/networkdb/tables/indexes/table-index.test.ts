@@ -122,6 +122,38 @@ test('a read leaves out overdue entries without expiring them, or those of other
     assert.deepEqual(keysOf(index.get('up')), ['a', 'b']);
   }));
 
+slow(
+  'an index agrees with its table when most entries arrive, lose their owner or are overdue at once',
+  async () => {
+    await simulate({ nodes: 2 }, async (world) => {
+      const [here, there] = await Promise.all(world.nodes.map(({ db }) => db.joinNetwork('fleet')));
+      const [table, theirs] = [here!, there!].map((it) => it.table('t', utf8(), { ttlMs: 3e6 }));
+      const index = table!.index((value) => value);
+      const check = (size: number): void => {
+        table!.set('own', 'up', { ttlMs: 9e6 + size });
+        assert.deepEqual(index.get('up'), [...table!.entries()]);
+        assert.equal(index.get('up').length, size);
+      };
+      check(1);
+      for (let at = 0; at < 1_200; at += 1) theirs!.set(`k${at}`, 'up');
+      await there!.flush();
+      check(1_201);
+      world.cut('n1', 'n2');
+      await world.until(() => table!.size === 1);
+      check(1);
+      world.heal();
+      await world.until(() => table!.size === 1_201);
+      check(1_201);
+      world.node('n1').setDateOffset(3e6);
+      check(1);
+      world.node('n1').setDateOffset(0);
+      check(1_201);
+      table!.delete('k7');
+      check(1_200);
+    });
+  },
+);
+
 test('an entry for which the function fails is left out, with a warning that names it', async () => {
   const mistakes: [(value: string[]) => unknown, RegExp][] = [
     [() => assert.fail('no zone'), /no zone/],
