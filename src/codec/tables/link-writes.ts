@@ -30,6 +30,8 @@ export const WRITES_KIND = {
   forwarded: 6,
   /** A comparison with the checksums of ranges. Each checksum counts as one event, held if the checksums match. */
   ranges: 7,
+  /** No body. The sender had a whole copy of the lasting entries, and the receiver has confirmed all of it. */
+  handOverComplete: 8,
 } as const;
 
 /** One of {@link WRITES_KIND}. */
@@ -101,7 +103,7 @@ export function encodeWritesItem({
 export function decodeWritesItem(item: Uint8Array): WritesItem {
   if (item.length < HEADER_BYTES) throw truncatedError('an item of writes');
   const kind = item[0] as WritesKind;
-  if (kind < WRITES_KIND.direct || kind > WRITES_KIND.ranges) {
+  if (kind < WRITES_KIND.direct || kind > WRITES_KIND.handOverComplete) {
     throw malformedError(`an item of writes has the unknown kind ${kind}`);
   }
   if (kind === WRITES_KIND.forwarded) return decodeForwarded(item);

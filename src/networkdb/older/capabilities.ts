@@ -78,6 +78,8 @@ export const FEATURE = {
    * entries.
    */
   deltaSync: 8388608,
+  /** Tells a joining heir that a hand-over is complete, and reads that: see `leave/completion.ts`. */
+  completeHandOvers: 16777216,
 } as const;
 
 /** The bits that this version announces. */

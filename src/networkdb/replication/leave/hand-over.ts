@@ -6,7 +6,9 @@ import { isLasting, keyspacesOf } from '../../store/keyspaces.ts';
 import { othersOn } from '../sync/peers.ts';
 import type { Confirmation, Confirmations } from '../flush/confirmations.ts';
 import { FIRST_ASKED, inTurn } from '../flush/hand-over-order.ts';
+import type { Router } from '../spread/router.ts';
 import type { BulkSync } from '../sync/bulk-sync.ts';
+import { sayComplete } from './completion.ts';
 
 /*
  * Before a node leaves, one member that stays must hold all its lasting entries (`lifetime: 'network'`), whoever wrote
@@ -23,6 +25,7 @@ interface Parts {
   readonly state: Context;
   readonly confirmations: Confirmations;
   readonly bulkSync: Pick<BulkSync, 'isAnswering'>;
+  readonly router: Pick<Router, 'outboxes'>;
 }
 
 /** One more member is asked at this interval, in case the first ones hang. */
@@ -49,11 +52,11 @@ export function hasJoiner(state: Context, network: string): boolean {
  * @throws TimeoutError `ERR_TIMEOUT`; the signal's reason
  */
 export async function handOver(
-  { bulkSync, confirmations, state }: Parts,
+  { bulkSync, confirmations, router, state }: Parts,
   network: string,
   createWaiter: (what: string, onEnd: () => void) => Waiter<undefined>,
 ): Promise<void> {
-  const { clock, localName, options, store, warn } = state;
+  const { attachments, clock, localName, options, store, warn } = state;
   const startedAt = clock.now();
   const keyspaces = lastingKeyspaces(network).filter((keyspace) => store.sizeOf([keyspace]) > 0);
   const eligible = (keyspace: Keyspace, names: readonly string[]): string[] =>
@@ -73,7 +76,10 @@ export async function handOver(
     return keyspaces.filter((keyspace) => eligible(keyspace, holders).length === 0);
   };
   const finish = (): void => {
-    const entries = unheld(candidates())
+    const staying = candidates();
+    for (const heir of attachments.own(network)?.hasCopy === true ? staying : [])
+      if (confirmation.outcomes.has(heir)) sayComplete(state, router.outboxes.of(network, heir));
+    const entries = unheld(staying)
       .flatMap((keyspace) => store.groupsOf(keyspace))
       .reduce((sum, each) => sum + each.entries.size - each.tombstoneCount, 0);
     if (entries > 0 && options.file === null) warn.lastingEntriesLost(network, entries);

@@ -12,6 +12,7 @@ import {
   supportsDeltaSync,
 } from '../../older/index.ts';
 import type { Uses } from '../../replica/context.ts';
+import type { OwnAttachment } from '../../replica/peers/attachments.ts';
 import { KEYSPACES_PER_NETWORK, keyspacesOf } from '../../store/keyspaces.ts';
 import { AnswerQueue } from './answer-queue.ts';
 import { ChunkPace, FIRST_CHUNK_BYTES } from './chunk-pace.ts';
@@ -21,6 +22,7 @@ import { isInOrder, PARTS } from '../repair/ranges.ts';
 import { isWorthDeltaSync } from './delta-sync/delta-sync.ts';
 import { DeltaSyncReceiver } from './delta-sync/receiver.ts';
 import { DeltaSyncSender } from './delta-sync/sender.ts';
+import { LastAnswers } from './last-answers.ts';
 import { OrderedCompletions } from './ordered-completions.ts';
 import { addressOf } from './peers.ts';
 import type { SyncContent, SyncScope, SyncWishes } from './sync-content.ts';
@@ -79,6 +81,8 @@ interface Pending extends SyncContent {
   readonly time: number;
   /** Whether the peer was known to be on any of the networks. */
   readonly isToMember: boolean;
+  /** This node's stays for which the answer would be the first copy. */
+  readonly copies: readonly OwnAttachment[];
   readonly number: number;
   readonly done: SyncDone;
   /** The timeout and the overall deadline start once the request has been sent. */
@@ -95,6 +99,7 @@ export class BulkSync {
   /** The received messages that are being applied, by sender. */
   readonly incoming: OrderedCompletions = new OrderedCompletions();
   readonly deltaSender: DeltaSyncSender;
+  readonly lastAnswers: LastAnswers;
   readonly #deltaReceiver: DeltaSyncReceiver;
   readonly #state: Context;
   readonly #pace: ChunkPace;
@@ -106,6 +111,7 @@ export class BulkSync {
 
   constructor(state: Context) {
     this.#state = state;
+    this.lastAnswers = new LastAnswers(state);
     this.#streams = new SyncStreams(state);
     this.deltaSender = new DeltaSyncSender(state, this.#streams);
     this.#deltaReceiver = new DeltaSyncReceiver(state, this.#streams);
@@ -208,6 +214,7 @@ export class BulkSync {
       for (const { name } of nodes.allAt(address)) if (name !== peer) this.peerGone(name);
     if (time > 0) tableClock.settle();
     this.#matchRequests(message, time);
+    this.lastAnswers.applied(message);
     if (!message.isRequest) return;
     for (const network of networks) {
       const own = attachments.joined(network);
@@ -258,6 +265,7 @@ export class BulkSync {
   /** Fails our requests to a peer after one of its messages was dropped from a full queue. */
   dropped(peer: string): void {
     const text = `the answer from ${peer} was dropped because the receive queue is full`;
+    this.lastAnswers.dropped(peer);
     this.#failAll(peer, new StateError('ERR_STREAM_LIMIT', text, { peer }));
   }
 
@@ -265,6 +273,9 @@ export class BulkSync {
   peerGone(peer: string): void {
     const text = `${peer} left or failed during a bulk sync`;
     const error = new StateError('ERR_MEMBER_UNKNOWN', text, { peer });
+    if (this.#state.nodes.get(peer)?.state === 'left')
+      for (const { copies, number } of this.#pendingAt(peer))
+        this.lastAnswers.expect(peer, number, copies);
     this.deltaSender.fail(error, peer);
     this.#failAll(peer, error);
     this.#streams.fail(error, peer);
@@ -429,7 +440,8 @@ export class BulkSync {
     this.#addWishes(content, chunk);
     const isToMember = networks.some((name) => attachments.isParticipant(name, peer));
     const number = (this.#number = ((this.#number ?? random.uint32()) + 1) >>> 0);
-    const pending: Pending = { ...content, isToMember, time, number, done };
+    const copies = content.scope === 'all' ? this.lastAnswers.copiesFrom(peer, networks) : [];
+    const pending: Pending = { ...content, isToMember, copies, time, number, done };
     this.#pending.set(peer, (this.#pending.get(peer) ?? new Set<Pending>()).add(pending));
     const extensions = isGo(this.#state, peer) ? {} : { numbers: [number], readsBrotli: true };
     this.#write(content, chunk.finish({ time, isRequest, ...extensions }), (error) => {

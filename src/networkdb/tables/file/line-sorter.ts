@@ -2,7 +2,7 @@ import type { Uses } from '../../replica/context.ts';
 import type { SavedEntry, StoredEntry } from '../../store/entry.ts';
 import { locationKey } from '../../store/map-keys.ts';
 import { endOf, isExpiredStub } from '../../store/expired-stubs.ts';
-import { isExpiring } from '../../store/keyspaces.ts';
+import { isExpiring, networkOf } from '../../store/keyspaces.ts';
 import { compareText } from '../../store/text-order.ts';
 import type { Sorting, Span } from './shrink.ts';
 import { roleOf } from './tables-file-text.ts';
@@ -21,6 +21,8 @@ interface Line extends Span {
    * a comment before any line moves (`shrink.ts`).
    */
   fate: 'kept' | 'struck' | 'dropped';
+  /** For an entry: its network, and whether it has the mark of `waiting-marks.ts`. */
+  of?: { readonly network: string; readonly isMarked: boolean };
 }
 
 /** The newest line of a key so far. */
@@ -57,6 +59,14 @@ export class LineSorter {
   /** Unsaved values that are smaller than the saved ones. Once they are appended, more lines can go. */
   get smaller(): readonly StoredEntry[] {
     return [...this.#smaller.values()];
+  }
+
+  /** The networks whose last kept entry is marked, so that the shrunk file would not count as their copy. */
+  get markedNetworks(): string[] {
+    const last = new Map<string, boolean>();
+    for (const { fate, of } of this.#lines)
+      if (of && fate === 'kept') last.set(of.network, of.isMarked);
+    return [...last].flatMap(([network, isMarked]) => (isMarked ? network : []));
   }
 
   /** Whether the file's newest line for an entry's key holds exactly this version of the entry. */
@@ -102,8 +112,9 @@ export class LineSorter {
     };
   }
 
-  #addEntry(line: Line, { address, version }: SavedEntry): void {
+  #addEntry(line: Line, { address, isMarked, version }: SavedEntry): void {
     const { keyspace, table, key } = address;
+    line.of = { network: networkOf(keyspace), isMarked: isMarked === true };
     const { time, owner, isDeleted, value } = version;
     const location = locationKey(address);
     const isTimed = isExpiring(keyspace) && !isDeleted;

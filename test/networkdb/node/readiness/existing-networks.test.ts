@@ -184,8 +184,7 @@ test('a tables file counts as a copy only if it has entries of the network', asy
   }
 });
 
-// A known defect: the file does not say whether its member was ready.
-test('what another waiting member has written counts as a copy after a restart', async () => {
+test('what another waiting member has written is no copy after a restart', async () => {
   await simulate({}, async (world) => {
     const options = { ...EXISTING, tables: { file: '/tables' } };
     const writer = await startReplica(world, 1, [hostOf(1)], EXISTING);
@@ -196,12 +195,13 @@ test('what another waiting member has written counts as a copy after a restart',
     await former.db.stop();
     const disk = { files: former.process.files };
     const next = await startReplica(world, 2, [hostOf(1)], { ...options, nodeName: 'next' }, disk);
-    assert.equal(await sizeWhenReady(next), 1);
+    await world.sleep(LONG_MS);
+    assertWaiting(next);
+    assert.equal(next.settings.get('default'), 'on');
   });
 });
 
-// The same known defect.
-slow('half of a first sync counts as a copy after a restart', async () => {
+slow('half of a first sync is no copy after a restart', async () => {
   await simulate({}, async (world) => {
     const options = { ...EXISTING, tables: { file: '/tables' } };
     const holder = await startHolder(world, 0);
@@ -217,7 +217,9 @@ slow('half of a first sync counts as a copy after a restart', async () => {
     former.process.crash();
     const disk = { files: former.process.files };
     const next = await startReplica(world, 2, [hostOf(2)], { ...options, nodeName: 'next' }, disk);
-    const size = await sizeWhenReady(next);
+    await world.sleep(LONG_MS);
+    assertWaiting(next);
+    const { size } = next.settings;
     assert.ok(size > 0 && size < 3_000, `${size}`);
   });
 });
@@ -338,8 +340,7 @@ test('NETWORKDB_EXISTING_NETWORKS fills in the option, and what would protect no
   }
 });
 
-// A known defect: the joiner has never seen the holder ready, so it cannot tell the entries from a waiting member's.
-test('a member that joins just as the last holder stops keeps waiting, although it has the entries', async () => {
+test('a member that joins just as the last holder stops is ready with its answer, which the leave has overtaken', async () => {
   await simulate({ nodes: 1 }, async (world) => {
     const open = (network: Network) => network.table('settings', utf8(), { lifetime: 'network' });
     const holder = world.node('n1');
@@ -347,10 +348,7 @@ test('a member that joins just as the last holder stops keeps waiting, although 
     await world.sleep(LONG_MS);
     const { db } = await world.spawn({ config: EXISTING });
     const [network] = await Promise.all([db.joinNetwork('prod'), holder.db.stop()]);
-    await world.sleep(LONG_MS);
-    assert.deepEqual([network.standing, open(network).size], ['joining', 1]);
-    const next = await (await world.spawn()).db.joinNetwork('prod');
-    await Promise.all([network, next].map((it) => it.ready({ timeoutMs: 5_000 })));
-    assert.equal(open(next).size, 1);
+    await network.ready({ timeoutMs: 5_000 });
+    assert.equal(open(network).size, 1);
   });
 });
