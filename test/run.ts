@@ -6,6 +6,7 @@ import { parseArgs } from 'node:util';
 import { isTooling, OUT, testFiles, writeGroups } from './runner/files.ts';
 import { readGuarantees, unshown } from './runner/promises.ts';
 import type { TestNews } from './runner/reporter.ts';
+import { END_OF_FILE } from './runner/reporter.ts';
 import { runGroup } from './runner/run-group.ts';
 import { sizedModules } from './runner/sized.ts';
 
@@ -43,7 +44,8 @@ const isQuick =
 const size = values.full ? 'full' : 'small';
 process.env['NETWORKDB_TESTS'] = isQuick ? 'quick' : size;
 if (words.some((word) => word.includes('with-etcd'))) process.env['NETWORKDB_WITH_ETCD'] = '1';
-const flags = pattern === undefined ? [] : [`--test-name-pattern=${pattern}`];
+const patterns = pattern === undefined ? [] : [pattern, `^${END_OF_FILE}`];
+const flags = patterns.map((each) => `--test-name-pattern=${each}`);
 const slowTestMs = values.full ? 600_000 : 300_000;
 const patience = { testMs: isQuick ? 120_000 : slowTestMs, exitMs: 20_000 };
 

@@ -6,18 +6,10 @@ import { NetworkDB, utf8 } from '../../src/index.ts';
 import { realNow } from '../../src/runtime/node/timers.ts';
 import { Child } from '../../testkit/child.ts';
 import { slow } from '../support/slow.ts';
-import { assertComplete } from './assert-complete.ts';
 import { REAL_CALLS } from './real-calls.ts';
 import { KEY } from './stage.ts';
 
 /* The fake timers of `node:test`. `npm run test:apps` tries those of Vitest and Jest. */
-
-const EXCEPTIONS = {
-  "Nest is slow to load, and test/drivers/nestjs/ shows that these use the node's clock":
-    'NetworkClient.* NetworkServer.close',
-  'it waits for a server, on the same timers as a node': 'Etcd.* Kubernetes.withLock',
-  "it waits for a gateway, and an agent uses its platform's timers": 'Agent.request',
-};
 
 for (const [name, call] of Object.entries(REAL_CALLS)) {
   slow(`fake timers do not hold up ${name}`, { timeout: 60_000 }, async (t) => {
@@ -25,10 +17,6 @@ for (const [name, call] of Object.entries(REAL_CALLS)) {
     await call();
   });
 }
-
-test('every call that returns a promise has a row', () => {
-  assertComplete('promises', REAL_CALLS, EXCEPTIONS);
-});
 
 slow('timers may be fake before the package is loaded', async () => {
   const program = new URL('../support/programs/fakes-timers-first.js', import.meta.url);

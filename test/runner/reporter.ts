@@ -13,6 +13,13 @@ export interface TestNews {
   readonly ms?: number;
 }
 
+/** Begins the name of the check that follows each file. It counts as a test only if it fails. */
+export const END_OF_FILE = 'the whole of test file ';
+
+export function lineOf(news: TestNews): string {
+  return `\n${JSON.stringify(news)}\n`;
+}
+
 function newsOf(event: TestEvent): TestNews | null {
   if (event.type === 'test:enqueue') return { test: 'queued', name: event.data.name };
   if (event.type === 'test:dequeue') return { test: 'started', name: event.data.name };
@@ -20,7 +27,7 @@ function newsOf(event: TestEvent): TestNews | null {
   if (event.type === 'test:diagnostic') return { test: 'noted', name: event.data.message };
   if (event.type === 'test:pass') {
     const { name, skip = false, details } = event.data;
-    if (details.type === 'suite') return null;
+    if (details.type === 'suite' || name.startsWith(END_OF_FILE)) return null;
     return skip === false
       ? { test: 'passed', name, ms: details.duration_ms }
       : { test: 'skipped', name };
@@ -36,6 +43,6 @@ function newsOf(event: TestEvent): TestNews | null {
 export default async function* report(events: AsyncIterable<TestEvent>): AsyncGenerator<string> {
   for await (const event of events) {
     const news = newsOf(event);
-    if (news !== null) yield `\n${JSON.stringify(news)}\n`;
+    if (news !== null) yield lineOf(news);
   }
 }
