@@ -5,7 +5,7 @@ import { readFileSync } from 'node:fs';
 import { createServer as createHttpServer } from 'node:http';
 import type { ServerHttp2Stream } from 'node:http2';
 import { createServer as createHttp2Server } from 'node:http2';
-import type { AddressInfo, Server } from 'node:net';
+import type { AddressInfo, Server, Socket } from 'node:net';
 import { createServer } from 'node:net';
 import type { TestContext } from 'node:test';
 import { test } from 'node:test';
@@ -36,6 +36,7 @@ async function listen(t: TestContext, server: Server): Promise<string> {
   server.listen(0, '127.0.0.1');
   await once(server, 'listening');
   t.after(() => server.close());
+  server.on('connection', (socket: Socket) => t.after(() => socket.destroy()));
   return `http://127.0.0.1:${(server.address() as AddressInfo).port}`;
 }
 
