@@ -1,5 +1,5 @@
 import type { Network, Table } from '../../networkdb/index.ts';
-import { json } from '../../networkdb/index.ts';
+import { CRON_TABLES, json } from '../../networkdb/index.ts';
 import type { Clock } from '../../runtime/index.ts';
 import type { Call, Run } from './calls.ts';
 import { beats, reservedAt, covers } from './calls.ts';
@@ -16,7 +16,7 @@ import type { Times } from './older/index.ts';
  * members' timers fire at different moments.
  */
 
-export const RESERVATIONS_TABLE = 'cron';
+export const RESERVATIONS_TABLE = CRON_TABLES.reservations;
 
 /** Maximum characters in a task name, which is part of an entry key. */
 export const MAX_TASK_LENGTH = 200;

@@ -1,5 +1,5 @@
 import type { AddOnReport, Network, Table } from '../../networkdb/index.ts';
-import { utf8 } from '../../networkdb/index.ts';
+import { CRON_TABLES, utf8 } from '../../networkdb/index.ts';
 import type { Call } from './calls.ts';
 import { MAX_TASKS } from './run-reservations.ts';
 
@@ -31,7 +31,7 @@ export class Tasks {
 
   constructor(network: Network) {
     this.#network = network;
-    this.#table = network.table('cron:schedulers', utf8());
+    this.#table = network.table(CRON_TABLES.schedulers, utf8());
   }
 
   /** This member's previous call for a task. */

@@ -1,4 +1,5 @@
 import type { Network, Table } from '../../networkdb/index.ts';
+import { REGISTRY_PREFIXES } from '../../networkdb/index.ts';
 
 /*
  * An instance has an ephemeral entry in one of two tables. Its key is the member's name, and its value is what the
@@ -16,13 +17,13 @@ export type Tables = Readonly<Record<'listed' | 'failing', Table<Uint8Array>>>;
 
 /** The name of the table of a service's listed instances. */
 export function tableOf(service: string): string {
-  return `registry:1:${service}`;
+  return REGISTRY_PREFIXES.listed + service;
 }
 
 /** Opens the tables of a service. */
 export function tablesOf(network: Network, service: string): Tables {
   return {
     listed: network.table(tableOf(service)),
-    failing: network.table(`registry-failing:1:${service}`),
+    failing: network.table(REGISTRY_PREFIXES.failing + service),
   };
 }

@@ -1,4 +1,5 @@
 import type { Keyspace } from '../../codec/index.ts';
+import { CRON_TABLES, REGISTRY_PREFIXES } from './add-on-tables.ts';
 import { DEADLINE_BYTES } from './deadlines.ts';
 import { isExpiring, isLasting } from './keyspaces.ts';
 
@@ -31,7 +32,8 @@ export function entryLimit(
  * scheduled task may be what empties the store.
  */
 export function isSchedule(keyspace: Keyspace, table: string): boolean {
-  return (table === 'cron' || table === 'cron:schedulers') && !isLasting(keyspace);
+  const { reservations, schedulers } = CRON_TABLES;
+  return (table === reservations || table === schedulers) && !isLasting(keyspace);
 }
 
 /**
@@ -39,8 +41,8 @@ export function isSchedule(keyspace: Keyspace, table: string): boolean {
  * A move writes the new entry before it deletes the old one, so that readers see no gap. It needs no room, or an instance
  * whose check has recovered could not return to the list.
  */
-export function twinOf(table: string): string | null {
-  const [, kind, rest] = /^(registry|registry-failing)(:1:.*)$/s.exec(table) ?? [];
-  if (rest === undefined) return null;
-  return (kind === 'registry' ? 'registry-failing' : 'registry') + rest;
+export function otherRegistryTable(table: string): string | null {
+  const { listed, failing } = REGISTRY_PREFIXES;
+  if (table.startsWith(listed)) return failing + table.slice(listed.length);
+  return table.startsWith(failing) ? listed + table.slice(failing.length) : null;
 }
