@@ -42,11 +42,6 @@ export class GrowingBytes {
     return this.#bytes;
   }
 
-  /** Bytes currently allocated, for tests. */
-  get heldBytes(): number {
-    return this.#bytes.length + this.#smaller.length;
-  }
-
   /**
    * Copies input until the declared length is reached.
    *

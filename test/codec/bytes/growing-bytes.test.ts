@@ -28,17 +28,18 @@ slow('chunks of any size are stored in order', () => {
 slow('memory grows with the bytes received, not with the declared length', () => {
   const piece = noise(1000);
   const growing = new GrowingBytes(67_108_864);
-  assert.equal(growing.heldBytes, 0);
+  assert.equal(growing.bytes.length, 0);
   for (let arrived = piece.length; arrived < 20_000_000; arrived += piece.length) {
     growing.take(piece);
-    assert.ok(growing.heldBytes <= Math.max(65_536, 5 * arrived), `${growing.heldBytes}`);
+    const { length } = growing.bytes;
+    assert.ok(length <= Math.max(65_536, 4 * arrived), `${length}`);
   }
 });
 
 slow('no copying remains when the last byte arrives, at any length', () => {
   for (const length of [65_537, 262_144, 262_145, 1_048_577, 3_999_999]) {
     const growing = fill(length, () => 1024);
-    assert.equal(growing.heldBytes, length);
+    assert.equal(growing.bytes.length, length);
   }
 });
 
