@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
-import { playPartition } from '../../sim/scenarios/partition.ts';
-import { bytesOf, RevivingCluster } from '../../sim/clusters/reviving-cluster.ts';
+import { playPartition } from './scenarios/partition.ts';
+import { bytesOf, RevivingCluster } from './scenarios/reviving-cluster.ts';
 import { tableOf } from '../../sim/tables/cluster.ts';
 import { slow } from '../support/slow.ts';
 

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 
-import { PATTERNS, playRepair } from '../../sim/scenarios/repair.ts';
+import { PATTERNS, playRepair } from './scenarios/repair.ts';
 import { entryBytes } from '../../sim/tables/entries.ts';
 import { slow } from '../support/slow.ts';
 

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 
-import { playStarved } from '../../sim/scenarios/starved.ts';
+import { playStarved } from './scenarios/starved.ts';
 import { slow } from '../support/slow.ts';
 
 slow('on a starved machine, full tables are not resent while still in flight', async () => {

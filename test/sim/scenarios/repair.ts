@@ -1,8 +1,8 @@
-import { sample } from '../../src/runtime/index.ts';
-import type { TableNode } from '../tables/cluster.ts';
-import { TableCluster, tableOf } from '../tables/cluster.ts';
-import { entryOf, fill } from '../tables/entries.ts';
-import { PacketReader } from '../tables/packets.ts';
+import { sample } from '../../../src/runtime/index.ts';
+import type { TableNode } from '../../../sim/tables/cluster.ts';
+import { TableCluster, tableOf } from '../../../sim/tables/cluster.ts';
+import { entryOf, fill } from '../../../sim/tables/entries.ts';
+import { PacketReader } from '../../../sim/tables/packets.ts';
 
 /* Two scenarios: a member misses some writes, and a member joins. */
 

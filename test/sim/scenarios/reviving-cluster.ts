@@ -1,8 +1,8 @@
-import { NetworkDB } from '../../src/networkdb/index.ts';
-import type { NetworkDBOptions } from '../../src/networkdb/index.ts';
-import { createMemoryRuntime } from '../../src/simulator/index.ts';
-import type { TableNode } from '../tables/cluster.ts';
-import { TableCluster } from '../tables/cluster.ts';
+import { NetworkDB } from '../../../src/networkdb/index.ts';
+import type { NetworkDBOptions } from '../../../src/networkdb/index.ts';
+import { createMemoryRuntime } from '../../../src/simulator/index.ts';
+import type { TableNode } from '../../../sim/tables/cluster.ts';
+import { TableCluster } from '../../../sim/tables/cluster.ts';
 
 /**
  * A cluster whose nodes can crash and restart under the same names, with checks for membership and table convergence.

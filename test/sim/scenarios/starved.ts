@@ -1,7 +1,7 @@
-import { SeededRandom } from '../../src/runtime/index.ts';
-import type { TableNode } from '../tables/cluster.ts';
-import { NETWORK, TableCluster } from '../tables/cluster.ts';
-import { entryBytes, fill } from '../tables/entries.ts';
+import { SeededRandom } from '../../../src/runtime/index.ts';
+import type { TableNode } from '../../../sim/tables/cluster.ts';
+import { NETWORK, TableCluster } from '../../../sim/tables/cluster.ts';
+import { entryBytes, fill } from '../../../sim/tables/entries.ts';
 
 /**
  * Members share a fraction of a CPU. Every 20 s one is killed and restarts at a new address. Measures how long it waits

@@ -1,7 +1,7 @@
-import { randomBelow, SeededRandom } from '../../src/runtime/index.ts';
-import { RevivingCluster, bytesOf } from '../clusters/reviving-cluster.ts';
-import { turn } from '../clusters/settle.ts';
-import { tableOf } from '../tables/cluster.ts';
+import { randomBelow, SeededRandom } from '../../../src/runtime/index.ts';
+import { RevivingCluster, bytesOf } from './reviving-cluster.ts';
+import { turn } from '../../../sim/clusters/settle.ts';
+import { tableOf } from '../../../sim/tables/cluster.ts';
 
 /**
  * Measures the time to converge after three disruptions: a partition, a restart of all nodes within ten seconds, and
