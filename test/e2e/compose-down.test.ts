@@ -5,12 +5,12 @@ import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { request } from 'node:http';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { setTimeout as sleep } from 'node:timers/promises';
 
 import type { Table } from '../../src/index.ts';
 import { NetworkDB, utf8 } from '../../src/index.ts';
 import { Child } from '../../testkit/child.ts';
 import { freePort } from '../../testkit/ports.ts';
+import { until } from '../../testkit/until.ts';
 import { slow } from '../support/slow.ts';
 import { NEEDS_UNIX } from '../support/systems.ts';
 
@@ -54,10 +54,6 @@ function holderOf(file: string): string | null {
   } catch {
     return null;
   }
-}
-
-async function until(isDone: () => boolean): Promise<void> {
-  while (!isDone()) await sleep(2);
 }
 
 /** Begins a PUT, and ends its body once `due` has resolved. @returns whether the replica has confirmed it */

@@ -3,8 +3,8 @@ import type { ChildProcess } from 'node:child_process';
 import { fork } from 'node:child_process';
 import { on, once } from 'node:events';
 import { join } from 'node:path';
-import { setTimeout as pause } from 'node:timers/promises';
 
+import { until } from '../../testkit/until.ts';
 import { slow } from '../support/slow.ts';
 
 /*
@@ -52,10 +52,6 @@ class Process {
   }
 }
 
-async function until(condition: () => boolean | Promise<boolean>): Promise<void> {
-  while (!(await condition())) await pause(100);
-}
-
 slow('three of ten processes block for 5 s, fail no healthy member and recover', async (t) => {
   const first = new Process('p1');
   const all = [first];
@@ -68,12 +64,12 @@ slow('three of ten processes block for 5 s, fail no healthy member and recover',
   await until(() => all.every(({ port }) => port > 0));
   const isWhole = async (): Promise<boolean> =>
     (await Promise.all(all.map((each) => each.count()))).every((alive) => alive === COUNT);
-  await until(isWhole);
+  await until(isWhole, 100);
 
   const blocked = all.slice(0, BLOCKED);
   for (const { child } of blocked) child.send({ blockMs: 5000 });
   await until(() => blocked.every(({ wokeAt }) => wokeAt > 0));
-  await until(isWhole);
+  await until(isWhole, 100);
   const wokeAt = Math.max(...blocked.map((process) => process.wokeAt));
   t.diagnostic(`one view ${Math.round(performance.now() - wokeAt)} ms after waking`);
 

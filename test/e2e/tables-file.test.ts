@@ -9,22 +9,15 @@ import {
 } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { setTimeout as sleep } from 'node:timers/promises';
 import { fileURLToPath } from 'node:url';
 
 import { NetworkDB, utf8 } from '../../src/index.ts';
 import { Child } from '../../testkit/child.ts';
+import { until } from '../../testkit/until.ts';
 import { slow } from '../support/slow.ts';
 import { NEEDS_UNIX } from '../support/systems.ts';
 
 const HOLDER = fileURLToPath(new URL('../support/programs/file-holder.js', import.meta.url));
-
-async function until(isDone: () => boolean): Promise<void> {
-  for (let tries = 0; !isDone(); tries += 1) {
-    assert.ok(tries < 1_200, `never true: ${String(isDone)}`);
-    await sleep(50);
-  }
-}
 
 slow(
   'a second process takes the tables file over when the first is killed',

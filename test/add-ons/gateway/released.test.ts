@@ -3,7 +3,6 @@ import { once } from 'node:events';
 import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import type { TestContext } from 'node:test';
-import { setTimeout as wait } from 'node:timers/promises';
 
 import { WebSocket } from 'ws';
 
@@ -11,6 +10,7 @@ import * as agentToday from '../../../src/add-ons/agent/index.ts';
 import * as gatewayToday from '../../../src/add-ons/gateway/index.ts';
 import * as today from '../../../src/index.ts';
 import { loadRelease } from '../../../testkit/released.ts';
+import { until } from '../../../testkit/until.ts';
 import { needs } from '../../support/releases.ts';
 import { slow } from '../../support/slow.ts';
 
@@ -51,13 +51,6 @@ function connect(t: TestContext, version: Version, options: agentToday.AgentOpti
   const agent = version.connectAgent({ ...options, WebSocket });
   t.after(() => agent.close());
   return agent;
-}
-
-async function until(isDone: () => boolean): Promise<void> {
-  for (let tries = 0; !isDone(); tries += 1) {
-    assert.ok(tries < 2_000, `never true: ${String(isDone)}`);
-    await wait(10);
-  }
 }
 
 slow('agents and gateways of 0.2 mix with those of today', needs('0.2'), async (t) => {

@@ -6,7 +6,6 @@ import type { AddressInfo, Socket } from 'node:net';
 import { createConnection } from 'node:net';
 import type { TestContext } from 'node:test';
 import { test } from 'node:test';
-import { setTimeout as wait } from 'node:timers/promises';
 
 import { WebSocket } from 'ws';
 
@@ -16,6 +15,7 @@ import type { ServeAgentsOptions } from '../../../src/add-ons/gateway/index.ts';
 import { serveAgents } from '../../../src/add-ons/gateway/index.ts';
 import type { LogFields } from '../../../src/index.ts';
 import { json, NetworkDB } from '../../../src/index.ts';
+import { until } from '../../../testkit/until.ts';
 import { slow, smallOr } from '../../support/slow.ts';
 
 /*
@@ -90,13 +90,6 @@ function status(agent: Agent, wanted: string): Promise<unknown> {
       resolve(event.error?.code);
     });
   });
-}
-
-async function until(isDone: () => boolean): Promise<void> {
-  for (let tries = 0; !isDone(); tries += 1) {
-    assert.ok(tries < 2_000, `never true: ${String(isDone)}`);
-    await wait(10);
-  }
 }
 
 const hello = (fields: object = {}): string => {

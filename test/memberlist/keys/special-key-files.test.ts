@@ -8,10 +8,10 @@ import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import type { TestContext } from 'node:test';
 import { test } from 'node:test';
-import { setTimeout as sleep } from 'node:timers/promises';
 
 import { NetworkDB } from '../../../src/index.ts';
 import { nodeFiles } from '../../../src/runtime/node/index.ts';
+import { until } from '../../../testkit/until.ts';
 import { slow } from '../../support/slow.ts';
 import { NEEDS_UNIX } from '../../support/systems.ts';
 
@@ -63,12 +63,6 @@ slow('a hand-written key file that was busy gets the rotated key afterwards', as
   await using db = await NetworkDB.create({ ...LOCAL, encryption: { keyFile } });
   const release = refuse(t, 'rename', 'keys');
   await db.rotateKey({ key: NEW });
-  const until = async (holds: () => boolean): Promise<void> => {
-    for (let waitedMs = 0; !holds(); waitedMs += 50) {
-      assert.ok(waitedMs < 30_000, `never: ${holds.toString()}`);
-      await sleep(50);
-    }
-  };
   await until(() => db.stats().files[0]?.error?.endsWith('another process has it open') === true);
   release();
   await until(() => db.stats().files[0]?.error === null);

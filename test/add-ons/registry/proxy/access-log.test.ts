@@ -11,6 +11,7 @@ import { test } from 'node:test';
 import { setTimeout as delay } from 'node:timers/promises';
 
 import type { ProxySummary } from '../../../../src/add-ons/registry/index.ts';
+import { until } from '../../../../testkit/until.ts';
 import type { Gateway } from './gateway.ts';
 import {
   ask,
@@ -23,7 +24,6 @@ import {
   overHttp2,
   raw,
   start,
-  until,
 } from './gateway.ts';
 
 interface Logged extends Gateway {

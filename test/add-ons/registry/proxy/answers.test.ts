@@ -10,6 +10,7 @@ import { test } from 'node:test';
 import { setTimeout as delay } from 'node:timers/promises';
 import { connect as connectTls } from 'node:tls';
 
+import { until } from '../../../../testkit/until.ts';
 import { slow } from '../../../support/slow.ts';
 import type { Gateway } from './gateway.ts';
 import {
@@ -24,7 +25,6 @@ import {
   overHttp2,
   raw,
   start,
-  until,
 } from './gateway.ts';
 
 const OK = 'HTTP/1.1 200 OK\r\n';

@@ -8,9 +8,10 @@ import { connect, createServer as createTcpServer } from 'node:net';
 import type { TestContext } from 'node:test';
 import { test } from 'node:test';
 
+import { until } from '../../../../testkit/until.ts';
 import { HOST } from '../../http/servers.ts';
 import type { Gateway } from './gateway.ts';
-import { ask, gateway, start, until } from './gateway.ts';
+import { ask, gateway, start } from './gateway.ts';
 
 const SIZE = 4_000_000;
 const REST = Buffer.alloc(SIZE - 1);

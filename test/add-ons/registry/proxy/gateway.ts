@@ -1,4 +1,3 @@
-import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import type {
   ClientRequest,
@@ -16,7 +15,6 @@ import type { Server, Socket } from 'node:net';
 import { connect, createServer as createTcpServer } from 'node:net';
 import { text } from 'node:stream/consumers';
 import type { TestContext } from 'node:test';
-import { setTimeout as delay } from 'node:timers/promises';
 
 import type { Balancer } from '../../../../src/add-ons/registry/calls/balancer.ts';
 import type {
@@ -28,6 +26,7 @@ import { registry } from '../../../../src/add-ons/registry/index.ts';
 import { Service } from '../../../../src/add-ons/registry/service.ts';
 import type { NetworkDB } from '../../../../src/index.ts';
 import { json } from '../../../../src/index.ts';
+import { until } from '../../../../testkit/until.ts';
 import { HOST, node, portOf } from '../../http/servers.ts';
 
 /* A proxy and its instances, on real sockets. The instance at place N is the member N, and the first also is the gateway. */
@@ -211,12 +210,4 @@ export async function raw({ port }: { port: number }, bytes: string): Promise<st
   const socket = connect(port, HOST).setEncoding('latin1');
   socket.write(bytes, 'latin1');
   return (await socket.toArray()).join('');
-}
-
-export async function until(holds: () => boolean): Promise<void> {
-  const deadline = performance.now() + 30_000;
-  while (!holds()) {
-    assert.ok(performance.now() < deadline, `still waiting for ${holds.toString()}`);
-    await delay(5);
-  }
 }

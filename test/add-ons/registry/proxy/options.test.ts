@@ -5,8 +5,9 @@ import type { RequestListener } from 'node:http';
 import { createServer } from 'node:http';
 import { test } from 'node:test';
 
+import { until } from '../../../../testkit/until.ts';
 import { slow } from '../../../support/slow.ts';
-import { ask, CLOSED, gateway, mirror, start, until } from './gateway.ts';
+import { ask, CLOSED, gateway, mirror, start } from './gateway.ts';
 
 function saying(word: string): RequestListener {
   return (_, response) => response.end(word);

@@ -6,6 +6,7 @@ import { connect as connectTcp } from 'node:net';
 import { text } from 'node:stream/consumers';
 import { test } from 'node:test';
 
+import { until } from '../../../../testkit/until.ts';
 import { slow } from '../../../support/slow.ts';
 import {
   answerTo,
@@ -17,7 +18,6 @@ import {
   overHttp2,
   raw,
   seenIn,
-  until,
 } from './gateway.ts';
 
 const CLOSE = 'Host: shop\r\nConnection: close\r\n';

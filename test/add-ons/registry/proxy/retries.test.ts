@@ -7,6 +7,7 @@ import { Duplex } from 'node:stream';
 import { test } from 'node:test';
 import { setTimeout as delay } from 'node:timers/promises';
 
+import { until } from '../../../../testkit/until.ts';
 import { slow } from '../../../support/slow.ts';
 import {
   answering,
@@ -20,7 +21,6 @@ import {
   mirror,
   seenIn,
   start,
-  until,
 } from './gateway.ts';
 
 const resetting: RequestListener = ({ socket }) => socket.destroy();

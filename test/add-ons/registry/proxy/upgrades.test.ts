@@ -6,6 +6,7 @@ import type { Socket } from 'node:net';
 import { connect } from 'node:net';
 import { test } from 'node:test';
 
+import { until } from '../../../../testkit/until.ts';
 import {
   answering,
   ask,
@@ -16,7 +17,6 @@ import {
   mirror,
   raw,
   seenIn,
-  until,
 } from './gateway.ts';
 
 const UPGRADE = 'Connection: Upgrade\r\nUpgrade: WebSocket\r\n';

@@ -11,6 +11,7 @@ import { promisify } from 'node:util';
 import type { Etcd, EtcdOptions, Term } from '../../../../src/coordination/etcd/index.ts';
 import { etcd } from '../../../../src/coordination/etcd/index.ts';
 import { NetworkDB } from '../../../../src/index.ts';
+import { until } from '../../../../testkit/until.ts';
 import { EtcdServer } from '../../../support/etcd/etcd-server.ts';
 import type { Route } from '../../../support/etcd/proxies.ts';
 import { ROUTES } from '../../../support/etcd/proxies.ts';
@@ -36,14 +37,6 @@ function campaign(store: Etcd, ttlMs: number): Term[] {
     }
   })();
   return terms;
-}
-
-async function until(isDone: () => boolean | Promise<boolean>): Promise<void> {
-  const end = performance.now() + 30_000;
-  while (!(await isDone())) {
-    assert.ok(performance.now() < end, `never true: ${String(isDone)}`);
-    await wait(20);
-  }
 }
 
 /** Starts a server that hands out JWT tokens. The user `app` may use only the store's keys. */
@@ -201,7 +194,7 @@ onEachRoute('a user either compacts or is told that only root may', async (t, ro
   }
   const store = storeAt(t, url, mayCompact ? APP : { ...APP, user: 'root' });
   const compacting = store.compact({ everyMs: 50 });
-  await until(isCompacted);
+  await until(isCompacted, 20);
   store.close();
   await compacting;
 });
