@@ -5,6 +5,7 @@ import { join, posix } from 'node:path';
 import type { Release } from '../../testkit/released.ts';
 import { extractRelease, hasRelease } from '../../testkit/released.ts';
 import { tsBlocks } from '../support/repo/doc-blocks.ts';
+import { usesGatewayPackages } from '../support/repo/main-job.ts';
 import { readFiles } from '../support/repo/source-files.ts';
 import { readChoice } from './released-choice.ts';
 
@@ -74,7 +75,8 @@ function compiles(release: Release): boolean {
   mkdirSync(join(home, 'manual'));
   for (const { where, code } of readFiles([home], ['.md'])
     .filter(({ path }) => !path.includes('/examples/'))
-    .flatMap(tsBlocks)) {
+    .flatMap(tsBlocks)
+    .filter((block) => !usesGatewayPackages(block))) {
     writeFileSync(
       join(home, 'manual', `${where.slice(home.length + 1).replace(/\W/g, '-')}.ts`),
       code,
