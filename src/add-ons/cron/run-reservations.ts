@@ -16,7 +16,7 @@ import type { Times } from './older/index.ts';
  * members' timers fire at different moments.
  */
 
-export const RESERVATIONS_TABLE = CRON_TABLES.reservations;
+export const RESERVATIONS_TABLE: string = CRON_TABLES.reservations;
 
 /** Maximum characters in a task name, which is part of an entry key. */
 export const MAX_TASK_LENGTH = 200;
