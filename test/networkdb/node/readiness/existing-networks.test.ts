@@ -352,3 +352,18 @@ test('a member that joins just as the last holder stops is ready with its answer
     assert.equal(open(network).size, 1);
   });
 });
+
+test('such an answer is no copy if that member had left the network before', async () => {
+  await simulate({ nodes: 1 }, async (world) => {
+    const holder = world.node('n1');
+    const held = await holder.db.joinNetwork('prod');
+    held.table('settings', utf8(), { lifetime: 'network' }).set('key', 'value');
+    await world.sleep(LONG_MS);
+    const { db } = await world.spawn({ config: EXISTING });
+    const joined = db.joinNetwork('prod');
+    held.leave();
+    const [network] = await Promise.all([joined, holder.db.stop()]);
+    await world.sleep(LONG_MS);
+    assert.equal(network.standing, 'joining');
+  });
+});

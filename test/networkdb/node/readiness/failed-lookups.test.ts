@@ -41,6 +41,19 @@ test('a new member on the smaller side keeps waiting when its lookups begin to f
   });
 });
 
+test('so does one that knows the silent hosts only from its last answer', async () => {
+  await simulate({}, async (world) => {
+    const others = await Promise.all([1, 2].map((at) => startReplica(world, at, [hostOf(1)])));
+    others[0]!.settings.set('vat', '19');
+    await (await startReplica(world, 3, [hostOf(3)])).network.ready();
+    world.partition([[1, 2].map(hostOf)]);
+    world.names.set('members', [1, 2, 3, 4].map(hostOf));
+    const fresh = await startReplica(world, 4, ['members'], WAIT);
+    world.names.setFailing(true);
+    await assertWaitsUntilHealed(world, fresh);
+  });
+});
+
 slow('so does one whose lookups have never worked, and which a replica has found', async () => {
   await simulate({}, async (world) => {
     const third = await cutOffThird(world);

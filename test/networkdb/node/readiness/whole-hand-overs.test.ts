@@ -123,6 +123,30 @@ for (const release of [null, '1.8'] as const) {
   }
 }
 
+slow(
+  'an heir that has exactly what a holder of 1.8 offers needs no word from it',
+  needs('1.8'),
+  async () => {
+    const old = (await loadRelease('1.8')).NetworkDB;
+    await simulate({}, async (world) => {
+      const first = await startHolder(world, 0, old);
+      const second = await enter(await start(world, {}, first, old));
+      const node = await start(world, EXISTING, first);
+      world.network.dropDial = (from) => from === node.process.host && 'refuse';
+      const size = sizeWhenReady(await enter(node));
+      await world.sleep(1_000);
+      first.settings.set('vat', '19');
+      await world.sleep(2_000);
+      await first.db.stop();
+      await world.sleep(2_000);
+      assert.equal(size(), null);
+      second.process.crash();
+      await world.sleep(LONG_MS);
+      assert.equal(size(), 1);
+    });
+  },
+);
+
 slow("an heir of 1.8 is ready after today's hand-over", needs('1.8'), async () => {
   const old = (await loadRelease('1.8')).NetworkDB;
   for (const depart of Object.values(DEPARTURES)) {

@@ -11,7 +11,8 @@ import { MemoryFiles, simulate } from '../../../../src/simulator/index.ts';
 import { loadRelease } from '../../../../testkit/released.ts';
 import { needs } from '../../../support/releases.ts';
 import { slow } from '../../../support/slow.ts';
-import { Disk, PATH } from './disk.ts';
+import { Disk, diskWith, PATH } from './disk.ts';
+import { lineWith } from './lines.ts';
 
 const EXISTING: NetworkDBOptions = { existingNetworks: ['*'] };
 const GOLDEN = 'test/golden/tables-file-2-waiting.txt';
@@ -244,26 +245,19 @@ for (const release of ['1.7', '1.8'] as const) {
   });
 }
 
-slow(
-  'a file that shrinks on a full volume stays a copy, although it loses its only line without a mark',
-  async () => {
-    await simulate({}, async (world) => {
-      const disk = new Disk();
-      const holder = await startHolder(world, ['a', 'b']);
-      const fresh = await start(world, disk, { ...EXISTING, limits: { maxTombstones: 1 } });
-      await fresh.db.join([holder.host]);
-      await world.sleep(2_000);
-      const other = (await fresh.db.joinNetwork('networkdb.other')).table('t', utf8(), {
-        lifetime: 'network',
-      });
-      other.set('large', 'x'.repeat(2_000));
-      await world.sleep(1_000);
-      disk.capacity = disk.sizeOf(PATH);
-      fresh.flags.delete('a');
-      other.delete('large');
-      await world.sleep(10_000);
-      assert.ok(disk.count('truncate') > 0);
-      assert.equal(await restartOn(world, disk.get(PATH)), 'ready b');
-    });
-  },
-);
+test('a file that shrinks on a full volume stays a copy, although it loses its only line without a mark', async () => {
+  const marked = (time: number, value: string): string =>
+    lineWith('prod', 'flags', 'a', value, 'w', time, [0, 0], 'waiting');
+  const expired = lineWith('prod', 'deny', 'mallory', 'v', 'w', 3, 1);
+  const disk = diskWith(
+    `networkdb-tables 2\n${marked(1, 'x'.repeat(900))}${marked(2, 'v')}${expired}`,
+    0,
+  );
+  await simulate({}, async (world) => {
+    await start(world, disk);
+    await world.sleep(10_000);
+    assert.doesNotMatch(disk.get(PATH)!, /mallory/);
+    assert.equal(disk.replacements, 0);
+    assert.equal(await restartOn(world, disk.get(PATH)), 'ready a');
+  });
+});
