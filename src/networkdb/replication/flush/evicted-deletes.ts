@@ -1,3 +1,4 @@
+import type { Keyspace } from '../../../codec/index.ts';
 import type { PerNetwork } from '../../network-states.ts';
 import type { Uses } from '../../replica/context.ts';
 import type { StoredEntry } from '../../store/entry.ts';
@@ -42,6 +43,8 @@ interface Newest {
   evicted: number;
   /** Of the entries that overwrote a write of ours, and have left with their owner. */
   departed: number;
+  /** The keyspaces that held those entries. */
+  readonly departedFrom: Set<Keyspace>;
 }
 
 /** The deletes of this node that it no longer has a tombstone for. */
@@ -60,7 +63,11 @@ export class EvictedDeletes {
   constructor(state: Context, repairs: RepairScheduler) {
     this.#state = state;
     this.#repairs = repairs;
-    this.#newest = state.networks.untilLeave(() => ({ evicted: 0, departed: 0 }));
+    this.#newest = state.networks.untilLeave<Newest>(() => ({
+      evicted: 0,
+      departed: 0,
+      departedFrom: new Set(),
+    }));
   }
 
   /** Returns the time for a check that begins now. It covers all our deletes so far, and no later one. */
@@ -87,9 +94,15 @@ export class EvictedDeletes {
   }
 
   /** Records that entries which overwrote writes of this node, up to a Lamport time, have left with their owner. */
-  addDeparted(network: string, time: number): void {
-    const newest = this.#newest.of(network);
+  addDeparted(keyspace: Keyspace, time: number): void {
+    const newest = this.#newest.of(networkOf(keyspace));
     newest.departed = Math.max(newest.departed, time);
+    newest.departedFrom.add(keyspace);
+  }
+
+  /** Whether such entries have left a keyspace. A member may then hold our write to a table that we no longer store. */
+  hasDeparted(keyspace: Keyspace): boolean {
+    return this.#newest.get(networkOf(keyspace))?.departedFrom.has(keyspace) === true;
   }
 
   /**

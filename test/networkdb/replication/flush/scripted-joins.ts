@@ -45,6 +45,7 @@ export class ScriptedJoins extends IdleMember {
         this.#sent.push(`${nameOf(item?.[0])} to ${member} by link`),
     };
     const confirmations = {
+      avoidsDials: () => false,
       reconsider: () => this.onReconsider(),
       create: (task: Task) => {
         const outcomes = new Map<string, 'holds'>();
