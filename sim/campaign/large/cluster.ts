@@ -49,7 +49,7 @@ export class LargeCluster {
   readonly #settings: Settings;
   readonly #programs: readonly Program[];
   readonly #ledger = new Ledger();
-  readonly #flushes: Promise<void>[] = [];
+  readonly #flushes: Promise<unknown>[] = [];
   /** Writes that members must hold only once all agree, such as the unflushed ones of a replica that has stopped. */
   readonly #heldBySome: Write[] = [];
   #started = 0;
@@ -90,7 +90,7 @@ export class LargeCluster {
     };
     this.#expect('joined', replica, confirmed);
     if (world.now - beganAt >= SYNC_TIMEOUT_MS)
-      this.#breach('starts', `${node.name} took ${(world.now - beganAt).toFixed(0)} ms`);
+      this.breach('starts', `${node.name} took ${(world.now - beganAt).toFixed(0)} ms`);
     this.replicas.push(replica);
   }
 
@@ -118,13 +118,20 @@ export class LargeCluster {
     replica.status.set(replica.node.name, `${now}`);
   }
 
-  async flush(replica: Replica, options?: FlushOptions): Promise<void> {
+  /** @returns the holders */
+  async flush(replica: Replica, options?: FlushOptions): Promise<readonly string[]> {
     const writes = replica.unflushed.splice(0);
-    const { holders } = await replica.network.flush({ ...options, timeoutMs: AGREEMENT_MS });
+    const polled = (): number =>
+      replica.node.db.stats().tables.counters['tables.flushes.polled'] ?? 0;
+    const before = polled();
+    const flushed = replica.network.flush({ ...options, timeoutMs: AGREEMENT_MS });
+    if (polled() > before) this.count('large: flushes that polled first');
+    const { holders } = await flushed;
     for (const other of this.replicas)
       if (holders.includes(other.node.name)) this.#expect('holders', other, writes);
     this.#ledger.confirm(writes);
     this.count('large: flushes');
+    return holders;
   }
 
   /** Has random replicas write during some work, and flush after one write in eight. */
@@ -157,6 +164,10 @@ export class LargeCluster {
     this.#expect('kept', this.at(0), this.#ledger.confirmed);
   }
 
+  breach(promise: LargePromise, text: string): void {
+    if (!this.#settings.variant.skip.includes(promise)) throw new BrokenPromise(promise, text);
+  }
+
   #write({ table, unflushed }: Replica, write: Write): void {
     if (write.version === DELETED) table.delete(write.key);
     else table.set(write.key, `${write.version}`.padEnd(this.size.valueBytes));
@@ -167,11 +178,7 @@ export class LargeCluster {
     const [first, ...more] = this.#ledger.lacking(table, writes);
     if (first === undefined) return;
     const what = first.version === DELETED ? 'the delete' : `version ${first.version}`;
-    this.#breach(promise, `${node.name} lacks ${what} of ${first.key}, and ${more.length} more`);
-  }
-
-  #breach(promise: LargePromise, text: string): void {
-    if (!this.#settings.variant.skip.includes(promise)) throw new BrokenPromise(promise, text);
+    this.breach(promise, `${node.name} lacks ${what} of ${first.key}, and ${more.length} more`);
   }
 }
 

@@ -1,5 +1,6 @@
 import type { Step } from '../run/script.ts';
 import type { LargeCluster, Replica } from './cluster.ts';
+import { flushUnderFaults } from './flushes.ts';
 import type { Episode } from './plan.ts';
 
 /* What happens in a large run. Each episode starts with replicas that agree, so any can be left out. */
@@ -7,6 +8,8 @@ import type { Episode } from './plan.ts';
 export const EPISODES: Readonly<
   Record<Episode, (cluster: LargeCluster, step: Step) => Promise<void>>
 > = {
+  flush: flushUnderFaults,
+
   /** A new replica starts, and an old one stops. */
   async deploy(cluster, { node }) {
     const old = cluster.at(node);

@@ -10,7 +10,8 @@ import type { Size } from './thresholds.ts';
 /** The episodes of `episodes.ts`. */
 const EPISODES = ['deploy', 'bounce', 'crash', 'split', 'pause'] as const satisfies StepKind[];
 
-export type Episode = (typeof EPISODES)[number];
+/** `flush` is an episode of its own shape, whose first and last it is. */
+export type Episode = (typeof EPISODES)[number] | 'flush';
 
 /** One seed in so many is a large run. */
 const LARGE_EVERY = 15;
@@ -28,14 +29,22 @@ const USUAL: readonly Shape[] = [
   { members: 6, entries: 1_100, valueBytes: 200, burst: 30, episodes: 5 },
 ];
 
+/** Many members with small settings, whose occasional flushes poll before they dial. */
+const SETTINGS: Shape = { members: 40, entries: 30, valueBytes: 20, burst: 3, episodes: 4 };
+
 /** The three slowest shapes come once in 300 seeds. */
 const SHAPES: readonly Shape[] = [
   ...USUAL,
-  ...USUAL,
+  ...USUAL.with(1, SETTINGS),
   ...USUAL.with(1, { members: 35, entries: 1_100, valueBytes: 20, burst: 300, episodes: 3 }),
   { members: 3, entries: 1_100, valueBytes: 20, burst: 33_000, episodes: 3 },
   { members: 131, entries: 30, valueBytes: 20, burst: 5, episodes: 3 },
 ];
+
+/** Whether a run has many members with small settings. */
+export function isOfSettings({ large, nodes }: Settings): boolean {
+  return nodes === SETTINGS.members && large?.entries === SETTINGS.entries;
+}
 
 export function isLargeSeed(seed: number): boolean {
   return seed % LARGE_EVERY === FIRST_LARGE_SEED;
@@ -53,11 +62,13 @@ export function largePlanOf(
 ): Plan {
   const turn =
     drawn.variant.isAllLarge === true ? drawn.seed : Math.floor(drawn.seed / LARGE_EVERY);
-  const { episodes, members, ...large } = SHAPES[turn % SHAPES.length] as Shape;
+  const shape = SHAPES[turn % SHAPES.length] as Shape;
+  const { episodes, members, ...large } = shape;
   const unplayed: Episode[] = [];
   const steps = Array.from({ length: episodes }, (_, id): Step => {
     if (unplayed.length === 0) unplayed.push(...EPISODES);
-    const [kind] = unplayed.splice(below(unplayed.length), 1) as [Episode];
+    const isFlush = shape === SETTINGS && (id === 0 || id === episodes - 1);
+    const kind = isFlush ? 'flush' : (unplayed.splice(below(unplayed.length), 1)[0] as Episode);
     // Faults last 0.3 to 19 s, so that only some get a member declared dead.
     const ms = Math.round(300 * 2 ** (below(61) / 10));
     return { id, kind, node: below(members), other: below(60), key: 0, ms };

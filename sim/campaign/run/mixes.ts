@@ -1,12 +1,15 @@
 import type { Program, Release } from '../../../testkit/released-program.ts';
 import { programOf, TODAY } from '../../../testkit/released-program.ts';
 import { RELEASES } from '../../../testkit/released.ts';
+import { isOfSettings } from '../large/plan.ts';
 import type { Settings } from './settings.ts';
 
 /* Chooses the releases that share a cluster in a run. */
 
 const LATEST = RELEASES.slice(-1);
 const WITH_LATEST: readonly Release[] = [...LATEST, TODAY];
+/** Today's flushes poll members of earlier releases, which have never been asked in that way by their own. */
+const WITH_POLLED: readonly Release[] = [...WITH_LATEST, '1.0', TODAY];
 const OLDER_PAIRS = RELEASES.slice(0, -1).map((release): Release[] => [release, TODAY]);
 
 /** Today's code beside each release, and beside all at once. A seed picks by position, so keep the order. */
@@ -29,7 +32,8 @@ export function releasesOf({ isLiveness, releases }: Settings['variant']): reado
 export async function programsOf(settings: Settings): Promise<readonly Program[]> {
   const { large, seed, variant } = settings;
   const isDrawn = variant.releases === 'mixed' && variant.isLiveness !== true;
-  const mix = large === undefined ? mixOf(seed).map((it) => standIn(it, settings)) : WITH_LATEST;
+  const ofLarge = isOfSettings(settings) ? WITH_POLLED : WITH_LATEST;
+  const mix = large === undefined ? mixOf(seed).map((it) => standIn(it, settings)) : ofLarge;
   return Promise.all((isDrawn ? mix : releasesOf(variant)).map(programOf));
 }
 
