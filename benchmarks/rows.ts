@@ -30,6 +30,7 @@ export type Unit =
   | 'bytes/s'
   | '1/s'
   | 'members'
+  | 'dials'
   | 'times';
 
 type Figure = readonly [name: string, figure: string, target: number | null, unit?: Unit];

@@ -33,6 +33,7 @@ const UNIT_TEXTS: Readonly<Record<Unit, string>> = {
   'bytes/s': 'B/s',
   '1/s': 'a second',
   members: '',
+  dials: 'dials',
   times: '',
 };
 

@@ -21,6 +21,32 @@ const costs = (size: string): Line[] => [
   [`${size} members, a write of 200 B at 1/s: sent by each`, 'rare.bytes', 'bytes'],
 ];
 
+/** The main job. The limits on one member's dials are the same at every size. */
+function mainJob(size: number): Row[] {
+  const lines: Line[] = [
+    ['idle: sent by each', 'fleet.idleBytes', 'bytes/s'],
+    ['a start: its dials', 'start.dials', 'dials', 40],
+    ['a start: what it sends, for each member', 'start.ownBytes', 'bytes', 1_000],
+    ['a start: sent by each', 'start.bytes', 'bytes'],
+    ['a start: until all callers list it', 'start.ms', 'ms'],
+    ['a start at 1 % loss: its dials', 'lossyStart.dials', 'dials', 40],
+    ['a start beside ten settings a second: its dials', 'busyStart.dials', 'dials', 40],
+    ['a flushed setting: its dials', 'flush.dials', 'dials', 10],
+    ['a flushed setting: sent by each', 'flush.bytes', 'bytes'],
+    ['a flushed setting: until all hold it', 'flush.ms', 'ms'],
+    ['a stop: its dials', 'stop.dials', 'dials', 10],
+    ['a stop: sent by each', 'stop.bytes', 'bytes'],
+    ['a stop: until it has ended', 'stop.ms', 'ms'],
+    ['the deploy of a tenth: dials of all', 'deploy.allDials', 'dials'],
+    ['the deploy of a tenth: sent by each', 'deploy.bytes', 'bytes'],
+    ['a kill: dials of all', 'kill.allDials', 'dials'],
+    ['a kill: sent by each', 'kill.bytes', 'bytes'],
+    ['a kill: until all know', 'kill.ms', 'ms'],
+  ];
+  const members = `${size.toLocaleString('en')} members`;
+  return rowsOf('scale', size, lines).map((row) => ({ ...row, name: `${members}, ${row.name}` }));
+}
+
 const CALLS = [
   ['has()', 'has', 1.5],
   ['has() of an absent key', 'absent', 1.5],
@@ -67,5 +93,5 @@ export const SITUATION_ROWS: readonly Row[] = [
     ['200 members, a write at 100/s: sends of each', 'steady.sends', 'times'],
     ['200 members, a write of 200 B at 100/s: across zones', 'steady.across', 'bytes', 6_000],
   ]),
-  ...rowsOf('scale', 1_000, costs('1,000')),
+  ...[100, 300, 1_000].flatMap(mainJob),
 ];

@@ -5,12 +5,13 @@ import { rateLimiter } from '../../src/add-ons/rate-limit/index.ts';
 import { randomBelow } from '../../src/runtime/index.ts';
 import type { AnyBench, Figures } from '../framework/bench.ts';
 import { benchOf, check } from '../framework/bench.ts';
+import { MAIN_JOB_PARTS, playMainJob } from './main-job.ts';
 import type { Traffic } from './zoned-cluster.ts';
 import { ZonedCluster } from './zoned-cluster.ts';
 
 /*
- * What `size` simulated members send to join, to idle and to write. The figures are counts, so one run gives the same
- * on any machine. Those of a part include the idle traffic of its time.
+ * What `size` simulated members send to start all at once, to idle and to write, and for the main job (`main-job.ts`).
+ * The figures are counts, so one run gives the same on any machine. Those of writes include the idle traffic of their time.
  */
 
 const VALUE_BYTES = 200;
@@ -90,26 +91,36 @@ const PARTS: Readonly<Record<string, (cluster: ZonedCluster) => Promise<Figures>
   steady: (cluster) => writes(cluster, 100, [5, 5]),
 };
 
+async function playZoned(size: number, parts: readonly string[]): Promise<Figures> {
+  const cluster = await ZonedCluster.start(size);
+  const figures: Record<string, number> = {};
+  const { bytes } = await cluster.trafficOf(async () => {
+    const startedAt = cluster.clock.now();
+    await cluster.joinAll();
+    await cluster.joinNetwork();
+    figures['join.ms'] = cluster.clock.now() - startedAt;
+    await untilQuiet(cluster);
+  });
+  figures['join.bytes'] = bytes / size;
+  for (const [part, play] of Object.entries(PARTS)) {
+    if (!parts.includes(part)) continue;
+    const found = await play(cluster);
+    for (const [figure, value] of Object.entries(found)) figures[`${part}.${figure}`] = value;
+  }
+  cluster.crash();
+  return figures;
+}
+
+const ZONED_PARTS = ['join', ...Object.keys(PARTS)];
+
 export const scale: AnyBench = benchOf({
   name: 'scale',
   subject: {},
-  play: async (_, { size, parts }) => {
-    const cluster = await ZonedCluster.start(size);
-    const figures: Record<string, number> = {};
-    const { bytes } = await cluster.trafficOf(async () => {
-      const startedAt = cluster.clock.now();
-      await cluster.joinAll();
-      await cluster.joinNetwork();
-      figures['join.ms'] = cluster.clock.now() - startedAt;
-      await untilQuiet(cluster);
-    });
-    figures['join.bytes'] = bytes / size;
-    for (const [part, play] of Object.entries(PARTS)) {
-      if (parts?.includes(part) === false) continue;
-      const found = await play(cluster);
-      for (const [figure, value] of Object.entries(found)) figures[`${part}.${figure}`] = value;
-    }
-    cluster.crash();
-    return figures;
+  play: async (_, { size, parts = [...ZONED_PARTS, ...MAIN_JOB_PARTS] }) => {
+    const isWanted = (part: string): boolean => parts.includes(part);
+    return {
+      ...(ZONED_PARTS.some(isWanted) && (await playZoned(size, parts))),
+      ...(MAIN_JOB_PARTS.some(isWanted) && (await playMainJob(size, parts))),
+    };
   },
 });

@@ -1,6 +1,7 @@
 import { turn } from '../../sim/clusters/settle.ts';
 import { TableCluster } from '../../sim/tables/cluster.ts';
-import type { Address, StreamConnection, Transport } from '../../src/runtime/index.ts';
+import type { Transport } from '../../src/runtime/index.ts';
+import { countedTransport } from '../../testkit/counted-transport.ts';
 
 /* Encrypted members in three zones, in virtual time, and what they send. */
 
@@ -13,9 +14,6 @@ export interface Traffic {
 }
 
 const ZONES = 3;
-const [UDP_HEADER_BYTES, TCP_HEADER_BYTES] = [28, 52];
-/** Three segments open a connection, and four close it. */
-const DIAL_BYTES = 7 * TCP_HEADER_BYTES;
 const KEY = new Uint8Array(32).fill(7);
 
 /** A cluster that counts its traffic. */
@@ -62,41 +60,10 @@ export class ZonedCluster extends TableCluster {
   }
 
   #counted(host: string, transport: Transport): Transport {
-    const count = (to: Address, bytes: number): void => {
+    return countedTransport(transport, (_, to, bytes) => {
       this.#total.bytes += bytes;
       this.#total.sends += 1;
       if (this.#zones.get(to.host) !== this.#zones.get(host)) this.#total.bytesAcrossZones += bytes;
-    };
-    const counted = (connection: StreamConnection): StreamConnection => {
-      const write = connection.write.bind(connection);
-      connection.write = (bytes) => {
-        count(connection.remote, bytes.length + TCP_HEADER_BYTES);
-        return write(bytes);
-      };
-      return connection;
-    };
-    return {
-      isSimulated: true,
-      interfaceAddresses: () => transport.interfaceAddresses(),
-      close: (done) => transport.close(done),
-      listen: (options, handlers, done) => {
-        transport.listen(
-          options,
-          {
-            onPacket: (bytes, from) => handlers.onPacket(bytes, from),
-            onStream: (connection) => handlers.onStream(counted(connection)),
-          },
-          done,
-        );
-      },
-      sendPacket: (to, bytes, done) => {
-        count(to, bytes.length + UDP_HEADER_BYTES);
-        transport.sendPacket(to, bytes, done);
-      },
-      dial: (to, handlers) => {
-        count(to, DIAL_BYTES);
-        return counted(transport.dial(to, handlers));
-      },
-    };
+    });
   }
 }
