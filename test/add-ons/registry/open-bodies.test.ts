@@ -6,6 +6,8 @@ import type { Service } from './service-of.ts';
 import { shareOf, withService } from './service-of.ts';
 
 const HEADERS = { 'content-type': 'text/event-stream' };
+/** A connection would hold them. One that has been collected no longer follows its signal. */
+const openBodies: ReadableStream[] = [];
 
 /** Lets the backends answer after `headersMs`, with a body that takes as long as `bodyMs` says. */
 function serveBodies(
@@ -23,7 +25,9 @@ function serveBodies(
       if (ms < Infinity) void world.sleep(ms).then(() => stream.close());
       else init?.signal?.addEventListener('abort', () => stream.error(init.signal?.reason));
     };
-    return new Response(new ReadableStream({ start }), { headers: HEADERS });
+    const body = new ReadableStream({ start });
+    if (ms === Infinity) openBodies.push(body);
+    return new Response(body, { headers: HEADERS });
   };
 }
 
@@ -98,6 +102,33 @@ slow("one user's idle streams keep no calls off their instance", () =>
       others.push(shareOf(tries.slice(-60), (at) => at === tries[0]));
     }
     assert.ok(Math.min(...others) > 0.35, others.join());
+  }),
+);
+
+test('an instance whose latest answers are idle streams gets a call within half a minute', () =>
+  withService(2, async (service) => {
+    const { repeat, stock, tries } = service;
+    serveBodies(service, (_, path) => (path === '/events' ? Infinity : 5));
+    for (let count = 0; count < 3; count += 1) {
+      await repeat(60, 10, () => read(stock.fetch('/', { only: ({ at }) => at === 1 })));
+      void read(stock.fetch('/events', { only: ({ at }) => at === 0 }));
+      await repeat(3, 100, () => read(stock.fetch('/', { only: ({ at }) => at === 1 })));
+    }
+    await repeat(40, 1_000, () => read(stock.fetch('/')));
+    assert.ok(tries.slice(-40).includes(0));
+  }));
+
+slow('a long outage of all event streams does not hide an instance that hangs on them later', () =>
+  withService(2, async (service) => {
+    const { repeat, stock, timeout } = service;
+    const call = (): Promise<Response> => read(stock.fetch('/', { signal: timeout(300) }));
+    serveBodies(service, () => Infinity);
+    await repeat(1_000, 10, call);
+    serveBodies(service, () => 10);
+    await repeat(200, 100, call);
+    serveBodies(service, (at) => (at === 0 ? Infinity : 10));
+    await repeat(20, 400, call);
+    assert.ok(failuresOf(service) > 0);
   }),
 );
 
