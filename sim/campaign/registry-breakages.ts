@@ -177,7 +177,7 @@ export const REGISTRY_BREAKAGES: readonly Breakage[] = [
   // recovered
   {
     name: 'an ejected instance gets no trial call',
-    file: 'add-ons/registry/calls/stats/circuit-breaker.js',
+    file: 'add-ons/registry/calls/breakers/circuit-breaker.js',
     find: "? 'halfOpen' : 'open'",
     replace: "? 'open' : 'open'",
     noticedBy: 83,

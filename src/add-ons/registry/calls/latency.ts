@@ -1,7 +1,7 @@
+import type { Choice, Pause } from './breakers/pause.ts';
+import { LONGEST_PAUSE } from './breakers/pause.ts';
 import type { Bag } from './stats/bag.ts';
 import type { OpenTry } from './stats/in-flight.ts';
-import type { Choice, Pause } from './stats/pause.ts';
-import { LONGEST_PAUSE } from './stats/pause.ts';
 import { geometricMean, mean, nthLowest, WEIGHT } from './stats/means.ts';
 import type { Moment } from './stats/service-record.ts';
 

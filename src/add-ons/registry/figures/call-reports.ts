@@ -1,7 +1,7 @@
 import type { AddOnReport } from '../../../networkdb/index.ts';
 import type { Balancer } from '../calls/balancer.ts';
 import type { CallHistory } from '../calls/stats/call-history.ts';
-import type { InstanceRecord } from '../calls/stats/instance-record.ts';
+import type { InstanceRecord } from '../calls/instance-record.ts';
 
 /** Stands for any greater age, and for never. */
 const LONG_AGO_MS = 3_600_000;

@@ -12,7 +12,7 @@
  * out while a call hangs, and that call's retry would go to the same server as the trial.
  */
 
-/** How the calls of one service to one server have ended. The registry has its own, in `add-ons/registry/calls/stats/`. */
+/** How the calls of one service to one server have ended. The registry has its own, in `add-ons/registry/calls/breakers/`. */
 export class CircuitBreaker {
   readonly #callCount: () => number;
   #failedCount = 0;

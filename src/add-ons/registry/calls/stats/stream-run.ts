@@ -1,6 +1,6 @@
 import { COUNTS_MS } from './in-flight.ts';
 import type { Moment } from './service-record.ts';
-import { RUN } from './silence.ts';
+import { RUN } from './significance.ts';
 
 /**
  * The answers in a row that one instance has left open, in a service whose answers mostly end at once. They may be idle

@@ -1,6 +1,6 @@
-import type { OpenTry } from './in-flight.ts';
-import type { Silence } from './silence.ts';
-import { RUN } from './silence.ts';
+import type { ConsecutiveFailures } from '../stats/consecutive-failures.ts';
+import type { OpenTry } from '../stats/in-flight.ts';
+import { RUN } from '../stats/significance.ts';
 
 /*
  * Tells the failures of single affinity keys from those of their instance. Users whose requests all fail would otherwise
@@ -10,10 +10,8 @@ import { RUN } from './silence.ts';
 /** It only bounds the memory. */
 const MAX_KEYS = 256;
 
-/** An instance, as far as its keys are concerned. */
-interface Place {
-  readonly silence: Pick<Silence, 'hasJustServed' | 'servedAt'>;
-}
+/** Stands for the instance whose failures it counts. */
+type Place = ConsecutiveFailures;
 
 interface FailingKey {
   /** Where it began to fail, and when. */
@@ -35,8 +33,7 @@ export class FailingKeys {
     // The calls of one page fail together on a broken instance too.
     if (known.throttled === 0 && startedAt < known.since) return false;
     if (known.place !== place) return true;
-    const { silence } = place;
-    return silence.servedAt >= known.since || silence.hasJustServed(nowMs);
+    return place.servedAt >= known.since || place.hasJustServed(nowMs);
   }
 
   fail(key: string | undefined, place: Place, isThrottled: boolean, nowMs: number): void {

@@ -1,6 +1,5 @@
-import { isOutlier } from './circuit-breaker.ts';
-import { mean, WEIGHT } from './means.ts';
-import { BROKEN_RATE } from './routed-breaker.ts';
+import { mean, WEIGHT } from '../stats/means.ts';
+import { BROKEN_RATE, isOutlier } from '../stats/significance.ts';
 
 /** A browser that reloads a page gives up its requests within this time of each other. */
 const TOGETHER_MS = 5;

@@ -1,15 +1,14 @@
-import type { OpenTry } from './in-flight.ts';
-import { WEIGHT } from './means.ts';
-import { CHANCE } from './routed-breaker.ts';
-import { RUN } from './silence.ts';
+import type { OpenTry } from '../stats/in-flight.ts';
+import { WEIGHT } from '../stats/means.ts';
+import { isUnlikelyRun, RUN } from '../stats/significance.ts';
 
 /*
- * An upload that stalls, or an event stream that times out, is usually the client's doing. That is no excuse once an
+ * An upload that stalls, or an event stream that times out, is usually caused by the client. It still counts once an
  * instance has left more of them unfinished in a row than the service's finished ones explain. Each kind is judged
  * alone, because the instance's other routes may work.
  *
  * Any earlier event stream shows that the service's streams do end, so a hang of all instances is noticed too. But a client
- * can stall uploads at will, so only instances that finish some meanwhile speak against this one.
+ * can stall uploads at will, so those are compared only with uploads that other instances finish meanwhile.
  */
 
 type Kind = 'upload' | 'eventStream';
@@ -57,7 +56,7 @@ export class Unfinished {
       calls += past.calls;
       unfinished += past.unfinished;
     }
-    return (unfinished / calls) ** run.length < CHANCE;
+    return isUnlikelyRun(unfinished / calls, run.length);
   }
 
   /** Notes a call whose answer has come whole. */

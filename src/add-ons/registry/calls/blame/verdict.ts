@@ -1,21 +1,22 @@
-import type { Latency } from './latency.ts';
-import { isLate } from './latency.ts';
-import type { Abandoned } from './stats/abandoned.ts';
-import type { FailingKeys } from './stats/failing-keys.ts';
-import type { InFlight, OpenTry } from './stats/in-flight.ts';
-import type { Moment } from './stats/service-record.ts';
-import type { Silence } from './stats/silence.ts';
-import type { UnfinishedCalls } from './stats/unfinished.ts';
-import type { AttemptResult, BodyEnd, Outcome } from './work.ts';
+import type { Latency } from '../latency.ts';
+import { isLate } from '../latency.ts';
+import type { ConsecutiveFailures } from '../stats/consecutive-failures.ts';
+import type { InFlight, OpenTry } from '../stats/in-flight.ts';
+import type { Moment } from '../stats/service-record.ts';
+import type { Silence } from '../stats/silence.ts';
+import type { AttemptResult, BodyEnd, Outcome } from '../work.ts';
+import type { Abandoned } from './abandoned.ts';
+import type { FailingKeys } from './failing-keys.ts';
+import type { UnfinishedCalls } from './unfinished.ts';
 
 /*
- * The one place that judges a try. Much of what happens to a call is its client's doing, so the choice, spillover and
+ * The one place that judges a try. Much of what happens to a call is caused by its client, so the choice, spillover and
  * the operators' figures read the verdict, and never the error or the status.
  */
 
 /**
  * - `good`: the instance has done the work.
- * - `client`: the end is the doing of one client or request, and is not held against the instance.
+ * - `client`: one client or request has caused the end, which does not count against the instance.
  * - `full`: the instance has refused work. That counts as a fault, and moves routed calls sooner.
  * - `fault`: the instance has failed.
  */
@@ -30,6 +31,7 @@ export interface Ending extends Partial<Omit<Outcome<unknown>, 'result' | 'take'
 /** What is known of the try's instance. */
 interface Judged {
   readonly abandoned: Abandoned;
+  readonly failures: ConsecutiveFailures;
   readonly inFlight: InFlight;
   readonly latency: Latency;
   readonly silence: Silence;
@@ -112,18 +114,18 @@ function isExcused(
   now: Moment,
 ): boolean {
   const { status, waitsForClient } = ending;
-  const { silence, unfinished } = record;
+  const { failures, unfinished } = record;
   if (ending.isUnsent === true) return false;
-  if (waitsForClient === true || (status === undefined && mayHaveStalled(attempt, silence, now)))
+  if (waitsForClient === true || (status === undefined && mayHaveStalled(attempt, failures, now)))
     return !unfinished.upload.add(attempt, now.ms, records.all.values());
-  if (silence.keepsFailing) return false;
+  if (failures.keepsFailing) return false;
   if (status !== undefined && status === attempt.earlierStatus) return true;
-  return failingKeys.explains(attempt, record, now.ms);
+  return failingKeys.explains(attempt, failures, now.ms);
 }
 
-/** An upload that nobody can watch is taken to have stalled if it is late on an instance that works for others. */
-function mayHaveStalled(attempt: OpenTry, silence: Silence, now: Moment): boolean {
-  const worksForOthers = silence.hasJustServed(now.ms) && !silence.keepsFailing;
+/** `fetch()` cannot see an upload's progress. Assume that the client has stalled if the call is late while the instance answers others. */
+function mayHaveStalled(attempt: OpenTry, failures: ConsecutiveFailures, now: Moment): boolean {
+  const worksForOthers = failures.hasJustServed(now.ms) && !failures.keepsFailing;
   return attempt.upload === 'unwatched' && worksForOthers && isLate(attempt, now);
 }
 

@@ -1,4 +1,4 @@
-import type { Moment } from './service-record.ts';
+import type { Moment } from '../stats/service-record.ts';
 
 /*
  * An instance that is avoided can show its recovery only through a trial call. Its pause before that is counted in rounds,

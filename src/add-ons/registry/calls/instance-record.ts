@@ -1,21 +1,22 @@
-import { isLate, Latency } from '../latency.ts';
-import type { Ending, Verdict } from '../verdict.ts';
-import { isBlamed, tryResultOf } from '../verdict.ts';
-import { Abandoned } from './abandoned.ts';
-import { CallHistory } from './call-history.ts';
-import { CircuitBreaker } from './circuit-breaker.ts';
-import type { OpenTry } from './in-flight.ts';
-import { InFlight } from './in-flight.ts';
-import type { Failure } from './pause.ts';
-import { Pause } from './pause.ts';
-import type { ErrorRates, Symptom } from './routed-breaker.ts';
-import { RoutedBreaker } from './routed-breaker.ts';
-import type { Moment } from './service-record.ts';
-import { Silence, WORKS_MS } from './silence.ts';
-import { SkippedWork } from './skipped-work.ts';
-import { StreamRun } from './stream-run.ts';
-import type { UnfinishedCalls } from './unfinished.ts';
-import { unfinishedCalls } from './unfinished.ts';
+import { Abandoned } from './blame/abandoned.ts';
+import type { UnfinishedCalls } from './blame/unfinished.ts';
+import { unfinishedCalls } from './blame/unfinished.ts';
+import type { Ending, Verdict } from './blame/verdict.ts';
+import { isBlamed, tryResultOf } from './blame/verdict.ts';
+import { CircuitBreaker } from './breakers/circuit-breaker.ts';
+import type { Failure } from './breakers/pause.ts';
+import { Pause } from './breakers/pause.ts';
+import type { ErrorRates, Symptom } from './breakers/routed-breaker.ts';
+import { RoutedBreaker } from './breakers/routed-breaker.ts';
+import { isLate, Latency } from './latency.ts';
+import { CallHistory } from './stats/call-history.ts';
+import { ConsecutiveFailures, WORKS_MS } from './stats/consecutive-failures.ts';
+import type { OpenTry } from './stats/in-flight.ts';
+import { InFlight } from './stats/in-flight.ts';
+import type { Moment } from './stats/service-record.ts';
+import { Silence } from './stats/silence.ts';
+import { SkippedWork } from './stats/skipped-work.ts';
+import { StreamRun } from './stats/stream-run.ts';
 
 /**
  * The one record of what this node's calls have shown of an instance. It hands each verdict to its parts, which have the
@@ -26,6 +27,7 @@ export class InstanceRecord {
   readonly pause: Pause = new Pause();
   readonly history: CallHistory = new CallHistory();
   readonly silence: Silence = new Silence();
+  readonly failures: ConsecutiveFailures = new ConsecutiveFailures();
   readonly skippedWork: SkippedWork = new SkippedWork();
   readonly streamRun: StreamRun = new StreamRun();
   breaker: CircuitBreaker = new CircuitBreaker(this.pause);
@@ -44,7 +46,7 @@ export class InstanceRecord {
 
   get errorRates(): ErrorRates {
     const longTerm = this.history.normalErrorRate;
-    return { recent: this.breaker.errorRate, longTerm, inARow: this.silence.faults };
+    return { recent: this.breaker.errorRate, longTerm, inARow: this.failures.count };
   }
 
   /** How long it has owed an answer to tries that count as load. */
@@ -68,8 +70,10 @@ export class InstanceRecord {
     this.history.add(now.ms, tookMs, result, now.successes);
     if (isBlamed(verdict)) {
       const symptom = verdict === 'full' ? 'full' : this.#symptomOf(attempt, ending, now);
-      this.silence.fail(now.ms);
-      if (this.silence.keepsFailing && now.ms - now.servedAt >= WORKS_MS) this.history.noteOutage();
+      this.silence.blame();
+      this.failures.add(now.ms);
+      if (this.failures.keepsFailing && now.ms - now.servedAt >= WORKS_MS)
+        this.history.noteOutage();
       return this.fail({ startedAt, tookMs, mayRepeat: ending.mayRepeat === true }, symptom, now);
     }
     if (result === 'nothing') return;
@@ -95,7 +99,7 @@ export class InstanceRecord {
     this.latency = new Latency(this.pause);
     this.abandoned = new Abandoned();
     this.unfinished = unfinishedCalls();
-    this.silence.forgetFaults();
+    this.failures.reset();
     this.history.forgetLatest();
   }
 
@@ -105,7 +109,7 @@ export class InstanceRecord {
   }
 
   #serve(attempt: OpenTry, now: Moment): void {
-    this.silence.serve(now.ms);
+    this.failures.reset(now.ms);
     this.breaker.succeed(attempt.startedAt, now);
     this.routedBreaker.succeed(attempt.startedAt, this.errorRates);
   }

@@ -1,24 +1,25 @@
+import { mean, WEIGHT } from '../stats/means.ts';
+import { BROKEN_RATE, isOutlier, isUnlikelyRun } from '../stats/significance.ts';
 import type { BreakerState } from './circuit-breaker.ts';
-import { isOutlier, PENALTY_GROWTH } from './circuit-breaker.ts';
-import { mean, WEIGHT } from './means.ts';
+import { PENALTY_GROWTH } from './circuit-breaker.ts';
 import type { Choice, Failure, Pause } from './pause.ts';
 import { LONGEST_PAUSE, pauseAfter } from './pause.ts';
 
 /*
- * The circuit breaker for calls that ask for an instance, by `prefer` or `affinity`. It has the states of the other, but
- * moving such a call has a price. So it opens only if the instance is broken or full, and only while moving calls helps.
+ * The circuit breaker for calls that ask for an instance, by `prefer` or `affinity`. Moving such a call has a price. So it
+ * opens only if the instance is broken or full, and only while moving calls helps.
+ *
+ *   closed ── it is mute, or a later try fails too ──▶ open ── its pause is over ──▶ halfOpen
+ *      ▲                                                │ ▲                             │
+ *      ├───────────── a later try succeeds ─────────────┤ └──── it gets a trial call ───┘
+ *      └────────── the moved calls fail as often ───────┘
  *
  * One instance's errors cannot show whose they are: users whose requests always fail look just like an instance that is
  * half broken. The calls that have been moved are the control group. If they fail elsewhere as often, they come back.
  */
 
-/** Five failures in a row reach this error rate. */
-export const BROKEN_RATE = 0.4;
-/** A run of failures is the instance's own if its clients would cause it less often than this. */
-export const CHANCE = 0.001;
-
 /**
- * What speaks against an instance. One that is `mute` accepts no connection, or leaves calls unanswered. That needs no
+ * How an instance has failed. One that is `mute` accepts no connection, or leaves calls unanswered. That needs no
  * later try to confirm it, which would take a whole timeout, while the successes wear the pause down.
  */
 export type Symptom = 'fault' | 'full' | 'mute';
@@ -33,7 +34,12 @@ export interface ErrorRates {
 
 /** Whether an instance has failed more calls in a row than its past explains. */
 export function isUnusualRun({ inARow, longTerm }: ErrorRates): boolean {
-  return Math.min(longTerm, BROKEN_RATE) ** inARow < CHANCE;
+  return isUnlikelyRun(Math.min(longTerm, BROKEN_RATE), inARow);
+}
+
+/** Whether calls fail so much less often elsewhere that they should leave an instance which is full. */
+export function isClearlyLower(rateElsewhere: number, ownRate: number): boolean {
+  return 2 * rateElsewhere <= ownRate;
 }
 
 /** Whether the routed calls of one instance should go elsewhere. */
@@ -70,7 +76,8 @@ export class RoutedBreaker {
     if (!this.#doesMovingHelp(symptom, rates)) return;
     // Tries that were in flight together may be one client's burst. So it takes a later try to confirm the first.
     if (failure.startedAt >= this.#raisedAt) {
-      this.#rounds = Math.min(LONGEST_PAUSE.rounds, Math.max(1, this.#rounds * PENALTY_GROWTH));
+      const longerPause = Math.max(1, this.#rounds * PENALTY_GROWTH);
+      this.#rounds = Math.min(LONGEST_PAUSE.rounds, longerPause);
       this.#raisedAt = failure.startedAt + failure.tookMs;
     }
     if (this.#rounds > 1 || symptom === 'mute') this.#openedBy = { ...failure, symptom };
@@ -100,14 +107,16 @@ export class RoutedBreaker {
 
   #doesMovingHelp(symptom: Symptom, { inARow, longTerm, recent }: ErrorRates): boolean {
     const { count, errorRate } = this.#elsewhere;
-    if (symptom === 'full' && 2 * errorRate <= longTerm) return true;
+    if (symptom === 'full' && isClearlyLower(errorRate, longTerm)) return true;
     if (recent < BROKEN_RATE) return false;
+    // Unlike the measured rate, this is neither 0 nor 1 after a few calls.
+    const laplaceEstimate = (errorRate * count + 1) / (count + 2);
     // No error rate is an outlier beside a very high one, but a long run still is.
-    const isOwnRun = ((errorRate * count + 1) / (count + 2)) ** inARow < CHANCE;
+    const isOwnRun = isUnlikelyRun(laplaceEstimate, inARow);
     return symptom === 'mute' || isOutlier(recent, errorRate) || isOwnRun;
   }
 
-  /** The clients cannot cause more errors than there are, so their share falls once they have gone. */
+  /** Lets the error rate of moved calls decay toward this instance's own, which is its upper bound. */
   #age({ longTerm, recent }: ErrorRates): void {
     const elsewhere = this.#elsewhere;
     const most = Math.min(elsewhere.errorRate, Math.max(longTerm, recent));

@@ -1,7 +1,8 @@
-import { mean, WEIGHT } from './means.ts';
+import { mean, WEIGHT } from '../stats/means.ts';
+import type { Moment } from '../stats/service-record.ts';
+import { isOutlier } from '../stats/significance.ts';
 import type { Choice, Failure, Pause, PauseReason } from './pause.ts';
 import { pauseAfter } from './pause.ts';
-import type { Moment } from './service-record.ts';
 
 /*
  * Circuit breaker: an instance that fails more than the others is ejected until a trial call succeeds.
@@ -20,16 +21,8 @@ export type BreakerState = 'closed' | 'open' | 'halfOpen';
 
 /** Each further failure multiplies the penalty by this, so that a few outweigh the calls in flight of a busy service. */
 export const PENALTY_GROWTH = 4;
-/** An error rate this many standard deviations above another is unlikely to be chance. */
-const OUTLIER_DEVIATIONS = 3;
 /** An instance is flaky if its error rate exceeds its service's by this much. A success then does not clear its record. */
 const FLAKY_EXCESS = 0.3;
-
-/** Whether an instance's error rate is too far above the expected one to be chance. */
-export function isOutlier(errorRate: number, expected: number): boolean {
-  const variance = (expected * (1 - expected) * WEIGHT.quick) / (2 - WEIGHT.quick);
-  return errorRate - expected >= OUTLIER_DEVIATIONS * Math.sqrt(variance);
-}
 
 /** The recent failures of one instance. */
 export class CircuitBreaker {
@@ -73,7 +66,7 @@ export class CircuitBreaker {
     return this.#pause.isOver(length, choice, instanceCount) ? 'halfOpen' : 'open';
   }
 
-  /** Where every instance fails some calls, ejecting the latest to do so would only leave fewer to do the work. */
+  /** Records a failure. The breaker opens only if this instance fails more often than the others. */
   fail(failure: Failure, now: Moment): void {
     this.errorRate = mean(this.errorRate, 1, WEIGHT.quick);
     const isUnusual = isOutlier(this.errorRate, now.usualErrorRate);

@@ -1,4 +1,4 @@
-import type { Instance } from '../../instances.ts';
+import type { Instance } from '../instances.ts';
 import { InstanceRecord } from './instance-record.ts';
 
 /** The records of the instances that one service's calls have considered. */
