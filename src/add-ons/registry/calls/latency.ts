@@ -3,7 +3,6 @@ import { LONGEST_PAUSE } from './breakers/pause.ts';
 import type { Bag } from './stats/bag.ts';
 import type { OpenTry } from './stats/in-flight.ts';
 import { geometricMean, mean, nthLowest, WEIGHT } from './stats/means.ts';
-import type { Moment } from './stats/service-record.ts';
 
 /*
  * Latency-aware balancing: an instance that is several times slower than the others counts as that much busier, until a
@@ -13,7 +12,6 @@ import type { Moment } from './stats/service-record.ts';
 
 /** An instance is slow from twice the usual latency on. The addend keeps jitter from counting in a very quick service. */
 const SLOW = { times: 2, plusMs: 2 };
-const LATE = { minMs: 200, timesUsual: 4 };
 /**
  * The first pause is short, because a healthy instance may only have got three slow requests in a row. Each further slow
  * trial makes it this many times as long.
@@ -21,16 +19,6 @@ const LATE = { minMs: 200, timesUsual: 4 };
 const PAUSE_GROWTH = 4;
 /** A try that found fewer tries than this before it shows how quick its instance is without a queue. */
 const CALM_TRIES = 4;
-
-/** A try is late after 200 ms and four times the usual latency. */
-export function lateMs(usualMs: number): number {
-  return Math.max(LATE.minMs, LATE.timesUsual * usualMs);
-}
-
-/** Whether a try is late for its service. */
-export function isLate({ startedAt }: OpenTry, now: Pick<Moment, 'ms' | 'usualMs'>): boolean {
-  return now.ms - startedAt >= lateMs(now.usualMs);
-}
 
 /**
  * The latency above which one of these instances is slow. The upper median sets the pace, so that a quick half which

@@ -1,8 +1,8 @@
 import type { Latency } from '../latency.ts';
-import { isLate } from '../latency.ts';
 import type { ConsecutiveFailures } from '../stats/consecutive-failures.ts';
 import type { InFlight, OpenTry } from '../stats/in-flight.ts';
 import type { Moment } from '../stats/service-record.ts';
+import { isLate } from '../stats/service-record.ts';
 import type { Silence } from '../stats/silence.ts';
 import type { AttemptResult, BodyEnd, Outcome } from '../work.ts';
 import type { Abandoned } from './abandoned.ts';

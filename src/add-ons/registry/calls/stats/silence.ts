@@ -1,6 +1,6 @@
-import { lateMs } from '../latency.ts';
 import type { OpenTry } from './in-flight.ts';
 import type { Moment } from './service-record.ts';
+import { lateMs } from './service-record.ts';
 import { RUN } from './significance.ts';
 
 /** What one instance has left unanswered. Any answer ends its silence, so a long poll among quick calls does not count. */

@@ -7,7 +7,7 @@ import type {
   Socket,
 } from '../../../../runtime/node/proxy/index.ts';
 import { failOnReset, soon } from '../../../../runtime/node/proxy/index.ts';
-import { lateMs } from '../../calls/latency.ts';
+import { lateMs } from '../../calls/stats/service-record.ts';
 import type { Attempt, AttemptResult, OpenBody, Outcome, TryListener } from '../../calls/work.ts';
 import { resultOf } from '../../calls/work.ts';
 import { mayRepeatAfterError, mayRepeatAfterStatus } from '../policy.ts';
