@@ -184,3 +184,18 @@ slow('no key moves when all instances break at once', () =>
     );
   }),
 );
+
+slow('few keys move while clients without a lasting key get errors on all instances', () =>
+  withService(5, async ({ random, repeat, serve, stock }) => {
+    const write = (affinity: string): Promise<Response> =>
+      stock.fetch('/', { method: 'POST', affinity });
+    const homes = await repeat(50, 0, (n) => write(`user ${n}`));
+    const answers = await repeat(3_000, 0, (n) => {
+      const isGuest = random() < 0.45;
+      serve(() => [20, isGuest ? 500 : 200]);
+      return write(isGuest ? `guest ${n}` : `user ${n % 50}`);
+    });
+    const moved = answers.filter(({ at, status }, n) => status === 200 && at !== homes[n % 50]!.at);
+    assert.ok(moved.length < 6, `${moved.length}`);
+  }),
+);
