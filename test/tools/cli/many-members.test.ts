@@ -42,13 +42,14 @@ async function run(shop: Shop, words: string): Promise<CommandResult & { dials: 
   return { ...result, dials };
 }
 
+function pageOf(shop: Shop): Page {
+  const { queries, localMember } = shop.node(1).db;
+  return new Page(new Surveyor(queries, () => [localMember]), { label: '', showsValues: false });
+}
+
 /** Opens the page of d1 until it has surveyed the cluster once. */
 async function viewOf(shop: Shop): Promise<View> {
-  const { queries, localMember } = shop.node(1).db;
-  const page = new Page(new Surveyor(queries, () => [localMember]), {
-    label: '',
-    showsValues: false,
-  });
+  const page = pageOf(shop);
   for (;;) {
     const { body } = await page.file('view.json', new URLSearchParams());
     const { view, error } = JSON.parse(body) as ViewAnswer;
@@ -73,6 +74,18 @@ slow('a command opens a few connections for each member, or a few in all', async
     assert.equal(exitCode, 0, output);
     assert.ok(dials <= most, `${words}: ${dials} connections among ${SIZE} members`);
   }
+});
+
+slow('an open page opens at most about a hundred connections a second', async () => {
+  const shop = await largeShop();
+  const page = pageOf(shop);
+  let dials = 0;
+  shop.network.onStream = () => (dials += 1);
+  for (let seconds = 0; seconds < 10; seconds += 1) {
+    await page.file('view.json', new URLSearchParams());
+    await shop.sleep(1_000);
+  }
+  assert.ok(dials > 2 * SIZE && dials <= 1_250, `${dials} connections in 10 s`);
 });
 
 slow('a slow first seed does not make a command dial all others', async () => {
@@ -171,6 +184,30 @@ slow('members that do not answer are all counted', async () => {
   const groups = (JSON.parse(output) as Diagnosis).grouped.findings;
   assert.equal(countFindings(groups.filter(({ code }) => code === 'unanswered')), 25);
 });
+
+slow(
+  'a setting is confirmed while a tenth of the members stop, the writer among them',
+  async () => {
+    const shop = await largeShop();
+    const leavers = shop.dbs.filter((_, at) => at % 10 === 0);
+    const stops: Promise<void>[] = [];
+    let dials = 0;
+    shop.network.onStream = () => {
+      if ((dials += 1) !== SIZE + 20) return;
+      // The survey is over by now. The command's next answers from d1 come only after the stops.
+      shop.network.clog('10.9.8.8', shop.node(1).host, 4_000);
+      shop.clock.schedule(0, () => stops.push(...leavers.map(({ db }) => db.stop())));
+    };
+    const args = ['set', 'shop', 'flags', 'new', '1', '--seed', shop.node(2).host];
+    const { exitCode, output } = await shop.run(args, { host: '10.9.8.8' });
+    const stayers = SIZE - leavers.length;
+    assert.deepEqual([exitCode, stops.length], [0, leavers.length], output);
+    const holders = shop.dbs.filter(
+      (one, at) => !leavers.includes(one) && shop.flags(at + 1).has('new'),
+    );
+    assert.equal(holders.length, stayers);
+  },
+);
 
 test('findings are merged only if more than ten members share them, and none goes uncounted', () => {
   const findings = (count: number, what: (at: number) => string): Finding[] =>
