@@ -23,6 +23,8 @@ export class KeptConnections {
   readonly #state: Context;
   readonly #keepOpen: (members: readonly string[]) => void;
   readonly #requests = new Set<{ readonly network: string }>();
+  /** The watchers, or null if a change may have affected them. */
+  #chosen: readonly string[] | null = null;
   #timer: Timer | null = null;
 
   constructor(state: Context, keepOpen: (members: readonly string[]) => void) {
@@ -34,27 +36,37 @@ export class KeptConnections {
   keep(network: string): () => void {
     const request = { network };
     this.#requests.add(request);
+    this.#chosen = null;
     this.#chooseSoon();
     return () => {
-      if (this.#requests.delete(request)) this.#chooseSoon();
+      if (!this.#requests.delete(request)) return;
+      this.#chosen = null;
+      this.#chooseSoon();
     };
   }
 
-  /** Call this when the members of a network have changed. */
-  changed(): void {
-    if (this.#requests.size > 0) this.#chooseSoon();
+  /** Call this when a member of a network has come, gone or changed. @param member - null for this node */
+  changed(member: string | null): void {
+    if (this.#requests.size === 0) return;
+    if (member === null || this.#mayWatch(member)) this.#chosen = null;
+    this.#chooseSoon();
+  }
+
+  /** Whether a member is a watcher, or ranks above one. In a large network, most changes concern no such member. */
+  #mayWatch(member: string): boolean {
+    if (this.#chosen === null || this.#chosen.includes(member)) return true;
+    return membersFor(this.#state.localName, [member, ...this.#chosen], WATCHERS).includes(member);
   }
 
   #chooseSoon(): void {
     this.#timer ??= this.#state.life.after(CHOOSE_AFTER_MS, () => {
       this.#timer = null;
-      this.#keepOpen(this.#choose());
+      this.#keepOpen(this.#state.life.hasLeft ? [] : (this.#chosen ??= this.#choose()));
     });
   }
 
   #choose(): readonly string[] {
-    const { attachments, life, localName } = this.#state;
-    if (life.hasLeft) return [];
+    const { attachments, localName } = this.#state;
     const networks = new Set([...this.#requests].map(({ network }) => network));
     const peers = new Set([...networks].flatMap((network) => attachments.participants(network)));
     const able = [...peers].filter((name) => name !== localName && hasLinks(this.#state, name));

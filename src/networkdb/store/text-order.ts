@@ -28,7 +28,8 @@ export function commonLength(a: string, b: string, known = 0): number {
 
 /** Returns a new array of the strings in UTF-8 byte order. */
 export function sortedTexts<Text extends string>(texts: Iterable<Text>): Text[] {
-  return [...texts].sort(compareText);
+  const all = [...texts];
+  return all.every(comparesNatively) ? all.sort() : all.sort(compareText);
 }
 
 /**
