@@ -51,6 +51,10 @@ var plays = map[string]Play{
 
 func main() {
 	log.L.Logger.SetOutput(io.Discard)
+	if len(os.Args) == 2 && os.Args[1] == "host" {
+		hostMembers()
+		return
+	}
 	time.AfterFunc(10*time.Minute, func() { os.Exit(3) })
 	if len(os.Args) > 1 && os.Args[1] == "member" {
 		hostMember(os.Args[2:])
