@@ -23,6 +23,7 @@ export const LARGE_PROMISES = ['holders', 'joined', 'starts', 'kept'] as const;
 /** One process of the service. */
 export interface Replica {
   readonly node: SimNode;
+  readonly release: Program['release'] | undefined;
   readonly network: Network;
   readonly table: Table<string>;
   /** A table whose entries go with their owner, so that members must fetch them when it returns. */
@@ -74,7 +75,8 @@ export class LargeCluster {
     const { world } = this;
     const { hasDisk, route, seed } = this.#settings;
     const [beganAt, { confirmed }] = [world.now, this.#ledger];
-    world.createDb = this.#programs[this.#started++ % this.#programs.length]?.create;
+    const program = this.#programs[this.#started++ % this.#programs.length];
+    world.createDb = program?.create;
     const tables = { route, ...(hasDisk && { file: TABLES_FILE }) };
     const node = await world.spawn({ ...options, config: { tables } });
     const network = await node.db.joinNetwork('shop');
@@ -83,6 +85,7 @@ export class LargeCluster {
     const table = network.table('data', utf8(), { lifetime: 'network', ...expiry });
     const replica = {
       node,
+      release: program?.release,
       network,
       table,
       status: network.table('status', utf8()),
