@@ -37,8 +37,14 @@ const DNS_NAME = 'shop.test';
 
 /** The fleet grows by at most this many members at once, through this many seeds. */
 const [GROWTH_STEP, GROWTH_SEEDS] = [50, 3];
-/** The instances register this far apart, so that their writes count as occasional, as in a fleet that grew slowly. */
-const REGISTER_MS = 60;
+/** Writes that are this far apart count as occasional, and open no links. */
+const OCCASIONAL_MS = 60;
+/**
+ * In a fleet larger than this, gossiping each registration to all would take the simulator too long. So its instances
+ * register together, over links, and the fleet then idles until those have closed.
+ */
+const MAX_SLOW_FLEET = 90;
+const LINKS_CLOSE_MS = 190_000;
 
 /** The members, and what they have sent. */
 export class ServiceFleet {
@@ -76,8 +82,9 @@ export class ServiceFleet {
     }
     for (const pod of pods) {
       register(pod);
-      await world.sleep(REGISTER_MS);
+      if (size <= MAX_SLOW_FLEET) await world.sleep(OCCASIONAL_MS);
     }
+    if (size > MAX_SLOW_FLEET) await world.sleep(LINKS_CLOSE_MS);
     fleet.#listed = Infinity;
     fleet.#publish();
     return fleet;

@@ -12,8 +12,6 @@ import { check } from '../framework/bench.ts';
  */
 
 const KEY = new Uint8Array(32).fill(7);
-/** The gossip about the growth ends within this time. */
-const SETTLE_MS = 30_000;
 const IDLE_MS = 10_000;
 const AFTERMATH_MS = 5_000;
 const BUSY_EVERY_MS = 100;
@@ -115,7 +113,7 @@ export async function playMainJob(size: number, parts: readonly string[]): Promi
   await simulate({ seed: 1, network: { latencyMs: 0.5 } }, async (world) => {
     world.network.onPacket = null;
     const fleet = await ServiceFleet.grow(world, size, { encryption: { keys: [KEY] } });
-    await world.sleep(SETTLE_MS);
+    await world.sleep(AFTERMATH_MS);
     const before = { ...fleet.sent };
     await world.sleep(IDLE_MS);
     const perMs = (what: keyof Sent): number => (fleet.sent[what] - before[what]) / IDLE_MS;
