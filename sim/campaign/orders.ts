@@ -105,11 +105,11 @@ function variantOf(values: CommandValues): Variant {
   const only = isRecentRelease(release)
     ? release
     : (shop ?? large ?? tenants ?? endings ?? full) === true
-      ? '1.7'
+      ? '1.8'
       : oldest;
   if (release !== undefined && (release !== only || mixed === true)) {
     throw new UsageError(
-      '--release accepts 0.2, or 0.4 with --old, or 1.0 with --liveness, or 1.1 to 1.7 in each mode, and cannot be combined with --mixed',
+      '--release accepts 0.2, or 0.4 with --old, or 1.0 with --liveness, or 1.1 to 1.8 in each mode, and cannot be combined with --mixed',
     );
   }
   const [mode, other] = Object.entries({

@@ -21,7 +21,7 @@ const HELP = `  --seeds N       seeds to run (default 300)
   --tenants       make every seed a cluster of several services, with tenants' networks that come and go
   --endings       make every seed end whole clusters, whose members all stop within a second
   --full          make every seed take clusters to their limits, where they must fall quiet
-  --release R     run all processes on 1.1 to 1.7, or 0.2 (with --old: 0.4, with --liveness: 1.0), and hold them to today's promises
+  --release R     run all processes on 1.1 to 1.8, or 0.2 (with --old: 0.4, with --liveness: 1.0), and hold them to today's promises
   --skip LIST     do not check these promises: later,reported
   --coverage      also fail if an event came up too rarely; for seeds 101 to 400, because others can miss one by chance
   --history       run one seed, and print all that happened and that callers were told

@@ -49,7 +49,7 @@ export const FAULTS = [
 export type Fault = (typeof FAULTS)[number];
 
 /** The releases that can play every kind of seed. */
-const RECENT_RELEASES = ['1.1', '1.2', '1.3', '1.4', '1.5', '1.6', '1.7'] as const;
+const RECENT_RELEASES = ['1.1', '1.2', '1.3', '1.4', '1.5', '1.6', '1.7', '1.8'] as const;
 
 type RecentRelease = (typeof RECENT_RELEASES)[number];
 
