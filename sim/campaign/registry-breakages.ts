@@ -45,8 +45,8 @@ export const REGISTRY_BREAKAGES: readonly Breakage[] = [
   {
     name: 'a backend keeps no connections open',
     file: 'networkdb/node/kept-connections.js',
-    find: 'this.#keepOpen(this.#choose());',
-    replace: '',
+    find: 'return membersFor(localName, able, WATCHERS);',
+    replace: 'return [];',
     noticedBy: 36,
   },
   // instances

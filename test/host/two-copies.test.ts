@@ -145,6 +145,7 @@ const PRIVATE_STATE = {
     'runtime/node/transport/spare-buffer.ts',
     'simulator/checkers/checksums.ts',
   ],
+  'each copy mends the headers of its own requests': ['runtime/node/fetch/trace-headers.ts'],
   'a warning may be printed once per copy': [
     'add-ons/registry/http/urls.ts',
     'runtime/node/files.ts',

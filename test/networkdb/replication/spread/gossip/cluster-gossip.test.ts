@@ -7,7 +7,7 @@ import { ClusterGossip } from '../../../../../src/networkdb/replication/spread/g
 import { BareNode, recipientsOf } from '../../bare-node.ts';
 import { withLimits } from '../../inbound/bench.ts';
 
-test("a node's leave goes directly to the peers on its networks, and its join only by prompt gossip", () => {
+test("a node's leave goes directly to every member, and its join only by prompt gossip", () => {
   const node = new BareNode();
   node.add(['a', 'b']);
   node.list('elsewhere');
@@ -16,7 +16,7 @@ test("a node's leave goes directly to the peers on its networks, and its join on
   assert.deepEqual(node.run(0), []);
   assert.deepEqual([gossip.length, node.nudgeCount], [1, 1]);
   gossip.announceNode('leave', 2);
-  assert.deepEqual(recipientsOf(node.run(0)), ['a', 'b']);
+  assert.deepEqual(recipientsOf(node.run(0)), ['a', 'b', 'elsewhere']);
 });
 
 test('beyond maxBytesPerSecond, joins of networks are only gossiped', () => {
