@@ -7,7 +7,7 @@ import { BroadcastQueue, retransmitLimit } from './queues/broadcast-queue.ts';
 import { localVersions } from './config/compatibility.ts';
 import type { MemberlistDelegates } from './delegates/delegates.ts';
 import { MemberEvents } from './events/events.ts';
-import { Refusals } from './health/refusals.ts';
+import { Rejections } from './health/rejections.ts';
 import { RoundTrips } from './health/round-trips.ts';
 import { Reachability } from './health/reachability.ts';
 import { Warnings } from './warnings.ts';
@@ -60,7 +60,7 @@ export class MemberContext {
   readonly replays: ReplayGuard;
   /** Makes nonces that carry the cluster's time, so that a receiver can reject old messages. */
   readonly datedNonces: EntropySource;
-  readonly refusals: Refusals = new Refusals();
+  readonly rejections: Rejections = new Rejections();
   readonly roundTrips: RoundTrips = new RoundTrips();
   readonly warn: Warnings;
   /** Rate-limits warnings. */

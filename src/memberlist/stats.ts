@@ -1,6 +1,6 @@
 import type { NodeState } from '../codec/index.ts';
 import type { MemberlistLimits } from './config/tuning.ts';
-import type { SeedRefusal } from './health/refusals.ts';
+import type { SeedRefusal } from './health/rejections.ts';
 import type { Uses } from './member-context.ts';
 
 /** The result of a member's `stats()`. */
@@ -55,7 +55,7 @@ export interface StatsContext extends Uses<
   | 'newcomers'
   | 'ports'
   | 'queue'
-  | 'refusals'
+  | 'rejections'
   | 'table'
   | 'userQueue'
 > {
@@ -85,7 +85,7 @@ export function collectStats(context: StatsContext): MemberlistStats {
     knownNodes: table.size,
     states,
     suspects: Object.fromEntries(suspects.map(({ name }) => [name, claims.accusersOf(name)])),
-    refusedBy: context.refusals.latest.filter(
+    refusedBy: context.rejections.latest.filter(
       ({ seed }) => !context.localProcesses.isStranger(seed),
     ),
     healthScore: context.awareness.score,

@@ -57,7 +57,7 @@ export class ClaimsBench {
         probe.isOver = true;
       };
     };
-    prober.isRefusing = ({ name }) => this.refusing.has(name);
+    prober.hasClosedPort = ({ name }) => this.refusing.has(name);
     sender.sendTogether = ({ host }, [claim]) => {
       if (claim?.type !== 'alive') return;
       this.shown.push(`alive ${claim.node} ${claim.incarnation} to ${host}`);

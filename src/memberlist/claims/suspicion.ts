@@ -21,7 +21,7 @@ export interface SuspicionInit {
     readonly ask: (answered: () => void) => () => void;
   } | null;
   /** The shorter timeout for a suspect that refuses our connections. */
-  readonly refusal: {
+  readonly closedPort: {
     /** Milliseconds left to refute. The suspect may be alive behind a firewall that rejects connections. */
     readonly leftMs: number;
     /** Whether a second accuser is required. False if there is no third member. */
@@ -58,9 +58,9 @@ export class Suspicion {
   #cancelPing: (() => void) | undefined;
   /** The earliest expiry, regardless of confirmations. */
   #notBefore = -Infinity;
-  #isRefused = false;
+  #isPortClosed = false;
   /** The early expiry for a confirmed suspect that refuses our connections. */
-  #refusalEndsAt = Infinity;
+  #closedPortEndsAt = Infinity;
   /** When the suspicion times out, given its confirmations so far. */
   #timeoutAt: number;
   /**
@@ -124,14 +124,14 @@ export class Suspicion {
   }
 
   /** Records that the suspect refused our connection. The caller must be one of the accusers. */
-  refused(): void {
-    if (this.#isRefused) return;
-    this.#isRefused = true;
+  portClosed(): void {
+    if (this.#isPortClosed) return;
+    this.#isPortClosed = true;
     this.#schedule();
   }
 
   /**
-   * Handles a peer's claim that the suspect is dead. The claim is applied once the suspicion is `refusal.leftMs` old.
+   * Handles a peer's claim that the suspect is dead. The claim is applied once the suspicion is `closedPort.leftMs` old.
    * Until then the suspect is pinged, and an answer voids the claim.
    *
    * @param apply - declares the suspect dead; may be called at once
@@ -139,7 +139,7 @@ export class Suspicion {
   condemn(apply: () => void): void {
     const now = this.#clock.now();
     if (now < this.#notBefore || this.#applyDeadClaim !== null || this.#sparesSender()) return;
-    if (now >= this.#startedAt + this.#init.refusal.leftMs) return apply();
+    if (now >= this.#startedAt + this.#init.closedPort.leftMs) return apply();
     this.#applyDeadClaim = apply;
     this.#ask();
     this.#schedule();
@@ -151,8 +151,8 @@ export class Suspicion {
    */
   answered(): void {
     this.#applyDeadClaim = null;
-    this.#isRefused = false;
-    this.#refusalEndsAt = Infinity;
+    this.#isPortClosed = false;
+    this.#closedPortEndsAt = Infinity;
     this.#schedule();
   }
 
@@ -174,11 +174,15 @@ export class Suspicion {
 
   /** Sets the timer for the expiry, a final probe or a reminder, whichever is next. */
   #schedule(): void {
-    const { minMs, refusal, reminder } = this.#init;
-    if (this.#isRefused && (this.accusers.length > 1 || !refusal.needsWitness))
-      this.#refusalEndsAt = Math.min(this.#refusalEndsAt, this.#clock.now() + refusal.leftMs);
-    const deadClaimAt = this.#applyDeadClaim === null ? Infinity : this.#startedAt + refusal.leftMs;
-    const timeoutAt = Math.min(this.#timeoutAt, this.#refusalEndsAt, deadClaimAt);
+    const { minMs, closedPort, reminder } = this.#init;
+    if (this.#isPortClosed && (this.accusers.length > 1 || !closedPort.needsWitness))
+      this.#closedPortEndsAt = Math.min(
+        this.#closedPortEndsAt,
+        this.#clock.now() + closedPort.leftMs,
+      );
+    const deadClaimAt =
+      this.#applyDeadClaim === null ? Infinity : this.#startedAt + closedPort.leftMs;
+    const timeoutAt = Math.min(this.#timeoutAt, this.#closedPortEndsAt, deadClaimAt);
     const endsAt = Math.max(timeoutAt, this.#notBefore);
     const dueAt = Math.min(endsAt, this.#remindAt, this.#nextProbeAt(endsAt));
     this.#timer?.cancel();

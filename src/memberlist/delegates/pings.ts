@@ -13,9 +13,9 @@ export interface Pings {
    * Finds out whether a process answers two pings, even if it has been declared failed. This node's stalls do not count.
    *
    * @param byStream - whether to ping over a stream too, for a path without UDP
-   * @param awaitsKey - whether to wait past the timeout for a process that refuses our key. It is asked for a newer one,
+   * @param awaitsKey - whether to wait past the timeout for a process that rejects our key. It is asked for a newer one,
    * for under two seconds, because only its answer tells a rotation that this node has missed from another cluster
-   * @param done - also learns whether that stream was refused, by a closed port or by a process with another key or label
+   * @param done - also learns whether that stream found a closed port, or was rejected for its key or label
    */
   answers(
     peer: { readonly name: string; readonly address: Address },
@@ -24,7 +24,7 @@ export interface Pings {
       readonly byStream: boolean;
       readonly awaitsKey?: boolean;
     },
-    done: (hasAnswered: boolean, isRefused?: boolean) => void,
+    done: (hasAnswered: boolean, isTurnedAway?: boolean) => void,
   ): void;
   /** When a member last answered one of this node's probes, directly or by way of a helper. -Infinity if never. */
   probeAnsweredAt(member: string): number;

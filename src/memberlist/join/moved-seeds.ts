@@ -53,7 +53,7 @@ export class MovedSeeds {
     for (const dial of dials) dial.destroy();
   }
 
-  /** Tries the ports in turn, for as long as the host refuses them. A firewall that drops one would drop the rest too. */
+  /** Tries the ports in turn, for as long as they are closed. A firewall that drops one would drop the rest too. */
   #search(seed: Address, [port, ...rest]: readonly number[]): void {
     if (port === undefined) return;
     const { ports, warn } = this.#context;

@@ -22,8 +22,8 @@ export function bindingsAt(address: Address): string[] {
  * can read them even while this one is paused.
  *
  * These markers prove less than those of a service's names. Two projects with different keys may each have a network of
- * the same name. So a process that shares only a network with us is waited for until it answers or refuses, and its
- * refusal does not keep this node from becoming ready.
+ * the same name. So a process that shares only a network with us is waited for until it answers or rejects us, and its
+ * rejection does not keep this node from becoming ready.
  */
 export class NetworkMarkerSockets {
   readonly #context: Uses<'config' | 'delegates' | 'ports'>;

@@ -1,5 +1,5 @@
 import type { Pings } from '../delegates/pings.ts';
-import { isRefusal } from '../health/refusals.ts';
+import { isRejection } from '../health/rejections.ts';
 import type { Pinger } from './pinger.ts';
 
 type Arguments = Parameters<Pings['answers']>;
@@ -11,12 +11,12 @@ export function checkPresence(
   { timeoutMs, byStream, awaitsKey = false }: Arguments[1],
   done: Arguments[2],
 ): void {
-  let isRefused = false;
+  let isTurnedAway = false;
   let isTimeUp = false;
   let isAskingForKey = false;
   const end = (hasAnswered: boolean): void => {
     for (const cancel of cancels) cancel();
-    done(hasAnswered, isRefused);
+    done(hasAnswered, isTurnedAway);
   };
   const cancels = [
     pinger.check(peer, { timeoutMs, tries: 2, retryMs: timeoutMs / 2 }, (hasAnswered) => {
@@ -31,7 +31,7 @@ export function checkPresence(
       timeoutMs,
       (outcome, error) => {
         isAskingForKey = false;
-        isRefused = outcome === 'refused' || (error !== null && isRefusal(error));
+        isTurnedAway = outcome === 'refused' || (error !== null && isRejection(error));
         if (outcome === 'answered' || isTimeUp) end(outcome === 'answered');
       },
       { onOtherKey: () => (isAskingForKey = awaitsKey) },

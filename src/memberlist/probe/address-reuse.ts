@@ -3,7 +3,7 @@ import { equalBytes, NO_BYTES } from '../../codec/index.ts';
 import type { Address } from '../../runtime/index.ts';
 import { sameAddress, sharedAddressText, utf8 } from '../../runtime/index.ts';
 import type { ClaimHandler } from '../claims/claims.ts';
-import { isClosedPort } from '../health/refusals.ts';
+import { isClosedPort } from '../health/closed-port.ts';
 import type { Uses } from '../member-context.ts';
 import { probeIntervalMs } from '../members/formulas.ts';
 import type { MemberFacts, MemberRecord } from '../members/member.ts';
@@ -19,7 +19,7 @@ type Context = Uses<'config' | 'counters' | 'delegates' | 'local' | 'ports' | 't
 /**
  * Declares a member dead when another process answers at the address where it used to answer.
  *
- * After a restart under a new name, the port no longer refuses connections, so with probes alone the former process
+ * After a restart under a new name, the port is no longer closed, so with probes alone the former process
  * would stay a member for a whole suspicion timeout. The evidence here is two acks from one address, first from the
  * former process and then from the new one. An ack proves who is there, because a ping names its target and only that
  * node answers, in every release and in Go. An announcement is no evidence, because a live member may advertise an

@@ -1,4 +1,4 @@
-import { isClosedPort } from '../health/refusals.ts';
+import { isClosedPort } from '../health/closed-port.ts';
 import type { Uses } from '../member-context.ts';
 import type { MemberRecord } from '../members/member.ts';
 import { isMember } from '../members/member.ts';
@@ -59,7 +59,7 @@ export class BrokenLinks {
   }
 
   /** Whether the member's host has refused the dial of a running check. */
-  wasRefused(record: MemberRecord): boolean {
+  foundClosedPort(record: MemberRecord): boolean {
     return this.#checks.get(record)?.port === 'refused';
   }
 

@@ -1,4 +1,4 @@
-import type { SeedRefusal } from '../health/refusals.ts';
+import type { SeedRefusal } from '../health/rejections.ts';
 import type { StreamOutcome } from '../packets/pinger.ts';
 import type { ListedNode } from './member-list.ts';
 

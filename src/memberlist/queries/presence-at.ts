@@ -1,4 +1,5 @@
-import { isClosedPort, isRefusal } from '../health/refusals.ts';
+import { isClosedPort } from '../health/closed-port.ts';
+import { isRejection } from '../health/rejections.ts';
 import type { Peer, Pinger, StreamOutcome } from '../packets/pinger.ts';
 
 /** What an operator's ping over a stream found. `foreign` is a process with another key or label. */
@@ -9,7 +10,7 @@ export async function presenceAt(pinger: Pinger, peer: Peer, timeoutMs: number):
   return new Promise((resolve) => {
     pinger.streamPing(peer, timeoutMs, (outcome, error) => {
       if (error === null) resolve(outcome);
-      else resolve(isRefusal(error) ? 'foreign' : isClosedPort(error) ? 'refused' : outcome);
+      else resolve(isRejection(error) ? 'foreign' : isClosedPort(error) ? 'refused' : outcome);
     });
   });
 }

@@ -1,9 +1,9 @@
 import { utf8 } from '../../runtime/index.ts';
 
 /*
- * Services on one host look for members on each other's ports. If one service refuses another, nothing is wrong, but
- * the side that refuses cannot tell who has dialled. So a stream to another service begins with these bytes, which need
- * no key or label. Their only effect is that refusing the stream raises no warning. The command line sends them to
+ * Services on one host look for members on each other's ports. If one service rejects another, nothing is wrong, but
+ * the side that rejects cannot tell who has dialled. So a stream to another service begins with these bytes, which need
+ * no key or label. Their only effect is that rejecting the stream raises no warning. The command line sends them to
  * every service on its host.
  */
 

@@ -1,5 +1,5 @@
 import type { ListedNode, MemberQueries } from '../../memberlist/index.ts';
-import { isClosedPort, isRefusal, parseJoinTarget } from '../../memberlist/index.ts';
+import { isClosedPort, isRejection, parseJoinTarget } from '../../memberlist/index.ts';
 import type { Address } from '../../runtime/index.ts';
 import { formatAddress, GossipError, namesChecksum, sameAddress } from '../../runtime/index.ts';
 import { collect, groupBy, mapSome } from './asking.ts';
@@ -49,7 +49,7 @@ export async function fetchList(
   } catch (error) {
     if (!(error instanceof GossipError)) throw error;
     const isClosed = isClosedPort(error);
-    return { address: from, message: error.message, isRefusal: isRefusal(error), isClosed };
+    return { address: from, message: error.message, isRejection: isRejection(error), isClosed };
   }
 }
 

@@ -60,7 +60,7 @@ export interface SilentSeed {
   readonly message: string;
   /** Whether nobody listens there. */
   readonly isClosed: boolean;
-  readonly isRefusal: boolean;
+  readonly isRejection: boolean;
 }
 
 /** The members that reported their status. */

@@ -91,23 +91,23 @@ export class Surveyor {
     const answered = given.map(({ from }) => formatAddress(from));
     const isMissed =
       given.length === 0 || [...accepting.seeds].some((seed) => !answered.includes(seed));
-    let refusal = refusalsOf(isMissed ? await all : []).find(
+    let rejection = rejectionsOf(isMissed ? await all : []).find(
       ({ address }) => given.length === 0 || accepting.seeds.has(formatAddress(address)),
     );
     let lists = given;
-    if (given.length === 0 && refusal === undefined) {
+    if (given.length === 0 && rejection === undefined) {
       const former = await this.#fetch(this.#former);
       lists = former.lists;
-      if (accepting.hasListed) [refusal] = refusalsOf(await former.all);
+      if (accepting.hasListed) [rejection] = rejectionsOf(await former.all);
     }
-    if (lists.length === 0 && refusal === undefined) {
+    if (lists.length === 0 && rejection === undefined) {
       const found = (await this.findMember?.()) ?? null;
       if (found !== null) ({ lists } = await this.#fetch([found]));
     }
-    if (refusal !== undefined) {
+    if (rejection !== undefined) {
       await this.keySource?.reread();
       if (accepting !== this.#accepting) return this.lists();
-      const text = `the key of this command is refused by ${formatAddress(refusal.address)}: start it again with the cluster's new key`;
+      const text = `the key of this command is refused by ${formatAddress(rejection.address)}: start it again with the cluster's new key`;
       const error = new GossipError('ERR_KEY_MISMATCH', text);
       this.keySource?.onRefused(error);
       throw error;
@@ -176,8 +176,8 @@ interface Fetched {
   readonly all: Promise<readonly (MemberList | SilentSeed)[]>;
 }
 
-function refusalsOf(results: readonly (MemberList | SilentSeed)[]): SilentSeed[] {
-  return results.filter((result) => 'message' in result).filter(({ isRefusal }) => isRefusal);
+function rejectionsOf(results: readonly (MemberList | SilentSeed)[]): SilentSeed[] {
+  return results.filter((result) => 'message' in result).filter(({ isRejection }) => isRejection);
 }
 
 const FEW_SEEDS = 16;

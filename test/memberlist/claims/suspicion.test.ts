@@ -20,7 +20,7 @@ function startSuspicion(o: Partial<Omit<SuspicionInit, 'from' | 'onExpire' | 're
     expected: o.expected ?? 3,
     minMs: o.minMs ?? 500,
     maxMs: o.maxMs ?? 2000,
-    refusal: o.refusal ?? { leftMs: 100, needsWitness: true },
+    closedPort: o.closedPort ?? { leftMs: 100, needsWitness: true },
     ...(o.finalProbe === undefined ? {} : { finalProbe: o.finalProbe }),
     silentMs: o.silentMs ?? (() => Infinity),
     onExpire: (confirmations) => expiries.push({ at: clock.now() - 1000, confirmations }),
@@ -42,7 +42,7 @@ test('neither a timeout nor a dead claim ends a suspicion while the suspect is h
 
 test('a refused connection shortens the timeout once a second member confirms', () => {
   const { clock, suspicion, expiries } = startSuspicion();
-  suspicion.refused();
+  suspicion.portClosed();
   clock.runFor(300);
   assert.equal(expiries.length, 0, 'nobody else accuses it');
   suspicion.confirm('other');
@@ -57,10 +57,10 @@ test('a refused connection shortens the timeout once a second member confirms', 
 });
 
 test('a refused connection is enough when no other member can confirm', () => {
-  const refusal = { leftMs: 100, needsWitness: false };
-  const { clock, suspicion, expiries } = startSuspicion({ refusal, expected: 0 });
+  const closedPort = { leftMs: 100, needsWitness: false };
+  const { clock, suspicion, expiries } = startSuspicion({ closedPort, expected: 0 });
   clock.runFor(50);
-  suspicion.refused();
+  suspicion.portClosed();
   clock.runFor(101);
   assert.equal(expiries[0]?.at, 150);
 });
@@ -68,7 +68,7 @@ test('a refused connection is enough when no other member can confirm', () => {
 test('an ack restores the full timeout after a refused connection', () => {
   const { clock, suspicion, expiries } = startSuspicion({ expected: 1 });
   suspicion.confirm('other');
-  suspicion.refused();
+  suspicion.portClosed();
   clock.runFor(90);
   suspicion.answered();
   clock.runFor(400);

@@ -98,7 +98,7 @@ export interface NetworkStats {
   readonly joiningReason: string | null;
   /**
    * The kind of `joiningReason`. `name`: another process has this node's name. `tables`: the node waits for tables.
-   * `refused`: a seed refuses it. `seeds`: its seeds do not yet show whether a cluster exists, or lead to no
+   * `refused`: a seed rejects it. `seeds`: its seeds do not yet show whether a cluster exists, or lead to no
    * copy of a network in `existingNetworks`.
    */
   readonly joiningCause: 'name' | 'tables' | 'refused' | 'seeds' | null;

@@ -84,8 +84,8 @@ function uncheckedOf({ members, silentSeeds }: Survey): string[] {
     (member) => member.queryError !== null || (member.status === null && isAiling(member)),
   );
   const known = new Set(silent.map(({ via }) => formatAddress(via)));
-  const seeds = silentSeeds.flatMap(({ address, isRefusal }) =>
-    isRefusal ? formatAddress(address) : [],
+  const seeds = silentSeeds.flatMap(({ address, isRejection }) =>
+    isRejection ? formatAddress(address) : [],
   );
   return [...silent.map(({ name }) => name), ...seeds.filter((seed) => !known.has(seed))];
 }

@@ -200,9 +200,9 @@ const NOT_ADMITTED =
   'if it is yours, restart it with your current configuration; if a change of key has shut it out, stop it';
 
 /** Seeds with another key or label, and nodes that their own seeds refuse. */
-export function findRefusals(survey: Survey): Finding[] {
+export function findRejections(survey: Survey): Finding[] {
   const seeds = survey.silentSeeds
-    .filter(({ isRefusal }) => isRefusal)
+    .filter(({ isRejection }) => isRejection)
     .map(({ address }) => ({
       problem: `the seed ${formatAddress(address)} has another key or label`,
     }));

@@ -46,9 +46,9 @@ function judge(past: ReadyAlone, survey: Survey): 'cured' | 'problem' | 'unknown
   const hasMet = members.some(({ address, status }) => isNamed(address) && status.uptimeMs > agoMs);
   if (hasMet && survey.groups.length <= 1) return 'cured';
   const isStillSilent = survey.silentSeeds.some(
-    ({ address, isClosed, isRefusal }) =>
+    ({ address, isClosed, isRejection }) =>
       !isClosed &&
-      !isRefusal &&
+      !isRejection &&
       isNamed(address) &&
       !members.some((one) => one.address.host === address.host),
   );

@@ -69,7 +69,7 @@ test('a seed that refuses the node starts its wait for silent seeds anew', () =>
   cluster.blockers = [SILENT];
   sync();
   clock.runFor(CACHE_MS - 2_000);
-  cluster.blockers = [{ kind: 'refused', text: 'refused' }];
+  cluster.blockers = [{ kind: 'rejected', text: 'rejected' }];
   clock.runFor(1_000);
   cluster.blockers = [SILENT];
   clock.runFor(CACHE_MS - 1_000);

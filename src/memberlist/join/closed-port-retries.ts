@@ -5,12 +5,12 @@ import { withoutMembers } from '../members/endpoint-index.ts';
 import type { SeedSurvey } from './seed-survey.ts';
 
 /*
- * A node that has started a network beside refusing seeds may be wrong: a network policy that has yet to learn its
- * address hides the running members (`refusing-seeds.ts`). The node reports ready, so a rollout goes on, and can stop
+ * A node that has started a network beside seeds with closed ports may be wrong: a network policy that has yet to learn
+ * its address hides the running members (`closed-port-seeds.ts`). The node reports ready, so a rollout goes on, and can stop
  * the last of them before the periodic check of the seeds. Waiting would slow every first start. So the node is ready,
  * and keeps asking. If a member answers, the clusters merge, and the node fetches the older one's tables.
  *
- * Only a new node is refused in this way, so it does this once, however many networks it starts.
+ * Only a new node is shut out in this way, so it does this once, however many networks it starts.
  */
 
 type Context = Uses<'config' | 'ports' | 'table'> & { readonly seeds: SeedSurvey };
@@ -20,8 +20,8 @@ const ROUNDS = 30;
 /** One answer is enough, so a round asks only this many of a large service's seeds. */
 const MAX_ASKED = 8;
 
-/** Asks the seeds that refuse connections again, every second for half a minute. */
-export class RefusalRetries {
+/** Asks the seeds with closed ports again, every second for half a minute. */
+export class ClosedPortRetries {
   readonly #context: Context;
   readonly #ask: (seeds: readonly Address[]) => void;
   #timer: Timer | null = null;
@@ -33,9 +33,9 @@ export class RefusalRetries {
     this.#mayBegin = context.config.rejoin.bootstrapIntervalMs !== false;
   }
 
-  /** Does nothing if no seed refuses, or if the periodic check of the seeds is off. */
+  /** Does nothing if no seed's port is closed, or if the periodic check of the seeds is off. */
   begin(): void {
-    if (!this.#mayBegin || this.#refusing().length === 0) return;
+    if (!this.#mayBegin || this.#closedSeeds().length === 0) return;
     this.#mayBegin = false;
     this.#schedule(ROUNDS);
   }
@@ -49,12 +49,12 @@ export class RefusalRetries {
     const { clock, random } = this.#context.ports;
     this.#timer = clock.schedule(PAUSE_MS, () => {
       if (roundsLeft > 1) this.#schedule(roundsLeft - 1);
-      const seeds = this.#refusing();
+      const seeds = this.#closedSeeds();
       if (seeds.length > 0) this.#ask(sample(random, seeds, MAX_ASKED));
     });
   }
 
-  #refusing(): Address[] {
+  #closedSeeds(): Address[] {
     return withoutMembers(this.#context.table, this.#context.seeds.closedSeeds());
   }
 }

@@ -9,15 +9,15 @@ export interface SeedRefusal {
 }
 
 /**
- * Records the seeds that refuse this node, as long as it has never known another member. If its seeds are down, a node
- * may be the first of a new cluster. But if they refuse it, the cluster already exists, and the node must not act as if
+ * Records the seeds that reject this node, as long as it has never known another member. If its seeds are down, a node
+ * may be the first of a new cluster. But if they reject it, the cluster already exists, and the node must not act as if
  * it had that cluster's tables.
  */
-export class Refusals {
+export class Rejections {
   #latest: readonly SeedRefusal[] = [];
   #hasMet = false;
 
-  /** The refusals in the latest round of join attempts. Empty once this node has known another member. */
+  /** The rejections in the latest round of join attempts. Empty once this node has known another member. */
   get latest(): readonly SeedRefusal[] {
     return this.#hasMet ? [] : this.#latest;
   }
@@ -27,23 +27,23 @@ export class Refusals {
   }
 
   /**
-   * Replaces the refusals with those among the failures of one round.
+   * Replaces the rejections with those among the failures of one round.
    *
-   * @param isPartial - whether the round skipped some addresses. If it then finds no refusal, the earlier ones are kept
+   * @param isPartial - whether the round skipped some addresses. If it then finds no rejection, the earlier ones are kept
    */
   roundEnded(
     failures: readonly { readonly target: string; readonly error: GossipError }[],
     isPartial: boolean,
   ): void {
-    const refusals = failures
-      .filter(({ error }) => isRefusal(error))
+    const rejections = failures
+      .filter(({ error }) => isRejection(error))
       .map(({ target, error }) => ({ seed: target, message: error.message }));
-    if (refusals.length > 0 || !isPartial) this.#latest = refusals;
+    if (rejections.length > 0 || !isPartial) this.#latest = rejections;
   }
 }
 
 /** Whether a peer turned a request down. The memberlist wire names a wrong key only in its text. */
-export function isRefusal({ code, fields }: GossipError): boolean {
+export function isRejection({ code, fields }: GossipError): boolean {
   // A closed port has the reason `refused` too, but no peer is there.
   if (code === 'ERR_DIAL_FAILED') return false;
   return [code, fields['remoteText'], fields['reason']].some((cause) => CAUSES.has(cause));
@@ -56,12 +56,3 @@ const CAUSES = new Set<unknown>([
   'ERR_SEALED',
   'refused',
 ]);
-
-/**
- * Whether a failed request shows that the member is not there. A proxy in front of an ended process accepts the
- * connection and closes it without a byte, and so does a member that has taken over the address.
- */
-export function isClosedPort({ code, fields }: GossipError): boolean {
-  if (code === 'ERR_DIAL_FAILED') return fields['reason'] === 'refused';
-  return fields['isEmpty'] === true && fields['reason'] !== 'idle';
-}

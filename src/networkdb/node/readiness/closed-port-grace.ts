@@ -2,7 +2,7 @@ import type { Timer } from '../../../runtime/index.ts';
 import type { Uses } from '../../replica/context.ts';
 
 /*
- * A first member whose seeds refuse its connections gives them a grace period (`bootstrap-timeout.ts`), because a sidecar
+ * A first member that finds its seeds' ports closed gives them a grace period (`bootstrap-timeout.ts`), because a sidecar
  * or a network policy may be lagging. A program with a shorter timeout would fail at every first start. So the grace ends
  * shortly before that timeout, but not before the seeds have had time to answer a ping. An answer is evidence of a
  * cluster, and no timeout overrides that.
@@ -15,7 +15,7 @@ type Context = Uses<'life' | 'membership'>;
 
 /** The grace ends this long before a timeout, or halfway to it if that is later. */
 const MARGIN_MS = 500;
-/** How long the refusing seeds have at least to answer a ping. */
+/** How long those seeds have at least to answer a ping. */
 const PING_MS = 200;
 /** The least timeout of `ready()` that ends the grace. A probe of Kubernetes has 1 s by default. */
 const LEAST_READY_TIMEOUT_MS = 3_000;
@@ -28,8 +28,8 @@ export function isProbe(timeoutMs: number): boolean {
   return timeoutMs < LEAST_READY_TIMEOUT_MS;
 }
 
-/** Ends the grace period of refusing seeds on one network, in time for the calls that wait. */
-export class RefusedSeedsGrace {
+/** Ends the grace period of seeds with closed ports on one network, in time for the calls that wait. */
+export class ClosedPortGrace {
   readonly #state: Context;
   readonly #onChange: () => void;
   /** The names of the waiting calls whose time is nearly up, by their timers. */
@@ -48,11 +48,11 @@ export class RefusedSeedsGrace {
     return this.#ping === 'over' ? call : undefined;
   }
 
-  /** Call this whenever refusing seeds are all that the member waits for. */
+  /** Call this whenever seeds with closed ports are all that the member waits for. */
   begin(): void {
     if (this.#ping !== 'unsent') return;
     this.#ping = 'sent';
-    this.#state.membership.readiness.pingRefusingSeeds();
+    this.#state.membership.readiness.pingClosedPorts();
     this.#state.life.after(PING_MS, () => {
       this.#ping = 'over';
       this.#onChange();
