@@ -1,3 +1,4 @@
+import { NO_COPY_PREFIX } from '../../../networkdb/index.ts';
 import { duration } from '../../../runtime/index.ts';
 import { counted, named } from '../asking.ts';
 import type { Status } from '../status.ts';
@@ -75,7 +76,7 @@ function joinersOf(
     if (joining === null) return [];
     const { forMs, network, reason } = joining;
     const text = `${name} has been joining ${network} for ${duration(forMs)}, because ${reason}`;
-    const lacksCopy = reason.startsWith('existingNetworks ');
+    const lacksCopy = reason.startsWith(NO_COPY_PREFIX);
     const isStuck = forMs >= (lacksCopy ? NO_COPY_STUCK_MS : STUCK_MS);
     return { member: name, isStuck, text, fix: lacksCopy ? NO_COPY_FIX : FIX };
   });
