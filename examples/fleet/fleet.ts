@@ -22,20 +22,26 @@ export function openFleet(network: Network) {
   const running = machines.index(({ app, region, state }) =>
     state === 'running' ? `${app}/${region}` : undefined,
   );
+  const byId = machines.index(({ id }) => id);
+  // An index lists entries in key order, so the record of the newest process comes last.
+  const self = `${Date.now()}/${network.node.name}`;
 
   return {
     routes,
 
     /** Each process has keys of its own, so the old one of a deploy takes none of the new one's records with it. */
     report(machine: Machine): void {
-      machines.set(`${machine.id}/${network.node.name}`, machine);
+      machines.set(`${machine.id}/${self}`, machine);
     },
 
-    /** The ids of the machines that serve a domain in a region. During a deploy, two processes report each of them. */
+    /** The ids of the machines that serve a domain in a region. If two processes report one, the newer decides. */
     machinesFor(domain: string, region: string): string[] {
       const route = routes.get(domain);
       if (route === undefined) return [];
-      return [...new Set(running.get(`${route.app}/${region}`).map(({ value }) => value.id))];
+      return running
+        .get(`${route.app}/${region}`)
+        .filter(({ key, value }) => byId.get(value.id).at(-1)?.key === key)
+        .map(({ value }) => value.id);
     },
 
     /** Yields the id of each machine that no process reports any more. */
@@ -43,7 +49,7 @@ export function openFleet(network: Network) {
       for await (const change of machines.watch({ existing: false })) {
         if (change.kind !== 'delete') continue;
         const { id } = change.previous;
-        if (machines.count({ prefix: `${id}/` }) === 0) yield id;
+        if (!byId.has(id)) yield id;
       }
     },
   };

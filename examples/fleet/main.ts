@@ -44,6 +44,7 @@ assert.deepEqual(served(), ['m1', 'm3']);
 console.log('the admin has gone, and its route leads to', served());
 
 const newHost = await startHost(m1, { ...m1, id: 'm2' });
+assert.deepEqual(served(), ['m1', 'm2', 'm3']);
 await oldHost.stop();
 assert.deepEqual(served(), ['m1', 'm2', 'm3']);
 console.log('a deploy has replaced a host, and the route leads to', served());

@@ -62,7 +62,7 @@ slow(
       for (const [beat, writer] of [old, next, old].entries()) {
         writer.report({ id: 'm1', beat });
         await world.sleep(1_000);
-        assert.equal(reader.find('m1')?.beat, beat);
+        assert.equal(reader.find('m1')?.beat, Math.min(beat, 1), 'the newer process decides');
       }
       await world.node('n2').stop();
       await world.sleep(10_000);

@@ -27,7 +27,11 @@ export interface TableIndex<T> extends Disposable {
    * @throws StateError `ERR_ARGUMENT_INVALID` if the term is no string, `ERR_CLOSED`
    */
   has(term: string): boolean;
-  /** Returns the terms that have entries, in UTF-8 byte order. */
+  /**
+   * Returns the terms that have entries, in UTF-8 byte order.
+   *
+   * @remarks Sorts all terms again if one has come or gone since the last call.
+   */
   keys(): readonly string[];
   /** The number of terms that have entries. */
   readonly size: number;
