@@ -67,6 +67,18 @@ slow('so does one whose lookups have never worked, and which a replica has found
   });
 });
 
+slow('the end of the partition ends the wait, although lookups still fail', async () => {
+  await simulate({}, async (world) => {
+    await cutOffThird(world);
+    const fresh = await startReplica(world, 4, ['members'], WAIT);
+    world.names.setFailing(true);
+    await world.sleep(20_000);
+    world.heal();
+    await fresh.network.ready({ timeoutMs: 15_000 });
+    await world.until(() => fresh.settings.has('vat'));
+  });
+});
+
 slow('an answer without the silent hosts still ends the wait', async () => {
   await simulate({}, async (world) => {
     await cutOffThird(world);
