@@ -261,3 +261,32 @@ test('a file that shrinks on a full volume stays a copy, although it loses its o
     assert.equal(await restartOn(world, disk.get(PATH)), 'ready a');
   });
 });
+
+test('known defect: a file that has lost its end, or was saved without the option, passes for a copy', async () => {
+  await simulate({}, async (world) => {
+    const files = new MemoryFiles();
+    const whole = await start(world, files, {});
+    for (const key of ['a', 'b']) whole.flags.set(key, 'v');
+    await whole.db.stop();
+    const text = files.get(PATH) ?? '';
+    assert.equal(await restartOn(world, text.slice(0, text.indexOf('"b"'))), 'ready a');
+  });
+});
+
+slow(
+  'known defect: the marks outlast a rollback in which nothing is written',
+  needs('1.8'),
+  async () => {
+    const old = (await loadRelease('1.8')).NetworkDB;
+    await simulate({}, async (world) => {
+      const files = new MemoryFiles();
+      const first = await start(world, files);
+      first.flags.set('own', 'v');
+      await first.db.stop();
+      const back = await start(world, files, EXISTING, old);
+      await back.network.ready();
+      await back.db.stop();
+      assert.equal(await restartOn(world, files.get(PATH)), 'joining own');
+    });
+  },
+);
