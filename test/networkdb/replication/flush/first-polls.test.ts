@@ -44,17 +44,23 @@ test('a flush dials the one member that its packets miss, which then has the wri
     const { holders, tookMs } = await writer.network.flush();
     assert.deepEqual([holders.length, deaf.lasting.get('theme')], [LARGE - 1, 'dark']);
     assert.deepEqual(new Set(dialled), new Set([deaf.node.host]));
-    assert.ok(tookMs < 500, `${tookMs} ms`);
+    assert.ok(tookMs < 50, `${tookMs} ms`);
   }));
 
 slow('the flushes of one turn share their packets, of which at most 32 leave in a turn', () =>
-  withMembers(70, async (world, [, writer]) => {
+  withMembers(LARGE, async (_, [, writer]) => {
     const { clock, transport } = writer.node.runtime;
     const send = transport.sendPacket.bind(transport);
-    const turns: number[] = [];
-    let inTurn = 0;
+    const later = clock.afterPendingInput.bind(clock);
+    let [inTurn, mostInTurn] = [0, 0];
+    clock.afterPendingInput = (run) =>
+      later(() => {
+        inTurn = 0;
+        run();
+        mostInTurn = Math.max(mostInTurn, inTurn);
+      });
     transport.sendPacket = (...packet) => {
-      if ((inTurn += 1) === 1) clock.afterPendingInput(() => turns.push(inTurn));
+      inTurn += 1;
       send(...packet);
     };
     const before = counted([writer], 'tables.comparisons.bytes');
@@ -63,8 +69,7 @@ slow('the flushes of one turn share their packets, of which at most 32 leave in 
     await Promise.all(Array.from({ length: 20 }, () => writer.network.flush()));
     assert.equal(counted([writer], 'tables.comparisons.bytes') - before, 2 * ofOne);
     assert.equal(counted([writer], POLLED), 21);
-    await world.sleep(1);
-    assert.ok((turns[0] ?? Infinity) <= 32 + 32, `${turns[0]} packets`);
+    assert.equal(mostInTurn, 32);
   }),
 );
 
@@ -149,6 +154,25 @@ slow(
       assert.equal(holders.length + 1, 24);
       assert.ok(new Set(dialled).size <= 5 && tookMs < 25, `${dialled.length} dials, ${tookMs} ms`);
     }),
+);
+
+slow('many members that get no packets are dialled after four queries', () =>
+  withMembers(LARGE, async (world, [, writer, ...others]) => {
+    for (const { node } of others.slice(0, 10)) world.cut(writer.node, node, 'both', 'packets');
+    const { holders, tookMs } = await writer.network.flush();
+    assert.ok(holders.length === LARGE - 1 && tookMs > 300 && tookMs < 500, `${tookMs} ms`);
+  }),
+);
+
+slow('other witnesses take over from the oldest, if those have just been cut off', () =>
+  withMembers(LARGE, async (world, members) => {
+    const writer = members.at(-1) as Member;
+    const oldest = [...members].sort((a, b) => (a.node.name < b.node.name ? -1 : 1)).slice(0, 12);
+    world.partition([oldest.filter((it) => it !== writer).map(({ node }) => node)]);
+    writer.lasting.set('theme', 'dark');
+    const { holders, tookMs } = await writer.network.flush({ members: 'majority' });
+    assert.ok(holders.length >= LARGE / 2 && tookMs < 50, `${holders.length} in ${tookMs} ms`);
+  }),
 );
 
 for (const [release, isPolled] of [
