@@ -101,7 +101,7 @@ export class History {
    * Whether a process of a release before 1.8 had started by an event. Those neither state nor read when a stay has
    * ended, and drop that from the attachments that they pass on.
    */
-  mayLackEndedStays({ n }: { readonly n: number }): boolean {
+  mayLackEndedEpochs({ n }: { readonly n: number }): boolean {
     return this.of('start').some((start) => start.n < n && start.release < '1.8');
   }
 

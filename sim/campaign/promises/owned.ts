@@ -181,7 +181,7 @@ function hasLost(stay: Stay, owner: Stay, n: number): boolean {
  * older members. On a healthy network that news takes a second at most. Faults can hold it up for as long as they last.
  */
 function mayBeLateLeave(history: History, { entering, life, network }: Stay, saw: Event): boolean {
-  if (!history.mayLackEndedStays(saw)) return false;
+  if (!history.mayLackEndedEpochs(saw)) return false;
   const leaves = life.stays.flatMap((stay) => (stay.network === network && stay.over) || []);
   const isRestart = history
     .of('start')

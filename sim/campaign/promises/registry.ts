@@ -139,7 +139,7 @@ function isLateWrite(
   list: Event,
   value: string,
 ): boolean {
-  if (!history.mayLackEndedStays(list)) return false;
+  if (!history.mayLackEndedEpochs(list)) return false;
   if (history.isCalmAt(list) || life.end?.isKilled !== false) return false;
   const restart = [...history.lives.values()].findLast(
     ({ name, start }) => name === life.name && life.start.n < start.n && start.n < list.n,
@@ -154,7 +154,7 @@ function isLateWrite(
  * network again, and packets may be reordered. A prompt run counts as calm, but reorders them.
  */
 function isLateCopy(history: History, backend: Stay, list: Event): boolean {
-  if (!history.mayLackEndedStays(list)) return false;
+  if (!history.mayLackEndedEpochs(list)) return false;
   if (history.isCalmAt(list) && !history.conditions.isPrompt) return false;
   return history.stays.some(
     ({ entering, life, network }) =>

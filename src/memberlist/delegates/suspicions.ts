@@ -9,8 +9,8 @@ export type SuspicionReason = 'silent' | 'unreachable' | 'refused' | 'closed';
 /** What the failure detector knows about other members, and about their view of this node. */
 export interface Suspicions {
   /**
-   * The members that missed the latest quorum probe, in which this node pings all members to count those that it can
-   * reach (`quorum-probe.ts`). Once this method has been called, every suspicion starts a quorum probe.
+   * The members that missed the latest roll call, in which this node pings all members to count those that it can
+   * reach (`roll-call.ts`). Once this method has been called, every suspicion starts a roll call.
    */
   silentMembers(): ReadonlySet<string>;
   /** Why this node suspects a member, even if it has not gossiped that. Null if it does not. */

@@ -6,7 +6,7 @@ import type { PacketSender } from '../packets/packet-sender.ts';
 import { isMember } from '../members/member.ts';
 
 type Context = Uses<'config' | 'loopHealth' | 'newcomers' | 'ports' | 'table'> & {
-  readonly quorumProbe: { isUnreachable(record: MemberRecord): boolean };
+  readonly rollCall: { isUnreachable(record: MemberRecord): boolean };
   readonly sender: PacketSender;
 };
 
@@ -186,14 +186,14 @@ export class Gossip {
    * retransmission.
    */
   #targets(): MemberRecord[] {
-    const { table, config, ports, quorumProbe } = this.#context;
+    const { table, config, ports, rollCall } = this.#context;
     const goneSince = ports.clock.now() - config.gossip.toTheDeadMs;
     const picked = table.pick(config.gossip.nodes, (record) => {
       if (record.isLocal || record.state === 'left') return false;
       return record.state !== 'dead' || record.stateChangedAt > goneSince;
     });
     const isGone = (record: MemberRecord): boolean =>
-      !isMember(record) || quorumProbe.isUnreachable(record);
+      !isMember(record) || rollCall.isUnreachable(record);
     const gone = picked.filter(isGone);
     if (gone.length <= 1) return picked;
     const others = table.pick(

@@ -42,7 +42,7 @@ export class MissingNacks {
 }
 
 /**
- * How many failed probes are remembered for `review`. It runs after each quorum probe (`quorum-probe.ts`), and no more
+ * How many failed probes are remembered for `review`. It runs after each roll call (`roll-call.ts`), and no more
  * probes than this can fail during one.
  */
 const MAX_CHARGES = 2;

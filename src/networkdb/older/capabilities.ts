@@ -78,7 +78,7 @@ export const FEATURE = {
    * entries.
    */
   deltaSync: 8388608,
-  /** Tells a joining heir that a hand-over is complete, and reads that: see `leave/completion.ts`. */
+  /** Tells a joining recipient that a hand-over is complete, and reads that: see `leave/completion.ts`. */
   completeHandOvers: 16777216,
 } as const;
 

@@ -9,22 +9,22 @@ import { isExpiring, isLasting } from './keyspaces.ts';
  */
 
 /**
- * Whether a value is a marker: empty, in a table whose entries expire. A marker says that something has ended, as a
+ * Whether a value is an end notice: empty, in a table whose entries expire. It says that something has ended, as a
  * logout does, and goes away by itself.
  */
-export function isMarker(keyspace: Keyspace, valueBytes: number): boolean {
+export function isEndNotice(keyspace: Keyspace, valueBytes: number): boolean {
   return valueBytes === DEADLINE_BYTES && isExpiring(keyspace);
 }
 
 /**
- * Returns the limit on the number of entries that applies when a peer sends this entry. For a marker, it is twice
- * `maxEntries`.
+ * Returns the limit on the number of entries that applies when a peer sends this entry. For an end notice, it is
+ * twice `maxEntries`.
  */
 export function entryLimit(
   maxEntries: number,
   { keyspace, valueBytes }: { readonly keyspace: Keyspace; readonly valueBytes: number },
 ): number {
-  return isMarker(keyspace, valueBytes) ? 2 * maxEntries : maxEntries;
+  return isEndNotice(keyspace, valueBytes) ? 2 * maxEntries : maxEntries;
 }
 
 /**

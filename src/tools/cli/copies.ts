@@ -70,7 +70,7 @@ interface Merging {
 /** The members that had the same copy, the preferred one first. */
 type Holders = readonly [Holder, ...Holder[]];
 
-/** A member whose copy may be read, and its stay on the network when it told its checksum. */
+/** A member whose copy may be read, and its membership epoch when it told its checksum. */
 interface Holder {
   readonly member: Answered;
   readonly joinTime?: number | undefined;

@@ -56,22 +56,19 @@ for (const [how, config, stallMs, everyMs, withinMs] of [
   });
 }
 
-slow(
-  'a busy member that is cut off learns from a quorum probe that it has no majority',
-  async () => {
-    await simulate({ nodes: 5 }, async (world) => {
-      const [network] = await Promise.all(world.nodes.map(({ db }) => db.joinNetwork('shop')));
-      const hasOwner = (): boolean => network!.membersFor('key', { majorityOf: 5 }).length > 0;
-      const busy = world.nodes[0]!;
-      block([busy], 250);
-      await world.sleep(5_000);
-      assert.ok(hasOwner());
-      world.partition([[busy]]);
-      await world.until(() => !hasOwner(), { withinMs: 10_000 });
-      assert.equal(busy.db.members().length, 5);
-    });
-  },
-);
+slow('a busy member that is cut off learns from a roll call that it has no majority', async () => {
+  await simulate({ nodes: 5 }, async (world) => {
+    const [network] = await Promise.all(world.nodes.map(({ db }) => db.joinNetwork('shop')));
+    const hasOwner = (): boolean => network!.membersFor('key', { majorityOf: 5 }).length > 0;
+    const busy = world.nodes[0]!;
+    block([busy], 250);
+    await world.sleep(5_000);
+    assert.ok(hasOwner());
+    world.partition([[busy]]);
+    await world.until(() => !hasOwner(), { withinMs: 10_000 });
+    assert.equal(busy.db.members().length, 5);
+  });
+});
 
 slow('a busy member warns of a blocked UDP port', async () => {
   await simulate({ nodes: 2 }, async (world) => {

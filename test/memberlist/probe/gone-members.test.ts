@@ -66,20 +66,17 @@ slow('a member that hears nobody blames itself, and drops nobody in a hurry', as
   });
 });
 
-slow(
-  'a member that only one other cannot reach is not suspected after a quorum probe',
-  async () => {
-    await simulate({ nodes: 5 }, async (world) => {
-      const [a, b] = world.nodes as [SimNode, SimNode];
-      const suspects = new Set<string>();
-      a.db.on('suspect', ({ name }) => suspects.add(name));
-      world.cut(a, b);
-      const { name } = world.nodes[4]!;
-      const kept = keepOnly(world, 4);
-      await world.sleep(60_000);
-      assert.ok([a, b].some(({ db }) => db.stats().membership.counters['rollCalls'] !== undefined));
-      assert.deepEqual([...suspects], [name]);
-      assert.ok(areAlone(kept));
-    });
-  },
-);
+slow('a member that only one other cannot reach is not suspected after a roll call', async () => {
+  await simulate({ nodes: 5 }, async (world) => {
+    const [a, b] = world.nodes as [SimNode, SimNode];
+    const suspects = new Set<string>();
+    a.db.on('suspect', ({ name }) => suspects.add(name));
+    world.cut(a, b);
+    const { name } = world.nodes[4]!;
+    const kept = keepOnly(world, 4);
+    await world.sleep(60_000);
+    assert.ok([a, b].some(({ db }) => db.stats().membership.counters['rollCalls'] !== undefined));
+    assert.deepEqual([...suspects], [name]);
+    assert.ok(areAlone(kept));
+  });
+});

@@ -203,7 +203,7 @@ slow(
   },
 );
 
-slow('a link proves life to the member that dialled it too, also in a quorum probe', async () => {
+slow('a link proves life to the member that dialled it too, also in a roll call', async () => {
   await withMembers(3, async (world, [listener, talker, crashing]) => {
     const { host } = talker.node;
     const counts = (): boolean => listener.network.membersFor('key', { majorityOf: 3 }).length > 0;

@@ -43,23 +43,23 @@ export async function copyChecksumLines(
 }
 
 /**
- * The entries of one stay on the network. A leave drops the copy, and its entries would then look like deletes.
+ * The entries of one membership epoch. A leave drops the copy, and its entries would then look like deletes.
  *
- * @throws StateError if this member leaves meanwhile, or the query has the `joinTime` of an earlier stay
+ * @throws StateError if this member leaves meanwhile, or the query has the `joinTime` of an earlier membership epoch
  */
 function* storedIn(state: Context, query: Query): Generator<StoredEntry, void> {
   const network = String(query['network']);
   const own = state.attachments.requireJoined(network);
   const joinTime = query['joinTime'] ?? own.joinTime;
-  const requireSameStay = (): void => {
+  const requireSameEpoch = (): void => {
     if (!own.isLeaving && own.joinTime === joinTime) return;
     const text = `this node has left the network ${network} meanwhile`;
     throw new StateError('ERR_NETWORK_NOT_JOINED', text, { network });
   };
-  requireSameStay();
+  requireSameEpoch();
   for (const entry of snapshotOf(state, query)) {
-    requireSameStay();
-    // The store frees the entries of an earlier stay bit by bit.
+    requireSameEpoch();
+    // The store frees the entries of an earlier membership epoch bit by bit.
     if (entry.group.state !== 'gone') yield entry;
   }
 }

@@ -8,7 +8,8 @@ import type { Attachment } from '../../replica/peers/attachments.ts';
  *
  * A new epoch begins whenever the member appears on the network again. One also begins with every new attachment (the
  * record of a join that the member announces), unless that shows that the member has been ready throughout. So an epoch
- * may end although the member still has its tables. That is harmless: the member is merely asked again.
+ * may end although the member still has its tables. That is harmless: the member is merely asked again. So
+ * one membership epoch (`inbound/ended-epochs.ts`) can span several of these epochs.
  */
 
 type Context = Uses<'attachments' | 'clock'>;

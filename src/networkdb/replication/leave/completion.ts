@@ -4,12 +4,12 @@ import type { Uses } from '../../replica/context.ts';
 import type { Outbox } from '../spread/outboxes/outbox.ts';
 
 /**
- * Tells an heir that is still joining that it now has a whole copy, for which it may be waiting
+ * Tells a recipient that is still joining that it now has a whole copy, for which it may be waiting
  * (`node/readiness/existing-network.ts`). It cannot see that by itself: a hand-over ends as soon as any member has
  * confirmed it, or when the stop runs out of time.
  *
- * Call this only if this node has a copy itself, and the heir has confirmed all of it. Nothing waits for the answer,
- * because the rest of a stop keeps the link open for several more round trips.
+ * Call this only if this node has a copy itself, and the recipient has confirmed all of it. Nothing waits for the
+ * answer, because the rest of a stop keeps the link open for several more round trips.
  */
 export function sayComplete(state: Uses<'attachments' | 'nodes'>, outbox: Outbox): void {
   const { member, network } = outbox;

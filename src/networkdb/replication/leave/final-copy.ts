@@ -28,8 +28,8 @@ export type CopyContext = Uses<
 >;
 
 /**
- * How an offer ended. A member refuses if it has left the network, is leaving the cluster, or has no room. If the link
- * has failed, the result is unknown, and the offer can be repeated.
+ * How a try to hand the copy to a member ended. A member refuses if it has left the network, is leaving the cluster, or
+ * has no room. If the link has failed, the result is unknown, and the try can be repeated.
  */
 export type Reply = 'holds' | 'refuses' | 'unknown';
 
@@ -63,9 +63,9 @@ export class FinalCopy {
   /**
    * Makes sure that a member holds the copy. Never rejects.
    *
-   * @param goesOn - called with each answer of the member. If it returns false, the offer ends as `unknown`
+   * @param goesOn - called with each answer of the member. If it returns false, the try ends as `unknown`
    */
-  async offer(outbox: Outbox, goesOn: (ack: WriteAck) => boolean): Promise<Reply> {
+  async handTo(outbox: Outbox, goesOn: (ack: WriteAck) => boolean): Promise<Reply> {
     const exchange = new Exchange(outbox, goesOn);
     // Let the queued writes arrive first, so that they are not sent twice.
     const lanes = [...outbox.lanes.values()].filter(
@@ -115,7 +115,7 @@ export class FinalCopy {
   }
 }
 
-/** The questions of one offer. After a failure it sends no more, and each finds nothing lacking. */
+/** The questions of one try. After a failure it sends no more, and each finds nothing lacking. */
 class Exchange {
   failure: Exclude<Reply, 'holds'> | null = null;
   readonly #outbox: Outbox;

@@ -77,8 +77,9 @@ export async function handOver(
   };
   const finish = (): void => {
     const staying = candidates();
-    for (const heir of attachments.own(network)?.hasCopy === true ? staying : [])
-      if (confirmation.outcomes.has(heir)) sayComplete(state, router.outboxes.of(network, heir));
+    for (const recipient of attachments.own(network)?.hasCopy === true ? staying : [])
+      if (confirmation.outcomes.has(recipient))
+        sayComplete(state, router.outboxes.of(network, recipient));
     const entries = unheld(staying)
       .flatMap((keyspace) => store.groupsOf(keyspace))
       .reduce((sum, each) => sum + each.entries.size - each.tombstoneCount, 0);

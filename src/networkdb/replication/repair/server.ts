@@ -4,7 +4,7 @@ import type { Links } from '../../links/links.ts';
 import type { Uses } from '../../replica/context.ts';
 import { currentWrite } from '../../replica/write.ts';
 import type { StoredEntry } from '../../store/entry.ts';
-import { isLapsed } from '../../store/entry.ts';
+import { isExpiredEntry } from '../../store/entry.ts';
 import { isLasting, networkOf } from '../../store/keyspaces.ts';
 import type { BulkSync } from '../sync/bulk-sync.ts';
 import { isShared } from '../sync/peers.ts';
@@ -205,7 +205,7 @@ export class ComparisonServer {
    * otherwise keep differing from the peer's.
    */
   #isNeverKept(peer: string, entry: StoredEntry): boolean {
-    if (!isLapsed(entry)) return false;
+    if (!isExpiredEntry(entry)) return false;
     return !knowsTouches(this.#state, peer) || this.#state.expiry.isOver(entry.keyspace, entry);
   }
 

@@ -81,7 +81,7 @@ interface Pending extends SyncContent {
   readonly time: number;
   /** Whether the peer was known to be on any of the networks. */
   readonly isToMember: boolean;
-  /** This node's stays for which the answer would be the first copy. */
+  /** This node's attachments for which the answer would be the first copy. */
   readonly copies: readonly OwnAttachment[];
   readonly number: number;
   readonly done: SyncDone;

@@ -15,13 +15,13 @@ export class LastAnswers {
   /** Called when one has brought a ready member's tables. */
   onCopy: ((network: string) => void) | null = null;
   readonly #state: Context;
-  readonly #awaited = new Set<{ peer: string; number: number; stays: readonly OwnAttachment[] }>();
+  readonly #awaited = new Set<{ peer: string; number: number; joins: readonly OwnAttachment[] }>();
 
   constructor(state: Context) {
     this.#state = state;
   }
 
-  /** This node's stays on those networks of which it lacks a copy, and on which the peer is ready. */
+  /** This node's attachments to those networks of which it lacks a copy, and on which the peer is ready. */
   copiesFrom(peer: string, networks: readonly string[]): OwnAttachment[] {
     const { attachments } = this.#state;
     return networks
@@ -29,10 +29,10 @@ export class LastAnswers {
       .filter(({ hasCopy, network }) => hasCopy !== true && attachments.isReady(network, peer));
   }
 
-  /** @param stays - what {@link copiesFrom} returned when the request was sent */
-  expect(peer: string, number: number, stays: readonly OwnAttachment[]): void {
-    if (stays.length === 0) return;
-    const request = { peer, number, stays };
+  /** @param joins - what {@link copiesFrom} returned when the request was sent */
+  expect(peer: string, number: number, joins: readonly OwnAttachment[]): void {
+    if (joins.length === 0) return;
+    const request = { peer, number, joins };
     this.#awaited.add(request);
     this.#state.life.after(this.#state.options.bulkSyncTimeoutMs, () =>
       this.#awaited.delete(request),
@@ -49,7 +49,7 @@ export class LastAnswers {
     for (const request of isRequest ? [] : this.#awaited) {
       if (request.peer !== node || !numbers.includes(request.number)) continue;
       this.#awaited.delete(request);
-      for (const { isLeaving, network } of request.stays)
+      for (const { isLeaving, network } of request.joins)
         if (!isLeaving && networks.includes(network)) this.onCopy?.(network);
     }
   }

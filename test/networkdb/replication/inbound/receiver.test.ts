@@ -65,7 +65,7 @@ class Receiving extends BareOutboxes {
       forward: ({ key }) => void this.forwarded.push(key),
       whenShown: (_member, run) => run(),
       fullSize: () => 0,
-      onOffer: () => undefined,
+      onHandOver: () => undefined,
       onComplete: () => undefined,
     });
   }

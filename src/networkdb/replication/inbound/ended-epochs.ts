@@ -10,9 +10,9 @@ import { keyspacesFor } from '../../store/keyspaces.ts';
 import { EARLY_EVENT_MS } from './early-events.ts';
 
 /*
- * A stay is a member's time on a network, from a join to the next leave or stop. Its owned entries end with it. Writes
- * travel apart from joins and leaves, so either can overtake the other. Each join, leave and stop therefore says up to
- * which time of the member's table clock its owned writes are over (`endedUpTo`):
+ * A membership epoch is a member's time on a network, from a join to the next leave or stop. Its owned entries end with
+ * it. Writes travel apart from joins and leaves, so either can overtake the other. Each join, leave and stop therefore
+ * says up to which time of the member's table clock its owned writes are over (`endedUpTo`):
  *
  *   a live write at or below that time     is late, and is refused
  *   a leave below a write that we hold     is late, and waits for the join that must follow
@@ -32,11 +32,11 @@ type Context = Uses<
   'attachments' | 'clock' | 'life' | 'localName' | 'nodes' | 'store' | 'tableClock'
 >;
 
-/** A write may arrive this long after the news that its stay has ended. */
+/** A write may arrive this long after the news that its membership epoch has ended. */
 const LATE_MS = 10_000;
 
-/** Tells the writes and leaves of a member's former stays from those of its current one. */
-export class EndedStays {
+/** Tells the writes and leaves of a member's former membership epochs from those of its current one. */
+export class EndedEpochs {
   readonly #state: Context;
   /** The latest postponed leave, by the attachment that it would end. */
   readonly #leaves = new WeakMap<Attachment, NetworkEvent>();
@@ -60,7 +60,7 @@ export class EndedStays {
   }
 
   /**
-   * Whether an owned write belongs to a stay that has ended.
+   * Whether an owned write belongs to a membership epoch that has ended.
    *
    * @param join - the attachment of the write's owner
    * @param sender - the member that has sent the write, if it is known

@@ -9,8 +9,8 @@ import type { PingContext } from '../packets/pinger.ts';
  * Finds out quickly how many members this node can reach. Ordinary probes are too slow for that: a node that is cut off
  * declares the others failed one by one, ever more slowly.
  *
- * When a probe is overdue, the node pings all members for one and a half probe intervals. That is a quorum probe, and
- * the counter `rollCalls` counts them. A member that answers none of the pings, and sends nothing on an open stream, is
+ * When a probe is overdue, the node pings all members for one and a half probe intervals. That is a roll call.
+ * A member that answers none of the pings, and sends nothing on an open stream, is
  * called silent until it answers or is declared failed. A healthy cluster sends nothing for this.
  *
  * While some member answers, the silence of the others is not this node's fault. The silent members then do not count
@@ -26,14 +26,14 @@ type Context = Uses<'config' | 'counters' | 'delegates' | 'listening' | 'ports' 
     readonly prober: { excuseHelpers(): void; probeNow(name: string): boolean };
   };
 
-/** Pings per member in one quorum probe. At 10 % packet loss, one member in 20,000 misses them all. */
+/** Pings per member in one roll call. At 10 % packet loss, one member in 20,000 misses them all. */
 const TRIES = 6;
 const TRIES_PER_INTERVAL = 4;
 /** How many silent members are pinged again in each probe interval. They take turns. */
 const RECHECKS = 4;
-/** In a larger cluster, quorum probes begin only once `silentMembers()` has been called. */
+/** In a larger cluster, roll calls begin only once `silentMembers()` has been called. */
 const MAX_MEMBERS_UNASKED = 200;
-/** For this many probe intervals after a member answered only by stream, quorum probes use streams too. */
+/** For this many probe intervals after a member answered only by stream, roll calls use streams too. */
 const STREAM_INTERVALS = 600;
 
 interface Round {
@@ -44,8 +44,8 @@ interface Round {
   mustRepeat: boolean;
 }
 
-/** The quorum probes of one node. */
-export class QuorumProbe {
+/** The roll calls of one node. */
+export class RollCall {
   /** The members that have stayed silent for the shortest suspicion timeout, and have been probed out of turn. */
   readonly missing: Set<string> = new Set();
   readonly #context: Context;
@@ -61,7 +61,7 @@ export class QuorumProbe {
     this.#context = context;
   }
 
-  /** Returns the names of the silent members. From the first call on, every suspicion starts a quorum probe. */
+  /** Returns the names of the silent members. From the first call on, every suspicion starts a roll call. */
   silentMembers(): ReadonlySet<string> {
     if (this.#isAskedFor) return this.#silent;
     this.#isAskedFor = true;
@@ -94,7 +94,7 @@ export class QuorumProbe {
   }
 
   /**
-   * Called when any member suspects another. That starts a quorum probe too, because our own probes may take long to
+   * Called when any member suspects another. That starts a roll call too, because our own probes may take long to
    * reach the other side of a partition.
    */
   suspected(record: MemberRecord): void {
@@ -200,7 +200,7 @@ export class QuorumProbe {
   }
 
   /**
-   * Pings a few silent members again. An answer may mean that a partition has healed, so it starts a new quorum probe.
+   * Pings a few silent members again. An answer may mean that a partition has healed, so it starts a new roll call.
    */
   #recheck(): void {
     const { config, delegates, ports, table } = this.#context;
