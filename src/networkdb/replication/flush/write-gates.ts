@@ -111,7 +111,7 @@ export class WriteGates {
       // others, and all must get the write by link.
       const mostSingle = Math.max(1, attachments.participantCount(network) * MAX_SINGLE_SHARE);
       if (members.length > mostSingle)
-        this.#router.beforeFlush(network, othersOn(this.#state, network));
+        this.#router.kept.beforeFlush(network, othersOn(this.#state, network));
       for (const member of members) this.#confirm(network, member);
     }
   };

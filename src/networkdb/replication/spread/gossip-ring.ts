@@ -123,3 +123,9 @@ function build(
     grewAt,
   };
 }
+
+/**
+ * After a member has arrived, writes go along the ring for this long. Others may have arrived too, and the ring also
+ * reaches members that we do not know yet.
+ */
+export const NEW_MEMBER_MS = 2_000;

@@ -69,7 +69,10 @@ test('a Go member that appears just after a large write is sent our entries', ()
 test('a node that is alone queues no write, and keeps none for a flush', () => {
   const node = new BareRouter();
   node.set('k');
-  assert.deepEqual([node.router.gossip.size.own, node.router.beforeFlush('prod', [])], [0, []]);
+  assert.deepEqual(
+    [node.router.gossip.size.own, node.router.kept.beforeFlush('prod', [])],
+    [0, []],
+  );
 });
 
 test('for 2 s after a member has arrived, writes go along the gossip ring, which also reaches unknown members', () => {
@@ -190,7 +193,7 @@ test('a flush sends gossiped writes over the links, and through a third member w
   node.set('k');
   node.run(20);
   node.links.unreachable.add('b');
-  node.router.beforeFlush('prod', ['a', 'b']);
+  node.router.kept.beforeFlush('prod', ['a', 'b']);
   assert.deepEqual(node.waysOf('k'), ['link a', 'link a for b..b']);
 });
 
@@ -200,7 +203,7 @@ test('in a large network a write goes to one member of each other group, and a l
   assert.deepEqual(node.waysOf('small'), ['link a', 'link x11 for ..', 'link y11 for ..']);
   node.set('large', LARGE);
   assert.deepEqual(
-    node.router.beforeFlush('prod', ['x11', 'y11']).map(({ key }) => key),
+    node.router.kept.beforeFlush('prod', ['x11', 'y11']).map(({ key }) => key),
     ['small'],
   );
 });
