@@ -7,7 +7,7 @@ import { check } from '../framework/bench.ts';
 
 /*
  * What the events of a deploy cost a fleet of services. `dials` and `ownBytes` are those of the one member that acts.
- * `allDials` and `bytes` are what all members send until the news has died down, less their idle traffic in that time,
+ * `allDials` and `bytes` are what all members send until five seconds after all know, including their idle traffic,
  * and `bytes` is divided by their number.
  */
 
@@ -16,28 +16,20 @@ const IDLE_MS = 10_000;
 const AFTERMATH_MS = 5_000;
 const BUSY_EVERY_MS = 100;
 
-/** A fleet, and what it sends in an idle millisecond. */
-interface Stage {
-  readonly fleet: ServiceFleet;
-  readonly idle: Sent;
-}
-
 /** @param act - resolves when all members know of the event, with the member that acted */
-async function measure({ fleet, idle }: Stage, act: () => Promise<Pod | null>): Promise<Figures> {
+async function measure(fleet: ServiceFleet, act: () => Promise<Pod | null>): Promise<Figures> {
   const { pods, sent, world } = fleet;
   const [all, beganAt] = [{ ...sent }, world.now];
   const before = new Map(pods.map((pod) => [pod, { ...pod.sent }]));
   const actor = await act();
   const ms = world.now - beganAt;
   await world.sleep(AFTERMATH_MS);
-  const beyondIdle = (what: keyof Sent): number =>
-    sent[what] - all[what] - idle[what] * (world.now - beganAt);
   const own = (pod: Pod, what: keyof Sent): number =>
     pod.sent[what] - (before.get(pod)?.[what] ?? 0);
   return {
     ms,
-    allDials: Math.max(0, Math.round(beyondIdle('dials'))),
-    bytes: beyondIdle('bytes') / pods.length,
+    allDials: sent.dials - all.dials,
+    bytes: (sent.bytes - all.bytes) / pods.length,
     ...(actor && { dials: own(actor, 'dials'), ownBytes: own(actor, 'bytes') / pods.length }),
   };
 }
@@ -114,14 +106,12 @@ export async function playMainJob(size: number, parts: readonly string[]): Promi
     world.network.onPacket = null;
     const fleet = await ServiceFleet.grow(world, size, { encryption: { keys: [KEY] } });
     await world.sleep(AFTERMATH_MS);
-    const before = { ...fleet.sent };
+    const { bytes } = fleet.sent;
     await world.sleep(IDLE_MS);
-    const perMs = (what: keyof Sent): number => (fleet.sent[what] - before[what]) / IDLE_MS;
-    const idle = { dials: perMs('dials'), bytes: perMs('bytes') };
-    figures['fleet.idleBytes'] = (1_000 * idle.bytes) / size;
+    figures['fleet.idleBytes'] = (1_000 * (fleet.sent.bytes - bytes)) / IDLE_MS / size;
     for (const [part, act] of Object.entries(EVENTS)) {
       if (!parts.includes(part)) continue;
-      const found = await measure({ fleet, idle }, () => act(fleet));
+      const found = await measure(fleet, () => act(fleet));
       for (const [figure, value] of Object.entries(found)) figures[`${part}.${figure}`] = value;
       check(fleet.failed.length + fleet.warnings.length === 0, `no false alarm in the ${part}`);
     }
