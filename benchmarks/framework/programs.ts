@@ -14,7 +14,7 @@ export interface Side {
   readonly args: readonly string[];
 }
 
-/** The longest run is `scale:1000`, with about an hour on an idle machine. */
+/** The longest run is `scale:1000`, with three quarters of an hour on an idle machine. */
 const PLAY_LIMIT_MS = 10_800_000;
 const LOAD_PLAYER = fileURLToPath(new URL('../brokers/player.js', import.meta.url));
 const GO_FOLDER = resolve('benchmarks/go');
