@@ -69,7 +69,7 @@ slow('a start opens few connections whatever its options, and beside loss, pause
     dials['loss'] = await dialsOfStart(fleet);
     world.setLinks({ lossRate: 0 });
 
-    for (const { process } of fleet.pods.slice(20, 40)) process.pause(150);
+    for (const { process } of fleet.pods.slice(20, 60)) process.pause(150);
     dials['late answers'] = await dialsOfStart(fleet);
 
     for (const everyMs of [50, 10]) {
@@ -80,7 +80,7 @@ slow('a start opens few connections whatever its options, and beside loss, pause
       stopWrites();
     }
     assert.deepEqual(
-      Object.entries(dials).filter(([, count]) => count > 40),
+      Object.entries(dials).filter(([, count]) => count > 28),
       [],
     );
   }),

@@ -101,9 +101,9 @@ slow('a member that is leaving is no holder', () =>
   }),
 );
 
-slow('a flush opens no connection although twenty members have overwritten its writes', () =>
+slow('a flush opens no connection although all other members have overwritten its writes', () =>
   withMembers(LARGE, async (world, [, writer, ...others]) => {
-    for (const { lasting, node } of others.slice(0, 20)) {
+    for (const { lasting, node } of others) {
       writer.lasting.set(node.name, 'first');
       await world.sleep(150);
       lasting.set(node.name, 'second');
