@@ -1,6 +1,6 @@
 import type { ReportTable } from '../../testkit/report/report.ts';
 import { mean } from '../../testkit/report/statistics.ts';
-import { rangeText, runsNote } from '../framework/summary.ts';
+import { negated, rangeText, resultOf, runsNote } from '../framework/summary.ts';
 import type { Result } from './play.ts';
 
 /** The results of all balancers for one row and seed. */
@@ -61,26 +61,28 @@ export function balancingTables(runs: readonly (readonly Round[])[]): ReportTabl
         format,
       ),
     );
-  const nameOf = (rounds: readonly Round[], isLost: (round: Round) => boolean): string =>
-    rounds.every(isLost) ? `**${rounds[0]!.name}**` : rounds[0]!.name;
   const ours = ['`fetch()`', 'with `hedgeMs`'];
   return [
     {
       title: 'the p99 of the successes, in ms',
-      columns: ['row', ...ours, ...baselines, '`fetch()` to the best'],
+      columns: ['row', ...ours, ...baselines, '`fetch()` to the best', 'result'],
       rows: rows.map((rounds) => [
-        nameOf(rounds, (round) => p99Ratio(round) > 1),
+        rounds[0]!.name,
         ...cellsOf(rounds, 'p99Ms'),
         rangeText(rounds.map(p99Ratio), '', twoPlaces),
+        resultOf(rounds.map(p99Ratio), [rounds.map(() => 1)]),
       ]),
     },
     {
       title: 'the calls that succeed, in %',
-      columns: ['row', ...ours, ...baselines, 'our tries for a call', 'with `hedgeMs`'],
+      columns: ['row', ...ours, ...baselines, 'our tries for a call', 'with `hedgeMs`', 'result'],
       rows: rows.map((rounds) => [
-        nameOf(rounds, (round) => shortfall(round, round.fetch) > 0),
+        rounds[0]!.name,
         ...cellsOf(rounds, 'successPercent', onePlace),
         ...cellsOf(rounds, 'tries', twoPlaces).slice(0, ours.length),
+        resultOf(negated(rounds.map(({ fetch }) => fetch.successPercent)), [
+          negated(rounds.map(bestSuccess)),
+        ]),
       ]),
     },
     summaryTable(runs),

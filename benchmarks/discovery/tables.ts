@@ -1,7 +1,7 @@
 import type { ReportTable } from '../../testkit/report/report.ts';
 import type { Figures } from '../framework/bench.ts';
 import type { Samples } from '../framework/summary.ts';
-import { rangeText, runsNote } from '../framework/summary.ts';
+import { rangeText, resultOf, runsNote } from '../framework/summary.ts';
 import type { EventName } from './events.ts';
 import { CUT_OFF_MS, EVENTS, FAULT_MS, OUTAGE_MS, STEADY } from './events.ts';
 import type { Side } from './sides.ts';
@@ -69,8 +69,8 @@ const TABLES: Readonly<Record<string, readonly Row[]>> = {
 };
 
 /**
- * Shows each side's median and range, for lists and balancers apart. A row is bold if our defaults lose it in every run
- * to some peer that repeats no POST.
+ * Shows each side's median and range, for lists and balancers apart. A row's result is that of our defaults beside
+ * the peers that repeat no POST.
  *
  * @param runs - for each run, the outcomes in the order of `sides`
  */
@@ -113,13 +113,11 @@ function tableOf(
       runs.map((run) => run[at]?.figures[event]?.[figure] ?? NaN),
     );
     if (!samples.flat().some(Number.isFinite)) return [];
-    return [
-      [isLost(sides, samples) ? `**${name}**` : name, ...samples.map((each) => cellOf(each, unit))],
-    ];
+    return [[name, ...samples.map((each) => cellOf(each, unit)), resultAmong(sides, samples)]];
   };
   return {
     title,
-    columns: ['event', ...sides.map((side) => side.title)],
+    columns: ['event', ...sides.map((side) => side.title), 'result'],
     rows: rows.flatMap(cellsOf),
     notes: [runsNote(runs.length)],
   };
@@ -132,10 +130,10 @@ function cellOf(samples: Samples, unit: string): string {
   return count === samples.length ? text : `${text} in only ${count} of the runs`;
 }
 
-function isLost(sides: readonly Side[], samples: readonly Samples[]): boolean {
+function resultAmong(sides: readonly Side[], samples: readonly Samples[]): string {
   const ours = samples[sides.findIndex(({ name }) => name === 'networkdb' || name === 'fetch')];
   const peers = samples.filter((_, at) => isSafePeer(sides[at]!));
-  return peers.some((theirs) => ours?.every((value, run) => value > theirs[run]!));
+  return resultOf(ours ?? [], peers);
 }
 
 function isSafePeer({ settings }: Side): boolean {

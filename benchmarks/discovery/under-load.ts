@@ -2,7 +2,7 @@ import type { ReportTable } from '../../testkit/report/report.ts';
 import { quantile } from '../../testkit/report/statistics.ts';
 import type { Figures } from '../framework/bench.ts';
 import { runOnce } from '../framework/runs.ts';
-import { rangeText, ratiosOf, runsNote } from '../framework/summary.ts';
+import { negated, rangeText, ratiosOf, resultOf, runsNote } from '../framework/summary.ts';
 import { Hosts } from './hosts.ts';
 import { RealFleet } from './real-fleet.ts';
 import { watchProcessors } from './real-run.ts';
@@ -141,24 +141,22 @@ function goodPercent(requests: readonly TimedRequest[]): number {
   return (100 * requests.filter(({ isGood }) => isGood).length) / requests.length;
 }
 
-/** A row is bold if `fetch()` loses it to HAProxy in every run. */
+/** A row's result is that of `fetch()` beside HAProxy. */
 export function underLoadTable(runs: readonly LoadRun[]): ReportTable {
   const cellsOf = ({ name, event, figure, unit }: Row): string[] => {
     const samples = LOAD_SIDES.map((_, at) => runs.map((run) => run[at]![event]![figure]!));
     const ours = samples[0]!;
     const theirs = samples.at(-1)!;
-    const isLost = ours.every((value, run) =>
-      unit === 'ms' ? value > theirs[run]! : value < theirs[run]!,
-    );
     return [
-      isLost ? `**${name}**` : name,
+      name,
       ...samples.map((each) => rangeText(each, unit)),
       unit === 'ms' ? rangeText(ratiosOf(ours, theirs), '', (ratio) => ratio.toFixed(2)) : '',
+      unit === 'ms' ? resultOf(ours, [theirs]) : resultOf(negated(ours), [negated(theirs)]),
     ];
   };
   return {
     title: `${BACKENDS} backends under load`,
-    columns: ['event', ...LOAD_SIDES.map(({ title }) => title), '`fetch()` to HAProxy'],
+    columns: ['event', ...LOAD_SIDES.map(({ title }) => title), '`fetch()` to HAProxy', 'result'],
     rows: ROWS.filter(({ event }) => runs[0]![0]![event] !== undefined).map(cellsOf),
     notes: [runsNote(runs.length)],
   };

@@ -28,6 +28,22 @@ export function ratiosOf(ours: Samples, peer: Samples): number[] {
   return peer.includes(0) ? [] : measured(ours.map((value, run) => value / (peer[run] ?? NaN)));
 }
 
+/**
+ * We lose a figure if some peer's is lower in every run, and win it if ours is lower than every peer's in every run.
+ * Only the runs in which both sides have the figure count. Without any, there is no result.
+ */
+export function resultOf(ours: Samples, peers: readonly Samples[]): string {
+  const margins = peers
+    .map((theirs) => measured(ours.map((value, run) => (theirs[run] ?? NaN) - value)))
+    .filter((ofPeer) => ofPeer.length > 0);
+  if (margins.length === 0) return '';
+  if (margins.some((ofPeer) => ofPeer.every((margin) => margin < 0))) return 'lost';
+  return margins.flat().every((margin) => margin > 0) ? 'won' : 'tied';
+}
+
+/** For `resultOf()`, where more is better. */
+export const negated = (samples: Samples): Samples => samples.map((value) => -value);
+
 /** Keeps three digits, or two below 1, and all digits before the point. */
 function numberText(value: number): string {
   if (Math.abs(value) >= 100) return Math.round(value).toLocaleString('en');
@@ -54,7 +70,7 @@ export function rangeText(samples: Samples, unit = '', format = numberText): str
 
 /**
  * Shows our median, and for each peer its median and the median ratio with its range. A figure without a ratio shows
- * its own range. A row is bold if we lose it to some peer in every run. A peer without any figure is left out.
+ * its own range. The last column has the row's result. A peer without any figure is left out.
  *
  * @param sides - their names, beginning with ours
  */
@@ -68,7 +84,7 @@ export function comparisonTable(
   const peers = [...sides.keys()].slice(1).filter(hasFigures);
   return {
     title,
-    columns: ['work', sides[0]!, ...peers.flatMap((at) => [sides[at]!, 'ratio'])],
+    columns: ['work', sides[0]!, ...peers.flatMap((at) => [sides[at]!, 'ratio']), 'result'],
     rows: rows.map((row) => cellsOf(row, peers)),
     notes: [runsNote(Math.max(...rows.map(({ samples }) => samples[0]?.length ?? 0)))],
   };
@@ -87,15 +103,15 @@ function cellsOf({ name, unit, samples, isCount }: Comparison, peers: readonly n
     return { theirs, ratios: isCount === true ? [] : ratiosOf(ours, theirs) };
   });
   const withRatio = compared.filter(({ ratios }) => ratios.length > 0);
-  const isLost = withRatio.some(({ ratios }) => Math.min(...ratios) > 1);
   const runs = Math.min(...samples.map((side) => measured(side).length || ours.length));
   const label = runs < ours.length ? `${name} (only ${runs} of the runs)` : name;
   return [
-    isLost ? `**${label}**` : label,
+    label,
     withRatio.length > 0 ? medianText(ours, unit) : rangeText(ours, unit),
     ...compared.flatMap(({ theirs, ratios }) => [
       ratios.length > 0 ? medianText(theirs, unit) : rangeText(theirs, unit),
       rangeText(ratios, '', ratioText),
     ]),
+    resultOf(ours, samples.slice(1)),
   ];
 }

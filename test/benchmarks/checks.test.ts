@@ -109,6 +109,7 @@ test("a row shows each side's median and the median ratio, and growth is the slo
     '6 ms',
     '10 ms',
     '0.30 (0.20–0.90)',
+    'won',
   ]);
   assert.deepEqual(targetsTable(report).rows[0]?.slice(1), [
     '6 ms (2–30)',

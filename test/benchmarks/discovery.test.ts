@@ -38,7 +38,7 @@ test('the list is right from when the last gateway has exactly the healthy backe
   assert.equal(lists.rightSince([1, 2]), 30);
 });
 
-test('a row is bold only if our defaults lose it to one peer in every run, and a failed run shows', () => {
+test('a row is lost only if our defaults lose it to one peer in every run, and a failed run shows', () => {
   const sides = [...ourSides(250), PEER_SIDES[0]!];
   const outcome = (kill: number, freeze: number) => ({
     figures: { kill: { failed: kill }, freeze: { failed: freeze } },
@@ -48,8 +48,8 @@ test('a row is bold only if our defaults lose it to one peer in every run, and a
     [outcome(3, 7), { figures: {}, error: 'it has ended' }, outcome(3, 6)],
   ]);
   assert.deepEqual(table?.rows, [
-    ['a kill', '2 (1–3)', '0 in only 1 of the runs', '1.5 (0–3)'],
-    ['**a freeze**', '8 (7–9)', '1 in only 1 of the runs', '5.5 (5–6)'],
+    ['a kill', '2 (1–3)', '0 in only 1 of the runs', '1.5 (0–3)', 'tied'],
+    ['a freeze', '8 (7–9)', '1 in only 1 of the runs', '5.5 (5–6)', 'lost'],
   ]);
   assert.deepEqual(others, []);
 });
@@ -64,8 +64,8 @@ test('fetch() loses no row to a peer that repeats POSTs', () => {
     [outcome(2, 2), outcome(3, 1), outcome(0, 0)],
   ]);
   assert.deepEqual(table?.rows, [
-    ['a kill', '2', '3', '0'],
-    ['**a freeze**', '2', '1', '0'],
+    ['a kill', '2', '3', '0', 'won'],
+    ['a freeze', '2', '1', '0', 'lost'],
   ]);
 });
 
@@ -78,15 +78,22 @@ test('a POST that ran several times counts once, and only in its own event', () 
   assert.deepEqual(posts.take(), { twice: 0, busiestPercent: 100 });
 });
 
-test('under load, a row is bold if our p99 is higher or our goodput lower in every run', () => {
+test('under load, a row is lost if our p99 is higher or our goodput lower in every run', () => {
   const side = (p99Ms: number, goodput: number) => ({ slow: { p99Ms, goodput } });
   const { rows } = underLoadTable([
     [side(100, 98), side(900, 100), side(200, 100)],
     [side(300, 96), side(900, 100), side(200, 100)],
   ]);
   assert.deepEqual(rows, [
-    ['one is 10 times slower: p99', '200 ms (100–300)', '900 ms', '200 ms', '1.00 (0.50–1.50)'],
-    ['**one is 10 times slower: goodput**', '97 % (96–98)', '100 %', '100 %', ''],
+    [
+      'one is 10 times slower: p99',
+      '200 ms (100–300)',
+      '900 ms',
+      '200 ms',
+      '1.00 (0.50–1.50)',
+      'tied',
+    ],
+    ['one is 10 times slower: goodput', '97 % (96–98)', '100 %', '100 %', '', 'lost'],
   ]);
 });
 

@@ -33,20 +33,37 @@ test('our median stands once, and each ratio compares the figures of one run', (
     '0.79 (0.70–0.91)',
     '790 ms',
     '1.00 (0.50–2.00)',
+    'tied',
   ]);
 });
 
-test('a row is bold only if we lose it in every run', () => {
-  const nameOf = (peer: number[]): unknown => (cellsOf([[3, 3, 3], peer]) as string[])[0];
-  assert.equal(nameOf([2, 2, 2]), '**work**');
-  assert.equal(nameOf([2, 2, 4]), 'work');
+test('a row is lost to one peer in every run, or won against all peers in every run', () => {
+  const resultBeside = (...peers: number[][]): unknown =>
+    (cellsOf([[3, 3], ...peers]) as string[]).at(-1);
+  assert.equal(resultBeside([2, 2], [4, 4]), 'lost');
+  assert.equal(resultBeside([2, 4], [4, 2]), 'tied');
+  assert.equal(resultBeside([4, 4], [4, 3]), 'tied');
+  assert.equal(resultBeside([4, 4], [4, 5]), 'won');
+  assert.equal(resultBeside([0, 0]), 'lost');
 });
 
 test('a figure without a ratio shows its own range', () => {
   const ours = [2, 2, 1.5, 9];
-  assert.deepEqual(cellsOf([ours]), ['work', '2 ms (1.5–9)']);
-  assert.deepEqual(cellsOf([ours, [0, 1, 1, 1]]), ['work', '2 ms (1.5–9)', '1 ms (0–1)', '']);
-  assert.deepEqual(cellsOf([ours, [1, 1, 1, 1]], true), ['work', '2 ms (1.5–9)', '1 ms', '']);
+  assert.deepEqual(cellsOf([ours]), ['work', '2 ms (1.5–9)', '']);
+  assert.deepEqual(cellsOf([ours, [0, 1, 1, 1]]), [
+    'work',
+    '2 ms (1.5–9)',
+    '1 ms (0–1)',
+    '',
+    'lost',
+  ]);
+  assert.deepEqual(cellsOf([ours, [1, 1, 1, 1]], true), [
+    'work',
+    '2 ms (1.5–9)',
+    '1 ms',
+    '',
+    'lost',
+  ]);
 });
 
 test('a row says so if some of its runs failed, and its ratio leaves them out', () => {
@@ -54,5 +71,5 @@ test('a row says so if some of its runs failed, and its ratio leaves them out', 
     [2, NaN, 4],
     [4, 1, 8],
   ];
-  assert.deepEqual(cellsOf(samples), ['work (only 2 of the runs)', '3 ms', '4 ms', '0.50']);
+  assert.deepEqual(cellsOf(samples), ['work (only 2 of the runs)', '3 ms', '4 ms', '0.50', 'won']);
 });

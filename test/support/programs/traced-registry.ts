@@ -10,6 +10,7 @@ import { listen } from '../../../src/add-ons/http/index.ts';
 import { registry } from '../../../src/add-ons/registry/index.ts';
 import { instrumentRegistry } from '../../../src/drivers/opentelemetry/index.ts';
 import { json, NetworkDB } from '../../../src/index.ts';
+import { until } from '../../../testkit/until.ts';
 
 /*
  * Calls two instances with `fetch()` and through `proxy()`, under the standard instrumentations. They patch the process,
@@ -55,10 +56,6 @@ for (const name of ['orders-1', 'orders-2']) {
   (await open(db)).register({ url: (await listen(db, server)).url });
 }
 const { url } = await listen(gateway, createServer(orders.proxy()));
-
-async function until(isTrue: () => boolean): Promise<void> {
-  while (!isTrue()) await new Promise((resolve) => setTimeout(resolve, 10));
-}
 
 function linesBelow(id: string): string[] {
   return spans
