@@ -61,7 +61,8 @@ function sectionsOf(path: string): Map<string, string> {
 
 /** Returns the bold words with which each item of a list begins. An item without them is returned whole, so that it matches no row. */
 function titlesOf(section = ''): string[] {
-  const items = section.match(/(?<=^(?:-|\d+\.) +)\S.*/gm) ?? [];
+  const unwrapped = section.replaceAll(/\n +(?![ -])/g, ' ');
+  const items = unwrapped.match(/(?<=^(?:-|\d+\.) +)\S.*/gm) ?? [];
   return items.map((item) => /^\*\*(.+?)\.?\*\*/.exec(item)?.[1] ?? item);
 }
 
