@@ -7,7 +7,12 @@ import type { TablesFile } from '../../tables/file/tables-file.ts';
 import type { TableEngine } from '../engine/engine.ts';
 import { takeLastItems } from './last-items.ts';
 import { finishReads, untilRead } from './last-reads.ts';
-import { deliverBacklog, finishMessages, handOverLasting } from './leave-steps.ts';
+import {
+  deliverBacklog,
+  finishMessages,
+  finishPolledFlushes,
+  handOverLasting,
+} from './leave-steps.ts';
 import { LeaveTime } from './leave-time.ts';
 import { Stop } from './stop.ts';
 
@@ -143,6 +148,8 @@ export class Shutdown {
     state.life.beginLeave();
     const handedOver = handOverLasting(this.#engine, time);
     if (handedOver.length > 0) await Promise.allSettled(handedOver);
+    const polled = finishPolledFlushes(this.#engine, time);
+    if (polled !== null) await polled;
     const delivered = deliverBacklog(this.#engine, time);
     if (delivered !== null) await delivered;
     // Announce the leave even if no member has confirmed the lasting entries. Otherwise the others would count this

@@ -47,6 +47,19 @@ test('a flush dials the one member that its packets miss, which then has the wri
     assert.ok(tookMs < 50, `${tookMs} ms`);
   }));
 
+for (const kind of ['table', 'lasting'] as const) {
+  slow(`a stop lets a running flush finish beside a member that pauses: ${kind}`, () =>
+    withMembers(LARGE, async (world, [, writer, paused]) => {
+      const dialled = dialsOf(world, writer);
+      paused.node.pause(800);
+      writer[kind].set('theme', 'dark');
+      const [{ missing }] = await Promise.all([writer.network.flush(), writer.node.db.stop()]);
+      assert.deepEqual(missing, []);
+      assert.ok(dialled.length <= 10, `${dialled.length} dials`);
+    }),
+  );
+}
+
 slow('the flushes of one turn share their packets, of which at most 32 leave in a turn', () =>
   withMembers(LARGE, async (_, [, writer]) => {
     const { clock, transport } = writer.node.runtime;
