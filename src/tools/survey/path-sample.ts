@@ -7,9 +7,9 @@ import type { Survey, Surveyed } from './surveyed.ts';
 import { groupNumbers } from './surveyed.ts';
 
 /*
- * Tests the paths of a cluster that is too large for all pairs, at less than one connection for each member.
+ * Tests the paths of a cluster that is too large for all pairs, at about one connection for each member.
  *
- * The first round probes two thirds of the members once, the paths that members have warned of, and a few paths across
+ * The first round probes each member once, the paths that members have warned of, and a few paths across
  * a split. A second round follows only if that finds a fault. It tries the way back and other partners, which shows
  * whether the fault belongs to a pair or to one member.
  */
@@ -38,12 +38,13 @@ function sampleOf(group: readonly Surveyed[]): Route[] {
   const isSound = ({ roundTripMs, status, state }: Surveyed): boolean =>
     roundTripMs !== null && status !== null && state === 'alive';
   const sound = group.filter(isSound);
-  const count = Math.ceil(SHARE * group.length);
-  const doubtful = group.filter((one) => !isSound(one));
-  const targets = [...doubtful, ...spaced(sound, count - doubtful.length)];
   const able = sound.length > 0 ? sound : group.filter(({ status }) => status !== null);
-  const probers = spaced(able, Math.ceil(targets.length / TARGETS));
-  return targets.flatMap((to, at) => inTurn(probers, at, 1).map((from): Route => [from, to]));
+  // Two are needed, because none can probe itself.
+  const probers = spaced(able, Math.max(2, Math.ceil(group.length / TARGETS)));
+  return group.flatMap((to, at) => {
+    const from = inTurn(probers, at, 2).find((one) => one !== to);
+    return from === undefined ? [] : [[from, to] as const];
+  });
 }
 
 /** The paths to the members that warnings name. If many warn of the same member, two of them are enough. */
@@ -97,8 +98,6 @@ function inTurn<T>(items: readonly T[], from: number, count: number): T[] {
 }
 
 const PATH_WARNINGS = new Set(['WARN_UDP_BLOCKED', 'WARN_PATH_MTU', 'WARN_UNREACHED']);
-/** A member's status and calls take a connection each, so this keeps `networkdb status` below three. */
-const SHARE = 2 / 3;
 /** The members that one member probes. It takes eight at a time, and blocked paths take seconds. */
 const TARGETS = 16;
 const PARTNERS = 2;

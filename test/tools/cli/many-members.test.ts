@@ -62,8 +62,8 @@ async function viewOf(shop: Shop): Promise<View> {
 slow('a command opens a few connections for each member, or a few in all', async () => {
   const shop = await largeShop();
   const limits = {
-    status: 3 * SIZE,
-    doctor: 4 * SIZE,
+    status: 3 * SIZE + 20,
+    doctor: 4 * SIZE + 20,
     services: 2 * SIZE + 20,
     members: 2 * SIZE + 20,
     tables: 2 * SIZE + 20,
@@ -111,8 +111,8 @@ slow('the last of many seeds is found if it has a cluster of its own', async () 
 
 slow('a sample of the paths tells the fault of a member from that of its partner', async () => {
   const shop = await largeShop();
-  // d1 probes others, and d10 is only probed.
-  for (const sick of [shop.node(1), shop.node(10)]) {
+  // d1 probes others. The next three names are only probed.
+  for (const sick of [1, 10, 11, 12].map((at) => shop.node(at))) {
     const others = shop.dbs.filter((one) => one !== sick);
     for (const { host } of others) shop.network.cut(sick.host, host, 'both', 'packets');
     const { output, told } = await run(shop, 'status --json');
@@ -126,21 +126,25 @@ slow('a sample of the paths tells the fault of a member from that of its partner
   }
 });
 
-slow('a member that the sample lacks is tested once another has warned of it', async () => {
+slow('a path that the sample lacks is tested once a member has warned of it', async () => {
   const shop = await largeShop();
-  // The sample leaves out every third name: d1, d10, d11.
-  const sick = shop.node(11);
-  const others = shop.dbs.filter((one) => one !== sick);
+  const sick = shop.node(13);
+  const probers = new Set<string>();
+  shop.network.onStream = (from, to) => {
+    if (to.host === sick.host) probers.add(from.host);
+  };
+  await shop.run(['status']);
+  const others = shop.dbs.filter((one) => one !== sick && !probers.has(one.host));
   const warnings: string[] = [];
   for (const { db, host } of others) {
     shop.network.cut(sick.host, host, 'both', 'packets');
     db.on('warning', ({ message }) => warnings.push(message));
   }
-  assert.ok(shop.runUntil(() => warnings.some((text) => text.startsWith('d11 at')), 120_000));
+  assert.ok(shop.runUntil(() => warnings.some((text) => text.startsWith('d13 at')), 120_000));
   const { output, told } = await run(shop, 'status');
   shop.network.heal();
   assert.match(told.join(), /only a sample of their paths/);
-  assert.match(output, /\n {2}TCP works but UDP is blocked between d11 and all others\n/);
+  assert.match(output, /\n {2}TCP works but UDP is blocked between (d13 and|.* and d13\n)/);
 });
 
 slow('a stall of all members is counted in full, and printed once', async () => {
@@ -155,7 +159,7 @@ slow('a stall of all members is counted in full, and printed once', async () => 
     new RegExp(`^shop: DEGRADED, ${SIZE} members, ${SIZE} problems\\n  ${line}\\n$`),
   );
   assert.equal(status.exitCode, 1);
-  assert.ok(status.dials <= 3 * SIZE, `${status.dials} connections`);
+  assert.ok(status.dials <= 3 * SIZE + 20, `${status.dials} connections`);
   assert.match(
     (await run(shop, 'doctor')).output,
     new RegExp(`^- ${line}\\n  fix: .*\\n.*: ${SIZE} found\\n$`),
