@@ -8,6 +8,7 @@ import { valueShown } from './holders.ts';
 import { printResult, tellNotes } from './output.ts';
 import { isRegistryTable, REGISTRY_ADVICE, registryText } from './registry-tables.ts';
 import { spreadText } from './spread.ts';
+import { overtakenNotes, remainderOf } from './takeover.ts';
 
 /**
  * Makes one change, and prints the old and new value and how many members hold it.
@@ -30,8 +31,23 @@ export async function changeEntry(
     throw new Failure(EXIT.problem, `${registryText(table)}\n${REGISTRY_ADVICE}`);
   // The member still gets a delete of a key that nobody holds, since it knows if the table is of the wrong kind.
   const due = value === null && old === null ? change : beating(change, held);
-  const { made: expiresAt, spread } = await actor.commit(async (write) => {
-    const [{ problem, done, expiresAt: deadline } = {}] = await write([due], { wantsExpiry: true });
+  let isOvertaken = false;
+  const { made: expiresAt, spread } = await actor.commit(async (write, isRepeat) => {
+    let rest = due;
+    if (isRepeat) {
+      const again = await actor.merged(context.terminal, table, { key });
+      const [now] = [...again.keys];
+      const seesAll = actor.seesAll && again.isWhole;
+      const remainder = remainderOf({ ...due, seen: held?.newest.time }, now, seesAll);
+      isOvertaken = remainder === 'overtaken';
+      if (remainder === 'overtaken') return change.expiresAt;
+      if (remainder === 'held') return now?.newest.expiresAt;
+      // A delete of a key that nobody holds is still refused.
+      rest = now === undefined ? due : remainder;
+    }
+    const [{ problem, done, expiresAt: deadline } = {}] = await write([rest], {
+      wantsExpiry: true,
+    });
     if (problem !== undefined) throw new Failure(EXIT.problem, field.text(problem));
     if (done === 'expired') {
       throw new Failure(
@@ -51,5 +67,6 @@ export async function changeEntry(
     { network: actor.network, table, key, value, expiresAt, old, ...spread },
     [`old: ${shown(old)}`, `new: ${shown(value)}`, spreadText(spread, 'the change')],
   );
+  tellNotes(context.terminal, overtakenNotes(Number(isOvertaken)));
   return context.clusterView.exitCode(spread.holders >= spread.members);
 }

@@ -111,6 +111,28 @@ for (const job of [IMPORT, SET, DELETE]) {
   }
 }
 
+for (const job of [IMPORT, SET, DELETE]) {
+  const key = job === DELETE ? 'old' : 'changed';
+  slow(`${job.args[0]} leaves a newer value alone when another member takes over`, async () => {
+    const shop = await filledShop();
+    // The command's flush waits for d3. Meanwhile a program answers the change, and the acting member crashes.
+    const paused = shop.flags(1).subscribe(() => {
+      if (shop.flags(1).get(key) === 1) return;
+      paused.close();
+      shop.node(3).runtime.pause(1_200);
+      shop.clock.schedule(200, () => shop.flags(2).set(key, 'newer'));
+      shop.clock.schedule(300, () => void shop.node(1).db.close());
+    });
+    const { output, told } = await run(shop, job, () => undefined);
+    assert.match(output, job.output);
+    assert.deepEqual(told, [
+      'note: a program has meanwhile changed one key, which keeps that newer value',
+    ]);
+    assertHeld(shop, { ...job, wanted: { ...job.wanted, [key]: 'newer' } }, [2, 3, 4], output);
+    await shop.close();
+  });
+}
+
 /** Runs `set`, and lets something happen just before it writes. */
 async function setWhile(shop: Shop, happen: () => void): Promise<CommandResult> {
   let dials = 0;
