@@ -46,10 +46,11 @@ function standIn(release: Release, { faults, isForgetting }: Settings): Release 
 }
 
 /**
- * Picks a seed's mix of releases. Other settings also cycle with the seed, so each pass through the list is shifted by
- * one. Every mix then meets every setting.
+ * Picks a seed's mix of releases. Other settings also cycle with the seed, in periods whose factors are 2, 3 and 5. This
+ * period has none of those, however many releases there are. So every mix meets every setting.
  */
 function mixOf(seed: number): readonly Release[] {
-  const round = Math.trunc((seed - 1) / MIXES.length);
-  return MIXES[(seed + round) % MIXES.length] ?? [];
+  let period = MIXES.length;
+  while ([2, 3, 5].some((factor) => period % factor === 0)) period += 1;
+  return MIXES[(seed % period) % MIXES.length] ?? [];
 }

@@ -54,15 +54,21 @@ slow(
 slow('a mixed campaign runs all earlier releases in its workers', needs('0.1'), async () => {
   const variant = { ...PLAIN, releases: 'mixed' } as const;
   assert.match(replayLine(planOf(1, variant)), / --mixed/);
-  const oneOfEachMix = Array.from({ length: RELEASES.length + 2 }, (_, i) => i + 1);
-  // The first seeds that mix in 1.5 and 1.6 start fewer than two processes of them.
-  const seeds = [...oneOfEachMix, 26, 27];
-  const { failures, counts } = await campaign({ seeds, variant, jobs: 2 });
-  assert.deepEqual(
-    failures.map((each) => failureText(each)),
-    [],
-  );
-  for (const release of RELEASES) assert.ok((counts[`processes of ${release}`] ?? 0) >= 2, release);
+  // A seed may start few processes of the releases in its mix. So this plays about a seed of each mix, in rounds.
+  const mixes = RELEASES.length + 2;
+  const started = new Map(RELEASES.map((release) => [release, 0]));
+  const lacking = (): string[] => RELEASES.filter((release) => started.get(release)! < 2);
+  for (let round = 0; round < 3 && lacking().length > 0; round += 1) {
+    const seeds = Array.from({ length: mixes }, (_, at) => round * mixes + at + 1);
+    const { failures, counts } = await campaign({ seeds, variant, jobs: 2 });
+    assert.deepEqual(
+      failures.map((each) => failureText(each)),
+      [],
+    );
+    for (const [release, count] of started)
+      started.set(release, count + (counts[`processes of ${release}`] ?? 0));
+  }
+  assert.deepEqual(lacking(), []);
 });
 
 test('a campaign reports the events that it exercised too rarely', () => {
