@@ -140,10 +140,13 @@ export const CONFIRMATION_RULES: readonly Rule[] = [
           const isLast = others.length === 0 || !peersAt(stay, over.n).some(isTaker);
           if (isLast && life.start.disk !== null) continue;
           const versions = versionsIn(stay, () => true);
+          // Members of 0.1 have no lasting tables. Where nobody has them, a deleted value is no loss.
+          const copies = reads.filter((read) => LASTING in read.tables);
           for (const version of versions) {
             const isHeld = (read: Event<'read'>): boolean =>
-              LASTING in read.tables && holds(history, read, entryIn(read, version), version);
-            if (reads.length === 0 ? isDeletedIn(versions, version) : reads.some(isHeld)) continue;
+              holds(history, read, entryIn(read, version), version);
+            if (copies.length === 0 ? isDeletedIn(versions, version) : copies.some(isHeld))
+              continue;
             yield `${life.id} left ${when(left)}, and nobody holds ${versionText(version)} at ${placeText(version)}`;
           }
         }
