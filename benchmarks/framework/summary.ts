@@ -84,7 +84,12 @@ export function comparisonTable(
   const peers = [...sides.keys()].slice(1).filter(hasFigures);
   return {
     title,
-    columns: ['work', sides[0]!, ...peers.flatMap((at) => [sides[at]!, 'ratio']), 'result'],
+    columns: [
+      'work',
+      sides[0]!,
+      ...peers.flatMap((at) => [sides[at]!, 'ratio']),
+      ...(peers.length > 0 ? ['result'] : []),
+    ],
     rows: rows.map((row) => cellsOf(row, peers)),
     notes: [runsNote(Math.max(...rows.map(({ samples }) => samples[0]?.length ?? 0)))],
   };
@@ -112,6 +117,6 @@ function cellsOf({ name, unit, samples, isCount }: Comparison, peers: readonly n
       ratios.length > 0 ? medianText(theirs, unit) : rangeText(theirs, unit),
       rangeText(ratios, '', ratioText),
     ]),
-    resultOf(ours, samples.slice(1)),
+    ...(peers.length > 0 ? [resultOf(ours, samples.slice(1))] : []),
   ];
 }

@@ -49,7 +49,7 @@ test('a row is lost to one peer in every run, or won against all peers in every 
 
 test('a figure without a ratio shows its own range', () => {
   const ours = [2, 2, 1.5, 9];
-  assert.deepEqual(cellsOf([ours]), ['work', '2 ms (1.5–9)', '']);
+  assert.deepEqual(cellsOf([ours]), ['work', '2 ms (1.5–9)']);
   assert.deepEqual(cellsOf([ours, [0, 1, 1, 1]]), [
     'work',
     '2 ms (1.5–9)',
