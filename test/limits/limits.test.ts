@@ -38,6 +38,7 @@ function limitsOnPage(): string[] {
       item
         .trim()
         .replace(/^- /, '')
+        .replaceAll(/\s+/g, ' ')
         .split(/\.(?:\s|$)/)[0] ?? '',
   );
   return [...cells.filter((cell) => !/^(?:what|-+)$/.test(cell)), ...sentences];
