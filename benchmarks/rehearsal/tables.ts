@@ -62,7 +62,6 @@ export function overview(results: Results): ReportTable {
 }
 
 const SEEN_BY_VISITORS = [
-  ['requests', 'requests', ''],
   ['wrong', 'wrong pages', ''],
   ['failed', 'failed', ''],
   ['p99, ms', 'p99', 'ms'],
