@@ -130,9 +130,22 @@ void test('a phone shows the default of each common option', async (t) => {
   const site = await openSite(t);
   await site.resize(WIDTHS.phone);
   await site.visit('docs/reference/options.html');
-  const edges = await site.read<number[]>(`[...document.querySelectorAll('.vp-doc td:last-child')]
-    .map((cell) => cell.getBoundingClientRect().right)`);
-  assert.ok(edges.length > 0 && Math.max(...edges) <= WIDTHS.phone);
+  // Follows each link of the list, and finds the right edge of the default in its entry.
+  const edges = await site.read<(number | null)[]>(`(() => {
+    const list = [...document.querySelectorAll('.vp-doc p')].find((p) => p.textContent.startsWith('Most services'));
+    return [...list.querySelectorAll('a')].map((link) => {
+      let block = document.getElementById(link.hash.slice(1))?.nextElementSibling;
+      for (; block && !block.matches('h2, h3'); block = block.nextElementSibling) {
+        if (block.textContent.includes('Default:')) return block.getBoundingClientRect().left + block.scrollWidth;
+      }
+      return null;
+    });
+  })()`);
+  assert.ok(edges.length > 0);
+  assert.deepEqual(
+    edges.filter((edge) => edge === null || edge > WIDTHS.phone),
+    [],
+  );
 });
 
 void test('the reference shows only constructors that a user can call', () => {
