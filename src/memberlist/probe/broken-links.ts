@@ -1,3 +1,4 @@
+import type { GossipError } from '../../runtime/index.ts';
 import { isClosedPort } from '../health/closed-port.ts';
 import type { Uses } from '../member-context.ts';
 import type { MemberRecord } from '../members/member.ts';
@@ -93,7 +94,7 @@ export class BrokenLinks {
       if (!mayDial || !isRunning() || !pinger.wantsStreamPing(record)) return;
       pinger.streamPing(record, intervalMs, (outcome, error) => {
         if (outcome !== 'silent') check.port = outcome === 'refused' ? 'refused' : 'open';
-        else if (error !== null && isClosedPort(error)) check.port = 'closed';
+        else if (error !== null && isTurnedAway(error)) check.port = 'closed';
         judge();
       });
     };
@@ -124,4 +125,13 @@ export class BrokenLinks {
     sender.sendTogether(record.address, [pinger.message(seq, record.name)]);
     if (!isLarge) dial();
   }
+}
+
+/**
+ * The system closes a killed process's sockets one by one, so its port can accept our dial and then reset it, even
+ * before we see it open. A member at its limit of streams resets a dial too, but its ack ends the check.
+ */
+function isTurnedAway(error: GossipError): boolean {
+  const isReset = error.code === 'ERR_DIAL_FAILED' && error.fields['reason'] === 'reset';
+  return isReset || isClosedPort(error);
 }

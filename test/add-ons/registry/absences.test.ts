@@ -3,6 +3,7 @@ import { test } from 'node:test';
 
 import { registry } from '../../../src/add-ons/registry/index.ts';
 import { json } from '../../../src/index.ts';
+import { dialReset } from '../../../src/runtime/network/transport.ts';
 import { slow } from '../../support/slow.ts';
 import { called, listed, withFleet } from './fleet.ts';
 
@@ -73,6 +74,20 @@ test('a killed instance leaves a list that fails open as soon as a strict one', 
     backend.node.crash();
     await world.sleep(500);
     assert.deepEqual(lengths, [1, 0]);
+  }));
+
+test('a lone reader drops a killed instance whose port took one more connection', (t) =>
+  withFleet({ gateways: 1, backends: 1 }, async ({ world, gateway, backend }) => {
+    const { transport } = gateway.node.runtime;
+    const dial = transport.dial.bind(transport);
+    const dials = t.mock.method(transport, 'dial');
+    dials.mock.mockImplementationOnce((to, handlers) =>
+      dial(to, { ...handlers, onClose: () => handlers.onClose(dialReset(to, undefined)) }),
+    );
+    backend.node.crash();
+    await world.sleep(500);
+    assert.ok(dials.mock.callCount() > 0);
+    assert.deepEqual(listed(gateway), []);
   }));
 
 test('reads beside a silent instance get the same list, and send nothing', () =>
