@@ -14,6 +14,8 @@ import { KEY, Shop } from '../../support/shop.ts';
 import { slow, smallOr } from '../../support/slow.ts';
 
 const SIZE = smallOr(60, 120);
+/** `status` dials each member three times, and one in sixteen once more, to have it probe others. */
+const STATUS_DIALS = 3 * SIZE + Math.ceil(SIZE / 16) + 16;
 let shared: Promise<Shop> | undefined;
 after(async () => (await shared)?.close());
 
@@ -62,7 +64,7 @@ async function viewOf(shop: Shop): Promise<View> {
 slow('a command opens a few connections for each member, or a few in all', async () => {
   const shop = await largeShop();
   const limits = {
-    status: 3 * SIZE + 20,
+    status: STATUS_DIALS,
     doctor: 4 * SIZE + 20,
     services: 2 * SIZE + 20,
     members: 2 * SIZE + 20,
@@ -159,7 +161,7 @@ slow('a stall of all members is counted in full, and printed once', async () => 
     new RegExp(`^shop: DEGRADED, ${SIZE} members, ${SIZE} problems\\n  ${line}\\n$`),
   );
   assert.equal(status.exitCode, 1);
-  assert.ok(status.dials <= 3 * SIZE + 20, `${status.dials} connections`);
+  assert.ok(status.dials <= STATUS_DIALS, `${status.dials} connections`);
   assert.match(
     (await run(shop, 'doctor')).output,
     new RegExp(`^- ${line}\\n  fix: .*\\n.*: ${SIZE} found\\n$`),
