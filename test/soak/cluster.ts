@@ -20,7 +20,13 @@ const WORKLOAD = {
   ...{ features: FEATURES, tables: ['t0', 't1'], keys: 5 },
   ...{ sharesKeys: true, hasLargeValues: true },
 };
-const CONDITIONS = { reapEntryMs: 1_800_000, hasLinks: true, isCramped: false, isPrompt: false };
+const CONDITIONS = {
+  reapEntryMs: 1_800_000,
+  pushPullMs: 30_000,
+  hasLinks: true,
+  isCramped: false,
+  isPrompt: false,
+};
 const ANSWER_MS = 60_000;
 /** Reports of a failure are expected for this long after a process of that name has gone. */
 const CRASH_NEWS_MS = 90_000;

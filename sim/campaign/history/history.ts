@@ -32,6 +32,8 @@ export interface Stay {
 export interface Conditions {
   /** How long members remember failed members and deletes. */
   readonly reapEntryMs: number;
+  /** The time between a member's push/pulls. */
+  readonly pushPullMs: number;
   /** Whether links can be opened before the calm. */
   readonly hasLinks: boolean;
   /** Whether limits are so low that gossip drops events, which only a later sync repairs. */

@@ -82,7 +82,8 @@ export async function runEpisodes<C extends Cast>(
   cast.count('runs');
   const trace = failure === null && o.onEnd === undefined ? '' : world.trace.toText();
   const { reapEntryMs } = script;
-  o.onEnd?.(trace, new History({ reapEntryMs, isPrompt: false, hasLinks: true, isCramped: false }));
+  const conditions = { pushPullMs: 30_000, isPrompt: false, hasLinks: true, isCramped: false };
+  o.onEnd?.(trace, new History({ reapEntryMs, ...conditions }));
   return {
     problem: (promise === null ? failure?.stack : failure?.message) ?? null,
     signature: promise ?? failure?.message.replace(/\d+/g, '#').slice(0, 100) ?? '',

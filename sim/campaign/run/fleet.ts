@@ -94,9 +94,9 @@ export class Fleet {
     this.settings = settings;
     this.programs = programs;
     this.networks = networksOf(settings);
-    const { reapEntryMs, isPrompt } = settings;
+    const { reapEntryMs, pushPullMs, isPrompt } = settings;
     const [hasLinks, isCramped] = [!this.has('noLinks'), this.has('tight')];
-    this.history = new History({ reapEntryMs, isPrompt, hasLinks, isCramped });
+    this.history = new History({ reapEntryMs, pushPullMs, isPrompt, hasLinks, isCramped });
     this.#lockServer = new LockServer(world, settings, this.history);
     this.keys = settings.isEncrypted ? [this.nextKey()] : [];
   }

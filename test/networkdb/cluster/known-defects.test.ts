@@ -34,6 +34,26 @@ test('gossip that is still queued undoes a wipe if the members join again at onc
   }
 });
 
+test('a member that misses the gossip of a resume keeps its keys until a push/pull', async () => {
+  await simulate({ nodes: 2, config: { gossip: { retransmitMult: 1 } } }, async (world) => {
+    const networks = await joinAll(world);
+    const [resumed, unaware] = [world.node('n1'), world.node('n2')];
+    const keys = Array.from({ length: 16 }, (_, at) => `shard ${at}`);
+    const disputed = (): string[] =>
+      keys.filter((key) => networks[0]!.membersFor(key)[0] !== networks[1]!.membersFor(key)[0]);
+    resumed.db.drain();
+    await world.sleep(5_000);
+    world.cut(resumed, unaware, 'oneWay', 'packets');
+    resumed.db.resume();
+    await world.sleep(50);
+    world.mend(resumed, unaware, 'oneWay', 'packets');
+    await world.sleep(5_000);
+    assert.notDeepEqual(disputed(), []);
+    await world.sleep(30_000);
+    assert.deepEqual(disputed(), []);
+  });
+});
+
 test('a member without TCP that missed the gossip of a join never lists the new member, whose flushes time out', async () => {
   await simulate({ nodes: 2 }, async (world) => {
     await joinAll(world);

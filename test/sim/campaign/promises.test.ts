@@ -25,6 +25,7 @@ class Story {
     this.#release = release;
     this.history = new History({
       reapEntryMs: 1_800_000,
+      pushPullMs: 8_000,
       hasLinks: true,
       isCramped,
       isPrompt,
@@ -655,6 +656,14 @@ const STORIES: Readonly<Record<string, (s: Story, isKept: boolean) => void>> = {
     const owns = { kind: 'owns', network, majorityOf: 3, gained: [], lost: [] } as const;
     for (const life of ['a', 'b']) s.tell(life, { ...owns, gained: ['shard 0'] });
     s.wait(isKept ? 4_000 : 6_000);
+    s.tell('a', { ...owns, lost: ['shard 0'] });
+  },
+  'majority: the end of a drain does not arrive with the next push/pull': (s, isKept) => {
+    const owns = { kind: 'owns', network, majorityOf: 3, gained: [], lost: [] } as const;
+    s.tell('a', { ...owns, gained: ['shard 0'] });
+    s.tell('b', { kind: 'drained', isDraining: false });
+    s.tell('b', { ...owns, gained: ['shard 0'] });
+    s.wait(isKept ? 12_000 : 14_000);
     s.tell('a', { ...owns, lost: ['shard 0'] });
   },
   'woken: a frozen owner goes on as if nothing had happened': (s, isKept) => {
