@@ -3,6 +3,7 @@ import { test } from 'node:test';
 
 import type { Network } from '../../../src/index.ts';
 import { utf8 } from '../../../src/index.ts';
+import type { SimNode } from '../../../src/simulator/index.ts';
 import { simulate } from '../../../src/simulator/index.ts';
 import { quickOr } from '../../support/slow.ts';
 import { joinAll } from '../node/readiness/replicas.ts';
@@ -52,6 +53,31 @@ test('a member that misses the gossip of a resume keeps its keys until a push/pu
     await world.sleep(30_000);
     assert.deepEqual(disputed(), []);
   });
+});
+
+test('a member that misses the gossip of a kill can list the process for long if its address is reused', async () => {
+  const timesMs: number[] = [];
+  for (let seed = 1; seed <= 10; seed += 1) {
+    await simulate({ seed, nodes: 4, config: { gossip: { retransmitMult: 1 } } }, async (world) => {
+      const [unaware, ...others] = world.nodes as [SimNode, ...SimNode[]];
+      const lists = ({ db }: SimNode): boolean => db.members().some(({ name }) => name === 'old');
+      const place = { host: '10.0.9.1', join: others.slice(0, 1) };
+      await world.sleep(5_000);
+      const killed = await world.spawn({ name: 'old', ...place });
+      await world.until(() => lists(unaware));
+      killed.crash();
+      const killedAt = world.now;
+      world.network.dropPacket = (_, { host }) => host === unaware.host;
+      await world.spawn({ name: 'new', ...place });
+      await world.until(() => !others.some(lists));
+      await world.sleep(300);
+      world.network.dropPacket = null;
+      await world.until(() => !lists(unaware));
+      timesMs.push(world.now - killedAt);
+    });
+  }
+  const longestMs = Math.max(...timesMs);
+  assert.ok(longestMs > 10_000 && longestMs < 30_000, timesMs.join());
 });
 
 test('a member without TCP that missed the gossip of a join never lists the new member, whose flushes time out', async () => {
