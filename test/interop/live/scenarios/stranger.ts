@@ -215,10 +215,22 @@ function openStream(port: number, bytes: Buffer): () => void {
   return () => socket.destroy();
 }
 
+/** Like `openStream`, but writes one byte a second, so that the stream is never idle. */
+function trickle(port: number, bytes: Buffer): () => void {
+  const socket = connect(port, '127.0.0.1');
+  let at = 0;
+  const timer = setInterval(() => socket.write(bytes.subarray(at, (at += 1))), 1_000);
+  socket.on('error', () => {}).resume();
+  socket.on('close', () => clearInterval(timer));
+  return () => socket.destroy();
+}
+
 async function breaksOff(cluster: InteropCluster): Promise<undefined> {
   const [first] = await grow(cluster, 'ours', 3);
   const { port } = first as MemberNode;
   const ends = Array.from({ length: 20 }, () => openStream(port, BROKEN_OFF));
+  // The transport may close those as idle a moment before their deadline, which no counter shows.
+  ends.push(trickle(port, BROKEN_OFF));
   await isCounted(cluster, first as MemberNode, 'streams.rejected.slow');
   const cut = openStream(port, BROKEN_OFF.subarray(0, 9));
   await sleep(100);
