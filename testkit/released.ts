@@ -25,6 +25,7 @@ export const RELEASE_COMMITS = {
   '1.6': '1cf4c6f',
   '1.7': 'd1a29b0',
   '1.8': '348f986',
+  '1.9': '7f9d03f',
 } as const;
 
 export type Release = keyof typeof RELEASE_COMMITS;
