@@ -89,7 +89,7 @@ async function onNetworkDB(setup: Setup): Promise<Connect> {
     return {
       openWeb,
       changeKey: (step, key) => db.keyring[step](key),
-      rotateKey: () => db.rotateKey(),
+      rotateKey: () => db.rotateKey({ revoke: false }),
       stop: (endRequests) => db.stop(endRequests),
     };
   };

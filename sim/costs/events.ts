@@ -35,7 +35,8 @@ const MEMBERS: Series = {
     '20 users come online': track,
     'a join': (cluster) => cluster.measure(() => join(cluster)),
     'a stop, busy': stop,
-    'a rotation of the key': (cluster) => cluster.measure(() => cluster.at(0).node.db.rotateKey()),
+    'a rotation of the key': (cluster) =>
+      cluster.measure(() => cluster.at(0).node.db.rotateKey({ revoke: false })),
     'a kill': kill,
   },
 };

@@ -108,7 +108,7 @@ class RotatingCluster {
     if (isWhole && this.#happens(SLEEP_SHARE)) this.#sleep(this.#pick(others));
     for (const node of awake) if (this.#happens(WRITE_SHARE)) this.#write(node);
     const began = this.#world.now;
-    const rotated = driver.db.rotateKey().then(
+    const rotated = driver.db.rotateKey({ revoke: false }).then(
       () => this.#tookMs.push(this.#world.now - began),
       () => undefined,
     );

@@ -161,7 +161,7 @@ class Run {
     const keys = [this.#pick(this.#admitting), ...this.#revoked.slice(-1)];
     const node = await this.#cluster.spawn({ encryption: { keys } });
     for (let i = this.#below(20); i >= 0; i -= 1)
-      await this.#cluster.settle(node.member.rotateKey());
+      await this.#cluster.settle(node.member.rotateKey({ revoke: false }));
     this.#require(await this.#joins(node), 'a process that rotated alone cannot join');
     await this.#wait(5000);
     await this.#stop(node);
@@ -236,7 +236,7 @@ class Run {
     const key =
       mayGive && this.#admitting.length < 4 && this.#below(2) === 0 ? this.#newKey() : null;
     const { fingerprint } = await this.#cluster.settle(
-      member.rotateKey(key === null ? {} : { key }),
+      member.rotateKey({ ...(key !== null && { key }), revoke: false }),
     );
     if (key !== null) this.#admitting.push(key);
     this.#hasRotated = true;

@@ -74,7 +74,7 @@ const CALLS: Record<string, [readonly [leastMs: number, mostMs: number], Prepare
     },
   ],
   'the join of another network': [[0, 2_000], plain((a) => a.node.db.joinNetwork('other'))],
-  'rotateKey()': [UNTIL_IT_FAILS, plain((a) => a.node.db.rotateKey())],
+  'rotateKey()': [UNTIL_IT_FAILS, plain((a) => a.node.db.rotateKey({ revoke: false }))],
   'stop()': [[0, 2_000], plain((a) => a.node.db.stop())],
   'the save of a session': [about(1_000), onSessions((store) => store.set('known', data('bob')))],
   'a logout': [about(1_250), onSessions((store) => store.destroy('known'))],

@@ -39,7 +39,7 @@ function alone(run: (network: Network, db: NetworkDB) => Promise<unknown>): () =
 export const REAL_CALLS: Record<string, () => Promise<unknown>> = {
   'NetworkDB.create NetworkDB.joinNetwork NetworkDB.rotateKey NetworkDB.leave NetworkDB.close NetworkDB.[Symbol.asyncDispose]':
     alone(async (_, db) => {
-      await db.rotateKey();
+      await db.rotateKey({ revoke: false });
       await db.leave();
       await db.close();
     }),
@@ -89,7 +89,7 @@ export const REAL_CALLS: Record<string, () => Promise<unknown>> = {
     await using first = await Memberlist.create(LOCAL);
     await using member = await Memberlist.create(LOCAL);
     await member.updateNode();
-    await member.rotateKey({ key: KEY });
+    await member.rotateKey({ key: KEY, revoke: false });
     await member.leave();
     await member.rejoin([]);
     await member.join([addressOf(first)]);

@@ -168,7 +168,7 @@ const ROWS: Record<string, Row> = {
   }),
   'RotateKeyOptions.key': key(async (stage, pass) => {
     const db = await sealed(stage);
-    await pass((buffer) => db.rotateKey({ key: buffer }));
+    await pass((buffer) => db.rotateKey({ key: buffer, revoke: false }));
     return db;
   }),
   'AgentOptions.state': fromAgent('state', (stage, pass) =>

@@ -30,7 +30,7 @@ slow(
         db.on('warning', ({ code, message }) => told.push(`${code} ${message}`));
         await world.sleep(10_000);
         await world.spawn();
-        await db.rotateKey();
+        await db.rotateKey({ revoke: false });
         await world.sleep(10_000);
         assert.deepEqual(
           told.map((line) => line.split(' ')[0]),

@@ -69,7 +69,7 @@ async function obey(service: Service, order: Order): Promise<Answer> {
       useEverything(service);
       break;
     case 'rotate':
-      void outcomeOf(db.rotateKey());
+      void outcomeOf(db.rotateKey({ revoke: false }));
       break;
     case 'leave':
       await service.leave();

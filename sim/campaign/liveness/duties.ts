@@ -65,7 +65,7 @@ export class Duties {
       await node.sleep(0);
       node.note('rotates the key');
       const before = healthy.map((it) => primaryOf(it.node));
-      await node.db.rotateKey(PATIENT);
+      await node.db.rotateKey({ ...PATIENT, revoke: false });
       const late = healthy.find((replica, at) => primaryOf(replica.node) === before[at]);
       if (late !== undefined) throw new Error(`${late.node.name} still uses the old key`);
     };

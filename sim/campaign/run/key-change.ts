@@ -61,7 +61,8 @@ class KeyChange {
     const { instances, world } = fleet;
     fleet.count(`keys changed through ${this.#way}`);
     const holder = await startHolder(fleet, this.#step, old);
-    if (this.#happens(2 / 3)) await outcomeOf(this.#anyMember().node.db.rotateKey());
+    if (this.#happens(2 / 3))
+      await outcomeOf(this.#anyMember().node.db.rotateKey({ revoke: false }));
     await this.#write(this.#anyMember());
     await world.sleep(STEP_MS);
 

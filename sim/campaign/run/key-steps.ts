@@ -45,7 +45,7 @@ export function rotateByHand(fleet: Fleet, step: Step): void {
 export function rekey(fleet: Fleet, { node }: Instance): void {
   if (!canRotate(fleet)) return;
   fleet.world.note(`${node.name} rotates the key`);
-  void outcomeOf(node.db.rotateKey()).then((error) => {
+  void outcomeOf(node.db.rotateKey({ revoke: false })).then((error) => {
     fleet.count(error === null ? 'rotations' : 'rotations that failed');
   });
 }
@@ -113,10 +113,11 @@ export async function stray(fleet: Fleet): Promise<void> {
   if (!isCurrent(fleet) || first === undefined || second === undefined) return;
   const primaryOf = (): string => first.node.db.keyring.list()[0]?.fingerprint ?? '';
   // A process with the current key may rotate for everybody.
-  if (fleet.keys.map(keyFingerprint).includes(primaryOf())) await first.node.db.rotateKey();
+  if (fleet.keys.map(keyFingerprint).includes(primaryOf()))
+    await first.node.db.rotateKey({ revoke: false });
   const primary = primaryOf();
   const instance = await fleet.start({ keys: [...fleet.keys, ...fleet.revoked.slice(-1)] });
-  for (let i = 0; i < 5; i += 1) await outcomeOf(instance.node.db.rotateKey());
+  for (let i = 0; i < 5; i += 1) await outcomeOf(instance.node.db.rotateKey({ revoke: false }));
   fleet.count('strays that rotated');
   await joinAndRecord(fleet, instance, 'after rotating alone');
   await fleet.world.sleep(JOIN_ATTEMPT_MS);

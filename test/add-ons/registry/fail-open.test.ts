@@ -181,7 +181,7 @@ slow('gateways that were cut off during a rotation of the key keep their instanc
       const lists = listsOf(openly(gateway));
       world.partition([gateways.map(({ node }) => node)]);
       await world.sleep(20_000);
-      await backend.db.rotateKey();
+      await backend.db.rotateKey({ revoke: false });
       await world.sleep(60_000 + 700 * seed);
       // Without packets, the request for the new key takes longer than a ping.
       world.network.dropPacket = () => true;

@@ -39,7 +39,7 @@ slow('a kill is noticed at once after the keys have changed, and all watchers ar
     async ({ world, gateway, backend }) => {
       const successor = await replicaOf(await world.spawn());
       await gateway.db.stop();
-      await successor.db.rotateKey();
+      await successor.db.rotateKey({ revoke: false });
       await world.sleep(QUIET_MS);
       backend.node.crash();
       assert.ok((await msUntil(world, () => listed(successor).length === 0)) < 100);

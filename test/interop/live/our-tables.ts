@@ -66,7 +66,7 @@ export class OurTables {
       case 'getLasting':
         return { value: this.#lasting(request).get(request.key ?? '') ?? null };
       case 'rotateKey':
-        return db.rotateKey(wait).then(
+        return db.rotateKey({ ...wait, revoke: false }).then(
           () => ({ blockedBy: [] }),
           (error: unknown) => ({ blockedBy: (error as GossipError).fields['members'] }),
         );

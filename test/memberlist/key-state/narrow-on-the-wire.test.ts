@@ -107,7 +107,7 @@ for (const release of ['0.2', '0.3', '0.4'] as const) {
 
       const first = await start(Memberlist, OLD);
       await start(released.Memberlist, OLD);
-      const { fingerprint, missing } = await cluster.settle(first.rotateKey());
+      const { fingerprint, missing } = await cluster.settle(first.rotateKey({ revoke: false }));
       await start(Memberlist, OLD, NEW);
       await start(released.Memberlist, OLD, NEW);
       assert.deepEqual([missing, inUse()], [[], new Set([fingerprint])]);

@@ -87,7 +87,9 @@ slow(
       let failures = 0;
       for (const { member } of nodes) member.on('fail', () => (failures += 1));
       for (const at of order) {
-        const { fingerprint, missing } = await cluster.settle(nodes[at].member.rotateKey());
+        const { fingerprint, missing } = await cluster.settle(
+          nodes[at].member.rotateKey({ revoke: false }),
+        );
         assert.deepEqual(missing, []);
         allUse(fingerprint);
       }
@@ -97,7 +99,9 @@ slow(
       for (const [release, seed] of pairs)
         assert.ok(await admits(release, ORIGINAL, seed), `${release} at ${seed.host}`);
       await cluster.settle(nodes[order[0]].member.rotateKey({ key: GIVEN, revoke: true }));
-      allUse((await cluster.settle(nodes[order[1]].member.rotateKey())).fingerprint);
+      allUse(
+        (await cluster.settle(nodes[order[1]].member.rotateKey({ revoke: false }))).fingerprint,
+      );
       for (const [release, seed] of pairs) {
         assert.deepEqual(
           [await admits(release, ORIGINAL, seed), await admits(release, GIVEN, seed)],
@@ -116,7 +120,9 @@ slow('a member of either release catches up after a pause', needs('0.2'), async 
     [2, 1],
   ] as const) {
     nodes[sleeper].runtime.pause(90_000);
-    const { fingerprint } = await cluster.settle(nodes[coordinator].member.rotateKey());
+    const { fingerprint } = await cluster.settle(
+      nodes[coordinator].member.rotateKey({ revoke: false }),
+    );
     cluster.runFor(90_000);
     allUse(fingerprint);
   }
@@ -128,7 +134,7 @@ slow(
   async () => {
     for (const isReversed of [false, true]) {
       const { admits, allUse, cluster, nodes } = await mixed();
-      if (isReversed) await cluster.settle(nodes[0].member.rotateKey());
+      if (isReversed) await cluster.settle(nodes[0].member.rotateKey({ revoke: false }));
       const tap = new Wiretap();
       tap.watch(ORIGINAL);
       tap.watch(NEXT);
@@ -149,7 +155,7 @@ slow(
   needs('0.2'),
   async () => {
     const { admits, cluster, nodes, start } = await mixed();
-    const { fingerprint } = await cluster.settle(nodes[1].member.rotateKey());
+    const { fingerprint } = await cluster.settle(nodes[1].member.rotateKey({ revoke: false }));
     for (const { member } of nodes) await cluster.settle(member.close());
     assert.match(nodes[1].files.get(PATH) ?? '', /^networkdb-keys 1$/m);
     const upgraded = await start('today', NEXT, nodes[1].files);

@@ -31,7 +31,7 @@ async function start(
   const [{ member }, seed] = nodes as [MemberNode, MemberNode];
   await cluster.settle(member.join([seed.host]));
   await cluster.settle(member.rotateKey({ key: OLD, revoke }));
-  await cluster.settle(member.rotateKey());
+  await cluster.settle(member.rotateKey({ revoke: false }));
   cluster.runFor(3000);
   return [cluster, nodes];
 }

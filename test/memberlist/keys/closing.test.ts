@@ -16,13 +16,13 @@ test('a member keeps no timer after close, whatever it was doing about keys', as
   await cluster.start([OLD], { seed: node });
   const stranger = await cluster.start([R1]);
   member.keyring.add(NEW.bytes);
-  await cluster.settle(member.rotateKey());
+  await cluster.settle(member.rotateKey({ revoke: false }));
 
   // A retirement is due, a rotation waits, a request for the current key is open, and a warning is pending.
   cluster.loses = () => true;
   member.keyring.remove(NEW.bytes);
   const calls = Promise.allSettled([
-    member.rotateKey(),
+    member.rotateKey({ revoke: false }),
     member.join([stranger.host]),
     stranger.member.join([node.host]),
   ]);
@@ -51,10 +51,10 @@ test('every method of the keyring throws after close', async () => {
 test("a member keeps no timer after close, just after it has admitted a process and followed a peer's step", async () => {
   const cluster = new KeyCluster();
   const seed = await cluster.start([OLD]);
-  await cluster.settle(seed.member.rotateKey());
+  await cluster.settle(seed.member.rotateKey({ revoke: false }));
   const { member } = await cluster.start([OLD], { seed });
   cluster.loses = ({ kind }) => kind === 'answer';
-  const rotated = assert.rejects(member.rotateKey(), { code: 'ERR_CLOSED' });
+  const rotated = assert.rejects(member.rotateKey({ revoke: false }), { code: 'ERR_CLOSED' });
   cluster.runFor(100);
   await cluster.settle(seed.member.close());
   assert.equal(seed.runtime.held()['timers'], 0);
@@ -65,7 +65,7 @@ test("a member keeps no timer after close, just after it has admitted a process 
 test('a member keeps no timer after close, just after a command has owned up to a wrong key', async () => {
   const cluster = new KeyCluster();
   const { member, runtime } = await cluster.start([OLD]);
-  await cluster.settle(member.rotateKey());
+  await cluster.settle(member.rotateKey({ revoke: false }));
   const command = await cluster.start([R1]);
   command.member.sendBestEffort(member.localMember, Uint8Array.of(1));
   cluster.runFor(100);

@@ -22,7 +22,7 @@ test('writing the unchanged key into the key file keeps the rotated key, also ov
   files.set(PATH, OLD);
   const options = { encryption: { keyFile: PATH } };
   let node = await cluster.spawn(options, { files });
-  const { fingerprint } = await cluster.settle(node.member.rotateKey());
+  const { fingerprint } = await cluster.settle(node.member.rotateKey({ revoke: false }));
   for (let run = 0; run < 2; run += 1) {
     cluster.runFor(3000);
     files.set(PATH, OLD);
@@ -42,7 +42,7 @@ test('after an aborted rotation, a process still joins with its second key', asy
   await cluster.settle(other.member.join([seed.host]));
   cluster.runFor(1000);
   cluster.network.cut(seed.host, other.host);
-  await assert.rejects(cluster.settle(seed.member.rotateKey({ timeoutMs: 1000 })), {
+  await assert.rejects(cluster.settle(seed.member.rotateKey({ timeoutMs: 1000, revoke: false })), {
     code: 'ERR_TIMEOUT',
   });
   cluster.network.heal();

@@ -128,7 +128,7 @@ test('the schedule goes on after keyring.use with the only configured key', asyn
   const encryption = { keys: [key], rotateEveryMs: 60_000 };
   const [one, two] = [await cluster.spawn({ encryption }), await cluster.spawn({ encryption })];
   await cluster.settle(two.member.join([one.host]));
-  await cluster.settle(one.member.rotateKey());
+  await cluster.settle(one.member.rotateKey({ revoke: false }));
   for (const { member } of [one, two]) member.keyring.use(key);
   const [configured] = one.member.keyring.list();
   cluster.runFor(80_000);

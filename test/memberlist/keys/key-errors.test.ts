@@ -119,7 +119,7 @@ slow('logs, warnings and stats show no key during joins, a mismatch and a rotati
     const first = await spawn(1, KEY);
     await spawn(2, KEY);
     await spawn(3, wrong);
-    keep(await cluster.settle(first.rotateKey({ key: next })));
+    keep(await cluster.settle(first.rotateKey({ key: next, revoke: false })));
     await spawn(4, KEY);
     keep(first.stats(), first.keyring.list());
     await cluster.close();

@@ -106,7 +106,7 @@ slow('every member saves a rotation to its key file and loads it after a restart
   const [first, ...others] = nodes as [MemberNode, ...MemberNode[]];
   for (const { member } of others) await cluster.settle(member.join([first.host]));
   cluster.runFor(1000);
-  await cluster.settle(first.member.rotateKey());
+  await cluster.settle(first.member.rotateKey({ revoke: false }));
   cluster.runFor(1000);
   const rotated = memberlistsOf(first);
   for (const { member } of nodes) await cluster.settle(member.close());
@@ -266,7 +266,7 @@ test('a rotation continues on a full disk and warns that a restart would load ol
   const { member } = await cluster.spawn({ encryption: { keyFile: PATH } }, { files });
   const warnings: string[] = [];
   member.on('warning', ({ message }) => warnings.push(message));
-  const { fingerprint } = await cluster.settle(member.rotateKey());
+  const { fingerprint } = await cluster.settle(member.rotateKey({ revoke: false }));
   cluster.runFor(5000);
   assert.equal(member.keyring.list()[0]?.fingerprint, fingerprint);
   assert.deepEqual(warnings, [
@@ -283,7 +283,7 @@ test('a rotation raises no warning about a hand-written file that permissions ma
   const { member } = await cluster.spawn({ encryption: { keyFile: PATH } }, { files });
   const warnings: string[] = [];
   member.on('warning', ({ message }) => warnings.push(message));
-  await cluster.settle(member.rotateKey());
+  await cluster.settle(member.rotateKey({ revoke: false }));
   cluster.runFor(5000);
   assert.deepEqual(warnings, []);
   await cluster.close();
@@ -293,7 +293,7 @@ test('a rotation just before close is saved with its timestamp', async () => {
   const cluster = new MemberCluster();
   const files = new MemoryFiles();
   const { member } = await cluster.spawn({ encryption: { keys: [A], keyFile: PATH } }, { files });
-  const { fingerprint } = await cluster.settle(member.rotateKey());
+  const { fingerprint } = await cluster.settle(member.rotateKey({ revoke: false }));
   await cluster.settle(member.close());
   cluster.runFor(100);
   assert.match(files.get(PATH) ?? '', new RegExp(`^rotation 1 removed ${fingerprint} \\d+$`, 'm'));

@@ -44,7 +44,7 @@ test('without the option nothing is written', async (t) => {
   const writes = t.mock.method(files, 'set').mock;
   const { member } = await cluster.spawn({ encryption: { keys: [keyOf(1)] } }, { files });
   member.keyring.add(keyOf(2));
-  await cluster.settle(member.rotateKey());
+  await cluster.settle(member.rotateKey({ revoke: false }));
   await cluster.settle(member.close());
   assert.equal(writes.callCount(), 0);
   await cluster.spawn({ encryption: { keys: [keyOf(1)], keyLogFile: PATH } }, { files });

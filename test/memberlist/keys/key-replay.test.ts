@@ -25,7 +25,7 @@ async function ringAfterReplay(wire: WireName, way: 'packets' | 'streams'): Prom
     world.network.onPacket = (_from, _to, bytes) => {
       if (isKeyMessage(bytes)) recorded.push(bytes.slice());
     };
-    await world.node('n1').db.rotateKey();
+    await world.node('n1').db.rotateKey({ revoke: false });
     await world.spawn();
     world.network.onPacket = null;
     for (const node of [...world.nodes]) await node.stop();
@@ -65,7 +65,7 @@ slow(
       await simulate({ config: { wire, encryption } }, async (world) => {
         for (const days of [0, -1, 1]) {
           const { db } = await world.spawn({ dateOffsetMs: days * 86_400_000 });
-          const { fingerprint } = await db.rotateKey({ timeoutMs: 2_000 });
+          const { fingerprint } = await db.rotateKey({ timeoutMs: 2_000, revoke: false });
           for (const node of world.nodes) assert.equal(ringOf(node.db), fingerprint);
         }
       });
@@ -103,7 +103,10 @@ for (const release of firstAndLast(RELEASES)) {
           [key, next] = [next, next.map((byte) => byte + 1)];
         } else {
           for (const caller of both) {
-            const { fingerprint, missing } = await settleFully(cluster, caller.rotateKey());
+            const { fingerprint, missing } = await settleFully(
+              cluster,
+              caller.rotateKey({ revoke: false }),
+            );
             assert.deepEqual([missing, ...both.map(ringOf)], [[], fingerprint, fingerprint]);
           }
         }

@@ -15,7 +15,7 @@ import { slow } from '../../support/slow.ts';
 test('a join after a rotation costs one request for the key', async () => {
   const cluster = new KeyCluster();
   const seed = await cluster.start([OLD]);
-  await cluster.settle(seed.member.rotateKey());
+  await cluster.settle(seed.member.rotateKey({ revoke: false }));
   const { host, member } = await cluster.start([OLD], { seed });
   cluster.runFor(2000);
   assert.equal(cluster.sent({ from: host, kind: 'ask' }).length, 1);
@@ -49,7 +49,7 @@ test('a member that missed a rotation fetches the key as soon as it cannot read 
   paused.runtime.pause(10_000);
   const pausedAt = cluster.clock.now();
   cluster.loses = () => true;
-  const { fingerprint } = await cluster.settle(seed.member.rotateKey());
+  const { fingerprint } = await cluster.settle(seed.member.rotateKey({ revoke: false }));
   cluster.loses = () => false;
   seed.member.sendBestEffort(paused.member.localMember, Uint8Array.of(1));
   cluster.runFor(pausedAt + 10_100 - cluster.clock.now());
@@ -65,7 +65,7 @@ slow(
     const seed = await cluster.start([OLD, NEW]);
     const other = await cluster.start([OLD, NEW], { seed });
     const ahead = await cluster.start([OLD, NEW], { seed, files });
-    const { fingerprint } = await cluster.settle(seed.member.rotateKey());
+    const { fingerprint } = await cluster.settle(seed.member.rotateKey({ revoke: false }));
     for (const { member } of [seed, other]) member.keyring.add(NEW.bytes);
     ahead.member.keyring.use(NEW.bytes);
     ahead.member.keyring.remove(OLD.bytes);
@@ -86,7 +86,7 @@ slow(
   async () => {
     const cluster = new KeyCluster();
     const first = await cluster.start([OLD]);
-    await cluster.settle(first.member.rotateKey());
+    await cluster.settle(first.member.rotateKey({ revoke: false }));
     const seed = await cluster.start([OLD, NEW], { seed: first });
     const { member } = await cluster.start([NEW]);
     cluster.canRotate = false;
@@ -116,7 +116,7 @@ test('a key datagram in a stream is read once, however the stream is cut and wha
 test('during a change, a member decrypts with both configured keys, although a rotation has replaced them', async () => {
   const cluster = new KeyCluster();
   const node = await cluster.start([OLD, NEW]);
-  await cluster.settle(node.member.rotateKey());
+  await cluster.settle(node.member.rotateKey({ revoke: false }));
   for (const key of [OLD, NEW])
     (await cluster.start([key])).member.sendBestEffort(node.member.localMember, Uint8Array.of(1));
   cluster.runFor(4000);

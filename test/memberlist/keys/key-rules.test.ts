@@ -113,7 +113,7 @@ test('no message and no restart makes a member send a key that an operator gave 
     other: named,
   });
   assert.deepEqual(keysOf(first), [A, B].map(keyFingerprint));
-  await cluster.settle(first.member.rotateKey());
+  await cluster.settle(first.member.rotateKey({ revoke: false }));
   await cluster.settle(first.member.close());
   const second = await cluster.spawn(filed(A), { files });
   assert.deepEqual(
@@ -128,7 +128,7 @@ test('no message and no restart makes a member send a key that an operator gave 
 test('a message under a former key changes nothing, and the same under the current key does', async () => {
   const cluster = new MemberCluster();
   const node = await cluster.spawn(having(A));
-  await cluster.settle(node.member.rotateKey({ key: B }));
+  await cluster.settle(node.member.rotateKey({ key: B, revoke: false }));
   for (const kind of ['ask', 'step', 'answer', 'tell'] as const) {
     for (const token of [0, 2 ** 31]) await claim(cluster, node, A, { kind, token });
   }
@@ -156,9 +156,9 @@ test('a side that is behind yields, then the smaller one, then the lower fingerp
 test('the larger side keeps its key also when it is the one that joins', async () => {
   const cluster = new MemberCluster();
   const [node] = (await cluster.spawnJoined(2, having(A))) as [MemberNode];
-  const { fingerprint } = await cluster.settle(node.member.rotateKey());
+  const { fingerprint } = await cluster.settle(node.member.rotateKey({ revoke: false }));
   const lone = await cluster.spawn(having(A));
-  for (const key of [B, C]) await cluster.settle(lone.member.rotateKey({ key }));
+  for (const key of [B, C]) await cluster.settle(lone.member.rotateKey({ key, revoke: false }));
   await cluster.settle(node.member.join([lone.host]));
   assert.deepEqual([keysOf(node), keysOf(lone)], [[fingerprint], [fingerprint]]);
   assert.ok(await admits(cluster, node, B));
@@ -176,8 +176,8 @@ slow(
     cluster.runFor(100);
     assert.deepEqual(keysOf(second), [keyFingerprint(B)]);
     assert.equal(await admits(cluster, second, A), false);
-    await cluster.settle(first.member.rotateKey({ key: A }));
-    await cluster.settle(second.member.rotateKey());
+    await cluster.settle(first.member.rotateKey({ key: A, revoke: false }));
+    await cluster.settle(second.member.rotateKey({ revoke: false }));
     assert.ok(await admits(cluster, second, A));
     await cluster.close();
   },
@@ -205,7 +205,7 @@ test('a configured key that the key file lacks admits nobody', async () => {
   const files = new MemoryFiles();
   files.set(PATH, toHex(B));
   const node = await cluster.spawn(filed(A), { files });
-  await cluster.settle(node.member.rotateKey());
+  await cluster.settle(node.member.rotateKey({ revoke: false }));
   assert.deepEqual([await admits(cluster, node, A), await admits(cluster, node, B)], [false, true]);
   await cluster.close();
 });
@@ -215,7 +215,7 @@ test('an edit of a read-only file means its difference, whatever key the cluster
   const files = new ReadOnlyFiles();
   files.set(PATH, toHex(A));
   const node = await cluster.spawn({ encryption: { keyFile: PATH } }, { files });
-  const { fingerprint } = await cluster.settle(node.member.rotateKey());
+  const { fingerprint } = await cluster.settle(node.member.rotateKey({ revoke: false }));
   const edits = [
     [
       [A, B],
@@ -241,7 +241,7 @@ test('putting the old key back into the file calls off a rotation that waits', a
     files.set(PATH, toHex(key));
     cluster.runFor(10_000);
   }
-  const { fingerprint } = await cluster.settle(other.member.rotateKey());
+  const { fingerprint } = await cluster.settle(other.member.rotateKey({ revoke: false }));
   assert.deepEqual(keysOf(node), [fingerprint]);
   await cluster.close();
 });

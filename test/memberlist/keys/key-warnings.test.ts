@@ -28,7 +28,7 @@ slow(
     cluster.runFor(100);
     assert.equal(countOf(node.warnings, FOREIGN), 1);
 
-    await cluster.settle(node.member.rotateKey());
+    await cluster.settle(node.member.rotateKey({ revoke: false }));
     const stranger = await cluster.start([NEW]);
     for (const count of [2, 3]) {
       sendPacket(stranger, node);
@@ -46,7 +46,7 @@ slow(
 test('a process that fetches the rotated key raises no warning, and shields no later traffic from its host', async () => {
   const cluster = new KeyCluster();
   const seed = await cluster.start([OLD]);
-  await cluster.settle(seed.member.rotateKey());
+  await cluster.settle(seed.member.rotateKey({ revoke: false }));
   const { host, member } = await cluster.start([OLD], { seed });
   await cluster.settle(member.leave());
   await cluster.settle(member.close());
@@ -61,7 +61,7 @@ test('a process that fetches the rotated key raises no warning, and shields no l
 test('a process that fetches the rotated key raises no warning if its streams come from another address', async () => {
   const cluster = new KeyCluster();
   const seed = await cluster.start([OLD]);
-  await cluster.settle(seed.member.rotateKey());
+  await cluster.settle(seed.member.rotateKey({ revoke: false }));
   const { member, runtime } = await cluster.start([OLD]);
   const otherAddress = (await cluster.spawn()).runtime.transport;
   runtime.transport.dial = (to, handlers) => otherAddress.dial(to, handlers);
@@ -74,7 +74,7 @@ test('a process that fetches the rotated key raises no warning if its streams co
 test('after a rotation, a member warns at once of traffic without a key, and logs a damaged packet', async () => {
   const cluster = new KeyCluster();
   const node = await cluster.start([OLD]);
-  await cluster.settle(node.member.rotateKey());
+  await cluster.settle(node.member.rotateKey({ revoke: false }));
   const plain = await cluster.spawn();
   sendPacket(plain, node);
   plain.runtime.transport.sendPacket(node.member.localMember, new Uint8Array(0));
@@ -87,7 +87,7 @@ test('after a rotation, a member warns at once of traffic without a key, and log
 test('many packets with a wrong key from one host cost one timer', async () => {
   const cluster = new KeyCluster();
   const node = await cluster.start([OLD]);
-  await cluster.settle(node.member.rotateKey());
+  await cluster.settle(node.member.rotateKey({ revoke: false }));
   const stranger = await cluster.start([NEW]);
   const timers = [1, 20].map((packets) => {
     for (let sent = 0; sent < packets; sent += 1) sendPacket(stranger, node);
@@ -158,7 +158,7 @@ test('a member that has changed its key in its key file does not warn of the rev
   member.keyring.replaceKeys([NEW.bytes], NEW.bytes);
   await cluster.settle(member.close());
   const restarted = await cluster.start([OLD], { files });
-  await cluster.settle(restarted.member.rotateKey());
+  await cluster.settle(restarted.member.rotateKey({ revoke: false }));
   assert.deepEqual(restarted.warnings, []);
   await cluster.close();
 });
@@ -167,7 +167,7 @@ slow(
   'a process that restarts in a rotated cluster does not warn of the traffic for its predecessor',
   async () => {
     const shop = await Shop.of(3);
-    await shop.settle(shop.node(1).db.rotateKey());
+    await shop.settle(shop.node(1).db.rotateKey({ revoke: false }));
     await shop.kill(3);
     const { db } = await shop.spawnDb({ encryption: { keys: [SHOP_KEY] } }, shop.node(3).host);
     const codes: string[] = [];

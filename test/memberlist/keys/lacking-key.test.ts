@@ -27,7 +27,7 @@ for (const [
 ] as [string, { count?: number; wire?: 'memberlist'; isRotated?: true; isHalfAdded?: true }][]) {
   slow(`both sides and doctor name a key that is used too early: ${situation}`, async () => {
     const shop = await Shop.of(count, { wire });
-    if (isRotated) await shop.settle(shop.node(2).db.rotateKey());
+    if (isRotated) await shop.settle(shop.node(2).db.rotateKey({ revoke: false }));
     const warnings = warningsOf(shop);
     const { keyring } = shop.node(1).db;
     if (isHalfAdded) shop.node(3).db.keyring.add(NEW);

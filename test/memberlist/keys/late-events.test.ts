@@ -144,7 +144,7 @@ test('a member that joins a retirement to the old key at step 2 goes to the new 
   const behind = await start([OLD]);
   const ahead = await start([OLD, NEW], behind);
   cluster.runFor(1000);
-  await cluster.settle(ahead.member.rotateKey());
+  await cluster.settle(ahead.member.rotateKey({ revoke: false }));
   // The member that lacks the new key retires the rotated one, because it cannot ask the other to hold that up.
   cluster.network.cut(behind.host, ahead.host, 'oneWay');
   assert.ok(cluster.runUntil(() => keysOf(behind).endsWith(OLD_NAME), 30_000));

@@ -105,7 +105,7 @@ async function play(
   pods[0].table.set('after', 'secret');
   await pass(30);
   // A later rotation sends its key, so no key that the outsider has may still fetch it.
-  const { fingerprint } = await cluster.settle(pods[1].db.rotateKey());
+  const { fingerprint } = await cluster.settle(pods[1].db.rotateKey({ revoke: false }));
   pods[2].table.set('later', 'secret');
   await pass(45);
 

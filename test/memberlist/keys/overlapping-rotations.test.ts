@@ -9,7 +9,9 @@ slow('overlapping rotations name no healthy member as missing', async () => {
     await simulate(
       { seed, nodes: 4, network: { latencyMs: 2, jitterMs: 2 }, config },
       async (world) => {
-        const results = await Promise.all(world.nodes.map(({ db }) => db.rotateKey()));
+        const results = await Promise.all(
+          world.nodes.map(({ db }) => db.rotateKey({ revoke: false })),
+        );
         assert.deepEqual(
           results.flatMap(({ missing }) => missing),
           [],

@@ -175,7 +175,7 @@ const CIRCUMSTANCES: Record<
   'with restarts': { before: {}, between: (service, pod) => service.restart(pod) },
   'during rotateKey': {
     between: ({ cluster }, { node }) => {
-      node.member.rotateKey({ timeoutMs: 5000 }).catch(() => undefined);
+      node.member.rotateKey({ timeoutMs: 5000, revoke: false }).catch(() => undefined);
       cluster.runFor(30);
     },
   },
@@ -196,11 +196,12 @@ for (const [at, way] of WAYS.entries()) {
       const { cluster } = service;
       const [outsider] = await service.visit([OLD]);
       cluster.runFor(2000);
-      if (before !== undefined) await cluster.settle(service.first.member.rotateKey(before));
+      if (before !== undefined)
+        await cluster.settle(service.first.member.rotateKey({ revoke: false, ...before }));
       for (const keys of STEPS) await service.give(keys, (pod) => between?.(service, pod));
       cluster.runFor(40_000);
       service.assertShutOut(outsider, what);
-      await cluster.settle(service.first.member.rotateKey());
+      await cluster.settle(service.first.member.rotateKey({ revoke: false }));
       const admitted = [
         await service.admits(OLD),
         await service.admits(GIVEN),
@@ -216,7 +217,8 @@ for (const way of ['environment', 'environment beside a key file', 'keyring'] as
   slow(`the first two steps through the ${way} can be rolled back, and taken again`, async () => {
     for (const isRotated of [false, true]) {
       const service = await Service.start(way, [OLD]);
-      if (isRotated) await service.cluster.settle(service.first.member.rotateKey());
+      if (isRotated)
+        await service.cluster.settle(service.first.member.rotateKey({ revoke: false }));
       for (const keys of [STEPS[0], STEPS[1], STEPS[0], [OLD] as const]) await service.give(keys);
       service.cluster.runFor(10_000);
       assert.equal(await service.admits(NEW), false);
@@ -275,7 +277,7 @@ slow(
       return member;
     };
     const outsider = await startReleased('10.3.0.1', [OLD]);
-    await cluster.settle(outsider.rotateKey());
+    await cluster.settle(outsider.rotateKey({ revoke: false }));
     for (const keys of STEPS.slice(0, 2)) await service.give(keys);
     const ours = await startReleased('10.3.0.10', [NEW]);
     await service.give([NEW]);
@@ -296,7 +298,7 @@ slow(
 
 slow('a rotated key is given up even if the removed key was never the first', async () => {
   const service = await Service.start('environment', [NEW, OLD]);
-  await service.cluster.settle(service.first.member.rotateKey());
+  await service.cluster.settle(service.first.member.rotateKey({ revoke: false }));
   const [outsider, error] = await service.visit([OLD]);
   assert.equal(error, null);
   const rotated = primaryOf(outsider);
@@ -313,7 +315,7 @@ slow(
   'a key that rotateKey was given, and that is now configured, is changed like any other',
   async () => {
     const service = await Service.start('environment', [OLD]);
-    await service.cluster.settle(service.first.member.rotateKey({ key: GIVEN }));
+    await service.cluster.settle(service.first.member.rotateKey({ key: GIVEN, revoke: false }));
     for (const keys of [[GIVEN], [GIVEN, NEW]] as const) await service.give(keys);
     service.cluster.runFor(10_000);
     const [outsider, error] = await service.visit([GIVEN]);
@@ -347,7 +349,7 @@ function warningsOf({ member }: MemberNode): string[] {
 
 test('the last key that admits cannot be removed after a rotation', async () => {
   const service = await Service.start('keyring', [OLD]);
-  await service.cluster.settle(service.first.member.rotateKey());
+  await service.cluster.settle(service.first.member.rotateKey({ revoke: false }));
   assert.throws(() => service.first.member.keyring.remove(OLD), { code: 'ERR_KEY_PRIMARY' });
   assert.equal(await service.admits(OLD), true);
   await service.cluster.close();
@@ -361,7 +363,7 @@ slow(
     frozen.runtime.pause(60_000);
     for (const keys of STEPS.slice(0, 2)) await service.give(keys);
     service.cluster.runFor(15_000);
-    await service.cluster.settle(service.first.member.rotateKey());
+    await service.cluster.settle(service.first.member.rotateKey({ revoke: false }));
     service.cluster.runFor(60_000);
     assert.equal((await service.visit([NEW], frozen))[1], null);
     assert.notEqual((await service.visit([OLD], frozen))[1], null);
@@ -371,7 +373,7 @@ slow(
 
 test('the new key admits while some members encrypt with it and others with a rotated key', async () => {
   const service = await Service.start('keyring', [OLD, NEW]);
-  await service.cluster.settle(service.first.member.rotateKey());
+  await service.cluster.settle(service.first.member.rotateKey({ revoke: false }));
   service.pods[1]?.node.member.keyring.use(NEW);
   service.cluster.runFor(5000);
   assert.equal(await service.admits(NEW), true);
@@ -398,7 +400,7 @@ for (const way of ['keyring', 'secret', 'key file'] as const) {
   slow(`a rollback through the ${way} revokes nothing, and the last step does`, async () => {
     const service = await Service.start(way, [OLD]);
     const { cluster, pods } = service;
-    await cluster.settle(service.first.member.rotateKey());
+    await cluster.settle(service.first.member.rotateKey({ revoke: false }));
     const forth = way === 'keyring' ? [STEPS[0], STEPS[1], STEPS[0]] : [STEPS[0]];
     // This member starts with both keys, and must learn from the others which is the new one.
     for (const keys of forth) await service.give(keys, () => service.restart(pods[0] as Pod));
@@ -425,10 +427,12 @@ slow('rotateKey succeeds on every member while only one has called use', async (
     for (const at of [0, 1]) {
       const service = await Service.start('keyring', [OLD, NEW]);
       const { cluster, first, pods } = service;
-      if (isRotated) await cluster.settle(first.member.rotateKey());
+      if (isRotated) await cluster.settle(first.member.rotateKey({ revoke: false }));
       first.member.keyring.use(NEW);
       const { member } = (pods[at] as Pod).node;
-      const { fingerprint, missing } = await cluster.settle(member.rotateKey({ timeoutMs: 5000 }));
+      const { fingerprint, missing } = await cluster.settle(
+        member.rotateKey({ timeoutMs: 5000, revoke: false }),
+      );
       const used = pods.map(({ node }) => primaryOf(node));
       assert.deepEqual([missing, used], [[], pods.map(() => fingerprint)]);
       await cluster.close();
@@ -460,12 +464,15 @@ slow('rotations at any moment of steps 2 and 3 in key files end, and split nothi
     for (const keys of STEPS.slice(1)) {
       for (const { files, node } of pods) {
         // A rotation makes the member read its file, before it saves the new key there.
-        const rotated = (pods[2] as Pod).node.member.rotateKey({ timeoutMs: 20_000 });
+        const rotated = (pods[2] as Pod).node.member.rotateKey({
+          timeoutMs: 20_000,
+          revoke: false,
+        });
         cluster.runFor(delayMs);
         files.set(PATH, textOf(keys));
         await cluster.settle(rotated);
         cluster.runFor(10_000);
-        await cluster.settle(node.member.rotateKey({ timeoutMs: 5000 }));
+        await cluster.settle(node.member.rotateKey({ timeoutMs: 5000, revoke: false }));
         assert.equal(await service.admits(NEW), true);
       }
       assert.equal(await service.admits(OLD), false);
@@ -480,7 +487,7 @@ slow(
   async () => {
     const service = await Service.start('environment beside a key file', [OLD]);
     const { cluster, pods } = service;
-    await cluster.settle(service.first.member.rotateKey());
+    await cluster.settle(service.first.member.rotateKey({ revoke: false }));
     // One by one, each finds the others on the keys of its file, stays with them, and says so.
     for (const pod of pods) {
       pod.keys = [NEW];
@@ -531,7 +538,9 @@ slow('step 2 in a key file and a rotation that begins beside it both end', async
     const [edited, other] = service.pods as [Pod, Pod];
     edited.files.set(PATH, textOf([NEW, OLD]));
     service.cluster.runFor(2100);
-    await service.cluster.settle(other.node.member.rotateKey({ key: key!, timeoutMs: 20_000 }));
+    await service.cluster.settle(
+      other.node.member.rotateKey({ key: key!, timeoutMs: 20_000, revoke: false }),
+    );
     assert.deepEqual([await service.admits(OLD), await service.admits(NEW)], [false, true]);
     await service.cluster.close();
   }
@@ -547,7 +556,7 @@ for (const wire of ['protobuf', 'memberlist'] as const) {
     await cluster.settle(second.member.join([first.host]));
     for (const { member } of [first, second]) member.keyring.add(NEW);
     for (const { member } of [first, second]) member.keyring.use(NEW);
-    await cluster.settle(first.member.rotateKey());
+    await cluster.settle(first.member.rotateKey({ revoke: false }));
     second.member.keyring.use(OLD);
     await cluster.settle(second.member.leave());
     await cluster.settle(second.member.close());

@@ -35,7 +35,7 @@ async function waitAtStep2({ isRotated }: { isRotated: boolean }): Promise<Scene
   const seed = await cluster.start([], { files: seedFiles });
   const node = await cluster.start([], { files, seed });
   const holder = await cluster.start([OLD], { seed });
-  if (isRotated) await cluster.settle(seed.member.rotateKey());
+  if (isRotated) await cluster.settle(seed.member.rotateKey({ revoke: false }));
   cluster.runFor(READ_MS);
   edit(listOf(OLD, NEW));
   edit(STEP_2);

@@ -18,7 +18,7 @@ test('each rollback ends the rotated key within four seconds, and leaves no time
   const held = node.runtime.held();
   for (const count of [1, 2]) {
     node.member.keyring.add(NEW.bytes);
-    await cluster.settle(node.member.rotateKey());
+    await cluster.settle(node.member.rotateKey({ revoke: false }));
     node.member.keyring.remove(NEW.bytes);
     cluster.runFor(4000);
     assertRing(node, OLD);
@@ -31,7 +31,7 @@ test('each rollback ends the rotated key within four seconds, and leaves no time
 test('a rollback ends an earlier rotated key only if a process has fetched it with the removed key', async () => {
   const cluster = new KeyCluster();
   const seed = await cluster.start([OLD]);
-  const { fingerprint } = await cluster.settle(seed.member.rotateKey());
+  const { fingerprint } = await cluster.settle(seed.member.rotateKey({ revoke: false }));
   // The process does not say what it has fetched.
   cluster.loses = ({ kind }) => kind === 'tell';
   for (const isFetched of [false, true]) {
@@ -52,7 +52,7 @@ test('a member that restarts for step 3 gives up the rotated key in its key file
   const cluster = new KeyCluster();
   const files = new MemoryFiles();
   const { member } = await cluster.start([NEW, OLD], { files });
-  await cluster.settle(member.rotateKey());
+  await cluster.settle(member.rotateKey({ revoke: false }));
   await cluster.settle(member.close());
   const restarted = await cluster.start([NEW], { files });
   cluster.runFor(4000);
@@ -66,7 +66,7 @@ slow(
     const cluster = new KeyCluster();
     const [a, b, last] = await cluster.trio([OLD]);
     for (const { member } of [a, b, last]) member.keyring.add(NEW.bytes);
-    const { fingerprint } = await cluster.settle(a.member.rotateKey());
+    const { fingerprint } = await cluster.settle(a.member.rotateKey({ revoke: false }));
     for (const { member } of [a, b]) member.keyring.remove(NEW.bytes);
     cluster.runFor(2000);
     cluster.forgetSent();
@@ -92,7 +92,7 @@ test("a retirement still waits if the operator's first key changes while the mem
   const a = await cluster.start([OLD]);
   const b = await cluster.start([OLD], { seed: a });
   for (const { member } of [a, b]) for (const key of [NEW, R1]) member.keyring.add(key.bytes);
-  await cluster.settle(a.member.rotateKey());
+  await cluster.settle(a.member.rotateKey({ revoke: false }));
   a.member.keyring.remove(R1.bytes);
   assert.ok(cluster.runUntil(() => cluster.sent({ kind: 'ask' }).length > 0, 2000));
   a.member.keyring.remove(OLD.bytes);
@@ -106,7 +106,7 @@ test('a join with an early one of many chosen keys leaves the current key in use
   const seed = await cluster.spawn({ encryption: { keys: [OLD.bytes] } });
   const others = [101, 102, 103].map((byte) => new Uint8Array(32).fill(byte));
   for (const key of [R1.bytes, R2.bytes, ...others, NEW.bytes])
-    await cluster.settle(seed.member.rotateKey({ key }));
+    await cluster.settle(seed.member.rotateKey({ key, revoke: false }));
   const { member } = await cluster.spawn({ encryption: { keys: [R2.bytes] } });
   await cluster.settle(member.join([seed.host]));
   cluster.runFor(1000);

@@ -39,7 +39,9 @@ slow('one member rotates the cluster key on a lossy network without losing a mem
   const nodes = await cluster.spawnJoined(6, SEALED);
   const failures = countFailures(nodes);
   const first = nodes[0] as MemberNode;
-  const result: KeyRotationResult = await cluster.settle(first.member.rotateKey({ key: NEXT }));
+  const result: KeyRotationResult = await cluster.settle(
+    first.member.rotateKey({ key: NEXT, revoke: false }),
+  );
   assert.deepEqual([...clustersOf(nodes)], [result.fingerprint]);
   assert.deepEqual(result.missing, []);
   cluster.runFor(10_000);
@@ -54,7 +56,7 @@ slow(
     const cluster = new MemberCluster({ lossRate: 0.2 });
     const nodes = await cluster.spawnJoined(3, SEALED);
     const [first] = nodes as [MemberNode];
-    for (let i = 0; i < 3; i += 1) await cluster.settle(first.member.rotateKey());
+    for (let i = 0; i < 3; i += 1) await cluster.settle(first.member.rotateKey({ revoke: false }));
     const joiner = await cluster.spawn(SEALED);
     await cluster.settle(joiner.member.join([first.host]));
     assert.ok(cluster.runUntil(() => first.member.memberCount === 4, 30_000));
@@ -80,7 +82,7 @@ slow(
     const failures = countFailures(nodes);
     cluster.network.dropPacket = () => true;
     const { fingerprint, missing } = await cluster.settle(
-      first.member.rotateKey({ timeoutMs: 10_000 }),
+      first.member.rotateKey({ timeoutMs: 10_000, revoke: false }),
     );
     const joiner = await cluster.spawn(SEALED);
     await cluster.settle(joiner.member.join([first.host]));
@@ -103,7 +105,7 @@ slow(
       for (const at of ahead) nodes[at]?.member.keyring.use(NEXT);
       cluster.runFor(1000);
       const { fingerprint, missing } = await cluster.settle(
-        caller.member.rotateKey({ timeoutMs: 10_000 }),
+        caller.member.rotateKey({ timeoutMs: 10_000, revoke: false }),
       );
       assert.deepEqual([[...clustersOf(nodes)], missing, failures()], [[fingerprint], [], 0]);
       await cluster.close();
@@ -116,7 +118,10 @@ slow('two concurrent rotations converge on one key', async () => {
   const nodes = await cluster.spawnJoined(5, SEALED);
   const [a, b] = nodes as [MemberNode, MemberNode];
   const failures = countFailures(nodes);
-  const both = [a.member.rotateKey({ key: NEXT }), b.member.rotateKey({ key: OTHER })];
+  const both = [
+    a.member.rotateKey({ key: NEXT, revoke: false }),
+    b.member.rotateKey({ key: OTHER, revoke: false }),
+  ];
   const results = await cluster.settle(Promise.all(both));
   cluster.runFor(1000);
   const [last] = [...clustersOf(nodes)];
@@ -132,7 +137,7 @@ test('another member finishes a rotation if its initiator dies', async () => {
     const nodes = await cluster.spawnJoined(5, SEALED);
     const [first, ...others] = nodes as [MemberNode, ...MemberNode[]];
     const [before] = [...clustersOf(others)];
-    void first.member.rotateKey({ key: NEXT }).catch(() => undefined);
+    void first.member.rotateKey({ key: NEXT, revoke: false }).catch(() => undefined);
     cluster.runFor(afterMs);
     first.runtime.crash();
     const isOver = (): boolean => {
@@ -150,9 +155,9 @@ test('a member that was paused during rotations catches up by itself', async () 
   const nodes = await cluster.spawnJoined(4, SEALED);
   const [first, , , sleeper] = nodes as [MemberNode, MemberNode, MemberNode, MemberNode];
   sleeper.runtime.pause(300_000);
-  const { missing } = await cluster.settle(first.member.rotateKey());
+  const { missing } = await cluster.settle(first.member.rotateKey({ revoke: false }));
   assert.deepEqual(missing, ['n4']);
-  await cluster.settle(first.member.rotateKey());
+  await cluster.settle(first.member.rotateKey({ revoke: false }));
   cluster.runFor(310_000);
   assert.ok(cluster.runUntil(() => nodes.every(({ member }) => member.memberCount === 4), 60_000));
   assert.equal(clustersOf(nodes).size, 1);
@@ -166,7 +171,10 @@ test('two halves that each rotated agree on one key when the network heals', asy
   cluster.network.partition([hosts.slice(0, 3), hosts.slice(3)]);
   cluster.runFor(30_000);
   const [one, other] = [nodes[0], nodes[3]] as [MemberNode, MemberNode];
-  const results = [one.member.rotateKey({ key: NEXT }), other.member.rotateKey({ key: OTHER })];
+  const results = [
+    one.member.rotateKey({ key: NEXT, revoke: false }),
+    other.member.rotateKey({ key: OTHER, revoke: false }),
+  ];
   await cluster.settle(Promise.all(results));
   assert.equal(clustersOf(nodes).size, 2);
   cluster.network.heal();
@@ -188,15 +196,18 @@ test('a member without rotation support blocks the rotation, and the error names
   for (const { member } of nodes.slice(1)) await cluster.settle(member.join([first.host]));
   cluster.runFor(2000);
   const [before] = [...clustersOf(nodes)];
-  await assert.rejects(cluster.settle(first.member.rotateKey()), (error: GossipError) => {
-    assert.equal(error.code, 'ERR_ROTATION_BLOCKED');
-    assert.deepEqual(error.fields['members'], ['n3']);
-    return true;
-  });
+  await assert.rejects(
+    cluster.settle(first.member.rotateKey({ revoke: false })),
+    (error: GossipError) => {
+      assert.equal(error.code, 'ERR_ROTATION_BLOCKED');
+      assert.deepEqual(error.fields['members'], ['n3']);
+      return true;
+    },
+  );
   assert.deepEqual([...clustersOf(nodes)], [before]);
   await cluster.settle(old.member.leave());
   await cluster.settle(old.member.close());
-  const { fingerprint } = await cluster.settle(first.member.rotateKey());
+  const { fingerprint } = await cluster.settle(first.member.rotateKey({ revoke: false }));
   assert.deepEqual([...clustersOf(nodes.slice(0, 2))], [fingerprint]);
   await cluster.close();
 });
@@ -207,13 +218,13 @@ slow('an aborted or timed-out rotation leaves the old key in use everywhere', as
   const [first, , , last] = nodes as [MemberNode, MemberNode, MemberNode, MemberNode];
   const [before] = [...clustersOf(nodes)];
   last.runtime.pause(3000);
-  await assert.rejects(cluster.settle(first.member.rotateKey({ timeoutMs: 500 })), {
+  await assert.rejects(cluster.settle(first.member.rotateKey({ timeoutMs: 500, revoke: false })), {
     code: 'ERR_TIMEOUT',
     message:
       'the key was not rotated within 500 ms: n4 did not confirm the new key; the old key stays in use, unless a member misses that news and finishes the rotation, so check with networkdb keys',
   });
   const stop = new AbortController();
-  const aborted = first.member.rotateKey({ signal: stop.signal });
+  const aborted = first.member.rotateKey({ signal: stop.signal, revoke: false });
   cluster.runFor(200);
   stop.abort(new Error('enough'));
   await assert.rejects(aborted, { message: 'enough' });
@@ -228,7 +239,7 @@ test('the members do not finish a timed-out rotation if its caller closes at onc
   const [caller, , paused] = nodes as [MemberNode, MemberNode, MemberNode];
   const before = clustersOf(nodes);
   paused.runtime.pause(2000);
-  const rotation = caller.member.rotateKey({ timeoutMs: 500 });
+  const rotation = caller.member.rotateKey({ timeoutMs: 500, revoke: false });
   await cluster.settle(rotation.catch(async () => caller.member.close()));
   cluster.runFor(30_000);
   assert.deepEqual(clustersOf(nodes.slice(1)), before);
@@ -254,14 +265,14 @@ test('an invalid rotation is rejected up front without revealing the key', async
   const cluster = new MemberCluster();
   const { member } = await cluster.spawn(SEALED);
   const short = 'ab'.repeat(31);
-  await assert.rejects(member.rotateKey({ key: short }), (error: GossipError) => {
+  await assert.rejects(member.rotateKey({ key: short, revoke: false }), (error: GossipError) => {
     return error.code === 'ERR_KEY_INVALID' && !error.message.includes('abab');
   });
   await assert.rejects(member.rotateKey({ revoke: true }), { code: 'ERR_ARGUMENT_INVALID' });
-  const misspelt = { revoked: true } as RotateKeyOptions;
+  const misspelt = { revoked: true } as unknown as RotateKeyOptions;
   await assert.rejects(member.rotateKey(misspelt), { code: 'ERR_ARGUMENT_INVALID' });
   const { member: plain } = await cluster.spawn();
-  await assert.rejects(plain.rotateKey(), { code: 'ERR_ROTATION_BLOCKED' });
+  await assert.rejects(plain.rotateKey({ revoke: false }), { code: 'ERR_ROTATION_BLOCKED' });
   await cluster.close();
 });
 
@@ -270,7 +281,10 @@ test('a rotation whose signal is already aborted rejects with the reason and kee
   const nodes = await cluster.spawnJoined(2, SEALED);
   const before = clustersOf(nodes);
   const reason = new Error('not now');
-  await assert.rejects(nodes[0]!.member.rotateKey({ signal: AbortSignal.abort(reason) }), reason);
+  await assert.rejects(
+    nodes[0]!.member.rotateKey({ signal: AbortSignal.abort(reason), revoke: false }),
+    reason,
+  );
   cluster.runFor(5000);
   assert.deepEqual(clustersOf(nodes), before);
   await cluster.close();

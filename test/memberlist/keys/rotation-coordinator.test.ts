@@ -20,7 +20,7 @@ test('a rotation sends each step once to each member, takes no pause, and is log
   const [a] = await cluster.trio([OLD]);
   cluster.runFor(5000);
   const startedAt = cluster.clock.now();
-  await cluster.settle(a.member.rotateKey());
+  await cluster.settle(a.member.rotateKey({ revoke: false }));
   assert.ok(cluster.clock.now() - startedAt < 100);
   cluster.runFor(2000);
   assert.equal(cluster.sent({ kind: 'step' }).length, 3 * 2);
@@ -34,7 +34,7 @@ test('a finished rotation leaves no timer behind', async () => {
   const { member, runtime } = await cluster.start([OLD]);
   cluster.runFor(1000);
   const before = runtime.held();
-  await cluster.settle(member.rotateKey());
+  await cluster.settle(member.rotateKey({ revoke: false }));
   cluster.runFor(1000);
   assert.deepEqual(runtime.held(), before);
   await cluster.close();
@@ -46,7 +46,7 @@ slow(
     const cluster = new KeyCluster();
     const [a, b, c] = await cluster.trio([OLD]);
     cluster.loses = ({ to }) => to === c.host;
-    const rotated = a.member.rotateKey({ timeoutMs: 600_000 });
+    const rotated = a.member.rotateKey({ timeoutMs: 600_000, revoke: false });
     cluster.runFor(25_000);
     assert.deepEqual(a.warnings, []);
     cluster.runFor(65_000);
@@ -67,7 +67,9 @@ test('a rotation that times out after the switch resolves, names the late member
   const cluster = new KeyCluster();
   const [a, b, c] = await cluster.trio([OLD]);
   cluster.loses = ({ to }) => to === c.host && ringOf(a)[0] === R1.fingerprint;
-  const result = await cluster.settle(a.member.rotateKey({ key: R1.bytes, timeoutMs: 500 }));
+  const result = await cluster.settle(
+    a.member.rotateKey({ key: R1.bytes, timeoutMs: 500, revoke: false }),
+  );
   assert.deepEqual(result, { fingerprint: R1.fingerprint, missing: ['n3'] });
   cluster.runFor(1000);
   for (const node of [a, b]) assertRing(node, R1, OLD);
@@ -81,9 +83,9 @@ test('a rotation is not repeated if the next one begins before its last step is 
   const cluster = new KeyCluster();
   const [a, b, c] = await cluster.trio([OLD]);
   cluster.loses = ({ from, to }) => from === c.host && to === a.host && ringOf(a).length === 1;
-  const first = a.member.rotateKey({ key: R1.bytes });
+  const first = a.member.rotateKey({ key: R1.bytes, revoke: false });
   cluster.runUntil(() => ringOf(b).length > 1, 1000);
-  await cluster.settle(b.member.rotateKey({ key: R2.bytes }));
+  await cluster.settle(b.member.rotateKey({ key: R2.bytes, revoke: false }));
   cluster.loses = () => false;
   await cluster.settle(first);
   assert.ok(cluster.clock.now() < 10_000, 'the call does not wait for its timeout');
@@ -97,12 +99,12 @@ slow(
     const cluster = new KeyCluster();
     const [a, b, c] = await cluster.trio([OLD]);
     cluster.loses = ({ to }) => to === c.host;
-    await assert.rejects(cluster.settle(a.member.rotateKey({ timeoutMs: 100 })), {
+    await assert.rejects(cluster.settle(a.member.rotateKey({ timeoutMs: 100, revoke: false })), {
       code: 'ERR_TIMEOUT',
     });
     cluster.runFor(100);
     assertRing(b, OLD);
-    const rotated = b.member.rotateKey();
+    const rotated = b.member.rotateKey({ revoke: false });
     cluster.runFor(100);
     cluster.forgetSent();
     cluster.runFor(500);
@@ -116,12 +118,12 @@ slow(
 test('a rotation that times out behind another says so, and blames no member', async () => {
   const cluster = new KeyCluster();
   const [a, b, c] = await cluster.trio([OLD]);
-  await cluster.settle(a.member.rotateKey());
+  await cluster.settle(a.member.rotateKey({ revoke: false }));
   cluster.loses = ({ to }) => to === c.host;
-  const waiting = b.member.rotateKey();
+  const waiting = b.member.rotateKey({ revoke: false });
   cluster.runFor(50);
   await assert.rejects(
-    cluster.settle(a.member.rotateKey({ timeoutMs: 100 })),
+    cluster.settle(a.member.rotateKey({ timeoutMs: 100, revoke: false })),
     /another rotation is under way/,
   );
   cluster.loses = () => false;
@@ -134,12 +136,12 @@ test('a member that cannot rotate prevents a rotation before any step, and abort
   const [a, , c] = await cluster.trio([OLD]);
   const blocked = { code: 'ERR_ROTATION_BLOCKED' };
   cluster.canRotate = false;
-  await assert.rejects(cluster.settle(a.member.rotateKey()), blocked);
+  await assert.rejects(cluster.settle(a.member.rotateKey({ revoke: false })), blocked);
   assert.equal(countOf(a.logged, /the cluster keys changed/), 0);
 
   cluster.canRotate = true;
   cluster.loses = ({ to }) => to === c.host;
-  const waiting = a.member.rotateKey();
+  const waiting = a.member.rotateKey({ revoke: false });
   cluster.runFor(100);
   cluster.canRotate = false;
   await assert.rejects(cluster.settle(waiting), blocked);
@@ -169,7 +171,7 @@ slow('members do not all take over at once from a coordinator that has fallen si
   });
   const { host, member } = coordinator!;
   cluster.loses = ({ to }) => to === host;
-  const rotated = member.rotateKey();
+  const rotated = member.rotateKey({ revoke: false });
   cluster.runFor(10);
   cluster.loses = ({ from, to }) => [from, to].includes(host);
   cluster.runFor(7000);
@@ -189,7 +191,7 @@ test('a member finishes the rotation that its crash interrupted', async () => {
   const cluster = new KeyCluster();
   const files = new MemoryFiles();
   const first = await cluster.start([OLD], { files });
-  first.member.rotateKey({ key: R1.bytes }).catch(() => undefined);
+  first.member.rotateKey({ key: R1.bytes, revoke: false }).catch(() => undefined);
   cluster.runUntil(() => /^rotation 1 (added|used)/m.test(files.get(KEY_FILE) ?? ''), 1000);
   const interrupted = new MemoryFiles();
   interrupted.set(KEY_FILE, files.get(KEY_FILE)!);
@@ -204,7 +206,7 @@ test('rotateKey refuses a timeout or a revoke of the wrong kind, and keeps the k
   const cluster = new KeyCluster();
   const node = await cluster.start([OLD]);
   for (const wrong of [{ timeoutMs: -1 }, { revoke: 'false' as unknown as boolean }]) {
-    const rotated = node.member.rotateKey({ key: NEW.bytes, ...wrong });
+    const rotated = node.member.rotateKey({ key: NEW.bytes, revoke: false, ...wrong });
     await assert.rejects(cluster.settle(rotated), { code: 'ERR_ARGUMENT_INVALID' });
   }
   assertRing(node, OLD);

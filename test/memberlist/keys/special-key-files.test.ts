@@ -49,7 +49,7 @@ slow('a key file that is a pipe is read once, and never replaced', NEEDS_UNIX, a
   await written;
   const warnings: string[] = [];
   db.on('warning', ({ code, message }) => code === 'WARN_KEY_FILE' && warnings.push(message));
-  await db.rotateKey();
+  await db.rotateKey({ revoke: false });
   await assert.rejects(db.rotateKey({ revoke: true }), /writable key file.*it is a pipe/);
   assert.deepEqual([warnings, db.stats().files], [[], []]);
   await db.close();
@@ -62,7 +62,7 @@ slow('a hand-written key file that was busy gets the rotated key afterwards', as
   writeFileSync(keyFile, OLD, { mode: 0o600 });
   await using db = await NetworkDB.create({ ...LOCAL, encryption: { keyFile } });
   const release = refuse(t, 'rename', 'keys');
-  await db.rotateKey({ key: NEW });
+  await db.rotateKey({ key: NEW, revoke: false });
   await until(() => db.stats().files[0]?.error?.endsWith('another process has it open') === true);
   release();
   await until(() => db.stats().files[0]?.error === null);

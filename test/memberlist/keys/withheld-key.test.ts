@@ -34,7 +34,7 @@ slow(
     const behind = await start(cluster, [NEW, OLD], ahead);
     cluster.runFor(1000);
     cluster.network.cut(behind.host, ahead.host, 'oneWay');
-    const rotated = ahead.member.rotateKey();
+    const rotated = ahead.member.rotateKey({ revoke: false });
     const isRotated = (): boolean => !keysOf(behind).includes(keyFingerprint(OLD));
     assert.ok(cluster.runUntil(isRotated, 30_000));
     const { fingerprint } = await cluster.settle(rotated);
@@ -56,7 +56,9 @@ slow(
 /** Three members that have rotated, and have then been restarted for step 1. */
 async function afterStep1(cluster: MemberCluster, key?: Uint8Array): Promise<MemberNode[]> {
   const first = await start(cluster, [OLD]);
-  const { fingerprint } = await cluster.settle(first.member.rotateKey(key && { key }));
+  const { fingerprint } = await cluster.settle(
+    first.member.rotateKey({ ...(key && { key }), revoke: false }),
+  );
   const nodes: MemberNode[] = [];
   for (let i = 0; i < 3; i += 1) nodes.push(await start(cluster, [OLD, NEW], nodes[0] ?? first));
   await cluster.settle(first.member.leave());

@@ -101,7 +101,7 @@ slow(
   async () => {
     const group = new MemberCluster();
     const node = await group.spawn(SEALED);
-    await group.settle(node.member.rotateKey());
+    await group.settle(node.member.rotateKey({ revoke: false }));
     const recorded = record(group);
     const joiner = await group.spawn(SEALED);
     await group.settle(joiner.member.join([node.host]));

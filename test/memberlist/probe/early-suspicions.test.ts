@@ -131,7 +131,7 @@ slow('the links that a key rotation closes start no probes', async () => {
       );
     const before = probes();
     const measured = world.sleep(2_000);
-    await world.nodes[0]!.db.rotateKey();
+    await world.nodes[0]!.db.rotateKey({ revoke: false });
     for (const node of world.nodes) await write(node);
     await measured;
     // Each member probes once a second in any case.
@@ -144,7 +144,7 @@ slow('a kill is noticed at once on links that have been idle since a key rotatio
     const [observer, killed] = world.nodes as [SimNode, SimNode];
     await link(world);
     await world.sleep(2_000);
-    await observer.db.rotateKey();
+    await observer.db.rotateKey({ revoke: false });
     const probes = (): number => observer.db.stats().membership.counters['probes.started'] ?? 0;
     // Begin just after a periodic probe, so that the next is a second away.
     const before = probes();
@@ -160,7 +160,7 @@ slow('a flush skips a member that froze before its link was reopened for a new k
   await simulate({ nodes: 8, config: KEYED }, async (world) => {
     const [writer, frozen] = world.nodes as [SimNode, SimNode];
     await link(world);
-    await writer.db.rotateKey();
+    await writer.db.rotateKey({ revoke: false });
     frozen.pause(60_000);
     const { missing, tookMs } = await write(writer, SKIP);
     assert.deepEqual(missing, [frozen.name]);
@@ -184,7 +184,7 @@ slow('busy members suspect nobody in key rotations and graceful stops', async ()
         );
       }
       for (const node of world.nodes.slice(2)) {
-        await node.db.rotateKey();
+        await node.db.rotateKey({ revoke: false });
         await node.stop();
       }
       await world.sleep(3_000);

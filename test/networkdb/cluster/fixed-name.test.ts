@@ -46,7 +46,7 @@ test('a crash loop under a fixed name keeps no keys and holds up no flush', asyn
 test('a crash loop under a fixed name holds up no rotation', async () => {
   await simulate({ nodes: 3, config }, async (world) => {
     await besideCrashLoop(world, async () => {
-      const { missing } = await world.node('n1').db.rotateKey({ timeoutMs: 5_000 });
+      const { missing } = await world.node('n1').db.rotateKey({ timeoutMs: 5_000, revoke: false });
       assert.deepEqual(missing, ['n3']);
     });
   });

@@ -90,7 +90,7 @@ for (const { release, wire } of CASES) {
             release === '0.1' && Number(name.slice(1)) > place;
           const members = [...dbs.keys()].filter(isOld).sort();
           const [before] = db.keyring.list();
-          const rotated = cluster.settle(db.rotateKey());
+          const rotated = cluster.settle(db.rotateKey({ revoke: false }));
           if (members.length === 0) assert.deepEqual((await rotated).missing, []);
           else await assert.rejects(rotated, { code: 'ERR_ROTATION_BLOCKED', fields: { members } });
           const isSame = db.keyring.list()[0]?.fingerprint === before?.fingerprint;

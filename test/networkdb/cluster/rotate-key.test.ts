@@ -42,6 +42,6 @@ slow('a rotation does not miss a member that has left or was replaced', async ()
     await world.until(() => db.members().length === 3);
     await world.node('n2').stop();
     await world.until(() => db.members().length === 2);
-    assert.deepEqual((await db.rotateKey()).missing, []);
+    assert.deepEqual((await db.rotateKey({ revoke: false })).missing, []);
   });
 });

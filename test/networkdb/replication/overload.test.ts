@@ -72,7 +72,7 @@ slow('members whose overload has ended confirm writes at once, and go quiet', as
           if (world.now < endsAt) node.pause(500 + 100 * at);
         });
       for (let at = 0; world.now < endsAt; at += 1) {
-        if (at % 10 === 0) void writer.node.db.rotateKey().catch(() => undefined);
+        if (at % 10 === 0) void writer.node.db.rotateKey({ revoke: false }).catch(() => undefined);
         for (const { lasting, network, node } of members) {
           lasting.set(`${node.name}-${at}`, 'x');
           void network.flush({ timeoutMs: 1_000 }).catch(() => undefined);

@@ -72,7 +72,7 @@ slow(
   async () => {
     const shop = await Shop.of(3);
     const seed = await portForward(shop);
-    await shop.settle(shop.node(2).db.rotateKey());
+    await shop.settle(shop.node(2).db.rotateKey({ revoke: false }));
     assert.equal((await shop.run(['rotate-key', ...seed])).exitCode, 0);
     await shop.sleep(10_000);
     assert.match((await shop.run(['status', ...seed])).output, /^shop: OK, 3 members\n/);
