@@ -1,6 +1,6 @@
 import { randomFraction } from '../../runtime/index.ts';
 import type { Rewriting } from './ports.ts';
-import { isGo } from './abilities.ts';
+import { isGo } from '../replica/peers/kinds.ts';
 import type { Uses } from '../replica/context.ts';
 import type { EntryLocation, EntryVersion } from '../store/entry.ts';
 import { locationKey, tupleKey } from '../store/map-keys.ts';

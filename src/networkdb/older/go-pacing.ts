@@ -1,5 +1,5 @@
 import type { Uses } from '../replica/context.ts';
-import { isGo } from './abilities.ts';
+import { isGo } from '../replica/peers/kinds.ts';
 
 /*
  * A Go node queues at most 1,024 packet messages and drops the rest. It drains that queue slowly under load, because it

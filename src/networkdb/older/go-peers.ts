@@ -1,5 +1,6 @@
 import type { Uses } from '../replica/context.ts';
-import { isGo, takesAttachments } from './abilities.ts';
+import { takesAttachments } from './abilities.ts';
+import { isGo } from '../replica/peers/kinds.ts';
 import type { Push, Syncs } from './ports.ts';
 
 /*

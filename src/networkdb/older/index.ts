@@ -5,7 +5,7 @@
  */
 
 export * from './abilities.ts';
-export { LOCAL_FEATURES, LOCAL_GO_LEVEL } from './capabilities.ts';
+export { LOCAL_GO_LEVEL } from './capabilities.ts';
 export { OlderMembers } from './channels/older-members.ts';
 export { RingRelay } from './ring-relay.ts';
 export { resolveCollision } from './equal-times.ts';
@@ -16,4 +16,4 @@ export { OneWayStreams } from './one-way-streams.ts';
 export type { Polled } from './polling.ts';
 export { Poll } from './polling.ts';
 export type { Queries } from './ports.ts';
-export { absentNetworks, endsRequest, SECOND_ANSWER_MS } from './unnumbered.ts';
+export { endsRequest, SECOND_ANSWER_MS } from './unnumbered.ts';

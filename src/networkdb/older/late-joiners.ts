@@ -1,5 +1,5 @@
 import type { Uses } from '../replica/context.ts';
-import { compares } from './abilities.ts';
+import { isCurrent } from '../replica/peers/kinds.ts';
 import type { Syncs } from './ports.ts';
 import { tupleKey } from '../store/map-keys.ts';
 
@@ -45,7 +45,7 @@ export class LateJoiners {
     const { clock, life, limits, localName, options } = this.#state;
     if (clock.now() - this.#lastWriteAt > RECENT_MS || peer === localName) return;
     const id = tupleKey(network, peer);
-    if (compares(this.#state, peer) || this.#joiners.has(id)) return;
+    if (isCurrent(this.#state, peer) || this.#joiners.has(id)) return;
     if (this.#joiners.size >= options.limits.maxQueuedEvents) {
       return limits.reached('maxQueuedEvents', { network });
     }

@@ -16,11 +16,9 @@ const SCORES_PER_STEP = 512;
 export interface Eligibility {
   readonly members: readonly string[];
   readonly mayGain: boolean;
-  /** Whether this member keeps the keys that it has, even those for which another member ranks first. */
-  readonly keepsAll: boolean;
 }
 
-export const NOT_ELIGIBLE: Eligibility = { members: [], mayGain: false, keepsAll: false };
+export const NOT_ELIGIBLE: Eligibility = { members: [], mayGain: false };
 
 interface Scan {
   readonly eligibility: Eligibility;
@@ -80,11 +78,11 @@ export class OwnedFeed extends Feed<OwnedChange> {
     }
     const scan = this.#scan;
     const { eligibility, gained, lost } = scan;
-    const { keepsAll, mayGain, members } = eligibility;
+    const { mayGain, members } = eligibility;
     const end = scan.at + Math.ceil(SCORES_PER_STEP / (1 + members.length));
     for (const key of this.#keys.slice(scan.at, end)) {
       const mayOwn = mayGain || this.#owned.has(key);
-      const isOurs = mayOwn && (keepsAll || firstFor(key, members) === this.#name);
+      const isOurs = mayOwn && firstFor(key, members) === this.#name;
       if (!isOurs && this.#owned.delete(key)) lost.push(key);
       if (isOurs && !this.#owned.has(key)) gained.push(key);
       if (isOurs) this.#owned.add(key);

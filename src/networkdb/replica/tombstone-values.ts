@@ -6,8 +6,7 @@ import { isExpiring } from '../store/keyspaces.ts';
 /**
  * Whether the tombstones of a keyspace may carry the deleted value. A tombstone of an expiring table is stored without
  * a value, so it must also be sent and compared without one. Otherwise a received tombstone would beat its own stored
- * copy, and members would pass it on for ever. Releases before 1.1 do send such tombstones with a value after a
- * restart.
+ * copy, and members would pass it on for ever.
  */
 export function keepsTombstoneValues(keyspace: Keyspace): boolean {
   return !isExpiring(keyspace);

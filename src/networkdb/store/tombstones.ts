@@ -59,11 +59,6 @@ class Shares<Kind extends Queue> {
 
 /** A store's tombstones, including the stubs of expired entries. */
 export class Tombstones {
-  /**
-   * If true, a full store evicts the oldest tombstone of all tables, as members of earlier releases do. Otherwise it
-   * evicts from the table that has the most.
-   */
-  ignoresTables = false;
   /** The limit on the tombstones' bytes, or null if there is none. Set it before the first tombstone is added. */
   budget: TombstoneBudget | null = null;
   readonly #expiring = new Shares(() => new ExpiringTombstones());
@@ -103,7 +98,7 @@ export class Tombstones {
     const largest = this.#givingWay(maxTombstones, 1, lasts)?.queue;
     if (largest === undefined) return true;
     const own = (lasts ? this.#lasting : this.#expiring).byTable.get(offered)?.queue;
-    const lead = this.ignoresTables ? 0 : (own?.size ?? 0) + 1 - largest.size;
+    const lead = (own?.size ?? 0) + 1 - largest.size;
     if (lead < 0 || isOlder(own?.first, offered)) return true;
     return lead === 0 && isOlder(largest.first, offered);
   }
@@ -130,11 +125,8 @@ export class Tombstones {
     const isOverCap = mayLast && this.#lasting.size + added > MAX_LASTING_TOMBSTONES;
     if (!isOverCap && this.size + added <= maxTombstones) return undefined;
     const kinds = isOverCap ? [this.#lasting] : [this.#expiring, this.#lasting];
-    const shares = kinds.flatMap(({ bySize }): readonly Share[] =>
-      this.ignoresTables ? bySize.items : bySize.items.slice(0, 1),
-    );
-    const isBefore = this.ignoresTables ? hasOlder : givesWayBefore;
-    return shares.reduce((first, share) => (isBefore(share, first) ? share : first));
+    const shares = kinds.flatMap(({ bySize }): readonly Share[] => bySize.items.slice(0, 1));
+    return shares.reduce((first, share) => (givesWayBefore(share, first) ? share : first));
   }
 }
 
@@ -143,11 +135,9 @@ function isPermanent({ isDeleted, keyspace }: { isDeleted: boolean; keyspace: Ke
 }
 
 function givesWayBefore(a: Share, b: Share): boolean {
-  return a.queue.size === b.queue.size ? hasOlder(a, b) : a.queue.size > b.queue.size;
-}
-
-function hasOlder(a: Share, b: Share): boolean {
-  return isOlder(a.queue.first, b.queue.first as Tombstone);
+  return a.queue.size === b.queue.size
+    ? isOlder(a.queue.first, b.queue.first as Tombstone)
+    : a.queue.size > b.queue.size;
 }
 
 /** Expiring tombstones are ordered by their expiry alone, and come before all permanent ones. */

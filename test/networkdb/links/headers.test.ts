@@ -30,7 +30,7 @@ slow(
         );
         if (draw(15) === 0) wires.breakAll();
         await wires.run(draw(30), 4);
-        if (draw(6) === 0) a.links.withdraw('b', queuedItem);
+        if (draw(6) === 0) a.links.withdraw(queuedItem);
         else due.add(id);
       }
       await wires.run(9_000, 20);

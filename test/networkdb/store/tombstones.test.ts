@@ -53,19 +53,6 @@ test('members keep the same lasting tombstones, in whatever order they receive t
   }
 });
 
-test('beside an earlier release, the oldest tombstone of all tables is evicted', () => {
-  const tombstones = new Tombstones();
-  tombstones.ignoresTables = true;
-  const logouts = Array.from({ length: LIMIT }, (_, at) =>
-    tombstoneOf('logout', 10 + at, 'network'),
-  );
-  const kept = keptOf([tombstoneOf('flag', 1, 'network'), ...logouts], tombstones);
-  assert.deepEqual(
-    kept,
-    logouts.map(({ key }) => key),
-  );
-});
-
 test('members keep the same lasting tombstones when deletes have the same time', () => {
   const group = new OwnerGroup(keyspaceOf('n', 'network'), 'a', 'present');
   const version = { ...PLAIN, time: 1, isDeleted: true, value: '' };

@@ -3,7 +3,7 @@ import type { LaneId } from '../../../codec/index.ts';
 import type { WaitOptions } from '../../../runtime/index.ts';
 import { randomBelow } from '../../../runtime/index.ts';
 import type { Uses } from '../../replica/context.ts';
-import { hasLinks } from '../abilities.ts';
+import { isCurrent } from '../../replica/peers/kinds.ts';
 import type { InboxEvents } from './inbox.ts';
 import { Inbox } from './inbox.ts';
 import type { QueueLoss, SessionId } from './send-queue.ts';
@@ -87,7 +87,7 @@ export class OlderMembers {
    */
   memberUpdated(member: string): void {
     const sendQueue = this.#sendQueues.get(member);
-    if (sendQueue === undefined || !hasLinks(this.#state, member)) return;
+    if (sendQueue === undefined || !isCurrent(this.#state, member)) return;
     this.#sendQueues.delete(member);
     sendQueue.stop('gone');
   }

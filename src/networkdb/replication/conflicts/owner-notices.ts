@@ -1,10 +1,6 @@
-import { encodeTableEventMessage } from '../../../codec/index.ts';
 import { TokenBucket } from '../../../runtime/index.ts';
-import { compares, isGo } from '../../older/index.ts';
-import { eventOf } from '../../replica/write.ts';
+import { isGo } from '../../replica/peers/kinds.ts';
 import type { Uses } from '../../replica/context.ts';
-import type { StoredEntry } from '../../store/entry.ts';
-import { locationKey, tupleKey } from '../../store/map-keys.ts';
 import type { Router } from '../spread/router.ts';
 import { Cooldown } from './cooldown.ts';
 
@@ -41,17 +37,6 @@ export class OwnerNotices {
     this.#state = state;
     this.#router = router;
     this.#limit = new TokenBucket(state.clock, NOTICE_RATE);
-  }
-
-  /**
-   * Sends a failed owner's hidden entry to the owner of a live write that lost to it (see `unknown-owners.ts`). Only
-   * members of 0.1 need this. The others get the entry when they compare tables.
-   */
-  writeLost(owner: string, winner: StoredEntry): void {
-    if (winner.group.state !== 'hidden' || winner.owner === owner) return;
-    if (compares(this.#state, owner)) return;
-    const id = tupleKey(locationKey(winner), tupleKey(owner, winner.owner));
-    this.send(owner, id, () => encodeTableEventMessage(eventOf(this.#state, winner)));
   }
 
   /**

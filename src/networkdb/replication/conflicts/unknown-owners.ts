@@ -1,6 +1,6 @@
 import type { TableEvent } from '../../../codec/index.ts';
 import { NO_HISTORY } from '../../../codec/index.ts';
-import { isGo } from '../../older/index.ts';
+import { isGo } from '../../replica/peers/kinds.ts';
 import { MAX_RESIDUAL_MS } from '../../config.ts';
 import type { Uses } from '../../replica/context.ts';
 import type { EntryLocation, EntryVersion, StoredEntry } from '../../store/entry.ts';

@@ -1,6 +1,6 @@
 import type { NetworkEvent, NodeEvent, StopEntry } from '../../../codec/index.ts';
 import { MAX_STOPS } from '../../../codec/index.ts';
-import { isGo } from '../../older/index.ts';
+import { isGo } from '../../replica/peers/kinds.ts';
 import type { Uses } from '../../replica/context.ts';
 import type { Attachment } from '../../replica/peers/attachments.ts';
 import type { NodeRecord } from '../../replica/peers/nodes.ts';

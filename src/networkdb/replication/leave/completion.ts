@@ -1,5 +1,4 @@
 import { NO_BYTES, WRITES_KIND } from '../../../codec/index.ts';
-import { completesHandOvers } from '../../older/index.ts';
 import type { Uses } from '../../replica/context.ts';
 import type { Outbox } from '../spread/outboxes/outbox.ts';
 
@@ -11,9 +10,8 @@ import type { Outbox } from '../spread/outboxes/outbox.ts';
  * Call this only if this node has a copy itself, and the recipient has confirmed all of it. Nothing waits for the
  * answer, because the rest of a stop keeps the link open for several more round trips.
  */
-export function sayComplete(state: Uses<'attachments' | 'nodes'>, outbox: Outbox): void {
+export function sayComplete(state: Uses<'attachments'>, outbox: Outbox): void {
   const { member, network } = outbox;
   const isJoining = outbox.isJoining || !state.attachments.isReady(network, member);
-  if (isJoining && completesHandOvers(state, member))
-    outbox.ask('', WRITES_KIND.handOverComplete, NO_BYTES, () => undefined);
+  if (isJoining) outbox.ask('', WRITES_KIND.handOverComplete, NO_BYTES, () => undefined);
 }

@@ -1,6 +1,5 @@
 import type { Keyspace } from '../../../codec/index.ts';
 import type { Waiter } from '../../../runtime/index.ts';
-import { knowsKeyspace } from '../../older/index.ts';
 import type { Uses } from '../../replica/context.ts';
 import { isLasting, keyspacesOf } from '../../store/keyspaces.ts';
 import { othersOn } from '../sync/peers.ts';
@@ -13,8 +12,7 @@ import { sayComplete } from './completion.ts';
 /*
  * Before a node leaves, one member that stays must hold all its lasting entries (`lifetime: 'network'`), whoever wrote
  * them. Making sure of that is the hand-over. The other members fetch what they lack from that member. A member that is
- * leaving too does not count: it may have finished its own hand-over already. A member that runs release 0.2 confirms
- * only the keyspaces that it knows, so it does not count for expiring entries.
+ * leaving too does not count: it may have finished its own hand-over already.
  *
  * That member must also have applied this node's deletes whose tombstones are gone (`flush/confirmed-deletes.ts`).
  */
@@ -59,28 +57,19 @@ export async function handOver(
   const { attachments, clock, localName, options, store, warn } = state;
   const startedAt = clock.now();
   const keyspaces = lastingKeyspaces(network).filter((keyspace) => store.sizeOf([keyspace]) > 0);
-  const eligible = (keyspace: Keyspace, names: readonly string[]): string[] =>
-    names.filter((name) => knowsKeyspace(state, name, keyspace));
-  // Members whose release knows all these keyspaces come first.
   const candidates = (): string[] => {
     const staying = othersOn(state, network).filter(
       (name) => confirmations.canConfirm(name) && confirmation.outcomes.get(name) !== 'leaving',
     );
-    const ordered = inTurn(localName, staying);
-    const takesAll = (name: string): boolean =>
-      keyspaces.every((keyspace) => knowsKeyspace(state, name, keyspace));
-    return [...ordered.filter(takesAll), ...ordered.filter((name) => !takesAll(name))];
+    return inTurn(localName, staying);
   };
-  const unheld = (staying: readonly string[]): Keyspace[] => {
-    const holders = staying.filter((name) => confirmation.outcomes.has(name));
-    return keyspaces.filter((keyspace) => eligible(keyspace, holders).length === 0);
-  };
+  const isHeld = (): boolean => candidates().some((name) => confirmation.outcomes.has(name));
   const finish = (): void => {
     const staying = candidates();
     for (const recipient of attachments.own(network)?.hasCopy === true ? staying : [])
       if (confirmation.outcomes.has(recipient))
         sayComplete(state, router.outboxes.of(network, recipient));
-    const entries = unheld(staying)
+    const entries = (isHeld() ? [] : keyspaces)
       .flatMap((keyspace) => store.groupsOf(keyspace))
       .reduce((sum, each) => sum + each.entries.size - each.tombstoneCount, 0);
     if (entries > 0 && options.file === null) warn.lastingEntriesLost(network, entries);
@@ -96,8 +85,7 @@ export async function handOver(
         .filter((name) => !bulkSync.isAnswering(name))
         .slice(0, FIRST_ASKED + (clock.now() - startedAt) / WIDEN_MS),
     onProgress: () => {
-      const staying = candidates();
-      if (unheld(staying).every((keyspace) => eligible(keyspace, staying).length === 0)) finish();
+      if (keyspaces.length === 0 || isHeld() || candidates().length === 0) finish();
     },
     onLeft: finish,
   });

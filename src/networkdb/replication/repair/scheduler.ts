@@ -1,7 +1,7 @@
 import { decodeComparison, equalBytes, NO_BYTES } from '../../../codec/index.ts';
 import type { Timer } from '../../../runtime/index.ts';
 import { CodecError, sample } from '../../../runtime/index.ts';
-import { compares } from '../../older/index.ts';
+import { isCurrent } from '../../replica/peers/kinds.ts';
 import type { Uses } from '../../replica/context.ts';
 import type { StoredEntry } from '../../store/entry.ts';
 import type { Checksum } from '../../store/checksums.ts';
@@ -163,7 +163,7 @@ export class RepairScheduler {
   }
 
   #encoded(checksum: Checksum | null, peer: string): Uint8Array {
-    if (!compares(this.#state, peer)) return NO_BYTES;
+    if (!isCurrent(this.#state, peer)) return NO_BYTES;
     this.#sampleClock();
     return checksum === null || (checksum.hashA === 0 && checksum.hashB === 0)
       ? EMPTY_CHECKSUM
@@ -193,7 +193,7 @@ export class RepairScheduler {
 
   /** Compares soon with a peer that probably holds entries that we lack, such as one that has returned. */
   hurry(peer: string): void {
-    if (!compares(this.#state, peer)) return;
+    if (!isCurrent(this.#state, peer)) return;
     if (this.#urgent.size === 0 && this.#repair === null) this.#planUrgent();
     this.#urgent.add(peer);
   }
@@ -214,7 +214,7 @@ export class RepairScheduler {
    * @param done - called once, with true if the repair was complete and brought no such entry
    */
   searchForDeleted(peer: string, done: OnSearched): void {
-    if (!compares(this.#state, peer)) return done(false);
+    if (!isCurrent(this.#state, peer)) return done(false);
     this.#searches.set(peer, [...(this.#searches.get(peer) ?? []), done]);
     this.hurry(peer);
   }
@@ -260,7 +260,7 @@ export class RepairScheduler {
     if (message.isOffer === true) return this.#bulkSync.offered(message, route);
     if (message.unfinished !== undefined) return this.#bulkSync.unfinished(message);
     if (isAnswer && this.#bulkSync.deltaSender.answered(message, route)) return;
-    if (!this.#state.nodes.isActive(node) || !compares(this.#state, node)) return;
+    if (!this.#state.nodes.isActive(node) || !isCurrent(this.#state, node)) return;
     this.#sendTouches();
     this.#sampleClock();
     // The peer has sent entries, and says up to which time it thinks that writes have spread. We

@@ -1,5 +1,4 @@
 import type { ComparedRange, ComparedKeyspace, Comparison } from '../../../codec/index.ts';
-import { knowsTouches } from '../../older/index.ts';
 import type { Links } from '../../links/links.ts';
 import type { Uses } from '../../replica/context.ts';
 import { currentWrite } from '../../replica/write.ts';
@@ -135,7 +134,7 @@ export class ComparisonServer {
       return state.counters.add('tables.comparisons.refused');
     this.#running.add(id);
     const findings: Findings = { differing: [], missing: [], withheldCount: 0 };
-    state.slices.start(this.#compare(node, keyspaces, newest, findings), () => {
+    state.slices.start(this.#compare(keyspaces, newest, findings), () => {
       const { differing, missing, withheldCount } = findings;
       this.#running.delete(id);
       if (!state.nodes.isActive(node)) return;
@@ -200,17 +199,15 @@ export class ComparisonServer {
   }
 
   /**
-   * Whether an entry has expired and the peer will not store its stub (`expired-stubs.ts`), because the peer's release
-   * is too old or the stub's retention is over. The caller then excludes the entry from our checksums, which would
-   * otherwise keep differing from the peer's.
+   * Whether an entry has expired and the peer will not store its stub (`expired-stubs.ts`), because the stub's
+   * retention is over. The caller then excludes the entry from our checksums, which would otherwise keep differing from
+   * the peer's.
    */
-  #isNeverKept(peer: string, entry: StoredEntry): boolean {
-    if (!isExpiredEntry(entry)) return false;
-    return !knowsTouches(this.#state, peer) || this.#state.expiry.isOver(entry.keyspace, entry);
+  #isNeverKept(entry: StoredEntry): boolean {
+    return isExpiredEntry(entry) && this.#state.expiry.isOver(entry.keyspace, entry);
   }
 
   *#compare(
-    peer: string,
     keyspaces: readonly ComparedKeyspace[],
     newest: number,
     findings: Findings,
@@ -234,7 +231,7 @@ export class ComparisonServer {
             if (entry.time >= (arrivesFrom.get(entry.owner) ?? Infinity))
               findings.withheldCount += 1;
             else missing.push(entry);
-            if (this.#isNeverKept(peer, entry)) this.#state.store.uncount(entry);
+            if (this.#isNeverKept(entry)) this.#state.store.uncount(entry);
           }
           yield ENTRY_BYTES;
         }

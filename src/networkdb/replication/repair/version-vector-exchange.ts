@@ -1,6 +1,6 @@
 import type { Comparison, Keyspace, KeyspaceVectors } from '../../../codec/index.ts';
 import { sample } from '../../../runtime/index.ts';
-import { remembersSerials } from '../../older/index.ts';
+import { isCurrent } from '../../replica/peers/kinds.ts';
 import type { Uses } from '../../replica/context.ts';
 import { ALL_TABLES } from '../../store/version-vectors.ts';
 import { tally } from '../../store/map-keys.ts';
@@ -141,7 +141,7 @@ export class VersionVectorExchange {
       else this.#wanted.delete(keyspace);
     });
     this.#requests.push(request);
-    const peers = othersOn(state, networkOf(keyspace)).filter((it) => remembersSerials(state, it));
+    const peers = othersOn(state, networkOf(keyspace)).filter((it) => isCurrent(state, it));
     for (const peer of sample(state.random, peers, PEERS_ASKED))
       request.askForVectors(peer, [summarizeKeyspace(state.store, keyspace)]);
   }

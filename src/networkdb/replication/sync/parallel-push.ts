@@ -1,5 +1,5 @@
 import type { GossipError } from '../../../runtime/index.ts';
-import { supportsDeltaSync } from '../../older/index.ts';
+import { isCurrent } from '../../replica/peers/kinds.ts';
 import type { Uses } from '../../replica/context.ts';
 import type { BulkSync } from './bulk-sync.ts';
 import { isWorthDeltaSync } from './delta-sync/delta-sync.ts';
@@ -18,7 +18,7 @@ type Request = Pick<SyncContent, 'peer' | 'networks' | 'scope' | 'lasting' | 'mi
 
 /** Whether a request would carry enough entries for a delta sync, so that it pays to push them separately. */
 export function isWorthPushing(state: Context, request: Request): boolean {
-  if (!supportsDeltaSync(state, request.peer)) return false;
+  if (!isCurrent(state, request.peer)) return false;
   const selection = select(state, { ...request, isRequest: true });
   return isWorthDeltaSync(selection, state.membership.roundTripMs);
 }

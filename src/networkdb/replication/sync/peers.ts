@@ -1,6 +1,6 @@
 import type { Keyspace } from '../../../codec/index.ts';
 import type { Address } from '../../../runtime/index.ts';
-import { compares, keyspacesWith } from '../../older/index.ts';
+import { isCurrent, keyspacesWith } from '../../replica/peers/kinds.ts';
 import type { Uses } from '../../replica/context.ts';
 import { MAX_ONE_GROUP } from '../spread/groups.ts';
 
@@ -42,7 +42,7 @@ export function recipientOf({ nodes }: Uses<'nodes'>, peer: string): string | Ad
 /** The other members that are on any of these networks and can compare tables by checksums. */
 export function comparingOn(state: Context, networks: readonly string[]): string[] {
   const others = new Set(networks.flatMap((network) => othersOn(state, network)));
-  return [...others].filter((name) => compares(state, name));
+  return [...others].filter((name) => isCurrent(state, name));
 }
 
 /** The networks that this node and a peer are both on. */

@@ -1,6 +1,7 @@
 import type { Timer } from '../../../runtime/index.ts';
 import { randomFraction, sample, shuffle, StateError, Ticker } from '../../../runtime/index.ts';
-import { compares, GoPeers, isGo } from '../../older/index.ts';
+import { GoPeers } from '../../older/index.ts';
+import { isCurrent, isGo } from '../../replica/peers/kinds.ts';
 import type { Uses } from '../../replica/context.ts';
 import { isNameHeld } from '../../replica/peers/membership.ts';
 import { keyspacesOf } from '../../store/keyspaces.ts';
@@ -207,9 +208,7 @@ export class SyncRounds {
     const { bulkSync, state } = this.#parts;
     if (isGo(state, node)) return this.nodeReturned(node);
     const networks = sharedNetworks(state, node);
-    const limits = compares(state, node) ? { entries: [] } : {};
-    if (networks.length > 0)
-      bulkSync.request(node, networks, bulkSync.ownScope(node), undefined, limits);
+    if (networks.length > 0) bulkSync.request(node, networks, 'own', undefined, { entries: [] });
     this.#goPeers.returned([node]);
   }
 
@@ -224,10 +223,10 @@ export class SyncRounds {
       this.#returnTimer = null;
       const returned = [...this.#returned].sort();
       this.#returned.clear();
-      const older = returned.filter((name) => !compares(state, name));
+      const others = returned.filter((name) => !isCurrent(state, name));
       // Go nodes may have dropped the returned members' entries, so we resend them (`go-peers.ts`).
       // Sync first, so that what we resend includes the writes made during the outage.
-      this.#syncWithOne(shuffle(state.random, older), () => this.#goPeers.returned(returned));
+      this.#syncWithOne(shuffle(state.random, others), () => this.#goPeers.returned(returned));
     });
   }
 
@@ -237,7 +236,7 @@ export class SyncRounds {
     if (this.#isRoundRunning || state.clock.now() < this.#restsUntil) return;
     // What follows visits every network, and serves only members that cannot compare checksums. Skip it if there are
     // none.
-    if (state.nodes.names('active').every((name) => compares(state, name))) return;
+    if (state.nodes.names('active').every((name) => isCurrent(state, name))) return;
     this.#isRoundRunning = true;
     // Skip networks with a running initial or catch-up sync, which carries the same entries.
     const due = state.attachments.joinedNetworks().filter((name) => !this.#exchanges.has(name));
@@ -251,7 +250,7 @@ export class SyncRounds {
       due.delete(network);
       // A peer that we are answering is already syncing with us.
       const others = othersOn(state, network).filter((name) => !bulkSync.isAnswering(name));
-      const peers = sample(state.random, others, 2).filter((name) => !compares(state, name));
+      const peers = sample(state.random, others, 2).filter((name) => !isCurrent(state, name));
       if (peers.length === 0 || state.attachments.joined(network) === undefined) continue;
       return this.#syncWithOne(peers, (synced, peer) => {
         if (peer !== undefined) met.add(peer);

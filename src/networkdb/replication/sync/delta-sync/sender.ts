@@ -105,8 +105,6 @@ export class DeltaSyncSender {
       if (run.askedAt !== null)
         run.roundTripMs = Math.min(this.#state.clock.now() - run.askedAt, MAX_REPEAT_MS);
     }
-    // If the peer was rolled back, an earlier release may answer. Its answer says nothing about the ranges, so all
-    // their entries are sent.
     run.storeId ??= storeId ?? 0;
     run.delta.judge(lacks, run.roundTripMs);
     this.#proceed(run);

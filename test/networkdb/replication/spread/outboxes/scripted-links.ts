@@ -9,7 +9,7 @@ import {
 } from '../../../../../src/codec/index.ts';
 import type { Item, LaneHandler, LaneSource } from '../../../../../src/networkdb/links/lane.ts';
 import type { Links } from '../../../../../src/networkdb/links/links.ts';
-import { hasLinks } from '../../../../../src/networkdb/older/index.ts';
+import { isCurrent } from '../../../../../src/networkdb/replica/peers/kinds.ts';
 import type { TableContext } from '../../../../../src/networkdb/replica/context.ts';
 import { writesIn } from '../gossip/bare-gossip.ts';
 
@@ -72,7 +72,7 @@ export class ScriptedLinks {
   }
 
   supports(member: string): boolean {
-    return hasLinks(this.#state, member);
+    return isCurrent(this.#state, member);
   }
 
   isUsable(member: string): boolean {
