@@ -202,7 +202,6 @@ export class Gateway<State = unknown, Request = unknown> implements AsyncDisposa
       onSweep: () => {
         this.#directory.refresh();
         this.#subscriptions.sweep();
-        this.#relay.sweep();
         this.#followNode();
       },
     });

@@ -1,7 +1,6 @@
 import type { Network, Service } from '../../networkdb/index.ts';
 import { json, utf8 } from '../../networkdb/index.ts';
 import { GossipError } from '../../runtime/index.ts';
-import { OlderRelay } from './older/index.ts';
 
 /** What one gateway wants from another: to run an agent's request, or to disconnect the agent. */
 export interface RelayCall {
@@ -17,9 +16,8 @@ export type RelayResult = { readonly text: string } | 'lost' | 'notRun' | 'unser
 /** Sends calls to other gateways, and answers theirs. */
 export class Relay {
   readonly #service: Service<RelayCall, string>;
-  readonly #older: OlderRelay;
 
-  /** @param signal - when it aborts, the relay stops answering, and ends its calls to gateways of release 0.2 */
+  /** @param signal - when it aborts, the relay stops answering */
   constructor(
     network: Network,
     serve: (call: RelayCall) => Promise<string> | string,
@@ -30,8 +28,6 @@ export class Relay {
       reply: utf8(),
     });
     this.#service.serve((call) => serve(call), { signal });
-    this.#older = new OlderRelay(network, (id, body) => serve({ kind: 'ask', id, body }), signal);
-    signal.addEventListener('abort', () => this.#older.stop());
   }
 
   /** Calls another gateway. Never rejects. */
@@ -41,16 +37,8 @@ export class Relay {
     } catch (error) {
       const { reason, mayHaveRun } = error instanceof GossipError ? error.fields : NO_FIELDS;
       if (reason === 'unserved') return reason;
-      if (reason !== 'unsupported' || call.kind !== 'ask')
-        return mayHaveRun === false ? 'notRun' : 'lost';
-      const text = await this.#older.ask(member, call, timeoutMs);
-      return text === null ? 'lost' : { text };
+      return mayHaveRun === false ? 'notRun' : 'lost';
     }
-  }
-
-  /** Ends the calls to gateways of 0.2 that are gone. */
-  sweep(): void {
-    this.#older.sweep();
   }
 }
 

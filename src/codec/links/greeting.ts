@@ -34,11 +34,6 @@ export interface LinkGreeting {
   readonly address?: string | undefined;
 }
 
-/** Whether a long-lived stream is opened for a link, and not for a query or the channels of release 0.2. */
-export function isLinkGreeting(bytes: Uint8Array): boolean {
-  return bytes[0] === MARK;
-}
-
 export function encodeLinkGreeting(greeting: LinkGreeting): Uint8Array {
   const { from, to, process, serial, since, address } = greeting;
   const out = new ByteWriter(NO_BYTES).byte(MARK);
@@ -52,7 +47,7 @@ export function encodeLinkGreeting(greeting: LinkGreeting): Uint8Array {
 
 /** @throws CodecError */
 export function decodeLinkGreeting(bytes: Uint8Array): LinkGreeting {
-  if (!isLinkGreeting(bytes)) throw malformedError('not the greeting of a link');
+  if (bytes[0] !== MARK) throw malformedError('not the greeting of a link');
   try {
     const reader = new CopyingReader(bytes).reset(bytes, 1);
     const from = requireName(reader.stringVerify());

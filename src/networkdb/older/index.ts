@@ -6,7 +6,6 @@
 
 export * from './abilities.ts';
 export { LOCAL_GO_LEVEL } from './capabilities.ts';
-export { OlderMembers } from './channels/older-members.ts';
 export { RingRelay } from './ring-relay.ts';
 export { resolveCollision } from './equal-times.ts';
 export { GoPacing } from './go-pacing.ts';

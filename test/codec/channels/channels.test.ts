@@ -4,9 +4,7 @@ import { test } from 'node:test';
 import {
   ByteWriter,
   decodeMessageBatch,
-  decodeOlderBatch,
   MAX_RECORD_BYTES,
-  olderBatches,
   RecordOpener,
   RecordSealer,
   longLivedKeys,
@@ -14,7 +12,7 @@ import {
 } from '../../../src/codec/index.ts';
 
 const bytes = (...values: number[]): Uint8Array => Uint8Array.from(values);
-const KEY = { bytes: new Uint8Array(32).fill(5), version: 2 } as const;
+const KEY = new Uint8Array(32).fill(5);
 const joined = (parts: readonly Uint8Array[]): Uint8Array => new Uint8Array(Buffer.concat(parts));
 
 test('a batch round-trips its topics and messages, including empty ones', () => {
@@ -29,17 +27,6 @@ test('a batch round-trips its topics and messages, including empty ones', () => 
     [...messages, null],
     [...messages, 'end'].map(() => reader.next()),
   );
-});
-
-test('for release 0.2, the pieces of a large message reassemble, and each carries the total size', () => {
-  const message = Uint8Array.from({ length: 150_000 }, (_, i) => i >>> 4);
-  const batches = olderBatches('n', 'c', bytes(), message).map((parts) => joined(parts));
-  const pieces = batches.map((each) => {
-    const batch = decodeOlderBatch(each);
-    assert.ok(batch.kind === 'piece' && batch.messageBytes === message.length);
-    return batch.piece;
-  });
-  assert.deepEqual(joined(pieces), message);
 });
 
 test('records open in order however the stream is split', () => {

@@ -1,5 +1,4 @@
 import { readAgentMessage } from '../../../src/add-ons/gateway/messages.ts';
-import { readRelayMessage } from '../../../src/add-ons/gateway/older/index.ts';
 import { readRelayCall } from '../../../src/add-ons/gateway/relay.ts';
 import { CodecError } from '../../../src/runtime/errors.ts';
 import { utf8 } from '../samples.ts';
@@ -27,10 +26,6 @@ export function agentTargets(): FuzzTarget[] {
     relayTarget('call between gateways', readRelayCall, [
       { kind: 'ask', id: 'a', body: [] },
       { kind: 'remove', id: 'a' },
-    ]),
-    relayTarget('message of a gateway of 0.2', readRelayMessage, [
-      { ask: 1, id: 'a', body: [] },
-      { answer: 1, text: '{}' },
     ]),
   ];
 }

@@ -3,24 +3,18 @@ import { MessageType } from 'socket.io-adapter';
 import {
   ByteWriter,
   decodeCallMessage,
-  decodeChannelGreeting,
-  decodeChannelReceipt,
   decodeHeaders,
   decodeLinkGreeting,
   decodeLinkRecord,
   decodeMessageBatch,
-  decodeOlderBatch,
   decodeWatchListMessage,
   encodeCallMessage,
-  encodeChannelGreeting,
-  encodeChannelReceipt,
   encodeHeaders,
   encodeLinkGreeting,
   encodeWatchListMessage,
   LANE,
   laneId,
   LinkRecordWriter,
-  olderBatches,
   parseLaneKey,
   RecordOpener,
   RecordSealer,
@@ -35,13 +29,8 @@ import type { FuzzTarget } from '../target.ts';
 /* Messages of channels, and the records that carry them. */
 
 const whole = Uint8Array.of(1, 97, 0, 100, ...new Uint8Array(100));
-const batches = [
-  ...olderBatches('prod', 'chat', whole, null),
-  ...olderBatches('ñ', 'x'.repeat(255), new Uint8Array(0), null),
-  ...olderBatches('prod', 'chat', whole, utf8('large '.repeat(300))),
-].map(joined);
-const greeting = { from: 'n1', to: 'n2', process: new Uint8Array(8).fill(3), session: 2 };
-const key = { bytes: new Uint8Array(32).fill(9), version: 2 } as const;
+const records = [whole, new Uint8Array(0), utf8('large '.repeat(300))];
+const key = new Uint8Array(32).fill(9);
 
 const { BROADCAST, ADAPTER_CLOSE } = MessageType;
 const opts = { rooms: ['a'], except: [], flags: {} };
@@ -128,35 +117,10 @@ export function channelTargets(): FuzzTarget[] {
       run: decodeHeaders,
     },
     {
-      name: 'batch of a channel',
-      seeds: batches,
-      run: (bytes) => {
-        const batch = decodeOlderBatch(bytes);
-        if (batch.kind === 'piece') return batch;
-        const messages = batch.messages.open();
-        return Array.from({ length: batch.messages.count }, () => messages.next());
-      },
-      // An empty message takes only one byte in the batch.
-      bound: { perByte: 200, base: 1024 },
-    },
-    {
-      name: 'greeting of channels',
-      seeds: [
-        encodeChannelGreeting({ ...greeting, arrived: 0 }),
-        encodeChannelGreeting({ ...greeting, arrived: 2 ** 32 - 1 }),
-      ],
-      run: decodeChannelGreeting,
-    },
-    {
-      name: 'receipt of channels',
-      seeds: [0, 7, 2 ** 32 - 1].map((arrived) => encodeChannelReceipt({ arrived, isFull: true })),
-      run: decodeChannelReceipt,
-    },
-    {
       name: 'records of a long-lived stream',
       seeds: [1, 3].map((count) => {
         const sealer = new RecordSealer(key);
-        return joined(batches.slice(0, count).map((batch) => sealer.seal([batch])));
+        return joined(records.slice(0, count).map((record) => sealer.seal([record])));
       }),
       run: (bytes) => new RecordOpener(key).push(bytes),
     },
