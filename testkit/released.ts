@@ -9,29 +9,15 @@ import type * as Today from '../src/index.ts';
  * Builds earlier releases from git history, to test that today's code stays compatible with them.
  */
 
-/** The commit of each earlier release. */
-export const RELEASE_COMMITS = {
-  '0.1': 'd798d48',
-  '0.2': '550eecf',
-  '0.3': '0006b36',
-  '0.4': '1e01fa7',
-  '0.5': '07b4ca3',
-  '1.0': '418da2b',
-  '1.1': '5c51527',
-  '1.2': '90f59df',
-  '1.3': 'e03c83c',
-  '1.4': '50a8d85',
-  '1.5': '23caabd',
-  '1.6': '1cf4c6f',
-  '1.7': 'd1a29b0',
-  '1.8': '348f986',
-  '1.9': '7f9d03f',
-} as const;
+/** The commit of each earlier release whose programs and members must keep working. */
+export const RELEASE_COMMITS = { '1.9': '7f9d03f' } as const;
 
 export type Release = keyof typeof RELEASE_COMMITS;
 
 /** The earlier releases, oldest first. */
 export const RELEASES = Object.keys(RELEASE_COMMITS) as readonly Release[];
+
+export const LAST_RELEASE = RELEASES.at(-1) as Release;
 
 /** The parts of a release that tests use have the same types as today. */
 export type Released = typeof Today;
@@ -62,7 +48,7 @@ export function releaseFolder(release: Release): string {
 /**
  * Imports a module of a release.
  *
- * @param path - below `dist/`, such as `cron/index.js`
+ * @param path - below `dist/`, such as `add-ons/cron/index.js`
  * @throws Error if its commit is missing
  */
 export async function loadRelease<Module = Released>(

@@ -41,7 +41,7 @@ const PEERS: readonly Side[] = [
   { name: 'redis-copy', title: 'Redis', client: 'redis-copy', group: COPYING, npmPackage: 'redis' },
   { name: 'etcd-copy', title: 'etcd', client: 'etcd-copy', group: COPYING, npmPackage: 'etcd3' },
 ];
-const RELEASED = RELEASES.slice(RELEASES.indexOf('1.3')).map((release): Side => ({
+const RELEASED = RELEASES.map((release): Side => ({
   name: release,
   title: release,
   client: 'ours',
@@ -49,7 +49,6 @@ const RELEASED = RELEASES.slice(RELEASES.indexOf('1.3')).map((release): Side => 
   release,
 }));
 const OTHERS = [...PEERS, ...RELEASED];
-const WITHOUT_REGISTRY: readonly string[] = ['1.3', '1.4'];
 
 const TITLES: Record<WorkName, string> = {
   setting: 'a setting',
@@ -106,12 +105,11 @@ async function playRun(
   const players = sides.map((side) => ({
     side,
     replicas: new Replicas(),
-    works: works.filter((work) => work !== 'address' || !WITHOUT_REGISTRY.includes(side.name)),
   }));
   try {
     const starts = players.map(async (player) => {
       await player.replicas.open(player.side.client, folderOf(player.side));
-      for (const work of player.works) {
+      for (const work of works) {
         await player.replicas.renew(work);
         await player.replicas.warmUp(work, warmUp);
       }
@@ -122,13 +120,11 @@ async function playRun(
     await pause(REST_MS);
     const costs: Run = {};
     for (const work of works) {
-      costs[work] = await runOnce(players, run, (player) =>
-        player.works.includes(work) ? player.replicas.measure(work, load) : null,
-      );
+      costs[work] = await runOnce(players, run, (player) => player.replicas.measure(work, load));
     }
     // A copy that no longer follows the writes would be cheap, and wrong.
     await Promise.all(
-      players.flatMap((player) => player.works.map((work) => player.replicas.renew(work))),
+      players.flatMap((player) => works.map((work) => player.replicas.renew(work))),
     );
     return costs;
   } finally {

@@ -1,6 +1,6 @@
 import { writeFileSync } from 'node:fs';
 
-import { RELEASES } from '../../testkit/released.ts';
+import { LAST_RELEASE } from '../../testkit/released.ts';
 import type { CommandValues } from '../../testkit/report/command.ts';
 import { numberOf } from '../../testkit/report/command.ts';
 import { mustBeWritable } from '../../testkit/report/files.ts';
@@ -16,8 +16,7 @@ import { rehearse } from './rehearse.ts';
 import { breakdown, comparison, overview, savings } from './tables.ts';
 import { regressions } from './verdict.ts';
 
-const LAST_RELEASE = RELEASES.at(-1)!;
-const SIDES: readonly (Side | 'apart')[] = ['networkdb', 'apart', ...RELEASES.slice(-2), 'Redis'];
+const SIDES: readonly (Side | 'apart')[] = ['networkdb', 'apart', LAST_RELEASE, 'Redis'];
 const DEFAULT_SIDES: readonly Side[] = ['networkdb', LAST_RELEASE, 'Redis'];
 const SESSIONS = 100_000;
 const WORKERS = 2;

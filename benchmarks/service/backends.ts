@@ -48,7 +48,7 @@ export async function loadBackend(setup: Setup): Promise<Connect> {
   return setup.side === 'Redis' ? onRedis(setup) : onNetworkDB(setup);
 }
 
-/** Imports an entry point, such as `./rate-limit`. Its folder differs between the releases. */
+/** Imports an entry point, such as `./rate-limit`. */
 function load<Module>(side: Side, entry: string): Promise<Module> {
   const manifest = join(isRelease(side) ? releaseFolder(side) : '.', 'package.json');
   const { exports } = JSON.parse(readFileSync(manifest, 'utf8')) as {

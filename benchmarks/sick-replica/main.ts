@@ -1,7 +1,7 @@
 import { writeFileSync } from 'node:fs';
 import { setTimeout as delay } from 'node:timers/promises';
 
-import { RELEASES } from '../../testkit/released.ts';
+import { LAST_RELEASE } from '../../testkit/released.ts';
 import type { Command, CommandValues } from '../../testkit/report/command.ts';
 import { numberOf } from '../../testkit/report/command.ts';
 import { tableText } from '../../testkit/report/report.ts';
@@ -20,7 +20,6 @@ import { EVENTS } from './events.ts';
 import type { Outcome } from './visitors.ts';
 import { Visitors } from './visitors.ts';
 
-const LAST_RELEASE = RELEASES.at(-1)!;
 const SIDES: readonly Side[] = ['skip', 'Redis', 'networkdb', LAST_RELEASE];
 const FLUSHES =
   "skip flushes settings with suspects: 'skip'; networkdb and a release use the default flush";

@@ -1,4 +1,4 @@
-import { RELEASES } from '../../testkit/released.ts';
+import { LAST_RELEASE } from '../../testkit/released.ts';
 import type { Command, CommandValues } from '../../testkit/report/command.ts';
 import { numberOf, numbersOf, UsageError } from '../../testkit/report/command.ts';
 import type { ReportTable } from '../../testkit/report/report.ts';
@@ -13,7 +13,7 @@ import { startTables } from './starts.ts';
 import type { Start } from './usage.ts';
 import { STARTS } from './usage.ts';
 
-const SIDES = ['networkdb', 'Redis', ...RELEASES.slice(-1)] as const;
+const SIDES = ['networkdb', 'Redis', LAST_RELEASE] as const;
 const ROWS = [...(Object.keys(STARTS) as Start[]), 'busy', 'saves'] as const;
 
 const COMMAND: Command = {

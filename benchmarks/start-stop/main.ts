@@ -17,7 +17,7 @@ import type { Plan } from './play.ts';
 
 type Side = 'networkdb' | 'Go' | Release;
 
-const SIDES: readonly Side[] = ['networkdb', 'Go', ...RELEASES.slice(RELEASES.indexOf('1.8'))];
+const SIDES: readonly Side[] = ['networkdb', 'Go', ...RELEASES];
 const HOST = fileURLToPath(new URL('host.js', import.meta.url));
 const PLAYER = fileURLToPath(new URL('player.js', import.meta.url));
 const RUN_LIMIT_MS = 3_600_000;

@@ -1,3 +1,4 @@
+import { RELEASES } from '../../testkit/released.ts';
 import type { CommandValues } from '../../testkit/report/command.ts';
 import { numberOf, UsageError } from '../../testkit/report/command.ts';
 import type { Breakage } from './break-hooks.ts';
@@ -9,7 +10,7 @@ import { DUTIES } from './liveness/bounds.ts';
 import { RULES } from './promises/index.ts';
 import type { Fault, Plan, Variant } from './run/settings.ts';
 import { planOf, reduced } from './run/plan.ts';
-import { FAULTS, isRecentRelease, PLAIN } from './run/settings.ts';
+import { FAULTS, PLAIN } from './run/settings.ts';
 import { rangesOf } from './report.ts';
 import { SHOP_PROMISES } from './shop/shop.ts';
 import { TENANT_PROMISES } from './tenants/platform.ts';
@@ -101,17 +102,11 @@ function partOf(values: CommandValues, seed: number, variant: Variant): Part | n
 
 function variantOf(values: CommandValues): Variant {
   const { endings, full, large, liveness, mixed, old, release, shop, skip, tenants } = values;
-  const oldest = old === true ? '0.4' : liveness === true ? '1.0' : '0.2';
-  const only = isRecentRelease(release)
-    ? release
-    : (shop ?? large ?? tenants ?? endings ?? full) === true
-      ? '1.8'
-      : oldest;
-  if (release !== undefined && (release !== only || mixed === true)) {
+  const only = RELEASES.find((known) => known === release);
+  if (release !== undefined && (only === undefined || mixed === true))
     throw new UsageError(
-      '--release accepts 0.2, or 0.4 with --old, or 1.0 with --liveness, or 1.1 to 1.8 in each mode, and cannot be combined with --mixed',
+      `--release accepts ${RELEASES.join(', ')}, and cannot be combined with --mixed`,
     );
-  }
   const [mode, other] = Object.entries({
     large,
     liveness,
@@ -124,7 +119,7 @@ function variantOf(values: CommandValues): Variant {
   }).flatMap(([name, isOn]) => (isOn === true ? name : []));
   if (other !== undefined && !((large ?? liveness) === true && other === 'mixed'))
     throw new UsageError(`--${mode} cannot be combined with --${other}`);
-  const releases = release === undefined ? (mixed === true ? 'mixed' : 'today') : only;
+  const releases = only ?? (mixed === true ? 'mixed' : 'today');
   const variant = {
     releases,
     ...(old === true && { isAllOld: true }),

@@ -1,6 +1,6 @@
 import { readFileSync, writeFileSync } from 'node:fs';
 
-import { hasRelease, RELEASES } from '../../testkit/released.ts';
+import { hasRelease, LAST_RELEASE } from '../../testkit/released.ts';
 import type { Command, CommandValues } from '../../testkit/report/command.ts';
 import { InputError, numberOf, UsageError } from '../../testkit/report/command.ts';
 import { Progress } from '../../testkit/report/progress.ts';
@@ -56,8 +56,8 @@ async function check(values: CommandValues): Promise<number> {
 }
 
 async function compare(values: CommandValues): Promise<number> {
-  const last = RELEASES.at(-1);
-  if (last === undefined || !hasRelease(last))
+  const last = LAST_RELEASE;
+  if (!hasRelease(last))
     throw new InputError('the git history lacks the last release: run git fetch --unshallow');
   const before = await play([last], values);
   const clusters: Readonly<Record<string, readonly Release[]>> = {

@@ -19,7 +19,7 @@ function result(calm: Counts = {}, deploy: Counts = {}): Result {
     }
     return tally;
   });
-  return { side: '1.1', tallies };
+  return { side: '1.9', tallies };
 }
 
 function subjects(ours: Result, release: Result): string[] {
@@ -28,8 +28,8 @@ function subjects(ours: Result, release: Result): string[] {
 
 test('the verdict names the fault, its event, both counts and the limit', () => {
   assert.deepEqual(regressions(result({ 'overtaken save': 61 }), result({ 'overtaken save': 1 })), [
-    'overtaken save (calm): 61, and 1 on 1.1. The limit is 6.',
-    'overtaken save (all events): 61, and 1 on 1.1. The limit is 6.',
+    'overtaken save (calm): 61, and 1 on 1.9. The limit is 6.',
+    'overtaken save (all events): 61, and 1 on 1.9. The limit is 6.',
   ]);
 });
 

@@ -8,10 +8,10 @@ import type { MemberNode } from '../../testkit/memberlists.ts';
 import { MemberCluster } from '../../testkit/memberlists.ts';
 import { RawPeer } from '../../testkit/peers/raw-peer.ts';
 import { recordedTransport } from '../../testkit/peers/recorder.ts';
-import { loadRelease, RELEASES } from '../../testkit/released.ts';
+import { loadRelease } from '../../testkit/released.ts';
 import { toHexText } from '../codec/support.ts';
 import { needs } from '../support/releases.ts';
-import { firstAndLast, slow } from '../support/slow.ts';
+import { slow } from '../support/slow.ts';
 
 const SEALED = { encryption: { keys: [new Uint8Array(32).fill(9)] } };
 
@@ -107,34 +107,32 @@ slow(
   },
 );
 
-for (const release of firstAndLast(RELEASES)) {
-  slow(
-    `a member of ${release} sends nothing to a stranger that replays our pings`,
-    needs(release),
-    async () => {
-      const released = await loadRelease<{ Memberlist: typeof Memberlist }>(
-        release,
-        'memberlist/index.js',
-      );
-      const cluster = new MemberCluster();
-      const node = await cluster.spawn(SEALED);
-      const host = '10.0.0.9';
-      const runtime = createMemoryRuntime({ network: cluster.network, host, seed: 9 });
-      const options = { ...SEALED, nodeName: 'old', bindAddress: host, runtime };
-      const old = await cluster.settle(released.Memberlist.create(options));
-      await cluster.settle(old.join([node.host]));
-      const recorded: Uint8Array[] = [];
-      cluster.network.onPacket = (from, _to, bytes) => {
-        if (from.host === node.host) recorded.push(bytes.slice());
-      };
-      cluster.runFor(10_000);
-      // The key only lets the test read what the stranger receives.
-      const outsider = await RawPeer.start(cluster, { host: '10.9.0.1', ...SEALED.encryption });
-      for (const bytes of recorded) outsider.sendBytes({ host }, bytes);
-      cluster.runFor(20);
-      assert.equal(outsider.heard.length, 0);
-      await cluster.settle(Promise.all([old.close(), outsider.close()]));
-      await cluster.close();
-    },
-  );
-}
+slow(
+  'a member of 1.9 sends nothing to a stranger that replays our pings',
+  needs('1.9'),
+  async () => {
+    const released = await loadRelease<{ Memberlist: typeof Memberlist }>(
+      '1.9',
+      'memberlist/index.js',
+    );
+    const cluster = new MemberCluster();
+    const node = await cluster.spawn(SEALED);
+    const host = '10.0.0.9';
+    const runtime = createMemoryRuntime({ network: cluster.network, host, seed: 9 });
+    const options = { ...SEALED, nodeName: 'old', bindAddress: host, runtime };
+    const old = await cluster.settle(released.Memberlist.create(options));
+    await cluster.settle(old.join([node.host]));
+    const recorded: Uint8Array[] = [];
+    cluster.network.onPacket = (from, _to, bytes) => {
+      if (from.host === node.host) recorded.push(bytes.slice());
+    };
+    cluster.runFor(10_000);
+    // The key only lets the test read what the stranger receives.
+    const outsider = await RawPeer.start(cluster, { host: '10.9.0.1', ...SEALED.encryption });
+    for (const bytes of recorded) outsider.sendBytes({ host }, bytes);
+    cluster.runFor(20);
+    assert.equal(outsider.heard.length, 0);
+    await cluster.settle(Promise.all([old.close(), outsider.close()]));
+    await cluster.close();
+  },
+);

@@ -7,7 +7,7 @@ import type * as MainEntry from '../../../src/index.ts';
 import type { Client, Place, Value } from './client.ts';
 import { HOST } from './client.ts';
 
-/** Opens this checkout or a release. Only `register()` needs the registry, which releases before 1.5 lack. */
+/** Opens this checkout or a release. */
 export async function openOurs({ folder, port }: Place): Promise<Client> {
   const load = (path: string): Promise<unknown> => import(pathToFileURL(join(folder, path)).href);
   const { NetworkDB, json } = (await load('index.js')) as typeof MainEntry;

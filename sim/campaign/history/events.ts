@@ -317,11 +317,6 @@ export function presenceLine(member: string, id: string, state: string, status =
 /** The pause of an instance whose calls have failed repeatedly, and two more for its turn to come. A round has one call per instance. */
 export const RECOVERY_ROUNDS = 66;
 
-/** Whether a release has `run()` and `failOpen`, and its backends tell readers of a failing check. */
-export function failsOpen(release: Release): boolean {
-  return release > '1.5';
-}
-
 /** The value of an instance in the registry. */
 export function instanceValue(member: string, label: string): string {
   return `${member}: ${label}`;

@@ -99,14 +99,6 @@ export class History {
     );
   }
 
-  /**
-   * Whether a process of a release before 1.8 had started by an event. Those neither state nor read when a stay has
-   * ended, and drop that from the attachments that they pass on.
-   */
-  mayLackEndedEpochs({ n }: { readonly n: number }): boolean {
-    return this.of('start').some((start) => start.n < n && start.release < '1.8');
-  }
-
   /** The reads after the last rest. */
   get finalReads(): readonly Event<'read'>[] {
     const since = this.of('rest').at(-1)?.n ?? Infinity;

@@ -23,7 +23,6 @@ export const LARGE_PROMISES = ['holders', 'joined', 'starts', 'kept'] as const;
 /** One process of the service. */
 export interface Replica {
   readonly node: SimNode;
-  readonly release: Program['release'] | undefined;
   readonly network: Network;
   readonly table: Table<string>;
   /** A table whose entries go with their owner, so that members must fetch them when it returns. */
@@ -85,7 +84,6 @@ export class LargeCluster {
     const table = network.table('data', utf8(), { lifetime: 'network', ...expiry });
     const replica = {
       node,
-      release: program?.release,
       network,
       table,
       status: network.table('status', utf8()),

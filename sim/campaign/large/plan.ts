@@ -41,11 +41,6 @@ const SHAPES: readonly Shape[] = [
   { members: 131, entries: 30, valueBytes: 20, burst: 5, episodes: 3 },
 ];
 
-/** Whether a run has many members with small settings. */
-export function isOfSettings({ large, nodes }: Settings): boolean {
-  return nodes === SETTINGS.members && large?.entries === SETTINGS.entries;
-}
-
 export function isLargeSeed(seed: number): boolean {
   return seed % LARGE_EVERY === FIRST_LARGE_SEED;
 }

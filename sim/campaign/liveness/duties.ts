@@ -173,13 +173,10 @@ export class Duties {
         network.flush({ suspects: 'skip', ...PATIENT }),
       );
     }
-    if (fleet.settings.variant.releases !== '1.0') {
-      const what = `a call of any member by ${node.name}`;
-      this.#referee.time(
-        { duty: 'calls', what, needsEverybody: true },
-        this.#callAny(replica, key),
-      );
-    }
+    this.#referee.time(
+      { duty: 'calls', what: `a call of any member by ${node.name}`, needsEverybody: true },
+      this.#callAny(replica, key),
+    );
     const other = nth(others, fleet.world.random.uint32())?.node.name;
     if (other === undefined) return;
     const members = others.length;

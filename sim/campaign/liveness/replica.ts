@@ -2,7 +2,7 @@ import type { Registry } from '../../../src/add-ons/registry/index.ts';
 import type { Network, Service, Table } from '../../../src/networkdb/index.ts';
 import { utf8 } from '../../../src/networkdb/index.ts';
 import type { SimNode } from '../../../src/simulator/index.ts';
-import { failsOpen, SHARDS } from '../history/events.ts';
+import { SHARDS } from '../history/events.ts';
 import type { Instance } from '../run/fleet.ts';
 
 /** The part of the application that every process of a liveness run has, sick or healthy. */
@@ -11,7 +11,7 @@ export class Replica {
   readonly network: Network;
   readonly table: Table<string>;
   readonly service: Service<string, string>;
-  /** Lists the names of the replicas. Null if the run or the release has no registry. */
+  /** Lists the names of the replicas. Null if the run has no registry. */
   readonly instances: Registry<string> | null;
   /** The same for a reader that fails open. */
   readonly openInstances: Registry<string> | null;
@@ -29,13 +29,10 @@ export class Replica {
     this.service.serve((request) => request);
     const registry = service.caller.has('registry') ? service.caller.registry : undefined;
     this.instances = registry?.(network, 'work', utf8()) ?? null;
-    this.openInstances =
-      registry && failsOpen(service.caller.release)
-        ? registry(network, 'work', utf8(), { failOpen: true })
-        : null;
+    this.openInstances = registry?.(network, 'work', utf8(), { failOpen: true }) ?? null;
     this.instances?.register(node.name);
-    const cron = service.caller.cronCoordinator?.(network, { majorityOf });
-    node.every(everyMs, () => cron?.run('work', onRun, { everyMs }));
+    const cron = service.caller.cronCoordinator(network, { majorityOf });
+    node.every(everyMs, () => cron.run('work', onRun, { everyMs }));
     this.#followShards(majorityOf).catch(() => this.shards.clear());
   }
 

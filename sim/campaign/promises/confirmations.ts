@@ -1,11 +1,11 @@
 import type { Event } from '../history/events.ts';
-import { EXPIRING, LASTING, placeText, RETURN_MS } from '../history/events.ts';
+import { LASTING, placeText, RETURN_MS } from '../history/events.ts';
 import type { History, Stay } from '../history/history.ts';
 import { during, lastsUntil, peersAt } from '../history/history.ts';
 import { lacks, versionsIn } from './lasting.ts';
 import { isPrivate } from './owned.ts';
 import type { Rule } from './rule.ts';
-import { keep, KNOWN_MS, when } from './rule.ts';
+import { KNOWN_MS, when } from './rule.ts';
 import type { Version } from './versions.ts';
 import { entryIn, holds, versionOf, versionText } from './versions.ts';
 
@@ -27,13 +27,7 @@ export const CONFIRMATION_RULES: readonly Rule[] = [
         if (read.why !== 'entered' || stay === undefined || !history.isCalmAt(stay.entering))
           continue;
         const sinceMs = stay.entering.atMs - KNOWN_MS;
-        // With 0.2 on either side, the answer to an abandoned join can pass for that of the next (`docs/run/older-releases.md`).
-        const followsJoin = stay.life.stays.some(
-          ({ entering, network }) =>
-            network === stay.network && entering.n < stay.entering.n && entering.atMs > sinceMs,
-        );
         const others = history.staysDuring(read.network, stay.entering.n, read.n);
-        if (followsJoin && [stay, ...others].some(({ life }) => !keep('0.3', life))) continue;
         for (const other of others) {
           if (other.entering.atMs > sinceMs || !knew(history, stay, other, sinceMs)) continue;
           const wanted = writesOf(other, stay.entering.n).filter(({ isDeleted }) => !isDeleted);
@@ -47,13 +41,7 @@ export const CONFIRMATION_RULES: readonly Rule[] = [
     promise: 'a member that flush() names holds every earlier write, or one that beats it',
     *check(history) {
       for (const [asked, result, stay] of flushesOf(history)) {
-        // Release 0.2 stops waiting for a key that is written again during the flush.
-        const rewritten = keep('0.3', stay.life)
-          ? []
-          : during(stay, 'wrote').filter(({ n }) => n > asked.n && n < result.n);
-        const written = writesOf(stay, asked.n).filter(({ table, key }) =>
-          rewritten.every((write) => write.table !== table || write.key !== key),
-        );
+        const written = writesOf(stay, asked.n);
         for (const holder of history.staysDuring(asked.network, asked.n, result.n)) {
           const read = during(holder, 'read').find(({ n }) => n > result.n);
           if (!result.holders.includes(holder.life.name) || read === undefined) continue;
@@ -76,10 +64,10 @@ export const CONFIRMATION_RULES: readonly Rule[] = [
     promise: 'a joiner that flush() did not wait for has the writes when joinNetwork() resolves',
     *check(history) {
       for (const [asked, result, stay] of flushesOf(history)) {
-        if (asked.members !== 'all' || !keep('0.4', stay.life)) continue;
+        if (asked.members !== 'all') continue;
         for (const joiner of history.staysDuring(asked.network, asked.n, result.n)) {
           const read = during(joiner, 'read').find(({ why }) => why === 'entered');
-          if (read === undefined || read.n < result.n || !keep('0.4', joiner.life)) continue;
+          if (read === undefined || read.n < result.n) continue;
           if (!result.peers.includes(joiner.life.name) || !lastsUntil(stay, read.n)) continue;
           if (!read.peers.includes(stay.life.name) || !history.isCalmAt(read)) continue;
           const wanted = writesOf(stay, asked.n).filter((one) => !isForgedAway(history, read, one));
@@ -103,11 +91,10 @@ export const CONFIRMATION_RULES: readonly Rule[] = [
             asked.majorityOf ?? Math.max(peers.length + 1, sizeOf(history, stay, result));
           if (2 * (holders.length + 1) <= size) yield `${text}, in a network of ${size}`;
         } else {
-          const release = hasExpiringWrites(history, stay, asked.n) ? '0.3' : '0.2';
           for (const other of history.staysDuring(asked.network, asked.n, result.n)) {
             const { life } = other;
             if (wasJoining(other, asked)) continue;
-            const isDue = peers.includes(life.name) && keepsName(history, release, life.name);
+            const isDue = peers.includes(life.name);
             if (isDue && !holders.includes(life.name)) yield `${text}, without ${life.id}`;
           }
         }
@@ -120,7 +107,7 @@ export const CONFIRMATION_RULES: readonly Rule[] = [
     *check(history) {
       for (const left of history.of('left')) {
         const life = history.lifeOf(left);
-        if (left.error !== null || !keep('0.3', life)) continue;
+        if (left.error !== null) continue;
         const isWarned = history
           .of('warned')
           .some((warned) => warned.life === life.id && warned.code === UNSAVED_WARNING);
@@ -136,11 +123,11 @@ export const CONFIRMATION_RULES: readonly Rule[] = [
           // A member may have taken the writes and gone. The last member may keep them in its file.
           if (reads.length < others.length || hasLostPeer(history, stay, left)) continue;
           const isTaker = (name: string): boolean =>
-            name !== life.name && left.members.includes(name) && keepsName(history, '0.2', name);
+            name !== life.name && left.members.includes(name);
           const isLast = others.length === 0 || !peersAt(stay, over.n).some(isTaker);
           if (isLast && life.start.disk !== null) continue;
           const versions = versionsIn(stay, () => true);
-          // Members of 0.1 have no lasting tables. Where nobody has them, a deleted value is no loss.
+          // Where nobody has opened the lasting table, a deleted value is no loss.
           const copies = reads.filter((read) => LASTING in read.tables);
           for (const version of versions) {
             const isHeld = (read: Event<'read'>): boolean =>
@@ -187,7 +174,7 @@ function* flushesOf(history: History): Generator<[Event<'flushing'>, Event<'flus
 /** Whether a member was inside `joinNetwork()` when a flush began, or so shortly before that the flusher could not know. */
 function wasJoining(stay: Stay, asked: Event): boolean {
   const enteredMs = during(stay, 'entered')[0]?.atMs ?? Infinity;
-  return keep('0.4', stay.life) && enteredMs + KNOWN_MS > asked.atMs;
+  return enteredMs + KNOWN_MS > asked.atMs;
 }
 
 /** A stay's last write to each lasting key and each key of its own, before a position. */
@@ -225,28 +212,8 @@ function knew(history: History, stay: Stay, other: Stay, sinceMs: number): boole
   return stay.life !== other.life && isMember(stay) && isMember(other);
 }
 
-/** Whether a stay's name has written entries that members of 0.2 cannot hold. They outlast a restart. */
-function hasExpiringWrites(history: History, { life, network }: Stay, before: number): boolean {
-  // Sessions expire too, and a store may write a marker for another member's session.
-  if (history.of('presenting').some((call) => call.n < before && call.network === network))
-    return true;
-  return [...history.of('wrote'), ...history.of('touched')].some(
-    (write) =>
-      write.n < before &&
-      write.network === network &&
-      EXPIRING.some((table) => table === write.table) &&
-      history.lifeOf(write).name === life.name,
-  );
-}
-
-/** Whether all processes with a name must keep the promises of a release. */
-function keepsName(history: History, release: '0.2' | '0.3', name: string): boolean {
-  return keep(release, ...[...history.lives.values()].filter((life) => life.name === name));
-}
-
 /** The most members that a stay has recently listed at once, counting those that are still on the network. */
 function sizeOf(history: History, stay: Stay, result: Event): number {
-  if (!keep('0.3', stay.life)) return 0;
   const lists = during(stay, 'peers').filter(({ n }) => n < result.n);
   // The member's clock may run at twice the speed, and jump.
   const sinceMs = result.atMs - history.conditions.reapEntryMs / 3;

@@ -2,15 +2,13 @@ import type { Event } from '../history/events.ts';
 import { EXPIRING, placeText } from '../history/events.ts';
 import type { History } from '../history/history.ts';
 import type { Rule } from './rule.ts';
-import { keep, when } from './rule.ts';
+import { when } from './rule.ts';
 import { entryIn, entryText } from './versions.ts';
 
 /* Promises about tables with `ttlMs`. Each member expires entries by its own date, so they need correct clocks. */
 
 /** A real process records a read some time after it began. */
 const SLACK_MS = 500;
-
-const [LEASES] = EXPIRING;
 
 export const EXPIRY_RULES: readonly Rule[] = [
   {
@@ -51,9 +49,6 @@ export const EXPIRY_RULES: readonly Rule[] = [
         for (const read of history.finalReads) {
           if (read.network !== write.network || !(write.table in read.tables)) continue;
           if (!isOnTime(history, read) || read.atMs > deadline - SLACK_MS) continue;
-          // An owner of 0.3 that has freed its entry by a wrong date deletes the copies of the others.
-          const isDoubtful = !keep('0.4', stay.life) && stay.life.wrongSince < read.n;
-          if (write.table === LEASES && isDoubtful) continue;
           const entry = entryIn(read, write);
           if ((entry?.value ?? null) === write.value) continue;
           yield `${read.life} reads ${entryText(entry)} at ${placeText(write)}, not '${write.value}'`;
@@ -80,7 +75,7 @@ export const EXPIRY_RULES: readonly Rule[] = [
     isEventual: true,
     *check(history) {
       const lives = [...history.lives.values()];
-      if (!keep('0.4', ...lives) || lives.some(({ wrongSince }) => wrongSince < Infinity)) return;
+      if (lives.some(({ wrongSince }) => wrongSince < Infinity)) return;
       for (const write of history.of('wrote')) {
         if (write.ttlMs === undefined || history.stayOf(write)?.over !== null) continue;
         if (!isLastOfOneWriter(history, write)) continue;

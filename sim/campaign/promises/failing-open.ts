@@ -1,5 +1,4 @@
 import type { Event } from '../history/events.ts';
-import { failsOpen } from '../history/events.ts';
 import type { History, Stay } from '../history/history.ts';
 import { during, lastsUntil } from '../history/history.ts';
 import { mayKeep, valuesOf } from './registry.ts';
@@ -116,7 +115,7 @@ interface Candidate {
 
 /** A backend's instance at a position, or null if no rule may bring it back. */
 function candidateOf(history: History, backend: Stay, n: number): Candidate | null {
-  const { id: life, release } = backend.life;
+  const life = backend.life.id;
   const offers = during(backend, 'offered').filter((it) => it.n < n);
   const drain = history.of('drained').findLast((it) => it.life === life && it.n < n);
   const { value = null, check = null, isJoining = false } = offers.at(-1) ?? {};
@@ -130,5 +129,5 @@ function candidateOf(history: History, backend: Stay, n: number): Candidate | nu
   const hasPassed = lists
     .slice(Math.max(0, since))
     .some(({ values }) => current.some((offer) => values.includes(offer.value ?? '')));
-  return hasPassed && failsOpen(release) ? { life, value, passes: false } : null;
+  return hasPassed ? { life, value, passes: false } : null;
 }

@@ -1,16 +1,15 @@
 import type { Event } from '../history/events.ts';
 import type { History } from '../history/history.ts';
 import type { Rule } from './rule.ts';
-import { keep, when } from './rule.ts';
+import { when } from './rule.ts';
 
-/* The rules for the cluster's keys. Members of earlier releases weaken all but the agreement on one key. */
+/* The rules for the cluster's keys. */
 
 export const KEY_RULES: readonly Rule[] = [
   {
     name: 'unsent',
     promise: 'a key that an operator distributed is never sent',
     *check(history) {
-      if (!isCurrent(history)) return;
       const distributed = new Set(history.of('operatorKey').map(({ key }) => key));
       for (const keyring of history.of('keyring')) {
         const given = givenTo(history, keyring);
@@ -51,7 +50,6 @@ export const KEY_RULES: readonly Rule[] = [
     name: 'primary',
     promise: 'members follow their key files, and keep their key when a smaller side meets them',
     *check(history) {
-      if (!isCurrent(history)) return;
       for (const expected of history.of('keyExpected')) {
         for (const { life, keys } of keyringsAfter(history, expected)) {
           if (keys[0] === expected.key) continue;
@@ -87,10 +85,6 @@ export const KEY_RULES: readonly Rule[] = [
   },
 ];
 
-function isCurrent(history: History): boolean {
-  return keep('0.3', ...history.lives.values());
-}
-
 function givenTo(history: History, { life, n }: Event): readonly string[] {
   return history
     .of('given')
@@ -101,7 +95,6 @@ function givenTo(history: History, { life, n }: Event): readonly string[] {
 function* joinAttemptsOf(
   history: History,
 ): Generator<[Event<'knocked'>, readonly string[], Event<'keysChanged'>]> {
-  if (!isCurrent(history)) return;
   for (const attempt of history.of('knocked')) {
     const change = history.of('keysChanged').findLast(({ n }) => n < attempt.n);
     if (change !== undefined) yield [attempt, givenTo(history, attempt), change];

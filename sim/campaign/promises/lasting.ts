@@ -3,7 +3,7 @@ import { LASTING, placeText } from '../history/events.ts';
 import type { History, ProcessLife, Stay } from '../history/history.ts';
 import { during } from '../history/history.ts';
 import type { Rule } from './rule.ts';
-import { keep, when } from './rule.ts';
+import { when } from './rule.ts';
 import type { Version } from './versions.ts';
 import { entryIn, entryText, holds, versionOf, versionText } from './versions.ts';
 
@@ -56,10 +56,7 @@ export const LASTING_RULES: readonly Rule[] = [
         for (const entry of read.tables[LASTING] ?? []) {
           const place = { network: read.network, table: LASTING, key: entry.key };
           const writes = history.writesTo(place);
-          const isTimed = (write: Event): boolean => {
-            const life = history.lifeOf(write);
-            return keep('0.3', life) && write.n < life.wrongSince;
-          };
+          const isTimed = (write: Event): boolean => write.n < history.lifeOf(write).wrongSince;
           const winner = writes.find(({ value }) => value === entry.value);
           if (winner === undefined || !writes.every(isTimed)) continue;
           const later = writes.find(
@@ -84,7 +81,7 @@ export const LASTING_RULES: readonly Rule[] = [
         if (write?.isAlone !== true || write.before !== null || replaced === undefined) continue;
         const [writer, reader] = [history.stayOf(write), history.stayOf(saw)];
         if (writer?.over !== null || reader?.over !== null || replaced.isAlone) continue;
-        if (replaced.n > write.n || !keep('0.3', ...history.lives.values())) continue;
+        if (replaced.n > write.n) continue;
         if (isWarnedOf(history, write, saw)) continue;
         yield `${write.life} was alone when it wrote ${placeText(write)}, which replaced '${saw.previous}' at ${saw.life} ${when(saw)}`;
       }

@@ -1,16 +1,14 @@
 import type { Event } from '../history/events.ts';
-import { SPILL_BYTES, TICKER } from '../history/events.ts';
+import { TICKER } from '../history/events.ts';
 import type { History, ProcessLife, Stay } from '../history/history.ts';
 import { during, listAt, peersAt } from '../history/history.ts';
 import type { Rule } from './rule.ts';
-import { keep, KNOWN_MS, wasPaused, when } from './rule.ts';
+import { KNOWN_MS, wasPaused, when } from './rule.ts';
 
 /* Promises about channels. */
 
 /** On a healthy network a message arrives within this time, whatever other channels do. */
 const PROMPT_MS = 3_000;
-/** A sender of 0.2 needs two checks of 2.5 s to replace a connection that a partition has left dead. */
-const REDIAL_OF_0_2_MS = 5_000;
 /** Drops are reported once a second, which takes two on a clock at half speed. */
 const REPORT_MS = 3_000;
 /** A call that never waits for a receiver may still yield to the event loop. */
@@ -52,11 +50,10 @@ export const MESSAGE_RULES: readonly Rule[] = [
       const arrivals = arrivalsOf(history);
       for (const message of history.of('sending')) {
         const sender = history.stayOf(message);
-        if (sender?.over !== null || !keep('0.3', sender.life) || isRefused(history, message))
-          continue;
+        if (sender?.over !== null || isRefused(history, message)) continue;
         for (const [stay] of listenersOf(history, message, Infinity)) {
           const { life } = stay;
-          if (!keep('0.3', life) || arrivals(message, life) !== undefined) continue;
+          if (arrivals(message, life) !== undefined) continue;
           if (!wasCounted(history, sender, stay, message)) continue;
           const sides = wentToPredecessor(history, message, life) ? [] : [life];
           for (const side of [...sides, sender.life]) {
@@ -80,7 +77,7 @@ export const MESSAGE_RULES: readonly Rule[] = [
         if (history.stayOf(message)?.over !== null) continue;
         if (!results.has(id)) yield `the call that sent ${messageText(message)} never ended`;
         const named = [...history.lives.values()].filter(({ name }) => name === to);
-        if (to === null || results.get(id) !== null || !keep('0.3', sender, ...named)) continue;
+        if (to === null || results.get(id) !== null) continue;
         if (named.some((life) => arrivals(message, life) !== undefined)) continue;
         // A reader that stops may drop what it had been given.
         const hasStopped = (stay: Stay): boolean =>
@@ -104,17 +101,15 @@ export const MESSAGE_RULES: readonly Rule[] = [
         if (!history.hasLinksAt(message) || sender === undefined) continue;
         // This channel drops messages even for a healthy receiver, if its sender is fast enough.
         if (message.channel === TICKER) continue;
-        const mayRedial = sender.life.release === '0.2' && !history.conditions.isPrompt;
-        const boundMs = PROMPT_MS + (mayRedial ? REDIAL_OF_0_2_MS : 0);
-        const untilMs = message.atMs + boundMs;
+        const untilMs = message.atMs + PROMPT_MS;
         if ((sender.over?.atMs ?? Infinity) < untilMs || isRefused(history, message)) continue;
         for (const [stay, listening] of listenersOf(history, message, untilMs)) {
           const { life } = stay;
           const isKnown = peersAt(sender, message.n).includes(life.name);
           if (!isKnown || listening.atMs > message.atMs - KNOWN_MS) continue;
-          if (maySlowDown(history, message, keep('0.3', life, sender.life))) continue;
+          if (maySlowDown(history, message)) continue;
           if ((arrivals(message, life)?.atMs ?? Infinity) <= untilMs) continue;
-          yield `${life.id} did not get ${messageText(message)} within ${boundMs} ms`;
+          yield `${life.id} did not get ${messageText(message)} within ${PROMPT_MS} ms`;
         }
       }
     },
@@ -268,16 +263,9 @@ function hasMet(
   );
 }
 
-/**
- * Whether a message may have to wait for a slow reader of its channel. If the two members have one lane, it also waits
- * for those of other channels, and behind the megabytes that its sender has just spilled into the ticker.
- */
-function maySlowDown(history: History, message: Event<'sending'>, hasLanes: boolean): boolean {
-  const isSpill = ({ channel, id, life, n }: Event<'sending'>): boolean =>
-    channel === TICKER && id.endsWith(`(${SPILL_BYTES})`) && life === message.life && n < message.n;
-  const spilledAt = history.of('sending').findLast(isSpill)?.atMs ?? -Infinity;
-  if (!hasLanes && message.atMs < spilledAt + PROMPT_MS) return true;
+/** Whether a message may have to wait for a slow reader of its channel. */
+function maySlowDown(history: History, message: Event<'sending'>): boolean {
   return history
     .of('listening')
-    .some(({ isSlow, channel }) => isSlow && (!hasLanes || channel === message.channel));
+    .some(({ isSlow, channel }) => isSlow && channel === message.channel);
 }

@@ -103,7 +103,6 @@ export const OWNED_RULES: readonly Rule[] = [
         if (writes.filter(({ value }) => value === last.value).length > 1) continue;
         const stay = history.stayOf(last);
         if (stay === undefined || !lastsUntil(stay, saw.n)) continue;
-        if (mayBeLateLeave(history, stay, saw)) continue;
         yield `${placeText(saw)} vanished for ${saw.life} ${when(saw)}`;
       }
     },
@@ -161,8 +160,7 @@ function* returnsIn(history: History, stay: Stay): Generator<string> {
       const owner = last && history.stayOf(last);
       if (last?.value !== null || last.before?.value !== saw.previous || !owner) continue;
       const isThere = event.peers.includes(owner.life.name) && owner.over === null;
-      if (!isThere || mayBeLateLeave(history, owner, saw) || entryIn(event, saw) !== undefined)
-        continue;
+      if (!isThere || entryIn(event, saw) !== undefined) continue;
       if (!hasLost(stay, owner, event.n)) deleted.add(`${id} ${last.before.time}`);
       vanished.delete(id);
     }
@@ -174,24 +172,6 @@ function hasLost(stay: Stay, owner: Stay, n: number): boolean {
   const lists = during(stay, 'peers').filter((event) => event.n < n);
   const isListed = lists.map(({ names }) => names.includes(owner.life.name));
   return isListed.lastIndexOf(false) > isListed.indexOf(true);
-}
-
-/**
- * Whether an entry of a stay may have vanished because an earlier leave under its name arrived late, as it can beside
- * older members. On a healthy network that news takes a second at most. Faults can hold it up for as long as they last.
- */
-function mayBeLateLeave(history: History, { entering, life, network }: Stay, saw: Event): boolean {
-  if (!history.mayLackEndedEpochs(saw)) return false;
-  const leaves = life.stays.flatMap((stay) => (stay.network === network && stay.over) || []);
-  const isRestart = history
-    .of('start')
-    .some(({ n, name }) => name === life.name && n < life.start.n);
-  // The others may learn only from this stay that an earlier process has ended.
-  const ends = [...leaves.filter(({ n }) => n < entering.n), ...(isRestart ? [entering] : [])];
-  return ends.some((end) => {
-    const calm = history.isCalmAt(end) ? end : history.of('calm').find(({ n }) => n > end.n);
-    return saw.atMs < (calm?.atMs ?? Infinity) + KNOWN_MS;
-  });
 }
 
 function isFirstStay({ stays }: History, stay: Stay | undefined): boolean {

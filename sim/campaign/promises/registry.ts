@@ -1,4 +1,3 @@
-import { EARLY_EVENT_MS } from '../../../src/networkdb/replication/inbound/early-events.ts';
 import type { Event } from '../history/events.ts';
 import type { History, ProcessLife, Stay } from '../history/history.ts';
 import { during } from '../history/history.ts';
@@ -38,7 +37,6 @@ export const REGISTRY_RULES: readonly Rule[] = [
         for (const reader of readersInContact(history, backend, start, end)) {
           for (const list of listsSince(reader, BOTH_LISTS, ({ n }) => n < end.n)) {
             for (const value of list.values.filter((it) => values.includes(it))) {
-              if (isLateWrite(history, backend, reader, list, value)) continue;
               yield `${list.life} ${VERBS[list.kind]} '${value}' ${when(list.n < end.n ? end : list)}, although its withdrawal had ended ${when(end)}`;
             }
           }
@@ -57,8 +55,7 @@ export const REGISTRY_RULES: readonly Rule[] = [
         for (const [at, value] of values.entries()) {
           for (const reader of readers) {
             const list = returnOf(value, values.slice(at + 1), backend, reader);
-            if (list === undefined || isLateWrite(history, backend, reader, list, value)) continue;
-            if (isLateCopy(history, backend, list)) continue;
+            if (list === undefined) continue;
             yield `${list.life} listed '${value}' again ${when(list)}`;
           }
         }
@@ -126,44 +123,6 @@ function listsSince(
 export function valuesOf(stay: Stay, before = Infinity): readonly string[] {
   const offers = during(stay, 'offered').filter(({ n }) => n < before);
   return [...new Set(offers.flatMap(({ value }) => value ?? []))];
-}
-
-/**
- * Whether a listed value fits a late write beside older members (`docs/run/older-releases.md`): under faults, the
- * backend has stopped and a new process has just taken its name. The reader was rid of the value by then.
- */
-function isLateWrite(
-  history: History,
-  { life }: Stay,
-  reader: Stay,
-  list: Event,
-  value: string,
-): boolean {
-  if (!history.mayLackEndedEpochs(list)) return false;
-  if (history.isCalmAt(list) || life.end?.isKilled !== false) return false;
-  const restart = [...history.lives.values()].findLast(
-    ({ name, start }) => name === life.name && life.start.n < start.n && start.n < list.n,
-  )?.start;
-  if (restart === undefined || list.atMs - restart.atMs >= EARLY_EVENT_MS) return false;
-  const before = during(reader, 'listed').findLast(({ n }) => n < restart.n);
-  return before?.values.includes(value) !== true;
-}
-
-/**
- * Whether a list fits a late copy beside older members (`docs/run/older-releases.md`): the backend has just joined the
- * network again, and packets may be reordered. A prompt run counts as calm, but reorders them.
- */
-function isLateCopy(history: History, backend: Stay, list: Event): boolean {
-  if (!history.mayLackEndedEpochs(list)) return false;
-  if (history.isCalmAt(list) && !history.conditions.isPrompt) return false;
-  return history.stays.some(
-    ({ entering, life, network }) =>
-      life === backend.life &&
-      network === backend.network &&
-      backend.entering.n < entering.n &&
-      entering.n < list.n &&
-      list.atMs - entering.atMs < EARLY_EVENT_MS,
-  );
 }
 
 /** Without faults those are all. Otherwise they are the backend's contacts, unless it has warned that it gave up on some. */

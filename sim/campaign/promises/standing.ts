@@ -4,7 +4,7 @@ import type { History, Stay } from '../history/history.ts';
 import { during, peersAt } from '../history/history.ts';
 import { lacks, versionsIn } from './lasting.ts';
 import type { Rule } from './rule.ts';
-import { keep, when } from './rule.ts';
+import { when } from './rule.ts';
 
 /* Promises that rest on a member's standing. */
 
@@ -40,9 +40,9 @@ export const STANDING_RULES: readonly Rule[] = [
     name: 'majority',
     promise: 'with majorityOf, a key has two owners for five probe intervals at most',
     *check(history) {
-      const stays = history.stays.filter(({ life }) => keep('0.4', life));
+      const { stays } = history;
       yield* keptWhileCutOff(history, stays);
-      if (history.conditions.isCramped || !keep('0.4', ...history.lives.values())) return;
+      if (history.conditions.isCramped) return;
       const endMs = history.events.at(-1)?.atMs ?? 0;
       for (const key of SHARDS) {
         const terms = stays.flatMap((stay) => termsOf(stay, key, endMs));
@@ -72,8 +72,7 @@ export const STANDING_RULES: readonly Rule[] = [
           const held = ownedAfter(changes(stay).filter(({ n }) => n < pause.n));
           const lost = changes(stay).flatMap((change) => (change.n > pause.n ? change.lost : []));
           for (const other of history.staysDuring(stay.network, pause.n, Infinity)) {
-            if (!keep('0.4', life, other.life) || !peersAt(other, pause.n).includes(life.name))
-              continue;
+            if (!peersAt(other, pause.n).includes(life.name)) continue;
             for (const { atMs, gained, n } of changes(other)) {
               const isAway = n > pause.n && atMs < pause.atMs + pause.forMs;
               if (!isAway || peersAt(other, n).includes(life.name)) continue;
@@ -103,7 +102,7 @@ export const STANDING_RULES: readonly Rule[] = [
             stop.n < result.n &&
             (end?.n ?? Infinity) > call.n,
         );
-        if (leaver === undefined || !keep('0.4', leaver, caller.life)) continue;
+        if (leaver === undefined) continue;
         yield `the request '${call.id}' ${when(call)} ended in ${result.error}, because ${leaver.id} left`;
       }
     },

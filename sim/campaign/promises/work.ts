@@ -3,7 +3,7 @@ import { presenceLine, SHARDS } from '../history/events.ts';
 import type { History } from '../history/history.ts';
 import { during, listAt, peersAt } from '../history/history.ts';
 import type { Rule } from './rule.ts';
-import { differences, keep, KNOWN_MS, when } from './rule.ts';
+import { differences, KNOWN_MS, when } from './rule.ts';
 
 /* Promises about presence and about sharing out work. */
 
@@ -40,13 +40,10 @@ export const WORK_RULES: readonly Rule[] = [
         const { life, network, owned, ownedByWatch = [] } = read;
         if (owned === undefined) continue;
         // A draining member gains nothing, and may keep what nobody else can take.
-        const mayDiffer = isDraining(history, read) && keep('0.4', history.lifeOf(read));
-        if (!mayDiffer) {
+        if (!isDraining(history, read)) {
           yield* differences(`watchOwned() of ${life} on ${network}`, ownedByWatch, owned);
         }
         const reads = history.finalReads.filter((other) => other.network === network);
-        // Members of earlier releases know neither call, and keep the others from draining.
-        if (reads.some((other) => other.owned === undefined)) continue;
         const all = reads.flatMap((other) => other.owned ?? []);
         if (read === reads[0]) yield* differences(`the work on ${network}`, all, SHARDS);
         const isNeeded = reads.every((other) => isDraining(history, other));

@@ -1,5 +1,3 @@
-import { TODAY } from '../../../testkit/released-program.ts';
-import { during } from '../history/history.ts';
 import type { Breach } from '../promises/index.ts';
 import { breachesOf, BreachError, RULES } from '../promises/index.ts';
 import { perform, useEverything } from '../service/acts.ts';
@@ -20,8 +18,6 @@ export interface Recovery {
 
 const NO_DRAWS = { node: 0, other: 0, key: 0 };
 const POLL_MS = 250;
-/** A queue of gossip that is being sent is empty after this long. */
-const DRAIN_MS = 5_000;
 const DUE_TASKS_MS = 5_000;
 /** Once the nodes agree, this is ample for grace periods, repeated writes, slow readers and reports of losses. */
 const SETTLE_MS = 120_000;
@@ -41,15 +37,10 @@ export async function recover(fleet: Fleet): Promise<Recovery> {
   await endFaults(fleet);
   const start = world.now;
   const safeMs = world.checks?.boundMs ?? 0;
-  const boundMs = settings.isPrompt && !mayHaveSkippedSync(fleet) ? promptMs(settings) : safeMs;
+  const boundMs = settings.isPrompt ? promptMs(settings) : safeMs;
   world.note(`faults ended; nodes must converge within ${boundMs.toFixed(0)} ms`);
-  let wakeAt = start + DRAIN_MS;
   while (world.now - start < boundMs) {
     introduce(fleet);
-    if (world.now >= wakeAt) {
-      wakeOldGossip(fleet);
-      wakeAt = world.now + DRAIN_MS;
-    }
     if (fleet.isSettled && world.checks?.problems().length === 0) break;
     await world.sleep(POLL_MS);
   }
@@ -115,33 +106,6 @@ export async function outwaitJoins({ networks, instances, world }: Fleet): Promi
  */
 function promptMs({ pushPullMs }: Settings): number {
   return 6_000 + 4 * pushPullMs;
-}
-
-/** A node of 0.1 that joined a network alone cancels its first sync, and catches up only at a periodic one. */
-function mayHaveSkippedSync({ history }: Fleet): boolean {
-  return history.stays.some((stay) => {
-    const { life, entering, over } = stay;
-    const member = history.of('member').find((event) => event.life === life.id);
-    const wasAlone =
-      entering.n < (member?.n ?? Infinity) || during(stay, 'peers')[0]?.names.length === 1;
-    return life.release === '0.1' && over === null && wasAlone;
-  });
-}
-
-/**
- * After waiting for its name, a process of 0.4 to 1.2 keeps its announcement queued until it has other gossip. If it is
- * on no network, it may never have any. A join gives it some.
- */
-function wakeOldGossip(fleet: Fleet): void {
-  for (const { node, service } of fleet.instances) {
-    const { release } = service.caller;
-    if (release === TODAY || release < '0.4' || release > '1.2') continue;
-    if (fleet.networks.some((name) => service.site(name) !== null)) continue;
-    const other = node.db.members().find(({ name }) => name !== node.name);
-    if (other === undefined || node.db.stats().tables.queued.cluster === 0) continue;
-    fleet.world.note(`${node.name} joins again, to send its queued gossip`);
-    node.db.join([other.host]).catch(() => undefined);
-  }
 }
 
 /**

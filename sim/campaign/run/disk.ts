@@ -18,18 +18,6 @@ export class Disk extends MemoryFiles {
     this.id = id;
   }
 
-  /** Whether the tables file has version 2, which 0.2 refuses. */
-  get hasExpiringEntries(): boolean {
-    return /^networkdb-tables 2$/m.test(this.get(TABLES_FILE) ?? '');
-  }
-
-  /** The manual's step for going back to 0.2: only the `hex:` lines stay in a key file of today. */
-  downgradeKeyFile(): void {
-    const lines = this.get(KEY_FILE)?.split('\n') ?? [];
-    if (!lines.includes('networkdb-keys 2')) return;
-    this.set(KEY_FILE, `${lines.filter((line) => line.startsWith('hex:')).join('\n')}\n`);
-  }
-
   override store(clock: Clock, ...rest: never[]): FileStore {
     const store = super.store(clock, ...(rest as []));
     const write: FileStore['write'] = (path, text, done) => {

@@ -13,7 +13,6 @@ import { LockServer } from './lock-server.ts';
 import { networksOf, optionsOf, workloadOf } from './options.ts';
 import type { Step } from './script.ts';
 import type { Fault, Settings } from './settings.ts';
-import { isRecentRelease } from './settings.ts';
 import { NO_MTU } from './plan.ts';
 import type { Program } from '../../../testkit/released-program.ts';
 
@@ -155,26 +154,21 @@ export class Fleet {
     const life = name === `n${this.#started}` ? name : `${name}~${this.#started}`;
     const host = start.host ?? this.nextHost();
     const disk = start.disk ?? new Disk(life);
-    const fitting = this.programs.filter(
-      (one) => one.release !== '0.2' || !disk.hasExpiringEntries,
-    );
-    const program = nth(fitting, (settings.seed >> 2) + this.#started) as Program;
+    const program = nth(this.programs, (settings.seed >> 2) + this.#started) as Program;
     const { release, cronCoordinator, rateLimiter, sessionStore, registry } = program;
     // In half of the runs with files, one process in three has none.
     const isSpared = settings.seed % 2 === 0 && this.#started % 3 === 0;
-    const hasFile = this.has('file') && release !== '0.1' && !isSpared;
+    const hasFile = this.has('file') && !isSpared;
     // Give some large runs zones, which change the forwarding groups (from 34 members on) and the order of the gossip
     // ring.
-    const hasZone = settings.nodes >= 20 && settings.seed % 4 === 1 && release >= '0.3';
+    const hasZone = settings.nodes >= 20 && settings.seed % 4 === 1;
     const zone = `z${this.#started % 3}`;
     const tags = hasZone ? { tags: { zone } } : {};
-    const config = { ...optionsOf(settings, { release, keys, hasFile }), ...tags };
-    if (release === '0.2' && settings.variant.releases === 'mixed') disk.downgradeKeyFile();
+    const config = { ...optionsOf(settings, { keys, hasFile }), ...tags };
     world.createDb = program.create;
     const date = dateOffsetMs === 0 ? {} : { dateOffsetMs };
     const node = await world.spawn({ name, host, join: false, config, files: disk, ...date });
-    const { releases } = settings.variant;
-    const promised = releases === '0.2' || isRecentRelease(releases) ? TODAY : release;
+    const promised = settings.variant.releases === 'mixed' ? release : TODAY;
     this.#record(life, { kind: 'start', name, release: promised, disk: hasFile ? disk.id : null });
     if (hasZone) this.#record(life, { kind: 'tagged', tag: zone });
     const service = new Service({
@@ -345,17 +339,11 @@ export class Fleet {
     for (const other of this.#hosts) if (other !== host) this.world.network.cut(host, other);
   }
 
-  /** Tells the checkers what an earlier release lacks. */
   #noteRelease({ node, service }: Instance): void {
     const { release } = service.caller;
-    const { checks } = this.world;
-    if (release === TODAY || checks === null) return;
+    if (release === TODAY) return;
     this.count(`processes of ${release}`);
     this.world.note(`${node.name} runs ${release}`);
-    if (release < '0.3') checks.expiring.exempt(checks.lifeOf(node.db));
-    if (release !== '0.1') return;
-    checks.tables.departures.allowEarlyEviction(checks.lifeOf(node.db));
-    checks.lasting.exempt(checks.lifeOf(node.db));
   }
 
   /** Keeps track of lost members, and fails the run if a stopped node emits an event. */

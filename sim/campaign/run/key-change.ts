@@ -199,10 +199,7 @@ async function startHolder(
   key: Uint8Array,
 ): Promise<{ readonly vault: Table<string>; readonly crash: () => void }> {
   const machine = world.start(`holder ${id}`, () => undefined);
-  const options = optionsOf(
-    { ...settings, hasKeyFile: false },
-    { release: '0.3', keys: [key], hasFile: false },
-  );
+  const options = optionsOf({ ...settings, hasKeyFile: false }, { keys: [key], hasFile: false });
   const { host: bindAddress, runtime } = machine;
   const db = await NetworkDB.create({ ...options, nodeName: `holder${id}`, bindAddress, runtime });
   db.on('warning', () => undefined);

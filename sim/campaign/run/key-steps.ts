@@ -43,7 +43,6 @@ export function rotateByHand(fleet: Fleet, step: Step): void {
 
 /** A member starts a rotation, and the run goes on. */
 export function rekey(fleet: Fleet, { node }: Instance): void {
-  if (!canRotate(fleet)) return;
   fleet.world.note(`${node.name} rotates the key`);
   void outcomeOf(node.db.rotateKey({ revoke: false })).then((error) => {
     fleet.count(error === null ? 'rotations' : 'rotations that failed');
@@ -53,7 +52,7 @@ export function rekey(fleet: Fleet, { node }: Instance): void {
 /** A member revokes all keys. The operator then restarts those that missed it with the new key, as the manual says. */
 export async function revoke(fleet: Fleet, { node }: Instance, step: Step): Promise<void> {
   const { world, settings } = fleet;
-  if (!canRotate(fleet) || (settings.isPrompt && !fleet.isSettled)) return;
+  if (settings.isPrompt && !fleet.isSettled) return;
   const key = fleet.nextKey();
   world.note(`${node.name} revokes all keys`);
   const error = await outcomeOf(node.db.rotateKey({ key, revoke: true }));
@@ -65,12 +64,6 @@ export async function revoke(fleet: Fleet, { node }: Instance, step: Step): Prom
     db.keyring.list().some(({ fingerprint }) => fingerprint === keyFingerprint(key));
   const missed = fleet.instances.filter((instance) => !hasKey(instance));
   const formers = missed.map((instance) => fleet.crash(instance));
-  // A process of 0.2 prefers its key file to its configuration.
-  for (const { disk } of settings.variant.releases === 'today'
-    ? []
-    : [...formers, ...fleet.former]) {
-    disk.set(KEY_FILE, textOf(key));
-  }
   for (const former of formers) {
     fleet.count('restarts after a revocation');
     connect(fleet, await fleet.start(former), step);
@@ -155,7 +148,7 @@ export async function leak(fleet: Fleet, step: Step): Promise<void> {
   fleet.read();
 }
 
-/** Steps 2 and 3, as the manual of 0.3 has them. The key is added again, because a rotation that has ended meanwhile removes it. */
+/** Steps 2 and 3 of a change by hand. The key is added again, because a rotation that has ended meanwhile removes it. */
 function replaceByHand(members: readonly Instance[], key: Uint8Array): void {
   for (const { node } of members) node.db.keyring.add(key);
   for (const { node } of members) node.db.keyring.use(key);
@@ -194,11 +187,6 @@ async function joinAndRecord(fleet: Fleet, instance: Instance, how: string): Pro
   const error = await outcomeOf(instance.node.db.join(seeds, { timeoutMs: JOIN_ATTEMPT_MS }));
   fleet.count(error === null ? 'knocks admitted' : 'knocks refused');
   fleet.record({ kind: 'knocked', isAdmitted: error === null, how }, instance);
-}
-
-/** Whether every process of the run can follow `rotateKey()`. */
-function canRotate({ programs }: Fleet): boolean {
-  return programs.every(({ release }) => release !== '0.1');
 }
 
 /** Whether all processes of the run are held to today's rules for keys. */

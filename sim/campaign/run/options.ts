@@ -1,5 +1,4 @@
 import type { NetworkDBOptions } from '../../../src/networkdb/index.ts';
-import type { Release } from '../../../testkit/released-program.ts';
 import type { Workload } from '../service/caller.ts';
 import { FEATURES, ADDED_FEATURES } from '../service/caller.ts';
 import { KEY_FILE, TABLES_FILE } from './disk.ts';
@@ -18,6 +17,7 @@ const TIGHT = {
   maxQueuedEvents: 1,
   maxEarlyEvents: 4,
   maxEarlyEventsPerOwner: 2,
+  maxInboundStreams: 3,
 } as const;
 
 export function networksOf({ networks }: Settings): readonly string[] {
@@ -27,14 +27,12 @@ export function networksOf({ networks }: Settings): readonly string[] {
 /** @param hasFile - whether the node saves its tables */
 export function optionsOf(
   settings: Settings,
-  o: { readonly release: Release; readonly keys: readonly Uint8Array[]; readonly hasFile: boolean },
+  o: { readonly keys: readonly Uint8Array[]; readonly hasFile: boolean },
 ): NetworkDBOptions {
   const { wire, profile, label, compression, retransmitMult, faults } = settings;
   const { pushPullMs, bulkSyncMs, bootstrapMs, reapEntryMs, hasDisk, hasKeyFile } = settings;
-  const { release, keys, hasFile } = o;
-  // In 0.2, each member's channels take one of these for as long as their stream is open.
-  const maxInboundStreams = release === '0.2' ? settings.nodes + 4 : 3;
-  const keyFile = hasKeyFile && release !== '0.1' ? { keyFile: KEY_FILE } : {};
+  const { keys, hasFile } = o;
+  const keyFile = hasKeyFile ? { keyFile: KEY_FILE } : {};
   return {
     wire,
     profile,
@@ -44,12 +42,13 @@ export function optionsOf(
     pushPull: { intervalMs: pushPullMs },
     tables: {
       ...{ bulkSyncIntervalMs: bulkSyncMs, bulkSyncTimeoutMs: SYNC_TIMEOUT_MS, reapEntryMs },
-      ...(release >= '0.4' ? { route: settings.route, batchMs: settings.batchMs } : {}),
+      route: settings.route,
+      batchMs: settings.batchMs,
       ...(hasFile ? { file: TABLES_FILE } : {}),
     },
     rejoin: { bootstrapIntervalMs: bootstrapMs, ...(hasDisk ? { peersFile: '/peers' } : {}) },
     ...(keys.length > 0 ? { encryption: { keys, ...keyFile } } : {}),
-    ...(faults.includes('tight') ? { limits: { ...TIGHT, maxInboundStreams } } : {}),
+    ...(faults.includes('tight') ? { limits: TIGHT } : {}),
   };
 }
 

@@ -1,4 +1,3 @@
-import { TODAY } from '../../../testkit/released-program.ts';
 import { nth } from '../service/caller.ts';
 import type { Gateway } from '../service/gateway.ts';
 import type { Address, Backends } from '../service/simulated-http.ts';
@@ -24,14 +23,14 @@ const PHASES = [
   ['refusing', 4_000, 1],
 ] as const;
 
-/** Plays the overload with those of the gateways that run today's code. */
+/** Plays the overload with the first gateways. */
 export async function overload(
   fleet: Fleet,
   network: string,
   all: readonly Gateway[],
 ): Promise<void> {
   const { world } = fleet;
-  const gateways = all.filter(({ release }) => release === TODAY).slice(0, MAX_GATEWAYS);
+  const gateways = all.slice(0, MAX_GATEWAYS);
   const members = (gateways[0]?.http.list() ?? []).slice(0, MAX_BACKENDS).map((it) => it.member);
   if (members.length < 2) return;
   const only = ({ member }: Address): boolean => members.includes(member);

@@ -14,7 +14,7 @@ import { turnoverPlanOf } from '../turnover/plan.ts';
 import type { Below, Step, StepKind } from './script.ts';
 import { scriptOf } from './script.ts';
 import type { Fault, Plan, Settings, Variant } from './settings.ts';
-import { FAULTS, isRecentRelease, PLAIN } from './settings.ts';
+import { FAULTS, PLAIN } from './settings.ts';
 import { withAddedScenes } from './added-scenes.ts';
 
 /*
@@ -140,11 +140,11 @@ export function planOf(seed: number, variant: Variant = PLAIN): Plan {
     return turnoverPlanOf(settings, below, faultOf);
   if (variant.releases === 'today' && isEndingsSeed(seed)) return endingsPlanOf(settings, below);
   if (variant.releases === 'today' && isFullSeed(seed)) return fullPlanOf(settings, below);
-  const isRecent = variant.releases === 'today' || isRecentRelease(variant.releases);
-  if (isRecent && seed % SHOP_EVERY === FIRST_SHOP_SEED)
+  const isUniform = variant.releases !== 'mixed';
+  if (isUniform && seed % SHOP_EVERY === FIRST_SHOP_SEED)
     return shopPlanOf(settings, below, faultOf);
-  if (isRecent && isTenantsSeed(seed)) return tenantsPlanOf(settings, below, faultOf);
-  if (variant.releases !== '0.2' && isLargeSeed(seed)) return largePlanOf(settings, below, faultOf);
+  if (isUniform && isTenantsSeed(seed)) return tenantsPlanOf(settings, below, faultOf);
+  if (isLargeSeed(seed)) return largePlanOf(settings, below, faultOf);
   return ordinaryPlanOf(settings, below);
 }
 

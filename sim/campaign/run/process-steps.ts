@@ -17,11 +17,10 @@ const MARATHON = 140;
 /** How long a disk takes to answer a process that should not have been started. */
 const SLOW_READ_MS = 2_500;
 
-/** An offset for a date. Earlier releases refuse the writes of a member that is a year ahead. */
+/** An offset for a date. */
 export function wrongDate(fleet: Fleet, draw: number): number {
   fleet.count('wrong dates');
-  const isCurrent = fleet.settings.variant.releases === 'today';
-  return nth(isCurrent ? DATE_OFFSETS : DATE_OFFSETS.slice(0, -1), draw) as number;
+  return nth(DATE_OFFSETS, draw) as number;
 }
 
 /** Starts a new or returning node. A returning node may keep or change its name, address and disk. */

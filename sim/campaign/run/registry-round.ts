@@ -46,7 +46,7 @@ export async function registryRound(fleet: Fleet): Promise<void> {
   const { world, settings } = fleet;
   const [network, backends] = [networkOfRounds(fleet), backendsOf(fleet)];
   if (backends.length === 0) return;
-  const gateways = backends.flatMap(({ directory }) => directory.openGateway() ?? []);
+  const gateways = backends.map(({ directory }) => directory.openGateway());
   const each = async (
     boundMs: number,
     act: (backend: Backend) => unknown,

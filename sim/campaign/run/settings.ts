@@ -1,5 +1,6 @@
 import type { Profile, WireName } from '../../../src/memberlist/index.ts';
 import type { NetworkDBOptions, TableRoute } from '../../../src/networkdb/index.ts';
+import type { Release } from '../../../testkit/released-program.ts';
 import type { Size } from '../large/thresholds.ts';
 import type { Liveness } from '../liveness/settings.ts';
 import { FEATURES, ADDED_FEATURES } from '../service/caller.ts';
@@ -48,19 +49,10 @@ export const FAULTS = [
 /** One kind of fault. */
 export type Fault = (typeof FAULTS)[number];
 
-/** The releases that can play every kind of seed. */
-const RECENT_RELEASES = ['1.1', '1.2', '1.3', '1.4', '1.5', '1.6', '1.7', '1.8'] as const;
-
-type RecentRelease = (typeof RECENT_RELEASES)[number];
-
-export function isRecentRelease(name: unknown): name is RecentRelease {
-  return RECENT_RELEASES.some((release) => release === name);
-}
-
 /** What the command line adds to a seed. */
 export interface Variant {
-  /** Whose code runs: today's, also that of earlier releases, or only that of one, held to today's promises. */
-  readonly releases: 'today' | 'mixed' | '0.2' | '0.4' | '1.0' | RecentRelease;
+  /** Whose code runs: today's, also that of the last release, or only the latter, held to today's promises. */
+  readonly releases: Release | 'mixed';
   /** Whether every seed simulates a long-running cluster (`long-running/plan.ts`). */
   readonly isAllOld?: boolean;
   /** Whether every seed simulates a service with flags and sessions (`shop/plan.ts`). */
@@ -125,7 +117,7 @@ export interface Settings {
   readonly bulkSyncMs: number;
   readonly bootstrapMs: number;
   readonly retransmitMult: number;
-  /** The options of that name, for the members that have them. */
+  /** The options of that name. */
   readonly route: TableRoute;
   readonly batchMs: number | null;
   readonly reapEntryMs: number;

@@ -34,28 +34,6 @@ export const ADDED_FEATURES = [
 
 export type Feature = (typeof FEATURES)[number] | (typeof ADDED_FEATURES)[number];
 
-/** The release that brought each feature. */
-export const SINCE: Readonly<Record<Feature, Release>> = {
-  lasting: '0.2',
-  burst: '0.1',
-  flush: '0.2',
-  messages: '0.2',
-  flood: '0.2',
-  presence: '0.2',
-  cron: '0.2',
-  calls: '0.3',
-  expiry: '0.3',
-  shards: '0.3',
-  limits: '0.3',
-  listeners: '0.5',
-  drop: '0.5',
-  sessions: '0.5',
-  // The stores need no node, so a process of any release uses today's.
-  locks: '0.1',
-  order: '1.1',
-  registry: '1.5',
-};
-
 /** What all members of a run agree on. */
 export interface Workload {
   readonly features: readonly Feature[];
@@ -81,10 +59,10 @@ export interface Surroundings {
   /** The release whose code runs. */
   readonly release: Release;
   readonly workload: Workload;
-  /** From the same release as `db`; null for one that has none. */
-  readonly cronCoordinator: typeof cronCoordinator | null;
+  /** From the same release as `db`. */
+  readonly cronCoordinator: typeof cronCoordinator;
   /** Likewise. */
-  readonly rateLimiter: typeof rateLimiter | null;
+  readonly rateLimiter: typeof rateLimiter;
   /** Likewise; needed for the feature `sessions`. */
   readonly sessionStore?: typeof sessionStore | undefined;
   /** Likewise; needed for the feature `registry`. */

@@ -2,7 +2,7 @@ import type { Registry, RegistryOptions } from '../../../src/add-ons/registry/in
 import type { Network, TableCodec } from '../../../src/networkdb/index.ts';
 import { utf8 } from '../../../src/networkdb/index.ts';
 import type { CheckResult, EventFields } from '../history/events.ts';
-import { failsOpen, instanceValue, memberOfInstance, RETURN_MS } from '../history/events.ts';
+import { instanceValue, memberOfInstance, RETURN_MS } from '../history/events.ts';
 import type { Caller } from './caller.ts';
 import { Gateway } from './gateway.ts';
 import { ADDRESSES } from './simulated-http.ts';
@@ -50,9 +50,9 @@ export class Directory {
     return this.#value;
   }
 
-  /** Makes this member a gateway, unless it is one. @returns null if its release cannot be one */
-  openGateway(): Gateway | null {
-    if (this.#gateway !== null || !failsOpen(this.#caller.release)) return this.#gateway;
+  /** Makes this member a gateway, unless it is one. */
+  openGateway(): Gateway {
+    if (this.#gateway !== null) return this.#gateway;
     const handles = {
       plain: this.#registry,
       open: this.#openHandle(utf8(), { failOpen: true }),

@@ -1,5 +1,4 @@
 import type { Registry } from '../../../src/add-ons/registry/index.ts';
-import type { Release } from '../../../testkit/released-program.ts';
 import { RECOVERY_ROUNDS } from '../history/events.ts';
 import type { Caller } from './caller.ts';
 import { codeOf, nth, outcomeOf } from './caller.ts';
@@ -55,10 +54,6 @@ export class Gateway {
       void this.#call(nth(CALLS, this.#turn) ?? [], this.#turn % 3 !== 0);
       void this.#write(nth(CALLS, this.#turn) ?? []);
     });
-  }
-
-  get release(): Release {
-    return this.#caller.release;
   }
 
   get http(): Registry<Address> {

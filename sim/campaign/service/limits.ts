@@ -14,8 +14,7 @@ export class Limits {
   readonly #limiter: RateLimiter;
 
   constructor(caller: Caller, network: Network, signal: AbortSignal) {
-    const { rateLimiter, release } = caller;
-    if (rateLimiter === null) throw new Error(`release ${release} has no rate limits`);
+    const { rateLimiter } = caller;
     this.#caller = caller;
     this.#network = network.name;
     this.#limiter = rateLimiter(network, { name: 'logins', windowMs: WINDOW_MS });

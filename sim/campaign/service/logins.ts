@@ -18,8 +18,9 @@ export class Logins {
   readonly #store: SessionStore;
 
   constructor(caller: Caller, network: Network) {
-    const { sessionStore, release } = caller;
-    if (sessionStore === undefined) throw new Error(`release ${release} has no compareAndSet()`);
+    const { sessionStore } = caller;
+    if (sessionStore === undefined)
+      throw new Error('the feature sessions needs Surroundings.sessionStore');
     this.#caller = caller;
     this.#network = network.name;
     this.#store = sessionStore(network, { ttlMs: TTL_MS });

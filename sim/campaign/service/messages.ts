@@ -25,7 +25,7 @@ export class Messages {
     this.#caller = caller;
     this.#network = network.name;
     for (const name of ['news', AUDIT]) this.#channels.set(name, network.channel(name, utf8()));
-    const route = caller.release === '0.2' ? undefined : ({ route: 'watchers' } as const);
+    const route = { route: 'watchers' } as const;
     this.#channels.set(ROOMS, network.channel(ROOMS, utf8(), route));
     if (!caller.has('drop')) return;
     this.#channels.set(TICKER, network.channel(TICKER, utf8(), { ...route, onSlow: 'drop' }));
@@ -42,7 +42,7 @@ export class Messages {
   listen(channel: string, isSlow = false): void {
     const source = this.#channels.get(channel);
     if (source === undefined || this.#watches.has(channel)) return;
-    const { record, follow, sleep, release } = this.#caller;
+    const { record, follow, sleep } = this.#caller;
     const at = { network: this.#network, channel };
     const ending = new AbortController();
     const watch = source.watch({ signal: ending.signal });
@@ -50,8 +50,7 @@ export class Messages {
     const begin = (): void => {
       if (this.#watches.get(channel) === ending) record({ kind: 'listening', ...at, isSlow });
     };
-    if ([ROOMS, TICKER].includes(channel) && release !== '0.2')
-      watch.ready.then(begin, () => undefined);
+    if ([ROOMS, TICKER].includes(channel)) watch.ready.then(begin, () => undefined);
     else begin();
     const loop = async (): Promise<void> => {
       for await (const { from, message } of watch) {

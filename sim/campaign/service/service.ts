@@ -1,7 +1,7 @@
 import type { EventFields, Told } from '../history/events.ts';
 import { LASTING } from '../history/events.ts';
 import type { Caller, Surroundings } from './caller.ts';
-import { outcomeOf, SINCE } from './caller.ts';
+import { outcomeOf } from './caller.ts';
 import { Site } from './site.ts';
 import { lastingEntries } from './tables.ts';
 
@@ -22,14 +22,14 @@ export class Service {
   #isOver = false;
 
   constructor(surroundings: Surroundings) {
-    const { db, life, release, workload } = surroundings;
+    const { db, life, workload } = surroundings;
     const record = (told: Told): void => {
       if (!this.#isOver) surroundings.record(told);
     };
     this.caller = {
       ...surroundings,
       record,
-      has: (feature) => workload.features.includes(feature) && release >= SINCE[feature],
+      has: (feature) => workload.features.includes(feature),
       nextLabel: () => `${life} ${(this.#labels += 1)}`,
       isAlone: () => this.#isAlone,
       isOver: () => this.#isOver,
@@ -53,7 +53,6 @@ export class Service {
     db.on('writeConflict', ({ network, table, key, time, winner, loser }) => {
       record({ kind: 'conflict', network, table, key, time, winner, loser });
     });
-    if (release === '0.1') return;
     db.on('messagesLost', ({ from, to, reason }) => {
       record({ kind: 'lost', from, to, reason });
       if (reason === 'full') record({ kind: 'shed' });

@@ -15,7 +15,7 @@ import { SubscribedCopy } from './subscriptions.ts';
 import { Tables } from './tables.ts';
 import { Visitors } from './visitors.ts';
 
-/** Everything that a service opens on one network. A part is null if the run or the release lacks its feature. */
+/** Everything that a service opens on one network. A part is null if the run lacks its feature. */
 export class Site {
   readonly network: Network;
   readonly tables: Tables;
@@ -56,7 +56,7 @@ export class Site {
     const isSlow = has('burst') && draw % 4 === 0;
     this.#slowWatch = isSlow ? new SlowWatch(caller, network, overflow, signal) : null;
     if (draw % 11 !== 0) this.calls?.serve(signal);
-    this.#cron = has('cron') ? (cronCoordinator?.(network) ?? null) : null;
+    this.#cron = has('cron') ? cronCoordinator(network) : null;
     if (draw % 3 !== 0) this.tables.follow('t0');
     for (const [i, channel] of this.messages?.names.entries() ?? []) {
       const isSlowReader =

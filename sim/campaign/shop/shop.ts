@@ -44,8 +44,7 @@ export class Shop {
   }
 
   async start(): Promise<void> {
-    const { release, sessionStore } = this.#program;
-    if (sessionStore === undefined) throw new Error(`release ${release} has no session store`);
+    const { sessionStore } = this.#program;
     const { options = {}, waitMs } = this.#settings.shop ?? {};
     const node = await this.world.spawn({ config: options });
     const network = await node.db.joinNetwork('shop');

@@ -48,7 +48,7 @@ export class Member {
     return new Map([...table.keys()].map((key) => [key, table.get(key) as string]));
   }
 
-  /** Leaves a network for good. Releases before 1.4 ignore the option. */
+  /** Leaves a network for good. */
   forget(network: string): void {
     this.on(network).leave({ forget: true });
   }

@@ -1,14 +1,12 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
-import type * as Cron from '../../../src/add-ons/cron/index.ts';
 import { cronCoordinator } from '../../../src/add-ons/cron/index.ts';
 import type { SimNode, World } from '../../../src/simulator/index.ts';
 import { simulate } from '../../../src/simulator/index.ts';
-import { loadRelease } from '../../../testkit/released.ts';
+import { programOf } from '../../../testkit/released-program.ts';
 import { needs } from '../../support/releases.ts';
 import { seedsUpTo, slow, smallOr } from '../../support/slow.ts';
-import { releasedSpawner } from '../../support/spawn-released.ts';
 
 /* Members call `run()` from interval timers and from cron expressions, in virtual time. */
 
@@ -276,16 +274,16 @@ test('each task reports its runner, its outcome and the runs that nobody took', 
   });
 });
 
-slow('members of 0.2 and of today take over from each other', needs('0.2'), async () => {
-  const spawnReleased = await releasedSpawner();
-  const released = await loadRelease<typeof Cron>('0.2', 'cron/index.js');
+slow('members of 1.9 and of today take over from each other', needs('1.9'), async () => {
+  const released = await programOf('1.9');
   const handOvers = new Set<string>();
   for (let seed = 1; seed <= 4; seed += 1) {
     await simulate({ seed, nodes: 0 }, async (world) => {
       const job = new Job(world);
       const start = async (name: string, join: SimNode[]): Promise<void> => {
         const isOld = name.startsWith('old');
-        const node = await (isOld ? spawnReleased(world, name) : world.spawn({ name, join }));
+        world.createDb = isOld ? released.create : undefined;
+        const node = await world.spawn({ name, join });
         await job.cron(node, isOld ? released.cronCoordinator : cronCoordinator);
       };
       for (const name of ['old-a', 'new-a', 'old-b', 'new-b', 'old-c', 'new-c']) {

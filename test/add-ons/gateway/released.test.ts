@@ -15,14 +15,14 @@ import { needs } from '../../support/releases.ts';
 import { slow } from '../../support/slow.ts';
 
 /*
- * Agents and gateways of 0.2 and of today, in one cluster on loopback.
+ * Agents and gateways of 1.9 and of today, in one cluster on loopback.
  */
 
 type Version = typeof today & typeof gatewayToday & typeof agentToday;
 
 async function versions(): Promise<{ old: Version; current: Version }> {
-  const doors = ['index.js', 'gateway/index.js', 'agent/index.js'];
-  const modules = await Promise.all(doors.map((door) => loadRelease<object>('0.2', door)));
+  const doors = ['index.js', 'add-ons/gateway/index.js', 'add-ons/agent/index.js'];
+  const modules = await Promise.all(doors.map((door) => loadRelease<object>('1.9', door)));
   const old = Object.assign({}, ...modules) as Version;
   return { old, current: { ...today, ...gatewayToday, ...agentToday } };
 }
@@ -53,7 +53,7 @@ function connect(t: TestContext, version: Version, options: agentToday.AgentOpti
   return agent;
 }
 
-slow('agents and gateways of 0.2 mix with those of today', needs('0.2'), async (t) => {
+slow('agents and gateways of 1.9 mix with those of today', needs('1.9'), async (t) => {
   const { old, current } = await versions();
   let leader = 'old';
   const older = await serve(t, old, 'old', { leader: () => leader });
@@ -68,13 +68,13 @@ slow('agents and gateways of 0.2 mix with those of today', needs('0.2'), async (
   }
   newer.table.set('last', 'it');
   await until(() => [ann, bob].every((agent) => agent.table('news').get('last') === 'it'));
-  await assert.rejects(newer.gateway.disconnect('ann'), { fields: { missing: ['old'] } });
+  await newer.gateway.disconnect('ann');
   await until(() => ann.status === 'closed');
   leader = 'old';
   assert.equal(await bob.request(1), 'old for bob');
 });
 
-slow('an agent of 0.2 renews its token and outlasts an outage', needs('0.2'), async (t) => {
+slow('an agent of 1.9 renews its token and outlasts an outage', needs('1.9'), async (t) => {
   const { old, current } = await versions();
   const tokens: unknown[] = [];
   const { url } = await serve(t, current, 'new', {

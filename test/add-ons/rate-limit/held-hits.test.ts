@@ -10,8 +10,6 @@ import { NetworkThrottlerStorage } from '../../../src/drivers/nestjs-throttler/i
 import type { Network } from '../../../src/index.ts';
 import type { World } from '../../../src/simulator/index.ts';
 import { simulate } from '../../../src/simulator/index.ts';
-import { loadRelease } from '../../../testkit/released.ts';
-import { needs } from '../../support/releases.ts';
 import { slow } from '../../support/slow.ts';
 import { afterBatch, busyLimiters, ENDLESS, keepBusy, LIMIT, networksOf } from './busy.ts';
 
@@ -324,38 +322,6 @@ slow('a node that closes without a leave publishes its held hits first', async (
     assert.ok(send.mock.calls[0]?.arguments[2]?.some(([key]) => key === 'ann'));
   });
 });
-
-slow(
-  'a limiter of 1.4 gets every hit soon, and shares a process with a newer one',
-  needs('1.4'),
-  async () => {
-    const released = await loadRelease<typeof RateLimit>('1.4', 'add-ons/rate-limit/index.js');
-    await simulate({ nodes: 2 }, async (world) => {
-      const [here, there] = await networksOf(world);
-      const [a, old] = [rateLimiter(here!, ENDLESS), released.rateLimiter(there!, ENDLESS)];
-      const besideOld = rateLimiter(there!, ENDLESS);
-      await world.sleep(1_100);
-      await keepBusy(
-        world,
-        [a, besideOld].map((each) => (key: string) => each.consume(key, LIMIT)),
-      );
-      await afterBatch(world, a, old);
-      for (const limiter of [a, old, besideOld]) limiter.consume('ann', LIMIT);
-      assert.deepEqual([await seenSoon(world, old), a.get('ann')], [3, 3]);
-
-      await Promise.all([old.close(), besideOld.close()]);
-      const renewed = rateLimiter(there!, ENDLESS);
-      await world.sleep(1_100);
-      await afterBatch(world, a, renewed);
-      a.consume('ann', LIMIT);
-      assert.equal(
-        await seenSoon(world, renewed),
-        3,
-        'hits are held once the old limiter has gone',
-      );
-    });
-  },
-);
 
 test('a message with malformed limits is refused', () => {
   const head = { kind: 'news', process: 'p', seq: 1, time: 1, rows: [] };

@@ -1,4 +1,4 @@
-// Windows and the date: sleep, wrong clocks, sliding, and limiters of 0.3.
+// Windows and the date: sleep, wrong clocks, sliding, and limiters of 1.9.
 import assert from 'node:assert/strict';
 
 import type * as RateLimit from '../../../src/add-ons/rate-limit/index.ts';
@@ -93,8 +93,8 @@ slow("with sliding, a burst across a window's end passes once, also at a new mem
   });
 });
 
-slow('limiters of 0.3 share counts and windows with those of today', needs('0.3'), async () => {
-  const released = await loadRelease<typeof RateLimit>('0.3', 'rate-limit/index.js');
+slow('limiters of 1.9 share counts and windows with those of today', needs('1.9'), async () => {
+  const released = await loadRelease<typeof RateLimit>('1.9', 'add-ons/rate-limit/index.js');
   for (const dateOffsetMs of [0, WRONG_MS, -WRONG_MS]) {
     await simulate({ seed: 5, nodes: 2 }, async (world) => {
       const [a, b] = await limitersOf(world, { ...HOUR, sliding: true });

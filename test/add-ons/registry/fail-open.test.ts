@@ -118,9 +118,9 @@ test('a failing instance is written and read in format 1, and a healthy one writ
     assert.deepEqual([listed(gateway), listed(openly(gateway))], [[], ['n2']]);
   }));
 
-slow('a member of 1.5 reads and registers beside those that fail open', needs('1.5'), async () => {
-  const released = await loadRelease('1.5');
-  const addOn = await loadRelease<typeof AddOn>('1.5', 'add-ons/registry/index.js');
+slow('a member of 1.9 reads and registers beside those that fail open', needs('1.9'), async () => {
+  const released = await loadRelease('1.9');
+  const addOn = await loadRelease<typeof AddOn>('1.9', 'add-ons/registry/index.js');
   await withFleet({ gateways: 1, backends: 1 }, async ({ world, gateway, backend }) => {
     const orders = await new Promise<Replica['orders']>((resolve) => {
       world.start('old', async ({ host, runtime }) => {
@@ -191,23 +191,3 @@ slow('gateways that were cut off during a rotation of the key keep their instanc
     });
   }
 });
-
-slow(
-  'a copy of 1.5 that registers the same service starts no endless writes',
-  needs('1.5'),
-  async () => {
-    const addOn = await loadRelease<typeof AddOn>('1.5', 'add-ons/registry/index.js');
-    await withFleet({ gateways: 0, backends: 1 }, async ({ world, backend }) => {
-      const changes = backend.network.table('registry:1:orders').watch({ local: true });
-      addOn.registry(backend.network, 'orders', json<Target>()).register({ name: 'later' });
-      void world.sleep(100).then(() => changes.return());
-      let updates = 0;
-      for await (const { kind } of changes) {
-        // Endless writes would stop the simulated time, so end them.
-        if (kind === 'update' && (updates += 1) === 10) void backend.orders.withdraw();
-      }
-      assert.equal(updates, 1);
-      assert.deepEqual(listed(backend), ['later']);
-    });
-  },
-);

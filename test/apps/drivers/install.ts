@@ -3,7 +3,7 @@ import { basename, join, resolve } from 'node:path';
 
 import { buildSync } from 'esbuild';
 
-import { extractRelease, releaseFolder } from '../../../testkit/released.ts';
+import { extractRelease, LAST_RELEASE, releaseFolder } from '../../../testkit/released.ts';
 import { App } from '../app.ts';
 
 /** The compiler of this repository. */
@@ -24,12 +24,12 @@ export async function installDrivers(
   return app;
 }
 
-/** Copies the compiled application, and gives the copy release 1.0 and the drivers that users copied from it. @returns its folder */
+/** Copies the compiled application, and gives the copy the last release and the drivers that users copied from it. @returns its folder */
 export function installReleased(app: App): string {
   const folder = join(app.folder, 'released');
   cpSync(join(app.folder, 'dist'), folder, { recursive: true });
-  cpSync(releaseFolder('1.0'), join(folder, 'node_modules/networkdb'), { recursive: true });
-  extractRelease('1.0', DRIVERS, folder);
+  cpSync(releaseFolder(LAST_RELEASE), join(folder, 'node_modules/networkdb'), { recursive: true });
+  extractRelease(LAST_RELEASE, DRIVERS, folder);
   const outdir = join(folder, 'examples');
   const entryPoints = readdirSync(outdir, { recursive: true, encoding: 'utf8' })
     .filter((path) => path.endsWith('.ts'))

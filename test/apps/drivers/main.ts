@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import type { TestContext } from 'node:test';
 
 import { brokerVersion, startNats, startRedis } from '../../../benchmarks/brokers/server.ts';
-import { hasRelease } from '../../../testkit/released.ts';
+import { hasRelease, LAST_RELEASE } from '../../../testkit/released.ts';
 import { IS_NEWEST } from '../app.ts';
 import { COMPARISONS } from './comparisons.ts';
 import { installDrivers, installReleased, TSC } from './install.ts';
@@ -112,10 +112,10 @@ export async function drivers(t: TestContext, tarball: string): Promise<void> {
   await t.test('the events of a Nest client have arrived when it has closed', () => exit(ours));
   await Promise.all(Object.values(ours).map(({ child }) => child.stop()));
 
-  const skip = !hasRelease('1.0') && 'SKIPPED: the git history lacks release 1.0';
+  const skip = !hasRelease(LAST_RELEASE) && 'SKIPPED: the git history lacks the last release';
   const upgraded = await startTrio(app, skip ? {} : { FOLDER: installReleased(app) });
   await t.test(
-    'a rolling deploy replaces release 1.0 and its copied drivers without a loss',
+    'a rolling deploy replaces the last release and its copied drivers without a loss',
     { skip },
     async (t) => {
       t.diagnostic(`${await deploy(app, upgraded)} turns`);

@@ -5,11 +5,9 @@ import { test } from 'node:test';
 
 import { programOf } from '../../../testkit/released-program.ts';
 import { cookieOf } from '../../../src/drivers/express-session/cookies.ts';
-import type * as Sessions from '../../../src/drivers/express-session/index.ts';
 import { utf8 } from '../../../src/index.ts';
 import type { World } from '../../../src/simulator/index.ts';
 import { MemoryFiles, simulate } from '../../../src/simulator/index.ts';
-import { loadRelease } from '../../../testkit/released.ts';
 import { needs } from '../../support/releases.ts';
 import { slow } from '../../support/slow.ts';
 import type { Store } from './stores.ts';
@@ -56,23 +54,22 @@ test('a session of a later format is an error that says so', async () => {
   });
 });
 
-/** Runs a scenario with two stores of today and one of 0.4. */
+/** Runs a scenario with two stores of today and one of 1.9. */
 async function besideReleased(
   scenario: (world: World, stores: readonly [Store, Store, Store]) => Promise<void>,
 ): Promise<void> {
-  const { create } = await programOf('0.4');
-  const released = await loadRelease<typeof Sessions>('0.4', 'express-session/index.js');
+  const { create, sessionStore: releasedStore } = await programOf('1.9');
   await simulate({ nodes: 2 }, async (world) => {
     const [a, b] = await storesOf(world);
     world.createDb = create;
     const { db } = await world.spawn({ join: world.nodes });
-    const old = withPromises(released.sessionStore(await db.joinNetwork('web')));
+    const old = withPromises(releasedStore(await db.joinNetwork('web')));
     await world.sleep(1_000);
     await scenario(world, [a, b, old]);
   });
 }
 
-slow('members of 0.4 and of today share logins, touches and logouts', needs('0.4'), async () => {
+slow('members of 1.9 and of today share logins, touches and logouts', needs('1.9'), async () => {
   await besideReleased(async (world, [a, b, old]) => {
     for (const [id, one, other] of [
       ['old first', old, a],
@@ -95,28 +92,3 @@ slow('members of 0.4 and of today share logins, touches and logouts', needs('0.4
     }
   });
 });
-
-slow(
-  'compareAndSet() works beside members of 0.4, which do not know generations',
-  needs('0.4'),
-  async () => {
-    await besideReleased(async (_, stores) => {
-      const [a, b, old] = stores;
-      const changed = { code: 'ENOENT' };
-      for (const id of ['ended', 'late']) {
-        await old.set(id, data('guest'));
-        await a.compareAndSet(id, id, generation('g2', 'ada'));
-        assert.deepEqual(await usersAt(stores, id), ['ada', 'ada', 'ada']);
-      }
-      // The markers are neither sessions nor logouts to a member of 0.4.
-      assert.equal(await old.length(), 2);
-
-      await old.destroy('ended');
-      await assert.rejects(b.compareAndSet('ended', 'g2', generation('g2', 'ada')), changed);
-
-      await old.set('late', data('guest'));
-      assert.deepEqual(await usersAt(stores, 'late'), [undefined, undefined, 'guest']);
-      await assert.rejects(b.compareAndSet('late', 'late', data('guest')), changed);
-    });
-  },
-);

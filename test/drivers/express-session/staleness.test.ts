@@ -156,8 +156,8 @@ slow(
   },
 );
 
-slow('a save waits for a replica of 1.1 whose link has broken', needs('1.1'), async () => {
-  const { create } = await programOf('1.1');
+slow('a save waits for a replica of 1.9 whose link has broken', needs('1.9'), async () => {
+  const { create } = await programOf('1.9');
   await simulate({ nodes: 2 }, async (world) => {
     const { writer } = await shop(world);
     world.createDb = create;

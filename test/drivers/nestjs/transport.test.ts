@@ -155,14 +155,14 @@ slow('mere listeners get Nest requests only while their pattern has no other han
 );
 
 slow(
-  "the Nest transport of 1.1 works with today's listeners and clients",
-  needs('1.1'),
+  "the Nest transport of 1.9 works with today's listeners and clients",
+  needs('1.9'),
   async () => {
     const { firstValueFrom } = await import('rxjs');
     const old = await loadRelease<{
       NetworkClient: typeof NetworkClient;
       NetworkServer: typeof NetworkServer;
-    }>('1.1', 'nestjs/index.js');
+    }>('1.9', 'drivers/nestjs/index.js');
     await play(3, async (scene) => {
       const { networks, serve, world } = scene;
       const client = new old.NetworkClient(networks[0]!);

@@ -1,6 +1,5 @@
 import type { Release } from '../../../testkit/released.ts';
 import { releaseFolder, RELEASES } from '../../../testkit/released.ts';
-import { readChoice } from '../released-choice.ts';
 import { errorsOf, STRICTNESSES } from './compile.ts';
 import { Declarations } from './declarations.ts';
 import type { Resolution } from './inferred-exports.ts';
@@ -11,14 +10,13 @@ import { usesOf } from './uses.ts';
 
 /*
  * An overload or a union keeps every call compiling, yet breaks programs that fake, wrap or pass the function. So this
- * writes such uses of every public function of each release since 1.0. What compiles with its release must compile with
+ * writes such uses of every public function of the last release. What compiles with its release must compile with
  * the built package in FOLDER, which is this one by default. So must exports with inferred types, under `declaration: true`.
  *
- *   npm run build && npm run compile && node .test-dist/test/golden/released-fakes/main.js [--sample | --rest] [FOLDER]
+ *   npm run build && npm run compile && node .test-dist/test/golden/released-fakes/main.js [FOLDER]
  */
 
-const { releases, positionals } = readChoice();
-const [TODAY = '.'] = positionals;
+const [, , TODAY = '.'] = process.argv;
 
 /** @returns the problems */
 function check(release: Release): string[] {
@@ -49,9 +47,7 @@ function check(release: Release): string[] {
   // The compiler knows fewer names if a program imports fewer entry points.
   const ofMain = exported.filter(({ name }) => name.startsWith('networkdb: '));
   compare('main entry alone', ofMain, exporting(api.imports.slice(0, 1), RESOLUTIONS.nodenext));
-  // Its compiler is slow, and the last release has the functions of all others.
-  if (release === RELEASES.at(-1))
-    compare('node10', exported, exporting(api.imports, RESOLUTIONS.node10));
+  compare('node10', exported, exporting(api.imports, RESOLUTIONS.node10));
   const names = new Set(Array.from(checked, ({ name }) => name));
   const known = UPGRADE_STEPS[release] ?? [];
   console.log(
@@ -64,8 +60,7 @@ function check(release: Release): string[] {
   ];
 }
 
-for (const release of RELEASES.slice(RELEASES.indexOf('1.0'))) {
-  if (!releases.includes(release)) continue;
+for (const release of RELEASES) {
   for (const problem of check(release)) {
     console.error(`${release} ${problem}`);
     process.exitCode = 1;

@@ -6,9 +6,9 @@ import { errorsOf, HOME, STRICTNESSES } from './compile.ts';
 import type { Use } from './uses.ts';
 
 /*
- * What a write to a table accepts depends on how the compiler infers the types of a real schema library. Up to 1.3 a
- * write took the schema's output, and since 1.4 it takes the input too. So this writes both in many ways. What compiles
- * with a release since 1.3 must compile with the built package in FOLDER, which is this one by default.
+ * What a write to a table accepts depends on how the compiler infers the types of a real schema library. A write
+ * takes the schema's input and its output. So this writes both in many ways. What compiles
+ * with the last release must compile with the built package in FOLDER, which is this one by default.
  *
  *   npm run build && npm run compile && node .test-dist/test/golden/released-fakes/schema-writes.js [FOLDER]
  */
@@ -129,7 +129,7 @@ const mistakes = usesWith(({ wrong }) => ({ 'wrong value': `table.set('k', ${wro
 const checked = new Set<Use>();
 for (const [mode, strictness] of Object.entries(STRICTNESSES)) {
   const today = errorsOf(IMPORTS, [...writes, ...mistakes], TODAY, strictness);
-  for (const release of RELEASES.slice(RELEASES.indexOf('1.3'))) {
+  for (const release of RELEASES) {
     const invalid = errorsOf(IMPORTS, writes, releaseFolder(release), strictness);
     const valid = writes.filter((use) => !invalid.has(use));
     console.log(`${release}: ${valid.length} writes with a schema (${mode})`);

@@ -7,8 +7,6 @@ import { NetworkDB } from '../../../src/index.ts';
 import type { Address } from '../../../src/runtime/index.ts';
 import type { SimProcess, World } from '../../../src/simulator/index.ts';
 import { simulate } from '../../../src/simulator/index.ts';
-import { loadRelease } from '../../../testkit/released.ts';
-import { needs } from '../../support/releases.ts';
 import { seedsUpTo, slow, slowAfterFirst } from '../../support/slow.ts';
 
 const SEED = '10.0.0.1';
@@ -116,15 +114,6 @@ slow('a restart is noticed behind a mapped port', async () => {
     const site = await new Site(world).grow(3);
     site.route = (to) => (to.port === 9000 ? { host: REUSED, port: 7946 } : to);
     await assertReplaced(world, site, { advertiseAddress: '10.9.9.9', advertisePort: 9000 });
-  });
-});
-
-slow('one member of this release notices a restart for those of 1.0', needs('1.0'), async () => {
-  const released = await loadRelease('1.0');
-  await simulate({}, async (world) => {
-    const site = await new Site(world).grow(1);
-    site.release = released.NetworkDB;
-    await assertReplaced(world, await site.grow(3));
   });
 });
 

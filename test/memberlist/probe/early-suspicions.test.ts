@@ -2,13 +2,11 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
-import { programOf } from '../../../testkit/released-program.ts';
 import { Sidecar } from '../../../testkit/peers/sidecar.ts';
 import type { FlushOptions, FlushResult } from '../../../src/index.ts';
 import { json } from '../../../src/index.ts';
 import type { SimNode, World } from '../../../src/simulator/index.ts';
 import { simulate } from '../../../src/simulator/index.ts';
-import { needs } from '../../support/releases.ts';
 import { seedsUpTo, slow } from '../../support/slow.ts';
 
 const SKIP = { suspects: 'skip' } as const;
@@ -98,26 +96,18 @@ slow(
   },
 );
 
-for (const release of [null, '1.1'] as const) {
-  slow(
-    `a busy member stays although its proxy resets every other connection: ${release ?? 'today'}`,
-    release === null ? {} : needs(release),
-    async () => {
-      const program = release === null ? null : await programOf(release);
-      await simulate({ nodes: 2 }, async (world) => {
-        world.createDb = program?.create;
-        const busy = await world.spawn();
-        const events = await link(world);
-        let count = 0;
-        new Sidecar(busy).resets = () => (count += 1) % 2 === 1;
-        busy.every(1, () => busy.pause(420));
-        await world.sleep(20_000);
-        assert.ok(count > 10);
-        assert.deepEqual(events, []);
-      });
-    },
-  );
-}
+slow('a busy member stays although its proxy resets every other connection', async () => {
+  await simulate({ nodes: 2 }, async (world) => {
+    const busy = await world.spawn();
+    const events = await link(world);
+    let count = 0;
+    new Sidecar(busy).resets = () => (count += 1) % 2 === 1;
+    busy.every(1, () => busy.pause(420));
+    await world.sleep(20_000);
+    assert.ok(count > 10);
+    assert.deepEqual(events, []);
+  });
+});
 
 const KEYED = { encryption: { keys: [new Uint8Array(32).fill(7)] } };
 

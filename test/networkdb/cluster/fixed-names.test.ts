@@ -84,10 +84,10 @@ slow(
 );
 
 slow(
-  'two members that are upgraded together beside one of 1.4 are soon ready',
-  needs('1.4'),
+  'two members that are upgraded together beside one of 1.9 are soon ready',
+  needs('1.9'),
   async () => {
-    const { create } = await programOf('1.4');
+    const { create } = await programOf('1.9');
     await simulate({}, async (world) => {
       world.createDb = create;
       for (let count = 0; count < 3; count += 1) await world.spawn();

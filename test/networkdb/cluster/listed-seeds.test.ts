@@ -64,8 +64,8 @@ slow('while no member is ready, every seed gets an exchange', async () => {
   });
 });
 
-slow('members of the first release answer the pings', needs('0.1'), async () => {
-  const { create } = await programOf('0.1');
+slow('members of 1.9 answer the pings', needs('1.9'), async () => {
+  const { create } = await programOf('1.9');
   await simulate({ seed: 1 }, async (world) => {
     world.createDb = create;
     const seeds = await world.spawnMany(SEEDS);

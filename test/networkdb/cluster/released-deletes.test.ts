@@ -1,4 +1,4 @@
-// The version vectors beside the real code of 0.4, and in files that pass between the two.
+// The version vectors beside the real code of 1.9, and in files that pass between the two.
 import assert from 'node:assert/strict';
 
 import type { Table } from '../../../src/index.ts';
@@ -51,8 +51,8 @@ async function overflow(world: World, table: Table<string>): Promise<void> {
   await world.sleep(10_000);
 }
 
-slow('a file with serial numbers opens whole in 0.4, and again today', needs('0.4'), async () => {
-  const old = (await loadRelease('0.4')).NetworkDB;
+slow('a file with serial numbers opens whole in 1.9, and again today', needs('1.9'), async () => {
+  const old = (await loadRelease('1.9')).NetworkDB;
   await simulate({ nodes: 0 }, async (world) => {
     const files = new MemoryFiles();
     for (const [round, Class] of [NetworkDB, old, NetworkDB, old].entries()) {
@@ -68,12 +68,12 @@ slow('a file with serial numbers opens whole in 0.4, and again today', needs('0.
   });
 });
 
-slow('the memory of deletes survives an upgrade, but not a rollback', needs('0.4'), async () => {
-  const old = (await loadRelease('0.4')).NetworkDB;
-  for (const [Deleter, Next, returns] of [
-    [old, NetworkDB, false],
-    [NetworkDB, NetworkDB, false],
-    [NetworkDB, old, true],
+slow('the memory of deletes survives an upgrade and a rollback', needs('1.9'), async () => {
+  const old = (await loadRelease('1.9')).NetworkDB;
+  for (const [Deleter, Next] of [
+    [old, NetworkDB],
+    [NetworkDB, NetworkDB],
+    [NetworkDB, old],
   ] as const) {
     await simulate({ nodes: 0 }, async (world) => {
       const [newer, older] = [new MemoryFiles(), new MemoryFiles()];
@@ -91,13 +91,13 @@ slow('the memory of deletes survives an upgrade, but not a rollback', needs('0.4
       const next = await start(world, Next, { files: newer });
       const back = await start(world, Next, { files: older, seed: next });
       await world.sleep(3_000);
-      for (const { flags } of [next, back]) assert.equal(flags.has('maintenance'), returns);
+      for (const { flags } of [next, back]) assert.equal(flags.has('maintenance'), false);
     });
   }
 });
 
-slow('0.4 and today keep the same tombstones in one cluster', needs('0.4'), async () => {
-  const old = (await loadRelease('0.4')).NetworkDB;
+slow('1.9 and today keep the same tombstones in one cluster', needs('1.9'), async () => {
+  const old = (await loadRelease('1.9')).NetworkDB;
   await simulate({ nodes: 0 }, async (world) => {
     const ours = await start(world, NetworkDB);
     const theirs = await start(world, old, { seed: ours });

@@ -5,9 +5,9 @@ import { NetworkDB, utf8 } from '../../../src/networkdb/index.ts';
 import { randomBelow, SeededRandom } from '../../../src/runtime/index.ts';
 import { createMemoryRuntime } from '../../../src/simulator/index.ts';
 import { DbCluster } from '../../../testkit/cluster.ts';
-import { loadRelease, RELEASES } from '../../../testkit/released.ts';
+import { loadRelease, LAST_RELEASE } from '../../../testkit/released.ts';
 import { needs } from '../../support/releases.ts';
-import { firstAndLast, seedsUpTo, slow, smallOr } from '../../support/slow.ts';
+import { seedsUpTo, slow, smallOr } from '../../support/slow.ts';
 
 /*
  * A rolling upgrade from each earlier release, in virtual time, while all members keep writing.
@@ -17,17 +17,13 @@ import { firstAndLast, seedsUpTo, slow, smallOr } from '../../support/slow.ts';
 const MEMBERS = smallOr(5, 6);
 const ENCRYPTION = { keys: [new Uint8Array(32).fill(9)] };
 
-const CASES = firstAndLast(RELEASES).flatMap((release) =>
-  (['protobuf', 'memberlist'] as const).map((wire) => ({ release, wire })),
-);
-
-for (const { release, wire } of CASES) {
-  for (const seed of release === RELEASES.at(-1) ? seedsUpTo(2) : [1]) {
+for (const wire of ['protobuf', 'memberlist'] as const) {
+  for (const seed of seedsUpTo(2)) {
     slow(
-      `an upgrade from ${release}, member by member: ${wire}, seed ${seed}`,
-      needs(release),
+      `an upgrade from ${LAST_RELEASE}, member by member: ${wire}, seed ${seed}`,
+      needs(LAST_RELEASE),
       async () => {
-        const released = await loadRelease(release);
+        const released = await loadRelease(LAST_RELEASE);
         const cluster = new DbCluster({ seed });
         const random = new SeededRandom(seed);
         const tables = new Map<string, Table<string>>();
@@ -85,16 +81,9 @@ for (const { release, wire } of CASES) {
           cluster.runFor(60_000);
           assertAgreed();
           for (const table of flags) assert.equal(table.size, place + 1);
-          // Members of 0.1 cannot rotate.
-          const isOld = (name: string): boolean =>
-            release === '0.1' && Number(name.slice(1)) > place;
-          const members = [...dbs.keys()].filter(isOld).sort();
           const [before] = db.keyring.list();
-          const rotated = cluster.settle(db.rotateKey({ revoke: false }));
-          if (members.length === 0) assert.deepEqual((await rotated).missing, []);
-          else await assert.rejects(rotated, { code: 'ERR_ROTATION_BLOCKED', fields: { members } });
-          const isSame = db.keyring.list()[0]?.fingerprint === before?.fingerprint;
-          assert.equal(isSame, members.length > 0, 'the key in use');
+          assert.deepEqual((await cluster.settle(db.rotateKey({ revoke: false }))).missing, []);
+          assert.notEqual(db.keyring.list()[0]?.fingerprint, before?.fingerprint);
         }
         for (const db of dbs.values()) await cluster.settle(db.close());
         await cluster.close();

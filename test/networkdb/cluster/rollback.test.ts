@@ -6,11 +6,10 @@ import { NetworkDB, utf8 } from '../../../src/index.ts';
 import { SeededRandom } from '../../../src/runtime/index.ts';
 import type { SimProcess, World } from '../../../src/simulator/index.ts';
 import { simulate } from '../../../src/simulator/index.ts';
-import { loadRelease, RELEASES } from '../../../testkit/released.ts';
+import { loadRelease, LAST_RELEASE } from '../../../testkit/released.ts';
 import { needs } from '../../support/releases.ts';
 import { seedsUpTo, slow } from '../../support/slow.ts';
 
-const LAST = RELEASES.at(-1)!;
 const NAMES = ['a', 'b', 'c'];
 
 interface Replica {
@@ -72,9 +71,9 @@ async function deployAndRollBack(world: World, seed: number, Old: typeof Network
 
 slow(
   'a deploy and its rollback keep the settings, and leave no old entries',
-  needs(LAST),
+  needs(LAST_RELEASE),
   async () => {
-    const { NetworkDB: Old } = await loadRelease(LAST);
+    const { NetworkDB: Old } = await loadRelease(LAST_RELEASE);
     for (const seed of seedsUpTo(10)) {
       const network = { latencyMs: 5, reorderRate: 0.2, reorderMs: 50 };
       await simulate({ seed, network }, (world) => deployAndRollBack(world, seed, Old));

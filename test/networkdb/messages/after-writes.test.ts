@@ -262,10 +262,10 @@ slow(
   },
 );
 
-for (const release of ['0.2', '0.3', '1.0'] as const) {
-  const outcome =
-    release === '0.2' ? 'is reported as lost' : 'follows its write, and callAny() finds it';
-  slow(`a message to a member of ${release} ${outcome}`, needs(release), async () => {
+slow(
+  'a message to a member of 1.9 follows its write, and callAny() finds it',
+  needs('1.9'),
+  async () => {
     const cluster = new DbCluster({ seed: 1 });
     const start = async (Class: typeof NetworkDB, seed: number) => {
       const host = `10.2.0.${seed}`;
@@ -277,7 +277,7 @@ for (const release of ['0.2', '0.3', '1.0'] as const) {
     };
     const [a, b] = [
       await start(NetworkDB, 1),
-      await start((await loadRelease(release)).NetworkDB, 2),
+      await start((await loadRelease('1.9')).NetworkDB, 2),
     ];
     cluster.runFor(3_000);
     const watch = b.network.channel('c', json<string>()).watch();
@@ -285,17 +285,13 @@ for (const release of ['0.2', '0.3', '1.0'] as const) {
     for (const key of ['a', 'b', 'c']) {
       const heard = watch.next().then(({ value }) => found(b.network, value!.message));
       await announce(a.network, key);
-      assert.equal(
-        await cluster.settle(Promise.race([heard, lost])),
-        release === '0.2' ? 'lost' : key,
-      );
+      assert.equal(await cluster.settle(Promise.race([heard, lost])), key);
     }
-    if (release === '0.2') return;
     b.network.service('s', json()).serve((request) => [request, found(b.network, 'd')]);
     a.network.table('t', json()).set('d', 1);
     assert.deepEqual(await cluster.settle(a.network.service('s', json(), ORDERED).callAny()), [
       null,
       'd',
     ]);
-  });
-}
+  },
+);

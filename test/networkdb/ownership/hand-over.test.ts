@@ -7,10 +7,7 @@ import type {
   NetworkDBOptions,
   WatchOwnedOptions,
 } from '../../../src/index.ts';
-import { createMemoryRuntime } from '../../../src/simulator/index.ts';
 import { DbCluster } from '../../../testkit/cluster.ts';
-import { loadRelease } from '../../../testkit/released.ts';
-import { needs } from '../../support/releases.ts';
 import { slow } from '../../support/slow.ts';
 
 const KEYS = Array.from({ length: 60 }, (_, at) => `shard-${at}`);
@@ -168,35 +165,6 @@ slow(
     assert.throws(() => a.network.watchOwned([], { count: 1 } as never), {
       code: 'ERR_ARGUMENT_INVALID',
     });
-    await cluster.close();
-  },
-);
-
-slow(
-  'beside a member of 0.2, a draining member keeps its keys until that member has gone',
-  needs('0.2'),
-  async () => {
-    const cluster = new DbCluster();
-    const [a, b] = [
-      await startWorker(cluster, { hostname: 'web-1', tags: { a: 'b' } }),
-      await startWorker(cluster),
-    ];
-    const runtime = createMemoryRuntime({ network: cluster.network, host: '10.9.0.1', seed: 1 });
-    const { NetworkDB: Old } = await loadRelease('0.2');
-    const old = await cluster.settle(
-      Old.create({ nodeName: 'old', bindAddress: '10.9.0.1', runtime }),
-    );
-    await cluster.settle(old.join([a.host]));
-    const theirs = await cluster.settle(old.joinNetwork('work'));
-    a.db.drain();
-    await pass(cluster, 2_000);
-    for (const key of KEYS) assert.deepEqual(b.network.membersFor(key), theirs.membersFor(key));
-    assert.ok(a.owned.size > 0);
-    assert.deepEqual([a.db.member('old')?.hostname, a.db.member('old')?.tags], ['', {}]);
-    await cluster.settle(old.leave());
-    await pass(cluster, 2_000);
-    assertOneOwner([b]);
-    await cluster.settle(old.close());
     await cluster.close();
   },
 );

@@ -1,4 +1,4 @@
-// What is left of an entry after its deadline, beside wrong clocks, stale members and members of 0.3.
+// What is left of an entry after its deadline, beside wrong clocks, stale members and members of 1.9.
 import assert from 'node:assert/strict';
 
 import type { NetworkDB, Table } from '../../../src/index.ts';
@@ -124,11 +124,11 @@ for (const [how, shorten] of Object.entries(SHORTENINGS)) {
   );
 }
 
-/** Starts a member of 0.3 that has joined the first node. */
+/** Starts a member of 1.9 that has joined the first node. */
 async function spawnOld(cluster: DbCluster): Promise<NetworkDB> {
   const host = '10.9.0.1';
   const runtime = createMemoryRuntime({ network: cluster.network, host, seed: 1 });
-  const { NetworkDB: Old } = await loadRelease('0.3');
+  const { NetworkDB: Old } = await loadRelease('1.9');
   const db = await cluster.settle(Old.create({ nodeName: 'old', bindAddress: host, runtime }));
   cluster.dbs.push({ db, runtime, host });
   await cluster.settle(db.join([cluster.dbs[0]!.host]));
@@ -136,7 +136,7 @@ async function spawnOld(cluster: DbCluster): Promise<NetworkDB> {
 }
 
 for (const lifetime of LIFETIMES) {
-  slow(`members of 0.3 cause no lasting repairs: ${lifetime}`, needs('0.3'), async () => {
+  slow(`members of 1.9 cause no lasting repairs: ${lifetime}`, needs('1.9'), async () => {
     const cluster = new DbCluster();
     const all: Table<string>[] = [];
     for (const { db } of await cluster.spawnJoinedDbs(2))
@@ -158,7 +158,7 @@ for (const lifetime of LIFETIMES) {
     await cluster.close();
   });
 
-  slow(`members of 0.3 follow a touch: ${lifetime}`, needs('0.3'), async () => {
+  slow(`members of 1.9 follow a touch: ${lifetime}`, needs('1.9'), async () => {
     const cluster = new DbCluster();
     const [node] = await cluster.spawnJoinedDbs(1);
     const ours = await cluster.settle(open(node!.db, { lifetime }));

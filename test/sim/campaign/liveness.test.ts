@@ -1,9 +1,7 @@
-// The campaign's liveness mode, without its random faults: today's code passes, and the checks find the faults of 1.0.
+// The campaign's liveness mode, without its random faults.
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
-import type { Duty } from '../../../sim/campaign/liveness/bounds.ts';
-import { DUTIES } from '../../../sim/campaign/liveness/bounds.ts';
 import type { Liveness, Sickness } from '../../../sim/campaign/liveness/settings.ts';
 import { MemberWithoutTcp } from '../../../sim/campaign/liveness/without-tcp.ts';
 import { replayLine } from '../../../sim/campaign/report.ts';
@@ -12,7 +10,6 @@ import { planOf, reduced } from '../../../sim/campaign/run/plan.ts';
 import { run } from '../../../sim/campaign/run/run.ts';
 import type { Variant } from '../../../sim/campaign/run/settings.ts';
 import { FAULTS, PLAIN } from '../../../sim/campaign/run/settings.ts';
-import { needs } from '../../support/releases.ts';
 import { slow, slowAfterFirst } from '../../support/slow.ts';
 
 const LIVENESS: Variant = { ...PLAIN, isLiveness: true };
@@ -68,38 +65,6 @@ for (const upMs of [10, 100]) {
   );
 }
 
-const FAULTS_OF_1_0: readonly (readonly [Duty, Sickness, Liveness['busy']])[] = [
-  ['drops', { kind: 'vanished' }, BUSY],
-  ['traffic', { kind: 'frozen' }, BUSY],
-  ['flushes', LOOP, null],
-  ['shards', { ...LOOP, upMs: 100 }, null],
-  ['rotates', { ...CUT, mode: 'packets' }, null],
-];
-
-for (const [duty, sick, busy] of FAULTS_OF_1_0) {
-  slow(
-    `1.0 fails the duty "${duty}" beside a sick member: ${sick.kind}`,
-    needs('1.0'),
-    async () => {
-      const skip = DUTIES.filter((other) => other !== duty);
-      assert.equal(
-        (await beside(sick, busy, { ...LIVENESS, releases: '1.0', skip })).signature,
-        duty,
-      );
-    },
-  );
-}
-
-slow(
-  '1.1 declares a member failed that answers behind a resetting proxy',
-  needs('1.1'),
-  async () => {
-    const skip = DUTIES.filter((other) => other !== 'stays');
-    const { signature } = await beside(PROXY, null, { ...LIVENESS, releases: '1.1', skip });
-    assert.equal(signature, 'stays');
-  },
-);
-
 test('a member without TCP is excused only from the flushes of a writer that it has never listed', () => {
   const member = new MemberWithoutTcp(['old']);
   member.lists('heard of');
@@ -129,10 +94,4 @@ slow('the seeds that CI runs have every sickness, beside a quiet core and a busy
   });
   assert.equal(new Set(pairs.flat()).size, 14);
   assert.match(replayLine(planOf(1, LIVENESS)), /--seed 1 --seeds 1 --liveness$/);
-});
-
-slow('1.1 fails the duty "avoids" beside a broken server', needs('1.1'), async () => {
-  const skip = DUTIES.filter((other) => other !== 'avoids');
-  const variant = { ...LIVENESS, releases: '1.1', skip } as const;
-  assert.equal((await beside({ kind: 'vanished' }, null, variant)).signature, 'avoids');
 });

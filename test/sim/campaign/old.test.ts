@@ -1,4 +1,4 @@
-// The campaign's old clusters: today's code passes, and each check finds its fault in 0.4.
+// The campaign's old clusters.
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
@@ -7,9 +7,6 @@ import { replayLine } from '../../../sim/campaign/report.ts';
 import type { Variant } from '../../../sim/campaign/run/settings.ts';
 import { planOf } from '../../../sim/campaign/run/plan.ts';
 import { PLAIN } from '../../../sim/campaign/run/settings.ts';
-import { run } from '../../../sim/campaign/run/run.ts';
-import { needs } from '../../support/releases.ts';
-import { slow } from '../../support/slow.ts';
 
 const OLD: Variant = { ...PLAIN, isAllOld: true };
 
@@ -33,13 +30,3 @@ test('a deleted entry may return only if its deleter missed a change, and with a
   for (const key of ['late', 'unseen']) assert.equal(ledger.sawAgreed(key, 100_000), true);
   assert.throws(() => ledger.sawAgreed('early', 100_000), /has returned$/);
 });
-
-for (const [promise, seed] of [
-  ['kept', 1],
-  ['deleted', 2],
-  ['known', 4],
-] as const) {
-  slow(`0.4 breaks the promise "${promise}" of an old cluster`, needs('0.4'), async () => {
-    assert.equal((await run(planOf(seed, { ...OLD, releases: '0.4' }))).signature, promise);
-  });
-}

@@ -18,11 +18,9 @@ const ALL = ['a', 'b', 'c'];
 /** Writes a history, one event per millisecond. */
 class Story {
   readonly history: History;
-  readonly #release: '0.5' | 'today';
   #nowMs = 0;
 
-  constructor(isPrompt = true, isCramped = false, release: '0.5' | 'today' = '0.5') {
-    this.#release = release;
+  constructor(isPrompt = true, isCramped = false) {
     this.history = new History({
       reapEntryMs: 1_800_000,
       pushPullMs: 8_000,
@@ -43,7 +41,7 @@ class Story {
   }
 
   start(life: string, disk = life === 'a' ? 'disk' : null): void {
-    this.tell(life, { kind: 'start', name: life, release: this.#release, disk });
+    this.tell(life, { kind: 'start', name: life, release: TODAY, disk });
     this.tell(life, { kind: 'member' });
     this.enter(life);
   }
@@ -108,7 +106,7 @@ class Story {
   /** A member stops, and a process with its name enters the network. */
   restart(life: string): string {
     this.tell(life, { kind: 'end', isKilled: false });
-    this.tell(`${life}~2`, { kind: 'start', name: life, release: this.#release, disk: null });
+    this.tell(`${life}~2`, { kind: 'start', name: life, release: TODAY, disk: null });
     this.enter(`${life}~2`);
     return `${life}~2`;
   }
@@ -984,17 +982,6 @@ test('every promise has a history that breaks it', () => {
   assert.deepEqual(told, new Set(RULES.map(({ name }) => name)));
 });
 
-test('a process of 0.2 is not held to the promises of 0.3', () => {
-  for (const release of ['0.2', '0.3'] as const) {
-    const isBroken = breaks('unread', (s) => {
-      s.tell('d', { kind: 'start', name: 'd', release, disk: null });
-      s.enter('d');
-      s.send('1', 'd');
-    });
-    assert.equal(isBroken, release === '0.3');
-  }
-});
-
 test('faults delay the report of a loss only until later messages get through', () => {
   for (const getsThrough of [false, true]) {
     const s = new Story(false);
@@ -1011,46 +998,7 @@ test('faults delay the report of a loss only until later messages get through', 
   }
 });
 
-test('beside older members, a withdrawn instance may return only under faults, just after a stop and a restart under its name', () => {
-  const lateWrite = { isPrompt: false, isKilled: false, name: 'a', afterMs: 4_000 };
-  const others = [{ isPrompt: true }, { isKilled: true }, { name: 'd' }, { afterMs: 5_000 }];
-  for (const story of [lateWrite, ...others]) {
-    const { isPrompt, isKilled, name, afterMs } = { ...lateWrite, ...story };
-    const s = new Story(isPrompt);
-    s.offer('v');
-    s.list(ALL, ['v']);
-    s.withdraw(['b']);
-    s.tell('a', { kind: 'end', isKilled });
-    s.tell('next', { kind: 'start', name, release: '0.5', disk: null });
-    s.wait(afterMs);
-    s.list(['b'], ['v']);
-    for (const rule of RULES.filter((it) => ['withdrawn', 'dropped'].includes(it.name))) {
-      const isBroken = breachesOf(s.history, [rule]).length > 0;
-      assert.equal(isBroken, story !== lateWrite, `${rule.name}: ${JSON.stringify(story)}`);
-    }
-  }
-});
-
-test('beside older members, a dropped instance may return just after its member has left the network and joined it again', () => {
-  for (const [joinsAgain, afterMs, isBroken] of [
-    [true, 100, false],
-    [true, 5_000, true],
-    [false, 100, true],
-  ] as const) {
-    const s = new Story(true);
-    s.offer('v');
-    s.list(ALL, ['v']);
-    s.withdraw(['b']);
-    s.tell('a', { kind: 'exited', network });
-    if (joinsAgain) s.tell('a', { kind: 'entering', network });
-    s.wait(afterMs);
-    s.list(['b'], ['v']);
-    const rules = RULES.filter(({ name }) => name === 'dropped');
-    assert.equal(breachesOf(s.history, rules).length > 0, isBroken, `${joinsAgain}, ${afterMs}`);
-  }
-});
-
-test('only older members excuse an entry that vanishes or returns after a leave or a restart', () => {
+test('neither a leave nor a restart excuses an entry that vanishes or returns', () => {
   const rules = RULES.filter(({ name }) => ['steady', 'withdrawn', 'dropped'].includes(name));
   const comeBack = (s: Story, how: string): string => {
     if (how === 'restart') return s.restart('a');
@@ -1058,20 +1006,18 @@ test('only older members excuse an entry that vanishes or returns after a leave 
     s.enter('a');
     return 'a';
   };
-  for (const release of ['0.5', 'today'] as const) {
-    for (const how of ['restart', 'leave']) {
-      const vanishing = new Story(true, false, release);
-      vanishing.set(comeBack(vanishing, how), 't0', 'v');
-      vanishing.saw('b', 't0', null, 'v');
-      const returning = new Story(false, false, release);
-      returning.offer('v');
-      returning.list(ALL, ['v']);
-      returning.withdraw(how === 'restart' ? ['b'] : []);
-      comeBack(returning, how);
-      returning.list(['b'], ['v']);
-      const areBroken = [vanishing, returning].map((s) => breachesOf(s.history, rules).length > 0);
-      assert.deepEqual(areBroken, [release === 'today', release === 'today'], `${release}, ${how}`);
-    }
+  for (const how of ['restart', 'leave']) {
+    const vanishing = new Story(true);
+    vanishing.set(comeBack(vanishing, how), 't0', 'v');
+    vanishing.saw('b', 't0', null, 'v');
+    const returning = new Story(false);
+    returning.offer('v');
+    returning.list(ALL, ['v']);
+    returning.withdraw(how === 'restart' ? ['b'] : []);
+    comeBack(returning, how);
+    returning.list(['b'], ['v']);
+    const areBroken = [vanishing, returning].map((s) => breachesOf(s.history, rules).length > 0);
+    assert.deepEqual(areBroken, [true, true], how);
   }
 });
 

@@ -9,7 +9,7 @@ import { failureText, replayLine } from '../../../sim/campaign/report.ts';
 import { planOf } from '../../../sim/campaign/run/plan.ts';
 import { PLAIN } from '../../../sim/campaign/run/settings.ts';
 import { run } from '../../../sim/campaign/run/run.ts';
-import { RELEASES } from '../../../testkit/released.ts';
+import { LAST_RELEASE } from '../../../testkit/released.ts';
 import { needs } from '../../support/releases.ts';
 import { slow } from '../../support/slow.ts';
 
@@ -51,24 +51,15 @@ slow(
   },
 );
 
-slow('a mixed campaign runs all earlier releases in its workers', needs('0.1'), async () => {
+slow('a mixed campaign runs the last release in its workers', needs(LAST_RELEASE), async () => {
   const variant = { ...PLAIN, releases: 'mixed' } as const;
   assert.match(replayLine(planOf(1, variant)), / --mixed/);
-  // A seed may start few processes of the releases in its mix. So this plays about a seed of each mix, in rounds.
-  const mixes = RELEASES.length + 2;
-  const started = new Map(RELEASES.map((release) => [release, 0]));
-  const lacking = (): string[] => RELEASES.filter((release) => started.get(release)! < 2);
-  for (let round = 0; round < 3 && lacking().length > 0; round += 1) {
-    const seeds = Array.from({ length: mixes }, (_, at) => round * mixes + at + 1);
-    const { failures, counts } = await campaign({ seeds, variant, jobs: 2 });
-    assert.deepEqual(
-      failures.map((each) => failureText(each)),
-      [],
-    );
-    for (const [release, count] of started)
-      started.set(release, count + (counts[`processes of ${release}`] ?? 0));
-  }
-  assert.deepEqual(lacking(), []);
+  const { failures, counts } = await campaign({ seeds: [1, 2, 3, 4], variant, jobs: 2 });
+  assert.deepEqual(
+    failures.map((each) => failureText(each)),
+    [],
+  );
+  assert.ok((counts[`processes of ${LAST_RELEASE}`] ?? 0) >= 2);
 });
 
 test('a campaign reports the events that it exercised too rarely', () => {

@@ -3,14 +3,10 @@ import { test } from 'node:test';
 
 import * as Registry from '../../../src/add-ons/registry/index.ts';
 import { json } from '../../../src/index.ts';
-import type * as Survey from '../../../src/tools/survey/index.ts';
 import type { ServiceProblem, Traffic } from '../../../src/tools/survey/index.ts';
 import { servicesOf, surveyCalls, Surveyor } from '../../../src/tools/survey/index.ts';
-import { loadRelease } from '../../../testkit/released.ts';
 import { Callers } from '../../support/callers.ts';
 import { settleFully } from '../../support/command.ts';
-import { needs } from '../../support/releases.ts';
-import { addReleased } from '../../support/settings.ts';
 import { Shop } from '../../support/shop.ts';
 import { slow, smallOr } from '../../support/slow.ts';
 
@@ -162,34 +158,6 @@ slow('a status that is cut says so, and the calls are still summed', async () =>
   assert.match(output, /d1,d2/);
   assert.match((await shop.run(['status'])).told.join(), /d1 \(7 more\)/);
   end();
-  await shop.close();
-});
-
-slow('a caller of 1.6 is named, and its tools read the new members', needs('1.6'), async () => {
-  const { shop, callers } = await busyShop();
-  await callers.stop();
-  const released = await addReleased(shop, '1.6');
-  const { registry } = await loadRelease<typeof Registry>('1.6', 'add-ons/registry/index.js');
-  await settleFully(
-    shop,
-    registry(shop.node(6).db.network('shop')!, 'orders', released.json()).run(() => 1),
-  );
-  assert.match((await shop.run(['services', 'orders'])).told.join(), /callers \(d6\) run 1\.6/);
-  const { services } = await jsonOf<Services>(shop, 'services');
-  assert.deepEqual([services[0]!.callers, services[0]!.unreportedCallers], [['d1', 'd2'], ['d6']]);
-  for (const command of [['status', '--strict'], ['doctor']]) {
-    const { exitCode, told } = await shop.run(command);
-    assert.match(told.join('\n'), /^note: some callers \(d6\) run 1\.6/m);
-    assert.equal(exitCode, 0);
-  }
-
-  const old = await loadRelease<typeof Survey>('1.6', 'tools/survey/index.js');
-  const { queries, localMember } = shop.node(6).db;
-  const survey = await settleFully(shop, new old.Surveyor(queries, () => [localMember]).survey());
-  assert.deepEqual(
-    old.servicesOf(survey).map(({ listed, readers }) => [listed, readers]),
-    [[3, 3]],
-  );
   await shop.close();
 });
 

@@ -2,11 +2,8 @@ import assert from 'node:assert/strict';
 
 import { registry } from '../../../src/add-ons/registry/index.ts';
 import { json } from '../../../src/index.ts';
-import { createMemoryRuntime } from '../../../src/simulator/index.ts';
-import { loadRelease } from '../../../testkit/released.ts';
 import { runCommand, settleFully } from '../../support/command.ts';
-import { needs } from '../../support/releases.ts';
-import { KEY, Shop } from '../../support/shop.ts';
+import { Shop } from '../../support/shop.ts';
 import { slow } from '../../support/slow.ts';
 
 function open(shop: Shop, member: number, service = 'orders') {
@@ -94,24 +91,14 @@ slow('resume undoes neither a stop nor a drain of the program', async () => {
   await shop.close();
 });
 
-slow('a member that cannot be drained is refused with the cause', needs('1.5'), async () => {
+slow('a member that cannot be drained is refused with the cause', async () => {
   const shop = await Shop.of(2);
-  const runtime = createMemoryRuntime({ network: shop.network, host: '10.2.0.1', seed: 50 });
-  const options = {
-    nodeName: 'old',
-    bindAddress: '10.2.0.1',
-    encryption: { keys: [KEY] },
-    runtime,
-  };
-  const old = await shop.settle((await loadRelease('1.5')).NetworkDB.create(options));
-  await shop.settle(old.join([shop.node(1).host]));
   assert.equal((await shop.run(['drain', 'd2'])).exitCode, 0);
   await shop.kill(2);
   await shop.sleep(20_000);
   const causes = {
-    d9: /no member "d9"; the members are: d1, old/,
+    d9: /no member "d9"; the members are: d1/,
     d2: /d2 has failed/,
-    old: /too old/,
   };
   for (const [name, why] of Object.entries(causes)) {
     for (const command of ['drain', 'resume']) {
@@ -120,7 +107,6 @@ slow('a member that cannot be drained is refused with the cause', needs('1.5'), 
       assert.match(told.join(), why);
     }
   }
-  await shop.settle(old.close());
   await shop.close();
 });
 

@@ -236,10 +236,10 @@ test('a caller that ejects an instance after its return elsewhere gets a line of
   await shop.close();
 });
 
-slow('the tools of 1.7 show the ejections that newer callers record', needs('1.7'), async () => {
+slow('the tools of 1.9 show the ejections that newer callers record', needs('1.9'), async () => {
   const shop = await afterIncident();
-  await addReleased(shop, '1.7');
-  const old = await loadRelease<typeof Survey>('1.7', 'tools/survey/index.js');
+  await addReleased(shop, '1.9');
+  const old = await loadRelease<typeof Survey>('1.9', 'tools/survey/index.js');
   const { queries, localMember } = shop.node(6).db;
   const survey = await settleFully(shop, new old.Surveyor(queries, () => [localMember]).survey());
   const events = await settleFully(shop, new old.Timeline(queries).update(old.answeredOf(survey)));

@@ -4,11 +4,9 @@ import { inspect } from 'node:util';
 import { registry } from '../../../src/add-ons/registry/index.ts';
 import type { TableCodec, TableOptions } from '../../../src/index.ts';
 import { bytes, json, utf8 } from '../../../src/index.ts';
-import { createMemoryRuntime, MemoryFiles } from '../../../src/simulator/index.ts';
+import { MemoryFiles } from '../../../src/simulator/index.ts';
 import { metrics } from '../../../src/tools/diagnostics/index.ts';
-import { loadRelease } from '../../../testkit/released.ts';
 import { runCommand } from '../../support/command.ts';
-import { needs } from '../../support/releases.ts';
 import { schemaOf } from '../../support/settings.ts';
 import { KEY, Shop } from '../../support/shop.ts';
 import { slow } from '../../support/slow.ts';
@@ -115,35 +113,6 @@ slow('--check fails if no member has opened the table with a codec', async () =>
     assert.match(told.join(), /no member can check values of the table "flags"/);
   }
   assert.equal(raw.size, 0);
-  await shop.close();
-});
-
-slow('a member of 1.5 cannot judge, and only --check minds', needs('1.5'), async () => {
-  const released = await loadRelease('1.5');
-  const shop = await Shop.of(1);
-  const runtime = createMemoryRuntime({ network: shop.network, host: '10.2.0.1', seed: 50 });
-  const options = {
-    nodeName: 'old',
-    bindAddress: '10.2.0.1',
-    encryption: { keys: [KEY] },
-    runtime,
-  };
-  const old = await shop.settle(released.NetworkDB.create(options));
-  await shop.settle(old.join([shop.node(1).host]));
-  const network = await shop.settle(old.joinNetwork('shop'));
-  network.table('flags', released.json(), { lifetime: 'network' }).set('a', 1);
-  await shop.sleep(3_000);
-  const plain = await set(shop, 'a', ON);
-  assert.deepEqual([plain.exitCode, plain.told], [0, []]);
-  assert.equal((await set(shop, 'a', 'text')).exitCode, 2);
-  assert.equal((await set(shop, 'a', ON, '--check')).exitCode, 1);
-  open(shop, 1);
-  const { exitCode, told } = await set(shop, 'a', ON, '--check');
-  assert.deepEqual(
-    [exitCode, told],
-    [0, ['note: members of 1.5 or earlier (old) cannot check values']],
-  );
-  await shop.settle(old.close());
   await shop.close();
 });
 

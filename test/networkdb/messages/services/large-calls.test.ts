@@ -110,40 +110,38 @@ test("calls begin in their caller's order, whatever their size", async () => {
   });
 });
 
-for (const release of ['0.3', '0.4'] as const) {
-  slow(
-    `a member of ${release} gets the rest of an abandoned request or reply, and then the next one whole`,
-    needs(release),
-    async () => {
-      const { NetworkDB } = await loadRelease(release);
-      await simulate({ seed: 1, nodes: 1 }, async (world) => {
-        const { db, host } = world.node('n1');
-        const bindAddress = '10.9.0.1';
-        const runtime = createMemoryRuntime({ network: world.network, host: bindAddress, seed: 1 });
-        const old = await NetworkDB.create({ nodeName: 'old', bindAddress, runtime });
-        await old.join([host]);
-        const ours = (await db.joinNetwork('n')).service<string, string>('s', json());
-        const theirs = (await old.joinNetwork('n')).service<string, string>('s', json());
-        const signals: AbortSignal[] = [];
-        ours.serve((request) => request.repeat(400_000));
-        theirs.serve(async (request, { signal }) => {
-          signals.push(signal);
-          await world.sleep(1_000);
-          return request;
-        });
-        await world.sleep(2_000);
-        world.network.setBandwidth(host, 125_000);
-        const [hasty, timedOut] = [{ timeoutMs: 500 }, { code: 'ERR_TIMEOUT' }];
-        await assert.rejects(ours.call('old', 'a'.repeat(400_000), hasty), timedOut);
-        assert.equal(await ours.call('old', 'b'.repeat(100_000)), 'b'.repeat(100_000));
-        assert.deepEqual(
-          signals.map(({ aborted }) => aborted),
-          [true, false],
-        );
-        await assert.rejects(theirs.call('n1', 'c', hasty), timedOut);
-        assert.equal(await theirs.call('n1', 'd'), 'd'.repeat(400_000));
-        await old.close();
+slow(
+  'a member of 1.9 gets the rest of an abandoned request or reply, and then the next one whole',
+  needs('1.9'),
+  async () => {
+    const { NetworkDB } = await loadRelease('1.9');
+    await simulate({ seed: 1, nodes: 1 }, async (world) => {
+      const { db, host } = world.node('n1');
+      const bindAddress = '10.9.0.1';
+      const runtime = createMemoryRuntime({ network: world.network, host: bindAddress, seed: 1 });
+      const old = await NetworkDB.create({ nodeName: 'old', bindAddress, runtime });
+      await old.join([host]);
+      const ours = (await db.joinNetwork('n')).service<string, string>('s', json());
+      const theirs = (await old.joinNetwork('n')).service<string, string>('s', json());
+      const signals: AbortSignal[] = [];
+      ours.serve((request) => request.repeat(400_000));
+      theirs.serve(async (request, { signal }) => {
+        signals.push(signal);
+        await world.sleep(1_000);
+        return request;
       });
-    },
-  );
-}
+      await world.sleep(2_000);
+      world.network.setBandwidth(host, 125_000);
+      const [hasty, timedOut] = [{ timeoutMs: 500 }, { code: 'ERR_TIMEOUT' }];
+      await assert.rejects(ours.call('old', 'a'.repeat(400_000), hasty), timedOut);
+      assert.equal(await ours.call('old', 'b'.repeat(100_000)), 'b'.repeat(100_000));
+      assert.deepEqual(
+        signals.map(({ aborted }) => aborted),
+        [true, false],
+      );
+      await assert.rejects(theirs.call('n1', 'c', hasty), timedOut);
+      assert.equal(await theirs.call('n1', 'd'), 'd'.repeat(400_000));
+      await old.close();
+    });
+  },
+);

@@ -194,39 +194,8 @@ slow('each name of a process has its own replicas, and other networks wait for n
   });
 });
 
-for (const [where, env] of [
-  ['in production', PRODUCTION.env],
-  ['under pm2', { pm_id: '0' }],
-] as const) {
-  slow(`${where}, a frozen replica of 0.5 keeps its tables`, needs('0.5'), async () => {
-    const { joinCluster: released } = await loadRelease('0.5');
-    await play(async (world) => {
-      const old = await readyWorker(world, 'shop', { joinCluster: released });
-      await readyWorker(world, 'blog');
-      old.process.pause(90_000);
-      await world.sleep(60_000);
-      const fresh = new Worker(world, 'shop', { env });
-      await fresh.ready;
-      assert.equal(fresh.flagWhenReady, 'shop');
-      assertToldEarly(fresh, /7946, which does not say which service.*NETWORKDB_PORTS/);
-    });
-  });
-}
-
-slow('a refusing member of 0.5 is awaited only in production', needs('0.5'), async () => {
-  const { joinCluster: released } = await loadRelease('0.5');
-  await play(async (world) => {
-    await readyWorker(world, 'shop', { joinCluster: released });
-    const fresh = new Worker(world, 'shop', { key: 'b', ...PRODUCTION });
-    await world.sleep(60_000);
-    assert.equal(fresh.joined, null);
-    assertToldEarly(fresh, /refuses this member.*NETWORKDB_PORTS/);
-    await assertPrompt(new Worker(world, 'blog', { key: 'c' }));
-  });
-});
-
-slow('replicas of 0.5 and of today get the tables from each other', needs('0.5'), async () => {
-  const { joinCluster: released } = await loadRelease('0.5');
+slow('replicas of 1.9 and of today get the tables from each other', needs('1.9'), async () => {
+  const { joinCluster: released } = await loadRelease('1.9');
   await play(async (world) => {
     let old = await readyWorker(world, 'shop');
     for (const join of [released, joinCluster]) {

@@ -222,24 +222,18 @@ slow(
   },
 );
 
-for (const release of ['0.5', '1.3'] as const) {
-  slow(
-    `a member of ${release} joins one that reports a failed member`,
-    needs(release),
-    async () => {
-      const { NetworkDB: Released } = await loadRelease(release);
-      await simulate({ seed: 1 }, async (world) => {
-        const [old, shop] = await startBoth(world);
-        shop.rates.set('vat', '7');
-        old.process.crash();
-        await world.until(() => shop.db.members().length === 1);
-        const older = await start(world, 'shop', 3, [2, 3], Released);
-        assert.equal(await ratesOnceReady(older), '7');
-        assert.deepEqual(older.db.knownNetworks(), ['shop']);
-      });
-    },
-  );
-}
+slow('a member of 1.9 joins one that reports a failed member', needs('1.9'), async () => {
+  const { NetworkDB: Released } = await loadRelease('1.9');
+  await simulate({ seed: 1 }, async (world) => {
+    const [old, shop] = await startBoth(world);
+    shop.rates.set('vat', '7');
+    old.process.crash();
+    await world.until(() => shop.db.members().length === 1);
+    const older = await start(world, 'shop', 3, [2, 3], Released);
+    assert.equal(await ratesOnceReady(older), '7');
+    assert.deepEqual(older.db.knownNetworks(), ['shop']);
+  });
+});
 
 // Only `existingNetworks` prevents this. See "Limits of the design" in `docs/reference/guarantees.md`.
 test('a new member overlooks a frozen worker on another host, whose successor answers for that host', async () => {

@@ -71,7 +71,7 @@ const DEPARTURES = {
   leaves: ({ network }: Member) => network.leave(),
 };
 
-for (const release of [null, '1.8'] as const) {
+for (const release of [null, '1.9'] as const) {
   const options = release === null ? {} : needs(release);
   const load = async () => (release === null ? NetworkDB : (await loadRelease(release)).NetworkDB);
   const of = release === null ? '' : `, with holders of ${release}`;
@@ -123,32 +123,8 @@ for (const release of [null, '1.8'] as const) {
   }
 }
 
-slow(
-  'an heir that has exactly what a holder of 1.8 offers needs no word from it',
-  needs('1.8'),
-  async () => {
-    const old = (await loadRelease('1.8')).NetworkDB;
-    await simulate({}, async (world) => {
-      const first = await startHolder(world, 0, old);
-      const second = await enter(await start(world, {}, first, old));
-      const node = await start(world, EXISTING, first);
-      world.network.dropDial = (from) => from === node.process.host && 'refuse';
-      const size = sizeWhenReady(await enter(node));
-      await world.sleep(1_000);
-      first.settings.set('vat', '19');
-      await world.sleep(2_000);
-      await first.db.stop();
-      await world.sleep(2_000);
-      assert.equal(size(), null);
-      second.process.crash();
-      await world.sleep(LONG_MS);
-      assert.equal(size(), 1);
-    });
-  },
-);
-
-slow("an heir of 1.8 is ready after today's hand-over", needs('1.8'), async () => {
-  const old = (await loadRelease('1.8')).NetworkDB;
+slow("an heir of 1.9 is ready after today's hand-over", needs('1.9'), async () => {
+  const old = (await loadRelease('1.9')).NetworkDB;
   for (const depart of Object.values(DEPARTURES)) {
     await simulate({ network: { latencyMs: 20 } }, async (world) => {
       const holder = await startHolder(world, 200);

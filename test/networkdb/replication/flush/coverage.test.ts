@@ -87,10 +87,10 @@ slow(
 );
 
 slow(
-  'a member of 0.2 confirms an overwritten write once it has the winner',
-  needs('0.2'),
+  'a member of 1.9 confirms an overwritten write once it has the winner',
+  needs('1.9'),
   async () => {
-    const { create } = await programOf('0.2');
+    const { create } = await programOf('1.9');
     await withMembers(2, async (world, [a, b]) => {
       world.createDb = create;
       const old = await memberOf(await world.spawn());

@@ -1,11 +1,9 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
-import type { SimProcess, World } from '../../../../src/simulator/index.ts';
+import type { World } from '../../../../src/simulator/index.ts';
 import { simulate } from '../../../../src/simulator/index.ts';
 import { utf8 } from '../../../../src/index.ts';
-import { loadRelease } from '../../../../testkit/released.ts';
-import { needs } from '../../../support/releases.ts';
 import { quickOr, slow } from '../../../support/slow.ts';
 import type { Member } from '../spread/outboxes/members.ts';
 import { fill, memberOf, withMembers } from '../spread/outboxes/members.ts';
@@ -313,36 +311,5 @@ for (const [how, beforeMs, afterMs, expected] of [
       assert.deepEqual([lasting.get('plan'), losses(holder)], [expected, expected ? [] : LOST]);
     };
     await withMembers(3, run, { suspicion: { mult: 20 } });
-  });
-}
-
-for (const release of ['1.5', '1.6'] as const) {
-  slow(`a member of ${release} inherits entries unless it wiped them`, needs(release), async () => {
-    const { NetworkDB } = await loadRelease(release);
-    for (const [beforeMs, lossMs, expected] of [
-      [60_000, 0, 'gold'],
-      [0, 0, undefined],
-      [0, 150, undefined],
-    ] as const) {
-      await withMembers(2, async (world, [holder, dead]) => {
-        const { host, runtime } = await new Promise<SimProcess>((it) => world.start('old', it));
-        const old = await NetworkDB.create({ nodeName: 'old', bindAddress: host, runtime });
-        await old.join([holder.node.host]);
-        const before = await old.joinNetwork('prod');
-        holder.lasting.set('plan', 'gold');
-        await world.sleep(1_000);
-        const lossEndsAt = world.now + lossMs;
-        world.network.dropPacket = () => world.now < lossEndsAt;
-        before.leave();
-        if (beforeMs > 0) await world.sleep(beforeMs);
-        world.partition([[dead.node]]);
-        holder.network.leave();
-        const after = await old.joinNetwork('prod');
-        await world.sleep(5_000);
-        const settings = after.table('settings', utf8(), { lifetime: 'network' });
-        assert.equal(settings.get('plan'), expected, `${beforeMs} ms, loss for ${lossMs} ms`);
-        await old.close();
-      });
-    }
   });
 }

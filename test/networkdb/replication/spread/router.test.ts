@@ -2,9 +2,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
-import { programOf } from '../../../../testkit/released-program.ts';
 import type { World } from '../../../../src/simulator/index.ts';
-import { needs } from '../../../support/releases.ts';
 import { slow } from '../../../support/slow.ts';
 import type { Member } from './outboxes/members.ts';
 import { counted, fill, memberOf, withMembers } from './outboxes/members.ts';
@@ -320,28 +318,3 @@ test('writes that wait for an acknowledgement are capped by maxQueuedEvents, and
   };
   await withMembers(2, run, { limits: { maxQueuedEvents: 2 } });
 });
-
-slow(
-  "with oversize 'reject', the largest lasting value of 0.4 is still accepted, and arrives at once",
-  needs('0.4'),
-  async () => {
-    const { create } = await programOf('0.4');
-    const run: Parameters<typeof withMembers>[1] = async (world, [a, b]) => {
-      world.createDb = create;
-      const old = await memberOf(await world.spawn());
-      await world.sleep(3_000);
-      let value = 'x'.repeat(1_400);
-      for (; !old.lasting.has('old'); value = value.slice(1)) {
-        try {
-          old.lasting.set('old', value);
-        } catch (error) {
-          assert.equal((error as { code?: string }).code, 'ERR_VALUE_TOO_LARGE');
-        }
-      }
-      a.lasting.set('new', old.lasting.get('old')!);
-      await world.sleep(50);
-      assert.ok(b.lasting.has('new') && old.lasting.has('new'));
-    };
-    await withMembers(2, run, { tables: { oversize: 'reject', bulkSyncIntervalMs: false } });
-  },
-);

@@ -76,27 +76,12 @@ test('one answer to several requests uses Brotli only if each of them allows it'
   }
 });
 
-slow(
-  'a process of 1.2 that takes over a name gets a large table at once',
-  needs('1.2'),
-  async () => {
-    const { create } = await programOf('1.2');
-    await simulate({ seed: 1 }, async (world) => {
-      await holderIn(world);
-      const current = await world.spawn();
-      await copy(world, current);
-      world.createDb = create;
-      assert.ok((await copy(world, await world.restart(current))) > 1 / 3);
-    });
-  },
-);
-
-slow('a joiner gets a large table from a member of 1.2', needs('1.2'), async () => {
-  const { create } = await programOf('1.2');
+slow('a joiner gets a large table compressed from a member of 1.9', needs('1.9'), async () => {
+  const { create } = await programOf('1.9');
   await simulate({ seed: 1 }, async (world) => {
     world.createDb = create;
     await holderIn(world);
     world.createDb = undefined;
-    assert.ok((await copy(world, await world.spawn())) > 1 / 3);
+    assert.ok((await copy(world, await world.spawn())) < 1 / 3);
   });
 });

@@ -170,9 +170,9 @@ for (const latencyMs of [0.25, 0.05, 1]) {
 
 slow(
   'a rollback and an upgrade under one name, with a file, wait for no offer',
-  needs('1.2'),
+  needs('1.9'),
   async () => {
-    const { create } = await programOf('1.2');
+    const { create } = await programOf('1.9');
     await withMembers(
       3,
       async (world, members) => {

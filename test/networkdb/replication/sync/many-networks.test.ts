@@ -7,10 +7,9 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import type { Network } from '../../../../src/index.ts';
 import { NetworkDB, utf8 } from '../../../../src/index.ts';
 import { simulate } from '../../../../src/simulator/index.ts';
-import type { Release } from '../../../../testkit/released.ts';
 import { loadRelease } from '../../../../testkit/released.ts';
 import { needs } from '../../../support/releases.ts';
-import { slow, smallOr } from '../../../support/slow.ts';
+import { slow } from '../../../support/slow.ts';
 import { names } from './scripted-node.ts';
 
 const plans = (network: Network) => network.table('plans', utf8(), { lifetime: 'network' });
@@ -112,25 +111,23 @@ slow('over real sockets, joins wait for a member that has no room for a connecti
   assert.equal((await joined).empty, 0);
 });
 
-for (const release of smallOr<Release[]>(['1.3'], ['0.3', '1.3'])) {
-  slow(
-    `a member of ${release} answers the joins of hundreds of networks at once`,
-    needs(release),
-    async () => {
-      const { NetworkDB: Released } = await loadRelease(release);
-      await simulate({}, async (world) => {
-        const db = await new Promise<NetworkDB>((resolve) => {
-          world.start('holder', ({ host, runtime }) =>
-            Released.create({ nodeName: 'holder', bindAddress: host, runtime }).then(resolve),
-          );
-        });
-        await fill(db, 200);
-        const joiners = (await world.spawnMany(3, { join: [db.localMember.host] })).map(
-          (it) => it.db,
+slow(
+  'a member of 1.9 answers the joins of hundreds of networks at once',
+  needs('1.9'),
+  async () => {
+    const { NetworkDB: Released } = await loadRelease('1.9');
+    await simulate({}, async (world) => {
+      const db = await new Promise<NetworkDB>((resolve) => {
+        world.start('holder', ({ host, runtime }) =>
+          Released.create({ nodeName: 'holder', bindAddress: host, runtime }).then(resolve),
         );
-        await world.sleep(5_000);
-        assert.equal((await joinAll(db, joiners, 200)).empty, 0);
       });
-    },
-  );
-}
+      await fill(db, 200);
+      const joiners = (await world.spawnMany(3, { join: [db.localMember.host] })).map(
+        (it) => it.db,
+      );
+      await world.sleep(5_000);
+      assert.equal((await joinAll(db, joiners, 200)).empty, 0);
+    });
+  },
+);

@@ -119,8 +119,8 @@ test('a start removes the unfinished file of a crashed rewrite, unless another p
   }
 });
 
-slow('processes of 1.2 and of today take turns with one file', needs('1.2'), async () => {
-  const { create } = await programOf('1.2');
+slow('processes of 1.9 and of today take turns with one file', needs('1.9'), async () => {
+  const { create } = await programOf('1.9');
   const values = ['', 'ü', 'Zoë "表" 😀\n'.repeat(30), 'x'.repeat(20_000)];
   await simulate({ seed: 1 }, async (world) => {
     const files = new MemoryFiles();

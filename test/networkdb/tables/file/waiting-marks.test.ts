@@ -8,8 +8,6 @@ import { NetworkDB, utf8 } from '../../../../src/index.ts';
 import { LogReader } from '../../../../src/networkdb/tables/file/tables-file-text.ts';
 import type { SimProcess, World } from '../../../../src/simulator/index.ts';
 import { MemoryFiles, simulate } from '../../../../src/simulator/index.ts';
-import { loadRelease } from '../../../../testkit/released.ts';
-import { needs } from '../../../support/releases.ts';
 import { slow } from '../../../support/slow.ts';
 import { Disk, diskWith, PATH } from './disk.ts';
 import { lineWith } from './lines.ts';
@@ -182,69 +180,6 @@ test('the golden file with marks is read whole, and is a copy only of the networ
   });
 });
 
-for (const release of ['1.7', '1.8'] as const) {
-  /** 1.7 refuses the option. */
-  const options = release === '1.7' ? {} : EXISTING;
-
-  slow(
-    `a rollback to ${release} and a second upgrade lose nothing, and stall nobody`,
-    needs(release),
-    async () => {
-      const old = (await loadRelease(release)).NetworkDB;
-      for (const history of ['waited', 'got a copy', 'waited beside a holder'] as const) {
-        await simulate({}, async (world) => {
-          const files = new MemoryFiles();
-          const holder = await startHolder(world, ['a']);
-          const first = await start(world, files);
-          first.flags.set('own', 'v');
-          first.flags.set('deleted', 'v');
-          first.flags.delete('deleted');
-          first.deny.set('mallory', 'v');
-          await world.sleep(1_000);
-          if (history === 'got a copy') await first.db.join([holder.host]);
-          await world.sleep(2_000);
-          await first.db.stop();
-          assert.match(files.get(PATH)!, /"waiting"\]/);
-
-          const back = await start(world, files, options, old);
-          if (history === 'waited beside a holder') await back.db.join([holder.host]);
-          await back.network.ready({ timeoutMs: 5_000 });
-          if (history === 'waited') back.flags.set('a', 'v');
-          await world.sleep(2_000);
-          const expiresAt = [...back.deny.entries()][0]?.expiresAt;
-          await back.db.stop();
-
-          const again = await start(world, files);
-          await again.network.ready({ timeoutMs: 1_000 });
-          assert.deepEqual(
-            [...again.flags.keys(), ...again.deny.keys()],
-            ['a', 'own', 'mallory'],
-            history,
-          );
-          assert.ok(
-            expiresAt !== undefined && expiresAt === [...again.deny.entries()][0]?.expiresAt,
-          );
-          assert.deepEqual([...back.warnings, ...again.warnings], [], history);
-        });
-      }
-    },
-  );
-
-  slow(`${release} reads the golden file with marks whole`, needs(release), async () => {
-    const old = (await loadRelease(release)).NetworkDB;
-    await simulate({}, async (world) => {
-      const files = new MemoryFiles();
-      files.set(PATH, readFileSync(GOLDEN, 'utf8'));
-      const { deny, flags, warnings } = await start(world, files, options, old);
-      await world.sleep(2_000);
-      assert.deepEqual(
-        [[...flags.keys()], [...deny.keys()], warnings],
-        [['dark-mode'], ['mallory'], []],
-      );
-    });
-  });
-}
-
 test('a file that shrinks on a full volume stays a copy, although it loses its only line without a mark', async () => {
   const marked = (time: number, value: string): string =>
     lineWith('prod', 'flags', 'a', value, 'w', time, [0, 0], 'waiting');
@@ -272,21 +207,3 @@ test('known defect: a file that has lost its end, or was saved without the optio
     assert.equal(await restartOn(world, text.slice(0, text.indexOf('"b"'))), 'ready a');
   });
 });
-
-slow(
-  'known defect: the marks outlast a rollback in which nothing is written',
-  needs('1.8'),
-  async () => {
-    const old = (await loadRelease('1.8')).NetworkDB;
-    await simulate({}, async (world) => {
-      const files = new MemoryFiles();
-      const first = await start(world, files);
-      first.flags.set('own', 'v');
-      await first.db.stop();
-      const back = await start(world, files, EXISTING, old);
-      await back.network.ready();
-      await back.db.stop();
-      assert.equal(await restartOn(world, files.get(PATH)), 'joining own');
-    });
-  },
-);

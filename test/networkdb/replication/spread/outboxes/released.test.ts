@@ -1,4 +1,4 @@
-// Tables in a cluster of today's members and real members of 0.2.
+// Tables in a cluster of today's members and real members of 1.9.
 import assert from 'node:assert/strict';
 
 import type { Network, Table } from '../../../../../src/networkdb/index.ts';
@@ -37,9 +37,9 @@ async function start(
 
 slow(
   'a rolling upgrade under load loses no write, and each flush names true holders',
-  needs('0.2'),
+  needs('1.9'),
   async () => {
-    const { NetworkDB: Old } = await loadRelease('0.2');
+    const { NetworkDB: Old } = await loadRelease('1.9');
     await simulate({ seed: 1 }, async (world) => {
       const replicas: Replica[] = [];
       for (let at = 0; at < 3; at += 1)
@@ -78,10 +78,10 @@ slow(
 );
 
 slow(
-  'a member of 0.2 is named as a holder of a rewritten key only once it has the key',
-  needs('0.2'),
+  'a member of 1.9 is named as a holder of a rewritten key only once it has the key',
+  needs('1.9'),
   async () => {
-    const { NetworkDB: Old } = await loadRelease('0.2');
+    const { NetworkDB: Old } = await loadRelease('1.9');
     await simulate({ seed: 1 }, async (world) => {
       const old = await start(world, Old, 'old');
       const current = await start(world, NetworkDB, 'new', old);
@@ -97,8 +97,8 @@ slow(
   },
 );
 
-slow('a member that leaves hands a burst to a member of 0.2', needs('0.2'), async () => {
-  const { NetworkDB: Old } = await loadRelease('0.2');
+slow('a member that leaves hands a burst to a member of 1.9', needs('1.9'), async () => {
+  const { NetworkDB: Old } = await loadRelease('1.9');
   await simulate({ seed: 1 }, async (world) => {
     const old = await start(world, Old, 'old');
     const current = await start(world, NetworkDB, 'new', old);
@@ -107,43 +107,5 @@ slow('a member that leaves hands a burst to a member of 0.2', needs('0.2'), asyn
     current.table.set('large', 'x'.repeat(300_000));
     await current.db.leave();
     assert.equal(old.table.size, 3_001);
-  });
-});
-
-const EXPIRING = { lifetime: 'network', ttlMs: 600_000 } as const;
-
-slow('a member of 0.2 is no holder of expiring entries', needs('0.2'), async () => {
-  const { NetworkDB: Old } = await loadRelease('0.2');
-  await simulate({ seed: 1 }, async (world) => {
-    const old = await start(world, Old, 'old');
-    const { db, network, table } = await start(world, NetworkDB, 'new', old);
-    const warnings: unknown[] = [];
-    db.on('warning', ({ code, fields }) => warnings.push([code, fields['entries']]));
-    network.table('denied', utf8(), EXPIRING).set('token', 'stolen');
-    table.set('key', 'x');
-    const { holders, missing } = await network.flush();
-    assert.deepEqual([holders, missing, old.table.has('key')], [[], ['old'], true]);
-    const majority = { members: 'majority', timeoutMs: 1_000 } as const;
-    assert.deepEqual((await network.flush({ ...majority, tables: ['t'] })).holders, ['old']);
-    await assert.rejects(network.flush({ ...majority, tables: ['denied'] }), {
-      code: 'ERR_TIMEOUT',
-    });
-    table.set('last', 'x');
-    await db.leave();
-    assert.deepEqual([warnings, old.table.has('last')], [[['WARN_LASTING_LOST', 1]], true]);
-  });
-});
-
-slow('a leave waits for a member that can hold its expiring entries', needs('0.2'), async () => {
-  const { NetworkDB: Old } = await loadRelease('0.2');
-  await simulate({ seed: 1 }, async (world) => {
-    const old = await start(world, Old, 'old');
-    const leaver = await start(world, NetworkDB, 'a', old);
-    const stayer = await start(world, NetworkDB, 'z', old);
-    await world.sleep(1_000);
-    world.clog(leaver.self.host, stayer.self.host, 2_000);
-    leaver.network.table('denied', utf8(), EXPIRING).set('token', 'stolen');
-    await leaver.db.leave();
-    assert.ok(stayer.network.table('denied', utf8(), EXPIRING).has('token'));
   });
 });

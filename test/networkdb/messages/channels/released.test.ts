@@ -1,54 +1,31 @@
-// Channels with the real code of release 0.2.
+// Channels with the real code of release 1.9.
 import assert from 'node:assert/strict';
 
 import { json } from '../../../../src/index.ts';
+import type { CreateDb } from '../../../../src/simulator/process.ts';
+import type { SimNode, World } from '../../../../src/simulator/index.ts';
 import { simulate } from '../../../../src/simulator/index.ts';
 import type { Talker } from '../../../support/channels.ts';
 import { gather, talker } from '../../../support/channels.ts';
+import { programOf } from '../../../../testkit/released-program.ts';
 import { needs } from '../../../support/releases.ts';
 import { slow } from '../../../support/slow.ts';
-import { releasedSpawner } from '../../../support/spawn-released.ts';
 
 const config = { encryption: { keys: [new Uint8Array(32).fill(4)] } };
 
-slow(
-  'messages of all sizes pass both ways with a member of 0.2, whatever the route',
-  needs('0.2'),
-  async () => {
-    const spawnReleased = await releasedSpawner();
-    await simulate({ seed: 1, nodes: 1, config, checks: false }, async (world) => {
-      const today = await talker(world.node('n1'));
-      const old = await talker(await spawnReleased(world, 'old'));
-      const network = today.node.db.network('n')!;
-      const routed = network.channel('chat', json<string>(), { route: 'watchers' });
-      const texts = [1, 2_000, 65_520, 65_531, 65_534, 300_000, 0].map((size) => 'x'.repeat(size));
-      for (const text of texts) {
-        await routed.publish(text, { topics: ['room'] });
-        await old.channel.send('n1', text);
-      }
-      await world.sleep(2_000);
-      assert.deepEqual(
-        old.heard,
-        texts.map((text) => `n1: ${text}`),
-      );
-      assert.deepEqual(
-        today.heard,
-        texts.map((text) => `old: ${text}`),
-      );
-      assert.deepEqual([today.lost, old.lost, today.node.db.stats().tables.links], [[], [], {}]);
-      await assert.rejects(network.service('s', json()).call('old', 1), {
-        code: 'ERR_CALL_REFUSED',
-        fields: { member: 'old', service: 's', mayHaveRun: false, reason: 'unsupported' },
-      });
-    });
-  },
-);
+/** Starts a member with the given code, and joins it to the others. */
+async function spawnWith(create: CreateDb, world: World, name = 'old'): Promise<SimNode> {
+  world.createDb = create;
+  const node = await world.spawn({ name, join: world.nodes });
+  world.createDb = undefined;
+  return node;
+}
 
-slow('a slow reader makes a sender of 0.2 wait, and loses nothing', needs('0.2'), async () => {
-  const spawnReleased = await releasedSpawner();
-  await simulate({ seed: 1, nodes: 1, config, checks: false }, async (world) => {
+slow('a slow reader makes a sender of 1.9 wait, and loses nothing', needs('1.9'), async () => {
+  const { create } = await programOf('1.9');
+  await simulate({ seed: 1, nodes: 1, config }, async (world) => {
     const watch = (await world.node('n1').db.joinNetwork('n')).channel('files').watch();
-    const files = (await (await spawnReleased(world)).db.joinNetwork('n')).channel('files');
+    const files = (await (await spawnWith(create, world)).db.joinNetwork('n')).channel('files');
     let readCount = 0;
     void (async () => {
       for (; (await watch.next()).done !== true; readCount += 1) await world.sleep(200);
@@ -60,14 +37,14 @@ slow('a slow reader makes a sender of 0.2 wait, and loses nothing', needs('0.2')
 });
 
 slow(
-  'a rolling upgrade from 0.2 under load loses nothing between members that stay up',
-  needs('0.2'),
+  'a rolling upgrade from 1.9 under load loses nothing between members that stay up',
+  needs('1.9'),
   async () => {
-    const spawnReleased = await releasedSpawner();
-    await simulate({ seed: 2, nodes: 0, config, checks: false }, async (world) => {
+    const { create } = await programOf('1.9');
+    await simulate({ seed: 2, nodes: 0, config }, async (world) => {
       const running: Talker[] = [];
       for (const name of ['a', 'b', 'c', 'd'])
-        running.push(await talker(await spawnReleased(world, name)));
+        running.push(await talker(await spawnWith(create, world, name)));
       await world.sleep(1_000);
       for (const [place, former] of [...running].entries()) {
         const staying = running.filter((each) => each !== former);
@@ -110,11 +87,11 @@ slow(
   },
 );
 
-slow('a quick upgrade in place brings no old message behind a new one', needs('0.2'), async () => {
-  const spawnReleased = await releasedSpawner();
-  await simulate({ seed: 1, nodes: 1, config, checks: false }, async (world) => {
+slow('a quick upgrade in place brings no old message behind a new one', needs('1.9'), async () => {
+  const { create } = await programOf('1.9');
+  await simulate({ seed: 1, nodes: 1, config }, async (world) => {
     const sender = await talker(world.node('n1'));
-    const old = await talker(await spawnReleased(world, 'old'));
+    const old = await talker(await spawnWith(create, world, 'old'));
     await sender.channel.publish('before');
     await world.until(() => old.heard.length === 1);
     const upgraded = await talker(await world.restart(old.node));
