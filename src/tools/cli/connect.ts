@@ -9,9 +9,10 @@ import type {
   RuntimeOptions,
 } from '../../memberlist/index.ts';
 import { resolveJoinTarget, resolvePorts } from '../../memberlist/index.ts';
+import { kindOf } from '../../networkdb/index.ts';
 import type { Address, Terminal } from '../../runtime/index.ts';
 import { formatAddress, GossipError } from '../../runtime/index.ts';
-import { actsForOperators, Surveyor, throughSeed, traitsOf } from '../survey/index.ts';
+import { Surveyor, throughSeed } from '../survey/index.ts';
 import { Clients, firstOf } from './attempts.ts';
 import { EXIT, Failure } from './failure.ts';
 import type { Secrets } from './keys/secrets.ts';
@@ -221,7 +222,7 @@ async function tryWires(
     try {
       const nodes = await client.members(seed);
       // A Go member would only log the refusal notice as junk.
-      if (wasRefused() && nodes.map(traitsOf).some(actsForOperators))
+      if (wasRefused() && nodes.some(({ metadata }) => kindOf(metadata) === 'current'))
         await client.explainRefusals(seed);
       return { client, wire, secrets, seed, nodes };
     } catch (error) {

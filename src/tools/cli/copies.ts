@@ -1,6 +1,6 @@
-import type { CopyLine, EntriesHead, SumLine } from '../../networkdb/index.ts';
+import type { CopyLine, SumLine } from '../../networkdb/index.ts';
 import type { Answered } from '../survey/index.ts';
-import { collect, field, groupBy, linesOf, mapSome, reportsInFull } from '../survey/index.ts';
+import { collect, field, groupBy, linesOf, mapSome } from '../survey/index.ts';
 import type { Value } from './change.ts';
 import type { Cluster } from './connect.ts';
 import type { Scratch } from './spool.ts';
@@ -24,7 +24,7 @@ export interface Merged {
 
 /** One write of a key. */
 export interface Version {
-  /** Lamport time; 0 from a member of 0.2, which does not tell it. */
+  /** Lamport time. */
   readonly time: number;
   readonly owner: string;
   readonly value: Value | null;
@@ -63,7 +63,7 @@ interface Merging {
   /** The newest version with a value, if `newest` is a delete. */
   readonly older: Version | null;
   readonly isDisputed: boolean;
-  /** How many members that tell versions hold the key. */
+  /** How many members hold the key. */
   readonly copies: number;
 }
 
@@ -85,24 +85,14 @@ export async function mergeCopies(
   place: CopyScope,
 ): Promise<MergedTable> {
   const doubts: string[] = [];
-  const odd: string[] = [];
   const sources: string[] = [];
   const unread: Answered[] = [];
   const read = async ({ member, joinTime }: Holder, copy: Spool<KeyedVersion>): Promise<void> => {
     const { name, via } = member;
-    let announced = 0;
-    const query = {
-      ask: reportsInFull(member) ? 'copy' : 'entries',
-      ...place,
-      ...(joinTime !== undefined && { joinTime }),
-    };
-    for await (const line of linesOf<CopyLine | EntriesHead>(client.ask(via, query, LONGEST_MS))) {
-      if (typeof line.key === 'string') copy.add({ time: 0, ...line } as never);
-      else if (place.key === undefined) announced += field.number(line.entries);
-    }
-    if (announced > copy.length)
-      doubts.push(`${name} runs 0.2, which gives only a part of so large a table`);
-    if (reportsInFull(member)) sources.push(name);
+    const query = { ask: 'copy', ...place, ...(joinTime !== undefined && { joinTime }) };
+    for await (const line of linesOf<CopyLine>(client.ask(via, query, LONGEST_MS)))
+      if (typeof line.key === 'string') copy.add(line as never);
+    sources.push(name);
   };
   const doubt = (member: Answered, error: unknown): void => {
     unread.push(member);
@@ -122,20 +112,13 @@ export async function mergeCopies(
     }
     return copy;
   };
-  const able = members.filter(reportsInFull);
-  const old = members
-    .filter((member) => !reportsInFull(member))
-    .map((member): Holders => [{ member }]);
   let merged: Iterable<Merging> = [];
   let open: { close(): void } | undefined;
-  for (const [at, holders] of [...(await distinct(client, able, place, doubt)), ...old].entries()) {
-    const [{ member }] = holders;
+  for (const [at, holders] of (await distinct(client, members, place, doubt)).entries()) {
     const copy = await readAny(holders);
-    const onOdd = (): number =>
-      odd.push(`${member.name} holds other values, and runs 0.2, which does not tell their age`);
-    merged = withCopy(merged, closing(copy), reportsInFull(member), onOdd);
+    merged = withCopy(merged, closing(copy));
     // Merging at once keeps the temporary files at three copies, however many members differ.
-    const spool = at > 0 || !reportsInFull(member) ? spooled(merged, scratch) : undefined;
+    const spool = at > 0 ? spooled(merged, scratch) : undefined;
     if (spool !== undefined) merged = closing(spool);
     open = spool ?? copy;
   }
@@ -144,38 +127,32 @@ export async function mergeCopies(
   return {
     keys,
     sources,
-    doubts: [...doubts, ...odd],
+    doubts,
     isWhole,
     unread,
     close: () => open?.close(),
   };
 }
 
-/** @param onOdd - called once if the copy has no versions, and differs */
 function* withCopy(
   merged: Iterable<Merging>,
   copy: Iterable<KeyedVersion>,
-  hasTimes: boolean,
-  onOdd: () => void,
 ): Generator<Merging, void> {
-  let isOdd = false;
   for (const [known, version] of paired(merged, copy)) {
     if (version === undefined) {
       yield known as Merging;
       continue;
     }
-    const isSame = known !== undefined && isEqual(known.newest, version, hasTimes);
-    isOdd ||= !hasTimes && !isSame;
+    const isSame = known !== undefined && isEqual(known.newest, version);
     const [newest, live] = [newerOf(known?.newest ?? null, version), known ? liveOf(known) : null];
     yield {
       key: version.key,
       newest,
       older: newest.value !== null ? null : version.value === null ? live : newerOf(live, version),
-      isDisputed: known === undefined ? !hasTimes : known.isDisputed || !isSame,
-      copies: (known?.copies ?? 0) + Number(hasTimes),
+      isDisputed: known !== undefined && (known.isDisputed || !isSame),
+      copies: (known?.copies ?? 0) + 1,
     };
   }
-  if (isOdd) onOdd();
 }
 
 function* finished(merged: Iterable<Merging>, allCopies: number): Generator<Merged, void> {
@@ -232,8 +209,8 @@ function newerOf(known: Version | null, other: Version): Version {
   return isNewer ? other : known;
 }
 
-function isEqual(one: Version, other: Version, hasTime: boolean): boolean {
-  if (hasTime && (one.time !== other.time || one.owner !== other.owner)) return false;
+function isEqual(one: Version, other: Version): boolean {
+  if (one.time !== other.time || one.owner !== other.owner) return false;
   return JSON.stringify(one.value) === JSON.stringify(other.value);
 }
 

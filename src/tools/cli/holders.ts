@@ -1,19 +1,14 @@
 import type { EntriesHead, EntryLine } from '../../networkdb/index.ts';
+import { kindOf } from '../../networkdb/index.ts';
 import type { Address } from '../../runtime/index.ts';
 import { formatAddress, sameAddress } from '../../runtime/index.ts';
-import type { Received, Traits } from '../survey/index.ts';
-import {
-  answersQueries,
-  isPresent,
-  LEAST_TRAITS,
-  reportsInFull,
-  traitsOf,
-} from '../survey/index.ts';
+import type { Received } from '../survey/index.ts';
+import { isPresent } from '../survey/index.ts';
 import type { Session } from './connect.ts';
 import { EXIT, Failure } from './failure.ts';
 
 /** A member that supports queries. */
-export interface Holder extends Traits {
+export interface Holder {
   readonly name: string;
   readonly via: Address;
   /** Whether it is still joining the network on which it was found. */
@@ -23,12 +18,8 @@ export interface Holder extends Traits {
 /** Returns the members that support queries, seed first. @throws Failure when there are none */
 export function holdersOf({ nodes, seed }: Pick<Session, 'nodes' | 'seed'>): readonly Holder[] {
   const holders = nodes
-    .filter((node) => isPresent(node) && answersQueries(traitsOf(node)))
-    .map((node) => ({
-      name: node.name,
-      via: { host: node.host, port: node.port },
-      ...traitsOf(node),
-    }));
+    .filter((node) => isPresent(node) && kindOf(node.metadata) === 'current')
+    .map(({ name, host, port }) => ({ name, via: { host, port } }));
   if (holders.length === 0) {
     throw new Failure(
       EXIT.problem,
@@ -37,14 +28,14 @@ export function holdersOf({ nodes, seed }: Pick<Session, 'nodes' | 'seed'>): rea
   }
   // Without a key, a member answers over loopback but not at the address that it advertises.
   const isListed = nodes.some((node) => sameAddress(node, seed));
-  if (!isListed) return [{ name: formatAddress(seed), via: seed, ...LEAST_TRAITS }, ...holders];
+  if (!isListed) return [{ name: formatAddress(seed), via: seed }, ...holders];
   const isSeed = ({ via }: Holder): number => Number(sameAddress(via, seed));
   return holders.sort((a, b) => isSeed(b) - isSeed(a));
 }
 
 /**
- * Finds a member that is on a network. If it can, it passes over those that may lack the table: one that is still
- * joining, and one of 0.2 without entries in it, since these get no tables whose entries expire.
+ * Finds a member that is on a network. If it can, it passes over those that may lack the table, such as one that is
+ * still joining.
  *
  * @throws Failure when none is, or none answers
  */
@@ -56,12 +47,11 @@ export async function findOnNetwork(
   let doubtful: Holder | null = null;
   let refusal: string | null = null;
   for (const holder of holdersOf(session)) {
-    if (doubtful !== null && !reportsInFull(holder)) continue;
     try {
       for await (const line of askEntries(session, holder, { network, table, limit: 0 })) {
         if (line.isHere !== true) continue;
         const isJoining = line.isJoining === true;
-        if (!isJoining && (line.isSynced ?? Number(line.entries) > 0) === true) return holder;
+        if (!isJoining && line.isSynced === true) return holder;
         doubtful ??= { ...holder, isJoining };
       }
     } catch (error) {

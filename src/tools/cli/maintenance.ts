@@ -2,11 +2,9 @@ import type { DrainLine, FlushLine } from '../../networkdb/index.ts';
 import type { Answered, Status, Survey, SurveyedService } from '../survey/index.ts';
 import {
   answeredOf,
-  answersQueries,
   collect,
   field,
   isPresent,
-  isUnknownQuery,
   mapSome,
   named,
   queryNotes,
@@ -90,18 +88,18 @@ function findMember(survey: Survey, name: string, ask: Ask): Answered {
   if (member.status !== null) return { ...member, status: member.status };
   if (!isPresent(member))
     throw new Failure(EXIT.problem, `${name} has ${member.state === 'left' ? 'left' : 'failed'}`);
-  if (!answersQueries(member)) throw tooOld(name, ask);
+  if (!member.canAnswer)
+    throw new Failure(
+      EXIT.problem,
+      `${name} cannot ${ask} on command: only members that run networkdb can`,
+    );
   const [why = `${name} does not answer`] = queryNotes([member]);
   throw new Failure(EXIT.noAnswer, `${why}; nothing was changed`);
 }
 
 /** @returns whether the member's state has changed */
 async function order({ client }: Cluster, { name, via }: Answered, ask: Ask): Promise<boolean> {
-  const [{ outcome } = {}] = await collect<DrainLine>(client.ask(via, { ask, name })).catch(
-    (error: unknown) => {
-      throw isUnknownQuery(error) ? tooOld(name, ask) : error;
-    },
-  );
+  const [{ outcome } = {}] = await collect<DrainLine>(client.ask(via, { ask, name }));
   if (outcome === 'stopping')
     throw new Failure(EXIT.problem, `${name} is stopping; nothing was changed`);
   if (outcome === 'drainsItself' && ask === 'resume') {
@@ -109,13 +107,6 @@ async function order({ client }: Cluster, { name, via }: Answered, ask: Ask): Pr
     throw new Failure(EXIT.problem, text);
   }
   return outcome === 'changed';
-}
-
-function tooOld(name: string, ask: Ask): Failure {
-  return new Failure(
-    EXIT.problem,
-    `${name} is too old to ${ask} on command: upgrade it to networkdb 1.6 or later`,
-  );
 }
 
 /** @returns the members that have not confirmed the changes of the member's instances */

@@ -1,5 +1,5 @@
 import type { Answered, Status, Survey, Surveyed } from '../survey/index.ts';
-import { actsForOperators, answeredOf, isPresent } from '../survey/index.ts';
+import { answeredOf, isPresent } from '../survey/index.ts';
 import type { Cluster } from './connect.ts';
 
 /**
@@ -33,9 +33,7 @@ export class Roster {
 
   /** The members that answered the latest survey, have the tables, and can write for a command. */
   get able(): readonly Answered[] {
-    return this.#answered().filter(
-      (one) => actsForOperators(one) && this.copyOf(one)?.isSynced !== false,
-    );
+    return this.#answered().filter((one) => this.copyOf(one)?.isSynced !== false);
   }
 
   /** Those of {@link able} that are ready. Only they can stand in for a member that has gone. */

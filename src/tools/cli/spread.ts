@@ -1,15 +1,8 @@
 import type { ListedNode } from '../../memberlist/index.ts';
 import type { FlushLine } from '../../networkdb/index.ts';
+import { kindOf } from '../../networkdb/index.ts';
 import type { Answered } from '../survey/index.ts';
-import {
-  answersQueries,
-  collect,
-  counted,
-  field,
-  isPresent,
-  named,
-  traitsOf,
-} from '../survey/index.ts';
+import { collect, counted, field, isPresent, named } from '../survey/index.ts';
 import type { Cluster } from './connect.ts';
 import type { Roster } from './roster.ts';
 import { NEWS_MS } from './roster.ts';
@@ -31,8 +24,6 @@ export interface Spread {
   readonly members: number;
   /** Those that did not confirm, or have failed since the command began. */
   readonly missing: readonly string[];
-  /** Members of 0.2, if entries that expire were written. They are not counted. */
-  readonly tooOld?: readonly string[];
 }
 
 /**
@@ -96,17 +87,13 @@ function spreadOf(
 }
 
 function mayConfirm(node: ListedNode | undefined): boolean {
-  return node !== undefined && isPresent(node) && answersQueries(traitsOf(node));
+  return node !== undefined && isPresent(node) && kindOf(node.metadata) === 'current';
 }
 
 /** `3 of 4 members hold it`. */
-export function spreadText({ holders, members, missing, tooOld }: Spread, what: string): string {
+export function spreadText({ holders, members, missing }: Spread, what: string): string {
   const others = missing.length === 0 ? '' : `; not confirmed by ${named(missing)}`;
-  const old =
-    tooOld === undefined
-      ? ''
-      : `; members of 0.2 (${named(tooOld)}) do not see entries that expire`;
-  return `${holders} of ${counted(members, 'member holds', 'members hold')} ${what}${others}${old}`;
+  return `${holders} of ${counted(members, 'member holds', 'members hold')} ${what}${others}`;
 }
 
 const readFlush = field.shape<FlushLine>({

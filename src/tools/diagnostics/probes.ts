@@ -43,7 +43,6 @@ function whyUnproven(reports: readonly AddOnReport[]): string | null {
   return `an instance has not served yet: ${state === 'listed' ? 'checking' : (state ?? 'withdrawn')}`;
 }
 
-/** The registry of an older copy of this package in the same process reports only the state. */
 function hasServed(instance: AddOnReport): boolean {
-  return (instance['hasServed'] ?? instance['state'] === 'listed') === true;
+  return instance['hasServed'] === true;
 }

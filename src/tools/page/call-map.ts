@@ -46,8 +46,8 @@ export function describeMap(
   };
 }
 
-function callersOf({ calls, olderCallers }: CalledService): string[] {
-  return [...calls.byCaller.keys(), ...olderCallers].sort();
+function callersOf({ calls }: CalledService): string[] {
+  return [...calls.byCaller.keys()].sort();
 }
 
 /**

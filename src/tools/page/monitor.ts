@@ -11,7 +11,6 @@ import { answeredOf, countTables, faultOf, groupBy, pauseAfter } from '../survey
 import { ratesOf, runTests, testable, Timeline } from '../survey/index.ts';
 import { servicesOf, surveyCalls, withFormerCalls } from '../survey/index.ts';
 import type { ViewSample } from './view.ts';
-import { newestFirst } from './older/index.ts';
 
 /*
  * Surveys a cluster while somebody looks at the page. Only requests start a survey, and all viewers share
@@ -144,7 +143,7 @@ function sampleOf(survey: Survey, before: Survey | undefined): Omit<ViewSample, 
 /** A few members that cover the networks. */
 function onePerNetwork(members: readonly Answered[]): readonly Answered[] {
   const covered = new Set<string>();
-  return newestFirst(members).filter(({ status }) => {
+  return members.filter(({ status }) => {
     const before = covered.size;
     for (const { network } of status.networks) covered.add(network);
     return covered.size > before;

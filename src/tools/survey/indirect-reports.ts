@@ -5,7 +5,6 @@ import type { Status } from './status.ts';
 import { readStatus } from './status.ts';
 import type { Answered, IndirectReport, Survey, Surveyed } from './surveyed.ts';
 import { answeredOf, isOutOfReach, isPresent } from './surveyed.ts';
-import { actsForOperators, answersQueries } from './older/index.ts';
 
 /** Learns about members that do not answer this machine: through other members, or from earlier surveys. */
 export class IndirectReports {
@@ -19,8 +18,8 @@ export class IndirectReports {
 
   /** Returns the survey with an indirect report for each member that did not answer, where one can be had. */
   async complete(survey: Survey): Promise<Survey> {
-    const able = answeredOf(survey).filter(actsForOperators);
-    const wanted = survey.members.filter((one) => isUnreached(one) && answersQueries(one));
+    const able = answeredOf(survey);
+    const wanted = survey.members.filter((one) => isUnreached(one) && one.canAnswer);
     const relayed = new Map(
       await Promise.all(
         wanted

@@ -4,7 +4,6 @@ import { collect, mapSome } from './asking.ts';
 import type { Read } from './fields.ts';
 import { flag, number, optional, shape, text } from './fields.ts';
 import type { Surveyed } from './surveyed.ts';
-import { knowsExpiry } from './older/index.ts';
 
 /** A table and how complete its copies are. */
 export interface TableCount {
@@ -12,18 +11,18 @@ export interface TableCount {
   /** Null for a network without entries. */
   readonly table: string | null;
   readonly entries: number;
-  /** Its keys and values, in the largest copy; null if only members before 0.5 hold it. */
+  /** Its keys and values, in the largest copy; null for a network without tables. */
   readonly bytes: number | null;
   /** Members that are on the network and answered. */
   readonly members: number;
   /** How many entries the member furthest behind lacks, and its name. */
   readonly missing: number;
   readonly missingAt: string | null;
-  /** Whether its entries outlive their writers; null if only members of 0.2 hold it. */
+  /** Whether its entries outlive their writers; null for a network without tables. */
   readonly isLasting: boolean | null;
 }
 
-type Line = Read<TableLine, 'network' | 'entries' | 'expires', 'table' | 'bytes' | 'isLasting'>;
+type Line = Read<TableLine, 'network' | 'entries', 'table' | 'bytes' | 'isLasting'>;
 
 /** Asks members for the sizes of their tables. The rows are in the order of networks and tables. */
 export async function countTables(
@@ -50,17 +49,12 @@ export async function countTables(
       failures.push(`${name}: ${(error as Error).message}`);
     }
   });
-  const withoutExpiry = new Set(members.flatMap((one) => (knowsExpiry(one) ? [] : one.name)));
   const rows = inOrder(networks).flatMap(([network, { names, tables }]): TableCount[] => {
     const copies = tables.size === 0 ? [[null, new Map<string, Line>()] as const] : inOrder(tables);
     return copies.map(([table, held]) => {
       const lines = [...held.values()];
       const entries = lines.reduce((most, line) => Math.max(most, line.entries), 0);
-      const expires = lines.some((line) => line.expires);
-      const due = [...names].filter(
-        (name) => !expires || !withoutExpiry.has(name) || held.has(name),
-      );
-      const worst = due
+      const worst = [...names]
         .sort()
         .map((name) => ({ name, missing: entries - (held.get(name)?.entries ?? 0) }))
         .reduce((a, b) => (b.missing > a.missing ? b : a));
@@ -69,7 +63,7 @@ export async function countTables(
       const isLasting = lines.find((line) => line.isLasting !== null)?.isLasting ?? null;
       const sizes = lines.flatMap((line) => line.bytes ?? []);
       const bytes = sizes.length === 0 ? null : Math.max(...sizes);
-      return { network, table, entries, bytes, members: due.length, missing, missingAt, isLasting };
+      return { network, table, entries, bytes, members: names.size, missing, missingAt, isLasting };
     });
   });
   return { rows, failures };
@@ -85,6 +79,5 @@ const readLine = shape<Line>({
   entries: number,
   bytes: optional(number),
   isLasting: optional(flag),
-  expires: flag,
 });
 const WIDTH = 64;

@@ -19,7 +19,7 @@ export interface Task {
   readonly schedulers: number | null;
 }
 
-/** The tasks that members of 0.3 schedule, by network and name. */
+/** The tasks that members schedule, by network and name. */
 export function tasksOf(survey: Survey): readonly Task[] {
   const reports = answeredOf(survey).flatMap(({ status }) => status.tasks);
   return [...groupBy(reports, ({ network, task }) => JSON.stringify([network, task]))]

@@ -84,5 +84,5 @@ test('each direction and each pair of secrets has a key of its own', () => {
   const [a, b] = [new Uint8Array(32).fill(1), new Uint8Array(32).fill(2)];
   const keys = [longLivedKeys(a, b), longLivedKeys(b, a), longLivedKeys(a, a)];
   const all = keys.flatMap(({ ofDialler, ofAcceptor }) => [ofDialler, ofAcceptor]);
-  assert.equal(new Set(all.map((key) => Buffer.from(key.bytes).toString('hex'))).size, 6);
+  assert.equal(new Set(all.map((key) => Buffer.from(key).toString('hex'))).size, 6);
 });

@@ -46,17 +46,8 @@ slow(
   },
 );
 
-test('the cipher of release 0.2 is used only if a secret lacks the mark', () => {
-  const [marked, plain] = [secretOf(1), new Uint8Array(32).fill(1)];
-  const keys = [
-    longLivedKeys(marked, marked),
-    longLivedKeys(marked, plain),
-    longLivedKeys(plain, marked),
-  ];
-  assert.deepEqual(
-    keys.map(({ ofAcceptor }) => ofAcceptor.version),
-    [2, 1, 1],
-  );
+test('a secret ends with the mark without which a member of 1.9 takes another cipher', () => {
+  assert.equal(Buffer.from(secretOf(1).subarray(24)).toString(), 'records2');
 });
 
 test('a key is spent after its number of records', () => {

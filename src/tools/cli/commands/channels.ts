@@ -1,13 +1,6 @@
 import { duration } from '../../../runtime/index.ts';
 import type { SenderBacklog } from '../../survey/index.ts';
-import {
-  answeredOf,
-  backlogsOf,
-  isStuck,
-  queryNotes,
-  reportsInFull,
-  versionNotes,
-} from '../../survey/index.ts';
+import { answeredOf, backlogsOf, isStuck, queryNotes } from '../../survey/index.ts';
 import type { Column } from '../columns.ts';
 import type { Command } from '../command.ts';
 import { EXIT, Failure } from '../failure.ts';
@@ -19,8 +12,8 @@ export const channels: Command = {
   details: 'The exit code is 1 if a message has waited for 5 s or more.',
   run: async (context) => {
     const survey = await context.clusterView.survey();
-    tellNotes(context.terminal, [...queryNotes(survey.members), ...versionNotes(survey)]);
-    if (!answeredOf(survey).some(reportsInFull)) {
+    tellNotes(context.terminal, queryNotes(survey.members));
+    if (answeredOf(survey).length === 0) {
       throw new Failure(EXIT.noAnswer, 'no member reports its channels');
     }
     const rows = backlogsOf(survey);

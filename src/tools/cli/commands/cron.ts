@@ -1,11 +1,10 @@
 import { duration } from '../../../runtime/index.ts';
 import type { Task } from '../../survey/index.ts';
-import { answeredOf, groupBy, queryNotes } from '../../survey/index.ts';
-import { tasksOf, versionNotes } from '../../survey/index.ts';
+import { answeredOf, queryNotes } from '../../survey/index.ts';
+import { tasksOf } from '../../survey/index.ts';
 import type { Column } from '../columns.ts';
 import type { Command } from '../command.ts';
 import { EXIT, Failure } from '../failure.ts';
-import { claimedTasks } from '../older/index.ts';
 import { dateText, printRows, tellNotes } from '../output.ts';
 
 /** `networkdb cron`: who runs each task, and how its latest run went. */
@@ -14,17 +13,13 @@ export const cron: Command = {
   details:
     'A task is listed from its first run. The exit code is 1 if the latest run of one failed or was missed.',
   run: async (context) => {
-    const cluster = await context.session();
     const survey = await context.clusterView.survey(
       'a task may run in each, and its latest run is shown',
     );
-    tellNotes(context.terminal, [...queryNotes(survey.members), ...versionNotes(survey)]);
+    tellNotes(context.terminal, queryNotes(survey.members));
     if (answeredOf(survey).length === 0)
       throw new Failure(EXIT.noAnswer, 'no member answers queries');
-    const all = [...tasksOf(survey), ...(await claimedTasks(cluster, survey))];
-    const rows = [
-      ...groupBy(all, ({ network, task }) => JSON.stringify([network, task])).values(),
-    ].map((known) => known.reduce((a, b) => ((b.lastRunAt ?? 0) > (a.lastRunAt ?? 0) ? b : a)));
+    const rows = tasksOf(survey);
     await printRows(context, { name: 'tasks', columns: COLUMNS, ifNone: 'no task has run' }, rows);
     return rows.some(isBad) ? EXIT.problem : EXIT.fine;
   },

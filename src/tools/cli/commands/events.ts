@@ -1,7 +1,7 @@
 import { printable } from '../../../runtime/index.ts';
 import { nodeWallClock } from '../../../runtime/node/index.ts';
 import type { ClusterEvent } from '../../survey/index.ts';
-import { answeredOf, pauseAfter, queryNotes, Timeline, versionNotes } from '../../survey/index.ts';
+import { answeredOf, pauseAfter, queryNotes, Timeline } from '../../survey/index.ts';
 import type { Command } from '../command.ts';
 import { EXIT, Failure } from '../failure.ts';
 import { dateText, jsonText, tellNotes } from '../output.ts';
@@ -24,7 +24,7 @@ export const events: Command = {
       return printable(`${time ?? ''}  ${kind.padEnd(7)}  ${text}  (${witness})`);
     };
     let survey = await clusterView.survey();
-    tellNotes(terminal, [...queryNotes(survey.members), ...versionNotes(survey)]);
+    tellNotes(terminal, queryNotes(survey.members));
     if (answeredOf(survey).length === 0)
       throw new Failure(EXIT.noAnswer, 'no member answers queries');
     for (;;) {

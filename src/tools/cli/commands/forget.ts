@@ -1,14 +1,6 @@
 import type { ForgetLine } from '../../../networkdb/index.ts';
 import type { Survey } from '../../survey/index.ts';
-import {
-  actsForOperators,
-  answeredOf,
-  answersQueries,
-  collect,
-  counted,
-  mapSome,
-  named,
-} from '../../survey/index.ts';
+import { answeredOf, collect, counted, mapSome, named } from '../../survey/index.ts';
 import type { Command } from '../command.ts';
 import type { Cluster } from '../connect.ts';
 import { EXIT, Failure } from '../failure.ts';
@@ -70,7 +62,7 @@ async function tellAll(
   survey: Survey,
   name: string,
 ): Promise<{ forgottenBy: number; missing: readonly string[] }> {
-  const able = answeredOf(survey).filter(actsForOperators);
+  const able = answeredOf(survey);
   const told = new Set<string>();
   let forgottenBy = 0;
   await mapSome(able, WIDTH, async (member) => {
@@ -81,7 +73,7 @@ async function tellAll(
     if (line?.wasFailed === true) forgottenBy += 1;
   });
   const others = survey.members.filter(
-    (one) => one.isRunning && answersQueries(one) && !told.has(one.name),
+    (one) => one.isRunning && one.canAnswer && !told.has(one.name),
   );
   return { forgottenBy, missing: others.map((one) => one.name) };
 }

@@ -7,7 +7,6 @@ import {
   describeRemoved,
   describeRevokedInFiles,
   isAiling,
-  keyFileNotes,
   queryNotes,
 } from '../../survey/index.ts';
 import type { Command } from '../command.ts';
@@ -32,7 +31,7 @@ export const keys: Command = {
     const silent = uncheckedOf(survey);
     const { isHalfDone, isRetirementDue, next, readings } = readKeyChange(members, silent, named);
     const rows = members.map((member) => describe(member, readings));
-    tellNotes(terminal, [...queryNotes(survey.members), ...keyFileNotes(members)]);
+    tellNotes(terminal, queryNotes(survey.members));
     if (rows.length === 0)
       throw new Failure(
         EXIT.noAnswer,

@@ -6,7 +6,7 @@ import {
   mayNameKeys,
   named,
 } from '../../survey/index.ts';
-import { queryNotes, versionNotes } from '../../survey/index.ts';
+import { queryNotes } from '../../survey/index.ts';
 import type { Column } from '../columns.ts';
 import type { Command } from '../command.ts';
 import { EXIT } from '../failure.ts';
@@ -41,7 +41,7 @@ export const tables: Command = {
         rows,
       );
     }
-    tellNotes(context.terminal, [...failures, ...versionNotes(survey)]);
+    tellNotes(context.terminal, failures);
     context.clusterView.checkReady(
       survey,
       rows.map(({ network }) => network),

@@ -10,7 +10,7 @@ import { Spool } from '../spool.ts';
  * A plain file says `"currency": "EUR"` both for a table of JSON, which stores the quotes, and for one of text, which
  * does not. The stored values cannot always tell the two apart: a table of text may hold only `8080`, and one of JSON
  * may have a broken value. So the members are asked whether they could read text that is not JSON. That question works
- * for custom codecs, and for members of 1.6.
+ * for custom codecs too.
  */
 
 /** What a key holds now. */

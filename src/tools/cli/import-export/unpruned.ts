@@ -1,5 +1,5 @@
 import type { Survey } from '../../survey/index.ts';
-import { answeredOf, countTables, named, reportsInFull } from '../../survey/index.ts';
+import { answeredOf, countTables, named } from '../../survey/index.ts';
 import type { Backup } from './backup.ts';
 import type { Cluster } from '../connect.ts';
 
@@ -12,7 +12,7 @@ export async function unprunedNotes(
   survey: Survey,
   tables: Backup['tables'],
 ): Promise<string[]> {
-  const { rows } = await countTables(client, answeredOf(survey).filter(reportsInFull));
+  const { rows } = await countTables(client, answeredOf(survey));
   const kept = rows.flatMap(({ network, table, entries, isLasting }) => {
     if (table === null || isLasting !== true || entries === 0) return [];
     return tables.size === 0 || tables.get(network)?.has(table) === false

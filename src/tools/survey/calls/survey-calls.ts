@@ -1,7 +1,6 @@
 import type { AnswerLine, MemberQueries } from '../../../memberlist/index.ts';
 import { collect, groupBy, mapSome, named } from '../asking.ts';
 import { text } from '../fields.ts';
-import { isUnknownQuery } from '../older/index.ts';
 import type { SurveyedService } from '../services.ts';
 import type { Survey } from '../surveyed.ts';
 import { answeredOf } from '../surveyed.ts';
@@ -11,8 +10,6 @@ import { ServiceCalls } from './service-calls.ts';
 /** A service, with what its callers have reported. */
 export interface CalledService extends SurveyedService {
   readonly calls: ServiceCalls;
-  /** The members that read its list, and may call it, but whose release cannot report calls. */
-  readonly olderCallers: readonly string[];
   /** The members that read its list, and have not answered the query. */
   readonly silentCallers: readonly string[];
 }
@@ -47,17 +44,13 @@ export async function surveyCalls(
       if (lines.length > LINES_PER_TURN) await (turn = turn.then(() => client.pause(1)));
     } catch (error) {
       lostMs += client.now() - askedAt;
-      for (const one of read)
-        one[isUnknownQuery(error) ? 'olderCallers' : 'silentCallers'].push(name);
+      for (const one of read) one.silentCallers.push(name);
       return;
     }
     for (const [key, ofService] of groupBy(lines, keyOf))
       byKey.get(key)?.calls.add(name, readCallerReport(ofService, members));
   });
-  for (const { olderCallers, silentCallers } of byKey.values()) {
-    olderCallers.sort();
-    silentCallers.sort();
-  }
+  for (const { silentCallers } of byKey.values()) silentCallers.sort();
   return [...byKey.values()];
 }
 
@@ -70,29 +63,16 @@ export function withFormerCalls(
   return services.map((one) => ({ ...(byKey.get(keyOf(one)) ?? noCalls()), ...one }));
 }
 
-function noCalls(): { calls: ServiceCalls; olderCallers: string[]; silentCallers: string[] } {
-  return { calls: new ServiceCalls(), olderCallers: [], silentCallers: [] };
+function noCalls(): { calls: ServiceCalls; silentCallers: string[] } {
+  return { calls: new ServiceCalls(), silentCallers: [] };
 }
 
 /** Names the members whose calls are missing because they have not answered. */
 export function silentCallerNotes(services: readonly CalledService[]): string[] {
-  return noteOn(
-    services.flatMap(({ silentCallers }) => silentCallers),
-    'did not report their calls, so the figures leave them out',
-  );
-}
-
-/** Names the members whose calls are missing because of their release. */
-export function olderCallerNotes(services: readonly CalledService[]): string[] {
-  return noteOn(
-    services.flatMap(({ olderCallers }) => olderCallers),
-    'run 1.6 or earlier and cannot report their calls, so the figures leave them out',
-  );
-}
-
-function noteOn(members: readonly string[], what: string): string[] {
-  if (members.length === 0) return [];
-  return [`some callers (${named([...new Set(members)].sort())}) ${what}`];
+  const members = new Set(services.flatMap(({ silentCallers }) => silentCallers));
+  if (members.size === 0) return [];
+  const names = named([...members].sort());
+  return [`some callers (${names}) did not report their calls, so the figures leave them out`];
 }
 
 function keyOf(about: { readonly network?: unknown; readonly service?: unknown }): string {

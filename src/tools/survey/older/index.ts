@@ -1,5 +1,5 @@
 import type { ListedNode } from '../../../memberlist/index.ts';
-import { operatorAbilities } from '../../../networkdb/index.ts';
+import { kindOf } from '../../../networkdb/index.ts';
 import { named } from '../asking.ts';
 import type { Status } from '../status.ts';
 
@@ -18,7 +18,8 @@ export interface Traits {
 
 /** What a node can do, by its metadata. */
 export function traitsOf({ metadata }: Pick<ListedNode, 'metadata'>): Traits {
-  return operatorAbilities(metadata);
+  const canAnswer = kindOf(metadata) === 'current';
+  return { canAnswer, canAct: canAnswer };
 }
 
 /** What is assumed of a member that is not listed, and is asked all the same. */
@@ -69,16 +70,5 @@ export function versionNotes(survey: {
   if (older.length === 0) return [];
   return [
     `members of 0.2 (${named(older.map(({ name }) => name))}) do not report table checksums, backlogs, outcomes of tasks, events other than warnings, or members that failed more than 30 s ago`,
-  ];
-}
-
-/** Names the members with a key that cannot tell what their key file lists. */
-export function keyFileNotes(
-  members: readonly { readonly name: string; readonly status: Status }[],
-): string[] {
-  const older = members.filter(({ status }) => status.keys.length > 0 && !status.reportsKeyFile);
-  if (older.length === 0) return [];
-  return [
-    `members of 1.2 or earlier (${named(older.map(({ name }) => name))}) cannot report their key files: if they have one, check that it lists no revoked key`,
   ];
 }

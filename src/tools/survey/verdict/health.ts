@@ -210,7 +210,6 @@ function isHarmless(
 function isOver(past: PastWarning, { status }: Answered, members: readonly Answered[]): boolean {
   const { warning, agoMs, host } = past;
   if (past.isOver === true) return true;
-  // Members before 1.2 do not say whether they have met others since.
   if (warning === 'WARN_ALONE') return status.members > 1;
   const isRestarted = (sender: Answered): boolean =>
     sender.address.host === host && sender.status.uptimeMs < agoMs;
