@@ -57,6 +57,10 @@ export interface Comparison {
   readonly isAnswer: boolean;
   /** uint32. A reply repeats the number of its request. */
   readonly number: number;
+  /** uint32. The start id of the sender's process. Absent for 0, which names none. */
+  readonly process?: number;
+  /** uint32. In a reply: the `process` of its request. Absent for 0. */
+  readonly asker?: number;
   /** A Lamport time. Later writes may still be in flight. */
   readonly settled: WireTime;
   readonly keyspaces: readonly ComparedKeyspace[];
@@ -137,13 +141,15 @@ export function decodeComparison(data: Uint8Array): Comparison {
     };
   });
   const [node, settled] = [requireName(m.node), fromWireTime(m.settled)];
-  const { isAnswer, number, hasEntries, hasWithheld, wantsMemory } = m;
+  const { isAnswer, number, process, asker, hasEntries, hasWithheld, wantsMemory } = m;
   const { isOffer, lacks, storeId, wantsOffer, minRate, unfinished, slowRate, replyByPacket } = m;
   const lasting = LASTING[m.lasting];
   requireWithin('ranges of a comparison', lacks.length, MAX_COMPARED_RANGES);
   requireWithin('unfinished requests', unfinished.length, MAX_BULK_SYNC_NETWORKS);
   return {
     ...{ node, isAnswer, number, settled, keyspaces },
+    ...(process > 0 && { process }),
+    ...(asker > 0 && { asker }),
     ...(hasEntries && { hasEntries }),
     ...(hasWithheld && { hasWithheld }),
     ...(wantsMemory && { wantsMemory }),

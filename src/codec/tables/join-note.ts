@@ -15,6 +15,25 @@ export interface JoinNote {
   readonly network: string;
 }
 
+const TIMED_ITEM_BYTES = 9;
+
+/** Encodes a note as an item of the lane `joins`. @param time - that of the join, if the note is about one */
+export function encodeJoinItem(note: number, time?: number): Uint8Array {
+  if (time === undefined) return Uint8Array.of(note);
+  const item = new Uint8Array(TIMED_ITEM_BYTES).fill(note, 0, 1);
+  new DataView(item.buffer).setFloat64(1, time);
+  return item;
+}
+
+/** Decodes such an item. An empty one has the note 0. */
+export function decodeJoinItem(item: Uint8Array): { note: number; time: number | undefined } {
+  const view = new DataView(item.buffer, item.byteOffset, item.length);
+  return {
+    note: item[0] ?? 0,
+    time: item.length < TIMED_ITEM_BYTES ? undefined : view.getFloat64(1),
+  };
+}
+
 /** Encodes the body of a join note. */
 export function encodeJoinNote({ note, time, node, network }: JoinNote): Uint8Array {
   const fields = { note, lTime: toWireTime(time), nodeName: node, networkId: network };

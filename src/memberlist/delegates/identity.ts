@@ -6,6 +6,11 @@ export interface Identity {
   address(): Address;
   /** Whether a member that advertises this host runs on this node's machine. */
   isThisMachine(host: string): boolean;
+  /**
+   * The start id of the process that this node lists under a name, which may be its own, as a uint32. It is 0 if the
+   * name is not listed, and on the memberlist wire.
+   */
+  processOf(member: string): number;
   /** The other process that the cluster lists under this node's name, or null. */
   nameHolder(): Address | null;
   /**

@@ -2,7 +2,7 @@ import type { ComparedKeyspace, Keyspace } from '../../../codec/index.ts';
 import { compoundMessageBytes, compoundPartBytes } from '../../../codec/index.ts';
 import type { Uses } from '../../replica/context.ts';
 import { currentWrite } from '../../replica/write.ts';
-import { comparisonBytes } from '../repair/client.ts';
+import { comparisonBytes, requestHead } from '../repair/client.ts';
 import { summarizeKeyspace, summarizeOwners } from '../repair/ranges.ts';
 import type { KeptWrite } from '../spread/write-numbers.ts';
 import type { OwnWrites } from './own-writes.ts';
@@ -58,8 +58,8 @@ export function pollQuery(
     partsBytes += compoundPartBytes(length);
     return compoundMessageBytes(partsBytes) <= membership.sender.packetRoomBytes;
   };
-  if (!makeRoomFor(comparisonBytes(state, { number: LONGEST_NUMBER, keyspaces: checksums })))
-    return null;
+  const request = { ...requestHead(state, LONGEST_NUMBER), keyspaces: checksums };
+  if (!makeRoomFor(comparisonBytes(state, request))) return null;
   const now = clock.now();
   const events: Uint8Array[] = [];
   for (const location of kept.toReversed()) {

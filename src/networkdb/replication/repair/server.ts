@@ -8,7 +8,7 @@ import { isLasting, networkOf } from '../../store/keyspaces.ts';
 import type { BulkSync } from '../sync/bulk-sync.ts';
 import { isShared } from '../sync/peers.ts';
 import type { Route } from './client.ts';
-import { sendComparison } from './client.ts';
+import { answerHead, sendComparison } from './client.ts';
 import { LagTracker } from './lag.ts';
 import {
   boundsOf,
@@ -108,8 +108,7 @@ export class ComparisonServer {
       // not keep them, so it does not answer a check.
       if (!isRepair && state.life.hasLeft) return;
       const answer = {
-        isAnswer: true,
-        number,
+        ...answerHead(state, request),
         keyspaces,
         ...(hasEntries && { hasEntries, settled }),
       };
@@ -154,7 +153,8 @@ export class ComparisonServer {
   }
 
   /** Answers with the version vectors of the keyspaces in which the member holds all our entries. */
-  shareVectors({ node, number, keyspaces }: Comparison, route: Route): void {
+  shareVectors(request: Comparison, route: Route): void {
+    const { node, keyspaces } = request;
     const { attachments, versionVectors, store } = this.#state;
     const memories = keyspaces.flatMap(({ name: keyspace, ranges: [whole] }) => {
       if (!isLasting(keyspace) || attachments.joined(networkOf(keyspace)) === undefined) return [];
@@ -162,7 +162,7 @@ export class ComparisonServer {
       return [{ keyspace, entries: 0, tables: versionVectors.list(keyspace) }];
     });
     if (memories.length > 0)
-      sendComparison(this.#state, node, route, { isAnswer: true, number, memories });
+      sendComparison(this.#state, node, route, { ...answerHead(this.#state, request), memories });
   }
 
   /**
