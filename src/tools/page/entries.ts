@@ -1,9 +1,8 @@
-import type { MemberQueries } from '../../memberlist/index.ts';
+import type { MemberQueries, Query } from '../../memberlist/index.ts';
 import { StateError, utf8Length } from '../../runtime/index.ts';
-import type { FoundLine, Survey } from '../survey/index.ts';
+import type { Answered, FoundLine, Survey } from '../survey/index.ts';
 import { answeredOf, collect, field } from '../survey/index.ts';
 import type { EntriesAnswer } from './view.ts';
-import { newestFirst, prefixQuery } from './older/index.ts';
 
 /** Fetches one page of a table. @throws GossipError */
 export async function readEntries(
@@ -14,14 +13,14 @@ export async function readEntries(
   const [network, table, text, from] = ['network', 'table', 'search', 'from'].map((name) =>
     (query.get(name) ?? '').slice(0, MAX_NAME_LENGTH),
   );
-  const on = answeredOf(survey).filter(({ status }) =>
-    status.networks.some((one) => one.network === network),
-  );
-  const [member] = newestFirst(on);
-  if (member === undefined) throw new StateError('ERR_REMOTE', 'no member is on this network');
-  const search = { ask: 'search', network, table, text, from };
-  const asked = prefixQuery(member, search, PAGE_ENTRIES) ?? search;
-  const lines = await collect<FoundLine>(client.ask(member.via, asked, ASK_MS));
+  const standingOf = ({ status }: Answered): string | null | undefined =>
+    status.networks.find((one) => one.network === network)?.standing;
+  // A joining member may lack entries, so it is asked last.
+  const members = answeredOf(survey)
+    .filter((one) => standingOf(one) !== undefined)
+    .sort((a, b) => Number(standingOf(a) === 'joining') - Number(standingOf(b) === 'joining'));
+  const search = { ask: 'search', network, table, text: text?.trim(), from };
+  const { member, lines, tookMs } = await askAny(client, members.slice(0, MAX_ASKED), search);
   const entries = lines
     .filter(({ key }) => key !== undefined)
     .map(({ key, owner, value, sizeBytes }) => {
@@ -37,14 +36,43 @@ export async function readEntries(
     });
   const next = entries[PAGE_ENTRIES];
   return {
-    member: member.name,
+    member,
+    tookMs,
     entries: entries.slice(0, PAGE_ENTRIES),
     next: next === undefined ? null : new URLSearchParams({ from: next.key }).toString(),
   };
+}
+
+/** Asks one member after the other until one has answered. A member that is late is not waited for. */
+async function askAny(client: MemberQueries, members: readonly Answered[], query: Query) {
+  if (members.length === 0) throw new StateError('ERR_REMOTE', 'no member is on this network');
+  const over = new AbortController();
+  const ask = async ({ name, via }: Answered) => {
+    const startedAt = client.now();
+    const lines = await collect<FoundLine>(client.ask(via, query, ASK_MS, { signal: over.signal }));
+    return { member: name, lines, tookMs: Math.round(client.now() - startedAt) };
+  };
+  const answers: ReturnType<typeof ask>[] = [];
+  try {
+    for (const member of members) {
+      answers.push(ask(member));
+      const answer = await Promise.race([Promise.any(answers), client.pause(LATE_MS)]).catch(
+        () => undefined,
+      );
+      if (answer !== undefined) return answer;
+    }
+    return await Promise.any(answers).catch((all: AggregateError) => {
+      throw all.errors[0];
+    });
+  } finally {
+    over.abort();
+  }
 }
 
 const readBytes = field.shape({ hex: field.text });
 /** A member sends one more, which starts the next page. */
 const PAGE_ENTRIES = 50;
 const MAX_NAME_LENGTH = 1_024;
+const MAX_ASKED = 3;
+const LATE_MS = 1_500;
 const ASK_MS = 10_000;

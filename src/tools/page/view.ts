@@ -231,6 +231,8 @@ export interface ViewAnswer {
 /** The content of `entries.json`: one page of a table, as one member holds it. */
 export interface EntriesAnswer {
   readonly member: string;
+  /** How long that member took to answer. */
+  readonly tookMs: number;
   readonly entries: readonly Readonly<{
     key: string;
     owner: string;

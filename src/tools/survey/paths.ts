@@ -94,6 +94,26 @@ export async function tryPaths(
   return probes.pairs();
 }
 
+/**
+ * Drops the pairs of members that answered the survey, and have stopped or frozen since. Their probes look like those
+ * of a blocked path.
+ */
+export async function betweenSurvivors(
+  client: MemberQueries,
+  { members }: Survey,
+  pairs: readonly Pair[],
+): Promise<readonly Pair[]> {
+  const faulty = new Set(pairs.flatMap((pair) => (faultOf(pair) === null ? [] : [pair.a, pair.b])));
+  const doubted = members.filter(({ name, status }) => faulty.has(name) && status !== null);
+  const gone = new Set<string>();
+  await mapSome(doubted, RECHECK_WIDTH, async ({ name, via }) => {
+    const peer = { name, address: via };
+    if ((await client.ping(peer, RECHECK_MS)) !== null) return;
+    if ((await client.streamPing(peer, RECHECK_MS)) !== 'answered') gone.add(name);
+  });
+  return pairs.filter(({ a, b }) => !gone.has(a) && !gone.has(b));
+}
+
 /** From each member to each. */
 export function routesAmong(members: readonly Surveyed[]): Route[] {
   return members.flatMap((from) => members.map((to): Route => [from, to]));
@@ -151,5 +171,7 @@ function numberOr(value: unknown): number | null {
 
 /** Number of members that probe concurrently. */
 const CONCURRENCY = 4;
+const RECHECK_WIDTH = 128;
+const RECHECK_MS = 1_000;
 /** The most members among which all pairs are tested. */
 export const MAX_PAIRED = 50;

@@ -181,7 +181,12 @@ class Search {
       if (status.member === name) return { ...pinged, status, isRunning: !status.hasLeft };
       return { ...pinged, queryError: `its address now belongs to ${status.member}` };
     } catch (error) {
-      return { ...pinged, queryError: (error as Error).message };
+      const isClosed = roundTripMs === null && error instanceof GossipError && isClosedPort(error);
+      return {
+        ...pinged,
+        queryError: (error as Error).message,
+        absence: isClosed ? 'closed' : null,
+      };
     }
   }
 

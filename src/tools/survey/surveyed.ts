@@ -23,7 +23,10 @@ export interface Surveyed extends Traits {
   readonly queryError: string | null;
   /** Whether it gave any sign of life to this machine. */
   readonly isRunning: boolean;
-  /** For a dead member: nobody listens on its port, a process with another key or label does, or nothing answers. */
+  /**
+   * For a dead member: nobody listens on its port, a process with another key or label does, or nothing answers. A
+   * member that has only just ended can be `closed` too.
+   */
   readonly absence: 'closed' | 'foreign' | 'silent' | null;
   /** In place of a missing status: one that another member has fetched, or else the last that this surveyor got. */
   readonly indirect: IndirectReport | null;

@@ -33,6 +33,8 @@ interface OpenEvent extends ClusterEvent {
 export class Timeline {
   readonly #client: MemberQueries;
   #events: OpenEvent[] = [];
+  /** When each member that was lately asked last answered. */
+  readonly #heardAt = new Map<string, number>();
 
   constructor(client: MemberQueries) {
     this.#client = client;
@@ -46,13 +48,15 @@ export class Timeline {
   /** Asks the members. @returns the new events, oldest first */
   async update(members: readonly Answered[]): Promise<readonly ClusterEvent[]> {
     const told = await mapSome(members, WIDTH, (member) => this.#eventsOf(member));
+    for (const [name, at] of this.#heardAt)
+      if (this.#client.now() - at > AGREEING_MS) this.#heardAt.delete(name);
     // What has been dropped from a full timeline must not come back as new.
     const [builtInFrom = 0, recordedFrom = 0] = builtInAndRecorded(this.#events).map((events) =>
       events.length < MAX_EVENTS ? -Infinity : events[0]?.at,
     );
     const alike = new Map<string, OpenEvent[]>();
     const listOf = ({ kind, text, subject }: Omit<ClusterEvent, 'by'>): OpenEvent[] => {
-      const id = `${isOfCaller(kind) ? 'caller' : kind} ${subject || text}`;
+      const id = `${familyOf(kind)} ${subject || text}`;
       return alike.get(id) ?? (alike.set(id, []).get(id) as OpenEvent[]);
     };
     for (const event of this.#events) listOf(event).push(event);
@@ -60,10 +64,13 @@ export class Timeline {
     for (const line of told.flat().sort((a, b) => a.at - b.at)) {
       const { member, number, ...event } = line;
       if (event.at <= (event.subject === null ? builtInFrom : recordedFrom)) continue;
-      let same = (isOfCaller(event.kind) ? findAgreeing : findSame)(listOf(event), line);
+      const family = listOf(event);
+      let same = isOfCaller(event.kind)
+        ? findAgreeing(family, line)
+        : (findSame(family, line) ?? findLate(family, line, this.#heardAt.get(event.text)));
       if (same === undefined) {
         same = { ...event, by: [], numbers: new Map() };
-        listOf(event).push(same);
+        family.push(same);
         fresh.push(same);
       }
       if (event.subject !== null) same.numbers.set(member, number);
@@ -84,6 +91,7 @@ export class Timeline {
       eventsFromStatus(member) ??
       (await collect(this.#client.ask(via, { ask: 'events' }, ASK_MS)).catch(() => []));
     const now = this.#client.now();
+    if (lines.length > 0) this.#heardAt.set(name, now);
     return lines
       .slice(0, MAX_EVENTS)
       .map(readEvent)
@@ -99,15 +107,40 @@ export class Timeline {
 /** Two events that one member has recorded are never the same, or "off, on, off" would read as "off, on". */
 function findSame(
   alike: readonly OpenEvent[],
-  { at, member, number, subject }: Told,
+  { at, kind, member, number, subject }: Told,
 ): OpenEvent | undefined {
-  const near = alike.filter((event) => Math.abs(event.at - at) < SAME_MS);
+  const near = alike.filter((event) => event.kind === kind && Math.abs(event.at - at) < SAME_MS);
   if (subject === null) return near[0];
   const known = near.find(({ numbers }) => numbers.get(member) === number);
   if (known !== undefined || subject === '') return known;
   return near.findLast(
     (event) => !event.numbers.has(member) && Math.abs(event.at - at) < SAME_RECORDED_MS,
   );
+}
+
+/**
+ * A member that was frozen or cut off learns late that another has failed or left. Its report joins the earlier one,
+ * unless that member has run since.
+ *
+ * @param heardAt - when the member that the event is about last answered us
+ */
+function findLate(
+  ofMember: readonly OpenEvent[],
+  { at, kind }: Told,
+  heardAt = -Infinity,
+): OpenEvent | undefined {
+  if (familyOf(kind) !== 'membership' || kind === 'join') return undefined;
+  const earlier = ofMember.filter((event) => event.at <= at).sort((a, b) => a.at - b.at);
+  const life = earlier.slice(earlier.findLastIndex((event) => event.kind === 'join') + 1);
+  const end = life.findLast((event) => event.kind !== 'suspect');
+  if (end === undefined || end.at < heardAt || at - end.at > AGREEING_MS) return undefined;
+  return life.findLast((event) => event.kind === kind) ?? (kind === 'suspect' ? end : undefined);
+}
+
+/** The kinds whose events about one subject depend on each other. */
+function familyOf(kind: string): string {
+  if (isOfCaller(kind)) return 'caller';
+  return ['join', 'suspect', 'fail', 'leave'].includes(kind) ? 'membership' : kind;
 }
 
 function isOfCaller(kind: string): boolean {

@@ -56,7 +56,7 @@ function App(): JSX.Element {
       </header>
       {error !== null && (
         <p class="lost" role="alert">
-          No contact, so what follows may be out of date. {error}
+          No contact: {error}. What follows may be out of date.
         </p>
       )}
       {view === null ? (
@@ -71,13 +71,11 @@ function App(): JSX.Element {
             <Reach reach={view.reach} />
             <Charts history={view.history} />
           </div>
-          {view.tables.length > 0 && (
-            <Tables
-              tables={view.tables}
-              omittedTables={view.omittedTables}
-              showsValues={view.showsValues}
-            />
-          )}
+          <Tables
+            tables={view.tables}
+            omittedTables={view.omittedTables}
+            showsValues={view.showsValues}
+          />
           <Activity view={view} />
         </main>
       )}

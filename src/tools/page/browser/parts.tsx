@@ -33,11 +33,22 @@ export function Badge({
   return <span class={`badge ${tone}`}>{children}</span>;
 }
 
+/** Users' text. Spaces at its ends and runs of spaces are marked, because they would be overlooked. */
+export function Verbatim({ text }: { text: string }): JSX.Element {
+  const parts = text.split(/(^\s+|\s{2,}|\s$)/);
+  return (
+    <span class="text">
+      {parts.map((part, at) => (at % 2 === 0 ? part : <span class="spaces">{part}</span>))}
+    </span>
+  );
+}
+
 export interface Column<Row> {
   readonly title: string;
   /** Null if there is nothing to show. */
   readonly cell: (row: Row) => ComponentChildren;
-  readonly kind?: 'number' | 'code' | 'wide';
+  /** Only a `wide` cell gives way to other columns. Text in the others wraps only if it is very long. */
+  readonly kind?: 'name' | 'number' | 'code' | 'wide';
 }
 
 /** A table whose rows become cards on a narrow screen. */
@@ -59,34 +70,36 @@ export function Rows<Row>(props: {
       </tr>
     );
   return (
-    <table>
-      <thead>
-        <tr>
-          {columns.map(({ title, kind }) => (
-            <th scope="col" class={kind}>
-              {title}
-            </th>
+    <div class="rows">
+      <table>
+        <thead>
+          <tr>
+            {columns.map(({ title, kind }) => (
+              <th scope="col" class={kind}>
+                {title}
+              </th>
+            ))}
+          </tr>
+        </thead>
+        <tbody>
+          {rows.map((row) => (
+            <Fragment key={props.keyOf?.(row)}>
+              <tr>
+                {columns.map(({ title, kind = '', cell }) => {
+                  const content = cell(row) ?? null;
+                  return (
+                    <td class={content === null ? `${kind} empty` : kind} data-title={title}>
+                      {typeof content === 'string' ? <Verbatim text={content} /> : (content ?? '–')}
+                    </td>
+                  );
+                })}
+              </tr>
+              {below(props.below?.(row))}
+            </Fragment>
           ))}
-        </tr>
-      </thead>
-      <tbody>
-        {rows.map((row) => (
-          <Fragment key={props.keyOf?.(row)}>
-            <tr>
-              {columns.map(({ title, kind = '', cell }) => {
-                const content = cell(row) ?? null;
-                return (
-                  <td class={content === null ? `${kind} empty` : kind} data-title={title}>
-                    {content ?? '–'}
-                  </td>
-                );
-              })}
-            </tr>
-            {below(props.below?.(row))}
-          </Fragment>
-        ))}
-      </tbody>
-    </table>
+        </tbody>
+      </table>
+    </div>
   );
 }
 

@@ -4,7 +4,7 @@ import { useState } from 'preact/hooks';
 import { latencyText, rateText, successText } from '../../survey/calls/figures.ts';
 import type { View, ViewCalls, ViewInstance, ViewService } from '../view.ts';
 import type { Column, Tone } from './parts.tsx';
-import { Badge, count, Pager, Rows, Search, Section } from './parts.tsx';
+import { Badge, count, Pager, Rows, Search, Section, Verbatim } from './parts.tsx';
 
 const PAGE_SERVICES = 40;
 
@@ -23,7 +23,7 @@ export function Services({ view }: { view: View }): JSX.Element {
       setUnfolded(isOpen ? unfolded.filter((other) => other !== id) : [...unfolded, id]);
     return (
       <button type="button" class="fold" aria-expanded={isOpen} onClick={onClick}>
-        {name}
+        <Verbatim text={name} />
       </button>
     );
   };

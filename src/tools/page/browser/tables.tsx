@@ -2,21 +2,27 @@ import type { JSX } from 'preact';
 import { useState } from 'preact/hooks';
 
 import { byteSize } from '../../../runtime/text.ts';
-import type { EntriesAnswer, View, ViewTable } from '../view.ts';
-import type { Column } from './parts.tsx';
-import { Badge, count, Pager, Rows, Search, Section } from './parts.tsx';
-import { usePolled } from './polling.tsx';
+import type { View, ViewTable } from '../view.ts';
+import { Entries } from './entries.tsx';
+import { Badge, count, Search, Section, Verbatim } from './parts.tsx';
 
-/** The list of tables, beside the entries of the chosen one. */
+/** The list of tables, beside the entries of the chosen one. Values can be secrets, so only a click opens a table. */
 export function Tables({
   tables,
   omittedTables,
   showsValues,
-}: Pick<View, 'tables' | 'omittedTables' | 'showsValues'>): JSX.Element {
+}: Pick<View, 'tables' | 'omittedTables' | 'showsValues'>): JSX.Element | null {
   const [filter, setFilter] = useState('');
-  const [query, setQuery] = useState<string | null>(null);
-  const found = tables.filter((one) => nameOf(one).toLowerCase().includes(filter.toLowerCase()));
-  const chosen = tables.find((one) => one.query === query) ?? found[0];
+  const [clicked, setClicked] = useState<ViewTable | null>(null);
+  // Members do not report an empty table. The chosen one stays, and with it the operator's search.
+  const all =
+    clicked === null || tables.some(({ query }) => query === clicked.query)
+      ? tables
+      : [...tables, { ...clicked, entries: 0, bytes: null, differs: false }];
+  if (all.length === 0) return null;
+  const wanted = filter.trim().toLowerCase();
+  const found = all.filter((one) => nameOf(one).toLowerCase().includes(wanted));
+  const chosen = found.find(({ query }) => query === clicked?.query);
   const bytes = tables.reduce((sum, one) => sum + (one.bytes ?? 0), 0);
   return (
     <Section
@@ -24,7 +30,7 @@ export function Tables({
       title={bytes === 0 ? 'Tables' : `Tables · ${byteSize(bytes)}`}
       aside={<Search label="Filter tables" value={filter} onChange={setFilter} />}
     >
-      {chosen === undefined ? (
+      {found.length === 0 ? (
         <p class="none">No table matches.</p>
       ) : (
         <div class="browser">
@@ -34,9 +40,9 @@ export function Tables({
                 <button
                   type="button"
                   aria-pressed={one === chosen}
-                  onClick={() => setQuery(one.query)}
+                  onClick={() => setClicked(one === chosen ? null : one)}
                 >
-                  <span>{nameOf(one)}</span>
+                  <Verbatim text={nameOf(one)} />
                   {one.differs && <Badge tone="bad">differs</Badge>}
                   <span class="dim">
                     {count(one.entries)}
@@ -46,13 +52,15 @@ export function Tables({
               </li>
             ))}
           </ul>
-          {showsValues ? (
-            <Entries key={chosen.query} table={chosen} />
-          ) : (
+          {!showsValues ? (
             <p class="none">
               Entries are hidden. To see them, pass <code>showValues: true</code> to{' '}
               <code>diagnostics()</code>, or run <code>networkdb ui</code>.
             </p>
+          ) : chosen === undefined ? (
+            <p class="none">Choose a table to see its keys and values.</p>
+          ) : (
+            <Entries key={chosen.query} table={chosen} name={nameOf(chosen)} />
           )}
         </div>
       )}
@@ -65,58 +73,6 @@ export function Tables({
   );
 }
 
-function Entries({ table }: { table: ViewTable }): JSX.Element {
-  const [search, setSearch] = useState('');
-  /** How each page after the first was reached. */
-  const [trail, setTrail] = useState<readonly string[]>([]);
-  const query = [table.query, new URLSearchParams({ search }).toString(), ...trail.slice(-1)].join(
-    '&',
-  );
-  // A search reads the whole table, so it is repeated less often.
-  const { data, error } = usePolled<EntriesAnswer>(`entries.json?${query}`, () =>
-    search === '' ? 3_000 : 15_000,
-  );
-  const next = data?.next ?? null;
-  const onSearch = (text: string): void => {
-    setSearch(text);
-    setTrail([]);
-  };
-  const lifetime =
-    table.isLasting === null ? '' : table.isLasting ? 'Lasting. ' : 'Owned by its writers. ';
-  return (
-    <div class="entries">
-      <div class="head">
-        <span class="dim">{error ?? (data && `${lifetime}As ${data.member} holds it.`)}</span>
-        <Search label="Search keys" value={search} onChange={onSearch} />
-      </div>
-      <div class="scroll" tabIndex={0} role="region" aria-label="Entries">
-        <Rows
-          columns={COLUMNS}
-          rows={data?.entries ?? []}
-          ifNone={data === null ? 'Loading…' : 'No key matches.'}
-        />
-      </div>
-      <Pager
-        text={`Page ${trail.length + 1}`}
-        back={trail.length > 0 ? () => setTrail(trail.slice(0, -1)) : null}
-        next={
-          next === null ? null : () => setTrail(trail.includes(next) ? trail : [...trail, next])
-        }
-      />
-    </div>
-  );
-}
-
 function nameOf({ network, table }: ViewTable): string {
   return `${network}/${table}`;
 }
-
-const COLUMNS: readonly Column<EntriesAnswer['entries'][number]>[] = [
-  { title: 'Key', cell: ({ key }) => <strong>{key}</strong> },
-  {
-    title: 'Value',
-    cell: ({ value, isCut }) => <code>{isCut ? `${value}…` : value}</code>,
-    kind: 'wide',
-  },
-  { title: 'Written by', cell: ({ owner }) => owner },
-];

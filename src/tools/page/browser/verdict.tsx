@@ -85,12 +85,17 @@ export function Verdict({ view }: { view: View }): JSX.Element {
   );
 }
 
+/** For the terminal, the last gap in the text of a split parts its sides from its cause. */
+function textOf({ code, problem }: View['findings'][number]): string {
+  return code === 'split' || code === 'cut-off' ? problem.replace(/^(.*) {4}/, '$1: ') : problem;
+}
+
 const UNFOLDED = 3;
 const UNFOLDED_FIXES = 4;
 
 /** The problems that have one fix. A slow database fails every check, and those must not fill the screen. */
 function Problems({ fix, findings }: { fix: string; findings: View['findings'] }): JSX.Element {
-  const lines = findings.map(({ problem }) => <p>{problem.replace(/ {4}/, ': ')}</p>);
+  const lines = findings.map((finding) => <p>{textOf(finding)}</p>);
   return (
     <li>
       {lines.slice(0, UNFOLDED)}

@@ -165,6 +165,8 @@ export function findUnanswered({ members }: Survey): Finding[] {
         'allow inbound UDP and TCP on that port from this machine',
       );
     }
+    if (member.absence === 'closed')
+      return found(`has stopped: ${ABSENCES.closed[0]}`, 'start it again, if it should run');
     if (isMute(member)) {
       return found(
         'does not answer: its process is stopped, or its event loop is blocked, or its machine is down or cut off',
@@ -184,10 +186,11 @@ export function findUnanswered({ members }: Survey): Finding[] {
   });
 }
 
-/** Whether a listed member lets pings and queries time out, also those through others. Its paths prove nothing. */
-export function isMute({ queryError, roundTripMs, indirect }: Surveyed): boolean {
+/** Whether a listed member gives no sign of life, not even through others. Its paths prove nothing. */
+export function isMute({ queryError, roundTripMs, indirect, absence }: Surveyed): boolean {
   const isRelayed = typeof indirect?.through === 'string';
-  return queryError?.includes('in time') === true && roundTripMs === null && !isRelayed;
+  const isGone = absence === 'closed' || queryError?.includes('in time') === true;
+  return isGone && roundTripMs === null && !isRelayed;
 }
 
 /** Whether the status of a member is missing through no fault of the member. */
