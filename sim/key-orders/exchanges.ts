@@ -130,7 +130,7 @@ function holdsUp(model: Model, { count, from, to }: Route, seal: RingKey): boole
   const request = model.send(from, 'ask', FIRST_REQUEST_TOKEN, seal, count(from));
   if (model.receive(to, request, seal, count(to))?.answers !== true) return false;
   const { inventory } = model.send(to, 'answer', FIRST_REQUEST_TOKEN, seal, count(to));
-  return holdsUpRetirement(model.keysOf(from), inventory?.operatorKeys ?? []);
+  return holdsUpRetirement(model.keysOf(from), inventory.operatorKeys);
 }
 
 const MAX_ROUNDS = 20;

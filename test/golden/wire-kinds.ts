@@ -56,8 +56,6 @@ import {
 } from '../../src/codec/index.ts';
 import { decodeKeyBody, encodeKeyBody } from '../../src/memberlist/key-state/key-body.ts';
 import type { KeyMessage } from '../../src/memberlist/key-state/key-message.ts';
-import type { Body1 } from '../../src/memberlist/older/key-body-1.ts';
-import { decodeKeys, encodeKeys } from '../../src/memberlist/older/key-body-1.ts';
 import { encodeCapabilities } from '../../src/networkdb/index.ts';
 import { decodeCapabilities } from '../../testkit/capabilities.ts';
 
@@ -89,12 +87,9 @@ export interface StreamValue extends Sealing {
   readonly plaintext: Uint8Array;
 }
 
-/** A key state message, sealed with the first key. */
+/** The body of a key datagram, sealed with the first key. */
 interface KeysValue extends Sealing {
-  readonly state: Body1['state'];
-  readonly ageMs: number;
-  readonly token: number;
-  readonly wantsAnswer: boolean;
+  readonly body: Uint8Array;
 }
 
 interface CapabilitiesValue {
@@ -197,16 +192,12 @@ const keyMessage: WireKind<KeysValue> = {
     };
     const codec = new KeyMessageCodec({ label, entropy: { fill } });
     const first = ring[0] as (typeof ring)[0];
-    return codec.seal(encodeKeys({ ...value, ring, admitting: ring.slice(1) }), first);
+    return codec.seal(value.body, first);
   },
   read: (bytes, value) => {
     const codec = new KeyMessageCodec({ label: value.label, entropy: { fill: () => undefined } });
     const opened = codec.open(bytes, value.keys.map(ringKeyOf));
-    const told = opened === null ? null : decodeKeys(opened.body, [32]);
-    if (told === null) return null;
-    const { admitting, ring, ...others } = told;
-    if (admitting.length !== ring.length - 1) return null;
-    return { ...value, ...others, keys: ring.map((key) => key?.bytes) };
+    return opened && { ...value, body: Uint8Array.from(opened.body) };
   },
 };
 

@@ -1,7 +1,7 @@
 import { readdirSync, readFileSync } from 'node:fs';
 
 import type { WireTime } from '../../src/codec/index.ts';
-import { GOSSIP_TYPE, LANE, longLivedSecret } from '../../src/codec/index.ts';
+import { GOSSIP_TYPE, KEY_BODY_BYTES, LANE, longLivedSecret } from '../../src/codec/index.ts';
 import {
   NETWORK_PUSH_PULL,
   PACKET_MESSAGES,
@@ -101,10 +101,8 @@ export function presentEntries(): GoldenEntry[] {
     add('capabilities', { features, user: utf8('of the user') });
   }
   const state = { rotation: 300, step: 'used', newKey: '0badcafe', isByFile: false };
-  const told = { ageMs: 2 ** 33, token: 2 ** 31, wantsAnswer: true };
-  for (const sealing of sealings().slice(2)) {
-    add('keyMessage', { ...sealing, ...told, state: { ...state, isRevoking: true } });
-  }
+  const body = new Uint8Array(KEY_BODY_BYTES).fill(7);
+  for (const sealing of sealings().slice(2)) add('keyMessage', { ...sealing, body });
   const sent = { bytes: new Uint8Array(32).fill(1), fingerprint: '0ff96748' };
   add('keyBody', {
     kind: 'step',
@@ -117,6 +115,12 @@ export function presentEntries(): GoldenEntry[] {
     lineage: ['51c0', '0ff9'],
     members: 300,
     ageMs: 2 ** 33,
+    inventory: {
+      operatorKeys: ['0badf00d'],
+      added: ['0badf00d'],
+      exposedTo: ['9be01d77'],
+      narrow: [],
+    },
   });
   add('keyFingerprint', { key: new Uint8Array(32).fill(1) });
   addExtensions(add);

@@ -5,7 +5,6 @@ import { isKeyMessage, KeyMessageCodec, NO_BYTES, ringKeyOf } from '../../src/co
 import type { MemberlistDelegates, MemberlistOptions } from '../../src/memberlist/index.ts';
 import { decodeKeyBody } from '../../src/memberlist/key-state/key-body.ts';
 import type { KeyMessage } from '../../src/memberlist/key-state/key-message.ts';
-import { decodeKeys } from '../../src/memberlist/older/key-body-1.ts';
 import { silentLogger } from '../../src/runtime/index.ts';
 import type { MemoryFiles } from '../../src/simulator/index.ts';
 import type { MemberNode } from '../../testkit/memberlists.ts';
@@ -33,8 +32,8 @@ export interface KeyNodeOptions {
 export interface KeyDatagram {
   readonly from: string;
   readonly to: string;
-  /** `version 1` stands for any message in the format of 0.2. */
-  readonly kind: KeyMessage['kind'] | 'version 1';
+  /** Null for a body in another format. */
+  readonly kind: KeyMessage['kind'] | null;
 }
 
 /** A cluster in virtual time that records its key datagrams, and can lose them while all other traffic arrives. */
@@ -123,8 +122,7 @@ export class KeyCluster extends MemberCluster {
     for (const key of [message?.primary, message?.other]) {
       if (key?.bytes) this.#keys.set(key.fingerprint, ringKeyOf(key.bytes));
     }
-    assert.ok(message !== null || decodeKeys(opened.body, [32]) !== null);
-    return message?.kind ?? 'version 1';
+    return message?.kind ?? null;
   }
 }
 

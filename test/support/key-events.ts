@@ -64,7 +64,7 @@ export interface Sending {
 export function hear(keys: KeyState, { fields, from, isAlone, kind, seal }: Sending): Outcome {
   const token = kind === 'ask' || kind === 'answer' ? FIRST_REQUEST_TOKEN : 0;
   const message = { ...keyMessageOf(from, { kind, seal, token }, MOMENT), ...fields };
-  const heard = { message, seal, hasOnlyRotatedKeys: message.lineage !== null };
+  const heard = { message, seal, isCommand: false };
   const moment = { ...MOMENT, memberCount: isAlone === true ? 1 : 3 };
   return nextKeys(keys, { type: kind === 'answer' ? 'answer' : 'message', ...heard }, moment);
 }

@@ -14,13 +14,13 @@ import {
  * describes the fields. The inventory describes the keys that the sender has from its operator, and the lineage is the
  * history of the keys that rotations put into use. Offsets and sizes are in bytes:
  *
- *     0  82              the version, in hex; members of release 0.2 drop a body that starts with this byte
+ *     0  82              the version, in hex
  *     1  kind, step, flags
  *     4  rotation(6) age(6) token(4) new key(4) members(2)
  *    26  counts of admitting keys, revocations and lineage entries
  *    29  primary and other key:  2 × fingerprint(4) length key(32); length 0 for a key that is not sent
- *   103  admitting keys:         6 × length key(32)
- *   268  inventory, in place of the sixth admitting key: 8 × fingerprint(4), the operator's keys first
+ *   103  admitting keys:         5 × length key(32)
+ *   268  inventory:              8 × fingerprint(4), the operator's keys first
  *   300  a bit for each key that is narrow: the primary key, the other key, and the five admitting ones
  *   301  revocations:           16 × fingerprint(4) count
  *   381  lineage:               16 × name(2)
@@ -28,15 +28,14 @@ import {
  *        and a bit for each that was added at run time or relisted
  */
 
-/** Whether a body is in version 2 of the format. `older/keys.ts` reads version 1. */
+/** Whether a body is in version 2 of the format. */
 export function isKeyBody(body: Uint8Array): boolean {
   return body[0] === VERSION;
 }
 
 /** Encodes a message whose lists are within their limits. */
 export function encodeKeyBody(message: KeyMessage): Uint8Array {
-  const { admitting, inventory, other, primary, revocations, state } = message;
-  const lineage = message.lineage ?? [];
+  const { admitting, inventory, lineage, other, primary, revocations, state } = message;
   const body = new Uint8Array(KEY_BODY_BYTES);
   const view = new DataView(body.buffer);
   const setName = (at: number, name: string): void =>
@@ -49,7 +48,7 @@ export function encodeKeyBody(message: KeyMessage): Uint8Array {
     (state.isRevoking ? FLAG.isRevoking : 0) |
     (state.isGiven ? FLAG.isGiven : 0) |
     (other === null ? 0 : FLAG.hasOther) |
-    (inventory === undefined ? 0 : FLAG.hasInventory);
+    FLAG.hasInventory;
   body.set([
     VERSION,
     KEY_MESSAGE_KINDS.indexOf(message.kind),
@@ -74,22 +73,20 @@ export function encodeKeyBody(message: KeyMessage): Uint8Array {
   for (const [i, name] of lineage.entries()) {
     view.setUint16(LINEAGE_AT + i * 2, Number.parseInt(name, 16));
   }
-  if (inventory !== undefined) {
-    const own = inventory.operatorKeys.slice(0, MAX_SENT_OWN);
-    const others = [...new Set([...inventory.exposedTo, ...inventory.added])].filter(
-      (name) => !inventory.operatorKeys.includes(name),
-    );
-    const names = [...own, ...others].slice(0, INVENTORY_NAMES);
-    for (const [i, name] of names.entries()) setName(INVENTORY_AT + i * 4, name);
-    body.set(
-      [own.length, bitsOf(names, inventory.exposedTo), bitsOf(names, inventory.added)],
-      INVENTORY_SHAPE_AT,
-    );
-    body[NARROW_AT] = bitsOf(
-      [primary, other, ...admitting].map((key) => key?.fingerprint ?? ''),
-      inventory.narrow,
-    );
-  }
+  const own = inventory.operatorKeys.slice(0, MAX_SENT_OWN);
+  const others = [...new Set([...inventory.exposedTo, ...inventory.added])].filter(
+    (name) => !inventory.operatorKeys.includes(name),
+  );
+  const names = [...own, ...others].slice(0, INVENTORY_NAMES);
+  for (const [i, name] of names.entries()) setName(INVENTORY_AT + i * 4, name);
+  body.set(
+    [own.length, bitsOf(names, inventory.exposedTo), bitsOf(names, inventory.added)],
+    INVENTORY_SHAPE_AT,
+  );
+  body[NARROW_AT] = bitsOf(
+    [primary, other, ...admitting].map((key) => key?.fingerprint ?? ''),
+    inventory.narrow,
+  );
   return body;
 }
 
@@ -103,6 +100,7 @@ export function decodeKeyBody(body: Uint8Array, lengths: readonly number[]): Key
   if (former > MAX_SENT_KEYS || revoked > MAX_SENT_REVOCATIONS || lineage > MAX_LINEAGE)
     return null;
   const has = (flag: number): boolean => (view.getUint8(3) & flag) !== 0;
+  if (!has(FLAG.hasInventory)) return null;
   const nameAt = (at: number, bytes = 4): string => toHex(body.subarray(at, at + bytes));
   const keyAt = (at: number): RingKey | undefined => {
     const length = view.getUint8(at);
@@ -129,7 +127,7 @@ export function decodeKeyBody(body: Uint8Array, lengths: readonly number[]): Key
     ),
   };
   return {
-    ...(has(FLAG.hasInventory) && former < MAX_SENT_KEYS && { inventory }),
+    inventory,
     kind,
     token: view.getUint32(16),
     state: {
@@ -151,14 +149,14 @@ export function decodeKeyBody(body: Uint8Array, lengths: readonly number[]): Key
 }
 
 /** Writes six bytes. A value out of range becomes the nearest one that fits. */
-export function setUint48(view: DataView, at: number, given: number): void {
+function setUint48(view: DataView, at: number, given: number): void {
   const value = Math.min(2 ** 48 - 1, Math.max(0, Math.floor(given)));
   view.setUint16(at, Math.floor(value / 2 ** 32));
   view.setUint32(at + 2, value % 2 ** 32);
 }
 
 /** Reads six bytes. */
-export function uint48(view: DataView, at: number): number {
+function uint48(view: DataView, at: number): number {
   return view.getUint16(at) * 2 ** 32 + view.getUint32(at + 2);
 }
 
@@ -182,12 +180,12 @@ const NAMED_BYTES = 4 + KEY_BYTES;
 const COUNTS_AT = 26;
 const PAIR_AT = 29;
 const ADMITTING_AT = PAIR_AT + 2 * NAMED_BYTES;
-const REVOKED_AT = ADMITTING_AT + MAX_SENT_KEYS * KEY_BYTES;
-const LINEAGE_AT = REVOKED_AT + MAX_SENT_REVOCATIONS * 5;
-const INVENTORY_AT = REVOKED_AT - KEY_BYTES;
-const NARROW_AT = REVOKED_AT - 1;
-const INVENTORY_SHAPE_AT = LINEAGE_AT + MAX_LINEAGE * 2;
 const INVENTORY_NAMES = 8;
+const INVENTORY_AT = ADMITTING_AT + MAX_SENT_KEYS * KEY_BYTES;
+const NARROW_AT = INVENTORY_AT + INVENTORY_NAMES * 4;
+const REVOKED_AT = NARROW_AT + 1;
+const LINEAGE_AT = REVOKED_AT + MAX_SENT_REVOCATIONS * 5;
+const INVENTORY_SHAPE_AT = LINEAGE_AT + MAX_LINEAGE * 2;
 /**
  * An inventory lists at most this many of the operator's keys. That leaves two of its eight slots for keys that the
  * operator has removed. One removed key is enough to show a peer that a retirement (`key-table.ts`) is due.

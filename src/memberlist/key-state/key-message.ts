@@ -62,9 +62,9 @@ export interface Side {
   readonly state: RotationState;
   /**
    * The history of the keys that rotations put into use, oldest first, by {@link lineageName}. It shows which side has
-   * missed rotations. Null from a member of 0.2.
+   * missed rotations.
    */
-  readonly lineage: readonly string[] | null;
+  readonly lineage: readonly string[];
   /** The most members that this side has had since its last step. */
   readonly members: number;
 }
@@ -82,7 +82,7 @@ export interface Inventory {
   readonly exposedTo: readonly string[];
   /**
    * The rotated keys in the message that were made while no change of key by the operator was under way (`key-table.ts`
-   * calls them narrow). Members of release 0.4 leave this list empty.
+   * calls them narrow).
    */
   readonly narrow: readonly string[];
 }
@@ -97,8 +97,7 @@ export interface KeyView extends Side {
   readonly revocations: Revocations;
   /** How long the primary key has been in use. */
   readonly ageMs: number;
-  /** Members of 0.2 and 0.3 send no inventory. */
-  readonly inventory?: Inventory;
+  readonly inventory: Inventory;
 }
 
 /**
@@ -116,10 +115,8 @@ export interface KeyMessage extends KeyView {
 
 /** An `ask` has a token from this value up. Lower tokens belong to steps. */
 export const FIRST_REQUEST_TOKEN: number = 2 ** 31;
-/** Maximum keyring keys in a hand-written key file or a datagram of 0.2. */
-export const MAX_RING_KEYS = 5;
 /** Maximum admitting keys (`KeyView.admitting`), revocations and lineage entries in a datagram. */
-export const MAX_SENT_KEYS = 6;
+export const MAX_SENT_KEYS = 5;
 export const MAX_SENT_REVOCATIONS = 16;
 export const MAX_LINEAGE = 16;
 /** The highest rotation number that a datagram can hold. */
@@ -158,7 +155,6 @@ export function compareRotations(a: RotationState, b: RotationState): number {
  */
 export function compareSides(a: Side, b: Side): number {
   const byNumber = compareRotations(a.state, b.state);
-  if (a.lineage === null || b.lineage === null) return byNumber;
   const [aFollows, bFollows] = [follows(a.lineage, b.lineage), follows(b.lineage, a.lineage)];
   if (aFollows !== bFollows) return aFollows ? 1 : -1;
   // The history of keys is bounded, so after many rotations it no longer holds the last key of a side that is far

@@ -59,7 +59,7 @@ export class KeyCheck {
     if (seal === null || !config.encryption.verifyOutgoing) return null;
     const { primary } = keyring;
     if (keys === undefined) {
-      // The command-line tool and earlier releases list no keys. If the request is encrypted with a key from before a
+      // The command-line tool lists no keys. If the request is encrypted with a key from before a
       // rotation, its sender has yet to fetch the rotated key, so we refuse it. On the memberlist wire no member lists
       // its keys, and the sender may also be a member that has gone back to one of the operator's keys. So there we
       // accept every key that decrypts.

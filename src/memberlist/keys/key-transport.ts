@@ -7,16 +7,15 @@ import type { KeyMessage } from '../key-state/key-message.ts';
 import { answersRequest } from '../key-state/key-message.ts';
 import { includesKey, usableKeys } from '../key-state/state.ts';
 import { openingKeys } from '../key-state/outgoing.ts';
-import { readVersion1, sharesTime, writeVersion1 } from '../older/index.ts';
+import { sharesTime } from '../older/index.ts';
 import { sendOverStream } from './key-stream.ts';
 import type { KeyStore } from './key-store.ts';
 
 type Context = Uses<'config' | 'datedNonces' | 'ports' | 'replays'>;
 
-/** The key that encrypts a datagram, and the version of its format. Version 1 is in `older/`. */
+/** The key that encrypts a datagram, and the way that it takes. */
 export interface Envelope {
   readonly key: RingKey;
-  readonly version: 1 | 2;
   /** If set, this function sends the datagram over a stream, and no packet is sent. */
   readonly carry?: ((datagram: Uint8Array) => void) | undefined;
 }
@@ -45,20 +44,16 @@ export class KeyTransport {
   }
 
   /**
-   * Opens a datagram with any key that we have. Returns null if it is invalid. The message is null if the datagram
-   * only repeats, for older members, one that was also sent in version 2.
+   * Opens a datagram with any key that we have. Returns null if it is invalid. The message is null if the datagram has
+   * another format: members of 1.9 repeat their requests and steps in an earlier one.
    */
   open(datagram: Uint8Array): (Envelope & { readonly message: KeyMessage | null }) | null {
     const opened = this.#codec.open(datagram, openingKeys(this.#store.keys));
     if (opened === null) return null;
     const { body, key } = opened;
-    const lengths = wireKeyLengths(this.#context.config.wire);
-    if (isKeyBody(body)) {
-      const message = decodeKeyBody(body, lengths);
-      return message && { key, version: 2, message };
-    }
-    const read = readVersion1(body, lengths);
-    return read && { key, version: 1, ...read };
+    if (!isKeyBody(body)) return { key, message: null };
+    const message = decodeKeyBody(body, wireKeyLengths(this.#context.config.wire));
+    return message && { key, message };
   }
 
   /**
@@ -76,16 +71,8 @@ export class KeyTransport {
     return !this.#context.replays.admits(keyMessageNonce(datagram), from);
   }
 
-  send(
-    to: Address,
-    { carry, key, version }: Envelope,
-    kind: KeyMessage['kind'],
-    token: number,
-  ): void {
-    const message = this.#store.message(kind, token, key);
-    const body =
-      version === 2 ? encodeKeyBody(message) : writeVersion1(message, key, this.#store.keys);
-    if (body === null) return;
+  send(to: Address, { carry, key }: Envelope, kind: KeyMessage['kind'], token: number): void {
+    const body = encodeKeyBody(this.#store.message(kind, token, key));
     const datagram = this.#codec.seal(body, key);
     if (carry === undefined) this.#context.ports.transport.sendPacket(to, datagram);
     else carry(datagram);
@@ -99,7 +86,7 @@ export class KeyTransport {
         this.#onStreamAnswer(answer, to),
       );
     };
-    this.send(to, { key, version: 2, carry }, kind, token);
+    this.send(to, { key, carry }, kind, token);
     return () => end?.();
   }
 }

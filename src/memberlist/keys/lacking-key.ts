@@ -22,7 +22,7 @@ export function warnOfLackingKey(
   const member = endpoints.find(to);
   if (member !== undefined && answer !== null) {
     const theirs = answer.primary.fingerprint;
-    const isFromOperator = answer.inventory?.operatorKeys.includes(theirs) === true;
+    const isFromOperator = answer.inventory.operatorKeys.includes(theirs);
     if (isFromOperator && !held.includes(theirs) && !isRevoked(keys, theirs))
       return warn.keyLackingHere(member, theirs);
   }

@@ -68,7 +68,7 @@ export class Reinstatement {
     const member = poll?.asked.get(token);
     if (poll === null || member === undefined || kind !== 'answer') return;
     poll.answered.add(member);
-    poll.keys = poll.keys.filter(({ fingerprint }) => inventory?.added.includes(fingerprint));
+    poll.keys = poll.keys.filter(({ fingerprint }) => inventory.added.includes(fingerprint));
     if (poll.keys.length === 0) this.stop();
   }
 
@@ -87,7 +87,7 @@ export class Reinstatement {
     for (const record of open.slice(0, MAX_BATCH)) {
       const token = newToken(ports.entropy, poll.asked);
       poll.asked.set(token, record);
-      this.#transport.send(record.address, { key, version: 2 }, 'ask', token);
+      this.#transport.send(record.address, { key }, 'ask', token);
     }
     poll.rounds += 1;
     this.#timer = ports.clock.schedule(ROUND_MS, () => this.#round(poll));

@@ -4,5 +4,4 @@
  */
 
 export * from './go-wire.ts';
-export { readVersion1, sealForVersion1, sendsOnlyRotatedKeys, writeVersion1 } from './keys.ts';
 export { answersStreamPings, ComparingPeers, sendsNacks } from './peers.ts';

@@ -15,7 +15,6 @@ import {
   splitCompound,
   splitLabel,
 } from '../../../src/codec/index.ts';
-import { decodeKeys, encodeKeys, fromBody1 } from '../../../src/memberlist/older/key-body-1.ts';
 import { decodeKeyBody, encodeKeyBody } from '../../../src/memberlist/key-state/key-body.ts';
 import { NO_ROTATION } from '../../../src/memberlist/key-state/key-message.ts';
 import { CodecError, GossipError } from '../../../src/runtime/index.ts';
@@ -34,8 +33,6 @@ const compound = encodeCompound([...messages, user]);
 const nested = encodeCompound([encodeCompound([compound, user]), messages[0] as Uint8Array]);
 const plaintexts = [...messages, user, compound, nested];
 
-const ring = [1, 2].map((byte) => ringKeyOf(new Uint8Array(32).fill(byte)));
-const told = { ring, admitting: ring, ageMs: 5, token: 7, wantsAnswer: true };
 const rotating = { ...NO_ROTATION, rotation: 3, step: 'used', newKey: '0badcafe' } as const;
 
 /** The bound for decoders that return views of their input. */
@@ -111,17 +108,6 @@ export function packetTargets(): FuzzTarget[] {
     ...openTargets('protobuf'),
     {
       name: 'keys of a cluster',
-      seeds: [NO_ROTATION, rotating].map((state) => encodeKeys({ ...told, state })),
-      run: (bytes) => {
-        const body = new Uint8Array(KEY_BODY_BYTES);
-        body.set(bytes.subarray(0, KEY_BODY_BYTES));
-        const read = decodeKeys(body, [32]);
-        if (read === null) throw new CodecError('ERR_CODEC_MALFORMED', 'invalid key message');
-        return fromBody1(read);
-      },
-    },
-    {
-      name: 'keys of a cluster, version 2',
       seeds: [NO_ROTATION, { ...rotating, isGiven: true }].map((state) => {
         const primary = ringKeyOf(new Uint8Array(32).fill(1));
         const other = { fingerprint: '0badcafe', bytes: null };
@@ -129,6 +115,7 @@ export function packetTargets(): FuzzTarget[] {
           admitting: [primary],
           revocations: new Map([['0badf00d', 1]]),
           lineage: ['0bad'],
+          inventory: { operatorKeys: ['0badcafe'], added: [], exposedTo: ['0badcafe'], narrow: [] },
         };
         return encodeKeyBody({
           ...lists,

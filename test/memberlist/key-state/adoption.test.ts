@@ -79,19 +79,3 @@ test('a side does not grow by the members that a peer counted at an earlier step
   assert.equal(hear(ROTATED, { kind: 'tell', from: ROTATED, seal: R1, fields }).keys.members, 99);
   assert.ok(hear(ROTATED, { kind: 'step', from, seal: R1, fields }).keys.members <= 3);
 });
-
-test('members of 0.2 send no lineage, so a member that follows one keeps its own', () => {
-  const used = after(start([OLD]), begin(R1), ADVANCE);
-  const follower = [used, ROTATED].reduce(
-    (keys, from) =>
-      hear(keys, { kind: 'step', from, seal: keys.ring[0]!, fields: { lineage: null } }).keys,
-    start([OLD]),
-  );
-  assert.deepEqual(follower.lineage, ROTATED.lineage);
-});
-
-test('between a side and a member of 0.2, the later rotation prevails', () => {
-  const older = { state: after(ROTATED, ...rotation(R2)).state, lineage: null, members: 0 };
-  assert.ok(compareSides(older, { ...ROTATED, members: 99 }) > 0);
-  assert.ok(compareSides({ ...ROTATED, members: 99 }, older) < 0);
-});

@@ -40,6 +40,8 @@ for (const [fault, at, value] of [
   ['an unknown version', 0, 0x83],
   ['an unknown kind', 1, 4],
   ['an unknown step', 2, 4],
+  ['no inventory', 3, 14],
+  ['too many admitting keys', 26, 6],
   ['too many revocations', 27, 17],
   ['too long a lineage', 28, 17],
   ['a primary key of the wrong size', 33, 16],

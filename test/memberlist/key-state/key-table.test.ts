@@ -37,7 +37,7 @@ function news(fields: Partial<KeyMessage>, seal = A): KeyEvent {
     ...keyMessageOf(start([seal]), { kind: 'tell', seal, token: 0 }, MOMENT),
     ...fields,
   };
-  return { type: 'message', message, seal, hasOnlyRotatedKeys: true };
+  return { type: 'message', message, seal, isCommand: false };
 }
 
 const counted = (count: number): Partial<KeyMessage> => ({
@@ -156,7 +156,7 @@ function answerOf(keys: KeyState, seal: RingKey): KeyMessage {
 }
 
 const fetching = (keys: KeyState, from: KeyState): KeyState =>
-  after(keys, { type: 'answer', message: answerOf(from, A), seal: A, hasOnlyRotatedKeys: true });
+  after(keys, { type: 'answer', message: answerOf(from, A), seal: A, isCommand: false });
 
 const CHANGING = fetching(start([A, X]), ROTATED);
 const RENEWING = after(CHANGING, ...rotation(OTHER, 'random', false).slice(0, 1));
@@ -190,6 +190,6 @@ test('a key that is made during a change is sent under the second key', () => {
 
 test('a member follows a step that withholds a key which it has', () => {
   const message = { ...answerOf(RENEWING, X), kind: 'step' } as const;
-  const keys = after(CHANGING, { type: 'message', message, seal: X, hasOnlyRotatedKeys: true });
+  const keys = after(CHANGING, { type: 'message', message, seal: X, isCommand: false });
   assert.deepEqual(keys.state, RENEWING.state);
 });

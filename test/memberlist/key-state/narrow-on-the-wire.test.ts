@@ -8,14 +8,11 @@ import { decodeKeyBody, encodeKeyBody } from '../../../src/memberlist/key-state/
 import type { KeyMessage } from '../../../src/memberlist/key-state/key-message.ts';
 import { createMemoryRuntime } from '../../../src/simulator/index.ts';
 import { MemberCluster } from '../../../testkit/memberlists.ts';
-import { loadRelease } from '../../../testkit/released.ts';
+import { loadRelease, RELEASES } from '../../../testkit/released.ts';
 import { needs } from '../../support/releases.ts';
 import { slow } from '../../support/slow.ts';
 
-/*
- * The marks of narrow and relisted keys have no feature bit, because a process asks for the key before it is a member. They
- * use bytes of the key message that earlier releases leave at zero and ignore.
- */
+/* The marks of narrow and relisted keys in a key message. */
 
 const keyOf = (byte: number) => ringKeyOf(new Uint8Array(32).fill(byte));
 const [OLD, NEW, ROTATED, GIVEN, REVOKED] = [keyOf(1), keyOf(2), keyOf(3), keyOf(4), keyOf(5)];
@@ -57,25 +54,7 @@ test('the golden key message with narrow and relisted keys is read and written b
   assert.equal(toHex(encodeKeyBody(MESSAGE)), toHex(SAMPLE));
 });
 
-for (const [release, path] of [
-  ['0.3', 'memberlist/keys/key-body.js'],
-  ['0.4', 'memberlist/key-state/key-body.js'],
-] as const) {
-  slow(
-    `release ${release} reads a key message as if it marked no narrow key`,
-    needs(release),
-    async () => {
-      const released = await loadRelease<{ decodeKeyBody: typeof decodeKeyBody }>(release, path);
-      const unmarked = encodeKeyBody({ ...MESSAGE, inventory: { ...INVENTORY, narrow: [] } });
-      assert.notDeepEqual(unmarked, SAMPLE);
-      const read = released.decodeKeyBody(SAMPLE, [32]);
-      assert.deepEqual(read?.primary, ROTATED);
-      assert.deepEqual(read, released.decodeKeyBody(unmarked, [32]));
-    },
-  );
-}
-
-for (const release of ['0.2', '0.3', '0.4'] as const) {
+for (const release of RELEASES) {
   slow(
     `members of ${release} get a narrow key, and join with only the second key`,
     needs(release),

@@ -8,8 +8,6 @@ import { keyFileText, parseKeyFile } from '../../../src/memberlist/keys/key-file
 import { MemoryFiles } from '../../../src/simulator/index.ts';
 import type { MemberNode } from '../../../testkit/memberlists.ts';
 import { MemberCluster } from '../../../testkit/memberlists.ts';
-import { loadRelease } from '../../../testkit/released.ts';
-import { needs } from '../../support/releases.ts';
 import { KEY, Shop } from '../../support/shop.ts';
 import { slow } from '../../support/slow.ts';
 
@@ -106,21 +104,6 @@ test('the golden key file with a narrow key is read and written back', () => {
   assert.deepEqual(keys.narrow, [keys.ring[0]?.fingerprint]);
   assert.equal(keyFileText(keys, ''), ROTATED.replaceAll('\r', ''));
 });
-
-slow(
-  'release 0.4 reads a key file of version 2.1, apart from the new lines',
-  needs('0.4'),
-  async () => {
-    const released = await loadRelease<{ parseKeyFile: typeof parseKeyFile }>(
-      '0.4',
-      'memberlist/index.js',
-    );
-    const lacking = { listed: [], narrow: [] };
-    const read = (text: string): object => ({ ...released.parseKeyFile(text, RULES), ...lacking });
-    assert.deepEqual(read(SAMPLE), { ...parseKeyFile(SAMPLE, RULES), ...lacking, usedAt: null });
-    assert.deepEqual(read(ROTATED), { ...parseKeyFile(ROTATED, RULES), ...lacking });
-  },
-);
 
 test('the schedule goes on after keyring.use with the only configured key', async () => {
   const cluster = new MemberCluster();

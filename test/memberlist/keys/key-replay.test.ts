@@ -8,9 +8,9 @@ import { DbCluster } from '../../../testkit/cluster.ts';
 import { loadRelease, RELEASES } from '../../../testkit/released.ts';
 import { settleFully } from '../../support/command.ts';
 import { needs } from '../../support/releases.ts';
-import { firstAndLast, slow } from '../../support/slow.ts';
+import { slow } from '../../support/slow.ts';
 
-const [KEY, NEXT] = [new Uint8Array(32).fill(7), new Uint8Array(32).fill(8)];
+const KEY = new Uint8Array(32).fill(7);
 const encryption = { keys: [KEY] };
 const ringOf = ({ keyring }: NetworkDB): string =>
   keyring
@@ -73,7 +73,7 @@ slow(
   },
 );
 
-for (const release of firstAndLast(RELEASES)) {
+for (const release of RELEASES) {
   slow(
     `keys change beside ${release}, through an upgrade and a rollback under one name`,
     needs(release),
@@ -82,33 +82,24 @@ for (const release of firstAndLast(RELEASES)) {
       const cluster = new DbCluster();
       const stayer = await cluster.spawnDb({ encryption });
       const host = '10.2.0.1';
-      let [key, next] = [KEY, NEXT];
       for (const [at, Release] of [Earlier, NetworkDB, Earlier].entries()) {
         const runtime = createMemoryRuntime({ network: cluster.network, host, seed: 100 + at });
         const options = {
           nodeName: 'same',
           bindAddress: host,
           runtime,
-          encryption: { keys: [key] },
+          encryption,
         };
         const db = await settleFully(cluster, Release.create(options));
         await settleFully(cluster, db.join([stayer.host]));
         cluster.runFor(5_000);
         const both = [db, stayer.db];
-        if (release === '0.1') {
-          // That release has no `rotateKey()`.
-          for (const { keyring } of both) keyring.add(next);
-          for (const { keyring } of both) keyring.use(next);
-          for (const { keyring } of both) keyring.remove(key);
-          [key, next] = [next, next.map((byte) => byte + 1)];
-        } else {
-          for (const caller of both) {
-            const { fingerprint, missing } = await settleFully(
-              cluster,
-              caller.rotateKey({ revoke: false }),
-            );
-            assert.deepEqual([missing, ...both.map(ringOf)], [[], fingerprint, fingerprint]);
-          }
+        for (const caller of both) {
+          const { fingerprint, missing } = await settleFully(
+            cluster,
+            caller.rotateKey({ revoke: false }),
+          );
+          assert.deepEqual([missing, ...both.map(ringOf)], [[], fingerprint, fingerprint]);
         }
         cluster.runFor(15_000);
         for (const one of both) assert.equal(one.members().length, 2);

@@ -1,10 +1,13 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
-import { KEY_MESSAGE_BYTES, KeyMessageCodec, NO_BYTES } from '../../../src/codec/index.ts';
-import { FIRST_REQUEST_TOKEN, NO_ROTATION } from '../../../src/memberlist/key-state/key-message.ts';
+import {
+  KEY_BODY_BYTES,
+  KEY_MESSAGE_BYTES,
+  KeyMessageCodec,
+  NO_BYTES,
+} from '../../../src/codec/index.ts';
 import { keyDatagramReader } from '../../../src/memberlist/keys/key-stream.ts';
-import { encodeKeys } from '../../../src/memberlist/older/key-body-1.ts';
 import { MemoryFiles } from '../../../src/simulator/index.ts';
 import { countOf, KEY_FILE, KeyCluster, listOf, ringOf } from '../../support/key-cluster.ts';
 import { NEW, OLD } from '../../support/key-events.ts';
@@ -19,12 +22,11 @@ test('a join after a rotation costs one request for the key', async () => {
   const { host, member } = await cluster.start([OLD], { seed });
   cluster.runFor(2000);
   assert.equal(cluster.sent({ from: host, kind: 'ask' }).length, 1);
-  assert.deepEqual(cluster.sent({ kind: 'version 1' }), []);
   assert.equal(member.stats().counters['keys.asked'], 1);
   await cluster.close();
 });
 
-test('calls that a peer refuses share one request, which is repeated for members of 0.2 too', async () => {
+test('calls that a peer refuses share one request', async () => {
   const cluster = new KeyCluster();
   const [seed, { member }] = [await cluster.start([OLD]), await cluster.start([NEW])];
   const sends = [1, 2, 3].map(async (byte) =>
@@ -37,7 +39,7 @@ test('calls that a peer refuses share one request, which is repeated for members
   await cluster.settle(Promise.allSettled(sends));
   await cluster.settle(joined);
   assert.equal(cluster.sent({ kind: 'ask' }).length, 8);
-  assert.equal(cluster.sent({ kind: 'version 1' }).length, 7);
+  assert.equal(cluster.sent().length, 8);
   await cluster.close();
 });
 
@@ -92,11 +94,6 @@ slow(
     cluster.canRotate = false;
     await assert.rejects(cluster.settle(member.join([seed.host])), { code: 'ERR_JOIN_FAILED' });
     assert.equal(countOf(seed.warnings, /^WARN_KEY_ROTATION n1 cannot take part/), 1);
-    assert.deepEqual(
-      cluster.sent({ kind: 'version 1' }),
-      [],
-      "the seed has answered in today's format",
-    );
     cluster.canRotate = true;
     await cluster.settle(member.join([seed.host]));
     await cluster.close();
@@ -166,25 +163,20 @@ test('a join tries the configured key beside the key file, although a request wi
   await sent;
 });
 
-test('a request of 0.2 gets no answer, and raises no error, if the answer would need a secret key', async () => {
+test('the copy of a request that 1.9 sends in an earlier format is dropped in silence', async () => {
   const cluster = new KeyCluster();
-  const node = await cluster.start([OLD, NEW]);
+  const node = await cluster.start([OLD]);
   const { runtime } = await cluster.spawn();
   const codec = new KeyMessageCodec({ label: NO_BYTES, entropy: runtime.entropy });
-  const request = encodeKeys({
-    state: NO_ROTATION,
-    ring: [null],
-    admitting: [],
-    ageMs: 0,
-    token: FIRST_REQUEST_TOKEN,
-    wantsAnswer: true,
-  });
+  const copy = new Uint8Array(KEY_BODY_BYTES);
+  copy[0] = 0x39;
   const logged = [...node.logged];
-  const answers = [NEW, OLD].map((seal) => {
-    runtime.transport.sendPacket(node.member.localMember, codec.seal(request, seal));
-    cluster.runFor(100);
-    return cluster.sent({ from: node.host }).length;
-  });
-  assert.deepEqual([answers, node.logged], [[0, 1], logged]);
+  runtime.transport.sendPacket(node.member.localMember, codec.seal(copy, OLD));
+  cluster.runFor(10_000);
+  assert.deepEqual(
+    [cluster.sent({ from: node.host }), node.logged, node.warnings],
+    [[], logged, []],
+  );
+  assert.equal(node.member.stats().counters['keys.dropped'] ?? 0, 0);
   await cluster.close();
 });

@@ -10,7 +10,7 @@ import { needs } from '../../support/releases.ts';
 import { slow, smallOr } from '../../support/slow.ts';
 
 /*
- * A change of key after a leak, also by the procedures of 0.3. A process with the leaked key is a member before, during and after the procedure.
+ * A change of key after a leak. A process with the leaked key is a member before, during and after the procedure.
  * It keeps joining, and in some runs keeps rotating the cluster to keys of its own.
  */
 
@@ -125,8 +125,8 @@ for (const [name, steps] of Object.entries(PROCEDURES)) {
     for (const seed of smallOr([1, 2], [1, 2, 3])) await play(steps, NetworkDB, seed);
   });
 
-  slow(`after a leak, a holder that runs 0.2 reads nothing: ${name}`, needs('0.2'), async () => {
-    const released = await loadRelease('0.2');
+  slow(`after a leak, a holder that runs 1.9 reads nothing: ${name}`, needs('1.9'), async () => {
+    const released = await loadRelease('1.9');
     for (const seed of smallOr([2], [1, 2])) await play(steps, released.NetworkDB, seed);
   });
 }

@@ -251,11 +251,11 @@ slow(
 );
 
 slow(
-  "the steps also work beside a member of 0.3, which can read today's key file",
-  needs('0.3'),
+  "the steps also work beside a member of 1.9, which can read today's key file",
+  needs('1.9'),
   async () => {
     const released = await loadRelease<{ Memberlist: typeof Memberlist }>(
-      '0.3',
+      '1.9',
       'memberlist/index.js',
     );
     const service = await Service.start('environment beside a key file', [OLD]);
