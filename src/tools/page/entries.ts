@@ -61,8 +61,8 @@ async function askAny(client: MemberQueries, members: readonly Answered[], query
       );
       if (answer !== undefined) return answer;
     }
-    return await Promise.any(answers).catch((all: AggregateError) => {
-      throw all.errors[0];
+    return await Promise.any(answers).catch((all: unknown) => {
+      throw (all as AggregateError).errors[0];
     });
   } finally {
     over.abort();
