@@ -349,15 +349,6 @@ export class SimNode extends SimProcess {
     this.#closed();
   }
 
-  /**
-   * Kills the process; see {@link SimProcess.crash}. Pending and later calls on `db` fail with `ERR_CLOSED`.
-   */
-  override crash(): void {
-    super.crash();
-    // A node of an earlier release does not listen to its clock.
-    this.#inspector?.abandon(this.death());
-  }
-
   override halt(): void {
     super.halt();
     this.#lifeEnds();

@@ -174,8 +174,7 @@ const WARNING: Record<string, Call> = {
 
 const EXCEPTIONS = {
   'contextOf() only looks the object up': 'contextOf',
-  'the object is a record, not options: any member fits as an address':
-    'Memberlist.sendBestEffort BroadcastQueue.queue',
+  'the object is a record, not options: any member fits as an address': 'Memberlist.sendBestEffort',
   'it can be a listener, so the object may be any event': 'Network.leave',
   'these are the methods of Table, with other types':
     'SchemaTable.create SchemaTable.update SchemaTable.set',

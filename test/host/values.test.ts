@@ -194,7 +194,6 @@ const EXCEPTIONS = {
   'Keyv passes text': 'NetworkStore.set(value)',
   'nothing is kept or sent':
     'FeedIterator.throw(reason) GossipError.[Symbol.hasInstance](value) RingKeys.remove(key) TableCodec.* Trace.addPacket(bytes)',
-  'a bare queue hands back the very bytes that it was given': 'Broadcast.message',
   'only a number is used': 'ExpressStore.init(options).limit',
   'it is only passed back to the callback': 'Table.forEach(thisArg)',
   'it only carries a type': "Network.table(codec).'~input' json(schema).'~standard'.types.*",

@@ -1,6 +1,3 @@
-import type { Times } from './older/index.ts';
-import { timesOf } from './older/index.ts';
-
 /*
  * Which run a scheduler's call stands for. All times are milliseconds since 1970.
  *
@@ -16,7 +13,7 @@ import { timesOf } from './older/index.ts';
 /** A call of a scheduler on this member. */
 export interface Call {
   readonly task: string;
-  /** Names the run for members of 0.2: node-cron's due time, or else the second of the call. */
+  /** Names the run: node-cron's due time, or else the second of the call. */
   readonly dueAt: number;
   readonly at: number;
   /** When the call would have come on time. */
@@ -31,12 +28,14 @@ export interface Call {
   readonly strayAt: number | undefined;
 }
 
+/** When a run was to start, when the next is expected, and when it was reserved. */
+export type Times = readonly [at: number, nextAt: number, reservedAt: number];
+
 /** A reserved run. */
 export interface Run {
   readonly member: string;
   readonly dueAt: number;
-  /** Absent in reservations of 0.2, so read them with `timesOf`. */
-  readonly times: Times | undefined;
+  readonly times: Times;
 }
 
 /** A call that names its due time. */
@@ -73,20 +72,20 @@ export function covers(run: Run, call: Call, isOwn: boolean): boolean {
   const { periodMs } = call;
   if (periodMs === 0) return run.dueAt === call.dueAt;
   if (!isOwn && run.dueAt === call.dueAt) return true;
-  const [at] = timesOf(run);
+  const [at] = run.times;
   if (isOwn && at === call.strayAt) return false;
-  const [from, to] = [at - 0.75 * periodMs, (at + nextAfter(run, call)) / 2];
+  const [from, to] = [at - 0.75 * periodMs, (at + nextAfter(run)) / 2];
   return [call.at, call.plannedAt].some((time) => time > from && time < to);
 }
 
 /** When the run after this one is expected. */
-export function nextAfter(run: Run, { periodMs }: Call): number {
-  return timesOf(run, periodMs)[1];
+export function nextAfter(run: Run): number {
+  return run.times[1];
 }
 
 /** When a run was reserved. That also tells one member's reservations apart. */
 export function reservedAt(run: Run): number {
-  return timesOf(run)[2];
+  return run.times[2];
 }
 
 /** Of two reservations for one run, all members let the same one win. */

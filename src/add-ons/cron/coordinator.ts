@@ -17,7 +17,6 @@ import {
 } from './run-reservations.ts';
 import type { Task } from './tasks.ts';
 import { Tasks } from './tasks.ts';
-import { isTurnOf } from './older/index.ts';
 
 /*
  * Elects one member for each run of a task.
@@ -238,7 +237,7 @@ export class CronCoordinator {
     if (await this.#isTaken(call, 0)) return null;
     const latest = this.#latest(call);
     if (latest === undefined || call.periodMs === 0) return call;
-    const nextAt = nextAfter(latest, call);
+    const nextAt = nextAfter(latest);
     const waitMs = nextAt - call.at;
     if (waitMs <= 0 || waitMs > call.periodMs) return call;
     const { member } = latest;
@@ -365,3 +364,21 @@ const MAX_FIRST_WAIT_MS = 30_000;
 const MISSED_AFTER_STEPS = 10;
 const MAX_ERROR_LENGTH = 200;
 const GONE: readonly string[] = ['ERR_LEFT', 'ERR_CLOSED', 'ERR_NETWORK_NOT_JOINED'];
+
+/**
+ * Whether a backup's turn has come. Backups take the whole steps by their rank among all, because a member lists a task
+ * only from its first call. One that passes unlisted members takes a half step, so that two never share a turn.
+ *
+ * @param halves - how many half steps it has waited
+ * @param all - the backups in order
+ * @param listed - those of them that are known to schedule the task
+ */
+function isTurnOf(
+  member: string,
+  halves: number,
+  all: readonly string[],
+  listed: readonly string[],
+): boolean {
+  const turn = Math.min(2 * all.indexOf(member), 2 * listed.indexOf(member) + 3);
+  return turn === halves % Math.min(2 * all.length, 2 * listed.length + 2);
+}

@@ -1,9 +1,8 @@
 import type { Network, Table } from '../../networkdb/index.ts';
 import { CRON_TABLES, json } from '../../networkdb/index.ts';
 import type { Clock } from '../../runtime/index.ts';
-import type { Call, Run } from './calls.ts';
+import type { Call, Run, Times } from './calls.ts';
 import { beats, reservedAt, covers } from './calls.ts';
-import type { Times } from './older/index.ts';
 
 /*
  * Tracks which member has reserved each run of a task.
@@ -26,8 +25,8 @@ interface Reservation {
   readonly task: string;
   /** When the runs were due, the latest first, in milliseconds since 1970. */
   readonly runs: readonly number[];
-  /** The times of each run in `runs`. Members of 0.2 neither write nor read this. */
-  readonly times: readonly (Times | null)[];
+  /** The times of each run in `runs`. */
+  readonly times: readonly Times[];
 }
 
 /** The reservations on a network, as this member knows them. */
@@ -143,14 +142,14 @@ export class RunReservations {
 
   #write(task: string, own: readonly Run[]): void {
     const runs = own.map(({ dueAt }) => dueAt);
-    const reservation = { task, runs, times: own.map(({ times }) => times ?? null) };
+    const reservation = { task, runs, times: own.map(({ times }) => times) };
     this.#table.set(this.#keyOf(task), reservation);
     this.#note(this.#localName, reservation);
   }
 
   #note(member: string, { task, runs, times }: Reservation): void {
     const reservations = this.#runs.get(task) ?? new Map<string, readonly Run[]>();
-    const list = runs.map((dueAt, at) => ({ member, dueAt, times: times[at] ?? undefined }));
+    const list = runs.map((dueAt, at) => ({ member, dueAt, times: times[at] as Times }));
     putLast(reservations, member, list, MAX_MEMBERS);
     putLast(this.#runs, task, reservations, MAX_TASKS);
   }
@@ -169,16 +168,16 @@ function putLast<V>(map: Map<string, V>, key: string, value: V, max: number): vo
 }
 
 function checkReservation(value: unknown): Reservation {
-  const { task, runs, times = [] } = value as Partial<Reservation>;
+  const { task, runs, times } = value as Partial<Reservation>;
   const isList = Array.isArray(runs) && runs.length <= MAX_RUNS && runs.every(Number.isFinite);
   const isName = typeof task === 'string' && task.length <= MAX_TASK_LENGTH;
-  const hasTimes = Array.isArray(times) && times.length <= MAX_RUNS && times.every(isTimes);
-  if (!isName || !isList || !hasTimes) throw new TypeError('invalid cron task claim');
+  const hasTimes =
+    isList && Array.isArray(times) && times.length === runs.length && times.every(isTimes);
+  if (!isName || !hasTimes) throw new TypeError('invalid cron task claim');
   return { task, runs, times };
 }
 
 function isTimes(value: unknown): boolean {
-  if (value === null) return true;
   return Array.isArray(value) && value.length === 3 && value.every(Number.isFinite);
 }
 

@@ -55,7 +55,6 @@ export class Tasks {
     return task;
   }
 
-  /** Members of 0.2 list no tasks. */
   isScheduledBy(task: string, member: string): boolean {
     return this.#table.has(keyOf(task, member));
   }

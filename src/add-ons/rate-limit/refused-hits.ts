@@ -9,7 +9,7 @@ import { roundOf } from './windows.ts';
  * Counts the hits that the sliding stores of one name have refused in this window, on all members.
  *
  * A store reports these hits, but decides nothing by them. So they have counts and a channel of their own, where
- * neither `consume()` nor an earlier release can take them for served hits.
+ * `consume()` cannot take them for served hits.
  */
 export class RefusedHits {
   readonly #served: Shared;

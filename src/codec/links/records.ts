@@ -12,7 +12,7 @@ import { MAX_LANE_BYTES } from './lanes.ts';
  *   01 | number of the first frame | frame*      frame: lane | size of the item | length | bytes
  *   02 | flags | frames received | paused lane*    status
  *
- * A frame holds a whole item or its next piece. Since 0.5, an empty piece withdraws the item that was begun on its lane.
+ * A frame holds a whole item or its next piece. An empty piece withdraws the item that was begun on its lane.
  * Each direction numbers its frames from 0, across connections.
  */
 

@@ -349,23 +349,13 @@ export class Etcd implements AsyncDisposable {
   }
 }
 
-// The overloads are those of a method, so that a wrapper that takes only `EtcdOptions` has this type too.
-/** @function */
-export const etcd: {
-  /**
-   * Creates a store backed by etcd 3.4 or later. It connects on first use.
-   *
-   * @param url - `http://host:port` or `https://host:port`, or a list with one URL per etcd member
-   * @throws ConfigError with `ERR_CONFIG_INVALID`, listing every problem
-   */
-  call(url: string | readonly string[], options?: LooseOptions<EtcdOptions>): Etcd;
-  /** The same, with the exact type of the options. */
-  // eslint-disable-next-line @typescript-eslint/unified-signatures -- `Parameters<>` reads this one, and must not widen
-  call(url: string | readonly string[], options?: EtcdOptions): Etcd;
-}['call'] = function etcd(
-  url: string | readonly string[],
-  loose: LooseOptions<EtcdOptions> = {},
-): Etcd {
+/**
+ * Creates a store backed by etcd 3.4 or later. It connects on first use.
+ *
+ * @param url - `http://host:port` or `https://host:port`, or a list with one URL per etcd member
+ * @throws ConfigError with `ERR_CONFIG_INVALID`, listing every problem
+ */
+export function etcd(url: string | readonly string[], loose: LooseOptions<EtcdOptions> = {}): Etcd {
   const options = loose as EtcdOptions;
   const { prefix, ...client } = resolveOptions(url, options);
   const clock = nodeClock();
@@ -387,7 +377,7 @@ export const etcd: {
   };
   const print = (text: string): void => emitProcessWarning('WARN_USAGE', printable(text));
   return new Etcd(parts, lockWarnings(options.logger === undefined ? null : logger, print));
-};
+}
 
 /** Returns a signal that aborts if the node stops, but not if it only replaces its seed source. */
 function nodeStopped(source: AbortSignal): AbortSignal {

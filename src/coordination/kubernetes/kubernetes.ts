@@ -229,20 +229,13 @@ export class Kubernetes implements AsyncDisposable {
   }
 }
 
-// The overloads are those of a method, so that a wrapper that takes only `KubernetesOptions` has this type too.
-/** @function */
-export const kubernetes: {
-  /**
-   * Creates a store that elects leaders with Kubernetes Leases. It makes no request until it is used.
-   *
-   * @param api - `kubeConfig.makeApiClient(CoordinationV1Api)` of `@kubernetes/client-node` 1.0 or later
-   * @throws StateError with `ERR_ARGUMENT_INVALID`
-   */
-  call(api: LeaseApi, options: LooseOptions<KubernetesOptions>): Kubernetes;
-  /** The same, with the exact type of the options. */
-  // eslint-disable-next-line @typescript-eslint/unified-signatures -- `Parameters<>` reads this one, and must not widen
-  call(api: LeaseApi, options: KubernetesOptions): Kubernetes;
-}['call'] = function kubernetes(api: LeaseApi, loose: LooseOptions<KubernetesOptions>): Kubernetes {
+/**
+ * Creates a store that elects leaders with Kubernetes Leases. It makes no request until it is used.
+ *
+ * @param api - `kubeConfig.makeApiClient(CoordinationV1Api)` of `@kubernetes/client-node` 1.0 or later
+ * @throws StateError with `ERR_ARGUMENT_INVALID`
+ */
+export function kubernetes(api: LeaseApi, loose: LooseOptions<KubernetesOptions>): Kubernetes {
   const options = loose as KubernetesOptions;
   const given = api as Partial<LeaseApi> | null | undefined;
   if (API_METHODS.some((method) => typeof given?.[method] !== 'function')) {
@@ -277,7 +270,7 @@ export const kubernetes: {
     },
   };
   return new Kubernetes(parts, lockWarnings(options.logger === undefined ? null : logger, print));
-};
+}
 
 function checkObjectName(argument: string, value: unknown): void {
   checkName(argument, value);

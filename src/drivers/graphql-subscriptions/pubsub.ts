@@ -2,8 +2,7 @@ import { PubSubEngine } from 'graphql-subscriptions';
 
 import type { Channel, Network, TableCodec } from '../../networkdb/index.ts';
 import { json } from '../../networkdb/index.ts';
-import type { Clock } from '../../runtime/index.ts';
-import { checkFields, checkNetwork, StateError, waitAtMost } from '../../runtime/index.ts';
+import { checkFields, checkNetwork, StateError } from '../../runtime/index.ts';
 import { PayloadIterator } from './payload-iterator.ts';
 
 /*
@@ -28,16 +27,9 @@ export interface NetworkPubSubOptions {
   readonly sharePayloads?: boolean | undefined;
 }
 
-/**
- * This engine sends to all members, so a subscription hears it at once. The copied driver of 1.0 sends only to the
- * subscribers that it knows of, and gets this long to learn of a new one.
- */
-const READY_MS = 100;
-
 /** A `PubSubEngine` for graphql-subscriptions, in place of `RedisPubSub`. */
 export class NetworkPubSub extends PubSubEngine {
   readonly #channel: Channel<unknown>;
-  readonly #clock: Clock;
   readonly #sharesPayloads: boolean;
   /** Subscribers of the same triggers share one subscription to the channel. */
   readonly #audiences = new Map<string, Audience>();
@@ -65,7 +57,6 @@ export class NetworkPubSub extends PubSubEngine {
     }
     this.#sharesPayloads = sharePayloads;
     this.#channel = network.channel(name, codec, { onSlow: 'drop' });
-    this.#clock = network.node.clock;
   }
 
   /**
@@ -101,7 +92,6 @@ export class NetworkPubSub extends PubSubEngine {
       subscription.close();
       if (audience.isEmpty) this.#audiences.delete(key);
     });
-    await waitAtMost(this.#clock, READY_MS, subscription.ready);
     return id;
   }
 

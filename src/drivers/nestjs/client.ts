@@ -3,7 +3,6 @@ import { ClientProxy } from '@nestjs/microservices';
 
 import type { Network } from '../../networkdb/index.ts';
 import { checkNetwork, PendingMap, SATISFIED, sleep, TimeoutError } from '../../runtime/index.ts';
-import { callListed, isCopiedServer } from './older/index.ts';
 import type { Answer, Event, Request } from './protocol.ts';
 import { CALL_MS, isListener, mainIdOf, Protocol, serverOf } from './protocol.ts';
 
@@ -111,7 +110,6 @@ export class NetworkClient extends ClientProxy {
       return protocol
         .requestsTo(mainIdOf(first), request.pattern)
         .call(first.member, request, wait);
-    if (listings.some(isCopiedServer)) return callListed(protocol, listings, request, wait);
     const service = isListener(first)
       ? protocol.listenersOf(request.pattern)
       : protocol.requestsOf(request.pattern);

@@ -49,7 +49,7 @@ export const serverOf = (key: string): string => key.slice(key.indexOf(' ') + 1)
 
 /**
  * The ID under which a server lists the patterns that have only `@EventPattern`. It does not serve their
- * `requestsOf()`. The dash makes a client of 1.1 call it by this ID instead, as that calls a server of 1.0.
+ * `requestsOf()`.
  */
 export const listenerIdOf = (server: string): string => server + LISTENER;
 export const isListener = ({ server }: Listing): boolean => server.endsWith(LISTENER);

@@ -171,7 +171,7 @@ export class NamespaceAdapter extends Adapter implements NamespaceListener {
 
   #broadcastOf(packet: Packet, options: BroadcastOptions, requestId?: string): Message {
     const frames = this.#parser?.encode(packet);
-    // Servers of 0.2, and those with another parser, read the plain packet.
+    // Servers with another parser read the plain packet.
     const plain = frames === undefined || isSendable(packet) ? packet : undefined;
     const data = { opts: selectionOf(options), packet: plain, frames, requestId };
     return { nsp: this.#namespace.name, type: MessageType.BROADCAST, data };

@@ -14,7 +14,6 @@ import type { TableCodec } from '../../networkdb/index.ts';
  *
  * The text is JSON: `[message, [path, length]...]`. socket.io also sends JSON to clients, so local and
  * remote clients receive the same data. Binary values are extracted and later restored at their paths.
- * Servers of 0.2 ignore the fields `frames` and `failure`.
  */
 
 /** Which sockets a message concerns. */

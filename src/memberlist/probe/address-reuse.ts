@@ -114,7 +114,7 @@ export class AddressReuse {
   }
 
   /**
-   * Handles an ack that names no node, as Go and releases up to 1.1 send it. The ack may be the member's own. So we
+   * Handles an ack that names no node, as Go sends it. The ack may be the member's own. So we
    * ping the member by name again, and if that stream is closed too, give it a whole probe interval to answer.
    */
   #answeredNamelessly(record: MemberRecord): void {

@@ -61,7 +61,7 @@ export type WarningLine = Readonly<{
   isOver?: boolean | undefined;
 }>;
 
-/** In `status`: a warning that does not count as a problem. Commands before 1.1 skip the line. */
+/** In `status`: a warning that does not count as a problem. */
 export type NoteLine = Readonly<{ note: string; message: string; agoMs: number }>;
 
 /** In `status`: a suspect and its accusers. */

@@ -47,7 +47,6 @@ interface View {
 export class Departures {
   readonly #views = new Map<string, View>();
   readonly #guests = new Set<string>();
-  readonly #earlyEvictors = new Set<string>();
   /** Where processes of a name have run. */
   readonly #endpoints = new Map<string, Set<string>>();
   /** How many processes of a name have run. */
@@ -72,11 +71,6 @@ export class Departures {
   /** Marks a name as used by an unwatched process. */
   addGuest(guest: string): void {
     this.#guests.add(guest);
-  }
-
-  /** Lets a process drop a node as soon as another name has its address, as 0.1 does. */
-  allowEarlyEviction(life: string): void {
-    this.#earlyEvictors.add(life);
   }
 
   /** Whether all processes with this name are watched, so that all their announcements are known. */
@@ -177,7 +171,7 @@ export class Departures {
       view.farewells.set(node, time);
       return;
     }
-    const mayEvict = !isThere(view.members.get(node)) || this.#earlyEvictors.has(fact.life);
+    const mayEvict = !isThere(view.members.get(node));
     // The observer has its own address for as long as it runs, even after it has announced its leave.
     if (mayEvict && view.start.endpoint === endpoint) return;
     for (const [name, member] of view.members) {

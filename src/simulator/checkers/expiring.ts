@@ -17,12 +17,6 @@ export class ExpiringChecker implements Checker {
   readonly name = 'expiring';
   /** The last version that each life stored, by place. */
   readonly #stored = new Map<string, Map<string, ExpiringFact>>();
-  readonly #exempt = new Set<string>();
-
-  /** Leaves out a process whose release has no such tables. */
-  exempt(life: string): void {
-    this.#exempt.add(life);
-  }
 
   see(fact: Fact): void {
     if (fact.kind === 'start') this.#stored.set(fact.life, new Map());
@@ -84,7 +78,7 @@ export class ExpiringChecker implements Checker {
       written.flatMap(([id, fact]) => {
         const isWanted = joined.includes(fact.network) && fact.deadline > dateOf(life);
         const hasIt = (this.#stored.get(life)?.get(id)?.time ?? -1) >= fact.time;
-        if (!isWanted || hasIt || this.#exempt.has(life)) return [];
+        if (!isWanted || hasIt) return [];
         return [`${placeText(fact)}: ${life} has not got it ${versionText(fact)}`];
       }),
     );

@@ -17,12 +17,6 @@ export class LastingChecker implements Checker {
   readonly name = 'lasting';
   /** By life and network. */
   readonly #held = new Map<string, Map<string, Entries>>();
-  readonly #exempt = new Set<string>();
-
-  /** Leaves out a process whose release has no such tables. */
-  exempt(life: string): void {
-    this.#exempt.add(life);
-  }
 
   see(fact: Fact): void {
     if (fact.kind === 'end') this.#held.delete(fact.life);
@@ -44,8 +38,7 @@ export class LastingChecker implements Checker {
         }
       }
     }
-    const members = [...networks].filter(([life]) => !this.#exempt.has(life));
-    return members.flatMap(([life, joined]) =>
+    return [...networks].flatMap(([life, joined]) =>
       joined.flatMap((network) =>
         [...(newest.get(network) ?? [])].flatMap(([id, fact]) => {
           const held = this.#entriesOf(life, network).get(id);

@@ -156,8 +156,7 @@ export function sizesOf(
   const spreads = membership.members > 1 ? 'queue' : 'kept';
   const publishes = networks.some(({ peers }) => peers < 2) ? 'kept' : 'queue';
   const { entries, tombstones, hidden, nodes, queued, earlyEvents, waitingBytes } = held;
-  // A simulated member of 0.1 does not report it.
-  const longestQueue = (held as Partial<typeof held>).limits?.maxQueuedEvents.used ?? 0;
+  const longestQueue = held.limits.maxQueuedEvents.used;
   return [
     size(spreads, 'membership broadcasts', membership.queuedBroadcasts, maxQueuedBroadcasts),
     size(spreads, 'user broadcasts', membership.queuedUserBroadcasts, maxQueuedBroadcasts),

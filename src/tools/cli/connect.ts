@@ -9,10 +9,9 @@ import type {
   RuntimeOptions,
 } from '../../memberlist/index.ts';
 import { resolveJoinTarget, resolvePorts } from '../../memberlist/index.ts';
-import { kindOf } from '../../networkdb/index.ts';
 import type { Address, Terminal } from '../../runtime/index.ts';
 import { formatAddress, GossipError } from '../../runtime/index.ts';
-import { Surveyor, throughSeed } from '../survey/index.ts';
+import { canAnswer, Surveyor, throughSeed } from '../survey/index.ts';
 import { Clients, firstOf } from './attempts.ts';
 import { EXIT, Failure } from './failure.ts';
 import type { Secrets } from './keys/secrets.ts';
@@ -222,8 +221,7 @@ async function tryWires(
     try {
       const nodes = await client.members(seed);
       // A Go member would only log the refusal notice as junk.
-      if (wasRefused() && nodes.some(({ metadata }) => kindOf(metadata) === 'current'))
-        await client.explainRefusals(seed);
+      if (wasRefused() && nodes.some(canAnswer)) await client.explainRefusals(seed);
       return { client, wire, secrets, seed, nodes };
     } catch (error) {
       if (!(error instanceof GossipError)) throw error;

@@ -1,9 +1,8 @@
 import type { EntriesHead, EntryLine } from '../../networkdb/index.ts';
-import { kindOf } from '../../networkdb/index.ts';
 import type { Address } from '../../runtime/index.ts';
 import { formatAddress, sameAddress } from '../../runtime/index.ts';
 import type { Received } from '../survey/index.ts';
-import { isPresent } from '../survey/index.ts';
+import { canAnswer, isPresent } from '../survey/index.ts';
 import type { Session } from './connect.ts';
 import { EXIT, Failure } from './failure.ts';
 
@@ -18,7 +17,7 @@ export interface Holder {
 /** Returns the members that support queries, seed first. @throws Failure when there are none */
 export function holdersOf({ nodes, seed }: Pick<Session, 'nodes' | 'seed'>): readonly Holder[] {
   const holders = nodes
-    .filter((node) => isPresent(node) && kindOf(node.metadata) === 'current')
+    .filter((node) => isPresent(node) && canAnswer(node))
     .map(({ name, host, port }) => ({ name, via: { host, port } }));
   if (holders.length === 0) {
     throw new Failure(

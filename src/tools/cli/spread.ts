@@ -1,8 +1,7 @@
 import type { ListedNode } from '../../memberlist/index.ts';
 import type { FlushLine } from '../../networkdb/index.ts';
-import { kindOf } from '../../networkdb/index.ts';
 import type { Answered } from '../survey/index.ts';
-import { collect, counted, field, isPresent, named } from '../survey/index.ts';
+import { canAnswer, collect, counted, field, isPresent, named } from '../survey/index.ts';
 import type { Cluster } from './connect.ts';
 import type { Roster } from './roster.ts';
 import { NEWS_MS } from './roster.ts';
@@ -87,7 +86,7 @@ function spreadOf(
 }
 
 function mayConfirm(node: ListedNode | undefined): boolean {
-  return node !== undefined && isPresent(node) && kindOf(node.metadata) === 'current';
+  return node !== undefined && isPresent(node) && canAnswer(node);
 }
 
 /** `3 of 4 members hold it`. */

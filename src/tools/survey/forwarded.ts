@@ -6,12 +6,11 @@ import type {
   PingLine,
 } from '../../memberlist/index.ts';
 import { listedNode } from '../../memberlist/index.ts';
-import { kindOf } from '../../networkdb/index.ts';
 import type { Address } from '../../runtime/index.ts';
 import { sameAddress } from '../../runtime/index.ts';
 import { collect } from './asking.ts';
 import { listOf, number, optional, shape, text } from './fields.ts';
-import { isPresent } from './surveyed.ts';
+import { canAnswer, isPresent } from './surveyed.ts';
 
 /*
  * A port forward or an SSH tunnel leads to one member, over TCP only. That member then makes every call to the others,
@@ -31,7 +30,7 @@ export async function throughSeed(
 ): Promise<MemberQueries | null> {
   if (nodes.some((node) => sameAddress(node, seeds[0]))) return null;
   const peers = nodes
-    .filter((node) => isPresent(node) && kindOf(node.metadata) === 'current')
+    .filter((node) => isPresent(node) && canAnswer(node))
     .slice(0, TRIED_MEMBERS)
     .map(({ name, host, port }) => ({ name, address: { host, port } }));
   const [first] = peers;

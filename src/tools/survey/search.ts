@@ -6,8 +6,7 @@ import { collect, groupBy, mapSome } from './asking.ts';
 import type { Status } from './status.ts';
 import { MAX_REPORTED_FAILURES, readStatus } from './status.ts';
 import type { SilentSeed, Survey, Surveyed } from './surveyed.ts';
-import { answeredOf, isPresent, NOT_ASKED } from './surveyed.ts';
-import { answersQueries, reportsInFull, traitsOf } from './older/index.ts';
+import { answeredOf, canAnswer, isPresent, NOT_ASKED } from './surveyed.ts';
 
 /*
  * Finds the whole cluster, also the parts that the seeds have lost:
@@ -108,7 +107,7 @@ class Search {
     const visit = this.#visits.get(node.name);
     if (visit === undefined) return !this.#isTrusted(node);
     const wasAsked = visit.status !== null || visit.queryError !== null;
-    return visit.isRunning && !wasAsked && answersQueries(traitsOf(node));
+    return visit.isRunning && !wasAsked && canAnswer(node);
   }
 
   #isTrusted(node: ListedNode): boolean {
@@ -148,7 +147,7 @@ class Search {
   /** Finds out which member a seed is, if it is given by an address that none advertises. */
   async #identify({ from, nodes }: MemberList): Promise<void> {
     if (nodes.some((node) => sameAddress(node, from))) return;
-    if (!nodes.some((node) => answersQueries(traitsOf(node)))) return;
+    if (!nodes.some((node) => canAnswer(node))) return;
     const status = await this.#status(from).catch(() => null);
     if (status !== null) this.#via.set(status.member, from);
   }
@@ -175,7 +174,7 @@ class Search {
     const times = pings.filter((pingMs) => pingMs !== null);
     const roundTripMs = times.length === 0 ? null : Math.min(...times);
     const pinged = { ...silent, roundTripMs, isRunning: state === 'dead' || times.length > 0 };
-    if (!answersQueries(traitsOf(node))) return pinged;
+    if (!canAnswer(node)) return pinged;
     try {
       const status = await this.#status(via, roundTripMs === null ? UNPINGED_STATUS_MS : STATUS_MS);
       if (status.member === name) return { ...pinged, status, isRunning: !status.hasLeft };
@@ -225,7 +224,7 @@ class Search {
       hostname: hostname || null,
       tags,
       isDraining,
-      ...traitsOf(node),
+      canAnswer: canAnswer(node),
       ...visit,
       indirect: null,
       failedAgoMs: null,
@@ -236,7 +235,7 @@ class Search {
 
 /** Adds what the members remember of failures, and drops the dead whom they have forgotten. */
 function withFailures(members: readonly Surveyed[]): readonly Surveyed[] {
-  const witnesses = answeredOf({ members }).filter(reportsInFull);
+  const witnesses = answeredOf({ members });
   const reports = groupBy(
     witnesses.flatMap(({ status }) => status.failed),
     ({ name }) => name,

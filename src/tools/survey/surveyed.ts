@@ -1,12 +1,14 @@
 import type { ListedNode } from '../../memberlist/index.ts';
+import { kindOf } from '../../networkdb/index.ts';
 import type { Address } from '../../runtime/index.ts';
 import { groupBy } from './asking.ts';
-import type { Traits } from './older/index.ts';
 import type { Status } from './status.ts';
 
 /** What a survey found out about one member. */
-export interface Surveyed extends Traits {
+export interface Surveyed {
   readonly name: string;
+  /** Whether it answers queries. The others, such as Go members, can only be pinged. */
+  readonly canAnswer: boolean;
   /** The address that it advertises. */
   readonly address: Address;
   /** The address at which it is asked. A seed may be given by another one, such as loopback. */
@@ -115,4 +117,9 @@ export function accusersOf(survey: Survey): ReadonlyMap<string, readonly string[
 /** Milliseconds until a tool that keeps watching surveys again, so that it asks at most 50 members a second. */
 export function pauseAfter({ members }: Survey): number {
   return Math.max(2_000, 20 * members.length);
+}
+
+/** Whether a node answers queries. Only members that run this library do. */
+export function canAnswer({ metadata }: Pick<ListedNode, 'metadata'>): boolean {
+  return kindOf(metadata) === 'current';
 }

@@ -3,7 +3,6 @@ import { collect, mapSome } from './asking.ts';
 import type { Read } from './fields.ts';
 import { number, optional, shape, text } from './fields.ts';
 import type { Answered } from './surveyed.ts';
-import { eventsFromStatus } from './older/index.ts';
 
 /** Something that happened in the cluster. */
 export interface ClusterEvent {
@@ -87,9 +86,7 @@ export class Timeline {
 
   async #eventsOf(member: Answered): Promise<Told[]> {
     const { name, via, status } = member;
-    const lines =
-      eventsFromStatus(member) ??
-      (await collect(this.#client.ask(via, { ask: 'events' }, ASK_MS)).catch(() => []));
+    const lines = await collect(this.#client.ask(via, { ask: 'events' }, ASK_MS)).catch(() => []);
     const now = this.#client.now();
     if (lines.length > 0) this.#heardAt.set(name, now);
     return lines

@@ -15,7 +15,6 @@ import {
 } from '../surveyed.ts';
 import type { Finding } from './finding.ts';
 import { RECENT_MS } from './finding.ts';
-import { answersQueries } from '../older/index.ts';
 
 /*
  * Findings about who reaches whom.
@@ -146,7 +145,7 @@ export function findUnanswered({ members }: Survey): Finding[] {
       return { code: 'unanswered', problem: `${placeOf(member)} ${problem}`, fix, shared };
     };
     if (!isPresent(member) || isUnasked(member)) return [];
-    if (!answersQueries(member) && roundTripMs === null) {
+    if (!member.canAnswer && roundTripMs === null) {
       return found(
         'does not answer UDP pings from this machine',
         'allow inbound UDP on that port; nothing to do if this machine is not meant to reach it',
