@@ -81,6 +81,7 @@ function build(release: Release, home: string): string {
   execFileSync(process.execPath, [resolve(made, 'scripts', 'copy-generated.js'), 'dist'], {
     cwd: made,
   });
+  execFileSync(process.execPath, [join('scripts', 'build-page.js'), join(made, 'dist')]);
   try {
     renameSync(made, home);
   } catch (error) {

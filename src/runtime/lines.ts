@@ -1,4 +1,4 @@
-import { encodingOf } from './files.ts';
+import { getBOMEncoding } from '@exodus/bytes/encoding-lite.js';
 
 /* Reads text of any length in bounded memory: bytes become pieces of text, and pieces become lines. */
 
@@ -27,7 +27,7 @@ export async function* decodePieces(
     joined.set(chunk, start.length);
     start = joined;
     if (start.length < 2) continue;
-    decoder = new PieceDecoder(encodingOf(start), isLog);
+    decoder = new PieceDecoder(getBOMEncoding(start) ?? 'utf-8', isLog);
     yield* decoder.decode(start, true);
   }
   if (decoder === null) yield* new PieceDecoder('utf-8', isLog).decode(start, false);

@@ -9,13 +9,16 @@ function utf16be(text: string): Buffer {
   return Buffer.from(text, 'utf16le').swap16();
 }
 
-test('text decodes the same with any encoding, byte order mark and line ending', () => {
+test('text decodes the same with any byte order mark and line ending', () => {
   for (const text of [TEXT, TEXT.replaceAll('\n', '\r\n')]) {
-    for (const marked of [text, `\uFEFF${text}`]) {
-      for (const bytes of [Buffer.from(marked), Buffer.from(marked, 'utf16le'), utf16be(marked)]) {
-        assert.equal(fileText(bytes), TEXT);
-      }
-    }
+    const marked = `\uFEFF${text}`;
+    const forms = [
+      Buffer.from(text),
+      Buffer.from(marked),
+      Buffer.from(marked, 'utf16le'),
+      utf16be(marked),
+    ];
+    for (const bytes of forms) assert.equal(fileText(bytes), TEXT);
   }
   assert.equal(fileText(new Uint8Array()), '');
   assert.equal(fileText(Buffer.from('a')), 'a');
@@ -29,6 +32,17 @@ test('invalid text is rejected with its line number', () => {
   });
   const cut = Buffer.from('\uFEFFone\ntwo', 'utf16le').subarray(0, -1);
   assert.throws(() => fileText(cut), { message: /^line 2 is not UTF-16LE/ });
+});
+
+test('UTF-16 without a byte order mark is refused', () => {
+  for (const bytes of [Buffer.from(TEXT, 'utf16le'), utf16be(TEXT)])
+    assert.throws(() => fileText(bytes), { message: /^line 2 is not UTF-8/ });
+  assert.throws(() => parseJson(fileText(Buffer.from('{}', 'utf16le'))), SyntaxError);
+});
+
+test('a zero byte at the start of a log spoils only its line', () => {
+  for (const start of ['\0#', '#\0'])
+    assert.equal(fileText(Buffer.from(`${start}\nZoë\n`), true), `${start}\nZoë\n`);
 });
 
 test('JSON may have comments and trailing commas', () => {

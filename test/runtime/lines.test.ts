@@ -49,7 +49,7 @@ slow('a run of zeros is not decoded, and the text around it stays as it is', asy
   const decode = context.mock.method(TextDecoder.prototype, 'decode');
   for (const [encoding, chunks] of [
     ['utf-8', [cut, ...run, nearly, zeros]],
-    ['utf-16le', [Buffer.from('a', 'utf16le'), zeros, zeros]],
+    ['utf-16le', [Buffer.from('\ufeffa', 'utf16le'), zeros, zeros]],
   ] as const) {
     let text = '';
     for await (const piece of decodePieces(Readable.from(chunks), true)) text += piece;

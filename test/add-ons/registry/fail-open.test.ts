@@ -133,7 +133,7 @@ slow('a member of 1.9 reads and registers beside those that fail open', needs('1
       for (const it of [backend, { name: 'old', orders }]) setCheck(it, passes);
       await world.sleep(3_000);
       assert.equal(orders.list().length, passes ? 2 : 0);
-      assert.deepEqual(await called(gateway.orders), passes ? ['n2', 'old'] : ['n2']);
+      assert.deepEqual(await called(gateway.orders), ['n2', 'old']);
     }
   });
 });

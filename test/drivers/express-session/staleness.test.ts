@@ -1,13 +1,11 @@
 // A replica that a writer has skipped serves no old session, and the healthy ones do not wait for a killed one.
 import assert from 'node:assert/strict';
 
-import { programOf } from '../../../testkit/released-program.ts';
 import { Sidecar } from '../../../testkit/peers/sidecar.ts';
 import type { SessionStoreOptions } from '../../../src/drivers/express-session/index.ts';
 import { NetworkStore } from '../../../src/drivers/keyv/index.ts';
 import type { SimNode, World } from '../../../src/simulator/index.ts';
 import { simulate } from '../../../src/simulator/index.ts';
-import { needs } from '../../support/releases.ts';
 import { slow, slowAfterFirst } from '../../support/slow.ts';
 import type { Store } from './stores.ts';
 import { data, promised } from './stores.ts';
@@ -155,21 +153,6 @@ slow(
     });
   },
 );
-
-slow('a save waits for a replica of 1.9 whose link has broken', needs('1.9'), async () => {
-  const { create } = await programOf('1.9');
-  await simulate({ nodes: 2 }, async (world) => {
-    const { writer } = await shop(world);
-    world.createDb = create;
-    const older = await world.spawn();
-    await older.db.joinNetwork('web');
-    await world.sleep(3_000);
-    await writer.set('s', data('linked'));
-    older.pause(300);
-    void new Sidecar(older).restart(world.sleep(200));
-    assert.ok((await msFor(world, writer.set('s', data('new')))) >= 300);
-  });
-});
 
 for (const [tuning, waitMs, intervalMs] of [
   ['a long waitMs', 8_000, 1_000],

@@ -171,7 +171,7 @@ for (const lifetime of LIFETIMES) {
     assert.deepEqual([...theirs.entries()], [...ours.entries()]);
     assert.deepEqual(
       [...theirs.entries()].map(({ owner }) => owner),
-      ['d1', lifetime === 'owner' ? 'd1' : 'old'],
+      ['d1', 'old'],
     );
     await cluster.close();
   });

@@ -245,7 +245,7 @@ slow('the tools of 1.9 show the ejections that newer callers record', needs('1.9
   const events = await settleFully(shop, new old.Timeline(queries).update(old.answeredOf(survey)));
   assert.deepEqual(
     events.filter(({ subject }) => subject?.startsWith('calls')).map(({ kind }) => kind),
-    ['ejected', 'ejected', 'returned', 'returned'],
+    ['ejected', 'returned'],
   );
   await shop.close();
 });

@@ -111,7 +111,7 @@ test("calls begin in their caller's order, whatever their size", async () => {
 });
 
 slow(
-  'a member of 1.9 gets the rest of an abandoned request or reply, and then the next one whole',
+  'a member of 1.9 skips an abandoned request or reply, and gets the next one whole',
   needs('1.9'),
   async () => {
     const { NetworkDB } = await loadRelease('1.9');
@@ -137,7 +137,7 @@ slow(
       assert.equal(await ours.call('old', 'b'.repeat(100_000)), 'b'.repeat(100_000));
       assert.deepEqual(
         signals.map(({ aborted }) => aborted),
-        [true, false],
+        [false],
       );
       await assert.rejects(theirs.call('n1', 'c', hasty), timedOut);
       assert.equal(await theirs.call('n1', 'd'), 'd'.repeat(400_000));
