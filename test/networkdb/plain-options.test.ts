@@ -9,7 +9,7 @@ import type {
 import { joinCluster, json, NetworkDB } from '../../src/index.ts';
 import { resolveNetworkDBConfig } from '../../src/networkdb/config.ts';
 import { planCluster } from '../../src/networkdb/node/one-call/cluster-options.ts';
-import { readClusterEnvironment } from '../../src/networkdb/node/one-call/environment.ts';
+import { readClusterEnvironment } from '../../src/memberlist/config/environment.ts';
 import type { SimProcess } from '../../src/simulator/index.ts';
 import { simulate } from '../../src/simulator/index.ts';
 import { slow } from '../support/slow.ts';

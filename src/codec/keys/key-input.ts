@@ -1,5 +1,5 @@
 import { isBytes } from '../../runtime/bytes.ts';
-import { fromDigits } from '../bytes/bytes.ts';
+import { equalBytes, fromDigits, toHex } from '../bytes/bytes.ts';
 
 /*
  * Parses user-supplied keys: bytes, or hex or base64 text from a variable, a file or a secret store.
@@ -60,4 +60,11 @@ export function splitKeys(value: string): string[] {
       .replace(/(hex|base64):\s+/gi, '$1:')
       .match(/[^\s,"'[\]]+/g) ?? ['']
   );
+}
+
+/** Whether a text contains a key, in any of the forms that {@link readKey} reads. */
+export function spellsKey(text: string, key: Uint8Array): boolean {
+  if (key.length > 0 && text.toLowerCase().includes(toHex(key))) return true;
+  const found = (text.match(/[\w+/-]+/g) ?? []).flatMap(keysInText);
+  return found.some((bytes) => bytes !== null && equalBytes(bytes, key));
 }

@@ -1,9 +1,10 @@
 import { inspect, types } from 'node:util';
 
+import { withoutKeys } from '../key-text.ts';
 import type { LogFields, Logger } from '../logger.ts';
 import { printable } from '../text.ts';
 import { caught, inContext } from './callbacks.ts';
-import { errorText, withoutProperties } from './thrown.ts';
+import { errorText, readThrown, withCodeOf, withMessage, withoutProperties } from './thrown.ts';
 
 type Level = keyof Logger;
 type CodedError = Error & { readonly code?: unknown };
@@ -11,7 +12,8 @@ type Write = (level: Level, fields: LogFields, message: string) => unknown;
 
 /**
  * Wraps the application's logger, so that it gets lines in the form it expects and cannot break anything. Control
- * characters in messages and fields are escaped, because they contain names chosen by other members.
+ * characters in messages and fields are escaped, because they contain names chosen by other members. Whatever looks
+ * like a key is hidden, except in the name of a node, which may be the id of its container.
  *
  * @param printWarning - is told of the logger's first failure
  */
@@ -22,7 +24,7 @@ export function hostLogger(
   let hasFailed = false;
   const writeLine = writerFor(logger);
   const writePrintable: Write = (level, fields, message) =>
-    writeLine(level, mapValues(fields, printableValue), printable(message));
+    writeLine(level, mapValues(fields, shownField), withoutKeys(printable(message)));
   const write = caught(writePrintable, (error) => {
     if (hasFailed) return;
     hasFailed = true;
@@ -133,9 +135,35 @@ function besidePinosOwn(fields: LogFields): LogFields {
 
 const PINO_FIELDS = ['hostname', 'level', 'msg', 'pid', 'time'];
 
-function mapValues(fields: LogFields, change: (value: unknown) => unknown): LogFields {
-  return Object.fromEntries(Object.entries(fields).map(([name, value]) => [name, change(value)]));
+function mapValues(
+  fields: LogFields,
+  change: (value: unknown, name: string) => unknown,
+): LogFields {
+  return Object.fromEntries(
+    Object.entries(fields).map(([name, value]) => [name, change(value, name)]),
+  );
 }
+
+function shownField(value: unknown, name: string): unknown {
+  return printableValue(name === 'node' ? value : valueWithoutKeys(value, MAX_DEPTH));
+}
+
+function valueWithoutKeys(value: unknown, depth: number): unknown {
+  if (typeof value === 'string') return withoutKeys(value);
+  if (types.isNativeError(value)) {
+    const text = errorText(value);
+    if (withoutKeys(text) === text) return value;
+    return withCodeOf(value, withMessage(value, withoutKeys(readThrown(value).message)));
+  }
+  if (depth === 0 || typeof value !== 'object' || value === null) return value;
+  const inner = (each: unknown): unknown => valueWithoutKeys(each, depth - 1);
+  if (Array.isArray(value)) return value.map(inner);
+  const isPlain = Object.getPrototypeOf(value) === Object.prototype;
+  return isPlain ? mapValues(value as LogFields, inner) : value;
+}
+
+/** Reaches the texts in a list of records, such as the attempts of a join. */
+const MAX_DEPTH = 2;
 
 function printableValue(value: unknown): unknown {
   if (typeof value === 'string') return printable(value);

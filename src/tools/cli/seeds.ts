@@ -1,7 +1,8 @@
 import { every, namesSeeds, openEtcd, sourcesIn } from '../../coordination/discovery/index.ts';
 import type { JoinTarget, PortRange, Seeds, Seeker } from '../../memberlist/index.ts';
 import { hasPort, parseJoinTarget } from '../../memberlist/index.ts';
-import { DEFAULT_PORTS, readPorts, SEEDS_VARIABLE } from '../../networkdb/index.ts';
+import { SEEDS_VARIABLE } from '../../memberlist/index.ts';
+import { DEFAULT_PORTS, readPorts } from '../../networkdb/index.ts';
 import type { Terminal } from '../../runtime/index.ts';
 import { nodeEnvironment } from '../../runtime/node/index.ts';
 import { EXIT, Failure } from './failure.ts';

@@ -1,7 +1,7 @@
 import { openEtcd, splitSeeds } from '../../coordination/discovery/index.ts';
 import type { Terminal } from '../../runtime/index.ts';
 import { nodeEnvironment } from '../../runtime/node/index.ts';
-import { SEEDS_VARIABLE } from '../../networkdb/index.ts';
+import { SEEDS_VARIABLE } from '../../memberlist/index.ts';
 
 type Store = Awaited<ReturnType<typeof openEtcd>>['store'];
 

@@ -1,5 +1,5 @@
 import type { Command } from '../command.ts';
-import { SEEDS_VARIABLE } from '../../../networkdb/index.ts';
+import { SEEDS_VARIABLE } from '../../../memberlist/index.ts';
 import { EXIT, Failure } from '../failure.ts';
 import { etcdUrls, withStore } from '../store.ts';
 import { jsonText } from '../output.ts';

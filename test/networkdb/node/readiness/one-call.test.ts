@@ -6,7 +6,7 @@ import { every } from '../../../../src/coordination/discovery/index.ts';
 import type { GossipError, JoinClusterOptions } from '../../../../src/index.ts';
 import { joinCluster } from '../../../../src/index.ts';
 import { planCluster } from '../../../../src/networkdb/node/one-call/cluster-options.ts';
-import { readClusterEnvironment } from '../../../../src/networkdb/node/one-call/environment.ts';
+import { readClusterEnvironment } from '../../../../src/memberlist/config/environment.ts';
 import type { SimProcess, World } from '../../../../src/simulator/index.ts';
 import { simulate } from '../../../../src/simulator/index.ts';
 import { slow } from '../../../support/slow.ts';
