@@ -33,7 +33,7 @@ async function run(values: CommandValues): Promise<number> {
 }
 
 await main({
-  name: 'npm run bench:import',
+  name: 'npm run bench -- import',
   summary: 'The processor time of importing the built package in a new process, beside ioredis.',
   help: `  --runs N   imports of each package (default: ${IMPORT_RUNS})`,
   options: { runs: { type: 'string' } },

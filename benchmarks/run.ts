@@ -16,6 +16,7 @@ import type { Failure } from './framework/results.ts';
 import { growthOf, resultOf } from './framework/results.ts';
 import { RUNS, runsOf } from './framework/runs.ts';
 import type { Row } from './rows.ts';
+import { SUITES } from './suites.ts';
 
 /**
  * `npm run bench`: measures this library, optionally against another program. Every run of a benchmark
@@ -172,7 +173,8 @@ async function main(args: readonly string[]): Promise<number> {
   const { help, ...values } = readValues(BENCH, args);
   if (help !== true) return BENCH.run(values);
   process.stdout.write(
-    `${BENCH.summary}\n\nnpm run bench -- [options]\nnpm run bench -- compare OLD.json NEW.json\n\n${BENCH.help}`,
+    `${BENCH.summary}\n\nnpm run bench -- [options]\nnpm run bench -- compare OLD.json NEW.json\n` +
+      `npm run bench -- SUITE [--help | options]\n\n${BENCH.help}\nSuites: ${[...SUITES.keys()].join(', ')}\n`,
   );
   return 0;
 }

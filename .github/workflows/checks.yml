@@ -59,7 +59,7 @@ jobs:
     steps:
       - uses: actions/checkout@v5
         with:
-          fetch-depth: 0 # the tests build earlier releases from the history
+          fetch-depth: 0 # the tests build the last release from the history
       - run: git config --global --add safe.directory '*'
       - if: contains(fromJSON('["versions", "interop", "scenarios", "workflows"]'), matrix.step)
         uses: actions/setup-go@v6

@@ -29,7 +29,7 @@ jobs:
         include:
           - name: this release
             options: --seeds 3000
-          - name: with earlier releases
+          - name: with the last release
             options: --seeds 1000 --mixed
           - name: beside sick members
             options: --seeds 1000 --liveness

@@ -47,7 +47,7 @@ async function playRound(scenario: Scenario, seed: number): Promise<Round> {
 }
 
 await main({
-  name: 'npm run bench:balancing',
+  name: 'npm run bench -- balancing',
   summary:
     "The registry's fetch() beside round robin, least requests and peak EWMA, in the simulator: p99 and successes under load, and beside slow or failing instances.",
   help: `  --rows TEXT   only the rows with this in their name (default: all)

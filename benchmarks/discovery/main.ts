@@ -137,7 +137,7 @@ function report(title: string, sides: readonly Side[], outcomes: readonly Outcom
 for (const signal of ['SIGINT', 'SIGTERM']) process.once(signal, () => process.exit(1));
 
 await main({
-  name: 'npm run bench:discovery',
+  name: 'npm run bench -- discovery',
   summary: `Service discovery beside etcd, Consul, HAProxy and Moleculer: what two gateways see while their backends start, stop and fail.
 Needs Linux, etcd, consul, haproxy, ip, nft, and root or user namespaces. The simulator needs none of them.`,
   help: `  --events A,B     of ${EVENTS.join(', ')} (default: all)

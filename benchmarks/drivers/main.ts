@@ -108,7 +108,7 @@ async function run(values: CommandValues): Promise<number> {
 }
 
 await main({
-  name: 'npm run bench:drivers',
+  name: 'npm run bench -- drivers',
   summary: `Each driver beside the Redis driver that it replaces, in the real framework on three encrypted processes.
 Needs redis-server and openssl.`,
   help: `  --rows A,B   of ${ROWS.map(({ work }) => work).join(', ')} (default: all)

@@ -1,7 +1,7 @@
 import type { Command, CommandValues } from '../../testkit/report/command.ts';
 import { readValues, UsageError } from '../../testkit/report/command.ts';
 
-/* What the commands `bench:*` have in common. */
+/* What the programs of `../suites.ts` have in common. */
 
 /** The items that an option names, or undefined if it was not given. @throws UsageError */
 export function chosen<T>(

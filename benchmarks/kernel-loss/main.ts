@@ -47,7 +47,7 @@ function runInNamespace(): number {
 }
 
 await main({
-  name: 'npm run bench:loss',
+  name: 'npm run bench -- loss',
   summary:
     'Flushes and calls while Linux drops packets, and the same in the simulator. Needs root, ip and nft.',
   help: `  --loss A,B    percent of all packets that are lost (default: 1,5,10, in about 20 minutes)

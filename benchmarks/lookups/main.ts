@@ -179,7 +179,7 @@ async function run(values: CommandValues): Promise<number> {
 for (const signal of ['SIGINT', 'SIGTERM']) process.once(signal, () => process.exit(1));
 
 await main({
-  name: 'npm run bench:lookups',
+  name: 'npm run bench -- lookups',
   summary: `What a lookup on each request costs ${PROCESSES} processes, beside Redis, etcd or an earlier release.
 The peers need redis-server, openssl and etcd.`,
   help: `  --rows A,B    of ${WORK_NAMES.join(', ')} (default: all)

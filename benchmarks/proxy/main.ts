@@ -75,7 +75,7 @@ function libraryOf(values: CommandValues): string {
 }
 
 await main({
-  name: 'npm run bench:proxy',
+  name: 'npm run bench -- proxy',
   summary: `What proxy() costs beside a minimal proxy on node:http, two libraries and HAProxy. Each is one process in front of
 two backends, and only its own CPU time counts. Small requests come on ${CONNECTIONS} connections. Needs Linux and haproxy.`,
   help: `  --rows A,B    of ${ROWS.join(', ')} (default: ${ROWS[0]})

@@ -71,7 +71,7 @@ async function run(values: CommandValues): Promise<number> {
 }
 
 await main({
-  name: 'npm run bench:rehearsal',
+  name: 'npm run bench -- rehearsal',
   summary: `Takes a web service through deploys and faults on each side, in about ten minutes a run. Exits with 1 if, in any run, the
 first side has clearly more wrong pages, failures or warnings than the release after it. Needs Linux, root, ip and redis-server.`,
   help: `  --sides A,B    of ${SIDES.join(', ')}, where networkdb is this checkout, and apart is the same

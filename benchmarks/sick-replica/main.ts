@@ -39,7 +39,7 @@ const FIGURES: Readonly<Record<string, (outcomes: readonly Outcome[]) => number>
 };
 
 const COMMAND: Command = {
-  name: 'npm run bench:sick-replica',
+  name: 'npm run bench -- sick-replica',
   summary:
     'What one sick replica costs the requests to the healthy ones. Needs Linux, root, ip and redis-server.',
   help: `  --rows A,B    of ${EVENTS.map(({ name }) => name).join(', ')} (default: all, in about 25 minutes a run)

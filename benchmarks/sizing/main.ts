@@ -17,7 +17,7 @@ const SIDES = ['networkdb', 'Redis', LAST_RELEASE] as const;
 const ROWS = [...(Object.keys(STARTS) as Start[]), 'busy', 'saves'] as const;
 
 const COMMAND: Command = {
-  name: 'npm run bench:sizing',
+  name: 'npm run bench -- sizing',
   summary:
     'What large tables cost a new replica, and what a save costs many replicas. Needs Linux, Redis 7 and openssl.',
   help: `  --rows A,B      of ${ROWS.join(', ')} (default: all)

@@ -58,7 +58,7 @@ const ROWS: readonly Row[] = [
 ];
 
 const COMMAND: Command = {
-  name: 'npm run bench:start-stop',
+  name: 'npm run bench -- start-stop',
   summary:
     "What one member's start and stop cost a large cluster, beside Go's NetworkDB. Needs Linux, root, ip and Go.",
   help: `  --sides A,B   of ${SIDES.join(', ')} (default: the first two)

@@ -1,6 +1,6 @@
 // Draws the charts of the pages of figures from their own tables. An image `charts/NAME.svg` shows the column
 // "ratio" of the table after it, or of several such columns the one that is worst for us. A cell is a ratio, or a median
-// with its range, such as `0.79 (0.70–0.91)`. `npm run docs:charts` writes them.
+// with its range, such as `0.79 (0.70–0.91)`. `npm run docs -- --charts` writes them.
 import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { dirname } from 'node:path/posix';
 
@@ -70,10 +70,10 @@ function chartsOf(page) {
 export function staleCharts() {
   return PAGES.flatMap(chartsOf)
     .filter(([path, svg]) => !existsSync(path) || readFileSync(path, 'utf8') !== svg)
-    .map(([path]) => `${path} is outdated: run npm run docs:charts`);
+    .map(([path]) => `${path} is outdated: run npm run docs -- --charts`);
 }
 
-if (process.argv.includes('--write')) {
+export function writeCharts() {
   for (const [path, svg] of PAGES.flatMap(chartsOf)) {
     mkdirSync(dirname(path), { recursive: true });
     writeFileSync(path, svg);

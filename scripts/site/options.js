@@ -1,5 +1,5 @@
 // Writes docs/reference/options.md from the doc comments of the options. Groups such as `probe` are flattened, which TypeDoc's
-// page for a type does not do. `npm run docs:options` writes the page, and `npm run docs` checks it.
+// page for a type does not do. `npm run docs -- --options` writes the page, and `npm run docs` checks it.
 // The page leaves out `@remarks`, so put there what only the editor and the API reference should show. A remark about the default is
 // refused, because the page would then show a default that does not always hold.
 import { existsSync, readFileSync, writeFileSync } from 'node:fs';
@@ -32,7 +32,7 @@ const COMMON = [
 
 const INTRO = `# Options
 
-<!-- Generated from the doc comments by npm run docs:options. -->
+<!-- Generated from the doc comments by npm run docs -- --options. -->
 
 \`joinCluster()\` and \`NetworkDB.create()\` take these options. A dot stands for a nested object, so
 \`gossip.intervalMs\` is \`{ gossip: { intervalMs: 100 } }\`. Times are in milliseconds. The defaults are those of
@@ -122,10 +122,10 @@ async function optionsPage() {
 export async function optionsProblems() {
   const { text, problems } = await optionsPage();
   const isCurrent = existsSync(PAGE) && readFileSync(PAGE, 'utf8') === text;
-  return isCurrent ? problems : [...problems, `${PAGE} is outdated: run npm run docs:options`];
+  return isCurrent ? problems : [...problems, `${PAGE} is outdated: run npm run docs -- --options`];
 }
 
-if (process.argv.includes('--write')) {
+export async function writeOptions() {
   const { text, problems } = await optionsPage();
   writeFileSync(PAGE, text);
   for (const problem of problems) console.error(problem);

@@ -57,30 +57,34 @@ slow('a release needs the first section of the changelog, with a change in it', 
   assert.match(problems('## 9.1\n\n## 9.0\n\n- A change.\n'), /lists no change/);
 });
 
-slow('a released sample must stay, unless it is a file of the wire that another repeats', (t) => {
-  const folder = copyOf(t);
-  const wire = join(folder, 'test/golden/wire');
-  mkdirSync(wire, { recursive: true });
-  const write = (release: string, hex: string): void =>
-    writeFileSync(join(wire, `${release}.json`), JSON.stringify({ release, entries: [{ hex }] }));
-  for (const [at, hex] of ['00', '01', '01', '02'].entries()) write(`1.${at}.0`, hex);
-  const git = (...args: string[]): string =>
-    execFileSync('git', args, { cwd: folder, encoding: 'utf8' }).trim();
-  git('init', '--quiet');
-  git('add', '.');
-  const changed = `changedSamples('${git('write-tree')}')`;
-  rmSync(join(wire, '1.2.0.json'));
-  assert.equal(call(folder, 'checks.js', changed), '');
-  rmSync(join(wire, '1.0.0.json'));
-  write('1.3.0', '03');
-  assert.match(call(folder, 'checks.js', changed), /^\S+1\.0\.0\.json\n\S+1\.3\.0\.json$/);
-});
+slow(
+  'a released sample must stay, unless it is a file of the wire that a newer one had replaced',
+  (t) => {
+    const folder = copyOf(t);
+    const wire = join(folder, 'test/golden/wire');
+    mkdirSync(wire, { recursive: true });
+    const write = (release: string, hex: string): void =>
+      writeFileSync(join(wire, `${release}.json`), JSON.stringify({ release, entries: [{ hex }] }));
+    for (const [at, hex] of ['00', '01', '02'].entries()) write(`1.${at + 8}.0`, hex);
+    writeFileSync(join(wire, '../tables.txt'), 'stored');
+    const git = (...args: string[]): string =>
+      execFileSync('git', args, { cwd: folder, encoding: 'utf8' }).trim();
+    git('init', '--quiet');
+    git('add', '.');
+    const changed = `changedSamples('${git('write-tree')}')`;
+    rmSync(join(wire, '1.9.0.json'));
+    assert.equal(call(folder, 'checks.js', changed), '');
+    rmSync(join(wire, '../tables.txt'));
+    write('1.10.0', '03');
+    assert.match(call(folder, 'checks.js', changed), /^\S+tables\.txt\n\S+1\.10\.0\.json$/);
+  },
+);
 
 slow("a figure's command is refused if its script, option or row is gone", NEEDS_UNIX, (t) => {
   const folder = copyOf(t, 'package.json', 'docs/reference/performance.md', 'benchmarks/README.md');
   symlinkSync(resolve('.test-dist'), join(folder, '.test-dist'));
   const page = join(folder, 'docs/reference/performance.md');
-  writeFileSync(page, 'npm run bench -- --rows aes-gcm # fine\n');
+  writeFileSync(page, 'npm run bench -- --rows aes-gcm # fine\nnpm run bench -- proxy --runs 3\n');
   appendFileSync(page, '`npm run gone`\nnpm run bench -- --rows gone\n');
   writeFileSync(
     join(folder, 'benchmarks/README.md'),

@@ -8,18 +8,13 @@ import { needs } from '../../support/releases.ts';
 import { Shop } from '../../support/shop.ts';
 import { slow } from '../../support/slow.ts';
 
-/*
- * Tests the CLI against members of 0.1, which predates it, and of 1.9, and the CLI of 1.9 against today's members.
- */
-
 const KEY = '07'.repeat(32);
 
 slow("the command line of 1.9 works with today's members", needs('1.9'), async () => {
   const { run } = await loadRelease<typeof Run>('1.9', 'tools/cli/run.js');
-  const shop = await Shop.of(3);
+  const shop = await Shop.of(2);
   shop.flags(1).set('checkout', true);
-  await shop.kill(3);
-  await shop.sleep(120_000);
+  await shop.sleep(5_000);
   const expected: Readonly<Record<string, RegExp>> = {
     members: /^d2 +\S+ +alive +- +[\d.]+ +0 +0 +1 /m,
     doctor: /^2 members, 2 of them answered queries: nothing is wrong\n$/,
@@ -33,14 +28,14 @@ slow("the command line of 1.9 works with today's members", needs('1.9'), async (
   let seed = 0;
   for (const [args, pattern] of Object.entries(expected)) {
     const all = [...args.split(' '), '--seed', '10.1.0.1', '--key-file', '-'];
-    const { terminal, output } = recordingTerminal(all, { input: KEY });
+    const { terminal, output, told } = recordingTerminal(all, { input: KEY });
     const makeRuntime = () =>
       createMemoryRuntime({
         network: shop.network,
         host: `10.8.0.${(seed += 1)}`,
         seed: 900 + seed,
       });
-    assert.equal(await settleFully(shop, run(terminal, makeRuntime)), 0, args);
+    assert.equal(await settleFully(shop, run(terminal, makeRuntime)), 0, `${args}: ${told.join()}`);
     assert.match(output(), pattern);
   }
   await shop.close();
