@@ -18,7 +18,7 @@ export function localCache<Value>(
   load: (key: string) => Promise<Value>,
 ): LocalCache<Value> {
   // It holds promises, so a key that is dropped during its load does not get the old value afterwards.
-  // `ttl` bounds staleness where nobody can report a loss, as when a replica crashes before it has published.
+  // `ttl` bounds staleness while this replica is cut off, and after a change that nobody has published.
   const cache = new LRUCache<string, Promise<Value>>({ max: 10_000, ttl: 300_000 });
   const channel = network.channel(name, utf8());
 
@@ -27,13 +27,6 @@ export function localCache<Value>(
     if (to === db.name) cache.clear();
   });
   db.on('rejoin', () => cache.clear());
-  // No `rejoin` comes if a deploy has replaced all members that saw this one fail.
-  let wasAlone = network.peers().length <= 1;
-  db.on('peers', () => {
-    const isAlone = network.peers().length <= 1;
-    if (wasAlone && !isAlone) cache.clear();
-    wasAlone = isAlone;
-  });
 
   const dropped = channel.watch();
   void (async () => {

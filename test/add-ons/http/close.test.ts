@@ -190,7 +190,7 @@ test(
 );
 
 test(
-  'a stream that began during the close looks whole to fetch() if its process dies',
+  'a stream that began during the close fails in fetch() if its process dies',
   LIMIT,
   async (t) => {
     const server = createServer();
@@ -202,10 +202,8 @@ test(
     const answer = await asked;
     // That is what the kernel does with the sockets of a killed process.
     response.socket?.destroy();
-    const text = await answer.text().catch(() => null);
-    assert.equal(answer.headers.get('connection'), 'close');
-    // Node 22.24 and 24.24 notice the missing chunk. Earlier releases of those lines may not.
-    if (process.versions.node.startsWith('20.')) assert.equal(text, 'half');
+    assert.equal(answer.headers.get('keep-alive'), 'timeout=0');
+    await assert.rejects(answer.text());
     await closed;
   },
 );

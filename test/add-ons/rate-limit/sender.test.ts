@@ -107,18 +107,15 @@ test('an answer that cannot be delivered raises no warning of a limit', async ()
     const { limiter } = await limiterAndPeer(world);
     const warnings: string[] = [];
     world.node('n1').db.on('warning', ({ message }) => warnings.push(message));
-    await limiter.shared.exchange.sender.answer('gone', () => true);
+    await limiter.shared.exchange.sender.answer({ member: 'gone', isWatching: true }, () => true);
     await world.sleep(10);
     assert.deepEqual(warnings, []);
   });
 });
 
-test('refunds for a key without hits send no counts, and ask only once that no hits be held', async () => {
+test('refunds for a key without hits send nothing', async () => {
   await simulate({ nodes: 2 }, async (world) => {
     const { limiter, peer } = await limiterAndPeer(world);
-    limiter.refund('ann');
-    const heard = (await peer.hear()).map(({ rows, limits }) => ({ rows, limits }));
-    assert.deepEqual(heard, [{ rows: [], limits: undefined }]);
     limiter.refund('ann');
     assert.deepEqual(await peer.hear(), []);
   });

@@ -21,12 +21,6 @@ async function busyFormer(world: World, keys: number): Promise<SimNode> {
   return former;
 }
 
-async function stopMs(world: World, { db }: SimNode): Promise<number> {
-  const began = world.now;
-  await db.stop();
-  return world.now - began;
-}
-
 test('a successor gets all counts, whether the stop begins before its question arrives or during the answer', async () => {
   for (const waitMs of [0, 100]) {
     await simulate({ nodes: 1, network: { latencyMs: 10 } }, async (world) => {
@@ -41,40 +35,45 @@ test('a successor gets all counts, whether the stop begins before its question a
   }
 });
 
-test('a member without a limiter delays a stop only briefly, and only if it has just joined', async () => {
-  const times: number[] = [];
+test('a member without a limiter delays a stop by a round trip, and no loss is reported', async () => {
   for (const ageMs of [0, 2_500]) {
-    await simulate({ nodes: 1 }, async (world) => {
-      (await open(world.node('n1'))).consume('ann', 1);
+    await simulate({ nodes: 1, network: { latencyMs: 5 } }, async (world) => {
+      const former = world.node('n1');
+      (await open(former)).consume('ann', 1);
       await (await world.spawn()).db.joinNetwork('shop');
       await world.sleep(ageMs);
-      times.push(await stopMs(world, world.node('n1')));
+      const losses: unknown[] = [];
+      for (const { db } of world.nodes) db.on('messagesLost', (loss) => losses.push(loss));
+      const began = world.now;
+      let leftAt = Infinity;
+      former.db.node.beforeLeave(() => (leftAt = world.now));
+      await former.db.stop();
+      assert.ok(leftAt - began < 50, `${leftAt - began} ms`);
+      assert.deepEqual(losses, []);
     });
   }
-  const [fresh, settled] = times as [number, number];
-  assert.ok(settled < 250 && fresh < settled + 600, `${times.join(' and ')} ms`);
 });
 
-// A known defect: only a member's arrival makes a stop expect a question.
-test('a stop within moments of a new limiter loses the counts, unless that member has just appeared under a new name', async () => {
-  for (const how of ['a restart under its name', 'a late limiter']) {
-    for (const waitMs of [0, 100]) {
-      await simulate({ nodes: 2, network: { latencyMs: 5 } }, async (world) => {
-        const [former, other] = [world.node('n1'), world.node('n2')];
-        (await open(former)).consume('ann', 1);
-        const isRestart = how === 'a restart under its name';
-        const network = await other.db.joinNetwork('shop');
-        if (isRestart) rateLimiter(network, OPTIONS);
-        await world.sleep(3_300);
-        if (isRestart) await other.db.stop();
-        const limiter = isRestart
-          ? await open(await world.restart(other))
-          : rateLimiter(network, OPTIONS);
-        if (waitMs > 0) await world.sleep(waitMs);
-        await former.db.stop();
-        assert.equal(limiter.consume('ann', 1).isAllowed, waitMs === 0, `${how}, ${waitMs} ms`);
-      });
-    }
+test('a limiter that exists when a stop begins gets the counts', async () => {
+  for (const how of ['a restart under its name', 'a new join', 'a late limiter']) {
+    await simulate({ nodes: 2, network: { latencyMs: 40 } }, async (world) => {
+      const [former, other] = [world.node('n1'), world.node('n2')];
+      (await open(former)).consume('ann', 1);
+      let network = await other.db.joinNetwork('shop');
+      const earlier = how === 'a late limiter' ? null : rateLimiter(network, OPTIONS);
+      await world.sleep(3_300);
+      if (how === 'a new join') {
+        network.leave();
+        await earlier?.close();
+        network = await other.db.joinNetwork('shop');
+      } else if (how === 'a restart under its name') {
+        await other.db.stop();
+        network = await (await world.restart(other)).db.joinNetwork('shop');
+      }
+      const limiter = rateLimiter(network, OPTIONS);
+      await former.db.stop();
+      assert.equal(limiter.consume('ann', 1).isAllowed, false, how);
+    });
   }
 });
 

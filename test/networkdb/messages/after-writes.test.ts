@@ -38,14 +38,14 @@ async function member(node: SimNode) {
     network.table('t', json()),
     network.service('s', json<string>(), ORDERED),
   ];
-  service.serve((key) => {
+  const serving = service.serve((key) => {
     table.set(`re ${key}`, 1);
     if (key === 'throw') throw new Error('on purpose');
     return found(network, key).padEnd(key === 'large' ? 9_000 : 0);
   });
   const count = (name: 'tables.audits' | 'tables.sent.overLinks'): number =>
     node.db.stats().tables.counters[name] ?? 0;
-  return { node, network, table, service, lost, count, heard: hear(network) };
+  return { node, network, table, service, serving, lost, count, heard: hear(network) };
 }
 
 type Member = Awaited<ReturnType<typeof member>>;
@@ -134,18 +134,21 @@ test('a reply does not wait for a caller that has left, but reaches one whose re
   }, 2);
 });
 
-test('a message overtakes its write if the receiver leaves and joins again while it is on its way', async () => {
+test('a message and a call follow their write, if the receiver leaves and joins again while they are on their way', async () => {
   await withMembers(async ([a, b], world) => {
     world.setLinks({ latencyMs: 50 });
     await announce(a.network, 'k');
     await world.sleep(1_000);
     await a.network.channel('c', json(), ORDERED).publish('k');
+    const answer = a.service.call('n2', 'k');
     await world.sleep(10);
     b.network.leave();
     const again = await b.node.db.joinNetwork('n', { waitForSync: false });
+    b.serving.close();
+    again.service('s', json<string>()).serve((key) => found(again, key));
     const heard = hear(again);
     await world.sleep(1_000);
-    assert.deepEqual([heard, found(again, 'k')], [['k early'], 'k']);
+    assert.deepEqual([heard, await answer], [['k'], 'k']);
   }, 2);
 });
 

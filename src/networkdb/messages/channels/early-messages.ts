@@ -13,15 +13,16 @@ export class EarlyMessages extends EarlyItems<Arrival> {
   /** For each join: the members whose published messages were dropped, because too much had been kept already. */
   readonly #dropped = new WeakMap<KeptItems<Arrival>, Set<string>>();
 
-  constructor(state: Uses<'life'>, losses: Losses) {
-    super(state, ({ from, batch }) => {
+  constructor(state: Uses<'life'>, losses: Losses, onHoldEnded: (network: string) => void) {
+    const onUntaken = ({ from, batch }: Arrival): void => {
       if (batch.isDirect) losses.notRead(from);
-    });
+    };
+    super(state, onUntaken, onHoldEnded);
     this.#state = state;
     this.#losses = losses;
   }
 
-  /** Tries to keep a batch of a channel that has no watch. @returns whether it was kept */
+  /** Tries to keep a batch that no watch can get yet. @returns whether it was kept */
   keep(lane: LaneId, arrival: Arrival): boolean {
     const kept = this.of(lane.network);
     if (kept === undefined) return false;
@@ -41,7 +42,7 @@ export class EarlyMessages extends EarlyItems<Arrival> {
   /** Removes and returns what was kept for a channel, and reports what did not fit as lost. */
   take(lane: LaneId): readonly Arrival[] {
     const kept = this.of(lane.network);
-    if (kept === undefined) return [];
+    if (kept === undefined || kept.isHeld) return [];
     for (const from of this.#dropped.get(kept) ?? []) {
       this.#losses.notRead(from);
       this.#state.life.after(0, () => this.#losses.missed(from));

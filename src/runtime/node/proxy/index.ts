@@ -20,5 +20,5 @@ export { soon } from '../timers.ts';
 export { keepEarlyAnswer, keepSending } from './early-answer.ts';
 export type { Origin } from './pool.ts';
 export { ConnectionPool, originOf } from './pool.ts';
-export { failOnReset } from './reset.ts';
+export { failOnReset, resetConnection, trackAccepted } from './reset.ts';
 export { emitAsRequest, hasBody, responseToUpgrade, serverOf } from './upgrade.ts';

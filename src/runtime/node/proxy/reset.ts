@@ -1,4 +1,6 @@
+import { subscribe } from 'node:diagnostics_channel';
 import type { IncomingMessage } from 'node:http';
+import type { Socket } from 'node:net';
 
 const NOTHING = new Uint8Array(0);
 
@@ -17,3 +19,29 @@ export function failOnReset(answer: IncomingMessage): void {
     if (error?.code === 'ECONNRESET') answer.destroy(error);
   });
 }
+
+/** The open connections that this process has accepted, as they are beneath any TLS. */
+let accepted: Set<Socket> | null = null;
+
+/** Prepares {@link resetConnection}. Node resets only a plain socket, and a TLS socket does not reveal its own. */
+export function trackAccepted(): void {
+  if (accepted !== null) return;
+  const sockets = (accepted = new Set());
+  subscribe('net.server.socket', (message) => {
+    const { socket } = message as { socket: Socket };
+    sockets.add(socket.once('close', () => sockets.delete(socket)));
+  });
+}
+
+/** Resets an accepted TCP connection, with or without TLS. Does nothing to a Unix socket. */
+export function resetConnection(socket: Socket): void {
+  if (socket.remotePort === undefined) return;
+  const isSame = (other: Socket): boolean => ENDS.every((name) => other[name] === socket[name]);
+  try {
+    ('encrypted' in socket ? [...(accepted ?? [])].find(isSame) : socket)?.resetAndDestroy();
+  } catch {
+    // Another runtime may not be able to.
+  }
+}
+
+const ENDS = ['remotePort', 'remoteAddress', 'localPort', 'localAddress'] as const;

@@ -398,8 +398,7 @@ test('an answer that breaks off resets the connection of an HTTP/1.0 client', as
   await assert.rejects(once(client, 'close'), { code: 'ECONNRESET' });
 });
 
-// A known defect: Node cannot reset a TLS connection.
-test('over TLS, an answer that breaks off ends without a reset for an HTTP/1.0 client', async (t) => {
+test('over TLS, an answer that breaks off ends with a reset for an HTTP/1.0 client', async (t) => {
   const instance = createServer();
   const to = await gateway(t, [instance]);
   // A shared key saves the test a certificate.
@@ -416,5 +415,6 @@ test('over TLS, an answer that breaks off ends without a reset for an HTTP/1.0 c
   response.write('half');
   await once(client, 'data');
   response.destroy();
-  assert.deepEqual([await once(client, 'close'), to.failures.length], [[false], 1]);
+  await assert.rejects(once(client, 'close'), { code: 'ECONNRESET' });
+  assert.equal(to.failures.length, 1);
 });

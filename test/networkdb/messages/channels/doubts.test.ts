@@ -1,0 +1,109 @@
+// The losses that a receiver reports by itself, because their sender cannot.
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+
+import { utf8 } from '../../../../src/index.ts';
+import type { SimNode, World } from '../../../../src/simulator/index.ts';
+import { simulate } from '../../../../src/simulator/index.ts';
+import { quickOr, slow } from '../../../support/slow.ts';
+
+/** A member that reads a channel, and notes the senders whose messages it may have missed. */
+async function reader(node: SimNode, network = 'shop') {
+  const { db } = node;
+  const missed: string[] = [];
+  db.on('messagesLost', ({ from, to }) => to === db.name && missed.push(from));
+  const channel = (await db.joinNetwork(network)).channel('changed', utf8());
+  channel.subscribe(() => undefined);
+  return { node, channel, missed };
+}
+
+type Reader = Awaited<ReturnType<typeof reader>>;
+
+async function withReaders(
+  nodes: number,
+  run: (readers: [Reader, Reader, ...Reader[]], world: World) => Promise<void>,
+): Promise<void> {
+  await simulate({ nodes }, async (world) => {
+    const readers = await Promise.all(world.nodes.map((node) => reader(node)));
+    await world.sleep(3_000);
+    await run(readers as never, world);
+  });
+}
+
+test('a crash is reported to the readers on its network, also if the sender restarts at once', async () => {
+  for (const restarts of [false, true]) {
+    await withReaders(2, async ([receiver, sender], world) => {
+      const stranger = await reader(await world.spawn(), 'other');
+      sender.node.crash();
+      if (restarts) await world.restart(sender.node);
+      await world.sleep(15_000);
+      assert.deepEqual([receiver.missed, stranger.missed], [['n2'], []]);
+    });
+  }
+});
+
+test('a stop names the receiver that it could not reach, and only that one reports a loss', async () => {
+  await withReaders(3, async ([cutOff, sender, other], world) => {
+    world.cut(cutOff.node, sender.node);
+    await sender.channel.publish('price');
+    await sender.node.db.stop();
+    await world.sleep(3_000);
+    assert.deepEqual([cutOff.missed, other!.missed], [['n2'], []]);
+  });
+});
+
+slow('a receiver that has missed the whole announcement of a stop reports a loss', async () => {
+  await withReaders(3, async ([cutOff, sender, other], world) => {
+    world.cut(cutOff.node, sender.node);
+    world.network.dropPacket = (_, to) => to.host === cutOff.node.host;
+    await sender.channel.publish('price');
+    await sender.node.db.stop();
+    await world.sleep(2_000);
+    world.network.dropPacket = null;
+    await world.sleep(10_000);
+    assert.deepEqual([cutOff.missed, other!.missed], [['n2'], []]);
+  });
+});
+
+test('members that were ready without knowing of each other both report a loss', async () => {
+  await withReaders(2, async ([a, b], world) => {
+    const apart = await reader(await world.spawn({ join: false }));
+    await world.sleep(1_500);
+    await apart.node.db.join([a.node.host]);
+    await world.sleep(5_000);
+    assert.deepEqual([a.missed, b.missed, apart.missed.length > 0], [['n3'], ['n3'], true]);
+  });
+});
+
+slow('a crash loop is reported once a minute, and its last crash too', async () => {
+  await withReaders(2, async ([receiver], world) => {
+    for (let count = 0; count < 10; count += 1) {
+      const { node } = await reader(await world.spawn({ name: `loop-${count}` }));
+      await world.sleep(2_000);
+      node.crash();
+    }
+    await world.sleep(20_000);
+    assert.deepEqual(receiver.missed, ['loop-0']);
+    await world.sleep(150_000);
+    assert.deepEqual(receiver.missed, ['loop-0', 'loop-9']);
+  });
+});
+
+slow('a deploy that replaces several publishing members at a time reports no loss', async () => {
+  await withReaders(quickOr(8, 40), async (first, world) => {
+    const all = [...first];
+    for (let at = 0; at < first.length; at += 4) {
+      const stops = first.slice(at, at + 4).map(async ({ channel, node }) => {
+        await channel.publish('last');
+        await node.db.stop();
+      });
+      const join = [all.at(-1)!.node];
+      const starts = stops.map(async () => reader(await world.spawn({ join })));
+      all.push(...(await Promise.all(starts)));
+      await Promise.all(stops);
+      await world.sleep(500);
+    }
+    await world.sleep(10_000);
+    assert.deepEqual(all.flatMap(({ missed }) => missed), []);
+  });
+});
