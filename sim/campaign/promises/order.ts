@@ -1,19 +1,8 @@
-import type { Stay } from '../history/history.ts';
 import { lastsUntil } from '../history/history.ts';
 import type { Rule } from './rule.ts';
 import { when } from './rule.ts';
 
 /* Promises about the order between subscriptions, and between writes and messages. */
-
-/** A message that was sent before a leave may arrive this long after it. */
-const IN_TRANSIT_MS = 1_000;
-
-function followsLeave({ entering, life, network }: Stay, atMs: number): boolean {
-  return life.stays.some(
-    ({ network: left, over }) =>
-      left === network && over !== null && over.n < entering.n && atMs - over.atMs < IN_TRANSIT_MS,
-  );
-}
 
 export const ORDER_RULES: readonly Rule[] = [
   {
@@ -42,8 +31,6 @@ export const ORDER_RULES: readonly Rule[] = [
         const { life, by, key, number, read, isListed } = heard;
         const stay = history.stayOf(heard);
         if (read >= number || stay === undefined) continue;
-        // A known defect: the receiver has left and joined again while the message was on its way.
-        if (read === 0 && followsLeave(stay, heard.atMs)) continue;
         // The entries of a sender that has left, or counts as failed, are absent.
         const sender = senders.get(key);
         const hasLeft = sender !== undefined && !lastsUntil(sender, heard.n);

@@ -49,10 +49,7 @@ export const STANDING_RULES: readonly Rule[] = [
         for (const later of terms.filter(({ gain }) => history.isCalmAt(gain))) {
           for (const { stay, gain, untilMs } of terms) {
             if (stay.network !== later.stay.network || gain.n >= later.gain.n) continue;
-            // A known defect: gossip can miss a member, which hears of a drain or its end only in a push/pull.
-            const mayBeMissed = followsDrain(history, later.gain, [gain.life, later.gain.life]);
-            const boundMs = NOTICED_MS + (mayBeMissed ? history.conditions.pushPullMs : 0);
-            if (Math.min(untilMs, later.untilMs) - later.gain.atMs <= boundMs) continue;
+            if (Math.min(untilMs, later.untilMs) - later.gain.atMs <= NOTICED_MS) continue;
             yield `${gain.life} kept ${key}, which ${later.gain.life} gained ${when(later.gain)}`;
           }
         }
@@ -134,13 +131,6 @@ function* keptWhileCutOff(history: History, stays: readonly Stay[]): Generator<s
         yield `${id} kept ${kept.join()}, although it was cut off ${when(parted)}`;
     }
   }
-}
-
-/** Whether one of the processes began or ended a drain shortly before the event. */
-function followsDrain(history: History, { atMs, n }: Event, lives: readonly string[]): boolean {
-  return history
-    .of('drained')
-    .some((it) => lives.includes(it.life) && it.n < n && atMs - it.atMs <= NOTICED_MS);
 }
 
 function ofMajority(stay: Stay): readonly Event<'owns'>[] {

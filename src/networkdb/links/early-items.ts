@@ -63,7 +63,11 @@ export class EarlyItems<T> {
    * @param onUntaken - called with each item that is left when the time is up
    * @param onHoldEnded - must take the items that have a watch or handler
    */
-  constructor(state: Uses<'life'>, onUntaken: (item: T) => void, onHoldEnded: (network: string) => void) {
+  constructor(
+    state: Uses<'life'>,
+    onUntaken: (item: T) => void,
+    onHoldEnded: (network: string) => void,
+  ) {
     this.#onHoldEnded = onHoldEnded;
     this.#state = state;
     this.#onUntaken = onUntaken;

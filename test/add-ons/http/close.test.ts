@@ -183,7 +183,7 @@ test(
     const closed = close();
     response.write('half');
     const answer = await asked;
-    assert.equal(answer.headers.get('connection'), 'close');
+    assert.equal(answer.headers.get('keep-alive'), 'timeout=0');
     await assert.rejects(answer.text());
     await closed;
   },

@@ -48,22 +48,25 @@ slow('a busy member sends at most a hundred messages a second', async (t) => {
   });
 });
 
-slow('the last hits reach the others when a limiter closes, and when its node leaves or stops', async () => {
-  const ends: ((a: RateLimiter, world: World) => unknown)[] = [
-    (a) => a.close(),
-    (_, world) => world.node('n1').db.network('web')!.leave(),
-    (_, world) => world.node('n1').db.leave(),
-    (_, world) => world.node('n1').db.stop(),
-  ];
-  for (const end of ends) {
-    await withPair(async (a, b, world) => {
-      a.consume('ann', 100);
-      await end(a, world);
-      await world.sleep(SOON_MS);
-      assert.equal(b.get('ann'), 1, String(end));
-    });
-  }
-});
+slow(
+  'the last hits reach the others when a limiter closes, and when its node leaves or stops',
+  async () => {
+    const ends: ((a: RateLimiter, world: World) => unknown)[] = [
+      (a) => a.close(),
+      (_, world) => world.node('n1').db.network('web')!.leave(),
+      (_, world) => world.node('n1').db.leave(),
+      (_, world) => world.node('n1').db.stop(),
+    ];
+    for (const end of ends) {
+      await withPair(async (a, b, world) => {
+        a.consume('ann', 100);
+        await end(a, world);
+        await world.sleep(SOON_MS);
+        assert.equal(b.get('ann'), 1, String(end));
+      });
+    }
+  },
+);
 
 slow('a node that closes without a leave publishes its last hits first', async (t) => {
   await withPair(async (a, _, world) => {

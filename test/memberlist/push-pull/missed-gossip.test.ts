@@ -25,15 +25,26 @@ async function unseenBy(world: World, { host }: SimNode, change: () => unknown):
 }
 
 const startedPushPulls = (world: World): number =>
-  world.nodes.reduce((sum, { db }) => sum + (db.stats().membership.counters['pushPulls.started'] ?? 0), 0);
+  world.nodes.reduce(
+    (sum, { db }) => sum + (db.stats().membership.counters['pushPulls.started'] ?? 0),
+    0,
+  );
 
 test('a member that misses the gossip of a drain, a resume, new tags or a leave catches up within seconds', async () => {
   await simulate({ nodes: 4, config }, async (world) => {
     const [unaware, other, changing] = (await settled(world)) as [Network, Network, Network];
     const { db } = world.node('n3');
     const viewOf = (network: Network, node: string): string =>
-      JSON.stringify([KEYS.map((key) => network.membersFor(key)), world.node(node).db.member('n3')?.tags]);
-    const changes = [() => db.drain(), () => db.resume(), () => db.setTags({ a: 'b' }), () => changing.leave()];
+      JSON.stringify([
+        KEYS.map((key) => network.membersFor(key)),
+        world.node(node).db.member('n3')?.tags,
+      ]);
+    const changes = [
+      () => db.drain(),
+      () => db.resume(),
+      () => db.setTags({ a: 'b' }),
+      () => changing.leave(),
+    ];
     for (const change of changes) {
       await unseenBy(world, world.node('n1'), change);
       await world.until(() => viewOf(unaware, 'n1') === viewOf(other, 'n2'), { withinMs: 4_000 });
@@ -65,3 +76,35 @@ slow('a difference that cannot be mended is compared ever more rarely', async ()
     assert.ok(startedPushPulls(world) - before <= 14, `${startedPushPulls(world) - before}`);
   });
 });
+
+slow(
+  'a member that misses the gossip of a kill soon drops the process, also if its address is reused',
+  async () => {
+    const timesMs: number[] = [];
+    for (let seed = 1; seed <= 10; seed += 1) {
+      await simulate(
+        { seed, nodes: 4, config: { gossip: { retransmitMult: 1 } } },
+        async (world) => {
+          const [unaware, ...others] = world.nodes as [SimNode, ...SimNode[]];
+          const lists = ({ db }: SimNode): boolean =>
+            db.members().some(({ name }) => name === 'old');
+          const place = { host: '10.0.9.1', join: others.slice(0, 1) };
+          await world.sleep(5_000);
+          const killed = await world.spawn({ name: 'old', ...place });
+          await world.until(() => lists(unaware));
+          killed.crash();
+          const killedAt = world.now;
+          world.network.dropPacket = (_, { host }) => host === unaware.host;
+          await world.spawn({ name: 'new', ...place });
+          await world.until(() => !others.some(lists));
+          await world.sleep(300);
+          world.network.dropPacket = null;
+          await world.until(() => !lists(unaware));
+          timesMs.push(world.now - killedAt);
+        },
+      );
+    }
+    const longestMs = Math.max(...timesMs);
+    assert.ok(longestMs < 10_000, timesMs.join());
+  },
+);

@@ -3,7 +3,6 @@ import { test } from 'node:test';
 
 import type { Network } from '../../../src/index.ts';
 import { utf8 } from '../../../src/index.ts';
-import type { SimNode } from '../../../src/simulator/index.ts';
 import { simulate } from '../../../src/simulator/index.ts';
 import { quickOr } from '../../support/slow.ts';
 import { joinAll } from '../node/readiness/replicas.ts';
@@ -33,51 +32,6 @@ test('gossip that is still queued undoes a wipe if the members join again at onc
       );
     });
   }
-});
-
-test('a member that misses the gossip of a resume keeps its keys until a push/pull', async () => {
-  await simulate({ nodes: 2, config: { gossip: { retransmitMult: 1 } } }, async (world) => {
-    const networks = await joinAll(world);
-    const [resumed, unaware] = [world.node('n1'), world.node('n2')];
-    const keys = Array.from({ length: 16 }, (_, at) => `shard ${at}`);
-    const disputed = (): string[] =>
-      keys.filter((key) => networks[0]!.membersFor(key)[0] !== networks[1]!.membersFor(key)[0]);
-    resumed.db.drain();
-    await world.sleep(5_000);
-    world.cut(resumed, unaware, 'oneWay', 'packets');
-    resumed.db.resume();
-    await world.sleep(50);
-    world.mend(resumed, unaware, 'oneWay', 'packets');
-    await world.sleep(5_000);
-    assert.notDeepEqual(disputed(), []);
-    await world.sleep(30_000);
-    assert.deepEqual(disputed(), []);
-  });
-});
-
-test('a member that misses the gossip of a kill can list the process for long if its address is reused', async () => {
-  const timesMs: number[] = [];
-  for (let seed = 1; seed <= 10; seed += 1) {
-    await simulate({ seed, nodes: 4, config: { gossip: { retransmitMult: 1 } } }, async (world) => {
-      const [unaware, ...others] = world.nodes as [SimNode, ...SimNode[]];
-      const lists = ({ db }: SimNode): boolean => db.members().some(({ name }) => name === 'old');
-      const place = { host: '10.0.9.1', join: others.slice(0, 1) };
-      await world.sleep(5_000);
-      const killed = await world.spawn({ name: 'old', ...place });
-      await world.until(() => lists(unaware));
-      killed.crash();
-      const killedAt = world.now;
-      world.network.dropPacket = (_, { host }) => host === unaware.host;
-      await world.spawn({ name: 'new', ...place });
-      await world.until(() => !others.some(lists));
-      await world.sleep(300);
-      world.network.dropPacket = null;
-      await world.until(() => !lists(unaware));
-      timesMs.push(world.now - killedAt);
-    });
-  }
-  const longestMs = Math.max(...timesMs);
-  assert.ok(longestMs > 10_000 && longestMs < 30_000, timesMs.join());
 });
 
 test('a member without TCP that missed the gossip of a join never lists the new member, whose flushes time out', async () => {

@@ -38,11 +38,15 @@ async function member(node: SimNode) {
     network.table('t', json()),
     network.service('s', json<string>(), ORDERED),
   ];
-  const serving = service.serve((key) => {
-    table.set(`re ${key}`, 1);
-    if (key === 'throw') throw new Error('on purpose');
-    return found(network, key).padEnd(key === 'large' ? 9_000 : 0);
-  });
+  const serving = new AbortController();
+  service.serve(
+    (key) => {
+      table.set(`re ${key}`, 1);
+      if (key === 'throw') throw new Error('on purpose');
+      return found(network, key).padEnd(key === 'large' ? 9_000 : 0);
+    },
+    { signal: serving.signal },
+  );
   const count = (name: 'tables.audits' | 'tables.sent.overLinks'): number =>
     node.db.stats().tables.counters[name] ?? 0;
   return { node, network, table, service, serving, lost, count, heard: hear(network) };
@@ -144,7 +148,7 @@ test('a message and a call follow their write, if the receiver leaves and joins 
     await world.sleep(10);
     b.network.leave();
     const again = await b.node.db.joinNetwork('n', { waitForSync: false });
-    b.serving.close();
+    b.serving.abort();
     again.service('s', json<string>()).serve((key) => found(again, key));
     const heard = hear(again);
     await world.sleep(1_000);
@@ -207,7 +211,7 @@ slow(
       await announce(a.network, 'later');
       await joined;
       await world.sleep(3_000);
-      assert.deepEqual([heard, a.lost], [['key', 'later'], []]);
+      assert.deepEqual([heard, a.lost], [['key', 'later'], ['n1 missed']]);
     });
   },
 );

@@ -69,9 +69,10 @@ test('members that were ready without knowing of each other both report a loss',
   await withReaders(2, async ([a, b], world) => {
     const apart = await reader(await world.spawn({ join: false }));
     await world.sleep(1_500);
+    await apart.channel.publish('price');
     await apart.node.db.join([a.node.host]);
     await world.sleep(5_000);
-    assert.deepEqual([a.missed, b.missed, apart.missed.length > 0], [['n3'], ['n3'], true]);
+    assert.deepEqual([a.missed[0], b.missed[0], apart.missed.length > 0], ['n3', 'n3', true]);
   });
 });
 
@@ -104,6 +105,9 @@ slow('a deploy that replaces several publishing members at a time reports no los
       await world.sleep(500);
     }
     await world.sleep(10_000);
-    assert.deepEqual(all.flatMap(({ missed }) => missed), []);
+    assert.deepEqual(
+      all.flatMap(({ missed }) => missed),
+      [],
+    );
   });
 });

@@ -98,9 +98,9 @@ slow('a quick upgrade in place brings no old message behind a new one', needs('1
     await sender.channel.publish('after');
     await world.sleep(2_000);
     assert.deepEqual(upgraded.heard, ['n1: after']);
-    assert.deepEqual(
-      sender.lost.filter(({ from }) => from === 'n1'),
-      [{ from: 'n1', to: 'old', reason: 'gone' }],
-    );
+    assert.deepEqual(sender.lost, [
+      { from: 'old', to: 'n1', reason: 'missed' },
+      { from: 'n1', to: 'old', reason: 'gone' },
+    ]);
   });
 });
