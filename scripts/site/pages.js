@@ -13,14 +13,6 @@ import { posix } from 'node:path';
 /** The manual's table of contents. The site's menu shows its headings and the first link of each row. */
 const CONTENTS = 'docs/README.md';
 
-/** Paths that messages of earlier releases print. Each is a page of links, which the menu leaves out. */
-const OLD_PATHS = [
-  'docs/keys.md',
-  'docs/limits.md',
-  'docs/troubleshoot.md',
-  'docs/operations/troubleshooting.md',
-];
-
 /** Pages for maintainers, which are no part of the manual. */
 const INTERNALS = 'docs/internals/';
 
@@ -47,7 +39,7 @@ const GIVEN = /^<!-- given\n[^]*?^-->\n/gm;
  */
 export function stagePages(folder) {
   // A set also iterates over what is added meanwhile, so this follows every link.
-  const paths = new Set(['README.md', CONTENTS, ...OLD_PATHS]);
+  const paths = new Set(['README.md', CONTENTS]);
   for (const path of paths) {
     const target = posix.join(folder, pageName(path));
     mkdirSync(posix.dirname(target), { recursive: true });
@@ -83,10 +75,7 @@ function menu() {
     }),
   }));
   const missing = [...unlisted].filter(
-    (path) =>
-      path.endsWith('.md') &&
-      !path.startsWith(INTERNALS) &&
-      ![CONTENTS, ...OLD_PATHS].includes(path),
+    (path) => path.endsWith('.md') && !path.startsWith(INTERNALS) && path !== CONTENTS,
   );
   if (missing.length > 0) throw new Error(`${CONTENTS} does not list ${missing.join(', ')}`);
   return groups;
