@@ -1,6 +1,6 @@
 import type { JoinTarget, Seeds } from '../../memberlist/index.ts';
-import { withOrigin } from '../../memberlist/index.ts';
-import { isOutage, readThrown, StateError, Validator, within } from '../../runtime/index.ts';
+import { originOf, withOrigin } from '../../memberlist/index.ts';
+import { readThrown, StateError, Validator, within } from '../../runtime/index.ts';
 
 /**
  * Polls your function for seed addresses.
@@ -33,12 +33,17 @@ export function every(
         const reason = readThrown(error).message;
         node.warn(`seed discovery failed: ${reason}`, { error });
         const missing = `seed discovery has failed: ${reason}`;
-        if (!hasSeeds(latest)) latest = withOrigin([], { missing, isOutage: isOutage(error) });
+        if (!hasSeeds(latest)) latest = withOrigin([], { missing });
       }
-      yield latest ?? [];
+      yield discovered(latest ?? []);
       await node.pause(ms);
     }
   };
+}
+
+/** Marks a list as one that was looked up. Anything else is passed on for the node to refuse. */
+function discovered(list: readonly JoinTarget[]): readonly JoinTarget[] {
+  return Array.isArray(list) ? withOrigin(list, { isDiscovered: true, ...originOf(list) }) : list;
 }
 
 function hasSeeds(list: readonly JoinTarget[] | null): boolean {

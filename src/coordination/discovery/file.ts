@@ -1,4 +1,5 @@
-import type { Seeker, Seeds } from '../../memberlist/index.ts';
+import type { JoinTarget, Seeker, Seeds } from '../../memberlist/index.ts';
+import { withOrigin } from '../../memberlist/index.ts';
 import { checkFields, StateError, TransportError } from '../../runtime/index.ts';
 import { nodeFiles } from '../../runtime/node/index.ts';
 import { checkInterval, every } from './every.ts';
@@ -36,9 +37,9 @@ export function file(path: string, options: FileOptions = {}): Seeds {
   }
   const files = nodeFiles();
   return (node, signal) => {
-    const find = async (): Promise<readonly string[]> => {
+    const find = async (): Promise<readonly JoinTarget[]> => {
       const text = await readText(path, (doubt) => node.warn(doubt, { source: path }), files);
-      return seedsIn(text, path, node);
+      return withOrigin(seedsIn(text, path, node), { isDiscovered: false });
     };
     return every(everyMs, find)(node, signal);
   };

@@ -56,7 +56,7 @@ function merged(lists: readonly (readonly JoinTarget[])[]): readonly JoinTarget[
   const origins = lists.map(originOf);
   return withOrigin(lists.flat(), {
     missing: origins.find(({ missing }) => missing !== undefined)?.missing,
-    isOutage: origins.some(({ isOutage }) => isOutage === true),
+    isDiscovered: origins.some(({ isDiscovered }) => isDiscovered === true),
     unregistered: () => origins.map(({ unregistered }) => unregistered?.()).find(Boolean),
     services: origins.flatMap(({ services = [] }) => services),
   });

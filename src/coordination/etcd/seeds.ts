@@ -39,7 +39,7 @@ export function registeredSeeds(parts: SeedParts, heartbeat: Required<HeartbeatO
       for await (const addresses of follow(told, live, own.signal)) {
         registration.gotList();
         const unregistered = () => registration.doubt(addresses.has(node.name));
-        yield withOrigin(seedsOf(addresses, live, node), { unregistered });
+        yield withOrigin(seedsOf(addresses, live, node), { isDiscovered: true, unregistered });
       }
     } finally {
       signal.removeEventListener('abort', end);

@@ -36,8 +36,10 @@ export type Seeds = (node: Seeker, signal: AbortSignal) => AsyncIterable<readonl
 export interface ListOrigin {
   /** Why the list may lack seeds, such as a source that has not answered. */
   readonly missing?: string | undefined;
-  /** Whether the seeds are missing because a server is known to be down or out of reach. */
-  readonly isOutage?: boolean;
+  /** Whether the list was looked up, and so is no fixed list of machines. */
+  readonly isDiscovered?: boolean;
+  /** The seeds of a long list that are asked only if the others lead to no ready member. */
+  readonly spare?: readonly JoinTarget[];
   /**
    * Set if the list comes from a registry in which members enter themselves. It returns the reason why running members
    * may be missing from the registry right now, or undefined if there is no such doubt.

@@ -5,14 +5,13 @@ import { test } from 'node:test';
 import type { Network } from '../../../../src/index.ts';
 import { NetworkDB } from '../../../../src/index.ts';
 import { silentFamilyBlocker, withoutTwins } from '../../../../src/memberlist/join/ip-families.ts';
-import { minorityWait } from '../../../../src/networkdb/node/readiness/bootstrap-timeout.ts';
+import { outnumbering } from '../../../../src/networkdb/node/readiness/smaller-side.ts';
 import type { World } from '../../../../src/simulator/index.ts';
 import { simulate } from '../../../../src/simulator/index.ts';
 import { slow } from '../../../support/slow.ts';
 import { hostOf, reasonOf, startReplica } from './replicas.ts';
 
 const SEEDS = ['members'];
-const WAITING = { silentSeeds: 'wait' } as const;
 
 function twinOf(at: number): string {
   return `fd00::${at}`;
@@ -32,7 +31,7 @@ async function startDualStack(world: World, at: number): Promise<Network> {
         const [first] = transport.interfaceAddresses();
         transport.interfaceAddresses = () =>
           [host, twinOf(at)].map((it) => ({ ...first!, host: it }));
-        const db = await NetworkDB.create({ ...WAITING, bindAddress: host, runtime });
+        const db = await NetworkDB.create({ bindAddress: host, runtime });
         db.on('warning', () => undefined);
         await db.join(SEEDS).catch(() => undefined);
         resolve(db.joinNetwork('prod', { waitForSync: false }));
@@ -49,10 +48,10 @@ for (const [beside, machines] of [
   test(`silent second addresses do not outnumber the ready members beside ${beside}`, async () => {
     await simulate({}, async (world) => {
       world.names.set('members', [1, 2].map(hostOf));
-      const old = await Promise.all([1, 2].map((at) => startReplica(world, at, SEEDS, WAITING)));
+      const old = await Promise.all([1, 2].map((at) => startReplica(world, at, SEEDS)));
       await Promise.all(old.map(({ network }) => network.ready()));
       listTwice(world, ...machines);
-      const { network } = await startReplica(world, 3, SEEDS, WAITING);
+      const { network } = await startReplica(world, 3, SEEDS);
       await world.until(() => network.standing === 'ready', { withinMs: 2_000 });
     });
   });
@@ -70,7 +69,8 @@ test('an IPv6 address is no second address if members use IPv6, or one has faile
       isOurs: (host) => host === hostOf(2),
       hasAnswered: (host) => ours.includes(host),
     });
-    return minorityWait(blockers, [hostOf(1)], new Set(failedHosts))?.text ?? 'none';
+    const blocker = outnumbering(blockers, [hostOf(1)], new Set(failedHosts));
+    return blocker === null ? 'none' : `${blocker.text}; ${blocker.cure}`;
   };
   assert.equal(reasonWith(ours, []), 'none');
   assert.match(reasonWith([...ours, twinOf(8)], []), /more seeds are silent.*both IP versions/);
@@ -104,9 +104,7 @@ slow(
   async () => {
     await simulate({}, async (world) => {
       listTwice(world, 1, 2);
-      const replicas = await Promise.all(
-        [1, 2].map((at) => startReplica(world, at, SEEDS, WAITING)),
-      );
+      const replicas = await Promise.all([1, 2].map((at) => startReplica(world, at, SEEDS)));
       await world.sleep(50_000);
       for (const reason of replicas.map(reasonOf)) {
         assert.match(reason, /fd00::1 has not answered over IPv6.*a name that lists only/);

@@ -30,18 +30,15 @@ const NO_DOUBT: SeedsEvidence = {
   returningMember: undefined,
   blockers: [],
   needsCopy: false,
-  lostMember: undefined,
+  isCalledExisting: false,
+  silentHolders: [],
   silentSeeds: null,
-  hasSavedEntries: false,
-  isGraceOver: false,
+  hasSavedCopy: false,
+  dnsCacheMs: 40_000,
 };
 
 function blockersOf(...kinds: BootstrapBlocker['kind'][]): BootstrapBlocker[] {
-  return kinds.map((kind) => ({ kind, text: kind }));
-}
-
-function waitWith(evidence: Partial<SeedsEvidence>): string | undefined {
-  return seedsObstacle({ ...NO_DOUBT, ...evidence })?.wait;
+  return kinds.map((kind) => ({ kind, text: kind, cure: 'a cure' }));
 }
 
 test('each thing that the tables lack hides those that come after it', () => {
@@ -59,7 +56,7 @@ test('each thing that the tables lack hides those that come after it', () => {
   for (const [more, cause, text] of lastToFirst) {
     evidence = { ...evidence, ...more };
     const obstacle = tablesObstacle(evidence);
-    assert.deepEqual([obstacle?.cause, obstacle?.wait], [cause, undefined]);
+    assert.deepEqual([obstacle?.cause, obstacle?.limitMs], [cause, undefined]);
     assert.match(obstacle?.text ?? '', text);
   }
 });
@@ -81,37 +78,34 @@ test('a member asks only a few joining members for their tables, but always a re
 });
 
 test('each doubt about the seeds hides those that come after it', () => {
-  const lastToFirst: [Partial<SeedsEvidence>, string, string | undefined, RegExp][] = [
-    [{ blockers: blockersOf('timedOut') }, 'seeds', 'elapsed', /^timedOut/],
-    [{ lostMember: 'lost' }, 'seeds', 'untilDnsExpires', /^lost fell silent/],
-    [{ needsCopy: true }, 'seeds', 'unlimited', /^existingNetworks says .*, and timedOut/],
+  const lastToFirst: [Partial<SeedsEvidence>, string, number | undefined, RegExp][] = [
+    [{ blockers: blockersOf('lone') }, 'seeds', 4_000, /^lone/],
+    [{ blockers: blockersOf('lone', 'stale', 'minority') }, 'seeds', 40_000, /^stale/],
+    [{ blockers: blockersOf('stale', 'closed') }, 'seeds', 120_000, /^closed/],
+    [{ silentHolders: ['holder'] }, 'seeds', undefined, /holder/],
+    [{ blockers: blockersOf('closed', 'silent') }, 'seeds', Infinity, /^silent/],
+    [{ needsCopy: true }, 'seeds', undefined, /^existingNetworks says .*, and silent/],
     [{ blockers: blockersOf('silent', 'rejected') }, 'refused', undefined, /^rejected/],
     [{ returningMember: 'back' }, 'tables', undefined, /^back has not yet said/],
   ];
   let evidence = NO_DOUBT;
   assert.equal(seedsObstacle(evidence), null);
-  for (const [more, cause, wait, text] of lastToFirst) {
+  for (const [more, cause, limitMs, text] of lastToFirst) {
     evidence = { ...evidence, ...more };
     const obstacle = seedsObstacle(evidence);
-    assert.deepEqual([obstacle?.cause, obstacle?.wait], [cause, wait]);
+    assert.deepEqual([obstacle?.cause, obstacle?.limitMs], [cause, limitMs]);
     assert.match(obstacle?.text ?? '', text);
   }
 });
 
-test('a closed port counts only during the grace, for a member that waits and has no entries', () => {
-  const closed = { blockers: blockersOf('closedPort'), silentSeeds: 'wait' } as const;
-  assert.equal(waitWith(closed), 'grace');
-  for (const other of [{ isGraceOver: true }, { hasSavedEntries: true }, { silentSeeds: null }])
-    assert.equal(seedsObstacle({ ...NO_DOUBT, ...closed, ...other }), null);
+test('the way out names the option only where that would shorten the wait', () => {
+  const wayOut = (kind: BootstrapBlocker['kind']): string | undefined =>
+    seedsObstacle({ ...NO_DOUBT, blockers: blockersOf(kind) })?.wayOut;
+  assert.match(wayOut('silent') ?? '', /^it waits without a limit \(a cure; .* to 'ignore'\)$/);
+  assert.equal(wayOut('stale'), 'it waits up to 40 s (a cure)');
 });
 
-test('neither a lost member nor the end of the grace puts a limit on a wait that has none', () => {
-  const silent = { blockers: blockersOf('closedPort', 'silent'), silentSeeds: 'wait' } as const;
-  assert.equal(waitWith({ ...silent, lostMember: 'lost' }), 'unlimited');
-  assert.equal(waitWith({ ...silent, isGraceOver: true }), 'unlimited');
-});
-
-test('the wait for a copy begins with the word by which the doctor of 1.8 recognises it', () => {
+test('the wait for a copy begins with the word by which doctor recognises it', () => {
   assert.equal(NO_COPY_PREFIX, 'existingNetworks ');
   assert.ok(seedsObstacle({ ...NO_DOUBT, needsCopy: true })?.text.startsWith(NO_COPY_PREFIX));
 });

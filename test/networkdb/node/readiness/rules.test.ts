@@ -5,7 +5,7 @@ import { test } from 'node:test';
 import { simulate } from '../../../../src/simulator/index.ts';
 import { MAX_OTHERS } from '../../../../src/networkdb/replication/sync/join-sync.ts';
 import { TransportError } from '../../../../src/runtime/index.ts';
-import { CACHE_MS, scene, SILENT } from './scene.ts';
+import { CACHE_MS, scene, SILENT, STALE } from './scene.ts';
 
 test('a node is not ready while a sync runs, and logs when it becomes ready', () => {
   const { clock, cluster, did, standing, sync } = scene();
@@ -51,48 +51,35 @@ test('among members that all start, a node fetches from each, up to a limit, bef
   }
 });
 
-test('a node waits for a ready member that fell silent, but not for one whose port is closed', () => {
-  for (const reason of ['timeout', 'refused']) {
-    const { answer, clock, cluster, fail, standing, sync } = scene();
-    cluster.members.set('a', 'ready');
-    sync();
-    answer(new TransportError('ERR_DIAL_FAILED', reason, { reason }));
-    fail('a');
-    assert.equal(standing.value, reason === 'refused' ? 'ready' : 'joining');
-    clock.runFor(CACHE_MS);
-    assert.equal(standing.value, 'ready');
-  }
-});
-
-test('a seed that refuses the node starts its wait for silent seeds anew', () => {
+test('a seed that refuses the node starts its wait for DNS anew', () => {
   const { clock, cluster, standing, sync } = scene();
-  cluster.blockers = [SILENT];
+  cluster.blockers = [STALE];
   sync();
   clock.runFor(CACHE_MS - 2_000);
-  cluster.blockers = [{ kind: 'rejected', text: 'rejected' }];
+  cluster.blockers = [{ ...SILENT, kind: 'rejected' }];
   clock.runFor(1_000);
-  cluster.blockers = [SILENT];
+  cluster.blockers = [STALE];
   clock.runFor(CACHE_MS - 1_000);
-  assert.equal(standing.reason, SILENT.text);
+  assert.equal(standing.cause, 'seeds');
   clock.runFor(1_000);
   assert.equal(standing.value, 'ready');
 });
 
 test('after an outage of DNS the seeds are asked a few more times, however long the node had waited', () => {
   const { clock, cluster, standing, sync } = scene();
-  cluster.blockers = [SILENT];
+  cluster.blockers = [STALE];
   sync();
   clock.runFor(CACHE_MS - 1_000);
-  cluster.blockers = [{ kind: 'outage', text: 'no lookup works' }];
-  clock.runFor(5_000);
   cluster.blockers = [SILENT];
+  clock.runFor(5_000);
+  cluster.blockers = [STALE];
   clock.runFor(2_000);
-  assert.equal(standing.reason, SILENT.text);
+  assert.equal(standing.cause, 'seeds');
 });
 
 test('waiting networks share one search of the seeds a second, and are ready as soon as the seeds answer', () => {
   const { clock, cluster, did, joinAnother, standings, sync } = scene();
-  cluster.blockers = [SILENT];
+  cluster.blockers = [STALE];
   sync();
   joinAnother();
   clock.runFor(3_000);
@@ -103,12 +90,52 @@ test('waiting networks share one search of the seeds a second, and are ready as 
   assert.equal(standings.isAnyJoining, false);
 });
 
-test("by default, a ready member's tables are enough however many seeds are silent", () => {
-  const { cluster, standing, sync } = scene();
-  cluster.members.set('a', 'ready');
-  cluster.blockers = ['x', 'y'].map((silentHost) => ({ ...SILENT, silentHost }));
-  sync({ readySources: ['a'] });
+/** A node that has the tables of `near`, and has waited a while for three silent hosts. */
+function onSmallerSide(): ReturnType<typeof scene> {
+  const it = scene();
+  it.cluster.members.set('near', 'ready');
+  it.cluster.blockers = ['x', 'y', 'z'].map((silentHost) => ({ ...SILENT, silentHost }));
+  it.sync({ readySources: ['near'] });
+  it.clock.runFor(200_000);
+  assert.match(it.standing.reason ?? '', /^more seeds are silent \(x, y, z\) than ready/);
+  it.cluster.blockers = [];
+  return it;
+}
+
+test('after a partition, a node fetches from every member of the other side, ready or not', () => {
+  const { answer, clock, cluster, did, standing } = onSmallerSide();
+  cluster.members.set('x', 'ready').set('y', 'joining');
+  cluster.unknown = ['z'];
+  clock.runFor(1_000);
+  answer();
+  answer();
+  clock.runFor(10_000);
+  assert.equal(standing.value, 'joining');
+  cluster.members.set('z', 'ready');
+  cluster.unknown = [];
+  clock.runFor(1_000);
+  answer();
+  assert.deepEqual(did.fetches.map(({ member }) => member).sort(), ['x', 'y', 'z']);
   assert.equal(standing.value, 'ready');
+});
+
+test('if the other side of a partition shows no member, a node gives it a few seconds', () => {
+  const { clock, standing } = onSmallerSide();
+  clock.runFor(2_000);
+  assert.equal(standing.value, 'joining');
+  clock.runFor(1_000);
+  assert.equal(standing.value, 'ready');
+});
+
+test('a node that waits for long asks its seeds less often, but every second before it gives up', () => {
+  const { clock, cluster, did, standing, sync } = scene();
+  cluster.blockers = [{ ...SILENT, kind: 'closed' }];
+  sync();
+  clock.runFor(116_500);
+  const { searches } = did;
+  assert.ok(searches < 30, `${searches} searches`);
+  clock.runFor(4_000);
+  assert.deepEqual([did.searches - searches, standing.value], [3, 'ready']);
 });
 
 test('a node that bootstrapped that meets an older cluster joins again, and needs the tables of the member that showed it', () => {
@@ -125,15 +152,13 @@ test('a node that bootstrapped that meets an older cluster joins again, and need
   assert.equal(standing.value, 'ready');
 });
 
-test('a node that bootstrapped gives way only once, and then waits for silent seeds as long as at its start', () => {
+test('a node that bootstrapped gives way only once, and does not wait for its seeds again', () => {
   const { clock, cluster, standing, sync } = scene();
-  cluster.blockers = [SILENT];
   sync();
-  clock.runFor(CACHE_MS);
+  cluster.blockers = [SILENT];
   standing.heardOfReady('older', 60_000, true);
-  clock.runFor(CACHE_MS - 1_000);
-  assert.equal(standing.reason, SILENT.text);
-  clock.runFor(2_000);
+  assert.equal(standing.value, 'joining');
+  clock.runFor(1);
   standing.heardOfReady('older', 60_000, true);
   assert.equal(standing.value, 'ready');
 });
@@ -172,9 +197,11 @@ test('a node that became ready between two retries still retries when it has to 
   const { clock, cluster, standing, sync } = scene();
   standing.review();
   sync();
-  cluster.blockers = [SILENT];
+  cluster.isSyncing = true;
   standing.joinAgain();
-  clock.runFor(CACHE_MS + 1_000);
+  clock.runFor(500);
+  cluster.isSyncing = false;
+  clock.runFor(1_000);
   assert.equal(standing.value, 'ready');
 });
 

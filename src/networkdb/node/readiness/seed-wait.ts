@@ -1,0 +1,112 @@
+import type { BootstrapBlocker } from '../../../memberlist/index.ts';
+import type { SilentSeeds } from '../../config.ts';
+
+/*
+ * A member without a copy starts a network only once every host of its seeds has answered. A stalled deploy loses
+ * nothing, whereas an empty replica that reports ready lets the deploy stop the members that have the data.
+ * `limitOf()` has all exceptions to that rule.
+ */
+
+/** What decides the length of a wait, apart from its reason. */
+export interface Patience {
+  readonly silentSeeds: SilentSeeds | null;
+  /** Whether a tables file gave the member a copy. */
+  readonly hasSavedCopy: boolean;
+  readonly dnsCacheMs: number;
+}
+
+/** A wait for an answer that is missing. */
+export interface SeedWait {
+  readonly cause: 'seeds';
+  readonly text: string;
+  readonly limitMs: number;
+  /** How long the wait lasts, and how the operator ends it. */
+  readonly wayOut: string;
+  /** Whether a healthy start has this wait too, so that its end is no reason to warn. */
+  readonly isUsual: boolean;
+}
+
+export const RETRY_MS = 1_000;
+/** A wait ends only after this many retries, at each of which the seeds are asked, however long the search has been. */
+const LAST_RETRIES = 3;
+const MAX_PAUSE_MS = 10_000;
+
+/** Long enough for a network policy to learn of a new pod, or for a machine to reboot. */
+const LONG_WAIT_MS = 120_000;
+/** Long enough for the peers of a predecessor to call at its address. */
+const LONE_WAIT_MS = 4_000;
+
+const IGNORE =
+  "to start without the cluster's tables, set silentSeeds or NETWORKDB_SILENT_SEEDS to 'ignore'";
+
+function limitOf({ kind, isFutile }: BootstrapBlocker, patience: Patience): number {
+  const { dnsCacheMs, hasSavedCopy, silentSeeds } = patience;
+  if (silentSeeds === 'ignore')
+    return isFutile === true || kind === 'closed' || kind === 'lone' ? 0 : dnsCacheMs;
+  if (kind === 'lone') return hasSavedCopy ? 0 : Math.min(LONE_WAIT_MS, dnsCacheMs);
+  if (kind === 'stale') return dnsCacheMs;
+  if (kind === 'closed') return LONG_WAIT_MS;
+  if (silentSeeds === 'wait') return Infinity;
+  if (kind === 'minority') return dnsCacheMs;
+  return hasSavedCopy ? LONG_WAIT_MS : Infinity;
+}
+
+/** The wait for the blocker that holds a member longest, or for the first of several. */
+export function longestSeedWait(
+  blockers: readonly BootstrapBlocker[],
+  patience: Patience,
+): SeedWait | null {
+  const limitMs = blockers.reduce((most, it) => Math.max(most, limitOf(it, patience)), 0);
+  const blocker = blockers.find((it) => limitOf(it, patience) === limitMs);
+  if (blocker === undefined) return null;
+  const { cure, kind, text } = blocker;
+  const length = limitMs === Infinity ? 'without a limit' : `up to ${limitMs / 1_000} s`;
+  const isShortened = limitOf(blocker, { ...patience, silentSeeds: 'ignore' }) < limitMs;
+  const wayOut = `it waits ${length} (${cure}${isShortened ? `; ${IGNORE}` : ''})`;
+  const isUsual = kind === 'lone' || (kind === 'closed' && limitMs === 0);
+  return { cause: 'seeds', text, limitMs, wayOut, isUsual };
+}
+
+/**
+ * Measures a member's wait for its seeds. It counts retries and does not read the clock, because time during which the
+ * process was frozen is no waiting.
+ */
+export class WaitedTime {
+  #waitedMs: number;
+  #allMs = 0;
+  #limitMs = Infinity;
+  /** The retries since the limit last fell. What has taken the place of a longer wait has had no time of its own. */
+  #retries = 0;
+
+  /** @param searchedMs - how long the node had been asking its seeds before it joined the network */
+  constructor(searchedMs: number) {
+    this.#waitedMs = searchedMs;
+  }
+
+  /** The time until the seeds are asked for the last few times. */
+  get untilLastRetriesMs(): number {
+    return Math.max(0, this.#limitMs - this.#waitedMs - LAST_RETRIES * RETRY_MS);
+  }
+
+  /** How long the seeds are left alone between two searches. */
+  get pauseMs(): number {
+    return Math.min(this.#allMs / 8, MAX_PAUSE_MS, this.untilLastRetriesMs);
+  }
+
+  /** Counts a retry. The time of a wait without a limit, such as an outage of DNS, does not shorten a later one. */
+  add(limitMs: number = Infinity): void {
+    this.#retries = limitMs < this.#limitMs ? 1 : this.#retries + 1;
+    this.#limitMs = limitMs;
+    this.#allMs += RETRY_MS;
+    if (limitMs !== Infinity) this.#waitedMs += RETRY_MS;
+  }
+
+  restart(): void {
+    this.#waitedMs = 0;
+  }
+
+  hasReached(limitMs: number = Infinity): boolean {
+    if (limitMs === 0) return true;
+    return this.#waitedMs >= limitMs && this.#limitMs <= limitMs && this.#retries >= LAST_RETRIES;
+  }
+}
