@@ -47,7 +47,9 @@ export async function serveAgents<State = unknown>(
   const { server, path = url.pathname } = options;
   const origins = [...(options.origins ?? [originOf(url)])];
   const copy = { ...options };
-  const network = await db.joinNetwork(NETWORK);
+  // A gateway writes no defaults, so it need not be ready, and can take agents while a seed is silent.
+  const network = await db.joinNetwork(NETWORK, { waitForSync: false });
+  await network.synced;
   let stop = (): void => undefined;
   const gateway = new Gateway<State, HttpRequest>(network, copy, () => {
     stop();

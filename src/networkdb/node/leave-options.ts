@@ -4,8 +4,8 @@ import { isNear } from '../../runtime/index.ts';
 /** Options of {@link Network.leave}. */
 export interface LeaveOptions {
   /**
-   * Whether to remove the network's lasting entries from the tables file too, and so free the room that they take in
-   * memory. Nothing is deleted on other members. A node without a tables file always drops its copy.
+   * Whether to drop the network's lasting entries at once, also from the tables file, instead of keeping them until
+   * another member has them. Members that stay keep theirs. If none stays, this wipes the network.
    *
    * @defaultValue false
    */

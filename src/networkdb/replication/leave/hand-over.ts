@@ -17,7 +17,7 @@ import { sayComplete } from './completion.ts';
  * That member must also have applied this node's deletes whose tombstones are gone (`flush/confirmed-deletes.ts`).
  */
 
-type Context = Uses<'attachments' | 'clock' | 'localName' | 'nodes' | 'options' | 'store' | 'warn'>;
+type Context = Uses<'attachments' | 'clock' | 'localName' | 'nodes' | 'store'>;
 
 interface Parts {
   readonly state: Context;
@@ -43,18 +43,18 @@ export function hasJoiner(state: Context, network: string): boolean {
 
 /**
  * Waits until a member that stays holds the lasting entries of a network. The wait also ends if no such member is left,
- * or if this node leaves the network meanwhile. It then warns that the entries are lost, unless this node saves them in
- * a file.
+ * or if this node leaves the network meanwhile.
  *
  * @param createWaiter - sets the time limit
+ * @returns whether a member holds them
  * @throws TimeoutError `ERR_TIMEOUT`; the signal's reason
  */
 export async function handOver(
   { bulkSync, confirmations, router, state }: Parts,
   network: string,
   createWaiter: (what: string, onEnd: () => void) => Waiter<undefined>,
-): Promise<void> {
-  const { attachments, clock, localName, options, store, warn } = state;
+): Promise<boolean> {
+  const { attachments, clock, localName, store } = state;
   const startedAt = clock.now();
   const keyspaces = lastingKeyspaces(network).filter((keyspace) => store.sizeOf([keyspace]) > 0);
   const candidates = (): string[] => {
@@ -64,15 +64,13 @@ export async function handOver(
     return inTurn(localName, staying);
   };
   const isHeld = (): boolean => candidates().some((name) => confirmation.outcomes.has(name));
+  let wasHeld = false;
   const finish = (): void => {
     const staying = candidates();
     for (const recipient of attachments.own(network)?.hasCopy === true ? staying : [])
       if (confirmation.outcomes.has(recipient))
         sayComplete(state, router.outboxes.of(network, recipient));
-    const entries = (isHeld() ? [] : keyspaces)
-      .flatMap((keyspace) => store.groupsOf(keyspace))
-      .reduce((sum, each) => sum + each.entries.size - each.tombstoneCount, 0);
-    if (entries > 0 && options.file === null) warn.lastingEntriesLost(network, entries);
+    wasHeld = isHeld();
     waiter.resolve(undefined);
   };
   const confirmation: Confirmation = confirmations.create({
@@ -92,7 +90,8 @@ export async function handOver(
   const what = `another member to hold the lasting entries of network ${network}`;
   const waiter = createWaiter(what, () => confirmation.stop());
   if (waiter.isOpen) confirmation.start();
-  return waiter.promise;
+  await waiter.promise;
+  return wasHeld;
 }
 
 function lastingKeyspaces(network: string): readonly Keyspace[] {

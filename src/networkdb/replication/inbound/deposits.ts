@@ -1,0 +1,32 @@
+import type { TableEventReader } from '../../../codec/index.ts';
+import { isLasting, networkOf } from '../../store/keyspaces.ts';
+import type { HandlerParts } from './handlers.ts';
+import { isPlausible, problemOf } from './handlers.ts';
+
+/** Deposits may fill this share of `limits.maxEntries`. The rest stays free for the networks that this node is on. */
+const DEPOSIT_SHARE = 0.9;
+
+/**
+ * Stores a lasting entry that a stopping member deposits here, hidden like those from a tables file
+ * (`leave/keeping.ts`). This node must not be on the network.
+ *
+ * @returns whether this node now has it, or a write that beats it
+ */
+export function handleDeposit(
+  { leftNetworks, state }: HandlerParts,
+  network: string,
+  event: TableEventReader,
+): boolean {
+  const { keyspace, table, key, owner, time, isDeleted, history } = event;
+  if (!isLasting(keyspace) || networkOf(keyspace) !== network) return false;
+  if (problemOf(state, event, network) !== null) return false;
+  if (!isPlausible(state, state.tableClock, time, owner)) return false;
+  const needsRoom = !isDeleted && state.store.get(keyspace, table, key)?.isLive !== true;
+  if (needsRoom && state.store.occupied >= DEPOSIT_SHARE * state.options.limits.maxEntries)
+    return false;
+  leftNetworks.deposited(network);
+  const [value, serial] = isDeleted ? ['', 0] : [event.value, event.serial];
+  const version = { time, owner, isDeleted, value, history, serial };
+  state.replica.restore({ address: { keyspace, table, key }, version });
+  return true;
+}

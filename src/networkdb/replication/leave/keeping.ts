@@ -1,0 +1,95 @@
+import type { WriteAck } from '../../../codec/index.ts';
+import { isDraining } from '../../ownership/candidates.ts';
+import { runsRelease2 } from '../../replica/peers/kinds.ts';
+import { inTurn } from '../flush/hand-over-order.ts';
+import type { Router } from '../spread/router.ts';
+import { sayComplete } from './completion.ts';
+import type { DepartureContext } from './departure.ts';
+import { Departure } from './departure.ts';
+import type { Reply } from './final-copy.ts';
+import { FinalCopy, lastingChecksum } from './final-copy.ts';
+
+/*
+ * No leaver knows that it is the last member, so each keeps the lasting entries, hidden, until a member has confirmed
+ * them. That may be the next joiner, a month later. A keeper's attachment is a leave that says that it is handing over,
+ * so a joiner waits for it (`node/readiness/network-standing.ts`).
+ *
+ * A keeper that stops also asks bystanders: members of the cluster that are not on the network. One of them becomes the
+ * next keeper (`left-networks.ts`).
+ */
+
+/** When a whole cluster stops, everybody refuses, and nobody should dial all the others to find that out. */
+const MAX_BYSTANDERS = 6;
+
+/** Where the kept entries have come from. */
+export type KeptSince = 'leave' | 'file' | 'deposit';
+
+/** The departure of entries that this node keeps until a member holds them. */
+export class Keeping extends Departure {
+  readonly since: KeptSince;
+  /** Whether the entries are a whole copy. */
+  isWhole = false;
+  /** Counts the batches that keepers have deposited here. A try that began before the latest one is worthless. */
+  deposits = 0;
+  /** Null until this node stops. Then the members that it need not ask, and the bystanders that it has asked. */
+  #stop: { readonly skipped: readonly string[]; readonly asked: Set<string> } | null = null;
+
+  constructor(state: DepartureContext, router: Router, network: string, since: KeptSince) {
+    super(state, router, network);
+    this.since = since;
+  }
+
+  /**
+   * From now on, asks bystanders too, and gives up when all have refused.
+   *
+   * @param skipped - members that are known to be leaving too
+   */
+  stopping(skipped: readonly string[] = []): void {
+    this.#stop = { skipped, asked: new Set() };
+    this.search.run();
+  }
+
+  recipients(): string[] {
+    if (this.#stop === null) return this.members();
+    const { asked, skipped } = this.#stop;
+    const { attachments, localName, nodes } = this.state;
+    const bystanders = nodes
+      .names('active')
+      .filter((it) => runsRelease2(this.state, it) && !attachments.isParticipant(this.network, it))
+      .filter((it) => asked.size < MAX_BYSTANDERS || asked.has(it));
+    // A draining member is probably about to stop.
+    const rank = (member: string): number => Number(isDraining(this.state, member));
+    const ordered = inTurn(localName, bystanders.sort()).sort((a, b) => rank(a) - rank(b));
+    return [...this.members(), ...ordered].filter((it) => !skipped.includes(it));
+  }
+
+  async handTo(member: string, goesOn: (ack: WriteAck) => boolean): Promise<Reply> {
+    const { deposits, network, state } = this;
+    const outbox = this.router.outboxes.of(network, member);
+    const copy = new FinalCopy(state, network);
+    const isMember = state.attachments.isParticipant(network, member);
+    if (!isMember) this.#stop?.asked.add(member);
+    const reply = await (isMember ? copy.handTo(outbox, goesOn) : copy.deposit(outbox, goesOn));
+    if (reply !== 'holds') return reply;
+    if (this.deposits !== deposits) return 'unknown';
+    if (this.isWhole) sayComplete(state, outbox);
+    return reply;
+  }
+
+  exhausted(): void {
+    if (this.#stop !== null) this.giveUp();
+  }
+
+  protected checksum(): Uint8Array {
+    return lastingChecksum(this.state, this.network);
+  }
+
+  protected reportLoss(): void {
+    const { options, replica, warn } = this.state;
+    const entries = replica.liveLasting(this.network);
+    if (entries === 0 || options.file !== null) return;
+    const silent = this.members().filter((it) => !this.search.hasRefused(it));
+    if (silent.length > 0) warn.lastingEntriesUnconfirmed(this.network, entries, silent);
+    else warn.lastingEntriesLost(this.network, entries);
+  }
+}
