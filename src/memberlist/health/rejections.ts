@@ -52,6 +52,7 @@ export function isRejection({ code, fields }: GossipError): boolean {
 const CAUSES = new Set<unknown>([
   'ERR_KEY_MISMATCH',
   'ERR_LABEL_MISMATCH',
+  'ERR_MEMBER_TOO_OLD',
   'ERR_NOT_SEALED',
   'ERR_SEALED',
   'refused',

@@ -53,6 +53,11 @@ export function listsKeys(config: Config): boolean {
   return !isGoWire(config);
 }
 
+/** Whether a push/pull can compare checksums, in place of exchanging the whole state. */
+export function hasChecksums(config: Config): boolean {
+  return !isGoWire(config);
+}
+
 /** Whether members agree on a time, by which they can tell a message's age. Packets on the memberlist wire carry none. */
 export function sharesTime(config: Config): boolean {
   return !isGoWire(config);
