@@ -69,7 +69,7 @@ export function ask(model: Model, route: Route): void {
   if (isRead && includesKey(operatorKeys(model.keysOf(from)), lacking))
     model.apply(from, { type: 'refused', lacking });
   let isWithheld = false;
-  for (const seal of requestSeals(model.keysOf(from), count(from) === 1)) {
+  for (const seal of requestSeals(model.keysOf(from))) {
     const request = model.send(from, 'ask', FIRST_REQUEST_TOKEN, seal, count(from));
     const reaction = model.receive(to, request, seal, count(to));
     if (reaction?.answers !== true) continue;
@@ -102,8 +102,11 @@ function takeTurn(model: Model, from: number): void {
   const routes = model.indexes.flatMap((to) => (to === from ? [] : { from, to, count }));
   for (const route of routes) if (!model.canTalk(from, route.to)) ask(model, route);
   const peers = routes.filter(({ to }) => model.canTalk(from, to));
-  if (peers.length > 0 && model.keysOf(from).fallbackFile !== null)
-    model.apply(from, { type: 'joined' });
+  const { dropped } = model.keysOf(from);
+  const first = operatorKeys(model.keysOf(from))[0]!;
+  const isMajority = 2 * (peers.length + 1) > model.indexes.length;
+  if (dropped.length > 0 && isMajority && !peers.some((route) => holdsUp(model, route, first)))
+    model.apply(from, { type: 'revokeDropped' });
   const key = retirementKey(model.keysOf(from));
   if (key !== undefined && !peers.some((route) => holdsUp(model, route, key)))
     model.apply(from, { type: 'retire' });

@@ -148,3 +148,8 @@ export function countOf(lines: readonly string[], pattern: RegExp): number {
 export function listOf(...keys: RingKey[]): string {
   return keys.map(({ bytes }) => Buffer.from(bytes).toString('hex')).join();
 }
+
+/** A key file without its opening comments. */
+export function withoutPreface(text: string): string {
+  return text.replaceAll('\r', '').replace(/^# .*\n/gm, '');
+}

@@ -8,6 +8,7 @@ import type { KeyEvent, Outcome } from '../../src/memberlist/key-state/next-keys
 import { nextKeys } from '../../src/memberlist/key-state/next-keys.ts';
 import { keyMessageOf, storedOf } from '../../src/memberlist/key-state/outgoing.ts';
 import type { StoredKeys } from '../../src/memberlist/key-state/stored-keys.ts';
+import { isPlainList } from '../../src/memberlist/key-state/stored-keys.ts';
 import { parseKeyFile } from '../../src/memberlist/keys/key-file-text.ts';
 
 /* Builds the keys of a member from events, without a network or timers. A member is one of three, unless it is alone. */
@@ -29,9 +30,19 @@ export function after(keys: KeyState, ...events: KeyEvent[]): KeyState {
   return events.reduce((before, event) => nextKeys(before, event, MOMENT).keys, keys);
 }
 
-export function start(configured: RingKey[], saved: StoredKeys | null = null): KeyState {
-  return after(NO_KEYS, { type: 'start', configured, saved });
+/** A start with these configured keys. `file` is the key file, whether a member or the operator wrote it. */
+export function start(configured: RingKey[], file: StoredKeys | null = null): KeyState {
+  return after(NO_KEYS, startEvent(configured, file));
 }
+
+export function startEvent(configured: readonly RingKey[], file: StoredKeys | null): KeyEvent {
+  if (file !== null && isPlainList(file))
+    return { type: 'start', list: file.ring, isHandWritten: true, saved: null };
+  return { type: 'start', list: configured, isHandWritten: false, saved: file };
+}
+
+/** The operator replaces the text of the key file with this list. */
+export const edit = (...ring: RingKey[]): KeyEvent => ({ type: 'file', ring, isUrgent: false });
 
 /** The key file as the member writes it. */
 export const saved = (keys: KeyState): StoredKeys => storedOf(keys, MOMENT);

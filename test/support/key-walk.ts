@@ -2,16 +2,9 @@ import type { RingKey } from '../../src/codec/index.ts';
 import { Keyring, ringKeyOf } from '../../src/codec/index.ts';
 import type { KeyMessage } from '../../src/memberlist/key-state/key-message.ts';
 import { FIRST_REQUEST_TOKEN } from '../../src/memberlist/key-state/key-message.ts';
-import {
-  targetKey,
-  keysWith,
-  operatorKeys,
-  usableKeys,
-} from '../../src/memberlist/key-state/state.ts';
+import { targetKey, operatorKeys, usableKeys } from '../../src/memberlist/key-state/state.ts';
 import type { StoredKeys } from '../../src/memberlist/key-state/stored-keys.ts';
-import { parseKeyFile } from '../../src/memberlist/keys/key-file-text.ts';
 import { hearKeyMessage } from '../../src/memberlist/keys/key-listener.ts';
-import { RingKeys } from '../../src/memberlist/keys/keyring-api.ts';
 import { KeyStore } from '../../src/memberlist/keys/key-store.ts';
 import { randomBelow, SeededRandom } from '../../src/runtime/index.ts';
 
@@ -29,20 +22,14 @@ const nameOf = (key: RingKey | string): string =>
   NAMES.get(typeof key === 'string' ? key : key.fingerprint) ?? '-';
 const listOf = (keys: readonly (RingKey | string)[]): string => keys.map(nameOf).join();
 
-function handWritten(keys: readonly RingKey[]): StoredKeys {
-  const text = keys.map(({ bytes }) => Buffer.from(bytes).toString('hex')).join();
-  return parseKeyFile(text, { label: '', lengths: [32] });
-}
-
 class Member {
   readonly store: KeyStore;
-  readonly calls: RingKeys;
+  readonly list: readonly RingKey[];
   memberCount = 3;
   /** What the member did besides changing its keys. */
   readonly #reactions: string[] = [];
   readonly #keyring: Keyring;
   readonly #parts: Parameters<typeof hearKeyMessage>[0];
-  #file: StoredKeys | undefined;
 
   constructor(configured: readonly RingKey[], saved: StoredKeys | null) {
     const bytesOf = (keys: readonly RingKey[]) => keys.map(({ bytes }) => bytes);
@@ -50,7 +37,6 @@ class Member {
     const ignore = (): void => undefined;
     this.#keyring = new Keyring(bytesOf(saved?.ring ?? configured), [32]);
     const context = {
-      config: { wire: 'protobuf', encryption: { keys: bytesOf(configured), keyFile: null } },
       keyring: this.#keyring,
       ports: { clock: { now: () => 0 }, logger: { info: ignore } },
       table: { memberCount: () => this.memberCount },
@@ -62,7 +48,11 @@ class Member {
       onReturn: ignore,
       onOlder: ignore,
     };
-    const store = new KeyStore(context as never, { configured, saved }, observer);
+    const store = new KeyStore(
+      context as never,
+      { list: configured, isHandWritten: false, saved },
+      observer,
+    );
     const parts = {
       store,
       coordinator: {
@@ -76,22 +66,13 @@ class Member {
       transport: { send: note('answers') },
     };
     this.store = store;
-    this.calls = new RingKeys({ ...context, keyManager: { store } } as never, ignore);
+    this.list = configured;
     this.#parts = parts as never;
-    this.#file = saved ?? undefined;
   }
 
   /** Every key with which the member can seal or open a key message. */
   get sealingKeys(): readonly RingKey[] {
-    const { keys } = this.store;
-    return [...usableKeys(keys), ...keysWith(keys, 'spare')].sort(
-      (a, b) => a.bytes[0]! - b.bytes[0]!,
-    );
-  }
-
-  edit(read: StoredKeys, wasSaved: boolean): void {
-    this.store.apply({ type: 'file', read, known: wasSaved ? this.store.stored : this.#file });
-    this.#file = read;
+    return usableKeys(this.store.keys).sort((a, b) => a.bytes[0]! - b.bytes[0]!);
   }
 
   send(kind: KeyMessage['kind'], token: number, seal: RingKey): KeyMessage {
@@ -102,13 +83,12 @@ class Member {
     // Sending notes the size of the cluster, which decides whose keys prevail.
     this.send('ask', 0, seal);
     const key = this.sealingKeys.find(({ fingerprint }) => fingerprint === seal.fingerprint);
-    if (key !== undefined)
-      hearKeyMessage(this.#parts, message, { key, version: 2 }, { host: '', port: 0 });
+    if (key !== undefined) hearKeyMessage(this.#parts, message, { key }, { host: '', port: 0 });
   }
 
   describe(): string {
     const { keys, stored } = this.store;
-    const [target, mayReturnToFile] = [targetKey(keys), keys.fallbackFile !== null];
+    const target = targetKey(keys);
     const { isByFile, isGiven, isRevoking, newKey, rotation, step } = stored.state;
     const sorted = (some: readonly (RingKey | string)[]): string => some.map(nameOf).sort().join();
     const revocations = [...stored.revocations].map(([key, count]) => `${nameOf(key)}:${count}`);
@@ -118,14 +98,13 @@ class Member {
       admits: sorted(stored.admitting),
       own: listOf(stored.own),
       added: sorted(stored.added),
-      spare: sorted(keysWith(keys, 'spare')),
       sendable: sorted(stored.sendable),
       exposed: sorted(stored.exposedTo),
       revoked: revocations.sort().join(),
       awaits: listOf(target === undefined ? [] : [target]),
       rotation: rotation === 0 ? '' : `${rotation},${step},${nameOf(newKey)}`,
     };
-    const flags = { isByFile, isGiven, isRevoking, isUrgent: stored.isUrgent, mayReturnToFile };
+    const flags = { isByFile, isGiven, isRevoking, isUrgent: stored.isUrgent };
     return [
       ...Object.entries(lists).flatMap(([name, list]) => (list === '' ? [] : `${name}=${list}`)),
       ...Object.entries(flags).flatMap(([name, isSet]) => (isSet ? name : [])),
@@ -138,21 +117,14 @@ class Member {
 export function walkKeys(seed: number, events: number): string[] {
   const random = new SeededRandom(seed);
   const pick = <Item>(items: readonly Item[]): Item => items[randomBelow(random, items.length)]!;
-  const members = [0, 1, 2].map(() => new Member([A], pick([null, handWritten([A])])));
+  const members = [0, 1, 2].map(() => new Member([A], null));
   const unused = KEYS.slice(3);
 
-  const call = ({ calls }: Member): string => {
-    const [name, key] = [pick(['add', 'use', 'remove', 'replace'] as const), pick([A, B, B, C])];
-    const keys = [...pick(LISTS), key];
-    const bytes = keys.map((each) => each.bytes);
-    const text = name === 'replace' ? `replace ${listOf(keys)}` : `${name} ${nameOf(key)}`;
-    try {
-      if (name === 'replace') calls.replaceKeys(bytes, key.bytes);
-      else calls[name](key.bytes);
-      return text;
-    } catch (error) {
-      return `${text} throws ${(error as { code: string }).code}`;
-    }
+  const call = ({ store }: Member): string => {
+    const [type, key] = [pick(['add', 'use', 'remove', 'replace'] as const), pick([A, B, B, C])];
+    const keys = [...new Set([key, ...pick(LISTS)])];
+    store.apply(type === 'replace' ? { type, keys } : { type, key });
+    return `${type} ${listOf(type === 'replace' ? keys : [key])}`;
   };
   const rotate = ({ store }: Member): string => {
     if (store.isRotating) {
@@ -167,16 +139,11 @@ export function walkKeys(seed: number, events: number): string[] {
     store.apply({ type: 'begin', key, source, isRevoking });
     return `begin ${source} ${nameOf(key)}`;
   };
-  const edit = (member: Member): string => {
-    const keys = pick(LISTS);
-    member.edit(handWritten(keys), pick([false, true]));
-    return `edit ${listOf(keys)}`;
-  };
-  const restart = (member: Member, at: number): string => {
-    const keys = pick(LISTS);
-    const saved = pick([null, member.store.stored, member.store.stored, handWritten([A, B])]);
+  const restart = ({ list, store }: Member, at: number): string => {
+    const saved = pick([null, store.stored]);
+    const keys = saved === null ? pick(LISTS) : list;
     members[at] = new Member(keys, saved);
-    return `start ${listOf(keys)} file=${saved?.version ?? 'none'}`;
+    return saved === null ? `start ${listOf(keys)}` : 'start from its state';
   };
   const hear = (member: Member): string => {
     const sender = pick(members.filter((each) => each !== member));
@@ -190,20 +157,7 @@ export function walkKeys(seed: number, events: number): string[] {
 
   return Array.from({ length: events }, () => {
     const at = pick([0, 1, 2]);
-    const act = pick([
-      call,
-      call,
-      rotate,
-      rotate,
-      rotate,
-      edit,
-      restart,
-      hear,
-      hear,
-      hear,
-      hear,
-      hear,
-    ]);
+    const act = pick([call, call, rotate, rotate, rotate, restart, hear, hear, hear, hear, hear]);
     return `m${at} ${act(members[at]!, at)}: ${members[at]!.describe()}`;
   });
 }

@@ -48,6 +48,7 @@ export function encodeKeyBody(message: KeyMessage): Uint8Array {
     (state.isRevoking ? FLAG.isRevoking : 0) |
     (state.isGiven ? FLAG.isGiven : 0) |
     (other === null ? 0 : FLAG.hasOther) |
+    (message.isOutnumbered === true ? FLAG.isOutnumbered : 0) |
     FLAG.hasInventory;
   body.set([
     VERSION,
@@ -127,6 +128,7 @@ export function decodeKeyBody(body: Uint8Array, lengths: readonly number[]): Key
     ),
   };
   return {
+    ...(has(FLAG.isOutnumbered) && { isOutnumbered: true }),
     inventory,
     kind,
     token: view.getUint32(16),
@@ -174,7 +176,14 @@ function offsets(first: number, bytes: number, count: number): number[] {
 }
 
 const VERSION = 0x82;
-const FLAG = { isByFile: 1, isRevoking: 2, isGiven: 4, hasOther: 8, hasInventory: 16 } as const;
+const FLAG = {
+  isByFile: 1,
+  isRevoking: 2,
+  isGiven: 4,
+  hasOther: 8,
+  hasInventory: 16,
+  isOutnumbered: 32,
+} as const;
 const KEY_BYTES = 33;
 const NAMED_BYTES = 4 + KEY_BYTES;
 const COUNTS_AT = 26;

@@ -111,6 +111,8 @@ export interface KeyMessage extends KeyView {
   readonly kind: (typeof KEY_MESSAGE_KINDS)[number];
   /** Chosen by the requester and echoed in the answer. */
   readonly token: number;
+  /** In an answer: the sender sees no majority. A member that joined during a partition cannot know that by itself. */
+  readonly isOutnumbered?: boolean;
 }
 
 /** An `ask` has a token from this value up. Lower tokens belong to steps. */

@@ -10,6 +10,7 @@ import { openingKeys } from '../key-state/outgoing.ts';
 import { sharesTime } from '../older/index.ts';
 import { sendOverStream } from './key-stream.ts';
 import type { KeyStore } from './key-store.ts';
+import type { Majority } from './majority.ts';
 
 type Context = Uses<'config' | 'datedNonces' | 'ports' | 'replays'>;
 
@@ -27,17 +28,19 @@ export interface Envelope {
 export class KeyTransport {
   readonly #context: Context;
   readonly #store: KeyStore;
+  readonly #majority: Majority;
   readonly #codec: KeyMessageCodec;
   readonly #onStreamAnswer: (datagram: Uint8Array, from: Address) => void;
 
   constructor(
     context: Context,
-    store: KeyStore,
+    { majority, store }: { readonly majority: Majority; readonly store: KeyStore },
     onStreamAnswer: (datagram: Uint8Array, from: Address) => void,
   ) {
     const { config, datedNonces, ports } = context;
     this.#context = context;
     this.#store = store;
+    this.#majority = majority;
     this.#onStreamAnswer = onStreamAnswer;
     const entropy = sharesTime(config) ? datedNonces : ports.entropy;
     this.#codec = new KeyMessageCodec({ label: config.label, entropy });
@@ -72,7 +75,8 @@ export class KeyTransport {
   }
 
   send(to: Address, { carry, key }: Envelope, kind: KeyMessage['kind'], token: number): void {
-    const body = encodeKeyBody(this.#store.message(kind, token, key));
+    const isOutnumbered = kind === 'answer' && !this.#majority.isReached();
+    const body = encodeKeyBody({ ...this.#store.message(kind, token, key), isOutnumbered });
     const datagram = this.#codec.seal(body, key);
     if (carry === undefined) this.#context.ports.transport.sendPacket(to, datagram);
     else carry(datagram);

@@ -2,34 +2,23 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
 import type { RingKey } from '../../../src/codec/index.ts';
-import { ringKeyOf, toHex } from '../../../src/codec/index.ts';
 import { decodeKeyBody, encodeKeyBody } from '../../../src/memberlist/key-state/key-body.ts';
 import type { KeyMessage } from '../../../src/memberlist/key-state/key-message.ts';
 import type { KeyCause, KeyRole } from '../../../src/memberlist/key-state/key-table.ts';
 import { KEY_ROLES } from '../../../src/memberlist/key-state/key-table.ts';
 import type { KeyState } from '../../../src/memberlist/key-state/state.ts';
-import { includesKey, NO_KEYS, roleOf } from '../../../src/memberlist/key-state/state.ts';
+import { includesKey, roleOf } from '../../../src/memberlist/key-state/state.ts';
 import { allowSending, move } from '../../../src/memberlist/key-state/moves.ts';
 import type { KeyEvent } from '../../../src/memberlist/key-state/next-keys.ts';
 import { nextKeys } from '../../../src/memberlist/key-state/next-keys.ts';
-import { keyMessageOf, openingKeys, storedOf } from '../../../src/memberlist/key-state/outgoing.ts';
-import type { StoredKeys } from '../../../src/memberlist/key-state/stored-keys.ts';
-import { parseKeyFile } from '../../../src/memberlist/keys/key-file-text.ts';
+import { keyMessageOf, openingKeys } from '../../../src/memberlist/key-state/outgoing.ts';
+import { after, keyOf, MOMENT, saved, start, startEvent } from '../../support/key-events.ts';
 
 /*
  * The member encrypts with the key A. Each table follows a second key, X, from every role through one event.
  */
 
-const keyOf = (byte: number): RingKey => ringKeyOf(new Uint8Array(32).fill(byte));
 const [A, X, OTHER] = [keyOf(1), keyOf(2), keyOf(3)];
-const MOMENT = { now: 0, date: 0, memberCount: 3 };
-
-const after = (keys: KeyState, ...events: KeyEvent[]): KeyState =>
-  events.reduce((before, event) => nextKeys(before, event, MOMENT).keys, keys);
-const start = (configured: RingKey[], saved: StoredKeys | null = null): KeyState =>
-  after(NO_KEYS, { type: 'start', configured, saved });
-const handWritten = (...keys: RingKey[]): StoredKeys =>
-  parseKeyFile(keys.map(({ bytes }) => toHex(bytes)).join(), { label: '', lengths: [32] });
 
 /** A message from a peer that has only the seal. */
 function news(fields: Partial<KeyMessage>, seal = A): KeyEvent {
@@ -50,7 +39,6 @@ function rotation(key: RingKey, source: 'random' | 'user', isRevoking: boolean):
 
 const WITH: Record<KeyRole, KeyState> = {
   absent: start([A]),
-  spare: start([X], handWritten(A)),
   learnt: after(start([A]), news({ admitting: [X] })),
   own: start([A, X]),
   added: after(start([A]), { type: 'add', key: X }),
@@ -75,21 +63,19 @@ test('learnt, own and added keys admit a process, and the others do not', () => 
 /** The rows for a secret key, and for a sendable one where that differs. A learnt key is always sendable. */
 // oxfmt-ignore
 const CAUSES: Record<KeyCause, readonly [secret: string, sendable?: string]> = {
-  //               absent  spare   learnt  own     added   revoked
-  add:           ['added   added   added   own     added   own'],
-  choose:        ['own     own     own     own     added   own'],
-  remove:        ['revoked revoked revoked revoked absent  revoked',
-                  'revoked revoked revoked revoked revoked revoked'],
-  configure:     ['own     own     own     own     added   revoked'],
-  unconfigure:   ['absent  spare   absent  absent  absent  revoked'],
-  makeSpare:     ['spare   spare   learnt  own     added   revoked'],
-  dropSpare:     ['absent  absent  learnt  own     added   revoked'],
-  makeAdmitting: ['own     own     learnt  own     added   revoked',
-                  'learnt  learnt  learnt  own     added   revoked'],
-  markAdded:     ['absent  spare   learnt  added   added   revoked'],
-  confirm:       ['absent  spare   own     own     own     revoked'],
-  revoke:        ['revoked revoked revoked revoked revoked revoked'],
-  unrevoke:      ['absent  spare   learnt  own     added   absent'],
+  //               absent  learnt  own     added   revoked
+  add:           ['added   added   own     added   own'],
+  choose:        ['own     own     own     added   own'],
+  remove:        ['revoked revoked revoked absent  revoked',
+                  'revoked revoked revoked revoked revoked'],
+  configure:     ['own     own     own     added   revoked'],
+  unconfigure:   ['absent  absent  absent  absent  revoked'],
+  makeAdmitting: ['own     learnt  own     added   revoked',
+                  'learnt  learnt  own     added   revoked'],
+  markAdded:     ['absent  learnt  added   added   revoked'],
+  confirm:       ['absent  own     own     own     revoked'],
+  revoke:        ['revoked revoked revoked revoked revoked'],
+  unrevoke:      ['absent  learnt  own     added   absent'],
 };
 
 for (const [cause, [secret, sendable = secret]] of Object.entries(CAUSES)) {
@@ -101,37 +87,36 @@ for (const [cause, [secret, sendable = secret]] of Object.entries(CAUSES)) {
 
 type Events = (keys: KeyState) => KeyEvent[];
 
-const saved = (keys: KeyState): StoredKeys => storedOf(keys, MOMENT);
 const edit = (...list: RingKey[]): Events => {
-  return (keys) => [{ type: 'file', read: handWritten(...list), known: saved(keys) }];
+  return () => [{ type: 'file', ring: list, isUrgent: false }];
 };
 const restart = (configured: RingKey[], hasFile: boolean): Events => {
-  return (keys) => [{ type: 'start', configured, saved: hasFile ? saved(keys) : null }];
+  return (keys) => [startEvent(configured, hasFile ? saved(keys) : null)];
 };
 
 // oxfmt-ignore
 const EVENTS: readonly (readonly [string, string, Events])[] = [
-  //                                           absent  spare   learnt  own     added   revoked
-  ['keyring.add(X)',                          'added   added   added   own     added   own    ', () => [{ type: 'add', key: X }]],
-  ['keyring.use(X)',                          'absent  spare   own     own     added   revoked', () => [{ type: 'use', key: X }]],
-  ['keyring.remove(X)',                       'absent  spare   revoked revoked absent  revoked', () => [{ type: 'remove', key: X }]],
-  ['replaceKeys([A])',                        'absent  revoked revoked revoked revoked revoked', () => [{ type: 'replace', keys: [A] }]],
-  ['replaceKeys([X])',                        'own     own     own     own     own     own    ', () => [{ type: 'replace', keys: [X] }]],
-  ['a rotation',                              'absent  spare   learnt  own     added   revoked', () => rotation(OTHER, 'random', false)],
-  ['a rotation to X',                         'learnt  learnt  learnt  own     added   learnt ', () => rotation(X, 'user', false)],
-  ['a rotation that revokes',                 'absent  revoked revoked revoked revoked revoked', () => rotation(OTHER, 'user', true)],
-  ['an edit of the key file to A,X',          'added   added   added   own     added   revoked', edit(A, X)],
-  ['an edit of the key file to A',            'absent  spare   learnt  revoked absent  revoked', edit(A)],
-  ['a restart with A',                        'absent  absent  absent  absent  absent  absent ', restart([A], false)],
-  ['a restart with A,X',                      'own     own     own     own     own     own    ', restart([A, X], false)],
-  ['a restart with the key file',             'absent  absent  learnt  own     added   revoked', restart([], true)],
-  ['a restart with the key file and A',       'absent  absent  learnt  absent  added   revoked', restart([A], true)],
-  ['a restart with the key file and A,X',     'own     spare   own     own     added   revoked', restart([A, X], true)],
-  ['news that X admits',                      'learnt  own     learnt  own     added   revoked', () => [news({ admitting: [X] })]],
-  ['news that X is revoked',                  'revoked revoked revoked revoked revoked revoked', () => [news(counted(1))]],
-  ['news that X is installed again',          'absent  spare   learnt  own     added   absent ', () => [news(counted(2))]],
-  ['a revocation that nobody could lift',     'absent  spare   learnt  own     added   revoked', () => [news(counted(255))]],
-  ['a revocation under a key that is absent', 'absent  spare   learnt  own     added   revoked', () => [news(counted(1), OTHER)]],
+  //                                           absent  learnt  own     added   revoked
+  ['keyring.add(X)',                          'added   added   own     added   own    ', () => [{ type: 'add', key: X }]],
+  ['keyring.use(X)',                          'absent  own     own     added   revoked', () => [{ type: 'use', key: X }]],
+  ['keyring.remove(X)',                       'absent  revoked revoked absent  revoked', () => [{ type: 'remove', key: X }]],
+  ['replaceKeys([A])',                        'absent  revoked revoked revoked revoked', () => [{ type: 'replace', keys: [A] }]],
+  ['replaceKeys([X])',                        'own     own     own     own     own    ', () => [{ type: 'replace', keys: [X] }]],
+  ['a rotation',                              'absent  learnt  own     added   revoked', () => rotation(OTHER, 'random', false)],
+  ['a rotation to X',                         'learnt  learnt  own     added   learnt ', () => rotation(X, 'user', false)],
+  ['a rotation that revokes',                 'absent  revoked revoked revoked revoked', () => rotation(OTHER, 'user', true)],
+  ['an edit of the key file to A,X',          'added   added   own     added   revoked', edit(A, X)],
+  ['an edit of the key file to A',            'absent  learnt  absent  added   revoked', edit(A)],
+  ['a restart with A',                        'absent  absent  absent  absent  absent ', restart([A], false)],
+  ['a restart with A,X',                      'own     own     own     own     own    ', restart([A, X], false)],
+  ['a restart with the key file',             'absent  learnt  own     added   revoked', restart([], true)],
+  ['a restart with the key file and A',       'absent  learnt  absent  added   revoked', restart([A], true)],
+  ['a restart with the key file and A,X',     'own     own     own     own     revoked', restart([A, X], true)],
+  ['news that X admits',                      'learnt  learnt  own     added   revoked', () => [news({ admitting: [X] })]],
+  ['news that X is revoked',                  'revoked revoked revoked revoked revoked', () => [news(counted(1))]],
+  ['news that X is installed again',          'absent  learnt  own     added   absent ', () => [news(counted(2))]],
+  ['a revocation that nobody could lift',     'absent  learnt  own     added   revoked', () => [news(counted(255))]],
+  ['a revocation under a key that is absent', 'absent  learnt  own     added   revoked', () => [news(counted(1), OTHER)]],
 ];
 
 for (const [name, expected, eventsFor] of EVENTS) {

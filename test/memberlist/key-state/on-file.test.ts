@@ -1,15 +1,13 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
-import type { KeyState } from '../../../src/memberlist/key-state/state.ts';
 import { operatorKeys } from '../../../src/memberlist/key-state/state.ts';
-import type { Outcome } from '../../../src/memberlist/key-state/next-keys.ts';
-import { nextKeys } from '../../../src/memberlist/key-state/next-keys.ts';
 import {
+  ADVANCE,
   after,
+  edit,
   handWritten,
   hear,
-  MOMENT,
   NEW,
   OLD,
   R1,
@@ -19,30 +17,7 @@ import {
   start,
 } from '../../support/key-events.ts';
 
-/* What a member makes of a key file that somebody else has written, or that it finds at its start. */
-
-/** A member that shares the file overwrites it. */
-const overwritten = (keys: KeyState, writer: KeyState): Outcome =>
-  nextKeys(keys, { type: 'file', read: saved(writer), known: saved(keys) }, MOMENT);
-
-const ONCE = after(start([OLD]), ...rotation(R1));
-const TWICE = after(ONCE, ...rotation(R2));
-
-test('a member takes a later rotation from a file that it shares, and begins none of its own', () => {
-  const { keys } = overwritten(ONCE, TWICE);
-  assert.deepEqual([keys.ring, keys.state], [[R2], TWICE.state]);
-});
-
-test('a member ignores an earlier rotation in a file that it shares, and writes the file again', () => {
-  const { isFileOutdated, keys } = overwritten(TWICE, ONCE);
-  assert.deepEqual([keys.ring, keys.state, isFileOutdated], [[R2], TWICE.state, true]);
-});
-
-test('a member takes a revoked key from a file that it shares, if a later rotation has installed it again', () => {
-  const revoked = after(start([OLD, NEW]), { type: 'remove', key: NEW });
-  const { keys, refusedKey } = overwritten(revoked, after(revoked, ...rotation(NEW, 'user')));
-  assert.deepEqual([keys.ring, refusedKey], [[NEW], undefined]);
-});
+/* What a member makes of the operator's list, at an edit or at its start. */
 
 test('step 3 in the key file switches a member that started at step 2 and joined with the old key', () => {
   const known = handWritten(NEW, OLD);
@@ -53,7 +28,7 @@ test('step 3 in the key file switches a member that started at step 2 and joined
     isAlone: true,
   }).keys;
   assert.deepEqual(joined.ring[0], OLD);
-  assert.deepEqual(after(joined, { type: 'file', read: handWritten(NEW), known }).ring[0], NEW);
+  assert.deepEqual(after(joined, edit(NEW)).ring[0], NEW);
 });
 
 test('a member keeps the key of its file if a restart leaves only a revoked key in the configuration', () => {
@@ -69,4 +44,38 @@ test('a member that starts with new,old begins step 2 on the news of step 1 only
   } as const;
   assert.equal(hear(start([], handWritten(NEW, OLD)), news).keys.state.newKey, NEW.fingerprint);
   assert.equal(hear(start([NEW, OLD]), news).keys.state.rotation, 0);
+});
+
+/** The members have revoked the listed key for a random one. */
+const REVOKED = after(
+  start([OLD]),
+  { type: 'begin', key: R1, source: 'random', isRevoking: true },
+  ADVANCE,
+  ADVANCE,
+);
+
+test('the three steps in the configuration work after a revocation to a key that only the members know', () => {
+  const step1 = start([OLD, NEW], saved(REVOKED));
+  const step2 = start([NEW, OLD], saved(step1));
+  const step3 = start([NEW], saved(step2));
+  assert.deepEqual([step1.ring, step2.ring, step3.ring], [[R1, NEW], [NEW, R1], [NEW]]);
+});
+
+test('a list that has not changed, or that has caught up with a revocation, keeps the saved state', () => {
+  const rotated = after(REVOKED, ...rotation(R2));
+  for (const list of [[OLD], [R1]]) assert.deepEqual(start(list, saved(rotated)).ring, [R2]);
+});
+
+test('a changed configuration wins over a saved key, unless the state does not say what was configured', () => {
+  assert.deepEqual(start([NEW], saved(REVOKED)).ring, [NEW]);
+  assert.deepEqual(start([NEW], { ...saved(REVOKED), configured: [] }).ring, [R1]);
+});
+
+test('the same list again undoes no call', () => {
+  const used = after(
+    start([], handWritten(OLD)),
+    { type: 'add', key: NEW },
+    { type: 'use', key: NEW },
+  );
+  assert.deepEqual(after(used, edit(OLD)), used);
 });

@@ -41,7 +41,7 @@ test('after keyring.use, an old key that a rotation took out of the keyring gets
 });
 
 test('after keyring.use, a member asks for the current key only under the new key', () => {
-  assert.deepEqual(requestSeals(STEP_2, true), [NEW]);
+  assert.deepEqual(requestSeals(STEP_2), [NEW]);
 });
 
 test('after keyring.use, a member learns of step 3 from a peer that uses the new key too', () => {

@@ -11,7 +11,7 @@ import {
   OLD,
   R1,
   rotation,
-  saved,
+  edit,
   start,
 } from '../../support/key-events.ts';
 
@@ -44,7 +44,7 @@ test('no retirement revokes a key of rotateKey that the operator has chosen to k
 });
 
 test('a retirement hurries a step 2 that waits for the same key, which still revokes the other keys', () => {
-  const due = start([NEW], saved(after(start([OLD, NEW]), ...rotation(R1))));
+  const due = after(start([NEW, OLD]), ...rotation(R1), edit(NEW));
   const waiting = after(due, begin(NEW, 'file'));
   const keys = after(waiting, { type: 'retire' });
   assert.deepEqual([keys.state, keys.isUrgent], [waiting.state, true]);

@@ -8,6 +8,7 @@ import { keyFileText, parseKeyFile } from '../../../src/memberlist/keys/key-file
 import { MemoryFiles } from '../../../src/simulator/index.ts';
 import type { MemberNode } from '../../../testkit/memberlists.ts';
 import { MemberCluster } from '../../../testkit/memberlists.ts';
+import { withoutPreface } from '../../support/key-cluster.ts';
 import { KEY, Shop } from '../../support/shop.ts';
 import { slow } from '../../support/slow.ts';
 
@@ -58,7 +59,7 @@ for (const [origin, text, rotateEveryMs, isKept] of [
   ['that was written by hand, on a member with a schedule,', KEY, 600_000, true],
   ['that was written by hand, on a member without a schedule,', KEY, false, false],
 ] as const) {
-  const outcome = isKept ? "keeps the key's age over a restart" : 'stays as it is';
+  const outcome = isKept ? "keeps the key's age over a restart" : 'gets no state';
   test(`a key file ${origin} ${outcome}`, async () => {
     const cluster = new MemberCluster();
     const files = new MemoryFiles();
@@ -72,7 +73,8 @@ for (const [origin, text, rotateEveryMs, isKept] of [
     for (const { member } of [seed, first]) await cluster.settle(member.close());
     const second = await cluster.spawn({ encryption }, { files });
     assert.equal(second.member.stats().keyAgeMs >= 55_000, isKept);
-    assert.equal(files.get(PATH) === text, !isKept);
+    if (text !== null)
+      assert.deepEqual([files.get(PATH), files.get(`${PATH}.state`) !== null], [text, isKept]);
     await cluster.close();
   });
 }
@@ -94,15 +96,18 @@ test('writing the unchanged key into the key file before the first rotation keep
 
 test('the golden key file of version 2.1 is read and written back, and its date counts only for its key', () => {
   const keys = parseKeyFile(SAMPLE, RULES);
-  assert.equal(keys.usedAt, 1766293200000);
-  assert.equal(keyFileText(keys, ''), SAMPLE.replaceAll('\r', ''));
+  assert.deepEqual([keys.usedAt, keys.listed], [1766293200000, ['9be01d77']]);
+  assert.equal(
+    withoutPreface(keyFileText(keys, '')),
+    withoutPreface(SAMPLE).replace(/^#: listed .*\n/m, ''),
+  );
   assert.equal(parseKeyFile(SAMPLE.replace(/^hex:.*/m, NEW), RULES).usedAt, null);
 });
 
 test('the golden key file with a narrow key is read and written back', () => {
   const keys = parseKeyFile(ROTATED, RULES);
   assert.deepEqual(keys.narrow, [keys.ring[0]?.fingerprint]);
-  assert.equal(keyFileText(keys, ''), ROTATED.replaceAll('\r', ''));
+  assert.equal(withoutPreface(keyFileText(keys, '')), withoutPreface(ROTATED));
 });
 
 test('the schedule goes on after keyring.use with the only configured key', async () => {

@@ -29,6 +29,10 @@ class Disk extends MemoryFiles {
     return this.get(KEY_FILE) ?? '';
   }
 
+  get state(): string {
+    return this.get(`${KEY_FILE}.state`) ?? '';
+  }
+
   override store(clock: Clock): FileStore {
     const errorOf = (code: string | null) =>
       code === null ? null : new GossipError('ERR_FILE', code);
@@ -65,28 +69,33 @@ test('a member does not start on its configured keys if it cannot read its key f
   });
 });
 
-test('a member warns while it cannot read its key file, and saves its keys only when it can again', async () => {
+test('a member warns while it cannot read a key file of its own, and saves its keys only when it can again', async () => {
   const cluster = new KeyCluster();
-  const files = new Disk(listOf(OLD));
-  const node = await cluster.start([], { files });
+  const files = new Disk();
+  const node = await cluster.start([OLD], { files });
+  cluster.runFor(100);
+  const before = files.text;
   files.readFault = 'EIO';
   node.member.keyring.add(NEW.bytes);
   cluster.runFor(3000);
-  assert.deepEqual([node.warnings, files.text], [['WARN_KEY_FILE EIO'], listOf(OLD)]);
+  assert.deepEqual([node.warnings, files.text], [['WARN_KEY_FILE EIO'], before]);
   files.readFault = null;
   cluster.runFor(3000);
   assert.ok(files.text.includes(listOf(NEW)));
   await cluster.close();
 });
 
-test('a member writes a deleted key file again', async (t) => {
+test('a member writes a deleted key file again, unless the operator typed it', async (t) => {
   const cluster = new KeyCluster();
-  const files = new Disk(listOf(OLD));
-  await cluster.start([], { files });
-  const { mock } = t.mock.method(files, 'get', () => null);
-  cluster.runFor(3000);
-  mock.restore();
-  assert.match(files.text, /networkdb-keys/);
+  for (const isTyped of [false, true]) {
+    const files = new Disk(isTyped ? listOf(OLD) : undefined);
+    await cluster.start([OLD], { files });
+    cluster.runFor(100);
+    t.mock.method(files, 'get', () => null);
+    const { mock } = t.mock.method(files, 'set');
+    cluster.runFor(3000);
+    assert.equal(mock.callCount() > 0, !isTyped);
+  }
   await cluster.close();
 });
 
@@ -180,29 +189,23 @@ test('what a member finds wrong with its key file at the start, it says once', a
   await cluster.close();
 });
 
-for (const [outcome, clusterKey, warningCount] of [
-  ['drops the old key from its file once a peer has the new one', NEW, 0],
-  ['warns once if the cluster still has the key of its file', OLD, 1],
-] as const) {
-  slow(`a member whose configured key was replaced ${outcome}`, async () => {
+slow(
+  'a member whose configured key was replaced does not fall back to the key of its file',
+  async () => {
     const cluster = new KeyCluster();
     const files = new Disk();
     await cluster.settle((await cluster.start([OLD], { files })).member.close());
-    const peer = await cluster.start([clusterKey]);
-    const node = await cluster.start([NEW], { files, seed: peer });
-    await cluster.settle(peer.member.leave());
-    await cluster.settle(peer.member.close());
-    cluster.runFor(OVER_A_MINUTE);
-    assert.equal(files.text.includes(listOf(OLD)), clusterKey === OLD);
-    assert.equal(
-      countOf(node.warnings, /encryption.keys has changed, but is not used/),
-      warningCount,
-    );
+    const { member } = await cluster.start([NEW], { files });
+    const [behind, ahead] = [await cluster.start([OLD]), await cluster.start([NEW])];
+    await assert.rejects(cluster.settle(member.join([behind.host])), { code: 'ERR_JOIN_FAILED' });
+    await cluster.settle(member.join([ahead.host]));
+    cluster.runFor(1000);
+    assert.ok(!files.text.includes(listOf(OLD)));
     await cluster.close();
-  });
-}
+  },
+);
 
-test("a member with a schedule saves the key's age into a hand-written file without meeting a peer", async () => {
+test("a member with a schedule saves the key's age beside a hand-written file without meeting a peer", async () => {
   const cluster = new KeyCluster();
   const options = { files: new Disk(listOf(OLD)), encryption: { rotateEveryMs: 60_000 } };
   const { member } = await cluster.start([], options);
@@ -224,12 +227,13 @@ slow(
 
 test('a member that closes does not bring back a key file that was just deleted', async (t) => {
   const cluster = new KeyCluster();
-  const files = new Disk(listOf(OLD));
-  await cluster.start([], { files });
-  const { mock } = t.mock.method(files, 'get', () => null);
+  const files = new Disk();
+  await cluster.start([OLD], { files });
+  cluster.runFor(100);
+  t.mock.method(files, 'get', () => null);
+  const { mock } = t.mock.method(files, 'set');
   await cluster.close();
-  mock.restore();
-  assert.equal(files.text, listOf(OLD));
+  assert.equal(mock.callCount(), 0);
 });
 
 test('a member that cannot start creates no key file', async () => {
@@ -257,7 +261,7 @@ test('a rotation that revokes all keys for a random one begins only if the key f
   files.writeFault = null;
   const { fingerprint } = await cluster.settle(node.member.rotateKey({ revoke: true }));
   cluster.runFor(100);
-  const copy = await cluster.start([], { files: new Disk(files.text), seed: node });
+  const copy = await cluster.start([], { files: new Disk(files.state), seed: node });
   assert.equal(copy.member.keyring.list()[0]?.fingerprint, fingerprint);
   await cluster.close();
 });
@@ -271,7 +275,7 @@ test('a busy file is written later, even if it already starts with the key in us
   cluster.runFor(100);
   files.writeFault = null;
   cluster.runFor(3000);
-  assert.deepEqual([files.text.includes(listOf(NEW)), node.warnings], [true, []]);
+  assert.deepEqual([files.state.includes(listOf(NEW)), node.warnings], [true, []]);
   await cluster.close();
 });
 

@@ -192,7 +192,10 @@ test('an edit that puts a revoked key first is refused with a warning', async ()
     files.set(PATH, keys.join());
     cluster.runFor(15_000);
     assert.equal(memberlistsOf(node), newName);
-    if (keys[0] === A) assert.deepEqual(keysOf(files.get(PATH)!), [B], 'a restart would use it');
+    const copy = new MemoryFiles();
+    for (const path of [PATH, `${PATH}.state`]) copy.set(path, files.get(path)!);
+    const restarted = await cluster.spawn({ encryption: { keyFile: PATH } }, { files: copy });
+    assert.equal(memberlistsOf(restarted), newName, 'after a restart');
   }
   assert.match(warnings[0] ?? '', new RegExp(`^WARN_KEY_FILE .*first key, ${oldName}, is revoked`));
   await cluster.close();
@@ -241,7 +244,7 @@ test('going back from a step 2 that waits to step 1 keeps the new key', async ()
     files.set(PATH, text);
     cluster.runFor(10_000);
   }
-  assert.deepEqual(keysOf(files.get(PATH)!), [A, B]);
+  assert.deepEqual(keysOf(files.get(`${PATH}.state`)!), [A, B]);
   await cluster.close();
 });
 
@@ -270,7 +273,7 @@ test('a rotation continues on a full disk and warns that a restart would load ol
   cluster.runFor(5000);
   assert.equal(member.keyring.list()[0]?.fingerprint, fingerprint);
   assert.deepEqual(warnings, [
-    'cannot write /etc/keys: no space left on device; the member has the current keys, but would restart with the old ones',
+    'cannot write /etc/keys.state: no space left on device; the member has the current keys, but would restart with the old ones',
   ]);
   await cluster.close();
 });

@@ -9,7 +9,7 @@ import {
 } from '../../../src/codec/index.ts';
 import { keyDatagramReader } from '../../../src/memberlist/keys/key-stream.ts';
 import { MemoryFiles } from '../../../src/simulator/index.ts';
-import { countOf, KEY_FILE, KeyCluster, listOf, ringOf } from '../../support/key-cluster.ts';
+import { countOf, KeyCluster, ringOf } from '../../support/key-cluster.ts';
 import { NEW, OLD } from '../../support/key-events.ts';
 import { slow } from '../../support/slow.ts';
 
@@ -149,19 +149,6 @@ slow(
     await cluster.close();
   },
 );
-
-test('a join tries the configured key beside the key file, although a request without it is open', async () => {
-  const cluster = new KeyCluster();
-  const files = new MemoryFiles();
-  files.set(KEY_FILE, listOf(NEW));
-  const { member } = await cluster.start([OLD], { files, seed: await cluster.start([NEW]) });
-  const seed = await cluster.start([OLD]);
-  const sent = Promise.allSettled([member.sendReliable(seed.member.localMember, Uint8Array.of(1))]);
-  cluster.runFor(100);
-  await cluster.settle(member.join([seed.host]));
-  await cluster.close();
-  await sent;
-});
 
 test('the copy of a request that 1.9 sends in an earlier format is dropped in silence', async () => {
   const cluster = new KeyCluster();

@@ -33,6 +33,7 @@ import { nodeFiles } from '../../../src/runtime/node/files.ts';
 import { createMemoryRuntime, MemoryFiles } from '../../../src/simulator/index.ts';
 import type { MemberNode } from '../../../testkit/memberlists.ts';
 import { MemberCluster } from '../../../testkit/memberlists.ts';
+import { withoutPreface } from '../../support/key-cluster.ts';
 import { slow } from '../../support/slow.ts';
 import { NEEDS_UNIX } from '../../support/systems.ts';
 
@@ -84,6 +85,7 @@ async function claim(
     other: null,
     members: 99,
     ageMs: 0,
+    inventory: { operatorKeys: [], added: [], exposedTo: [], narrow: [] },
     ...lists,
     ...fields,
   };
@@ -183,20 +185,13 @@ slow(
   },
 );
 
-test('a member tries the keys of its file and its configuration, and the error names both', async () => {
+test('only a typed key file counts beside the configuration, and the error of a join names it', async () => {
   const cluster = new MemberCluster();
   const seed = await cluster.spawn(having(B));
-  const start = async (configured: Uint8Array): Promise<unknown> => {
-    const files = new MemoryFiles();
-    files.set(PATH, toHex(A));
-    const { member } = await cluster.spawn(filed(configured), { files });
-    return cluster.settle(member.join([seed.host]));
-  };
-  await start(B);
-  await assert.rejects(
-    start(C),
-    /no key in the key file \/etc\/keys works, nor one in encryption\.keys/,
-  );
+  const files = new MemoryFiles();
+  files.set(PATH, toHex(A));
+  const { member } = await cluster.spawn(filed(B), { files });
+  await assert.rejects(cluster.settle(member.join([seed.host])), /check the key file \/etc\/keys/);
   await cluster.close();
 });
 
@@ -302,7 +297,7 @@ test('the golden version 2 key file is read and written back unchanged', () => {
       ['0badcafe', 2],
     ],
   );
-  assert.equal(keyFileText(keys, 'prod'), text);
+  assert.equal(withoutPreface(keyFileText(keys, 'prod')), withoutPreface(text));
 });
 
 test('the golden key file with an inventory is read and written back unchanged', () => {
@@ -310,7 +305,7 @@ test('the golden key file with an inventory is read and written back unchanged',
   const keys = parseKeyFile(text, { label: 'prod', lengths: [32] });
   const own = [keys.admitting[0]?.fingerprint];
   assert.deepEqual([keys.own, keys.exposedTo, keys.configured], [own, [...own, '9be01d77'], own]);
-  assert.equal(keyFileText(keys, 'prod'), text);
+  assert.equal(withoutPreface(keyFileText(keys, 'prod')), withoutPreface(text));
 });
 
 test('manual key changes are logged by fingerprint', async () => {
@@ -345,9 +340,9 @@ slow(
     const cluster = new MemberCluster();
     const rest = await cluster.spawn(having(A));
     await cluster.settle(rest.member.rotateKey({ key: B, revoke: true }));
-    const restart = (): Promise<MemberNode> => {
+    const restart = async (): Promise<MemberNode> => {
       const files = new MemoryFiles();
-      files.set(PATH, toHex(A));
+      await cluster.settle((await cluster.spawn(filed(A), { files })).member.close());
       return cluster.spawn(filed(B), { files });
     };
     const [one, other] = [await restart(), await restart()];

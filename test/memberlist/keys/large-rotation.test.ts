@@ -28,7 +28,7 @@ function driverOfMany() {
   const ignore = (): void => undefined;
   const store = new KeyStore(
     context,
-    { configured: [OLD], saved: null },
+    { list: [OLD], isHandWritten: false, saved: null },
     {
       onStep: () => coordinator.changed(),
       onChange: ignore,
@@ -40,8 +40,9 @@ function driverOfMany() {
   const sent: { host: string; token: number }[] = [];
   const send = ({ host }: { host: string }, _envelope: unknown, _kind: unknown, token: number) =>
     sent.push({ host, token });
-  const coordinator: RotationCoordinator = new RotationCoordinator(context, store, {
-    send,
+  const coordinator: RotationCoordinator = new RotationCoordinator(context, {
+    store,
+    transport: { send },
   } as never);
   const order = (key: RingKey) =>
     coordinator.order({ key, source: 'random', isRevoking: false }, ignore);
@@ -79,6 +80,6 @@ test('a rotation does not report as missing a member that died before it, during
   const next = order(R2);
   sent.length = 0;
   clock.runFor(40);
-  for (const { token } of sent) coordinator.confirmed(token);
+  for (const { token } of sent) coordinator.confirmed({ token, inventory: { added: [] } } as never);
   assert.deepEqual(coordinator.resultOf(next).missing, []);
 });

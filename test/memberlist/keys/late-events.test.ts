@@ -76,8 +76,9 @@ slow('a revoked key returns through key files only once all of them list it agai
   assert.deepEqual(service.keys, [BOTH, BOTH, BOTH]);
   assert.equal(service.warnings.filter((text) => text.includes('was added again')).length, 3);
 
-  service.write([0], [NEW]);
+  service.write([0, 1, 2], [NEW]);
   service.cluster.runFor(90_000);
+  service.write([0], [NEW, OLD]);
   assert.deepEqual(service.keys, [NEW_NAME, NEW_NAME, NEW_NAME], 'step 3 revokes it again');
   await service.cluster.close();
 });

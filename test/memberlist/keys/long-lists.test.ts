@@ -15,7 +15,6 @@ const CAUSES: readonly KeyCause[] = [
   'choose',
   'configure',
   'makeAdmitting',
-  'makeSpare',
   'remove',
   'revoke',
 ];
@@ -45,7 +44,10 @@ test('a start with ten times the keys looks at keys about ten times as often', (
         return String(at);
       },
     }));
-    const keys = onStart({ configured, saved: null }, { now: 0, date: 0, memberCount: 1 });
+    const keys = onStart(
+      { list: configured, isHandWritten: false, saved: null },
+      { now: 0, date: 0, memberCount: 1 },
+    );
     assert.equal(keys.held.length, count);
     return looks;
   };

@@ -24,7 +24,6 @@ test('a rotation sends each step once to each member, takes no pause, and is log
   assert.ok(cluster.clock.now() - startedAt < 100);
   cluster.runFor(2000);
   assert.equal(cluster.sent({ kind: 'step' }).length, 3 * 2);
-  assert.deepEqual(cluster.sent({ kind: 'version 1' }), []);
   assert.equal(countOf(a.logged, /the cluster keys changed/), 3);
   await cluster.close();
 });
@@ -55,8 +54,6 @@ slow(
     assert.ok(stepsTo(c.host) < 80, `${stepsTo(c.host)} steps to the late member`);
     assert.ok(stepsTo(b.host) < 35, `${stepsTo(b.host)} steps to the other`);
     assert.deepEqual(cluster.sent({ kind: 'step', from: b.host }), []);
-    const inOldFormat = new Set(cluster.sent({ kind: 'version 1' }).map(({ to }) => to));
-    assert.deepEqual([...inOldFormat], [c.host], 'only the late member may run 0.2');
     cluster.loses = () => false;
     assert.deepEqual((await cluster.settle(rotated)).missing, []);
     await cluster.close();

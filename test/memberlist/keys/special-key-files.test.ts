@@ -57,16 +57,16 @@ slow('a key file that is a pipe is read once, and never replaced', NEEDS_UNIX, a
   assert.deepEqual(readdirSync(dirname(keyFile)), ['keys']);
 });
 
-slow('a hand-written key file that was busy gets the rotated key afterwards', async (t) => {
+slow('a state file that was busy gets the rotated key afterwards', async (t) => {
   const keyFile = newPath(t);
   writeFileSync(keyFile, OLD, { mode: 0o600 });
   await using db = await NetworkDB.create({ ...LOCAL, encryption: { keyFile } });
-  const release = refuse(t, 'rename', 'keys');
+  const release = refuse(t, 'rename', 'keys.state');
   await db.rotateKey({ key: NEW, revoke: false });
   await until(() => db.stats().files[0]?.error?.endsWith('another process has it open') === true);
   release();
   await until(() => db.stats().files[0]?.error === null);
-  assert.ok(readFileSync(keyFile, 'utf8').includes(NEW));
+  assert.ok(readFileSync(`${keyFile}.state`, 'utf8').includes(NEW));
 });
 
 test('a file that also refuses to be opened for writing does not count as busy', async (t) => {

@@ -1,0 +1,32 @@
+import { StateError } from '../../runtime/index.ts';
+import type { RotationState } from '../key-state/key-message.ts';
+import { isUnderWay } from '../key-state/key-message.ts';
+import type { KeyState } from '../key-state/state.ts';
+
+/** A move to a key with which processes are meant to join. A routine rotation to a random key is none. */
+export type Change = Pick<RotationState, 'isRevoking' | 'newKey'>;
+
+/** The latest rotation, if it is a change. A retirement or an aborted one is none. */
+export function latestChange({ state }: KeyState): Change[] {
+  const isRetirement = state.isByFile && !state.isRevoking;
+  return state.isGiven && !isRetirement && state.step !== 'stopped' ? [state] : [];
+}
+
+export function changeUnderWay(keys: KeyState): Change[] {
+  return isUnderWay(keys.state) ? latestChange(keys) : [];
+}
+
+/** The changes that the operator's step 1 has begun, by adding these keys. */
+export function changesTo(added: readonly string[]): Change[] {
+  return added.map((newKey) => ({ newKey, isRevoking: false }));
+}
+
+/** Two changes clash if they go to different keys, and one would revoke the key of the other. */
+export function clash(ours: Change, others: readonly Change[]): StateError | null {
+  const other = others.find(
+    ({ isRevoking, newKey }) => newKey !== ours.newKey && (isRevoking || ours.isRevoking),
+  );
+  if (other === undefined) return null;
+  const text = `another change of key, to ${other.newKey}, is under way: finish or undo that one first`;
+  return new StateError('ERR_ROTATION_BLOCKED', text, { members: [], fingerprint: other.newKey });
+}
