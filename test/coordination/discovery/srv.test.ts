@@ -5,12 +5,15 @@ import type { TestContext } from 'node:test';
 import { test } from 'node:test';
 
 import type { Answer, Packet, Question } from 'dns-packet';
-import { decode, encode } from 'dns-packet';
+import { decode, encode, TRUNCATED_RESPONSE } from 'dns-packet';
 
 import { env, srv } from '../../../src/coordination/discovery/index.ts';
 import { NetworkDB } from '../../../src/index.ts';
 import type { Resolver } from '../../../src/runtime/index.ts';
-import { TransportError } from '../../../src/runtime/index.ts';
+import { isOutage, TransportError } from '../../../src/runtime/index.ts';
+import { serverResolver } from '../../../src/runtime/node/index.ts';
+import { originOf } from '../../../src/memberlist/index.ts';
+import { answerTo, NameServer } from '../../support/ports/name-server.ts';
 import { Asking } from '../../../testkit/peers/seeker.ts';
 
 /*
@@ -104,6 +107,34 @@ test('the given servers resolve the targets that the system does not know, and n
   assert.match(warnings.join(), /the system does not know gone/);
 });
 
+test('an answer that UDP has cut is completed over TCP, and one that stays cut is no whole list', async (t) => {
+  const all = Array.from({ length: 5 }, (_, at) => record(`pod-${at}.internal`, 7946));
+  const server = await nameServer(t, () => all.slice(0, 3));
+  let responseCode = 0;
+  const port = Number(server.split(':')[1]);
+  await NameServer.start(
+    t,
+    (socket, it) => socket.write(answerTo(it, all, { responseCode })),
+    port,
+  );
+  const asking = new Asking(srv(NAME, { servers: [server] }));
+  const whole = await asking.next();
+  assert.deepEqual([whole?.length, originOf(whole ?? []).missing], [5, undefined]);
+  responseCode = TRUNCATED_RESPONSE;
+  assert.match(originOf((await asking.next()) ?? []).missing ?? '', /more SRV records than fit/);
+  await asking.end();
+});
+
+test("a server's failure for a target is an outage, and an unknown target is none", async (t) => {
+  const server = await nameServer(t, ({ name }) =>
+    name === 'down' ? SERVER_FAILED : NO_SUCH_NAME,
+  );
+  const resolver = serverResolver([server], t.signal);
+  const failsAsOutage = async (host: string): Promise<boolean> =>
+    isOutage(await new Promise((resolve) => resolver.lookup(host, resolve)));
+  assert.deepEqual([await failsAsOutage('down'), await failsAsOutage('gone')], [true, false]);
+});
+
 test('a record with the port 0 or the target "." is skipped with a warning', async (t) => {
   const records = [record('a.internal', 0), record('.', 7946), record('b.internal', 7000)];
   const asking = new Asking(srv(NAME, { servers: [await nameServer(t, () => records)] }));
@@ -114,11 +145,12 @@ test('a record with the port 0 or the target "." is skipped with a warning', asy
 
 test('a member whose only SRV record has no port keeps running, and says why it waits', async (t) => {
   const server = await nameServer(t, () => [record('a.internal', 0)]);
-  const db = await NetworkDB.create({ bindAddress: '127.0.0.1', bindPort: 0, silentSeeds: 'wait' });
+  const db = await NetworkDB.create({ bindAddress: '127.0.0.1', bindPort: 0 });
   t.after(() => db.close());
   db.on('warning', () => undefined);
   await db.join(srv(NAME, { servers: [server] }));
-  await db.joinNetwork('shop');
+  await db.joinNetwork('shop', { waitForSync: false });
+  await db.network('shop')?.synced;
   assert.match(db.stats().tables.networks['shop']?.joiningReason ?? '', /DNS has no address/);
 });
 

@@ -22,6 +22,7 @@ const ANSWERS = [
   answer(),
   answer(record(POINTER, 1, [10, 0, 0, 5]), record(NAME, 1, [10, 0, 0, 6])),
   answer(record(POINTER, 5, NAME), record(POINTER, 28, IPV6)),
+  answer(record(POINTER, 33, [0, 1, 0, 1, 31, 10, 1, 97, ...POINTER])),
   answer(...Array.from({ length: 40 }, (_, i) => record(POINTER, 1, [10, 0, 0, i]))),
   encodeQuestion({ id: 7, host: 'server', record: 'A' }),
 ];

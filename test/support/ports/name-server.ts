@@ -21,7 +21,7 @@ export class NameServer {
   connections = 0;
   port = 0;
 
-  static async start(t: TestContext, behave: Behaviour): Promise<NameServer> {
+  static async start(t: TestContext, behave: Behaviour, port = 0): Promise<NameServer> {
     const self = new NameServer();
     const sockets = new Set<Socket>();
     const server = createServer((socket) => {
@@ -40,7 +40,7 @@ export class NameServer {
         }
       });
     });
-    server.listen(0, '127.0.0.1');
+    server.listen(port, '127.0.0.1');
     await once(server, 'listening');
     t.after(() => {
       for (const socket of sockets) socket.destroy();

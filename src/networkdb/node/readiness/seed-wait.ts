@@ -57,14 +57,16 @@ export function longestSeedWait(
   patience: Patience,
 ): SeedWait | null {
   const limitMs = blockers.reduce((most, it) => Math.max(most, limitOf(it, patience)), 0);
-  const blocker = blockers.find((it) => limitOf(it, patience) === limitMs);
+  const longest = blockers.filter((it) => limitOf(it, patience) === limitMs);
+  const isUsual = ({ kind }: BootstrapBlocker): boolean =>
+    kind === 'lone' || (kind === 'closed' && limitMs === 0);
+  const blocker = longest.find((it) => !isUsual(it)) ?? longest[0];
   if (blocker === undefined) return null;
-  const { cure, kind, text } = blocker;
+  const { cure, text } = blocker;
   const length = limitMs === Infinity ? 'without a limit' : `up to ${limitMs / 1_000} s`;
   const isShortened = limitOf(blocker, { ...patience, silentSeeds: 'ignore' }) < limitMs;
   const wayOut = `it waits ${length} (${cure}${isShortened ? `; ${IGNORE}` : ''})`;
-  const isUsual = kind === 'lone' || (kind === 'closed' && limitMs === 0);
-  return { cause: 'seeds', text, limitMs, wayOut, isUsual };
+  return { cause: 'seeds', text, limitMs, wayOut, isUsual: isUsual(blocker) };
 }
 
 /**

@@ -3,15 +3,14 @@ import type { StoredEntry } from '../../store/entry.ts';
 import { keyspacesFor, networkOf } from '../../store/keyspaces.ts';
 
 /*
- * A member that waits for a copy of an existing network (`existingNetworks`) saves its own writes and whatever reaches
- * it. After a restart, those entries must not pass for a copy. So each of their lines has a mark, and the file has a
- * copy of a network only if that network's last entry has none.
+ * A member that waits for a copy of a network saves its own writes and whatever reaches it. After a restart, those
+ * entries must not pass for a copy. So each of their lines has a mark, and the file has a copy of a network only if that
+ * network's last entry has none.
  *
  *   waiting ── the copy arrives ──▶ saving it ── a save has ended ──▶ one entry is saved again
  *   marked                          still marked                      no more marks
  *
- * A crash at any byte therefore leaves either a whole copy or a mark. An older release ignores the marks, and ends them
- * with the first entry that it writes.
+ * A crash at any byte therefore leaves either a whole copy or a mark. A file with damaged lines is no copy either.
  */
 
 type Context = Uses<'attachments' | 'replica' | 'store'>;
@@ -36,6 +35,7 @@ export class WaitingMarks {
   }
 
   copyArrived(network: string): void {
+    if (this.#state.store.sizeOf(keyspacesFor(network, 'network')) === 0) return;
     this.#unsaved.set(network, (this.#count += 1));
   }
 

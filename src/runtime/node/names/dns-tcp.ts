@@ -4,7 +4,7 @@ import { connect } from 'node:net';
 import type { GossipError } from '../../errors.ts';
 import { CodecError, TimeoutError, TransportError } from '../../errors.ts';
 import type { Address } from '../../network/transport.ts';
-import type { AddressRecord } from './dns-message.ts';
+import type { AddressRecord, DnsAnswer } from './dns-message.ts';
 import { decodeAnswer, encodeQuestion } from './dns-message.ts';
 import { realTimeout } from '../timers.ts';
 import { untraced } from '../untraced.ts';
@@ -27,38 +27,43 @@ export interface TcpQuestion {
   readonly server: Address;
   /** A valid DNS name, treated as fully qualified. */
   readonly host: string;
-  readonly record: AddressRecord;
+  readonly record: AddressRecord | 'SRV';
   /** Total timeout in milliseconds, including connecting. */
   readonly timeoutMs: number;
 }
 
+/** The records of an answer. */
+export type Records = Pick<DnsAnswer, 'hosts' | 'services' | 'isCut'>;
+
+const NONE: Records = { hosts: [], services: [], isCut: false };
+
 /**
- * Queries one address record type.
+ * Queries one record type.
  *
- * @param done - receives an error or the addresses, which are empty if the server has none or refuses
+ * @param done - receives an error or the records, which are empty if the server has none or refuses
  */
 export function askOverTcp(
   { server, host, record, timeoutMs }: TcpQuestion,
-  done: (error: GossipError | null, hosts: readonly string[]) => void,
+  done: (error: GossipError | null, records: Records) => void,
 ): void {
   const id = randomInt(0x1_0000);
   const socket = untraced(() => connect({ host: server.host, port: server.port, noDelay: true }));
   let unread: Uint8Array = new Uint8Array(0);
   let isOver = false;
-  const finish = (error: GossipError | null, hosts: readonly string[]): void => {
+  const finish = (error: GossipError | null, records: Records): void => {
     if (isOver) return;
     isOver = true;
     timer.cancel();
     socket.destroy();
-    done(error, hosts);
+    done(error, records);
   };
   const breakOff = (cause?: unknown): void => {
     const text = `the connection to the name server ${server.host} failed`;
-    finish(new TransportError('ERR_NAME_LOOKUP', text, { server: server.host, cause }), []);
+    finish(new TransportError('ERR_NAME_LOOKUP', text, { server: server.host, cause }), NONE);
   };
   const timer = realTimeout(timeoutMs, () => {
     const text = `${server.host} did not answer within ${timeoutMs} ms`;
-    finish(new TimeoutError('ERR_TIMEOUT', text, { timeoutMs }), []);
+    finish(new TimeoutError('ERR_TIMEOUT', text, { timeoutMs }), NONE);
   });
   socket.on('data', (chunk: Uint8Array) => {
     unread = Buffer.concat([unread, chunk]);
@@ -66,9 +71,9 @@ export function askOverTcp(
     const end = LENGTH_BYTES + (((unread[0] as number) << 8) | (unread[1] as number));
     if (unread.length < end) return;
     try {
-      finish(null, addressesIn(unread.subarray(LENGTH_BYTES, end), id));
+      finish(null, recordsIn(unread.subarray(LENGTH_BYTES, end), id));
     } catch (error) {
-      finish(error as GossipError, []);
+      finish(error as GossipError, NONE);
     }
   });
   socket.on('end', () => breakOff());
@@ -78,10 +83,10 @@ export function askOverTcp(
 }
 
 /** @throws CodecError unless the message is a response to our query */
-function addressesIn(message: Uint8Array, expectedId: number): readonly string[] {
-  const { id, responseCode, hosts } = decodeAnswer(message);
+function recordsIn(message: Uint8Array, expectedId: number): Records {
+  const { id, responseCode, ...records } = decodeAnswer(message);
   if (id !== expectedId) throw new CodecError('ERR_CODEC_MALFORMED', 'wrong DNS response id');
-  return responseCode === 0 ? hosts : [];
+  return responseCode === 0 ? records : NONE;
 }
 
 const LENGTH_BYTES = 2;

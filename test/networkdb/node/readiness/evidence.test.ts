@@ -92,7 +92,7 @@ for (const names of [['a'], ['a', 'b']]) {
         const old = await startReplica(world, 1, [], RANGE);
         old.settings.set('checkout', 'on');
         old.process.pause(90_000);
-        const options = { ...RANGE, silentSeeds: 'wait' } as const;
+        const options = RANGE;
         for (const { network, settings } of await startWorkers(
           world,
           names,
@@ -107,20 +107,22 @@ for (const names of [['a'], ['a', 'b']]) {
   );
 }
 
-test('a newcomer without seeds waits for a worker that is blocked for 18 s', async () => {
+test('a newcomer without seeds waits for a worker that is blocked for 90 s', async () => {
   await simulate({ seed: 1 }, async (world) => {
     const old = await startReplica(world, 1, [], RANGE);
     old.settings.set('checkout', 'on');
-    old.process.pause(18_000);
+    old.process.pause(90_000);
     const { network, settings } = await startReplica(world, 1, [], { ...RANGE, nodeName: 'new' });
     await network.ready();
     assert.equal(settings.get('checkout'), 'on');
   });
 });
 
-test('a newcomer without seeds gives up on a frozen worker, and warns', async () => {
+test('a newcomer without seeds gives up on a frozen worker of another network, and warns', async () => {
   await simulate({ seed: 1 }, async (world) => {
-    (await startReplica(world, 1, [], RANGE)).process.pause(90_000);
+    const other = await startReplica(world, 1, [], RANGE);
+    await other.network.leave();
+    other.process.pause(90_000);
     const options = { ...RANGE, nodeName: 'new', dns: { cacheMs: 5_000 } };
     const { network, warnings } = await startReplica(world, 1, [], options);
     await network.ready({ timeoutMs: 6_000 });
@@ -130,11 +132,11 @@ test('a newcomer without seeds gives up on a frozen worker, and warns', async ()
 });
 
 slow(
-  'with `wait`, workers that share a wrong key stay joining beside the worker that refuses them',
+  'workers that share a wrong key stay joining beside the worker that refuses them',
   async () => {
     await simulate({ seed: 1 }, async (world) => {
       await startReplica(world, 1, [], keyed('a'));
-      const options = { ...keyed('b'), dns: { cacheMs: 5_000 }, silentSeeds: 'wait' } as const;
+      const options = { ...keyed('b'), dns: { cacheMs: 5_000 } };
       const workers = await startWorkers(world, ['a', 'b'], [hostOf(1)], options);
       workers.push(await startReplica(world, 2, [hostOf(1)], options));
       await world.sleep(10_000);
@@ -145,11 +147,11 @@ slow(
 
 for (const seeds of [[], [hostOf(1)]]) {
   slow(
-    `two workers with ${seeds.length} seeds in another cluster's range become ready alone, and warn`,
+    `two workers with ${seeds.length} seeds in another cluster's range become ready alone with 'ignore', and warn`,
     async () => {
       await simulate({ seed: 1 }, async (world) => {
         await startReplica(world, 1, [], keyed('a'));
-        const options = { ...keyed('b'), dns: { cacheMs: 8_000 } };
+        const options = { ...keyed('b'), dns: { cacheMs: 8_000 }, silentSeeds: 'ignore' } as const;
         const workers = await startWorkers(world, ['a', 'b'], seeds, options);
         for (const each of workers) assert.match(reasonOf(each), /refuses this member/);
         for (const { network } of workers) await network.ready({ timeoutMs: 10_000 });

@@ -8,12 +8,10 @@ import { slow } from '../../../support/slow.ts';
 import type { Replica } from './replicas.ts';
 import { hostOf, reasonOf, startReplica } from './replicas.ts';
 
-const WAIT = { silentSeeds: 'wait' } as const;
-
 /** Cuts the third of three replicas off, and then writes a setting on the other side. */
 async function cutOffThird(world: World): Promise<Replica> {
   world.names.set('members', [1, 2, 3].map(hostOf));
-  const old = await Promise.all([1, 2, 3].map((at) => startReplica(world, at, ['members'], WAIT)));
+  const old = await Promise.all([1, 2, 3].map((at) => startReplica(world, at, ['members'])));
   await Promise.all(old.map(({ network }) => network.ready()));
   await world.sleep(2_000);
   world.partition([[1, 2].map(hostOf)]);
@@ -29,13 +27,13 @@ async function assertWaitsUntilHealed(world: World, fresh: Replica): Promise<voi
   world.heal();
   world.names.setFailing(false);
   await fresh.network.ready({ timeoutMs: 45_000 });
-  await world.until(() => fresh.settings.has('vat'));
+  assert.ok(fresh.settings.has('vat'));
 }
 
 test('a new member on the smaller side keeps waiting when its lookups begin to fail', async () => {
   await simulate({}, async (world) => {
     await cutOffThird(world);
-    const fresh = await startReplica(world, 4, ['members'], WAIT);
+    const fresh = await startReplica(world, 4, ['members']);
     world.names.setFailing(true);
     await assertWaitsUntilHealed(world, fresh);
   });
@@ -48,7 +46,7 @@ test('so does one that knows the silent hosts only from its last answer', async 
     await (await startReplica(world, 3, [hostOf(3)])).network.ready();
     world.partition([[1, 2].map(hostOf)]);
     world.names.set('members', [1, 2, 3, 4].map(hostOf));
-    const fresh = await startReplica(world, 4, ['members'], WAIT);
+    const fresh = await startReplica(world, 4, ['members']);
     world.names.setFailing(true);
     await assertWaitsUntilHealed(world, fresh);
   });
@@ -63,26 +61,26 @@ slow('so does one whose lookups have never worked, and which a replica has found
       await self.sleep(2_000);
       await third.db.join([hostOf(4)]);
     });
-    await assertWaitsUntilHealed(world, await startReplica(world, 4, ['members'], WAIT));
+    await assertWaitsUntilHealed(world, await startReplica(world, 4, ['members']));
   });
 });
 
 slow('the end of the partition ends the wait, although lookups still fail', async () => {
   await simulate({}, async (world) => {
     await cutOffThird(world);
-    const fresh = await startReplica(world, 4, ['members'], WAIT);
+    const fresh = await startReplica(world, 4, ['members']);
     world.names.setFailing(true);
     await world.sleep(20_000);
     world.heal();
     await fresh.network.ready({ timeoutMs: 15_000 });
-    await world.until(() => fresh.settings.has('vat'));
+    assert.ok(fresh.settings.has('vat'));
   });
 });
 
 slow('an answer without the silent hosts still ends the wait', async () => {
   await simulate({}, async (world) => {
     await cutOffThird(world);
-    const fresh = await startReplica(world, 4, ['members'], WAIT);
+    const fresh = await startReplica(world, 4, ['members']);
     world.names.setFailing(true);
     await world.sleep(20_000);
     world.names.set('members', [3, 4].map(hostOf));
@@ -96,7 +94,7 @@ test('failing lookups delay no member of a whole cluster that has its tables', a
     const first = await startReplica(world, 1, [hostOf(1)]);
     await first.network.ready();
     world.names.setFailing(true);
-    const fresh = await startReplica(world, 2, ['members'], WAIT);
+    const fresh = await startReplica(world, 2, ['members']);
     await first.db.join([hostOf(2)]);
     await fresh.network.ready({ timeoutMs: 2_000 });
   });

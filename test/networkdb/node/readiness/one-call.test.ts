@@ -97,7 +97,7 @@ slow(
   async (t) => {
     useEnvironment(t, { CLUSTER_KEY: KEY, NETWORKDB_SEEDS: 'members' });
     await simulate({ seed: 1 }, async (world) => {
-      world.names.set('members', [hostOf(1), hostOf(2)]);
+      world.names.set('members', [hostOf(1)]);
       const options = await optionsAt(world, 1);
       const [first, again, chat] = await Promise.all([
         joinCluster('shop', options),
@@ -120,7 +120,7 @@ slow(
 );
 
 slow(
-  'the option seeds wins over the variable, and the first member starts although no seed answers',
+  'the option seeds wins over the variable, and the first member starts although no seed runs',
   async (t) => {
     useEnvironment(t, { CLUSTER_KEYS: KEY, NETWORKDB_SEEDS: 'elsewhere' });
     await simulate({ seed: 1 }, async (world) => {
@@ -129,6 +129,7 @@ slow(
         return (await joinCluster('shop', options)).network.peers().length;
       };
       const source = every(30_000, () => [hostOf(1)]);
+      await optionsAt(world, 2);
       assert.equal(await join(1, [hostOf(2)]), 1);
       assert.equal(await join(2, [{ host: hostOf(1) }]), 2);
       assert.equal(await join(3, source), 3);
@@ -240,7 +241,6 @@ slow(
     useEnvironment(t, {
       CLUSTER_KEYS: KEY,
       NETWORKDB_SEEDS: 'members',
-      NETWORKDB_SILENT_SEEDS: 'wait',
     });
     await simulate({ seed: 1 }, async (world) => {
       world.names.set('members', [hostOf(1), hostOf(2)]);
@@ -253,7 +253,7 @@ slow(
       assert.equal(network.standing, 'joining');
       assert.match(
         messages.join(),
-        /still joining shop, because the seed 10.1.0.2 .*silentSeeds is 'wait'/,
+        /still joining shop, because the seed 10.1.0.2 .*without a limit.*'ignore'/,
       );
       await Promise.all([assert.rejects(network.ready(), { code: 'ERR_LEFT' }), db.stop()]);
       await assert.rejects(joinCluster('shop', { waitForReady: 0 as never }), /waitForReady/);

@@ -1,4 +1,4 @@
-// With `silentSeeds: 'wait'`, what another service in the cluster shows about a network's tables, and what it does not.
+// What another service in the cluster shows about a network's tables, and what it does not.
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
@@ -12,7 +12,6 @@ import { slow } from '../../../support/slow.ts';
 import { hostOf } from './replicas.ts';
 
 const OPTIONS: NetworkDBOptions = {
-  silentSeeds: 'wait',
   bindPorts: { from: 7946, to: 7948 },
   dns: { cacheMs: 5_000 },
   // Only the contact of a seed finds a failed member again, as when many have failed.
@@ -81,7 +80,7 @@ for (const [where, shopAt, nextAt] of HOSTS) {
       await world.sleep(15_000);
       assert.match(
         next.db.stats().tables.networks['billing']?.joiningReason ?? '',
-        /seed 10\.1\.0\.1.* has not answered/,
+        new RegExp(`failed member .*${old.db.name}`),
       );
       assert.equal(await ratesOnceReady(next), '19');
     });
@@ -126,7 +125,7 @@ slow(
       world.partition([[old.process.host]]);
       await world.until(() => shop.db.members().length === 2);
       await world.sleep(15_000);
-      const network = await shop.db.joinNetwork('billing');
+      const network = await shop.db.joinNetwork('billing', { waitForSync: false });
       world.heal();
       // Without packets, the replica answers as a seed well before its refutation arrives.
       world.partition([[old.process.host]], 'packets');
@@ -155,7 +154,7 @@ for (const [where, billingAt] of [
       await world.sleep(1_000);
       billing.process.pause(20_000);
       await world.until(() => shop.db.members().length === 2);
-      const network = await shop.db.joinNetwork('billing');
+      const network = await shop.db.joinNetwork('billing', { waitForSync: false });
       await network.ready({ timeoutMs: 60_000 });
       assert.equal(network.table('rates', utf8(), { lifetime: 'network' }).get('vat'), '19');
     });

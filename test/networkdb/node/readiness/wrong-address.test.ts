@@ -16,47 +16,40 @@ async function twins(world: World, more: JoinClusterOptions): Promise<Worker> {
   return new Worker(world, 'shop', { host: advertiseAddress, options: { seeds: [host], ...more } });
 }
 
-slow(
-  "with silentSeeds 'wait', a member stays joining beside a seed that has the same advertised address",
-  async () => {
-    await simulate({ seed: 1 }, async (world) => {
-      const fresh = await twins(world, { silentSeeds: 'wait' });
-      await world.sleep(120_000);
-      assert.equal(fresh.joined, null);
-      const told = fresh.warnings.find(({ text }) => text.includes('both advertise 10.7.0.3:7946'));
-      assert.ok(told !== undefined && told.afterMs < 1_000);
-      assert.match(fresh.log, /WARN_JOINING.*10\.7\.0\.2 answers, but.*NETWORKDB_ADVERTISE/);
-    });
-  },
-);
-
-test('without that option it becomes ready, and says that it is alone and why', async () => {
+slow('a member stays joining beside a seed that has the same advertised address', async () => {
   await simulate({ seed: 1 }, async (world) => {
     const fresh = await twins(world, {});
-    await fresh.ready;
-    assert.match(fresh.log, /WARN_READY_ALONE.*10\.7\.0\.2 answers, but.*NETWORKDB_ADVERTISE/);
+    await world.sleep(120_000);
+    assert.equal(fresh.joined, null);
+    const told = fresh.warnings.find(({ text }) => text.includes('both advertise 10.7.0.3:7946'));
+    assert.ok(told !== undefined && told.afterMs < 1_000);
+    assert.match(fresh.log, /WARN_JOINING.*10\.7\.0\.2 answers, but.*NETWORKDB_ADVERTISE/);
   });
 });
 
-slow(
-  "with silentSeeds 'wait', a member stays joining beside a seed that advertises a closed port",
-  async () => {
-    for (const seed of seedsUpTo(5)) {
-      await simulate({ seed }, async (world) => {
-        const [first, second] = ['10.7.0.2', '10.7.0.3'];
-        const options = {
-          advertisePort: 9100,
-          seeds: [first, second],
-          silentSeeds: 'wait',
-        } as const;
-        await readyWorker(world, 'shop', { host: first, options });
-        const fresh = new Worker(world, 'shop', { host: second, options });
-        await world.sleep(60_000);
-        assert.equal(fresh.joined, null, `seed ${seed}`);
-      });
-    }
-  },
-);
+test("with silentSeeds 'ignore' it becomes ready, and says that it is alone and why", async () => {
+  await simulate({ seed: 1 }, async (world) => {
+    const fresh = await twins(world, { silentSeeds: 'ignore' });
+    await fresh.ready;
+    assert.match(fresh.log, /WARN_READY_ALONE.*10\.7\.0\.2 answers, but advertises/);
+  });
+});
+
+slow('a member stays joining beside a seed that advertises a closed port', async () => {
+  for (const seed of seedsUpTo(5)) {
+    await simulate({ seed }, async (world) => {
+      const [first, second] = ['10.7.0.2', '10.7.0.3'];
+      const options = {
+        advertisePort: 9100,
+        seeds: [first, second],
+      } as const;
+      await readyWorker(world, 'shop', { host: first, options });
+      const fresh = new Worker(world, 'shop', { host: second, options });
+      await world.sleep(60_000);
+      assert.equal(fresh.joined, null, `seed ${seed}`);
+    });
+  }
+});
 
 for (const [what, seeds, options, waits] of [
   ['another machine with only IPv6', ['fdaa::2', 'fdaa::3'], {}, true],
@@ -81,7 +74,6 @@ for (const [what, seeds, options, waits] of [
       transport.dial = (_to, handlers) => dial({ host, port: 9 }, handlers);
       const { db, network } = await joinCluster('shop', {
         ...{ runtime, seeds, advertiseAddress: host, bindPort: 7946, allowUnencrypted: true },
-        silentSeeds: 'wait',
         waitForReady: false,
         ...options,
       });

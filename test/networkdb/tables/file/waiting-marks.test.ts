@@ -1,4 +1,4 @@
-// What a member saves while it waits for an existing network is kept, but is no copy of that network.
+// What a member saves while it waits for a copy is kept, but is no copy of that network.
 import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { test } from 'node:test';
@@ -120,13 +120,13 @@ test('a leave and a new join do not make the kept entries a copy', async () => {
     const { db, flags, network } = await start(world, new Disk());
     flags.set('own', 'v');
     network.leave();
-    const again = await db.joinNetwork('prod');
+    const again = await db.joinNetwork('prod', { waitForSync: false });
     await world.sleep(60_000);
     assert.equal(again.standing, 'joining');
   });
 });
 
-test('a member without the option marks nothing', async () => {
+test('a member that is ready at once marks nothing', async () => {
   await simulate({}, async (world) => {
     const disk = new Disk();
     const { db, flags } = await start(world, disk, {});
@@ -197,13 +197,30 @@ test('a file that shrinks on a full volume stays a copy, although it loses its o
   });
 });
 
-test('known defect: a file that has lost its end, or was saved without the option, passes for a copy', async () => {
+/** The file of a ready member with the flags `a`, `b` and `c`. */
+async function wholeFile(world: World): Promise<string> {
+  const files = new MemoryFiles();
+  const whole = await start(world, files, {});
+  await whole.network.ready();
+  for (const key of ['a', 'b', 'c']) whole.flags.set(key, 'v');
+  await whole.db.stop();
+  return files.get(PATH) ?? '';
+}
+
+test('a file with a damaged line is no copy, also after it has been rewritten', async () => {
   await simulate({}, async (world) => {
     const files = new MemoryFiles();
-    const whole = await start(world, files, {});
-    for (const key of ['a', 'b']) whole.flags.set(key, 'v');
-    await whole.db.stop();
-    const text = files.get(PATH) ?? '';
-    assert.equal(await restartOn(world, text.slice(0, text.indexOf('"b"'))), 'ready a');
+    files.set(PATH, (await wholeFile(world)).replace('"b"', '"b'));
+    assert.equal(await restartOn(world, files.get(PATH)), 'joining a,c');
+    await (await start(world, files)).db.stop();
+    assert.doesNotMatch(files.get(PATH) ?? '', /"b/);
+    assert.equal(await restartOn(world, files.get(PATH)), 'joining a,c');
+  });
+});
+
+test('a file whose last line a crash has cut is still a copy', async () => {
+  await simulate({}, async (world) => {
+    const text = await wholeFile(world);
+    assert.equal(await restartOn(world, text.slice(0, text.indexOf('"c"'))), 'ready a,b');
   });
 });

@@ -36,7 +36,7 @@ function ask(
   const { record = 'A', timeoutMs = 5_000 } = o;
   const server = { host: '127.0.0.1', port };
   return new Promise((resolve) => {
-    askOverTcp({ server, host: HOST, record, timeoutMs }, (error, hosts) => {
+    askOverTcp({ server, host: HOST, record, timeoutMs }, (error, { hosts }) => {
       resolve({ error, hosts });
     });
   });

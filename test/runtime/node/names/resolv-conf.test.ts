@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
-import { firstNameServer } from '../../../../src/runtime/node/names/resolv-conf.ts';
+import { firstNameServer, searchedNames } from '../../../../src/runtime/node/names/resolv-conf.ts';
 
 test('the first name server of a resolv.conf is found, with or without a port', () => {
   const cases: [string, { host: string; port: number } | null][] = [
@@ -22,4 +22,12 @@ test('the first name server of a resolv.conf is found, with or without a port', 
     ['', null],
   ];
   for (const [text, server] of cases) assert.deepEqual(firstNameServer(text), server, text);
+});
+
+test('a name is tried under the search domains first, unless it has enough dots', () => {
+  const text = 'domain old\r\nsearch prod.svc svc .\r\noptions timeout:1 ndots:2\r\n';
+  assert.deepEqual(searchedNames('a.b', text), ['a.b.prod.svc', 'a.b.svc', 'a.b']);
+  assert.deepEqual(searchedNames('a.b.c', text), ['a.b.c', 'a.b.c.prod.svc', 'a.b.c.svc']);
+  assert.deepEqual(searchedNames('a.', text), ['a.']);
+  assert.deepEqual(searchedNames('a', ''), ['a']);
 });

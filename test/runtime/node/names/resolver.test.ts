@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import systemDns from 'node:dns';
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { appendFileSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { syncBuiltinESMExports } from 'node:module';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -115,6 +115,17 @@ describe("Node's resolver", () => {
       assert.deepEqual(await find(HOST, options), { error: null, hosts: addresses });
     }
     assert.deepEqual(server.questions, [`A ${HOST}`], 'a single address is not a truncated answer');
+  });
+
+  it('completes a long answer for a short name under its search domain', async (t) => {
+    const all = Array.from({ length: 60 }, (_, at) => `10.0.0.${at}`);
+    const { dnsConfigPath } = await serverAt(t, (socket, question) => {
+      const isKnown = question.questions?.[0]?.name === HOST;
+      socket.write(answerTo(question, isKnown ? all.map((each) => a(each)) : []));
+    });
+    appendFileSync(dnsConfigPath, '\nsearch other.internal cluster.internal\n');
+    const options = { dnsConfigPath, system: system({ members: all.slice(0, 48) }) };
+    assert.deepEqual((await find('members', options)).hosts, all);
   });
 
   it('completes a possibly truncated answer, per address family', async (t) => {

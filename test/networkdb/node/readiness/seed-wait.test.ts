@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
 import { metricsText } from '../../../../src/tools/diagnostics/metrics.ts';
-import { every } from '../../../../src/coordination/discovery/index.ts';
+import { always, every } from '../../../../src/coordination/discovery/index.ts';
 import type { NetworkDBOptions, Seeds } from '../../../../src/index.ts';
 import { NetworkDB } from '../../../../src/index.ts';
 import { withVariables } from '../../../../src/networkdb/node/seeds/seeds-variable.ts';
@@ -31,7 +31,13 @@ const retriesByItself: Seeds = async function* (node) {
   }
 };
 
-/** What becomes of the member at host 1 with `ignore`, by default, and with `wait`. Host 2 is off, and host 3 refuses. */
+/** Gives each of these hosts a name of its own. */
+function namesOf(world: World, hosts: readonly number[]): string[] {
+  for (const at of hosts) world.names.set(`host-${at}`, [hostOf(at)]);
+  return hosts.map((at) => `host-${at}`);
+}
+
+/** What becomes of the member at host 1 with `ignore`, by default, and with `wait`. Host 2 is off, and hosts 3 and 4 refuse. */
 const SITUATIONS: readonly (readonly [string, Stage, readonly [Fate, Fate, Fate]])[] = [
   [
     'the name server fails',
@@ -46,21 +52,49 @@ const SITUATIONS: readonly (readonly [string, Stage, readonly [Fate, Fate, Fate]
   [
     'a lookup fails beside another seed',
     (world) => (world.names.setFailing(true), ['members', hostOf(3)]),
-    ['alone', 'alone', 'waits'],
+    ['alone', 'waits', 'waits'],
   ],
   ['the server of a source fails', () => failsWith('ESERVFAIL'), ['alone', 'waits', 'waits']],
   ['a source retries without yielding', () => retriesByItself, ['alone', 'waits', 'waits']],
-  ['a source throws for another reason', () => failsWith('EMPTY'), ['alone', 'alone', 'waits']],
+  ['a source throws for another reason', () => failsWith('EMPTY'), ['alone', 'waits', 'waits']],
   [
     'a name lists a silent host',
     (world) => (world.names.set('members', [1, 2].map(hostOf)), ['members']),
+    ['alone', 'waits', 'waits'],
+  ],
+  ['an address is silent', () => [hostOf(2)], ['alone', 'waits', 'waits']],
+  ['half of a fixed list is silent', () => [1, 2].map(hostOf), ['alone', 'waits', 'waits']],
+  ['less of a fixed list is silent', () => [1, 2, 3].map(hostOf), ['alone', 'alone', 'waits']],
+  [
+    'one of the machines that a list names is silent',
+    (world) => namesOf(world, [1, 2, 4]),
     ['alone', 'alone', 'waits'],
   ],
-  ['an address is silent', () => [hostOf(2)], ['alone', 'alone', 'waits']],
+  [
+    'one of three names of other services is silent',
+    (world) => namesOf(world, [2, 3, 4]),
+    ['alone', 'waits', 'waits'],
+  ],
+  [
+    'one of three hosts from an API is silent',
+    () => every(30_000, () => [1, 2, 3].map(hostOf)),
+    ['alone', 'waits', 'waits'],
+  ],
   ['the name does not exist', () => ['members'], ['alone', 'alone', 'alone']],
   [
-    'every other host refuses',
+    'a host in DNS refuses',
     (world) => (world.names.set('members', [1, 3].map(hostOf)), ['members']),
+    ['ready', 'alone', 'alone'],
+  ],
+  [
+    'a host from an API refuses',
+    () => every(30_000, () => [hostOf(3)]),
+    ['ready', 'alone', 'alone'],
+  ],
+  ['a host of a fixed list refuses', () => [hostOf(3)], ['ready', 'ready', 'ready']],
+  [
+    'a name lists only this member',
+    (world) => (world.names.set('members', [hostOf(1)]), ['members']),
     ['ready', 'ready', 'ready'],
   ],
 ];
@@ -72,14 +106,15 @@ for (const [situation, stage, fates] of SITUATIONS) {
       const seen: Fate[] = [];
       for (const options of [{ ...SHORT, silentSeeds: 'ignore' } as const, SHORT, WAITING]) {
         await simulate({ seed: 1 }, async (world) => {
-          world.start('idle', () => world.sleep(1), { host: hostOf(3) });
+          for (const at of [3, 4])
+            world.start(`idle ${at}`, () => world.sleep(1), { host: hostOf(at) });
           world.network.cut(hostOf(1), hostOf(2));
           const { db, network, warnings } = await startReplica(world, 1, stage(world), options);
-          await world.sleep(3 * CACHE_MS);
+          await world.sleep(130_000);
           const isAlone = warnings.includes('WARN_READY_ALONE');
           const waits = network.standing === 'joining';
           seen.push(waits ? 'waits' : isAlone ? 'alone' : 'ready');
-          assert.equal(warnings.includes('WARN_JOINING'), waits);
+          if (waits || !isAlone) assert.equal(warnings.includes('WARN_JOINING'), waits);
           assert.ok(metricsText(db).includes(`\nnetworkdb_ready_alone_total ${Number(isAlone)}\n`));
         });
       }
@@ -124,7 +159,9 @@ slow('only a tables file with entries ends the wait for DNS, and none does with 
         { ...options, tables },
         { files: first.process.files },
       );
-      await world.sleep(2 * CACHE_MS);
+      await world.sleep(115_000);
+      assert.equal(network.standing, 'joining');
+      await world.sleep(10_000);
       assert.equal(network.standing, standing);
     });
   }
@@ -132,12 +169,12 @@ slow('only a tables file with entries ends the wait for DNS, and none does with 
 
 for (const end of ['is no longer listed', 'refuses connections']) {
   slow(
-    `with wait, a ready member that fell silent before it sent the tables blocks until it ${end}`,
+    `a ready member that fell silent before it sent the tables blocks until it ${end}`,
     async () => {
       await simulate({ seed: 1 }, async (world) => {
         const old = await startReplica(world, 1, []);
         world.names.set('members', [1, 2].map(hostOf));
-        const fresh = await startReplica(world, 2, ['members'], WAITING);
+        const fresh = await startReplica(world, 2, ['members'], SHORT);
         world.partition([[hostOf(1)]]);
         await world.sleep(90_000);
         assert.match(reasonOf(fresh), /the seed 10.1.0.1 has not answered.*delete its pod/);
@@ -146,30 +183,32 @@ for (const end of ['is no longer listed', 'refuses connections']) {
           old.process.crash();
           world.heal();
         }
-        await fresh.network.ready({ timeoutMs: 3 * CACHE_MS });
+        await fresh.network.ready({
+          timeoutMs: end === 'is no longer listed' ? CACHE_MS : 140_000,
+        });
       });
     },
   );
 }
 
-test('with wait, a dead host beside a ready member delays nothing', async () => {
+test('a dead host beside a ready member delays nothing', async () => {
   await simulate({ seed: 1 }, async (world) => {
     await startReplica(world, 1, []);
     world.names.set('members', [1, 2, 3].map(hostOf));
     world.network.cut(hostOf(2), hostOf(3));
-    const { network } = await startReplica(world, 2, ['members'], WAITING);
+    const { network } = await startReplica(world, 2, ['members'], SHORT);
     await network.ready({ timeoutMs: 1_000 });
   });
 });
 
-test('with wait, a member does not count its own host among the silent seeds', async () => {
+test('a member does not count its own host among the silent seeds', async () => {
   await simulate({ seed: 1 }, async (world) => {
     await startReplica(world, 1, []);
     world.names.set('members', [1, 2, 3].map(hostOf));
     world.network.cut(hostOf(2), hostOf(3));
     const frozen = await world.spawn({ host: hostOf(2), join: false, config: { bindPort: 8000 } });
     frozen.pause(60_000);
-    const { network } = await startReplica(world, 2, ['members', `${hostOf(2)}:8000`], WAITING);
+    const { network } = await startReplica(world, 2, ['members', `${hostOf(2)}:8000`], SHORT);
     await network.ready({ timeoutMs: 1_000 });
   });
 });
@@ -178,25 +217,22 @@ for (const [end, afterMs] of [
   ['the partition heals', 0],
   ['they are no longer listed', 30_000],
 ] as const) {
-  slow(
-    `with wait, a member on the smaller side waits for the silent seeds until ${end}`,
-    async () => {
-      await simulate({ seed: 1 }, async (world) => {
-        for (const at of [1, 2, 3]) await startReplica(world, at, at === 1 ? [] : [hostOf(1)]);
-        await world.sleep(2_000);
-        world.names.set('members', [1, 2, 3, 4].map(hostOf));
-        world.partition([[1, 2].map(hostOf)]);
-        await world.sleep(afterMs);
-        const fresh = await startReplica(world, 4, ['members'], WAITING);
-        await world.sleep(3 * CACHE_MS);
-        assert.match(reasonOf(fresh), /^more seeds are silent \(10.1.0.1, 10.1.0.2\) than ready/);
-        assert.ok(fresh.warnings.includes('WARN_JOINING'));
-        if (end === 'the partition heals') world.heal();
-        else world.names.set('members', [3, 4].map(hostOf));
-        await fresh.network.ready({ timeoutMs: 2 * CACHE_MS });
-      });
-    },
-  );
+  slow(`a member on the smaller side waits for the silent seeds until ${end}`, async () => {
+    await simulate({ seed: 1 }, async (world) => {
+      for (const at of [1, 2, 3]) await startReplica(world, at, at === 1 ? [] : [hostOf(1)]);
+      await world.sleep(2_000);
+      world.names.set('members', [1, 2, 3, 4].map(hostOf));
+      world.partition([[1, 2].map(hostOf)]);
+      await world.sleep(afterMs);
+      const fresh = await startReplica(world, 4, ['members'], SHORT);
+      await world.sleep(3 * CACHE_MS);
+      assert.match(reasonOf(fresh), /^more seeds are silent \(10.1.0.1, 10.1.0.2\) than ready/);
+      assert.ok(fresh.warnings.includes('WARN_JOINING'));
+      if (end === 'the partition heals') world.heal();
+      else world.names.set('members', [3, 4].map(hostOf));
+      await fresh.network.ready({ timeoutMs: 2 * CACHE_MS });
+    });
+  });
 }
 
 test('NETWORKDB_SILENT_SEEDS fills in the option, and a wrong value is refused by name', async (t) => {
@@ -219,12 +255,96 @@ test('an only replica does not warn that it is alone while DNS still lists its p
       world,
       2,
       every(1_000, () => ['members']),
-      { silentSeeds: 'wait' },
     );
     await world.sleep(35_000 - world.now);
     world.names.set('members', [hostOf(2)]);
-    await world.sleep(10_000);
-    assert.equal(network.standing, 'ready');
+    await network.ready({ timeoutMs: 20_000 });
+    await world.sleep(5_000);
     assert.ok(!warnings.includes('WARN_ALONE'));
+  });
+});
+
+slow('what a member saved while it waited does not limit its next wait', async () => {
+  await simulate({ seed: 1 }, async (world) => {
+    const options = { tables: { file: 'tables' } };
+    world.names.setFailing(true);
+    const first = await startReplica(world, 1, ['members'], options);
+    first.settings.set('started', 'yes');
+    await first.db.stop();
+    first.process.crash();
+    const again = await startReplica(world, 1, ['members'], options, {
+      files: first.process.files,
+    });
+    await world.sleep(130_000);
+    assert.deepEqual([again.network.standing, again.settings.size], ['joining', 1]);
+  });
+});
+
+slow('three of five listed machines start for the first time, one after the other', async () => {
+  await simulate({ seed: 1 }, async (world) => {
+    const seeds = [1, 2, 3, 4, 5].map(hostOf);
+    const replicas = await Promise.all(
+      [1, 2, 3].map(async (at) => {
+        world.start(`idle ${at}`, () => undefined, { host: hostOf(at) });
+        await world.sleep(3_000 * at);
+        return startReplica(world, at, seeds, SHORT);
+      }),
+    );
+    for (const { network } of replicas) await network.ready({ timeoutMs: 2 * CACHE_MS });
+  });
+});
+
+slow(
+  'a holder on a later port is found when a firewall opens, although the first is closed',
+  async () => {
+    for (const opensMs of [21_000, 25_000, 150_000]) {
+      await simulate({ seed: 1 }, async (world) => {
+        const old = await startReplica(world, 1, [], { bindPort: 7949 });
+        old.settings.set('vat', '19');
+        world.network.dropDial = (from, to) => from !== to.host;
+        const bindPorts = { from: 7946, to: 7949 };
+        const fresh = await startReplica(world, 2, [hostOf(1)], { bindPorts });
+        await world.sleep(opensMs);
+        world.network.dropDial = null;
+        await fresh.network.ready({ timeoutMs: 40_000 });
+        assert.equal(fresh.settings.get('vat'), '19');
+      });
+    }
+  },
+);
+
+test('a member asks all of a long list before it starts a network', async () => {
+  await simulate({ seed: 1 }, async (world) => {
+    const old = await startReplica(world, 1, [], { bindPort: 9000 });
+    old.settings.set('vat', '19');
+    const seeds = Array.from({ length: 500 }, (_, at) => `${hostOf(1)}:${9000 + at}`);
+    const fresh = await startReplica(world, 2, always(seeds));
+    assert.equal(fresh.db.members().length, 1, 'the first few seeds should lack the holder');
+    await fresh.network.ready({ timeoutMs: 5_000 });
+    assert.equal(fresh.settings.get('vat'), '19');
+  });
+});
+
+test('a polled source is asked again just before the wait for a lagging name ends', async () => {
+  await simulate({ seed: 1 }, async (world) => {
+    (await startReplica(world, 1, [])).settings.set('vat', '19');
+    const listedAt = world.now + 36_500;
+    const seeds = every(60_000, () => (world.now < listedAt ? ['unknown'] : [hostOf(1)]));
+    const fresh = await startReplica(world, 2, seeds);
+    await fresh.network.ready({ timeoutMs: 45_000 });
+    assert.equal(fresh.settings.get('vat'), '19');
+  });
+});
+
+slow('a member that waits for long looks its seeds up a few times a minute', async () => {
+  await simulate({ seed: 1 }, async (world) => {
+    world.names.set('members', [1, 2].map(hostOf));
+    await startReplica(world, 1, ['members']);
+    const lookups = (): number => world.names.counters()['lookups.asked'] ?? 0;
+    await world.sleep(100_000);
+    const before = lookups();
+    await world.sleep(60_000);
+    const count = lookups() - before;
+    assert.ok(count >= 5 && count <= 8, `${count} lookups`);
   });
 });
