@@ -15,12 +15,7 @@ import {
 import { MAX_ACCEPTED_TIME } from '../../../src/networkdb/store/clocks.ts';
 import { SeededRandom, Ticker } from '../../../src/runtime/index.ts';
 import { VirtualClock } from '../../../src/simulator/index.ts';
-import {
-  encode,
-  FakeCluster,
-  FIRST_FEATURES,
-  view,
-} from '../../../testkit/peers/fake-membership.ts';
+import { encode, FakeCluster, view } from '../../../testkit/peers/fake-membership.ts';
 import { MixedCluster } from '../../../testkit/peers/go-node.ts';
 import { slow } from '../../support/slow.ts';
 
@@ -67,7 +62,7 @@ test('a write right after a join reaches all of our nodes', () => {
 
 slow('a healed partition needs at most one sync per node instead of one per pair', () => {
   const cluster = new FakeCluster({
-    features: FIRST_FEATURES,
+    features: 'go',
     tables: { bulkSyncIntervalMs: false },
   });
   const names = Array.from({ length: 10 }, (_, i) => `n${i}`);

@@ -10,12 +10,7 @@ import { hostToBytes, SeededRandom } from '../../../src/runtime/index.ts';
 import { seededEntropy } from '../../../src/simulator/index.ts';
 import { DbCluster } from '../../../testkit/cluster.ts';
 import type { FakeNode } from '../../../testkit/peers/fake-membership.ts';
-import {
-  encode,
-  FakeCluster,
-  FIRST_FEATURES,
-  view,
-} from '../../../testkit/peers/fake-membership.ts';
+import { encode, FakeCluster, view } from '../../../testkit/peers/fake-membership.ts';
 import { RawPeer } from '../../../testkit/peers/raw-peer.ts';
 import { quickOr, slow } from '../../support/slow.ts';
 
@@ -131,7 +126,7 @@ const answers = ({ engine }: FakeNode): number =>
 
 /** Starts two processes with the same name, and a third node that relays writes between them. */
 function twins() {
-  const cluster = new FakeCluster({ features: FIRST_FEATURES });
+  const cluster = new FakeCluster({ features: 'go' });
   const [first, b] = cluster.startOn('prod', ['a', 'b']);
   const second = cluster.start('a', { host: '10.7.0.1', port: 7946 });
   assert.ok(first && b);

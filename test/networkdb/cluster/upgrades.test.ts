@@ -18,8 +18,8 @@ import {
   GOSSIP_TYPE,
   wrapGossip,
 } from '../../../src/codec/index.ts';
-import { FEATURE, LOCAL_FEATURES } from '../../../src/networkdb/older/capabilities.ts';
 import { encodeCapabilities, utf8 as text } from '../../../src/networkdb/index.ts';
+import { LOCAL_FEATURES } from '../../../src/networkdb/replica/peers/kinds.ts';
 import { decodeCapabilities } from '../../../testkit/capabilities.ts';
 import { DbCluster } from '../../../testkit/cluster.ts';
 import { FakeCluster } from '../../../testkit/peers/fake-membership.ts';
@@ -30,8 +30,7 @@ const utf8 = (value: string): Uint8Array => new TextEncoder().encode(value);
 
 /** Field 14 as bytes and field 15 as a number. Neither is in our schemas. */
 const LATER_FIELDS = Uint8Array.of(0x72, 3, 7, 7, 7, 0x78, 0xac, 0x02);
-/** Except one: a peer that announces it and acknowledges no packet is sent the stored entry instead. */
-const ALL_FEATURES = 0xffff_ffff - FEATURE.forwarding;
+const ALL_FEATURES = 0xffff_ffff;
 
 /** Two nodes of this version on network `prod`, and one that announces every feature bit there is. */
 async function mixedCluster() {
@@ -176,11 +175,6 @@ slow('the ownOnly extension is sent only to peers that announce support', async 
   const cases = [
     { metadata: new Uint8Array(0), isTold: false },
     { metadata: utf8('of a user'), isTold: false },
-    { metadata: encodeCapabilities(0, new Uint8Array(0)), isTold: false },
-    {
-      metadata: encodeCapabilities(LOCAL_FEATURES & ~FEATURE.comparison, new Uint8Array(0)),
-      isTold: true,
-    },
     // Peers that compare checksums confirm the first copy by packet, so they get no request.
     { metadata: encodeCapabilities(ALL_FEATURES, utf8('of a user')), isTold: false, asked: 1 },
   ];

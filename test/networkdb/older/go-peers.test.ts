@@ -8,7 +8,7 @@ import type { TableContext } from '../../../src/networkdb/replica/context.ts';
 import type { BulkSync, SyncDone } from '../../../src/networkdb/replication/sync/bulk-sync.ts';
 import { GoPeers } from '../../../src/networkdb/older/go-peers.ts';
 import type { FakeNode } from '../../../testkit/peers/fake-membership.ts';
-import { encode, FIRST_FEATURES, view } from '../../../testkit/peers/fake-membership.ts';
+import { encode, view } from '../../../testkit/peers/fake-membership.ts';
 import type { GoNode } from '../../../testkit/peers/go-node.ts';
 import { MixedCluster } from '../../../testkit/peers/go-node.ts';
 import { slow } from '../../support/slow.ts';
@@ -127,7 +127,7 @@ test('Go nodes that hide and restore entries get no reminder', () => {
 });
 
 test('stopping a node cancels its pending reminders', () => {
-  const all = scene(['a', 'b'], ['g1'], { features: FIRST_FEATURES });
+  const all = scene(['a', 'b'], ['g1']);
   const [a, b] = all.ours as [FakeNode, FakeNode];
   failAndReturn({ name: 'a', clusterNode: a.asClusterNode() }, { ours: [b], theirs: all.theirs });
   const synced = (): number => b.engine.stats().counters['tables.sync.ok'] ?? 0;

@@ -7,6 +7,7 @@ import type { TableContext } from '../../../../src/networkdb/replica/context.ts'
 import type { MemberWatches } from '../../../../src/networkdb/messages/channels/member-watches.ts';
 import { Routes } from '../../../../src/networkdb/messages/channels/routes.ts';
 import { LANE, laneId } from '../../../../src/codec/index.ts';
+import { LOCAL_FEATURES } from '../../../../src/networkdb/replica/peers/kinds.ts';
 import type { SimNode } from '../../../../src/simulator/index.ts';
 import { simulate } from '../../../../src/simulator/index.ts';
 import { gather, talker, talkers } from '../../../support/channels.ts';
@@ -127,7 +128,7 @@ test('the limit of 1,024 counts the actual receivers', () => {
   const routes = new Routes({
     localName: 'n0',
     attachments: { participants: () => names },
-    nodes: { get: () => ({ features: 0xffff }), inactive: () => [] },
+    nodes: { get: () => ({ features: LOCAL_FEATURES }), inactive: () => [] },
   } as unknown as TableContext);
   const everyone = routes.everyone('n');
   const toWatchers = (watches: (member: string) => boolean) =>

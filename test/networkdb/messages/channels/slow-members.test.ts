@@ -5,7 +5,6 @@ import { test } from 'node:test';
 import type { Network } from '../../../../src/index.ts';
 import { bytes } from '../../../../src/index.ts';
 import { encodeNetworkEvent, GOSSIP_TYPE, wrapGossip } from '../../../../src/codec/index.ts';
-import { encodeCapabilities } from '../../../../src/networkdb/index.ts';
 import { simulate } from '../../../../src/simulator/index.ts';
 import { DbCluster } from '../../../../testkit/cluster.ts';
 import { gather, talkers } from '../../../support/channels.ts';
@@ -13,10 +12,7 @@ import { slow } from '../../../support/slow.ts';
 
 const NO_BYTES = new Uint8Array(0);
 
-for (const [who, metadata] of [
-  ['an older version', encodeCapabilities(1, NO_BYTES)],
-  ['Go', NO_BYTES],
-] as const) {
+for (const [who, metadata] of [['Go', NO_BYTES]] as const) {
   slow(
     `a member running ${who} is reported and not dialled, and all others get the message`,
     async () => {

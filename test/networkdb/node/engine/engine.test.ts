@@ -7,12 +7,7 @@ import {
   MAX_PEER_SYNCS,
   PeerSyncs,
 } from '../../../../src/networkdb/replication/sync/sync-stats.ts';
-import {
-  encode,
-  FakeCluster,
-  FIRST_FEATURES,
-  view,
-} from '../../../../testkit/peers/fake-membership.ts';
+import { encode, FakeCluster, view } from '../../../../testkit/peers/fake-membership.ts';
 import { slow } from '../../../support/slow.ts';
 
 /*
@@ -372,7 +367,7 @@ slow('nodes that joined a network alone catch up when they meet', () => {
 
 slow('a sync that is not answered is a failure, and the next peer is tried', () => {
   const cluster = new FakeCluster({
-    features: FIRST_FEATURES,
+    features: 'go',
     tables: { bulkSyncTimeoutMs: 1_000 },
   });
   const [a, b, c] = cluster.startOn('prod', ['a', 'b', 'c']);

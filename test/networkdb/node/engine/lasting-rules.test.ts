@@ -5,8 +5,7 @@ import { test } from 'node:test';
 import { asKeyspace } from '../../../../src/codec/index.ts';
 import type { CreateChange, Table } from '../../../../src/networkdb/index.ts';
 import { readBytes, toChange } from '../../../../src/networkdb/replica/watch/change.ts';
-import { encodeCapabilities, Network, utf8 } from '../../../../src/networkdb/index.ts';
-import { FEATURE } from '../../../../src/networkdb/older/capabilities.ts';
+import { Network, utf8 } from '../../../../src/networkdb/index.ts';
 import { simulate } from '../../../../src/simulator/index.ts';
 import type { FakeNode } from '../../../../testkit/peers/fake-membership.ts';
 import { FakeCluster } from '../../../../testkit/peers/fake-membership.ts';
@@ -33,12 +32,12 @@ function heardBy({ engine }: FakeNode): Uint8Array[] {
   return heard;
 }
 
-slow('members of 0.1 and Go members receive no lasting entries and keep working', () => {
+slow('Go members receive no lasting entries and keep working', () => {
   const cluster = new FakeCluster({ loss: 0.2 });
   const nodes = ['a', 'b', 'c', 'd', 'e'].map((name) => cluster.start(name));
   const [a, first, c, go, e] = nodes;
   assert.ok(a && first && c && go && e);
-  first.metadata = encodeCapabilities(FEATURE.ownOnlySync, NO_BYTES);
+  first.metadata = NO_BYTES;
   go.metadata = NO_BYTES;
   const heard = [first, go].map(heardBy);
   for (const node of nodes) cluster.join(node);

@@ -12,8 +12,8 @@ import {
   decodeNetworkEvent,
   GOSSIP_TYPE,
 } from '../../../../src/codec/index.ts';
-import { LOCAL_FEATURES } from '../../../../src/networkdb/older/capabilities.ts';
 import { encodeCapabilities } from '../../../../src/networkdb/index.ts';
+import { LOCAL_FEATURES } from '../../../../src/networkdb/replica/peers/kinds.ts';
 import { decodeCapabilities } from '../../../../testkit/capabilities.ts';
 import { DbCluster } from '../../../../testkit/cluster.ts';
 import { encode } from '../../../../testkit/peers/fake-membership.ts';

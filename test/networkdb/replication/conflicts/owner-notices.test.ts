@@ -1,15 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
-import { FIRST_FEATURES } from '../../../../testkit/peers/fake-membership.ts';
-import { count, receiveWrite, twoMembers } from './two-members.ts';
-
-test('an owner of 0.1 gets no notice if its write lost to an entry that everybody can see', () => {
-  const { self } = twoMembers({ features: FIRST_FEATURES });
-  receiveWrite(self, { owner: 'peer', time: 20 });
-  receiveWrite(self, { owner: 'peer', time: 10 });
-  assert.equal(count(self, 'tables.rewrites.forwarded'), 0);
-});
+import { count, twoMembers } from './two-members.ts';
 
 test('a notice takes a packet if it fits, and otherwise a stream', () => {
   const { self } = twoMembers();
@@ -35,4 +27,32 @@ test('no notice goes to a Go node or to one that is gone', () => {
   for (const owner of ['go', 'peer'])
     self.engine.notices.send(owner, owner, () => new Uint8Array(1));
   assert.equal(count(self, 'tables.rewrites.forwarded'), 0);
+});
+
+test('a notice is repeated only after 30 s', () => {
+  const { cluster, self } = twoMembers();
+  const counts = [0, 29_000, 1_000].map((pauseMs) => {
+    cluster.clock.runFor(pauseMs);
+    self.engine.notices.send('peer', 'same', () => new Uint8Array(1));
+    return count(self, 'tables.rewrites.forwarded');
+  });
+  assert.deepEqual(counts, [1, 1, 2]);
+});
+
+test('notices beyond a burst of 1,000 are skipped', () => {
+  const { self } = twoMembers();
+  for (let id = 0; id < 1_200; id += 1)
+    self.engine.notices.send('peer', `${id}`, () => new Uint8Array(1));
+  const counts = ['forwarded', 'skipped'].map((name) => count(self, `tables.rewrites.${name}`));
+  assert.deepEqual(counts, [1_000, 200]);
+});
+
+test('large notices keep to the send budget', () => {
+  const { self } = twoMembers({ tables: { maxBytesPerSecond: 400_000 } });
+  const before = self.sent.streams;
+  for (let id = 0; id < 100; id += 1)
+    self.engine.notices.send('peer', `${id}`, () => new Uint8Array(4_000));
+  const sent = self.sent.streams - before;
+  assert.ok(sent > 5 && sent < 30, `${sent} streams`);
+  assert.equal(count(self, 'tables.rewrites.skipped'), 100 - sent);
 });

@@ -24,7 +24,10 @@ export function twoMembers(options: FakeClusterOptions = {}): {
   self: FakeNode;
   peer: FakeNode;
 } {
-  const cluster = new FakeCluster({ ...options, tables: { bulkSyncIntervalMs: false } });
+  const cluster = new FakeCluster({
+    ...options,
+    tables: { bulkSyncIntervalMs: false, ...options.tables },
+  });
   const [self, peer] = cluster.startOn('prod', ['self', 'peer']);
   return { cluster, self: self!, peer: peer! };
 }

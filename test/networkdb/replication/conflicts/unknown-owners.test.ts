@@ -3,14 +3,8 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
 import { encodeTableEventMessage } from '../../../../src/codec/index.ts';
-import { LOCAL_FEATURES } from '../../../../src/networkdb/older/capabilities.ts';
 import type { FakeNode } from '../../../../testkit/peers/fake-membership.ts';
-import {
-  encode,
-  FakeCluster,
-  FIRST_FEATURES,
-  view,
-} from '../../../../testkit/peers/fake-membership.ts';
+import { encode, FakeCluster, view } from '../../../../testkit/peers/fake-membership.ts';
 import { MixedCluster } from '../../../../testkit/peers/go-node.ts';
 import { PLAIN } from '../../../../testkit/plain-write.ts';
 import { fullOnly, slow } from '../../../support/slow.ts';
@@ -29,17 +23,9 @@ interface Scene {
   readonly newcomer: FakeNode;
 }
 
-interface SceneOptions {
-  /** The value that the failing node writes. */
-  readonly large?: Uint8Array;
-  readonly features?: number;
-  readonly maxBytesPerSecond?: number;
-}
-
 /** A node writes keys and crashes. A newcomer wrote the same keys earlier and has not joined yet. */
-function scene(deed: Deed, keys: readonly string[] = ['k'], options: SceneOptions = {}): Scene {
-  const { large = encode('failed'), features = LOCAL_FEATURES, ...tables } = options;
-  const cluster = new FakeCluster({ tables, features });
+function scene(deed: Deed, keys: readonly string[] = ['k']): Scene {
+  const cluster = new FakeCluster();
   const newcomer = cluster.start('new');
   newcomer.engine.joinNetwork('prod');
   for (const key of keys) newcomer.engine.writer.set(at(key), encode(`new ${key}`));
@@ -55,7 +41,7 @@ function scene(deed: Deed, keys: readonly string[] = ['k'], options: SceneOption
   while (timeOf(failed) <= timeOf(newcomer))
     failed.engine.writer.set(at('pace'), encode(`${timeOf(failed)}`));
   for (const key of keys) {
-    failed.engine.writer.set(at(key), large);
+    failed.engine.writer.set(at(key), encode('failed'));
     if (deed === 'deletes') failed.engine.writer.delete(at(key));
   }
   cluster.clock.runFor(5_000);
@@ -83,20 +69,6 @@ for (const [deed, name] of [
     for (const node of witnesses) assert.equal(count(node, 'tables.rewrites.forwarded'), 0);
   });
 }
-
-test('a node that skips a write notifies an owner of 0.1 at most once per 30 s', () => {
-  const { cluster, witnesses, newcomer } = scene('sets', ['k'], { features: FIRST_FEATURES });
-  const [w1] = witnesses;
-  assert.ok(w1);
-  cluster.introduce(newcomer, w1);
-  for (let i = 0; i < 5; i += 1) {
-    cluster.pushPull(newcomer, w1, true);
-    cluster.clock.runFor(2_000);
-    newcomer.engine.events.nodeGone(w1.asClusterNode());
-    cluster.introduce(newcomer, w1);
-  }
-  assert.equal(count(w1, 'tables.rewrites.forwarded'), 1);
-});
 
 slow('a failed node that returns sees the rewritten value', () => {
   const { cluster, failed, witnesses, newcomer } = scene('sets');
@@ -195,41 +167,6 @@ slow('two nodes that reject each other do not keep rewriting through a third', (
   cluster.clock.runFor(300_000);
   assert.deepEqual(views([a, between, z]), [{ k: 'of a' }, { k: 'of z' }, { k: 'of z' }]);
   assert.equal(count(a, 'tables.rewrites.written') + count(z, 'tables.rewrites.written'), 0);
-});
-
-slow('notices to an owner beyond 100 a second are skipped, and later syncs bring them', () => {
-  const keys = Array.from({ length: 1_200 }, (_, i) => `k${i}`);
-  const { cluster, witnesses, newcomer } = scene('sets', keys, { features: FIRST_FEATURES });
-  const [w1] = witnesses;
-  assert.ok(w1);
-  cluster.introduce(newcomer, w1);
-  cluster.pushPull(newcomer, w1, true);
-  assert.ok(cluster.clock.runUntil(() => count(w1, 'tables.rewrites.skipped') > 0, 2_000));
-  assert.ok(count(w1, 'tables.rewrites.forwarded') < 1_100);
-  cluster.clock.runFor(60_000);
-  assert.equal(count(newcomer, 'tables.rewrites.written'), keys.length);
-});
-
-slow('forwarding many large skipped writes to their owner respects the rate limit', () => {
-  const keys = Array.from({ length: 100 }, (_, i) => `k${i}`);
-  const large = new Uint8Array(4_000);
-  const { cluster, witnesses, newcomer } = scene('sets', keys, {
-    large,
-    features: FIRST_FEATURES,
-    maxBytesPerSecond: 400_000,
-  });
-  const [w1] = witnesses;
-  assert.ok(w1);
-  cluster.introduce(newcomer, w1);
-  cluster.pushPull(newcomer, w1, true);
-  const isForwarding = (): boolean => count(w1, 'tables.rewrites.forwarded') > 0;
-  const before = w1.sent.streams;
-  assert.ok(cluster.clock.runUntil(isForwarding, 2_000));
-  cluster.clock.runFor(100);
-  const atOnce = w1.sent.streams - before;
-  assert.ok(atOnce > 5 && atOnce < 30, `${atOnce} streams`);
-  cluster.clock.runFor(60_000);
-  assert.equal(count(newcomer, 'tables.rewrites.written'), keys.length);
 });
 
 /** A node overwrites an entry of `a` and fails. Node `e` is partitioned and never learns of that node. */

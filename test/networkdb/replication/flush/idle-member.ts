@@ -1,6 +1,6 @@
 import type { TableEngine } from '../../../../src/networkdb/index.ts';
 import { encodeCapabilities } from '../../../../src/networkdb/index.ts';
-import { LOCAL_FEATURES } from '../../../../src/networkdb/older/capabilities.ts';
+import { LOCAL_FEATURES } from '../../../../src/networkdb/replica/peers/kinds.ts';
 import { VirtualClock } from '../../../../src/simulator/index.ts';
 import { idleEngine } from '../../../../testkit/peers/fake-membership.ts';
 

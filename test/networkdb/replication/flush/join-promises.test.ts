@@ -2,7 +2,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
-import { FIRST_FEATURES } from '../../../../testkit/peers/fake-membership.ts';
 import { ScriptedJoins } from './scripted-joins.ts';
 
 const WAYS = ['packet', 'link'] as const;
@@ -41,7 +40,6 @@ test('a flusher asks a member once a second whether it is joining, until it hear
 test('a flusher does not ask members that cannot answer', () => {
   const flusher = new ScriptedJoins('unlinked');
   flusher.unlinked.add('unlinked');
-  flusher.add('old', { features: FIRST_FEATURES });
   flusher.joinBarrier.ask('prod');
   assert.deepEqual(flusher.sent(), []);
 });

@@ -7,10 +7,12 @@ import {
   encodeNodeEvent,
   encodeTableEvent,
   GOSSIP_TYPE,
+  NO_BYTES,
   wrapGossip,
 } from '../../../../src/codec/index.ts';
 import type { TablesOptions } from '../../../../src/networkdb/index.ts';
 import { encodeCapabilities } from '../../../../src/networkdb/index.ts';
+import { LOCAL_FEATURES } from '../../../../src/networkdb/replica/peers/kinds.ts';
 import { DEFAULT_TABLES_OPTIONS } from '../../../../testkit/default-options.ts';
 import type { FakeClusterOptions, FakeNode } from '../../../../testkit/peers/fake-membership.ts';
 import { encode, FakeCluster } from '../../../../testkit/peers/fake-membership.ts';
@@ -56,8 +58,7 @@ export interface Bench {
 }
 
 /**
- * A node on network `prod`, synced, with an active peer that is attached there at time 5. The peers announce no
- * features unless the options name some.
+ * A node on network `prod`, synced, with an active peer that is attached there at time 5.
  */
 export function bench(options: FakeClusterOptions = {}): Bench {
   const tables = { bulkSyncIntervalMs: false, ...options.tables } as const;
@@ -81,11 +82,16 @@ export function bench(options: FakeClusterOptions = {}): Bench {
   return { cluster, self, sent };
 }
 
-export function joined(self: FakeNode, name: string, host: number, features = 0): void {
+export function joined(
+  self: FakeNode,
+  name: string,
+  host: number,
+  features: number | 'go' = LOCAL_FEATURES,
+): void {
   self.engine.events.nodeJoined({
     name,
     address: { host: `10.1.0.${host}`, port: 7946 },
-    metadata: encodeCapabilities(features, new Uint8Array(0)),
+    metadata: features === 'go' ? NO_BYTES : encodeCapabilities(features, NO_BYTES),
     hasLeft: false,
   });
 }

@@ -17,7 +17,6 @@ import {
   wrapGossip,
 } from '../../../../src/codec/index.ts';
 import type { Change } from '../../../../src/networkdb/index.ts';
-import { FEATURE } from '../../../../src/networkdb/older/capabilities.ts';
 import { encode, FakeCluster, view } from '../../../../testkit/peers/fake-membership.ts';
 import {
   bench,
@@ -174,7 +173,7 @@ test('an entry of a living owner stays, although its sender counts the owner as 
 });
 
 test('a member counts as joining if any copy of its join says so', () => {
-  const { self } = bench({ features: FEATURE.standing });
+  const { self } = bench();
   const isReady = (): boolean => self.engine.state.attachments.isReady('prod', 'peer');
   assert.ok(isReady());
   const join = { kind: 'join', time: 5, node: 'peer', network: 'prod' } as const;
@@ -194,7 +193,7 @@ test('a node that bootstrapped joins again when it hears of a member that has be
     ['a member that leaves', [join, { ...older, kind: 'leave', time: 10 }], 'ready'],
   ];
   for (const [name, events, standing] of cases) {
-    const { self } = bench({ features: FEATURE.standing });
+    const { self } = bench();
     for (const event of events) receive(self, networkEvent(event));
     assert.equal(self.engine.standings.of('prod')?.value, standing, name);
     self.kill();

@@ -14,7 +14,6 @@ import {
   GOSSIP_TYPE,
   wrapGossip,
 } from '../../../../src/codec/index.ts';
-import { FEATURE } from '../../../../src/networkdb/older/capabilities.ts';
 import { withDeadline } from '../../../../src/networkdb/store/deadlines.ts';
 import { keyspaceOf } from '../../../../src/networkdb/store/keyspaces.ts';
 import { encode, view } from '../../../../testkit/peers/fake-membership.ts';
@@ -31,7 +30,6 @@ const RETENTION_MS = 1_800_000;
 /** The node has room for one tombstone. */
 function start(): Bench {
   return bench({
-    features: FEATURE.lastingEntries | FEATURE.expiringTables | FEATURE.touches | FEATURE.serials,
     tables: withLimits({ maxTombstones: 1 }),
     dateOf: () => DATE,
   });

@@ -4,11 +4,11 @@ import { test } from 'node:test';
 
 import { asKeyspace } from '../../../../src/codec/index.ts';
 import type { Converged } from '../../../../src/networkdb/index.ts';
-import { encodeCapabilities, utf8 } from '../../../../src/networkdb/index.ts';
+import { utf8 } from '../../../../src/networkdb/index.ts';
 import { DEFAULT_TABLES_OPTIONS } from '../../../../testkit/default-options.ts';
 import { DbCluster } from '../../../../testkit/cluster.ts';
 import type { FakeNode } from '../../../../testkit/peers/fake-membership.ts';
-import { encode, FakeCluster, FIRST_FEATURES } from '../../../../testkit/peers/fake-membership.ts';
+import { encode, FakeCluster } from '../../../../testkit/peers/fake-membership.ts';
 import { slow } from '../../../support/slow.ts';
 
 const at = (key: string) => ({ keyspace: asKeyspace('prod'), table: 't', key });
@@ -69,17 +69,16 @@ test('converged waits for an unreachable member until it fails, and comes again 
   );
 });
 
-test('Go members and members on 0.1 are unverified and have no lag', () => {
+test('Go members are unverified and have no lag', () => {
   const cluster = new FakeCluster();
-  const nodes = ['a', 'b', 'go', 'old'].map((name) => cluster.start(name));
-  const [a, , go, old] = nodes as [FakeNode, FakeNode, FakeNode, FakeNode];
+  const nodes = ['a', 'b', 'go'].map((name) => cluster.start(name));
+  const [a, , go] = nodes as [FakeNode, FakeNode, FakeNode];
   go.metadata = new Uint8Array(0);
-  old.metadata = encodeCapabilities(FIRST_FEATURES, new Uint8Array(0));
   for (const node of nodes) cluster.join(node);
   for (const { engine } of nodes) engine.joinNetwork('prod');
   const events = listen(a);
   cluster.clock.runFor(20_000);
-  assert.deepEqual(events, [{ network: 'prod', confirmed: ['b'], unverified: ['go', 'old'] }]);
+  assert.deepEqual(events, [{ network: 'prod', confirmed: ['b'], unverified: ['go'] }]);
   assert.deepEqual(Object.keys(a.engine.stats().lag), ['b']);
 });
 

@@ -10,15 +10,9 @@ import {
   GOSSIP_TYPE,
   wrapGossip,
 } from '../../../../src/codec/index.ts';
-import { encodeCapabilities } from '../../../../src/networkdb/index.ts';
 import { DEFAULT_TABLES_OPTIONS } from '../../../../testkit/default-options.ts';
 import type { FakeNode } from '../../../../testkit/peers/fake-membership.ts';
-import {
-  encode,
-  FakeCluster,
-  FIRST_FEATURES,
-  view,
-} from '../../../../testkit/peers/fake-membership.ts';
+import { encode, FakeCluster, view } from '../../../../testkit/peers/fake-membership.ts';
 import { fullOnly, slow } from '../../../support/slow.ts';
 
 const at = (key: string) => ({ keyspace: asKeyspace('prod'), table: 't', key });
@@ -184,11 +178,11 @@ slow('constant writes do not trigger constant comparisons', () => {
   killAll(nodes);
 });
 
-test('entries fetched by a comparison are gossiped to members on 0.1', () => {
+test('entries fetched by a comparison are gossiped to Go members', () => {
   const cluster = new FakeCluster({ ...NO_LINKS, tables: { bulkSyncIntervalMs: 3_600_000 } });
   const nodes = cluster.startAll(['a', 'b', 'c', 'old']);
   const [a, b, , old] = nodes as [FakeNode, FakeNode, FakeNode, FakeNode];
-  old.metadata = encodeCapabilities(FIRST_FEATURES, new Uint8Array(0));
+  old.metadata = new Uint8Array(0);
   for (const { engine } of nodes) engine.events.nodeUpdated(old.asClusterNode());
   for (const { engine } of nodes) engine.joinNetwork('prod');
   cluster.clock.runFor(2_000);

@@ -9,9 +9,7 @@ import {
   summarizeKeyspace,
   WHOLE_KEYSPACE,
 } from '../../../../src/networkdb/replication/repair/ranges.ts';
-import { withDeadline } from '../../../../src/networkdb/store/deadlines.ts';
 import { keyspaceOf } from '../../../../src/networkdb/store/keyspaces.ts';
-import { FEATURE, LOCAL_FEATURES } from '../../../../src/networkdb/older/capabilities.ts';
 import type { ScriptedNode } from '../sync/scripted-node.ts';
 import {
   contentOf,
@@ -106,20 +104,6 @@ test("a tombstone that has left a peer's checksums leaves this node's too, and i
   assert.notDeepEqual(checksumAt(node), checksumAt(peer));
   ask(node, 1, whole(listOf(peer.state.store, LASTING, WHOLE_KEYSPACE), LASTING));
   assert.deepEqual([checksumAt(node), node.syncs()], [checksumAt(peer), []]);
-});
-
-test('an expired entry leaves the checksums once a member of 0.3, which keeps nothing of it, has been sent it', () => {
-  const keyspace = keyspaceOf('prod', 'network', true);
-  for (const features of [LOCAL_FEATURES, LOCAL_FEATURES & ~FEATURE.touches]) {
-    const node = nodeWith(['a'], { features });
-    const value = withDeadline(new Uint8Array(1), node.state.expiry.now() - 1);
-    const [expired, deleted] = [
-      node.put('a', { keyspace, value }),
-      node.put('b', { keyspace, isDeleted: true }),
-    ];
-    ask(node, 1, whole(NOTHING, keyspace));
-    assert.deepEqual([expired.isCounted, deleted.isCounted], [features === LOCAL_FEATURES, true]);
-  }
 });
 
 test('the version vectors are shared only for a lasting keyspace of a joined network whose checksum matches', () => {

@@ -5,7 +5,7 @@ import { test } from 'node:test';
 import { NO_BYTES } from '../../../../src/codec/index.ts';
 import { rangeTo, WHOLE_KEYSPACE } from '../../../../src/networkdb/replication/repair/ranges.ts';
 import type { ScriptedNode, SentComparison } from '../sync/scripted-node.ts';
-import { contentOf, names, nodeWith, OLD, only, OWNED, peersOf } from '../sync/scripted-node.ts';
+import { contentOf, GO, names, nodeWith, only, OWNED, peersOf } from '../sync/scripted-node.ts';
 
 const OTHER_CHECKSUM = new Uint8Array(8).fill(1);
 
@@ -99,7 +99,7 @@ test('a member that fails before its repair begins is not made to pause when it 
 
 test('members that have no checksums, cannot compare or have failed start no repair and get no answer', () => {
   const node = nodeWith(['a', 'failed']);
-  node.add(['old'], OLD);
+  node.add(['old'], GO);
   node.remove('failed');
   node.repairs.heardChecksum('a', NO_BYTES);
   node.repairs.heardChecksum('old', OTHER_CHECKSUM);

@@ -4,7 +4,6 @@ import {
   TableEventReader,
 } from '../../../../src/codec/index.ts';
 import type { TablesOptions } from '../../../../src/networkdb/index.ts';
-import { FEATURE, LOCAL_FEATURES } from '../../../../src/networkdb/older/capabilities.ts';
 import { LateJoiners } from '../../../../src/networkdb/older/index.ts';
 import { Writer } from '../../../../src/networkdb/replication/local-writes/writer.ts';
 import { Router } from '../../../../src/networkdb/replication/spread/router.ts';
@@ -15,9 +14,6 @@ import { BareNode } from '../bare-node.ts';
 import { writesIn } from './gossip/bare-gossip.ts';
 import { ScriptedLinks } from './outboxes/scripted-links.ts';
 
-/** What members of earlier releases announce, as far as it matters for routing. */
-export const WITHOUT_FORWARDING = { features: LOCAL_FEATURES & ~FEATURE.forwarding };
-export const WITHOUT_LINKS = { features: FEATURE.comparison };
 export const GO = { features: 'go' } as const;
 
 /** The size of a value that does not fit in a packet. */

@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
 import { asKeyspace, encodeCapabilities, encodeProfile } from '../../../../src/codec/index.ts';
-import { FEATURE, LOCAL_FEATURES } from '../../../../src/networkdb/older/capabilities.ts';
+import { LOCAL_FEATURES } from '../../../../src/networkdb/replica/peers/kinds.ts';
 import { groupsOf, membersAmong } from '../../../../src/networkdb/replication/spread/groups.ts';
 import type { GossipRing } from '../../../../src/networkdb/replication/spread/gossip-ring.ts';
 import type { FakeNode } from '../../../../testkit/peers/fake-membership.ts';
@@ -16,12 +16,14 @@ const zoneOf = (name: string): string => `z${Number(name.slice(1)) % 3}`;
 const at = (key: string) => ({ keyspace: asKeyspace('prod'), table: 't', key });
 
 /** Three zones of twelve. `n10` writes, and asks `n11` and `n12` first to serve the other zones. */
-function start(featuresOf: (name: string) => number = () => LOCAL_FEATURES) {
+function start(featuresOf: (name: string) => number | 'go' = () => LOCAL_FEATURES) {
   const cluster = new FakeCluster({ detectMs: 10_000, tables: { bulkSyncIntervalMs: false } });
   const nodes = NAMES.map((name) => {
     const node = cluster.start(name);
     const profile = { hostname: '', tags: { zone: zoneOf(name) }, isDraining: false };
-    node.metadata = encodeCapabilities(featuresOf(name), encodeProfile(profile));
+    const features = featuresOf(name);
+    node.metadata =
+      features === 'go' ? new Uint8Array(0) : encodeCapabilities(features, encodeProfile(profile));
     node.engine.events.nodeUpdated(node.asClusterNode());
     cluster.join(node);
     node.engine.joinNetwork('prod');
@@ -99,14 +101,12 @@ slow('a write reaches the members of other groups that its writer has not heard 
   assert.deepEqual(lacking('large', 50), []);
 });
 
-slow('a member of an earlier release is served, and never asked to serve a group', () => {
-  const isOlder = (name: string): boolean => zoneOf(name) === 'z0' || name === 'n11';
-  const { nodes, writer, write, lacking } = start((name) =>
-    isOlder(name) ? LOCAL_FEATURES & ~FEATURE.forwarding : LOCAL_FEATURES,
-  );
+slow('a Go member is served, and never asked to serve a group', () => {
+  const isGo = (name: string): boolean => zoneOf(name) === 'z0' || name === 'n11';
+  const { nodes, writer, write, lacking } = start((name) => (isGo(name) ? 'go' : LOCAL_FEATURES));
   write('large');
   assert.deepEqual(lacking('large', 50), []);
-  const older = nodes.filter(({ localName }) => isOlder(localName));
+  const older = nodes.filter(({ localName }) => isGo(localName));
   assert.equal(counted(older, 'tables.sent.events'), 0);
   assert.equal(counted([writer], 'tables.sent.overLinks'), 11 + 1 + 12);
 });

@@ -4,14 +4,7 @@ import { test } from 'node:test';
 
 import { oneMember } from '../../../../src/networkdb/replication/spread/groups.ts';
 import type { EventPath } from '../../../../src/networkdb/replication/spread/router.ts';
-import {
-  BareRouter,
-  GO,
-  LARGE,
-  locationOf,
-  WITHOUT_FORWARDING,
-  WITHOUT_LINKS,
-} from './bare-router.ts';
+import { BareRouter, GO, LARGE, locationOf } from './bare-router.ts';
 import { isDirect } from './gossip/bare-gossip.ts';
 
 const ON_LINKS = { route: 'links' } as const;
@@ -30,7 +23,7 @@ function inGroups(): BareRouter {
 /** A node that knows `a` and `b`, of a release that relays a backlog along the gossip ring. */
 function amongRelays(): BareRouter {
   const node = new BareRouter();
-  node.add(['a', 'b'], WITHOUT_FORWARDING);
+  node.add(['a', 'b'], GO);
   return node;
 }
 
@@ -100,7 +93,6 @@ test('a received write is gossiped on only if its sender may not reach everybody
   const paths: EventPath[] = ['gossip', 'bulk-sync', 'direct', 'stream', 'link', 'repair'];
   for (const [other, relayed] of [
     [{}, ['gossip', 'bulk-sync']],
-    [WITHOUT_LINKS, ['gossip', 'bulk-sync', 'stream']],
     [GO, ['gossip', 'bulk-sync', 'stream', 'link', 'repair']],
   ] as const) {
     const node = new BareRouter({}, ['a']);
@@ -232,7 +224,7 @@ test('another member forwards a write to its group if the first one is silent, u
 
 test('each member of a group gets its own copy if none of them can forward', () => {
   const node = inGroups();
-  node.add(['z1', 'z2'], { ...WITHOUT_FORWARDING, zone: 'z' });
+  node.add(['z1', 'z2'], { ...GO, zone: 'z' });
   node.set('k');
   assert.deepEqual(node.waysOf('k').slice(-2), ['link z1', 'link z2']);
 });
@@ -302,7 +294,7 @@ test('a write that no member can be asked to relay is gossiped', () => {
 
 test('a write is gossiped if the streams to all members that could relay it fail', () => {
   const node = new BareRouter();
-  node.add(['a'], WITHOUT_LINKS);
+  node.add(['a'], GO);
   node.refusing.add('a');
   node.router.relay(node.received('k'), 'relay-link');
   assert.deepEqual(node.waysOf('k', 1_000), ['packets', 'stream a']);
@@ -310,7 +302,7 @@ test('a write is gossiped if the streams to all members that could relay it fail
 
 test('a member whose stream fails is passed over in the chain of relays', () => {
   const node = new BareRouter();
-  node.add(['a', 'b', 'c', 'd', 'e', 'f', 'g', 'h'], WITHOUT_LINKS);
+  node.add(['a', 'b', 'c', 'd', 'e', 'f', 'g', 'h'], GO);
   node.refusing.add('a');
   node.router.relay(node.received('k'), 'relay-link');
   assert.ok(!node.waysOf('k', 0.5).includes('stream b'));
@@ -325,8 +317,8 @@ function burst(write: (key: string) => void): void {
 test('a burst of own writes takes the links that work, or the chain of relays, or else stays in packets', () => {
   const [current, older, cutOff] = [new BareRouter({}, ['a']), new BareRouter(), new BareRouter()];
   current.links.unreachable.add('a');
-  older.add(['a'], WITHOUT_LINKS);
-  cutOff.add(['a'], WITHOUT_LINKS);
+  older.add(['a'], GO);
+  cutOff.add(['a'], GO);
   Object.assign(cutOff.router.streams, { hasFailed: () => true });
   const ways = [current, older, cutOff].map((node) => {
     burst((key) => node.set(key, 1_000));

@@ -20,7 +20,7 @@ import { randomBelow, SeededRandom, StateError } from '../../../../src/runtime/i
 import { simulate } from '../../../../src/simulator/index.ts';
 import { DEFAULT_TABLES_OPTIONS } from '../../../../testkit/default-options.ts';
 import type { FakeNode } from '../../../../testkit/peers/fake-membership.ts';
-import { encode, FakeCluster, FIRST_FEATURES } from '../../../../testkit/peers/fake-membership.ts';
+import { encode, FakeCluster } from '../../../../testkit/peers/fake-membership.ts';
 import { PLAIN } from '../../../../testkit/plain-write.ts';
 import { seedsUpTo, slow, smallOr } from '../../../support/slow.ts';
 import { joinAll } from '../../node/readiness/replicas.ts';
@@ -68,7 +68,7 @@ async function joinWhole(cluster: FakeCluster, node: FakeNode): Promise<void> {
 slow(
   'a joiner fetches a full table from one peer and only their own writes from the rest',
   async () => {
-    const cluster = new FakeCluster({ tables: OFF, features: FIRST_FEATURES });
+    const cluster = new FakeCluster({ tables: OFF, features: 'go' });
     const nodes = cluster.startOn('prod', ['a', 'b', 'c', 'd', 'e']);
     for (const node of nodes) {
       for (let i = 0; i < 200; i += 1)
@@ -162,7 +162,7 @@ test('a reply with less than was requested does not complete a sync, but one wit
   // Members on 0.1 get both kinds of request at once.
   const cluster = new FakeCluster({
     tables: { ...OFF, bulkSyncTimeoutMs: 500 },
-    features: FIRST_FEATURES,
+    features: 'go',
   });
   const self = cluster.start('self');
   const asked = new Map<string, boolean>();

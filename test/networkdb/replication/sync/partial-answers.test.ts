@@ -2,14 +2,8 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
 import { asKeyspace, decodeBulkSync, decodeGossip } from '../../../../src/codec/index.ts';
-import { encodeCapabilities } from '../../../../src/networkdb/index.ts';
 import type { FakeClusterOptions, FakeNode } from '../../../../testkit/peers/fake-membership.ts';
-import {
-  encode,
-  FakeCluster,
-  FIRST_FEATURES,
-  view,
-} from '../../../../testkit/peers/fake-membership.ts';
+import { encode, FakeCluster, view } from '../../../../testkit/peers/fake-membership.ts';
 import { PLAIN } from '../../../../testkit/plain-write.ts';
 import { slow } from '../../../support/slow.ts';
 
@@ -19,7 +13,7 @@ const tables = { bulkSyncIntervalMs: false } as const;
 const at = (key: string) => ({ keyspace: asKeyspace('prod'), table: 't', key });
 
 test('entries pushed after a large write do not count as the answer to a joiner', () => {
-  const cluster = new FakeCluster({ tables, features: FIRST_FEATURES });
+  const cluster = new FakeCluster({ tables, features: 'go' });
   const [a] = cluster.startOn('prod', ['a']) as [FakeNode];
   a.engine.writer.set(at('large'), new Uint8Array(5_000));
   const late = cluster.start('late');
@@ -99,7 +93,7 @@ test('a repair whose last chunk has no entries does not end the join of another 
 
 for (const [release, options] of [
   ['this release', {}],
-  ['0.1', { features: FIRST_FEATURES }],
+  ['Go', { features: 'go' }],
 ] as const) {
   test(`a request for another network does not end a join, with the features of ${release}`, async () => {
     const { b, join } = unknownMember(options);
@@ -133,26 +127,4 @@ slow('a join waits for a slow answer that follows the answer about another netwo
   a.engine.joinNetwork('second', { done: () => (seen = view(a, 'second')) });
   await cluster.sleep(3_000);
   assert.deepEqual(seen, { k: 'x' });
-});
-
-test('a join ends at once although a non-member has not heard of the upgrade of the joiner', async () => {
-  const { a, b, join } = unknownMember();
-  const metadata = encodeCapabilities(FIRST_FEATURES, new Uint8Array(0));
-  b.engine.events.nodeUpdated({ ...a.asClusterNode(), metadata });
-  assert.deepEqual(await join('empty'), {});
-});
-
-test('an answer to 0.2 repeats only a limited amount of unknown network names', () => {
-  const cluster = new FakeCluster({ tables });
-  const [, b] = cluster.startOn('prod', ['a', 'b']) as [FakeNode, FakeNode];
-  cluster.clock.runFor(5_000);
-  const named: string[] = [];
-  b.sendStream = (_to, bytes) =>
-    void named.push(...decodeBulkSync(decodeGossip(bytes).data).networks);
-  const unknown = Array.from({ length: 1_000 }, (_, index) => String(index).padEnd(255, 'x'));
-  const request = { time: 1, isRequest: true, node: 'a', ownOnly: true, payload: new Uint8Array() };
-  b.engine.bulkSync.applied({ ...request, networks: [...unknown, 'prod'] }, 1);
-  cluster.clock.runFor(100);
-  assert.equal(named.length, 65);
-  assert.deepEqual(named, ['prod', ...unknown.slice(0, 64)]);
 });

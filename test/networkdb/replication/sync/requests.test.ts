@@ -9,7 +9,7 @@ import {
 } from '../../../../src/networkdb/replication/sync/sync-stats.ts';
 import { slow } from '../../../support/slow.ts';
 import type { ScriptedNode } from './scripted-node.ts';
-import { names, nodeWith, OLD, only, UNREACHABLE } from './scripted-node.ts';
+import { GO, names, nodeWith, only, UNREACHABLE } from './scripted-node.ts';
 
 /** Sends a request. @returns its outcomes so far */
 function request(node: ScriptedNode, peer: string, network = 'prod'): string[] {
@@ -116,7 +116,7 @@ test('each chunk of an answer is progress, and gives the peer the whole timeout 
 
 test('an answer of 0.1 that fits two requests ends them after a short wait, and one that fits a single request at once', () => {
   for (const networks of [['x'], ['x', 'y']]) {
-    const node = nodeWith(['a'], OLD);
+    const node = nodeWith(['a'], GO);
     const outcomes = networks.map((network) => request(node, 'a', network));
     for (const { end } of node.syncs()) end(null);
     node.receiveSync('a', { networks: [], time: 1 });

@@ -4,16 +4,7 @@ import { test } from 'node:test';
 
 import { slow } from '../../../support/slow.ts';
 import type { ScriptedNode, SentSync } from './scripted-node.ts';
-import {
-  contentOf,
-  GO,
-  names,
-  nodeWith,
-  OLD,
-  only,
-  peersOf,
-  UNREACHABLE,
-} from './scripted-node.ts';
+import { contentOf, GO, names, nodeWith, only, peersOf, UNREACHABLE } from './scripted-node.ts';
 
 const EVERY_SECOND = { bulkSyncIntervalMs: 1_000 };
 
@@ -31,7 +22,7 @@ function meetFirstPeers(node: ScriptedNode, members: readonly string[]): unknown
   const results: unknown[] = [];
   node.rounds.onSynced = (_, result) => void results.push(result);
   node.state.attachments.requireJoined('prod').hasMetPeers = false;
-  node.add(members, OLD);
+  node.add(members, GO);
   for (const name of members) node.rounds.participantAdded('prod', name);
   return results;
 }
@@ -74,8 +65,8 @@ test('a Go node is sent the entries of a member that has restarted, because it h
   assert.deepEqual(contentOf(reminder), ['@self', '@a', 'key']);
 });
 
-test('of the members of 0.1 that return together, one is synced with, and so again after the next return', () => {
-  const node = nodeWith(['a', 'b', 'c'], OLD);
+test('of the Go members that return together, one is synced with, and so again after the next return', () => {
+  const node = nodeWith(['a', 'b', 'c'], GO);
   for (const name of ['a', 'b']) node.rounds.nodeReturned(name);
   node.answerSync(only(nextSyncs(node)));
   node.rounds.nodeReturned('c');
@@ -112,7 +103,7 @@ test('a round syncs the networks that it shares with a member in one request, al
 });
 
 test('a round tries a second member if the first fails, and no third', () => {
-  const node = nodeWith(['a', 'b', 'c'], OLD, EVERY_SECOND);
+  const node = nodeWith(['a', 'b', 'c'], GO, EVERY_SECOND);
   node.rounds.start();
   const first = only(nextSyncs(node));
   first.end(UNREACHABLE);
@@ -123,7 +114,7 @@ test('a round tries a second member if the first fails, and no third', () => {
 });
 
 test('a node that is closed during a round tries no second member', () => {
-  const node = nodeWith(['a', 'b'], OLD, EVERY_SECOND);
+  const node = nodeWith(['a', 'b'], GO, EVERY_SECOND);
   node.rounds.start();
   only(nextSyncs(node));
   node.close();
@@ -131,7 +122,7 @@ test('a node that is closed during a round tries no second member', () => {
 });
 
 test('no round starts during a slow one, nor within an interval after it', () => {
-  const node = nodeWith(['a'], OLD, EVERY_SECOND);
+  const node = nodeWith(['a'], GO, EVERY_SECOND);
   node.rounds.start();
   const request = only(nextSyncs(node));
   assert.deepEqual(node.syncs(3_500), []);
@@ -139,24 +130,10 @@ test('no round starts during a slow one, nor within an interval after it', () =>
   assert.deepEqual([node.syncs(1_000).length, node.syncs(1_000).length], [0, 1]);
 });
 
-test('each round also visits a Go node, even if chance has picked another member', () => {
-  const node = nodeWith(['x', 'y', 'z'], OLD, EVERY_SECOND);
-  node.add(['go'], GO);
-  node.rounds.start();
-  for (let round = 0; round < 5; round += 1) {
-    const synced: string[] = [];
-    for (let sent = nextSyncs(node); sent.length > 0; sent = node.syncs()) {
-      synced.push(...peersOf(sent));
-      for (const request of sent) node.answerSync(request);
-    }
-    assert.equal(synced.filter((name) => name === 'go').length, 1);
-  }
-});
-
 slow('a round gets through thousands of networks on which the node is alone', () => {
   const node = nodeWith([], {}, EVERY_SECOND);
   for (const network of [...names(10_000), 'shared']) node.join(network);
-  node.list('a', OLD);
+  node.list('a', GO);
   node.attach('a', 'shared');
   node.rounds.start();
   assert.deepEqual(only(nextSyncs(node)).networks, ['shared']);

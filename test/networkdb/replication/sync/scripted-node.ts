@@ -26,7 +26,6 @@ import type { EntryVersion, StoredEntry } from '../../../../src/networkdb/store/
 import { keyspaceOf } from '../../../../src/networkdb/store/keyspaces.ts';
 import type { Address } from '../../../../src/runtime/index.ts';
 import { StateError } from '../../../../src/runtime/index.ts';
-import { FIRST_FEATURES } from '../../../../testkit/peers/fake-membership.ts';
 import { PLAIN } from '../../../../testkit/plain-write.ts';
 import type { Announced } from '../bare-node.ts';
 import { BareNode, PACKET_ROOM_BYTES } from '../bare-node.ts';
@@ -34,8 +33,6 @@ import { BareNode, PACKET_ROOM_BYTES } from '../bare-node.ts';
 export const OWNED: Keyspace = keyspaceOf('prod', 'owner');
 export const LASTING: Keyspace = keyspaceOf('prod', 'network');
 
-/** A member of 0.1, which cannot compare tables. */
-export const OLD: Announced = { features: FIRST_FEATURES };
 export const GO: Announced = { features: 'go' };
 
 export const UNREACHABLE: StateError = new StateError('ERR_DIAL_FAILED', 'nobody answers');
@@ -71,6 +68,7 @@ export class ScriptedNode extends BareNode {
     bulkSync: this.bulkSync,
     repairs: this.repairs,
     inbound: { whenMerged: (run) => run() },
+    presence: { ask: (_network, nodes, done) => done(nodes) },
   });
   readonly #syncs: SentSync[] = [];
   readonly #comparisons: SentComparison[] = [];

@@ -1,14 +1,14 @@
 // Thousands of syncs may complete synchronously. Starting each from the last must not overflow the stack.
 import assert from 'node:assert/strict';
 
-import { FakeCluster, FIRST_FEATURES } from '../../../../testkit/peers/fake-membership.ts';
+import { FakeCluster } from '../../../../testkit/peers/fake-membership.ts';
 import { slow } from '../../../support/slow.ts';
 
 const NONE = new Uint8Array(0);
 
 slow('sync rounds keep running on a node that is alone on thousands of networks', () => {
   const cluster = new FakeCluster({
-    features: FIRST_FEATURES,
+    features: 'go',
     tables: { bulkSyncIntervalMs: 1_000 },
   });
   const alone = cluster.start('alone');

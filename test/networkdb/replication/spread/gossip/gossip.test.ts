@@ -8,22 +8,16 @@ import {
   decodeGossip,
   GOSSIP_TYPE,
 } from '../../../../../src/codec/index.ts';
-import { FEATURE, LOCAL_FEATURES } from '../../../../../src/networkdb/older/capabilities.ts';
 import { StateError } from '../../../../../src/runtime/index.ts';
 import type { FakeNode } from '../../../../../testkit/peers/fake-membership.ts';
-import {
-  encode,
-  FakeCluster,
-  FIRST_FEATURES,
-} from '../../../../../testkit/peers/fake-membership.ts';
+import { encode, FakeCluster } from '../../../../../testkit/peers/fake-membership.ts';
 import { slow, smallOr } from '../../../../support/slow.ts';
 
 /* Table gossip: neighbours, retransmits, relaying by stream, and failures. */
 
 const NAMES = ['a', 'b', 'c', 'd', 'e', 'f', 'g', 'h', 'i'];
-/** As in 0.3. Today's members use the gossip ring only in a larger network. */
-const NO_DIRECT = LOCAL_FEATURES & ~FEATURE.forwarding;
-const NO_LINKS = NO_DIRECT & ~FEATURE.links;
+/** Too many for direct packets, so that writes take the gossip ring. */
+const MANY = [...NAMES, ...'jklmnopq'];
 const OFF = { bulkSyncIntervalMs: false } as const;
 
 const at = (key: string): { keyspace: Keyspace; table: string; key: string } => ({
@@ -44,15 +38,15 @@ const killAll = (nodes: readonly FakeNode[]): void => {
 slow(
   'without loss each member sends a write to three peers, and only its owner retransmits',
   () => {
-    const cluster = new FakeCluster({ features: NO_DIRECT, tables: OFF });
-    const nodes = cluster.startOn('prod', NAMES);
+    const cluster = new FakeCluster({ tables: OFF });
+    const nodes = cluster.startOn('prod', MANY);
     const [a, ...others] = nodes;
     assert.ok(a);
     a.engine.writer.create(at('k'), encode('v'));
     cluster.clock.runFor(5_000);
     assert.deepEqual(
       nodes.map(entries),
-      NAMES.map(() => 1),
+      MANY.map(() => 1),
     );
     assert.equal(sent(others), 3 * others.length);
     assert.equal(sent([a]), 3 * 4);
@@ -64,9 +58,9 @@ slow(
 slow(
   'an owner retransmits less in a stable gossip ring without loss, if all members compare tables',
   () => {
-    const copiesOfLaterWrite = (options: { features?: number }, isLost = false): number => {
-      const cluster = new FakeCluster({ features: NO_DIRECT, ...options, tables: OFF });
-      const nodes = cluster.startOn('prod', NAMES);
+    const copiesOfLaterWrite = (options: { features?: 'go' }, isLost = false): number => {
+      const cluster = new FakeCluster({ ...options, tables: OFF });
+      const nodes = cluster.startOn('prod', MANY);
       const [a] = nodes;
       assert.ok(a);
       a.engine.writer.create(at('first'), encode('v'));
@@ -80,7 +74,7 @@ slow(
     };
     assert.equal(copiesOfLaterWrite({}), 3 * 3);
     assert.equal(copiesOfLaterWrite({}, true), 3 * 4 + 2 * 4, 'four more for each neighbour');
-    assert.equal(copiesOfLaterWrite({ features: FIRST_FEATURES }), 3 * 4);
+    assert.equal(copiesOfLaterWrite({ features: 'go' }), 3 * 4);
   },
 );
 
@@ -99,9 +93,9 @@ test('the first write after a pause is sent within 1 ms, and the next ones are b
 
 test('at 25 % packet loss every member gets every write, at under ten copies each', () => {
   // Without links, so that packets alone must do it: in direct packets, and along the gossip ring.
-  for (const [seed, features] of [LOCAL_FEATURES, LOCAL_FEATURES, NO_DIRECT].entries()) {
-    const cluster = new FakeCluster({ seed, features, links: false, loss: 0.25, tables: OFF });
-    const nodes = cluster.startOn('prod', NAMES);
+  for (const [seed, names] of [NAMES, NAMES, MANY].entries()) {
+    const cluster = new FakeCluster({ seed, links: false, loss: 0.25, tables: OFF });
+    const nodes = cluster.startOn('prod', names);
     cluster.clock.runFor(3_000);
     for (let i = 0; i < 50; i += 1) {
       nodes[i % nodes.length]?.engine.writer.create(at(`k${i}`), encode('v'));
@@ -120,8 +114,8 @@ test('at 25 % packet loss every member gets every write, at under ten copies eac
 });
 
 slow('a member that only its neighbour can reach still gets the write', () => {
-  const cluster = new FakeCluster({ links: false, features: NO_DIRECT, tables: OFF });
-  const nodes = cluster.startOn('prod', NAMES);
+  const cluster = new FakeCluster({ links: false, tables: OFF });
+  const nodes = cluster.startOn('prod', MANY);
   const [a, b] = nodes;
   assert.ok(a && b);
   const real = cluster.packet.bind(cluster);
@@ -155,7 +149,7 @@ slow('a newer write replaces one that is still queued', () => {
 });
 
 slow('a backlog received by stream is relayed by stream to two peers', () => {
-  const cluster = new FakeCluster({ features: NO_LINKS, tables: OFF });
+  const cluster = new FakeCluster({ features: 'go', tables: OFF });
   const nodes = cluster.startOn('prod', NAMES);
   const [a] = nodes;
   assert.ok(a);
@@ -186,7 +180,7 @@ slow('a backlog received by stream is relayed by stream to two peers', () => {
 
 slow('entries received by bulk sync are relayed by stream', () => {
   const cluster = new FakeCluster({
-    features: FIRST_FEATURES,
+    features: 'go',
     tables: { bulkSyncIntervalMs: 5_000 },
   });
   const nodes = cluster.startOn('prod', NAMES);
@@ -217,7 +211,7 @@ slow('entries received by bulk sync are relayed by stream', () => {
 });
 
 slow('streams skip unreachable members', () => {
-  const cluster = new FakeCluster({ features: NO_LINKS, tables: OFF });
+  const cluster = new FakeCluster({ features: 'go', tables: OFF });
   const nodes = cluster.startOn('prod', NAMES);
   const [a] = nodes;
   assert.ok(a);
@@ -244,7 +238,7 @@ slow('streams skip unreachable members', () => {
 });
 
 test('a queued relay is delivered and cleared when a network shrinks from three members to two', () => {
-  const cluster = new FakeCluster({ features: NO_DIRECT, tables: OFF });
+  const cluster = new FakeCluster({ features: 'go', tables: OFF });
   const nodes = cluster.startOn('prod', ['a', 'b', 'c']);
   const [a, b, c] = nodes;
   assert.ok(a && b && c);
@@ -269,7 +263,7 @@ test('a queued relay is delivered and cleared when a network shrinks from three 
 
 slow('comparison repairs the gap that a relay leaves when it crashes', () => {
   for (let seed = 1; seed <= 12; seed += 1) {
-    const cluster = new FakeCluster({ seed, features: NO_LINKS, detectMs: 1_000 });
+    const cluster = new FakeCluster({ seed, features: 'go', detectMs: 1_000 });
     const nodes = cluster.startOn('prod', NAMES);
     const [a] = nodes;
     const victim = nodes[1 + (seed % 8)];
@@ -286,7 +280,7 @@ slow('comparison repairs the gap that a relay leaves when it crashes', () => {
 });
 
 slow('a batch that was delivered is not sent again when its receiver fails', () => {
-  const cluster = new FakeCluster({ features: FIRST_FEATURES, tables: OFF });
+  const cluster = new FakeCluster({ features: 'go', tables: OFF });
   const [a, b, c] = cluster.startOn('prod', ['a', 'b', 'c']);
   assert.ok(a && b && c);
   for (let i = 0; i < 500; i += 1) a.engine.writer.create(at(`k${i}`), new Uint8Array(200));
@@ -300,7 +294,7 @@ slow('a batch that was delivered is not sent again when its receiver fails', () 
 });
 
 slow('a backlog stuck on a hung stream is rerouted when the receiver fails', () => {
-  const cluster = new FakeCluster({ features: NO_LINKS, tables: OFF });
+  const cluster = new FakeCluster({ features: 'go', tables: OFF });
   const nodes = cluster.startOn('prod', ['a', 'b', 'c']);
   const [a, b, c] = nodes;
   assert.ok(a && b && c);
@@ -342,7 +336,7 @@ slow('a backlog falls back to packets when all streams fail', () => {
 
 slow('local writes are sent before a backlog of relayed ones', () => {
   const cluster = new FakeCluster({
-    features: NO_LINKS,
+    features: 'go',
     tables: { ...OFF, maxBytesPerSecond: 100_000 },
   });
   const nodes = cluster.startOn('prod', ['a', 'b', 'c', 'd']);

@@ -8,11 +8,7 @@ import {
   GOSSIP_TYPE,
   wrapGossip,
 } from '../../../../../src/codec/index.ts';
-import {
-  encode,
-  FakeCluster,
-  FIRST_FEATURES,
-} from '../../../../../testkit/peers/fake-membership.ts';
+import { encode, FakeCluster } from '../../../../../testkit/peers/fake-membership.ts';
 import { slow } from '../../../../support/slow.ts';
 
 const at = (key: string) => ({ keyspace: asKeyspace('prod'), table: 't', key });
@@ -125,7 +121,7 @@ test('a large value written right after rejoining a network reaches all members'
 
 test('a writer sends its entries to late joiners of 0.1 two at a time', () => {
   const cluster = new FakeCluster({
-    features: FIRST_FEATURES,
+    features: 'go',
     delayMs: 50,
     tables: { bulkSyncIntervalMs: false },
   });

@@ -2,11 +2,10 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
-import { FEATURE, LOCAL_FEATURES } from '../../../../../src/networkdb/older/capabilities.ts';
 import { PACKET_ROOM_BYTES, recipientsOf } from '../../bare-node.ts';
 import { among, BareGossip, distinctWrites, isDirect, writesIn } from './bare-gossip.ts';
 
-const EARLIER = { features: LOCAL_FEATURES & ~FEATURE.forwarding };
+const GO = { features: 'go' } as const;
 
 test('a write is no longer retransmitted once a newer one to its key is queued in any list', () => {
   for (const list of ['direct', 'own', 'relay', 'streamed'] as const) {
@@ -33,10 +32,10 @@ test('a write that a connection failed to deliver does not displace a newer one'
   assert.deepEqual(distinctWrites(node.run(3_000)), ['k@2']);
 });
 
-test('writes queued for direct packets take the gossip ring if a member of an earlier release arrives', () => {
+test('writes queued for direct packets take the gossip ring if a Go member arrives', () => {
   const node = among('a');
   node.gossip.add('direct', node.write('k'));
-  node.add(['b'], EARLIER);
+  node.add(['b'], GO);
   const sent = node.run(10);
   assert.deepEqual(distinctWrites(sent), ['k@1']);
   assert.deepEqual(recipientsOf(sent), ['a', 'b']);
@@ -93,15 +92,15 @@ test('a backlog of several batches is rerouted, and none of it goes in packets',
   }
 });
 
-test('a local write enters every zone at once, unless a member is of an earlier release', () => {
-  const firstRecipients = (announced: { features?: number }): string[] => {
+test('a local write enters every zone at once, unless a member runs Go', () => {
+  const firstRecipients = (announced: { features?: 'go' }): string[] => {
     const node = new BareGossip();
     for (const zone of 'abcdef') node.add([`${zone}1`, `${zone}2`], { ...announced, zone });
     node.gossip.add('own', node.write('k'));
     return recipientsOf(node.run(1));
   };
   assert.deepEqual(new Set(firstRecipients({}).map((name) => name[0])), new Set('abcdef'));
-  assert.equal(firstRecipients(EARLIER).length, 3);
+  assert.equal(firstRecipients(GO).length, 3);
 });
 
 test('writes wait until the gossip sender starts', () => {
