@@ -4,7 +4,7 @@ import type { Address } from '../../runtime/index.ts';
 import type { Uses } from '../member-context.ts';
 import type { MemberFacts } from '../members/member.ts';
 import { isSendable, namesOf, operatorKeys, without } from '../key-state/state.ts';
-import { listsKeys } from '../older/index.ts';
+import { listsKeys } from '../go/index.ts';
 import type { KeyStore } from './key-store.ts';
 
 type Context = Uses<'config' | 'endpoints' | 'keyring'>;

@@ -7,7 +7,7 @@ import type { KeyMessage } from '../key-state/key-message.ts';
 import { answersRequest } from '../key-state/key-message.ts';
 import { includesKey, usableKeys } from '../key-state/state.ts';
 import { openingKeys } from '../key-state/outgoing.ts';
-import { sharesTime } from '../older/index.ts';
+import { sharesTime } from '../go/index.ts';
 import { sendOverStream } from './key-stream.ts';
 import type { KeyStore } from './key-store.ts';
 import type { Majority } from './majority.ts';

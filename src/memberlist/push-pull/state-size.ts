@@ -1,7 +1,7 @@
 import type { PushPullMessage } from '../../codec/index.ts';
 import { MAX_USER_STATE_BYTES } from '../../codec/index.ts';
 import type { Uses } from '../member-context.ts';
-import { sizeForGo } from '../older/index.ts';
+import { sizeForGo } from '../go/index.ts';
 
 /**
  * Warns before a push/pull grows too large to exchange, which would stop nodes from joining.

@@ -8,7 +8,8 @@ import type {
   QueryClient,
   RuntimeOptions,
 } from '../../memberlist/index.ts';
-import { resolveJoinTarget, resolvePorts } from '../../memberlist/index.ts';
+import { resolveJoinTarget, resolvePorts, tooOldText } from '../../memberlist/index.ts';
+import { kindOf } from '../../networkdb/index.ts';
 import type { Address, Terminal } from '../../runtime/index.ts';
 import { formatAddress, GossipError } from '../../runtime/index.ts';
 import { canAnswer, Surveyor, throughSeed } from '../survey/index.ts';
@@ -147,6 +148,11 @@ async function clusterOf(
   where: Whereabouts,
 ): Promise<Cluster> {
   const { client: direct, nodes, seed, wire } = contact;
+  const old = nodes.find((node) => node.state === 'alive' && kindOf(node.metadata) === 'tooOld');
+  if (old !== undefined) {
+    await direct.close();
+    throw new Failure(EXIT.problem, `${tooOldText(old.name)}, and use its command until then`);
+  }
   const inOrder = [seed, ...seeds.filter((other) => other !== seed)] as const;
   const forwarded = await throughSeed(direct, inOrder, nodes);
   if (forwarded !== null) {

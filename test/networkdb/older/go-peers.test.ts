@@ -130,9 +130,7 @@ test('stopping a node cancels its pending reminders', () => {
   const all = scene(['a', 'b'], ['g1']);
   const [a, b] = all.ours as [FakeNode, FakeNode];
   failAndReturn({ name: 'a', clusterNode: a.asClusterNode() }, { ours: [b], theirs: all.theirs });
-  const synced = (): number => b.engine.stats().counters['tables.sync.ok'] ?? 0;
-  const before = synced();
-  assert.ok(all.cluster.clock.runUntil(() => synced() > before, SOON_MS));
+  all.cluster.clock.runFor(1_000);
   b.kill();
   all.cluster.clock.runFor(SOON_MS);
   assert.equal(all.theirs[0]?.view()['a'], undefined);

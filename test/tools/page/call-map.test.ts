@@ -13,7 +13,6 @@ function called(
   service: string,
   members: readonly string[],
   failures: Record<string, number>,
-  olderCallers: readonly string[] = [],
 ): CalledService {
   const calls = new ServiceCalls();
   for (const [caller, count] of Object.entries(failures)) {
@@ -35,7 +34,6 @@ function called(
     name: `shop/${service}`,
     rows,
     calls,
-    olderCallers,
     silentCallers: [],
   };
 }

@@ -288,7 +288,7 @@ test('node events apply only to active remote nodes and only if newer', () => {
 });
 
 test('events of a failed owner are stored hidden and appear when it returns', async () => {
-  const { self } = bench();
+  const { self } = bench({ features: 'go' });
   receive(self, tableEvent({ time: 10, key: 'old' }));
   gone(self, 'peer');
   const watch = self.watch();
@@ -296,7 +296,7 @@ test('events of a failed owner are stored hidden and appear when it returns', as
   receive(self, tableEvent({ kind: 'delete', time: 12, key: 'old' }));
   assert.deepEqual(view(self), {});
   assert.equal(watch.bufferedCount, 0);
-  joined(self, 'peer', 2);
+  joined(self, 'peer', 2, 'go');
   assert.deepEqual(view(self), { new: 'v' });
   assert.equal(watch.bufferedCount, 1);
   const { value } = (await watch.next()) as { value: Change };

@@ -108,5 +108,5 @@ slow('a Go member is served, and never asked to serve a group', () => {
   assert.deepEqual(lacking('large', 50), []);
   const older = nodes.filter(({ localName }) => isGo(localName));
   assert.equal(counted(older, 'tables.sent.events'), 0);
-  assert.equal(counted([writer], 'tables.sent.overLinks'), 11 + 1 + 12);
+  assert.equal(counted([writer], 'tables.sent.overLinks'), 11 + 1);
 });

@@ -20,13 +20,6 @@ function inGroups(): BareRouter {
   return node;
 }
 
-/** A node that knows `a` and `b`, of a release that relays a backlog along the gossip ring. */
-function amongRelays(): BareRouter {
-  const node = new BareRouter();
-  node.add(['a', 'b'], GO);
-  return node;
-}
-
 const stopAnswering = (node: BareRouter, ...members: string[]): unknown =>
   Object.assign(node.router.gossip, { unanswering: () => members });
 
@@ -82,7 +75,7 @@ test('a write that takes links ends the gossip of an older write to its key', ()
   own.set('k');
   own.set('k', LARGE);
   assert.deepEqual(own.waysOf('k'), ['link a']);
-  const relaying = amongRelays();
+  const relaying = new BareRouter({}, ['a', 'b']);
   relaying.router.relay(relaying.received('k'), 'gossip');
   relaying.router.relay(relaying.received('k'), 'relay-link');
   assert.deepEqual(relaying.waysOf('k'), ['link a relay', 'link b relay']);
@@ -224,9 +217,10 @@ test('another member forwards a write to its group if the first one is silent, u
 
 test('each member of a group gets its own copy if none of them can forward', () => {
   const node = inGroups();
-  node.add(['z1', 'z2'], { ...GO, zone: 'z' });
-  node.set('k');
-  assert.deepEqual(node.waysOf('k').slice(-2), ['link z1', 'link z2']);
+  node.add(['z1', 'z2'], { zone: 'z' });
+  for (const name of ['z1', 'z2']) node.links.unreachable.add(name);
+  node.set('k', LARGE);
+  assert.deepEqual(node.waysOf('k').slice(-2), ['stream z1', 'stream z2']);
 });
 
 test('if the third member of a detour falls silent too, another one takes over', () => {
@@ -286,7 +280,7 @@ test('if streams fail too, a small write is gossiped and a large one is counted 
 });
 
 test('a write that no member can be asked to relay is gossiped', () => {
-  const node = amongRelays();
+  const node = new BareRouter({}, ['a', 'b']);
   for (const name of ['a', 'b']) node.links.mute.add(name);
   node.router.relay(node.received('k'), 'relay-link');
   assert.ok(node.waysOf('k', 3_000).includes('packets'));

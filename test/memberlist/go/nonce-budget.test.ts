@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
 import type { Warning } from '../../../src/memberlist/index.ts';
-import { watchNonceBudget } from '../../../src/memberlist/older/nonce-budget.ts';
+import { watchNonceBudget } from '../../../src/memberlist/go/nonce-budget.ts';
 import { MemberCluster } from '../../../testkit/memberlists.ts';
 import { ClaimsBench } from '../../support/claims-bench.ts';
 

@@ -1,0 +1,105 @@
+// Members of release 1.8 or earlier are refused. A bare member with such a release's metadata stands in for one.
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+
+import { encodeCapabilities, encodeLinkGreeting, NO_BYTES } from '../../../src/codec/index.ts';
+import type { Memberlist } from '../../../src/memberlist/index.ts';
+import type { NetworkDB } from '../../../src/networkdb/index.ts';
+import { DbCluster } from '../../../testkit/cluster.ts';
+
+const OF_1_8 = encodeCapabilities(0xdfbbff, NO_BYTES);
+const OF_1_9 = encodeCapabilities(0x1dfbbff, NO_BYTES);
+const TOO_OLD = { code: 'ERR_MEMBER_TOO_OLD', message: /member old .* 1\.9 first/ };
+
+function standIn(cluster: DbCluster, nodeName: string, metadata: () => Uint8Array) {
+  return cluster.spawn({ nodeName }, { delegates: { user: { localMetadata: metadata } } });
+}
+
+/** A member of 1.9 that lists one of 1.8. */
+async function halfUpgraded(cluster: DbCluster) {
+  const old = await standIn(cluster, 'old', () => OF_1_8);
+  const recent = await standIn(cluster, 'recent', () => OF_1_9);
+  await cluster.settle(recent.member.join([old.host]));
+  return { old, recent };
+}
+
+const namesOf = (db: NetworkDB): string[] =>
+  db
+    .members()
+    .map(({ name }) => name)
+    .sort();
+
+function warningsOf(db: NetworkDB): string[] {
+  const codes: string[] = [];
+  db.on('warning', ({ code }) => code === 'WARN_MEMBER_TOO_OLD' && codes.push(code));
+  return codes;
+}
+
+test('a join fails if the seed is too old, or lists a running member that is', async () => {
+  const cluster = new DbCluster();
+  for (const seed of Object.values(await halfUpgraded(cluster))) {
+    const { db } = await cluster.spawnDb();
+    await assert.rejects(cluster.settle(db.join([seed.host])), TOO_OLD);
+    assert.deepEqual(namesOf(db), [db.name]);
+    await cluster.settle(db.close());
+  }
+  await cluster.close();
+});
+
+test('the record of an old member that has left does not fail a join', async () => {
+  const cluster = new DbCluster();
+  const { old, recent } = await halfUpgraded(cluster);
+  await cluster.settle(old.member.leave());
+  await cluster.settle(old.member.close());
+  const { db } = await cluster.spawnDb();
+  await cluster.settle(db.join([recent.host]));
+  assert.deepEqual(namesOf(db), [db.name, 'recent']);
+  await cluster.close();
+});
+
+test('a running member turns an old joiner away, and warns once a minute', async () => {
+  const cluster = new DbCluster();
+  const { db, host } = await cluster.spawnDb();
+  const warnings = warningsOf(db);
+  const { member } = await standIn(cluster, 'old', () => OF_1_8);
+  for (let tries = 0; tries < 2; tries += 1)
+    await assert.rejects(cluster.settle(member.join([host])), { code: 'ERR_JOIN_FAILED' });
+  assert.deepEqual([namesOf(db), member.memberCount, warnings.length], [[db.name], 1, 1]);
+  await cluster.close();
+});
+
+test('an old member that comes in through one of 1.9 is not listed, and gets no link', async () => {
+  const cluster = new DbCluster();
+  const { db, host } = await cluster.spawnDb();
+  const warnings = warningsOf(db);
+  const recent = await standIn(cluster, 'recent', () => OF_1_9);
+  const old = await standIn(cluster, 'old', () => OF_1_8);
+  await cluster.settle(recent.member.join([host]));
+  await cluster.settle(old.member.join([recent.host]));
+  cluster.runFor(5_000);
+  assert.deepEqual([namesOf(db), warnings.length], [[db.name, 'recent'], 1]);
+  const getsLink = ({ internals, name }: Memberlist): Promise<boolean> =>
+    new Promise((resolve) => {
+      const greeting = encodeLinkGreeting({ from: name, to: db.name, process: 1, serial: 1 });
+      internals.longLived.dial({ endpoint: { host, port: db.localMember.port } }, greeting, {
+        onAnswer: () => (resolve(true), { onRecord: () => undefined, onClose: () => undefined }),
+        onFailed: () => resolve(false),
+      });
+    });
+  const links = await cluster.settle(Promise.all([recent, old].map((it) => getsLink(it.member))));
+  assert.deepEqual(links, [true, false]);
+  await cluster.close();
+});
+
+test('a member that is rolled back to an old release is dropped, although it answers probes', async () => {
+  const cluster = new DbCluster();
+  const { db, host } = await cluster.spawnDb();
+  let metadata = OF_1_9;
+  const { member } = await standIn(cluster, 'old', () => metadata);
+  await cluster.settle(member.join([host]));
+  metadata = OF_1_8;
+  await cluster.settle(member.updateNode());
+  cluster.runFor(60_000);
+  assert.deepEqual(namesOf(db), [db.name]);
+  await cluster.close();
+});
