@@ -27,6 +27,8 @@ export interface Command {
   readonly details?: string;
   /** The options that only some commands take, each with its help text. */
   readonly flags?: { readonly [Name in FlagName]?: string };
+  /** Whether it goes on when the members refuse its keys. That ends any other command. */
+  readonly outlastsRefusal?: boolean;
   /** @returns the exit code. @throws Failure */
   readonly run: (context: CommandContext) => Promise<number>;
 }

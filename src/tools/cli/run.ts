@@ -87,11 +87,17 @@ export async function run(terminal: Terminal, makeRuntime?: MakeRuntime): Promis
     }
     const command = commandOf(options);
     const files = (): FileStore => resolvePorts(makeRuntime?.() ?? {}).files;
-    // A refusal of its keys ends any command, wherever it is.
+    // A refusal of its keys ends a command, wherever it is.
     return await new Promise<number>((resolve, reject) => {
       const open = (): Promise<Cluster> =>
         (session ??= connect(options, terminal, makeRuntime).then((cluster) => {
-          followKeys(cluster, options, terminal, files).catch(reject);
+          followKeys(
+            cluster,
+            options,
+            terminal,
+            files,
+            command.outlastsRefusal === true ? null : reject,
+          );
           return cluster;
         }));
       const secrets = () => readSecrets(options, terminal, files());

@@ -1,3 +1,4 @@
+import type { GossipError } from '../../runtime/index.ts';
 import type {
   Answered,
   CalledService,
@@ -32,6 +33,8 @@ export interface Observation {
 export class Monitor {
   /** Why the latest survey failed; null if it did not. */
   error: string | null = null;
+  /** Whether it failed because the members refuse the command's key. What the key has read is no longer shown then. */
+  isKeyRefused = false;
   readonly #surveyor: Surveyor;
   readonly #timeline: Timeline;
   #latest: Observation | null = null;
@@ -60,10 +63,13 @@ export class Monitor {
     let pauseMs = RETRY_MS;
     try {
       this.#latest = await this.#observe();
-      this.error = null;
+      [this.error, this.isKeyRefused] = [null, false];
       pauseMs = pauseAfter(this.#latest.survey);
     } catch (error) {
-      this.error = (error as Error).message;
+      const { code, message } = error as GossipError;
+      this.error = message;
+      this.isKeyRefused = code === 'ERR_KEY_MISMATCH' && this.#surveyor.keySource !== null;
+      if (this.isKeyRefused) this.#latest = null;
     }
     this.#dueAt = this.#surveyor.client.now() + pauseMs;
     this.#isBusy = false;

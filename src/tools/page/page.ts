@@ -44,8 +44,8 @@ export class Page {
 
   #view(query: URLSearchParams): ViewAnswer {
     const observation = this.#monitor.look();
-    const { error } = this.#monitor;
-    if (observation === null) return { view: null, error };
+    const { error, isKeyRefused } = this.#monitor;
+    if (observation === null) return { view: null, error, isKeyRefused };
     const described = this.#descriptions.get(observation) ?? describe(observation, this.#settings);
     this.#descriptions.set(observation, described);
     const members = pageOfMembers(
@@ -55,14 +55,15 @@ export class Page {
       query.get('state') ?? '',
     );
     const ageMs = Math.round(this.#surveyor.client.now() - observation.at);
-    return { view: { ...described, members, ageMs }, error };
+    return { view: { ...described, members, ageMs }, error, isKeyRefused };
   }
 
   async #entries(query: URLSearchParams): Promise<Reply> {
     if (!this.#settings.showsValues)
       return plain(403, 'set showValues in diagnostics() to see entries\n');
     const observation = this.#monitor.look();
-    if (observation === null) return plain(503, 'the cluster has not been surveyed yet\n');
+    const reason = this.#monitor.error ?? 'the cluster has not been surveyed yet';
+    if (observation === null) return plain(503, `${printable(reason)}\n`);
     if (this.#searches >= MAX_SEARCHES) return plain(503, 'too many searches are running\n');
     this.#searches += 1;
     try {

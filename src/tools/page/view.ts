@@ -226,6 +226,8 @@ export interface ViewAnswer {
   readonly view: View | null;
   /** Why the latest survey failed. */
   readonly error: string | null;
+  /** Whether the members refuse the key of `networkdb ui`. There is no view then, and `error` says what to do. */
+  readonly isKeyRefused: boolean;
 }
 
 /** The content of `entries.json`: one page of a table, as one member holds it. */

@@ -11,6 +11,8 @@ import { isPresent } from './surveyed.ts';
 export interface KeySource {
   /** Looks for new keys, and calls {@link Surveyor.keysChanged} if there are some. */
   readonly reread: () => Promise<void>;
+  /** What the operator can do when the members refuse the keys. */
+  readonly advice: string;
   readonly onRefused: (error: GossipError) => void;
 }
 
@@ -107,7 +109,7 @@ export class Surveyor {
     if (rejection !== undefined) {
       await this.keySource?.reread();
       if (accepting !== this.#accepting) return this.lists();
-      const text = `the key of this command is refused by ${formatAddress(rejection.address)}: start it again with the cluster's new key`;
+      const text = `the key of this command is refused by ${formatAddress(rejection.address)}: ${this.keySource?.advice ?? 'see networkdb keys'}`;
       const error = new GossipError('ERR_KEY_MISMATCH', text);
       this.keySource?.onRefused(error);
       throw error;

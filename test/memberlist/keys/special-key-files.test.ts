@@ -1,7 +1,15 @@
 // Real key files that are pipes, or that another process has open.
 import assert from 'node:assert/strict';
 import { execFileSync } from 'node:child_process';
-import { mkdtempSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
+import {
+  existsSync,
+  mkdtempSync,
+  readdirSync,
+  readFileSync,
+  rmSync,
+  statSync,
+  writeFileSync,
+} from 'node:fs';
 import promises from 'node:fs/promises';
 import { syncBuiltinESMExports } from 'node:module';
 import { tmpdir } from 'node:os';
@@ -61,6 +69,8 @@ slow('a state file that was busy gets the rotated key afterwards', async (t) => 
   const keyFile = newPath(t);
   writeFileSync(keyFile, OLD, { mode: 0o600 });
   await using db = await NetworkDB.create({ ...LOCAL, encryption: { keyFile } });
+  await db.rotateKey({ revoke: false });
+  await until(() => existsSync(`${keyFile}.state`));
   const release = refuse(t, 'rename', 'keys.state');
   await db.rotateKey({ key: NEW, revoke: false });
   await until(() => db.stats().files[0]?.error?.endsWith('another process has it open') === true);

@@ -10,6 +10,7 @@ export const ui: Command = {
   details:
     'It prints an address with a random token. Whoever has the address can read all entries.\nThe page changes nothing.',
   flags: { port: 'port on 127.0.0.1 (default: any free one)' },
+  outlastsRefusal: true,
   run: async ({ session, options, terminal }) => {
     const port = integerOf('port', options.flags.port ?? '0', 0, 65_535);
     const { surveyor, secrets } = await session();
