@@ -104,7 +104,7 @@ slow(
         },
       );
     }
-    const longestMs = Math.max(...timesMs);
-    assert.ok(longestMs < 10_000, timesMs.join());
+    // That includes its own suspicion of the process.
+    assert.ok(Math.max(...timesMs) < 12_000, timesMs.join());
   },
 );

@@ -656,12 +656,12 @@ const STORIES: Readonly<Record<string, (s: Story, isKept: boolean) => void>> = {
     s.wait(isKept ? 4_000 : 6_000);
     s.tell('a', { ...owns, lost: ['shard 0'] });
   },
-  'majority: the end of a drain does not arrive with the next push/pull': (s, isKept) => {
+  'majority: the end of a drain does not arrive within seconds': (s, isKept) => {
     const owns = { kind: 'owns', network, majorityOf: 3, gained: [], lost: [] } as const;
     s.tell('a', { ...owns, gained: ['shard 0'] });
     s.tell('b', { kind: 'drained', isDraining: false });
     s.tell('b', { ...owns, gained: ['shard 0'] });
-    s.wait(isKept ? 12_000 : 14_000);
+    s.wait(isKept ? 4_000 : 6_000);
     s.tell('a', { ...owns, lost: ['shard 0'] });
   },
   'woken: a frozen owner goes on as if nothing had happened': (s, isKept) => {
@@ -708,11 +708,10 @@ const STORIES: Readonly<Record<string, (s: Story, isKept: boolean) => void>> = {
     const told = { kind: 'announced', network, by: 'reply', key: 'k', isListed: true } as const;
     s.tell('b', { ...told, number: 2, read: isKept ? 3 : 1 });
   },
-  'preceded: a message finds no write, long after its receiver has joined again': (s, isKept) => {
+  'preceded: a message finds no write, just after its receiver has joined again': (s, isKept) => {
     for (const kind of ['exited', 'entering', 'entered'] as const) s.tell('b', { kind, network });
-    s.wait(isKept ? 100 : 1_500);
     const told = { kind: 'announced', network, by: 'message', key: 'k', isListed: true } as const;
-    s.tell('b', { ...told, number: 1, read: 0 });
+    s.tell('b', { ...told, number: 1, read: isKept ? 1 : 0 });
   },
   'once: callAny() runs a request on two members': (s, isKept) => {
     s.tell('a', { kind: 'calling', network, id: 'r', to: null });

@@ -1,12 +1,11 @@
 import { counted } from '../../survey/index.ts';
 import type { Actor } from '../actors.ts';
-import type { Change } from '../change.ts';
 import { isJson } from '../json-tables.ts';
-import type { Objection } from '../judges.ts';
+import type { Judged, Objection } from '../judges.ts';
 import { adviceOn, excusedText, objectionText } from '../judges.ts';
 
 /** A change, with its line in the backup, and whether the key has that value already. A delete has neither. */
-type Line = Change & { readonly line?: number; readonly isUnchanged?: boolean };
+type Line = Judged & { readonly line?: number; readonly isUnchanged?: boolean };
 
 /** The first of the values that members cannot read, and the number of all. */
 interface Tally {
@@ -36,6 +35,8 @@ export class ImportValues {
   readonly #refused: Tally = { named: [], count: 0 };
   /** Unchanged values that no program has failed to read. They may belong to a service that does not run just now. */
   readonly #tolerated: Tally = { named: [], count: 0 };
+  /** The refused values that would replace a readable one. */
+  readonly #losses: Tally = { named: [], count: 0 };
   readonly #excusals = new Map<string, Excusal>();
   /** The first value that a limit has kept a member from checking. */
   #unchecked: Named | undefined;
@@ -63,9 +64,12 @@ export class ImportValues {
       if (verdict === 'unjudged') this.unjudged.add(table);
       else if (verdict.isUnchecked) this.#unchecked ??= { change, objection: verdict };
       else {
-        const tally = isUnchanged && !verdict.hasFailedRead ? this.#tolerated : this.#refused;
-        tally.count += 1;
-        if (tally.count <= MAX_NAMED) tally.named.push({ change, objection: verdict });
+        const tallies = [isUnchanged && !verdict.hasFailedRead ? this.#tolerated : this.#refused];
+        if (verdict.replacesReadable) tallies.push(this.#losses);
+        for (const tally of tallies) {
+          tally.count += 1;
+          if (tally.count <= MAX_NAMED) tally.named.push({ change, objection: verdict });
+        }
       }
     }
   }
@@ -73,6 +77,11 @@ export class ImportValues {
   /** A sentence for each of the first values that fail the check, and one for the rest. */
   objections(verb: 'reads' | 'would read'): string[] {
     return this.#textsOf(this.#refused, verb, 'more value');
+  }
+
+  /** The same for those that would replace a readable value. */
+  losses(): string[] {
+    return this.#textsOf(this.#losses, 'would read', 'more value');
   }
 
   /** The same for the unreadable values that pass because the import leaves them unchanged. */

@@ -54,6 +54,7 @@ test('a stop names the receiver that it could not reach, and only that one repor
 
 slow('a receiver that has missed the whole announcement of a stop reports a loss', async () => {
   await withReaders(3, async ([cutOff, sender, other], world) => {
+    await world.sleep(10_000);
     world.cut(cutOff.node, sender.node);
     world.network.dropPacket = (_, to) => to.host === cutOff.node.host;
     await sender.channel.publish('price');

@@ -1,0 +1,120 @@
+// What a write does to the fields of the stored value that the writer's schema does not know.
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+
+import { json } from '../../../src/index.ts';
+import { withUnknownFields } from '../../../src/networkdb/replica/values/unknown-fields.ts';
+import { simulate } from '../../../src/simulator/index.ts';
+
+type Fields = Record<string, unknown>;
+type Check = (value: unknown) => unknown;
+
+/** A schema that needs `on`, and strips all fields but that and these. */
+const knowing =
+  (...names: string[]) =>
+  (value: unknown): Fields => {
+    const fields = Object.entries(value as Fields);
+    if (!fields.some(([name]) => name === 'on')) throw new TypeError('not a flag');
+    return Object.fromEntries(fields.filter(([name]) => name === 'on' || names.includes(name)));
+  };
+const Flag = knowing('note');
+const flagAs = (convert: (flag: Fields) => unknown) => (value: unknown) => convert(Flag(value));
+const listOf = (check: Check) => (value: unknown) => (value as unknown[]).map(check);
+
+function storedAfter(check: Check, stored: unknown, written: unknown): unknown {
+  return JSON.parse(withUnknownFields(check, JSON.stringify(stored), JSON.stringify(written)));
+}
+
+test('a lasting value keeps its unknown fields when an older release writes it back, until it is deleted', async () => {
+  await simulate({ nodes: 1 }, async (world) => {
+    const network = await world.node('n1').db.joinNetwork('n');
+    const older = network.table('flags', json(Flag), { lifetime: 'network' });
+    const plain = network.table('flags', json(), { lifetime: 'network' });
+    plain.set('k', { on: true, note: 'trial', percent: 5 });
+    older.set('k', { on: false });
+    older.update('k', { ...older.get('k')!, on: true });
+    assert.deepEqual(plain.get('k'), { on: true, percent: 5 });
+    older.delete('k');
+    older.set('k', { on: true });
+    assert.deepEqual(plain.get('k'), { on: true });
+  });
+});
+
+test('a field that the schema reads is not kept, even if its result has another name or hides it', () => {
+  class Hidden {
+    readonly #note: unknown;
+    constructor(flag: { note?: unknown }) {
+      this.#note = flag.note;
+    }
+    toString(): string {
+      return String(this.#note);
+    }
+  }
+  const stored = { on: true, note: 'trial', percent: 5 };
+  for (const [schema, expected] of [
+    [flagAs(({ note, on }) => ({ on, text: note })), { on: false, percent: 5 }],
+    [flagAs(({ note, on }) => ({ on, all: new Set([note]) })), { on: false, percent: 5 }],
+    [flagAs((flag) => new Hidden(flag)), { on: false }],
+    [(value: unknown) => value, { on: false }],
+  ] as const)
+    assert.deepEqual(storedAfter(schema, stored, { on: false }), expected);
+});
+
+test('a default that differs in each run does not cost the unknown fields', () => {
+  let count = 0;
+  const schema = flagAs((flag) => ({ ...flag, id: (count += 1) }));
+  assert.deepEqual(storedAfter(schema, { on: true, percent: 5 }, { on: false }), {
+    on: false,
+    percent: 5,
+  });
+});
+
+test('the items of a list keep their own unknown fields when they change, move, come or go', () => {
+  for (const name of ['id', 'country']) {
+    const schema = listOf(knowing(name));
+    const item = (id: string, on: boolean, percent?: number) => ({
+      [name]: id,
+      on,
+      ...(percent && { percent }),
+    });
+    const stored = [item('de', true, 1), item('fr', true, 2), item('it', true, 3)];
+    for (const expected of [
+      [item('de', true, 1), item('fr', false, 2), item('it', true, 3)],
+      [item('it', false, 3), item('fr', false, 2), item('de', false, 1)],
+      [item('es', true), item('it', false, 3)],
+      [item('es', true), ...stored],
+    ]) {
+      assert.deepEqual(storedAfter(schema, stored, schema(expected)), expected);
+    }
+  }
+});
+
+test('an item without an id is known by its place, and one with another id is a new item', () => {
+  const stored = [{ id: 1, on: true, percent: 5 }];
+  assert.deepEqual(storedAfter(listOf(Flag), stored, [{ on: false }]), [
+    { ...stored[0], on: false },
+  ]);
+  const replaced = [{ id: 2, on: true }];
+  assert.deepEqual(storedAfter(listOf(knowing('id')), stored, replaced), replaced);
+});
+
+test('the schema does not run for a write that drops nothing, and a few times for a long list', () => {
+  let runs = 0;
+  const schema = (value: unknown) => (
+    (runs += 1),
+    Array.isArray(value) ? value.map(Flag) : Flag(value)
+  );
+  storedAfter(schema, { on: true }, { on: false });
+  assert.equal(runs, 0);
+  const stored = Array.from({ length: 1_000 }, (_, at) => ({
+    on: true,
+    note: `${at}`,
+    percent: at,
+  }));
+  assert.deepEqual(storedAfter(schema, stored, stored.map(Flag)), stored);
+  assert.ok(runs <= 5, `${runs} runs`);
+});
+
+test('a stored value that is unreadable is replaced whole', () => {
+  assert.deepEqual(storedAfter(Flag, { no: true, percent: 5 }, { on: true }), { on: true });
+});
