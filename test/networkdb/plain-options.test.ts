@@ -1,12 +1,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
-import type {
-  JoinClusterOptions,
-  NetworkDBOptions,
-  PlainJoinClusterOptions,
-} from '../../src/index.ts';
-import { joinCluster, json, NetworkDB } from '../../src/index.ts';
+import type { PlainJoinClusterOptions } from '../../src/index.ts';
+import { joinCluster, json } from '../../src/index.ts';
 import { resolveNetworkDBConfig } from '../../src/networkdb/config.ts';
 import { planCluster } from '../../src/networkdb/node/one-call/cluster-options.ts';
 import { readClusterEnvironment } from '../../src/memberlist/config/environment.ts';
@@ -46,14 +42,6 @@ slow('keys and seeds may be one string each, or a list with spaces after its com
     );
     for (const { db } of [first, second, third]) await db.stop();
   });
-});
-
-test('a wrapper that takes only the options of 0.5 has the type of what it wraps', async () => {
-  const join: typeof joinCluster = (name: string, options?: JoinClusterOptions) =>
-    joinCluster(name, options);
-  const create: typeof NetworkDB.create = (options?: NetworkDBOptions) => NetworkDB.create(options);
-  await assert.rejects(join('shop', { bindPort: -1 }), /bindPort/);
-  await assert.rejects(create({ bindPort: -1 }), /bindPort/);
 });
 
 test('a string of keys that is empty or wrong is refused without being shown', () => {

@@ -277,7 +277,7 @@ export class CronCoordinator {
    */
   async #untilCaughtUp(call: Call, asked: Call): Promise<'ours' | 'taken' | 'barred'> {
     const { name, node } = this.#network;
-    if ((await node.caughtUp?.(name, this.#majorityOf)) !== true) return 'ours';
+    if (!(await node.caughtUp(name, this.#majorityOf))) return 'ours';
     return this.#tasks.latestCall(call.task) === asked ? this.#untilTurn(call) : 'taken';
   }
 

@@ -13,7 +13,6 @@ interface Estimate {
   /** How far the member's date is ahead of ours. Delays only lower a sample, so the highest is the best. */
   readonly leadMs: number;
   readonly at: number;
-  readonly isBinding: boolean;
 }
 
 /** The dates of the other members, relative to this one's. */
@@ -23,12 +22,12 @@ export class Dates {
   readonly #estimates = new Map<string, Estimate>();
 
   /** @param now - monotonic time */
-  note(process: string, sampleMs: number, isBinding: boolean, now: number): void {
+  note(process: string, sampleMs: number, now: number): void {
     const known = this.#estimates.get(process);
     if (known !== undefined && sampleMs <= known.leadMs && now - known.at < ESTIMATE_MS) return;
     const leastMs = known ? known.leadMs - Math.ceil(MAX_DRIFT * (now - known.at)) : -Infinity;
     const leadMs = Math.max(sampleMs, leastMs);
-    this.#estimates.set(process, { leadMs, at: now, isBinding });
+    this.#estimates.set(process, { leadMs, at: now });
     this.#agree();
   }
 
@@ -43,12 +42,8 @@ export class Dates {
 
   /** Of the dates near the median, the latest holds, so that all members end a window at the same moment. */
   #agree(): void {
-    const all = [...this.#estimates.values()];
-    const votes = [0, ...all.flatMap(({ leadMs, isBinding }) => (isBinding ? [] : leadMs))];
+    const votes = [0, ...Array.from(this.#estimates.values(), ({ leadMs }) => leadMs)];
     const median = votes.sort((a, b) => a - b)[votes.length >> 1] as number;
     this.leadMs = votes.findLast((leadMs) => leadMs <= median + SKEW_MS) as number;
-    for (const { leadMs, isBinding } of all) {
-      if (isBinding) this.leadMs = Math.max(this.leadMs, leadMs);
-    }
   }
 }

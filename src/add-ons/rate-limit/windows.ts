@@ -98,11 +98,9 @@ export class Windows {
     return age === 1 || Math.abs(time - this.#time) <= SKEW_MS ? 'ended' : 'foreign';
   }
 
-  /** Notes the date of another process. @param isBinding - whether the agreed date may not be earlier */
-  hear(process: string, date: number, isBinding: boolean): void {
-    this.#reconsider(() =>
-      this.#dates.note(process, date - this.#date, isBinding, this.#clock.now()),
-    );
+  /** Notes the date of another process. */
+  hear(process: string, date: number): void {
+    this.#reconsider(() => this.#dates.note(process, date - this.#date, this.#clock.now()));
   }
 
   forget(process: string): void {

@@ -85,7 +85,7 @@ export class Silences {
     const pinged = this.#pinged[hasWitness ? 'afterWitness' : 'alone'];
     if (pinged.has(silence)) return;
     pinged.add(silence);
-    const outcome = await followed?.ping?.();
+    const outcome = await followed?.ping();
     pinged.delete(silence);
     if (silence?.verdict !== 'unconfirmed' || outcome === 'answered') return;
     if (outcome !== 'refused' && !hasWitness) return;
@@ -100,11 +100,11 @@ export class Silences {
   }
 }
 
-/** Resolves at the first answer. This node needs no ping, and the node of an older copy of this package has none. */
+/** Resolves at the first answer. This node needs no ping. */
 function anyAnswers(instances: readonly Judged[]): Promise<boolean> {
   return new Promise((resolve) => {
     const pings = instances.map(async ({ followed }) => {
-      if (((await followed?.ping?.()) ?? 'answered') === 'answered') resolve(true);
+      if (((await followed?.ping()) ?? 'answered') === 'answered') resolve(true);
     });
     void Promise.all(pings).then(() => resolve(false));
   });

@@ -38,9 +38,7 @@ export function canSaveWithout(
   members: readonly string[],
   hasThird: () => Promise<boolean>,
 ): boolean | Promise<boolean> {
-  const reasons = members.map((name) =>
-    detector?.runsOn(name) === true ? detector.reasonFor(name) : null,
-  );
+  const reasons = members.map((name) => (detector.runsOn(name) ? detector.reasonFor(name) : null));
   if (reasons.includes(null) || reasons.includes('unreachable')) return false;
   const [reason, second] = reasons.filter((each) => each !== 'silent');
   // Two members whose links have just broken might ask only each other.
@@ -63,7 +61,7 @@ export class Staleness {
 
   constructor(network: Network, waitMs: number) {
     const { clock, detector } = network.node;
-    const suspectAfterMs = Math.max(MIN_STALE_TIMEOUT_MS, detector?.suspectAfterMs ?? Infinity);
+    const suspectAfterMs = Math.max(MIN_STALE_TIMEOUT_MS, detector.suspectAfterMs);
     this.#network = network;
     this.#staleTimeoutMs = Math.min(waitMs, suspectAfterMs);
     this.#ranAt = clock.now();
@@ -76,14 +74,14 @@ export class Staleness {
   get wasAway(): boolean {
     // Check for a stall now, because after a freeze a request can be handled before the heartbeat timer fires.
     this.#noteRunning();
-    const suspectedAt = this.#network.node.detector?.suspectedAt ?? -Infinity;
+    const suspectedAt = this.#network.node.detector.suspectedAt;
     const sinceMs = this.#ranAt - Math.max(this.#returnedAt, suspectedAt);
     return sinceMs < CATCH_UP_MS || !this.#network.isSynced;
   }
 
   /** Whether this member may have missed a change. A broken link counts, because the fault may be at this end. */
   get mayLag(): boolean {
-    return this.wasAway || this.#network.node.detector?.hasBrokenLink() === true;
+    return this.wasAway || this.#network.node.detector.hasBrokenLink();
   }
 
   /** Whether this member has returned within `ms`, and members that it knew before its stall have gone. */

@@ -43,7 +43,7 @@ export class Touches {
     const touch = (): void => void this.#live.touch(key, { ttlMs });
     const held = this.#live.get(key, { detail: true });
     const mayWait = held !== undefined && (held.expiresAt ?? 0) - date >= NEAR_END_MS;
-    if (!mayWait || this.#node.collectTouches === undefined) return touch();
+    if (!mayWait) return touch();
     this.#node.collectTouches(touch);
     const madeAt = this.#node.clock.now();
     this.#forgetOld(madeAt);

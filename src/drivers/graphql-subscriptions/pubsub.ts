@@ -92,7 +92,7 @@ export class NetworkPubSub extends PubSubEngine {
       subscription.close();
       if (audience.isEmpty) this.#audiences.delete(key);
     });
-    return id;
+    return Promise.resolve(id);
   }
 
   /** Ends a subscription. */

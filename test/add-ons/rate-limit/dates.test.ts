@@ -20,10 +20,10 @@ function start() {
 
 test('messages that are delayed do not move the end of a window', () => {
   const { clock, windows } = start();
-  windows.hear('other', clock.wallTime() + 500, false);
+  windows.hear('other', clock.wallTime() + 500);
   for (let count = 0; count < 100; count += 1) {
     clock.runFor(10);
-    windows.hear('other', clock.wallTime() + 200, false);
+    windows.hear('other', clock.wallTime() + 200);
   }
   assert.equal(windows.remainingMs, WINDOW_MS - 1_500);
 });
@@ -52,15 +52,8 @@ test('a clock that is set back keeps both windows, and the current one ends on t
 
 test('a slow clock that is corrected does not add the lead of the others again', () => {
   const { clock, machine, windows } = start();
-  windows.hear('other', clock.wallTime() + 20_000, false);
+  windows.hear('other', clock.wallTime() + 20_000);
   machine.date += 20_000;
   windows.current();
-  assert.equal(windows.remainingMs, WINDOW_MS - 20_000);
-});
-
-test('the date of a limiter of 0.3 holds against a majority, because that limiter never goes back', () => {
-  const { clock, windows } = start();
-  windows.hear('today', clock.wallTime(), false);
-  windows.hear('released', clock.wallTime() + 20_000, true);
   assert.equal(windows.remainingMs, WINDOW_MS - 20_000);
 });

@@ -276,10 +276,11 @@ export const CALLS: Walks = {
         );
         assert.ok(here && there);
         await world.sleep(1_000);
+        const date = Math.floor(world.date);
         const rows = keys(4_100).map((process) => ['ann', 0, process, 1, 0] as const);
         await c.network
           .channel('rate-limit:60000:r', MESSAGES)
-          .publish({ kind: 'last', process: 'p', seq: 0, time: Math.floor(world.date), rows });
+          .publish({ kind: 'last', process: 'p', seq: 0, time: date, date, rows });
         await world.sleep(100);
         assert.deepEqual(
           [here.consume('ann', 4_000).isAllowed, here.consume('bob', 1).isAllowed],

@@ -49,12 +49,11 @@ function edgesOf(...services: CalledService[]): string[] {
 test('a caller appears as what it registers, or under its name, and only failing edges are marked', () => {
   assert.deepEqual(
     edgesOf(
-      called('orders', ['o1', 'o2'], { web: 0 }, ['old']),
+      called('orders', ['o1', 'o2'], { web: 0 }),
       called('mail', ['both'], {}),
       called('stock', ['both'], { o1: 90, o2: 80, web: 5, both: 0 }),
     ),
     [
-      'old > orders: unreported 0',
       'web > orders: ok 2',
       'mail + stock > stock: ok 2',
       'orders > stock: failing 4',

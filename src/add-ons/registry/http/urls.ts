@@ -44,7 +44,7 @@ const warnedOfLoopback = new WeakSet<Service>();
  */
 function warnOfLoopback(service: Service, member: string, origin: string): void {
   const { name, node } = service;
-  if (warnedOfLoopback.has(service) || node.isOnAnotherHost?.(member) !== true) return;
+  if (warnedOfLoopback.has(service) || !node.isOnAnotherHost(member)) return;
   warnedOfLoopback.add(service);
   const text = `registry: an instance of ${name} on another host has registered a loopback URL, so its calls go to this machine instead. Unless a sidecar listens there, register the url that listen() of networkdb/http returns`;
   node.warnOfUsage(text, { service: name, member, origin }, true);
