@@ -12,6 +12,7 @@ import type { Fault, Plan, Variant } from './run/settings.ts';
 import { planOf, reduced } from './run/plan.ts';
 import { FAULTS, PLAIN } from './run/settings.ts';
 import { rangesOf } from './report.ts';
+import { ROLLOUT_PROMISES } from './rollouts/rollout.ts';
 import { SHOP_PROMISES } from './shop/shop.ts';
 import { TENANT_PROMISES } from './tenants/platform.ts';
 
@@ -101,7 +102,8 @@ function partOf(values: CommandValues, seed: number, variant: Variant): Part | n
 }
 
 function variantOf(values: CommandValues): Variant {
-  const { endings, full, large, liveness, mixed, old, release, shop, skip, tenants } = values;
+  const { endings, full, large, liveness, mixed, old, release, rollouts, shop, skip, tenants } =
+    values;
   const only = RELEASES.find((known) => known === release);
   if (release !== undefined && (only === undefined || mixed === true))
     throw new UsageError(
@@ -114,10 +116,11 @@ function variantOf(values: CommandValues): Variant {
     shop,
     tenants,
     endings,
+    rollouts,
     full,
     mixed,
   }).flatMap(([name, isOn]) => (isOn === true ? name : []));
-  if (other !== undefined && !((large ?? liveness) === true && other === 'mixed'))
+  if (other !== undefined && !((large ?? liveness ?? rollouts) === true && other === 'mixed'))
     throw new UsageError(`--${mode} cannot be combined with --${other}`);
   const releases = only ?? (mixed === true ? 'mixed' : 'today');
   const variant = {
@@ -126,6 +129,7 @@ function variantOf(values: CommandValues): Variant {
     ...(shop === true && { isAllShops: true }),
     ...(tenants === true && { isAllTenants: true }),
     ...(endings === true && { isAllEndings: true }),
+    ...(rollouts === true && { isAllRollouts: true }),
     ...(full === true && { isAllFull: true }),
     ...(large === true && { isAllLarge: true }),
     ...(liveness === true && { isLiveness: true }),
@@ -144,6 +148,7 @@ function variantOf(values: CommandValues): Variant {
               ...LARGE_PROMISES,
               ...TENANT_PROMISES,
               ...ENDING_PROMISES,
+              ...ROLLOUT_PROMISES,
               ...FULL_PROMISES,
             ]),
           ];

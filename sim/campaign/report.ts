@@ -20,6 +20,7 @@ export function replayLine(plan: Plan, broken: string | null = null): string {
   if (settings.variant.isAllTenants === true) parts.push('--tenants');
   if (settings.variant.isAllLarge === true) parts.push('--large');
   if (settings.variant.isAllEndings === true) parts.push('--endings');
+  if (settings.variant.isAllRollouts === true) parts.push('--rollouts');
   if (settings.variant.isAllFull === true) parts.push('--full');
   if (isLiveness) parts.push('--liveness');
   if (skip.length > 0) parts.push(`--skip ${skip.join(',')}`);

@@ -10,6 +10,7 @@ import { BreachError } from '../promises/index.ts';
 import { SLOW_READ_MS } from '../service/messages.ts';
 import { runShop } from '../shop/run.ts';
 import { runTenants } from '../tenants/run.ts';
+import { runRollouts } from '../rollouts/run.ts';
 import { runTurnover } from '../turnover/run.ts';
 import type { Recovery } from './calm.ts';
 import { breachesIn, finalRound, outwaitJoins, recover, rest } from './calm.ts';
@@ -41,6 +42,7 @@ export async function run(plan: Plan, o: RunOptions = {}): Promise<Outcome> {
   if (settings.isSharedHost) return runSharedHost(plan, o);
   if (settings.isTurnover === true) return runTurnover(plan, o);
   if (settings.isEndings === true) return runEndings(plan, o);
+  if (settings.isRollouts === true) return runRollouts(plan, o);
   if (settings.isFull === true) return runFull(plan, o);
   if (settings.shop !== undefined) return runShop(plan, o);
   if (settings.tenants !== undefined) return runTenants(plan, settings.tenants, o);

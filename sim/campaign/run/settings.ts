@@ -63,6 +63,8 @@ export interface Variant {
   readonly isAllTenants?: boolean;
   /** Whether every seed ends whole clusters (`endings/plan.ts`). */
   readonly isAllEndings?: boolean;
+  /** Whether every seed rolls services out under faults (`rollouts/plan.ts`). */
+  readonly isAllRollouts?: boolean;
   /** Whether every seed takes clusters to their limits (`full/plan.ts`). */
   readonly isAllFull?: boolean;
   /** Whether every seed is a liveness run. */
@@ -86,6 +88,8 @@ export interface Settings {
   readonly isTurnover?: true;
   /** Whether the run ends whole clusters (`endings/plan.ts`). It uses few of the other settings. */
   readonly isEndings?: true;
+  /** Whether the run rolls services out (`rollouts/plan.ts`). It uses few of the other settings. */
+  readonly isRollouts?: true;
   /** Whether the run takes clusters to their limits (`full/plan.ts`). It uses few of the other settings. */
   readonly isFull?: true;
   /** How the nodes and session stores are tuned, if the run is a shop (`shop/plan.ts`). It uses few of the other settings. */

@@ -121,7 +121,7 @@ test('a newcomer without seeds waits for a worker that is blocked for 90 s', asy
 test('a newcomer without seeds gives up on a frozen worker of another network, and warns', async () => {
   await simulate({ seed: 1 }, async (world) => {
     const other = await startReplica(world, 1, [], RANGE);
-    await other.network.leave();
+    other.network.leave();
     other.process.pause(90_000);
     const options = { ...RANGE, nodeName: 'new', dns: { cacheMs: 5_000 } };
     const { network, warnings } = await startReplica(world, 1, [], options);

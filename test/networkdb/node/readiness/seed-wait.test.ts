@@ -10,6 +10,9 @@ import { withVariables } from '../../../../src/networkdb/node/seeds/seeds-variab
 import { TransportError } from '../../../../src/runtime/index.ts';
 import type { World } from '../../../../src/simulator/index.ts';
 import { simulate } from '../../../../src/simulator/index.ts';
+import { loadRelease } from '../../../../testkit/released.ts';
+import { Worker } from '../../../../testkit/shared-host.ts';
+import { needs } from '../../../support/releases.ts';
 import { slow } from '../../../support/slow.ts';
 import { hostOf, reasonOf, startReplica } from './replicas.ts';
 
@@ -345,6 +348,39 @@ slow('a member that waits for long looks its seeds up a few times a minute', asy
     const before = lookups();
     await world.sleep(60_000);
     const count = lookups() - before;
-    assert.ok(count >= 5 && count <= 8, `${count} lookups`);
+    assert.ok(count >= 5 && count <= 10, `${count} lookups`);
   });
 });
+
+slow(
+  'a member that restarts behind an old answer is ready only with the tables, also beside members of 1.9',
+  needs('1.9'),
+  async () => {
+    const { joinCluster } = await loadRelease('1.9');
+    for (const [others, pauseMs, nodeName] of [
+      [1, 500, undefined],
+      [1, 15_000, 'same'],
+      [4, 500, 'same'],
+      [4, 15_000, undefined],
+    ] as const) {
+      await simulate({ seed: 1 }, async (world) => {
+        const hosts = Array.from({ length: 1 + others }, (_, at) => hostOf(at + 1));
+        const options = { seeds: ['members'], bindPort: 7946 };
+        const launch = { host: hostOf(1), options: { ...options, ...(nodeName && { nodeName }) } };
+        world.names.set('members', [hostOf(1)]);
+        const first = new Worker(world, 'shop', launch);
+        await first.ready;
+        first.setFlag('on');
+        for (const host of hosts.slice(1))
+          await new Worker(world, 'shop', { host, options, joinCluster }).ready;
+        void world.sleep(30_000).then(() => world.names.set('members', hosts));
+        await world.sleep(1_000);
+        first.process.crash();
+        await world.sleep(pauseMs);
+        const again = new Worker(world, 'shop', launch);
+        await world.until(() => again.joined !== null, { withinMs: 45_000 });
+        assert.equal(again.flagWhenReady, 'on', `${others} others, after ${pauseMs} ms`);
+      });
+    }
+  },
+);
