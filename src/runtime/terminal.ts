@@ -9,6 +9,8 @@ export interface Terminal {
   readonly hasColour: boolean;
   /** Writes to standard output. @returns a promise that resolves when it can take more */
   write(text: string): Promise<void>;
+  /** If standard output is a file that every user can read, makes it private to its owner. */
+  keepOutputPrivate?(): void;
   /** Writes a line to standard error. */
   tell(line: string): void;
   /** Reads all of standard input. @throws Error if that fails, or it is longer than 1 MiB */

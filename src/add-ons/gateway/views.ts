@@ -9,7 +9,7 @@ export interface TableView {
   /** Values must be serializable as JSON. Handles of one table share a watch if they have the same codec. */
   // eslint-disable-next-line @typescript-eslint/no-explicit-any
   readonly table: Table<any>;
-  /** Only keys with this prefix. Agent ids contain no slash, so `${id}/` never covers another agent. Leave it out to show the whole table. */
+  /** Only keys with this prefix. Agent ids contain no slash, so `${id}/` never covers another agent. Leave it out to show the whole table; `undefined` admits nobody. */
   readonly prefix?: string | undefined;
 }
 
@@ -42,10 +42,10 @@ export function checkViews(
     if (!isTable(table) || !isPrefix) refuse(`${rule}, and cannot be async`);
     const [unknown] = Object.keys(others);
     if (unknown !== undefined) refuse(`${rule}, without the field ${unknown}`);
-    if (prefix === undefined && 'prefix' in view) {
-      const text = `gateway: the prefix of a view is undefined, so the agent sees all of table ${table.name}: leave prefix out if that is meant`;
-      node.warnOfUsage(text, { table: table.name });
-    }
+    if (prefix === undefined && 'prefix' in view)
+      refuse(
+        `the prefix of a view is undefined: to show all of table ${table.name}, leave it out or pass ''`,
+      );
     return { table, prefix };
   });
   const table = findClash(checked)?.table.name;

@@ -11,7 +11,7 @@ import { gatewayOf } from './test-socket.ts';
  * Who may connect, for how long, and what they see.
  */
 
-test('a view with an unknown field admits nobody, and an undefined prefix warns', async () => {
+test('a view with an unknown field or an undefined prefix admits nobody', async () => {
   await simulate({ nodes: 1 }, async (world) => {
     const { db } = world.node('n1');
     const warnings: string[] = [];
@@ -20,15 +20,17 @@ test('a view with an unknown field admits nobody, and an undefined prefix warns'
     table.set('acme/1', 'private');
     const views = {
       whole: { table },
+      empty: { table, prefix: '' },
       typo: { table, keyPrefix: 'x/' },
       unset: { table, prefix: undefined },
     };
     const { enter } = await gatewayOf(world, { tables: ({ id }) => [views[id as 'whole']] });
-    assert.match((await enter('whole')).sent.join(), /private/);
+    for (const id of ['whole', 'empty']) assert.match((await enter(id)).sent.join(), /private/);
     assert.equal(warnings.length, 0);
-    const typo = await enter('typo');
-    assert.deepEqual([typo.end, typo.sent], ['4500 ERR_INTERNAL', []]);
-    assert.match((await enter('unset')).sent.join(), /private/);
+    for (const id of ['typo', 'unset']) {
+      const { end, sent } = await enter(id);
+      assert.deepEqual([end, sent], ['4500 ERR_INTERNAL', []]);
+    }
     assert.match(warnings.join('\n'), /^WARN_USAGE .*keyPrefix\nWARN_USAGE .*prefix .* undefined/);
   });
 });
