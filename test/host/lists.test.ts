@@ -119,7 +119,7 @@ const ROWS: Record<string, Row> = {
   'DiagnosticsOptions.hosts': async ({ db }) => {
     const socket = { remoteAddress: '10.0.0.9' };
     const request = { method: 'GET', url: '/cluster.json', headers: { host: 'ops.test' }, socket };
-    const handler = diagnostics(db, { hosts: [] });
+    const handler = diagnostics(db, { hosts: [], authorize: () => true });
     assert.equal(await new Promise((writeHead) => handler(request, { writeHead, end() {} })), 403);
   },
   'AgentOptions.gateways': refused((stage) => stage.agent({ gateways: [] })),

@@ -32,7 +32,7 @@ const db = await NetworkDB.create({
   encryption: { keys: [key] },
   ...(file === undefined ? {} : { tables: { file } }),
 });
-createServer(diagnostics(db)).listen(9100, '127.0.0.1');
+createServer(diagnostics(db, { authorize: () => true })).listen(9100, '127.0.0.1');
 const shop = await db.joinNetwork('shop');
 const flags = shop.table('flags', json(), { lifetime: 'network' });
 const orders = shop.channel('orders', utf8());

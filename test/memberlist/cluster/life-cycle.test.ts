@@ -383,7 +383,7 @@ test('warnings about the advertised address reach listeners added after startup'
   const cluster = new MemberCluster();
   const cases: [string, object, string[]][] = [
     ['8.8.4.4', {}, ['WARN_PUBLIC_UNENCRYPTED']],
-    ['8.8.4.5', { encryption: { keys: [new Uint8Array(32)] } }, []],
+    ['8.8.4.5', { encryption: { keys: [new Uint8Array(32).fill(1)] } }, []],
     ['10.0.0.60', { advertiseAddress: '8.8.4.6' }, ['WARN_PUBLIC_UNENCRYPTED']],
     ['127.0.0.9', { bindAddress: '0.0.0.0' }, ['WARN_ADVERTISE_LOOPBACK']],
     ['127.0.0.10', {}, []],
@@ -427,10 +427,14 @@ test('a public address without enforced encryption warns at startup and every ho
 test('a private address without enforced encryption warns once, unless that is meant', async () => {
   const cluster = new MemberCluster();
   const keys = [new Uint8Array(32).fill(1)];
+  const lax = { encryption: { keys, verifyIncoming: false } };
   const cases = [
-    ['10.0.0.60', {}, ['WARN_UNENCRYPTED']],
-    ['10.0.0.61', { encryption: { keys, verifyIncoming: false } }, ['WARN_UNENCRYPTED']],
-    ['10.0.0.62', { bindAddress: '0.0.0.0', advertiseAddress: '127.0.0.1' }, ['WARN_UNENCRYPTED']],
+    ['10.0.0.61', lax, ['WARN_UNENCRYPTED']],
+    [
+      '10.0.0.62',
+      { ...lax, bindAddress: '0.0.0.0', advertiseAddress: '127.0.0.1' },
+      ['WARN_UNENCRYPTED'],
+    ],
     ['10.0.0.63', { encryption: { keys } }, []],
     ['10.0.0.64', { allowUnencrypted: true }, []],
     ['8.8.4.4', { allowUnencrypted: true }, []],

@@ -29,16 +29,17 @@ function get(
   handler: DiagnosticsHandler,
   url: string,
   request: Partial<DiagnosticsRequest> = {},
-): Answered {
-  let answered: Answered = { status: 0, headers: {}, body: '' };
-  handler(
-    { method: 'GET', url, ...LOCAL, ...request },
-    {
-      writeHead: (status, headers) => (answered = { ...answered, status, headers }),
-      end: (body) => (answered = { ...answered, body }),
-    },
-  );
-  return answered;
+): Promise<Answered> {
+  return new Promise((resolve) => {
+    let head = { status: 0, headers: {} };
+    handler(
+      { method: 'GET', url, ...LOCAL, ...request },
+      {
+        writeHead: (status, headers) => (head = { status, headers }),
+        end: (body) => resolve({ ...head, body }),
+      },
+    );
+  });
 }
 
 const isProblem = { code: 'ERR_ARGUMENT_INVALID' };
@@ -53,7 +54,7 @@ async function withCluster(
 ): Promise<void> {
   await simulate({ seed: 1, nodes: 4 }, async (world) => {
     const db = world.nodes[0]!.db;
-    const handler = diagnostics(db, { hosts: ['Ops.example.com'] });
+    const handler = diagnostics(db, { hosts: ['Ops.example.com'], authorize: () => true });
     const networks = await Promise.all(world.nodes.map((node) => node.db.joinNetwork('shop')));
     networks[1]!.table('<b>services</b>', json()).set('secret-key', 'secret-value');
     await world.until(() => networks[0]!.tables().size === 1);
@@ -66,12 +67,12 @@ slow('cluster.json shows members, tables and events', async () => {
     const lost = world.nodes[3]!;
     lost.crash();
     await world.until(() => db.members().length === 3);
-    const { status, headers, body } = get(handler, '/cluster/?x=/y');
+    const { status, headers, body } = await get(handler, '/cluster/?x=/y');
     assert.equal(status, 200);
     assert.match(headers['content-security-policy'] ?? '', /default-src 'none'/);
     assert.match(body, /<script src="page.js"/);
-    assert.doesNotMatch(get(handler, '/cluster.json').body, /secret/);
-    const report = JSON.parse(get(handler, '/cluster.json').body) as ClusterReport;
+    assert.doesNotMatch((await get(handler, '/cluster.json')).body, /secret/);
+    const report = JSON.parse((await get(handler, '/cluster.json')).body) as ClusterReport;
     assert.equal(report.version, 1);
     assert.equal(report.members.length, 3);
     assert.deepEqual(report.tables, [
@@ -90,7 +91,7 @@ slow('a suspect is listed first, with its accusers', async () => {
     const paused = world.nodes[3]!;
     paused.pause(60_000);
     await world.until(() => db.member(paused.name)?.state === 'suspect');
-    const { members } = JSON.parse(get(handler, '/cluster.json').body) as ClusterReport;
+    const { members } = JSON.parse((await get(handler, '/cluster.json')).body) as ClusterReport;
     assert.equal(members[0]?.name, paused.name);
     const others = world.nodes.slice(0, 3).map(({ name }) => name);
     assert.ok(members[0].suspectedBy.length > 0);
@@ -101,34 +102,43 @@ slow('a suspect is listed first, with its accusers', async () => {
 slow(
   'page and JSON are for this machine and the listed hosts, metrics and readiness for all',
   async () => {
-    await withCluster((handler) => {
+    await withCluster(async (handler) => {
       const far = { remoteAddress: '10.0.0.9' };
       const host = (name: string): Partial<DiagnosticsRequest> => ({ headers: { host: name } });
       for (const url of ['/', '/cluster.json', '/style.css', '/page.js', '/view.json']) {
-        assert.equal(get(handler, url).status, 200);
-        assert.equal(get(handler, url, { ...host('ops.EXAMPLE.com:80'), socket: far }).status, 200);
-        assert.equal(get(handler, url, host('[::1]:80')).status, 200);
-        assert.equal(get(handler, url, host('rebound.example')).status, 403);
-        assert.equal(get(handler, url, { headers: {} }).status, 403);
-        assert.equal(get(handler, url, { socket: far }).status, 403);
+        assert.equal((await get(handler, url)).status, 200);
+        assert.equal(
+          (await get(handler, url, { ...host('ops.EXAMPLE.com:80'), socket: far })).status,
+          200,
+        );
+        assert.equal((await get(handler, url, host('[::1]:80'))).status, 200);
+        assert.equal((await get(handler, url, host('rebound.example'))).status, 403);
+        assert.equal((await get(handler, url, { headers: {} })).status, 403);
+        assert.equal((await get(handler, url, { socket: far })).status, 403);
         const proxied = { headers: { ...LOCAL.headers, 'x-forwarded-for': '10.0.0.9' } };
-        assert.equal(get(handler, url, proxied).status, 403);
+        assert.equal((await get(handler, url, proxied)).status, 403);
       }
       for (const url of ['/ready', '/metrics']) {
-        const answered = get(handler, url, { ...host('rebound.example'), socket: far });
+        const answered = await get(handler, url, { ...host('rebound.example'), socket: far });
         assert.equal(answered.status, 200);
         assert.doesNotMatch(answered.body, /\bservices|secret|shop/);
       }
-      assert.match(get(handler, '/metrics').body, /^networkdb_table_bytes.*services/m);
+      assert.match((await get(handler, '/metrics')).body, /^networkdb_table_bytes.*services/m);
     });
   },
 );
 
 slow(
-  'a local proxy without forwarding headers passes the host check, and only authorize stops it',
+  'only authorize opens the page, since a local proxy passes the check of the host',
   async () => {
-    await withCluster(async (open, _world, db) => {
-      assert.equal(get(open, '/cluster.json').status, 200);
+    await withCluster(async (_handler, _world, db) => {
+      const plain = diagnostics(db, { hosts: ['localhost'], showValues: true });
+      for (const url of ['/', '/cluster.json', '/view.json', '/entries.json', '/page.js']) {
+        const { status, body } = await get(plain, url);
+        assert.deepEqual([status, body.includes('set authorize')], [403, true], url);
+      }
+      for (const url of ['/ready', '/serving', '/metrics'])
+        assert.equal((await get(plain, url)).status, 200);
       const verdicts: Readonly<Record<string, () => unknown>> = {
         yes: () => true,
         later: async () => true,
@@ -160,14 +170,14 @@ slow(
 );
 
 slow('other methods, paths and options are refused with the reason', async () => {
-  await withCluster((handler, _world, db) => {
-    const posted = get(handler, '/', { method: 'POST' });
+  await withCluster(async (handler, _world, db) => {
+    const posted = await get(handler, '/', { method: 'POST' });
     assert.deepEqual([posted.status, posted.headers['allow']], [405, 'GET, HEAD']);
-    assert.equal(get(handler, '/', { method: 'HEAD' }).status, 200);
-    assert.equal(get(handler, '/other').status, 404);
-    const mounted = get(handler, '/', { originalUrl: '/ops/cluster?now' });
+    assert.equal((await get(handler, '/', { method: 'HEAD' })).status, 200);
+    assert.equal((await get(handler, '/other')).status, 404);
+    const mounted = await get(handler, '/', { originalUrl: '/ops/cluster?now' });
     assert.deepEqual([mounted.status, mounted.headers['location']], [302, 'cluster/']);
-    assert.equal(get(handler, '/', { originalUrl: '/ops/cluster/' }).status, 200);
+    assert.equal((await get(handler, '/', { originalUrl: '/ops/cluster/' })).status, 200);
     assert.throws(() => diagnostics(db, { hosts: ['ops.example.com:80'] }), isProblem);
     assert.throws(() => diagnostics(db, { hosts: ['https://ops'] }), isProblem);
     assert.throws(() => diagnostics(db, { hosts: 'ops' } as never), isProblem);
@@ -179,25 +189,26 @@ test('a node is ready once it holds the tables of its networks, until it leaves'
   await simulate({ seed: 2, nodes: 2 }, async (world) => {
     const db = world.nodes[0]!.db;
     const handler = diagnostics(db);
-    assert.equal(get(handler, '/ready').status, 200);
+    assert.equal((await get(handler, '/ready')).status, 200);
     await world.nodes[1]!.db.joinNetwork('shop');
     const joining = db.joinNetwork('shop');
     assert.deepEqual(
-      get(handler, '/ready').body,
+      (await get(handler, '/ready')).body,
       'the node is still joining shop, because its first sync is running\n',
     );
     await joining;
-    assert.equal(get(handler, '/ready').status, 200);
+    assert.equal((await get(handler, '/ready')).status, 200);
     await db.leave();
-    assert.equal(get(handler, '/ready').status, 503);
+    assert.equal((await get(handler, '/ready')).status, 503);
     await db.close();
-    for (const url of ['/', '/ready', '/metrics']) assert.equal(get(handler, url).status, 503);
+    for (const url of ['/', '/ready', '/metrics'])
+      assert.equal((await get(handler, url)).status, 503);
   });
 });
 
 test('every metric exists from the start, including those that the dashboard and alerts use', async () => {
-  await simulate({ seed: 3, nodes: 1 }, ({ nodes }) => {
-    const { body } = get(diagnostics(nodes[0]!.db), '/metrics');
+  await simulate({ seed: 3, nodes: 1 }, async ({ nodes }) => {
+    const { body } = await get(diagnostics(nodes[0]!.db), '/metrics');
     const names = new Set([...body.matchAll(/^# TYPE (networkdb_\w+) /gm)].map((m) => m[1]));
     assert.ok(names.size > 25);
     for (const [name] of COUNTERS) assert.ok(names.has(name), name);
@@ -218,7 +229,6 @@ test('every metric exists from the start, including those that the dashboard and
       [...names].filter((name) => !page.includes(`\`${name}\``)),
       [],
     );
-    return Promise.resolve();
   });
 });
 

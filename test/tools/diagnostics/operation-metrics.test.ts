@@ -98,8 +98,10 @@ test('unreadable values are counted by name, and only a trusted scraper gets nam
       diagnostics(db, options)(request, { writeHead() {}, end: (body) => (text = body) });
       return text;
     };
-    assert.match(scrape('127.0.0.1'), /service="acme",outcome="refused"\} 1/);
-    for (const text of [scrape('10.0.0.9'), scrape('127.0.0.1', { authorize: () => true })]) {
+    const guarded = { authorize: () => false };
+    for (const text of [scrape('127.0.0.1'), scrape('127.0.0.1', guarded)])
+      assert.match(text, /service="acme",outcome="refused"\} 1/);
+    for (const text of [scrape('10.0.0.9'), scrape('10.0.0.9', guarded)]) {
       assert.doesNotMatch(text, /acme|id-7/);
       assert.match(text, /^networkdb_unreadable_values_total\{kind="table"\} 1$/m);
       assert.deepEqual(text.match(/^# TYPE networkdb_call_duration.*/gm), [

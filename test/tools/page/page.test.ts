@@ -1,9 +1,13 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
-import type { DiagnosticsHandler } from '../../../src/tools/diagnostics/index.ts';
+import type {
+  DiagnosticsHandler,
+  DiagnosticsOptions,
+} from '../../../src/tools/diagnostics/index.ts';
 import { diagnostics } from '../../../src/tools/diagnostics/index.ts';
 import { registry } from '../../../src/add-ons/registry/index.ts';
+import type { NetworkDB } from '../../../src/index.ts';
 import { json } from '../../../src/index.ts';
 import { GossipError } from '../../../src/runtime/index.ts';
 import { createMemoryRuntime, MemoryFiles } from '../../../src/simulator/index.ts';
@@ -16,6 +20,10 @@ import { fullOnly, slow } from '../../support/slow.ts';
 /*
  * Tests the data of the page. `page-in-chromium.ts` tests what a browser makes of it.
  */
+
+function pageOf(db: NetworkDB, options: DiagnosticsOptions = {}): DiagnosticsHandler {
+  return diagnostics(db, { authorize: () => true, ...options });
+}
 
 function get(shop: Shop, handler: DiagnosticsHandler, url: string): Promise<string> {
   const request = {
@@ -42,13 +50,13 @@ slow('keys and values stay hidden unless asked for, also in findings', async () 
   shop.flags(1).set('secret-key', 'secret-value');
   await shop.run(['set', 'shop', 'flags', 'secret-too', '1']);
   await shop.sleep(2_000);
-  const closed = diagnostics(shop.node(1).db);
+  const closed = pageOf(shop.node(1).db);
   const view = await viewOf(shop, closed);
   assert.equal(view.findings[0]?.problem, 'shop/flags: 1 key differs; behind: d3');
   assert.ok(view.events.some(({ text }) => text === 'a command created 1 key in shop/flags'));
   const entries = `/entries.json?${view.tables[0]!.query}`;
   assert.doesNotMatch(JSON.stringify(view) + (await get(shop, closed, entries)), /secret/);
-  const open = diagnostics(shop.node(1).db, { showValues: true });
+  const open = pageOf(shop.node(1).db, { showValues: true });
   await viewOf(shop, open);
   assert.match(await get(shop, open, entries), /secret-key.*secret-value/);
   await shop.close();
@@ -62,7 +70,7 @@ slow(
     const table = other.table('a&b\u202e', json());
     for (let at = 1_000; at < 2_200; at += 1)
       table.set(`\u202e${at}`, 'x'.repeat(at === 2_199 ? 5_000 : 1));
-    const handler = diagnostics(shop.node(1).db, { showValues: true });
+    const handler = pageOf(shop.node(1).db, { showValues: true });
     const [listed] = (await viewOf(shop, handler)).tables;
     assert.equal(listed?.table, 'a&b\\u{202e}');
     const read = async (more: string) =>
@@ -80,7 +88,7 @@ slow(
 
 slow('viewers share one survey, and a page that nobody opens asks nothing', async () => {
   const shop = await Shop.of(2);
-  const handler = diagnostics(shop.node(1).db);
+  const handler = pageOf(shop.node(1).db);
   const asked = (): number =>
     shop.node(2).db.stats().membership.counters['questions.answered'] ?? 0;
   await shop.sleep(10_000);
@@ -106,7 +114,7 @@ async function withStallingMember(): Promise<{ shop: Shop; handler: DiagnosticsH
   const shop = await Shop.of(4);
   shop.node(4).runtime.pause(2_500);
   await shop.sleep(4_000);
-  return { shop, handler: diagnostics(shop.node(1).db) };
+  return { shop, handler: pageOf(shop.node(1).db) };
 }
 
 slow(
@@ -149,7 +157,7 @@ slow(
   'members that crash together are no split, and members that are replaced in one are not forgotten',
   async () => {
     const shop = await Shop.of(5);
-    const handler = diagnostics(shop.node(1).db);
+    const handler = pageOf(shop.node(1).db);
     for (const number of [4, 5]) await shop.kill(number);
     await shop.sleep(60_000);
     assert.equal((await viewOf(shop, handler)).summary, 'DEGRADED, 3 members, 2 problems');
@@ -169,7 +177,7 @@ slow('members that may not be asked make the verdict unknown', async () => {
   await shop.spawnDb();
   for (let at = 0; at < 2; at += 1) await shop.settle((await shop.spawnDb()).db.join(['10.1.0.1']));
   await shop.sleep(600_000);
-  const { summary } = await viewOf(shop, diagnostics(shop.node(1).db));
+  const { summary } = await viewOf(shop, pageOf(shop.node(1).db));
   assert.equal(summary, 'UNKNOWN, 3 members, 2 not checked');
   await shop.close();
 });
@@ -181,7 +189,7 @@ test('the page names a revoked key that a read-only file still lists', async () 
   runtime.files.write = (_path, _text, done) => done(new GossipError('ERR_FILE', 'EROFS', {}));
   const { db } = await shop.add({ bindAddress: host, runtime, encryption: { keyFile: '/keys' } });
   db.keyring.replaceKeys([next], next);
-  const { notes } = await viewOf(shop, diagnostics(db));
+  const { notes } = await viewOf(shop, pageOf(db));
   assert.match(notes.join(), /file of d1 still lists the revoked key/);
 });
 
@@ -191,7 +199,7 @@ fullOnly(
     const shop = await Shop.of(18);
     for (const { db } of shop.dbs)
       (await shop.settle(db.joinNetwork(`of-${db.name}`))).table('t', json()).set('k', 1);
-    const handler = diagnostics(shop.node(1).db);
+    const handler = pageOf(shop.node(1).db);
     const { tables, omittedTables } = await viewOf(shop, handler);
     assert.deepEqual([tables.length, omittedTables], [18, 0]);
     for (let at = 0; at < 1_000; at += 1)
@@ -210,7 +218,7 @@ slow(
       registry(db.network('shop')!, 'orders', json()).register('secret', {
         check: () => db.name === 'd1',
       });
-    const view = await viewOf(shop, diagnostics(shop.node(1).db));
+    const view = await viewOf(shop, pageOf(shop.node(1).db));
     assert.deepEqual(
       view.services[0]?.instances.map(({ member, state, isFaulty }) => [member, state, isFaulty]),
       [
@@ -219,7 +227,7 @@ slow(
       ],
     );
     assert.doesNotMatch(JSON.stringify(view), /secret/);
-    const open = await viewOf(shop, diagnostics(shop.node(1).db, { showValues: true }));
+    const open = await viewOf(shop, pageOf(shop.node(1).db, { showValues: true }));
     assert.equal(open.services[0]?.instances[0]?.value, '"secret"');
     await shop.close();
   },
@@ -231,7 +239,7 @@ slow('beyond its limit, the page leaves out only services that are not in troubl
   for (let at = 0; at < 1_001; at += 1)
     registry(network, `s${at}`, json(), { optional: true }).list();
   registry(network, 'zebra', json()).list();
-  const { services, omittedServices } = await viewOf(shop, diagnostics(shop.node(1).db));
+  const { services, omittedServices } = await viewOf(shop, pageOf(shop.node(1).db));
   assert.deepEqual(
     [services[0]?.name, services[1]?.state, services.length, omittedServices],
     ['shop/zebra', 'empty', 1_000, 2],

@@ -55,7 +55,8 @@ slow('the tombstones that a file must keep are no reason to compact it', async (
     const before = disk.replacements;
     churn(table, 2_000);
     await world.sleep(2_000);
-    await node.close();
+    // A close would purge the file.
+    node.crash();
     await start(world, disk);
     assert.ok(disk.sizeOf(PATH) > SPARE_BYTES);
     assert.equal(disk.replacements, before);

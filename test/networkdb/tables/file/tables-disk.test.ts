@@ -156,7 +156,7 @@ test('on a full disk, changes stay in memory with a warning until space is avail
   assert.deepEqual(other.live, { a: '1' });
   assert.match(
     other.warnings.at(-1) ?? '',
-    /ENOSPC: .*; the file was not compacted and keeps growing/,
+    /ENOSPC: .*; the file was not compacted and still has outdated values/,
   );
   disk.isFull = false;
   await process.run(5_000);

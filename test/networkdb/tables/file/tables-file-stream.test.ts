@@ -84,17 +84,22 @@ slow('a change during a long compaction is saved at once, and is in the new file
   });
 });
 
-slow('close() does not wait for a compaction', async () => {
-  await simulate({ nodes: 0 }, async (world) => {
-    const files = new SlowDisk();
-    const { node, table } = await startCompacting(world, files);
-    table.set('last', 'v');
-    const askedAt = world.now;
-    await node.close();
-    assert.ok(world.now - askedAt < 2_500);
-    assert.equal((await start(world, files)).table.size, 11);
-  });
-});
+slow(
+  'a leave does not wait for a compaction, and the close then removes what is outdated',
+  async () => {
+    await simulate({ nodes: 0 }, async (world) => {
+      const files = new SlowDisk();
+      const { node, table } = await startCompacting(world, files);
+      table.set('last', 'v');
+      const askedAt = world.now;
+      await node.db.leave();
+      assert.ok(world.now - askedAt < 2_500);
+      await node.close();
+      assert.ok((files.get(PATH) ?? '').length < 11 * LARGE.length);
+      assert.equal((await start(world, files)).table.size, 11);
+    });
+  },
+);
 
 for (const ending of ['stop', 'leave', 'close'] as const) {
   slow(
@@ -110,7 +115,7 @@ for (const ending of ['stop', 'leave', 'close'] as const) {
           if (ending === 'leave') node.crash();
           sizes.push(Math.round((files.get(PATH) ?? '').length / (3 * LARGE.length)));
         }
-        assert.deepEqual(sizes, [1, 2, 3, 1, 2]);
+        assert.equal(Math.max(...sizes), ending === 'leave' ? 3 : 1);
       });
     },
   );
