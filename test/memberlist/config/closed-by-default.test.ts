@@ -9,8 +9,9 @@ import { joinCluster, NetworkDB } from '../../../src/index.ts';
 import type { MemberlistOptions } from '../../../src/memberlist/index.ts';
 import { Memberlist } from '../../../src/memberlist/index.ts';
 import { silentLogger } from '../../../src/runtime/index.ts';
-import type { World } from '../../../src/simulator/index.ts';
+import type { SimProcess, World } from '../../../src/simulator/index.ts';
 import { simulate } from '../../../src/simulator/index.ts';
+import { MemoryTransport } from '../../../src/simulator/network/transport.ts';
 import { withEnvironment } from '../../../testkit/shared-host.ts';
 import { slow } from '../../support/slow.ts';
 
@@ -32,22 +33,32 @@ function startOn(
   world: World,
   start: Start,
   options: (host: string) => Options,
+  place = {},
 ): ReturnType<Start> {
   return new Promise((resolve, reject) => {
-    world.start(`p${++processes}`, async ({ host, runtime }) => {
+    const main = async ({ host, runtime }: SimProcess): Promise<void> => {
       Object.assign(runtime.transport, { isSimulated: false });
       await start({ ...options(host), runtime }).then(resolve, reject);
-    });
+    };
+    world.start(`process ${world.processes.length}`, main, place);
   });
 }
-let processes = 0;
+
+/** Starts a member with no option. A simulated machine has one address, so this one has only loopback. */
+function startPlainly(world: World, start: Start): ReturnType<Start> {
+  return startOn(world, start, () => ({}), { host: '127.0.0.1' });
+}
 
 for (const [name, start] of Object.entries(ENTRANCES)) {
-  test(`without a key, a member stays on loopback and joins no other host: ${name}`, async () => {
+  test(`without a key, a member stays on loopback and joins no other host: ${name}`, async (t) => {
     await simulate({ seed: 1, nodes: 1 }, async (world) => {
       const other = world.node('n1');
-      const member = await startOn(world, start, () => ({}));
-      assert.equal(member.localMember.host, '127.0.0.1');
+      const listen = t.mock.method(MemoryTransport.prototype, 'listen');
+      const member = await startPlainly(world, start);
+      assert.deepEqual(
+        listen.mock.calls.map(({ arguments: [at] }) => at.host),
+        ['127.0.0.1'],
+      );
       const askedAt = world.now;
       await assert.rejects(member.join([other.host]), NEEDS_KEY);
       assert.ok(world.now - askedAt < 1_000);
@@ -105,22 +116,23 @@ for (const [name, start] of Object.entries(ENTRANCES)) {
 }
 
 test('a member that stays on loopback for want of a key says so once', async () => {
-  await simulate({ seed: 1, nodes: 0 }, async (world) => {
-    for (const start of Object.values(ENTRANCES)) {
-      const before = world.trace.lines().length;
-      await startOn(world, start, () => ({}));
+  for (const start of Object.values(ENTRANCES)) {
+    await simulate({ seed: 1, nodes: 0 }, async (world) => {
+      await startPlainly(world, start);
       await world.sleep(1_000);
-      const lines = world.trace.lines().slice(before);
-      assert.equal(lines.filter((line) => line.includes('CLUSTER_KEYS is not set')).length, 1);
-    }
-  });
+      const told = world.trace
+        .lines()
+        .filter(({ text }) => text.includes('CLUSTER_KEYS is not set'));
+      assert.equal(told.length, 1);
+    });
+  }
 });
 
 test('a simulation takes no key from the environment', async () => {
   await simulate({ seed: 1, nodes: 0 }, async (world) => {
     const startWithKey: Start = (options) =>
       withEnvironment({ CLUSTER_KEYS: KEY }, () => NetworkDB.create(options));
-    assert.deepEqual((await startOn(world, startWithKey, () => ({}))).keyring.list(), []);
+    assert.deepEqual((await startPlainly(world, startWithKey)).keyring.list(), []);
   });
 });
 

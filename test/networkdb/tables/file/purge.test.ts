@@ -51,7 +51,7 @@ slow('a value that is deleted during a purge gets a purge of its own', async () 
     await save('k', 'secret');
     table.delete('a');
     disk.onReplace = () => table.has('k') && table.delete('k');
-    await world.until(() => !table.has('k'), { timeoutMs: TWO_MINUTES_MS });
+    await world.until(() => !table.has('k'), { withinMs: TWO_MINUTES_MS });
     await world.sleep(1_000);
     assert.ok(hasSecret(started));
     await world.sleep(TWO_MINUTES_MS);
