@@ -105,14 +105,14 @@ test('the schema does not run for a write that drops nothing, and a few times fo
     Array.isArray(value) ? value.map(Flag) : Flag(value)
   );
   storedAfter(schema, { on: true }, { on: false });
-  assert.equal(runs, 0);
+  const runsAtFirst = runs;
   const stored = Array.from({ length: 1_000 }, (_, at) => ({
     on: true,
     note: `${at}`,
     percent: at,
   }));
   assert.deepEqual(storedAfter(schema, stored, stored.map(Flag)), stored);
-  assert.ok(runs <= 5, `${runs} runs`);
+  assert.ok(runsAtFirst === 0 && runs <= 5, `${runsAtFirst} and ${runs} runs`);
 });
 
 test('a stored value that is unreadable is replaced whole', () => {
