@@ -7,8 +7,8 @@ module.exports = {
       instances: 3,
       // A reload stops an old worker only when the new one has joined the cluster and listens.
       wait_ready: true,
-      // After this time pm2 stops the old worker anyway. A first member may wait 40 s for its seeds.
-      listen_timeout: 120_000,
+      // After this time pm2 stops the old worker anyway, although the new one may still wait for its tables.
+      listen_timeout: 86_400_000,
       // The longest stop: 10 s for running requests, and 50 s for the node.
       kill_timeout: 60_000,
     },

@@ -13,9 +13,8 @@ import { Logs } from './logs.ts';
 export async function compose(stage: Stage): Promise<void> {
   const cwd = projectIn(stage.shared);
   const dockerCompose = (...args: string[]) => run(['docker-compose', ...args], { cwd });
-  let existing = '';
   const setKeys = (...keys: string[]) =>
-    writeFileSync(join(cwd, '.env'), `CLUSTER_KEYS=${keys.join()}\n${existing}`);
+    writeFileSync(join(cwd, '.env'), `CLUSTER_KEYS=${keys.join()}\n`);
   let upstreams: readonly string[] = [];
   const up = async (...args: string[]): Promise<void> => {
     await dockerCompose('up', '--wait', '--no-build', ...args);
@@ -41,8 +40,6 @@ export async function compose(stage: Stage): Promise<void> {
     setKeys(first);
   });
   await change('the first start', 'outage', up);
-  existing = 'NETWORKDB_EXISTING_NETWORKS=*\n';
-  setKeys(first);
   await stage.step('bad input', () => assertSafeAnswers(upstreams[0]!));
   await change('a deploy of all containers at once', 'outage', () => up('--force-recreate'));
   await change('a deploy beside the old containers', 'orderly', replaceInOrder);

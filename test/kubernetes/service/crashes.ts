@@ -3,7 +3,6 @@ import assert from 'node:assert/strict';
 import { until } from '../../interop/system/until.ts';
 import { LIMIT_MS } from '../sandbox/programs.ts';
 import type { Stage } from '../stage.ts';
-import { declareExisting } from './rollouts.ts';
 import type { Pod } from './shop.ts';
 import { pods, Shop } from './shop.ts';
 
@@ -30,7 +29,6 @@ async function play(
   staying: number,
 ): Promise<void> {
   const shop = await Shop.start(stage, kind, { keepsPace: true });
-  await declareExisting();
   await shop.change(TITLE, 'crash', () => rollOutAndUndo(shop, staying));
 }
 

@@ -75,8 +75,7 @@ export async function loseNode(shop: Shop): Promise<void> {
 }
 
 /**
- * Begins a rollout, and waits until its first pod has outlasted `dns.cacheMs`, after which it would be ready alone
- * without `silentSeeds`. It has then warned twice.
+ * Begins a rollout, and waits until its first pod has warned twice, and so has outlasted `dns.cacheMs`.
  */
 async function untilRolloutStalls(shop: Shop, reason: RegExp): Promise<void> {
   const old = (await pods()).map(uidOf);

@@ -13,11 +13,12 @@ import type { Pod } from './shop.ts';
 import { askOps, pods, Shop, uidOf } from './shop.ts';
 
 /*
- * What `existingNetworks` and the probe `/serving` promise: a rollout stalls instead of losing the settings or the good
- * pods. The commands are those of the manual's page on Kubernetes.
+ * A rollout stalls instead of losing the settings or the good pods, with no option set. Only the loss of every copy
+ * needs `existingNetworks`. The commands are those of the manual's page on Kubernetes.
  */
 
 const NO_COPY = /existingNetworks says .*start one member without NETWORKDB_EXISTING_NETWORKS/s;
+const REFUSED = /the seed \S+ refuses connections.*NETWORKDB_SILENT_SEEDS/s;
 /** Twice as long as the readiness probe needs to change its verdict. */
 const PROBES_MS = 12_000;
 
@@ -25,7 +26,6 @@ export async function rollouts(stage: Stage): Promise<void> {
   const shop = await Shop.start(stage, 'deployment');
   const { change } = shop;
   const database = await Database.start();
-  await declareExisting();
   await change('a rollout behind a policy that refuses the new pods', 'orderly', async () => {
     await rollOutBehindPolicy(shop, () => release(shop, database.urlWith('right')));
   });
@@ -64,20 +64,16 @@ async function release(shop: Shop, databaseUrl: string): Promise<void> {
   await shop.beginRelease('shop:database', { DATABASE_URL: databaseUrl });
 }
 
-export async function declareExisting(): Promise<void> {
-  await kubectl('create', 'configmap', 'shop', '--from-literal=existing-networks=*');
-}
-
-/** Two new pods start at once. They reach each other, so without the option they would take it for a first start. */
+/** Two new pods start at once. They reach each other, and must not take that for a first start. */
 async function rollOutBehindPolicy(shop: Shop, begin: () => Promise<void>): Promise<void> {
   const old = await pods();
   const { nodes } = shop.cluster;
   for (const node of nodes) await node.shield(old.map(({ status }) => status.podIP!));
   await setSurge(2);
   await begin();
-  for (const pod of await untilWaiting(2, old)) {
+  for (const pod of await untilWaiting(2, old, REFUSED)) {
     assert.match(await askOps(pod, 'metrics'), /^networkdb_members\{state="alive"\} 2$/m);
-    assert.match(await askOps(pod, 'serving'), NO_COPY);
+    assert.match(await askOps(pod, 'serving'), REFUSED);
   }
   await assertOnlyReady(old);
   for (const node of nodes) await node.mend();
@@ -120,8 +116,9 @@ async function outlastOutage(database: Database): Promise<void> {
 
 async function loseEveryCopy(shop: Shop): Promise<void> {
   await shop.scale(0);
+  await kubectl('set', 'env', 'deployment/shop', 'NETWORKDB_EXISTING_NETWORKS=*');
   await shop.beginScaling(3);
-  const [pod] = await untilWaiting(3, []);
+  const [pod] = await untilWaiting(3, [], NO_COPY);
   await assertOnlyReady([]);
   const doctor = ['exec', pod!.metadata.name, '--', 'networkdb', 'doctor'];
   const printed = await kubectl(...doctor).catch(String);
@@ -129,17 +126,19 @@ async function loseEveryCopy(shop: Shop): Promise<void> {
 }
 
 async function recover(shop: Shop, backup: string): Promise<void> {
-  await kubectl('delete', 'configmap', 'shop');
-  await kubectl('rollout', 'restart', 'deployment/shop');
+  await kubectl('set', 'env', 'deployment/shop', 'NETWORKDB_EXISTING_NETWORKS-');
   await kubectl('rollout', 'status', 'deployment/shop', `--timeout=${LIMIT_MS}ms`);
   const restore = ['exec', '-i', 'deployment/shop', '--', 'networkdb', 'import', '-'];
   await run(['kubectl', ...restore], { input: backup });
-  await declareExisting();
   await shop.settled();
 }
 
-/** Waits until the new pods have warned twice, and so have outlasted every wait that has a limit. */
-async function untilWaiting(count: number, old: readonly Pod[]): Promise<readonly Pod[]> {
+/** Waits until the new pods have warned twice, which takes 70 s. */
+async function untilWaiting(
+  count: number,
+  old: readonly Pod[],
+  reason: RegExp,
+): Promise<readonly Pod[]> {
   let metrics: string[] = [];
   const waiting = async (): Promise<readonly Pod[] | false> => {
     const fresh = await podsBeside(old);
@@ -150,7 +149,7 @@ async function untilWaiting(count: number, old: readonly Pod[]): Promise<readonl
     return warned.length === count && fresh;
   };
   const fresh = await until('the new pods to wait', waiting, LIMIT_MS, () => metrics, 1_000);
-  for (const { metadata } of fresh) assert.match(await kubectl('logs', metadata.name), NO_COPY);
+  for (const { metadata } of fresh) assert.match(await kubectl('logs', metadata.name), reason);
   return fresh;
 }
 
