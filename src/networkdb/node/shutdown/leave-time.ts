@@ -2,14 +2,16 @@ import type { Timer, Waiter, WaitOptions } from '../../../runtime/index.ts';
 import { printable, TimeoutError } from '../../../runtime/index.ts';
 import type { Links } from '../../links/links.ts';
 import type { Uses } from '../../replica/context.ts';
+import { stallTimeoutMs } from '../../replica/peers/stall-timeout.ts';
 
 /*
  * The time limits of one leave. A step that sends data always gets a minimum time (`usualMs`). It then goes on as long
  * as members keep acknowledging data, up to a deadline. So a slow uplink gets the time that it needs, and a dead one
- * does not hold up the leave.
+ * does not hold up the leave. A hand-over of lasting entries has no deadline while entries are moving, because nothing
+ * else would save them, unless the caller has set a timeout.
  */
 
-type Context = Uses<'clock' | 'life' | 'waiters'>;
+type Context = Uses<'clock' | 'life' | 'membership' | 'waiters' | 'warn'>;
 
 /** How long a step may wait. */
 export interface StepLimit {
@@ -18,6 +20,8 @@ export interface StepLimit {
   readonly endsAt: number;
   /** When the step last made progress that the acknowledged bytes do not show. */
   readonly movedAt?: () => number;
+  /** When lasting entries last moved to a member. While they do, the step goes on past `endsAt`. */
+  readonly handedAt?: () => number;
 }
 
 const TIMEOUT_MS = 5_000;
@@ -26,6 +30,8 @@ const PROGRESS_BYTES = 16_384;
 /** If there is no progress for this long, the connections count as stuck, and the step stops waiting. */
 const STUCK_MS = 4_000;
 const CHECK_MS = 250;
+/** By default Kubernetes kills a pod after 30 s, so a long hand-over is reported before that. */
+const LONG_MS = 20_000;
 
 /** Measures the time and the progress of a leave. */
 export class LeaveTime {
@@ -34,7 +40,11 @@ export class LeaveTime {
   readonly #signal: AbortSignal | undefined;
   readonly #timeoutMs: number;
   readonly #sendingMs: number;
+  readonly #isOpenEnded: boolean;
+  readonly #calledAt: number;
+  /** Moves on by the time that does not count against the later steps. */
   #startedAt: number;
+  #hasWarned = false;
   #progress: { readonly bytes: number; readonly at: number };
 
   /**
@@ -43,15 +53,16 @@ export class LeaveTime {
   constructor(
     state: Context,
     links: Pick<Links, 'acknowledgedBytes'>,
-    { signal, timeoutMs = TIMEOUT_MS }: WaitOptions,
+    { signal, timeoutMs }: WaitOptions,
     sendingMs: number,
   ) {
     this.#state = state;
     this.#links = links;
     this.#signal = signal;
-    this.#timeoutMs = timeoutMs;
+    this.#timeoutMs = timeoutMs ?? TIMEOUT_MS;
+    this.#isOpenEnded = timeoutMs === undefined;
     this.#sendingMs = sendingMs;
-    this.#startedAt = state.clock.now();
+    this.#calledAt = this.#startedAt = state.clock.now();
     this.#progress = { bytes: links.acknowledgedBytes, at: -Infinity };
   }
 
@@ -82,17 +93,29 @@ export class LeaveTime {
   waiter(what: string, limit: StepLimit, onEnd?: () => void): Waiter<undefined> {
     const { clock, life, waiters } = this.#state;
     let waitsUntil = clock.now() + limit.usualMs;
+    let handsUntil = -Infinity;
     let timer: Timer | null = null;
+    const slackMs = limit.endsAt - this.#startedAt;
     const checkLater = (): void => {
-      const delayMs = Math.min(CHECK_MS, Math.max(0, Math.ceil(limit.endsAt - clock.now())));
-      timer = life.after(delayMs, check);
+      const leftMs = Math.max(limit.endsAt, handsUntil) - clock.now();
+      timer = life.after(Math.min(CHECK_MS, Math.max(0, Math.ceil(leftMs))), check);
     };
     const check = (): void => {
       const now = clock.now();
-      waitsUntil = Math.max(waitsUntil, (limit.movedAt?.() ?? -Infinity) + STUCK_MS);
+      // On a slow uplink, entries can wait behind others for as long as a link tolerates silence.
+      const untilStalled = (limit.handedAt?.() ?? -Infinity) + stallTimeoutMs(this.#state);
+      waitsUntil = Math.max(waitsUntil, (limit.movedAt?.() ?? -Infinity) + STUCK_MS, untilStalled);
+      if (this.#isOpenEnded) handsUntil = Math.max(handsUntil, untilStalled);
       const isWorthWaiting = this.#hasRecentProgress() || now < waitsUntil;
       if (now < limit.endsAt && isWorthWaiting) return checkLater();
-      const timeoutMs = Math.round(Math.min(now, limit.endsAt) - this.#startedAt);
+      if (now < handsUntil) {
+        this.#startedAt = Math.max(this.#startedAt, now - slackMs);
+        this.#warnIfLong(what);
+        return checkLater();
+      }
+      const timeoutMs = Math.round(
+        Math.min(now, Math.max(limit.endsAt, handsUntil)) - this.#calledAt,
+      );
       const text = `timed out after ${timeoutMs} ms waiting for ${what}`;
       waiter.reject(new TimeoutError('ERR_TIMEOUT', printable(text), { timeoutMs }));
     };
@@ -102,6 +125,14 @@ export class LeaveTime {
       onEnd?.();
     });
     return waiter;
+  }
+
+  #warnIfLong(what: string): void {
+    const { clock, warn } = this.#state;
+    if (this.#hasWarned || clock.now() - this.#calledAt < LONG_MS) return;
+    this.#hasWarned = true;
+    const text = `this member has waited ${LONG_MS / 1_000} s for ${what}, and goes on while entries are moving: if its process is killed meanwhile, the rest can be lost`;
+    warn.featureLimit(printable(text), {});
   }
 
   #hasRecentProgress(): boolean {

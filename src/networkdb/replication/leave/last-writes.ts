@@ -10,7 +10,8 @@ import { FinalCopy } from './final-copy.ts';
 
 /*
  * A node that forgets a network, or has only tombstones there, keeps nothing for later members. But those that it
- * leaves behind may lack its last writes, so it offers them a snapshot for as long as a sync may take.
+ * leaves behind may lack its last writes, so it offers them a snapshot. The offer ends once none of them has taken
+ * anything for as long as a sync may take.
  *
  * The offer is to the joins that were running when this node left. A member that has left and joined again since gets
  * nothing, because it may have wiped the network together with this node.
@@ -18,6 +19,7 @@ import { FinalCopy } from './final-copy.ts';
 
 /** The membership layer can report the last member's stop just before the leave arrives that says what it keeps. */
 const LAST_WORD_MS = 50;
+const CHECK_MS = 1_000;
 
 /** The departure of entries that this node does not keep. */
 export class LastWrites extends Departure {
@@ -47,11 +49,18 @@ export class LastWrites extends Departure {
   }
 
   start(): void {
-    const { life, options } = this.state;
+    const { clock, life, options } = this.state;
     if (this.#joins.size === 0) return this.giveUp();
     if (this.#atRisk.entries === 0 && this.informed.size > 0) return this.end();
-    const limit = life.after(options.bulkSyncTimeoutMs, () => this.giveUp());
-    void this.ended.then(() => limit.cancel());
+    const startedAt = clock.now();
+    let movedAt = startedAt;
+    const check = (): void => {
+      movedAt = Math.max(movedAt, this.router.outboxes.movedAt(this.network, startedAt));
+      if (clock.now() - movedAt >= options.bulkSyncTimeoutMs) this.giveUp();
+      else timer = life.after(CHECK_MS, check);
+    };
+    let timer = life.after(CHECK_MS, check);
+    void this.ended.then(() => timer.cancel());
     this.search.run();
   }
 
