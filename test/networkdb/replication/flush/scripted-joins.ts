@@ -2,6 +2,7 @@ import type { WireTime } from '../../../../src/codec/index.ts';
 import {
   decodeGossip,
   decodeJoinNote,
+  encodeJoinItem,
   JOIN_NOTE,
   LANE,
   laneId,
@@ -63,8 +64,9 @@ export class ScriptedJoins extends IdleMember {
     return this.#sent.splice(0);
   }
 
-  byLink(from: string, note: Note, network = 'prod'): void {
-    this.#lane.receive(from, laneId(LANE.joins, network), Uint8Array.of(JOIN_NOTE[note]), null);
+  byLink(from: string, note: Note, network = 'prod', time?: number): void {
+    const item = encodeJoinItem(JOIN_NOTE[note], time);
+    this.#lane.receive(from, laneId(LANE.joins, network), item, null);
   }
 
   byPacket(node: string, note: Note, time: WireTime = 1, network = 'prod'): void {
