@@ -139,6 +139,48 @@ slow("one member's confirmation does not count for another that was cut off", as
   );
 });
 
+test('a stop delivers such deletes of a writer that has stopped or crashed', async () => {
+  for (const end of ['stop', 'crash'] as const) {
+    await withMembers(
+      3,
+      async (world, [job, heir, away]) => {
+        await share(away, 90);
+        world.partition([[away.node]]);
+        purge(job);
+        await world.until(() => heir.lasting.size === 0);
+        await job.node[end]();
+        await world.sleep(1_000);
+        world.heal();
+        await heir.node.db.stop();
+        assert.equal(away.lasting.size, 0, end);
+      },
+      SMALL,
+    );
+  }
+});
+
+slow('a member that has joined after such deletes delivers them too', async () => {
+  await withMembers(
+    2,
+    async (world, [job, away]) => {
+      await share(away, 90);
+      world.partition([[away.node]]);
+      purge(job);
+      await world.sleep(20_000);
+      const successor = await world.spawn({ join: [job.node] });
+      world.partition([[away.node]]);
+      const heir = await memberOf(successor);
+      await job.node.db.stop();
+      world.heal();
+      await successor.db.join([away.node.host]);
+      await world.until(() => heir.network.peers().includes(away.node.name));
+      await successor.db.stop();
+      assert.equal(away.lasting.size, 0);
+    },
+    SMALL,
+  );
+});
+
 slow('a stop at the limit waits for no search, also if a new member takes over', async (t) => {
   for (const isReplaced of [false, true]) {
     const config = { limits: { maxTombstones: 150 } };
