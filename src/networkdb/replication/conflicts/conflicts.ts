@@ -5,12 +5,14 @@ import { networkOf } from '../../store/keyspaces.ts';
 
 /*
  * Two nodes can write the same key at the same Lamport time. All nodes pick the same winner. The other
- * write is lost, which the operator may want to know. Converging with Go nodes takes extra work: see
+ * write is lost, which the operator may want to know. So is a `create()` that a later write replaces unseen
+ * (`lost-creates.ts`). Converging with Go nodes takes extra work: see
  * `reassertions.ts`.
  */
 
 /** Two concurrent writes to one key. */
 export interface WriteConflict extends EntryAddress {
+  /** The Lamport time of the write that stays. */
   readonly time: number;
   /** The node whose write stays. */
   readonly winner: string;
@@ -30,7 +32,7 @@ export class Conflicts {
     this.#report = report;
   }
 
-  /** Records that two owners wrote a key with the same time. */
+  /** Records that two owners wrote a key without knowing of each other. */
   note(address: EntryLocation, winner: EntryVersion, loser: EntryVersion): void {
     const { table, key } = address;
     const id = `${winner.time}:${tupleKey(locationKey(address), tupleKey(winner.owner, loser.owner))}`;
