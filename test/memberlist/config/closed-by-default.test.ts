@@ -56,7 +56,7 @@ for (const [name, start] of Object.entries(ENTRANCES)) {
       const listen = t.mock.method(MemoryTransport.prototype, 'listen');
       const member = await startPlainly(world, start);
       assert.deepEqual(
-        listen.mock.calls.map(({ arguments: [at] }) => at.host),
+        listen.mock.calls.map(({ arguments: [at] }) => at.bindAddress),
         ['127.0.0.1'],
       );
       const askedAt = world.now;

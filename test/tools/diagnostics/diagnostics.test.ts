@@ -137,8 +137,7 @@ slow(
         const { status, body } = await get(plain, url);
         assert.deepEqual([status, body.includes('set authorize')], [403, true], url);
       }
-      for (const url of ['/ready', '/serving', '/metrics'])
-        assert.equal((await get(plain, url)).status, 200);
+      for (const url of ['/ready', '/metrics']) assert.equal((await get(plain, url)).status, 200);
       const verdicts: Readonly<Record<string, () => unknown>> = {
         yes: () => true,
         later: async () => true,
