@@ -7,6 +7,8 @@ import type {
   NetworkDBOptions,
   WatchOwnedOptions,
 } from '../../../src/index.ts';
+import { json } from '../../../src/index.ts';
+import { simulate } from '../../../src/simulator/index.ts';
 import { DbCluster } from '../../../testkit/cluster.ts';
 import { slow } from '../../support/slow.ts';
 
@@ -209,4 +211,20 @@ test('if all members drain, each keeps working on its share, whether they begin 
     assertOneOwner([workers[1]]);
     assert.equal(workers[2].owned.size, 0);
   }
+});
+
+test('a member that stops after all others have drained can save the state of the keys that it loses', async () => {
+  await simulate({ nodes: 2 }, async (world) => {
+    const [last, other] = await Promise.all(world.nodes.map(({ db }) => db.joinNetwork('n')));
+    const statesOf = (network: Network) => network.table('states', json(), { lifetime: 'network' });
+    world.node('n2').db.drain();
+    await world.sleep(1_000);
+    const working = (async () => {
+      for await (const { lost } of last!.watchOwned(KEYS))
+        for (const key of lost) statesOf(last!).set(key, 'saved');
+    })();
+    await world.sleep(100);
+    await Promise.all([world.node('n1').db.stop(), working]);
+    assert.equal(statesOf(other!).size, KEYS.length);
+  });
 });
