@@ -2,6 +2,7 @@ import type { Address, MarkerSockets } from '../../runtime/index.ts';
 import { formatAddress, isLocalScope } from '../../runtime/index.ts';
 import { workersHost } from '../config/choose-address.ts';
 import type { Uses } from '../member-context.ts';
+import { withoutMembers } from '../members/endpoint-index.ts';
 import type { NetworkMarkerSockets } from './network-marker-sockets.ts';
 import { bindingOf, bindingsAt } from './network-marker-sockets.ts';
 
@@ -21,9 +22,9 @@ import { bindingOf, bindingsAt } from './network-marker-sockets.ts';
  * is skipped without a warning if it rejects our key.
  */
 
-type Context = Uses<'config' | 'delegates' | 'endpoints' | 'ports'> & {
+type Context = Uses<'config' | 'delegates' | 'endpoints' | 'local' | 'ports' | 'table'> & {
   readonly networkMarkers: NetworkMarkerSockets;
-  readonly seeds: { readonly hasAny: boolean };
+  readonly seeds: { readonly hasAny: boolean; mayHideWorker(address: Address): boolean };
 };
 
 /**
@@ -71,6 +72,16 @@ export class LocalProcesses {
     const isAwaited = (it: Address): boolean =>
       this.kindOf(it) !== 'stranger' || networkMarkers.sharesAny(it);
     return this.skipsStrangers ? this.addresses.filter(isAwaited) : [];
+  }
+
+  /** Whether a process of this service, or on one of this node's networks, is no member and has not answered. */
+  get hasSilentReplica(): boolean {
+    const { local, networkMarkers, seeds, table } = this.#context;
+    const isReplica = (it: Address): boolean =>
+      (this.#identities.get(it.port)?.names.length ?? 0) > 0 || networkMarkers.sharesAny(it);
+    const silent = this.addresses.filter((it) => isReplica(it) && seeds.mayHideWorker(it));
+    const advertised = silent.map(({ port }) => ({ host: local.address.host, port }));
+    return silent.length > 0 && withoutMembers(table, advertised).length > 0;
   }
 
   /** The local processes that have accepted a connection. */

@@ -18,7 +18,8 @@ import { askOps, pods, Shop, uidOf } from './shop.ts';
  */
 
 const NO_COPY = /existingNetworks says .*start one member without NETWORKDB_EXISTING_NETWORKS/s;
-const REFUSED = /the seed \S+ refuses connections.*NETWORKDB_SILENT_SEEDS/s;
+/** Linux limits the rate of refusals, so a seed can look silent instead. */
+const REFUSED = /the seed \S+ (refuses connections|has not answered).*NETWORKDB_SILENT_SEEDS/s;
 /** Twice as long as the readiness probe needs to change its verdict. */
 const PROBES_MS = 12_000;
 

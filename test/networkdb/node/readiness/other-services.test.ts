@@ -7,6 +7,7 @@ import { NetworkDB, utf8 } from '../../../../src/index.ts';
 import type { SimProcess, World } from '../../../../src/simulator/index.ts';
 import { simulate } from '../../../../src/simulator/index.ts';
 import { loadRelease } from '../../../../testkit/released.ts';
+import { readyWorker, Worker } from '../../../../testkit/shared-host.ts';
 import { needs } from '../../../support/releases.ts';
 import { slow } from '../../../support/slow.ts';
 import { hostOf } from './replicas.ts';
@@ -234,17 +235,25 @@ slow('a member of 1.9 joins one that reports a failed member', needs('1.9'), asy
   });
 });
 
-// Only `existingNetworks` prevents this. See "Limits of the design" in `docs/reference/guarantees.md`.
-test('a new member overlooks a frozen worker on another host, whose successor answers for that host', async () => {
-  await simulate({ seed: 1 }, async (world) => {
-    const holder = await start(world, 'billing', 1, [1]);
-    await holder.network.ready();
-    holder.rates.set('vat', '19');
-    holder.process.pause(60_000);
-    await start(world, 'billing', 1, [1]);
-    const { network, rates } = await start(world, 'billing', 3, [1, 3]);
-    await network.ready({ timeoutMs: 10_000 });
-    assert.equal(rates.size, 0);
-    await world.until(() => rates.get('vat') === '19', { withinMs: 180_000 });
-  });
+test('a new member waits for a frozen worker on another host, although its successor answers for that host', async () => {
+  for (const afterMs of [500, 20_000]) {
+    await simulate({ seed: 1 }, async (world) => {
+      const options = { seeds: [1, 3].map(hostOf), bindPorts: { from: 7946, to: 7948 } };
+      world.start('idle', () => undefined, { host: hostOf(3) });
+      const holder = await readyWorker(world, 'billing', { host: hostOf(1), options });
+      holder.setFlag('on');
+      holder.process.pause(60_000);
+      const successor = new Worker(world, 'billing', { host: hostOf(1), options });
+      await world.sleep(afterMs);
+      const fresh = new Worker(world, 'billing', { host: hostOf(3), options });
+      await world.until(() => fresh.joined !== null && successor.joined !== null, {
+        withinMs: 90_000,
+      });
+      assert.deepEqual([fresh.flagWhenReady, successor.flagWhenReady], ['on', 'on']);
+      assert.match(
+        fresh.log,
+        /the seed 10.1.0.1 answers, but another replica on that host does not/,
+      );
+    });
+  }
 });
