@@ -179,13 +179,14 @@ export class StreamMessageReader implements StreamReader {
       else nodes.push(node);
     }
     const userState = yield* this.#readRaw(queue, head.rawBytes);
-    const { join, keys, sums } = head;
+    const { hasSilentReplica, join, keys, sums } = head;
     return {
       type: 'pushPull',
       join,
       nodes,
       userState,
       ...(sums && { sums }),
+      ...(hasSilentReplica && { hasSilentReplica }),
       ...(keys && { keys }),
     };
   }
