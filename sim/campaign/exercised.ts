@@ -67,6 +67,8 @@ const LEAST: Readonly<Record<string, number>> = {
   'large: flushes that polled first': 15,
   'tenants: joins': 1000,
   'tenants: networks forgotten': 200,
+  'tenants: moves during faults': 100,
+  'tenants: deploys while idle': 2,
   'tenants: frozen replicas replaced': 1,
   'registry: a check that fails': 5,
   'registry: a check that throws': 5,

@@ -143,7 +143,7 @@ export function planOf(seed: number, variant: Variant = PLAIN): Plan {
   const isUniform = variant.releases !== 'mixed';
   if (isUniform && seed % SHOP_EVERY === FIRST_SHOP_SEED)
     return shopPlanOf(settings, below, faultOf);
-  if (isUniform && isTenantsSeed(seed)) return tenantsPlanOf(settings, below, faultOf);
+  if (isTenantsSeed(seed)) return tenantsPlanOf(settings, below, faultOf);
   if (isLargeSeed(seed)) return largePlanOf(settings, below, faultOf);
   return ordinaryPlanOf(settings, below);
 }

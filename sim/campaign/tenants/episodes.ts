@@ -2,6 +2,7 @@ import { utf8 } from '../../../src/networkdb/index.ts';
 import { DEFAULT_STALL_TIMEOUT_MS } from '../../../src/networkdb/replica/peers/stall-timeout.ts';
 import type { Step } from '../run/script.ts';
 import type { Member } from './member.ts';
+import { deployWhileIdle, moveDuringFaults } from './moves.ts';
 import type { Episode } from './plan.ts';
 import type { Platform } from './platform.ts';
 import { HUB, WORKER } from './platform.ts';
@@ -28,6 +29,9 @@ const SAVE_MS = 3_000;
 export const EPISODES: Readonly<
   Record<Episode, (platform: Platform, step: Step, dice: Dice) => Promise<void>>
 > = {
+  bounce: moveDuringFaults,
+  blackout: deployWhileIdle,
+
   /** New tenants arrive. */
   async enter(platform, _, dice) {
     await addTenants(platform, WAVE, dice);
@@ -126,12 +130,15 @@ export const EPISODES: Readonly<
     frozen.node.pause(FROZEN_MS);
     await world.sleep(dice.oneOf([ms, 20_000]));
     const carryOn = async (): Promise<void> => {
-      await Promise.all([platform.start(other.service), addTenants(platform, 3, dice)]);
+      await Promise.all([
+        platform.start(other.service, other.release),
+        addTenants(platform, 3, dice),
+      ]);
       if (world.now >= wakesAt) platform.breach('unhindered', `others waited for ${frozen.name}`);
       await platform.end(other, 'stop');
     };
     const replace = async (): Promise<void> => {
-      await platform.start(frozen.service);
+      await platform.start(frozen.service, frozen.release);
       await platform.end(frozen, 'crash');
     };
     await Promise.all([carryOn(), replace()]);

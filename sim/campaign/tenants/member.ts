@@ -1,6 +1,7 @@
 import type { Network, Table } from '../../../src/networkdb/index.ts';
 import { utf8 } from '../../../src/networkdb/index.ts';
 import type { SimNode } from '../../../src/simulator/index.ts';
+import type { Release } from '../../../testkit/released-program.ts';
 
 /** The lasting entries of a network. */
 export type Contents = Map<string, string>;
@@ -12,6 +13,7 @@ export class Member {
   readonly node: SimNode;
   /** The service that it is a replica of, and the name of that service's network. */
   readonly service: string;
+  readonly release: Release;
   /** The codes of its warnings. */
   readonly warnings: string[] = [];
   /** The members for which a message has waited until this one's patience ended. */
@@ -19,7 +21,8 @@ export class Member {
   /** By network: the lasting entries, as one watch of all networks has reported them. */
   readonly watched: Map<string, Contents> = new Map();
 
-  constructor(node: SimNode, service: string) {
+  constructor(node: SimNode, service: string, release: Release) {
+    this.release = release;
     this.node = node;
     this.service = service;
     node.db.on('warning', ({ code }) => this.warnings.push(code));
@@ -30,6 +33,10 @@ export class Member {
 
   get name(): string {
     return this.node.name;
+  }
+
+  get hasFile(): boolean {
+    return this.node.config.tables?.file !== undefined;
   }
 
   /** Returns a network that it is on. */

@@ -17,9 +17,14 @@ const EPISODES = [
   'pause',
   'crash',
   'split',
+  'bounce',
+  'blackout',
 ] as const satisfies StepKind[];
 
 export type Episode = (typeof EPISODES)[number];
+
+/** The episodes of `moves.ts`, which an earlier release cannot play alone. */
+const NEED_KEEPERS: readonly Episode[] = ['bounce', 'blackout'];
 
 /** The tenants at the start, which seeds take in turn. With 200, a deploy's joins exceed the connections that a member accepts. */
 const TENANTS = [40, 200, 100];
@@ -50,8 +55,11 @@ export function tenantsPlanOf(
 ): Plan {
   const turn =
     drawn.variant.isAllTenants === true ? drawn.seed - 1 : Math.floor(drawn.seed / TENANTS_EVERY);
-  const unplayed: Episode[] = [...EPISODES];
-  const steps = EPISODES.map((_, id): Step => {
+  const { releases } = drawn.variant;
+  const hasKeepers = releases === 'today' || releases === 'mixed';
+  const episodes = EPISODES.filter((it) => hasKeepers || !NEED_KEEPERS.includes(it));
+  const unplayed = [...episodes];
+  const steps = episodes.map((_, id): Step => {
     const [kind] = unplayed.splice(below(unplayed.length), 1) as [Episode];
     // Faults last 0.3 to 19 s, so that only some get a member declared dead.
     const ms = Math.round(300 * 2 ** (below(61) / 10));

@@ -2,7 +2,7 @@ import type { NetworkDBOptions } from '../../../src/networkdb/index.ts';
 import type { SimNode, World } from '../../../src/simulator/index.ts';
 import { TABLES_FILE } from '../run/disk.ts';
 import { BrokenPromise } from '../run/episodic.ts';
-import type { Program } from '../../../testkit/released-program.ts';
+import type { Program, Release } from '../../../testkit/released-program.ts';
 import type { Settings } from '../run/settings.ts';
 import type { Contents } from './member.ts';
 import { Member } from './member.ts';
@@ -16,7 +16,9 @@ import { Member } from './member.ts';
  *   contents    once all agree, each member of a network holds exactly what was written there
  *   forgotten   a network that was left with `forget` takes no room, not even after a restart
  *   parked      a network that was left without it returns from the tables file
- *   moves       if a tenant's only holder leaves beside a joiner, the joiner has the entries, or a warning says so
+ *   moves       a tenant's next member has its entries, whenever the last one left, and whatever fault or deploy came
+ *               between. If that one forgot them beside a joiner, a warning may say that they are lost
+ *   wipes       a network that its last member forgot is empty for the next
  *   leavers     no message with `afterWrites` waits for a member that has left its network
  *   wildcard    a watch of all networks ends with the contents of each
  */
@@ -28,6 +30,7 @@ export const TENANT_PROMISES = [
   'forgotten',
   'parked',
   'moves',
+  'wipes',
   'leavers',
   'wildcard',
 ] as const;
@@ -49,6 +52,7 @@ export class Platform {
   readonly tenants: string[] = [];
   readonly counts: Record<string, number> = {};
   readonly #settings: Settings;
+  readonly #programs: readonly Program[];
   readonly #written = new Map<string, Contents>();
   readonly #hosts = new Set<string>();
   /** The networks on which a skipped promise was broken. Their losses are not reported again under another name. */
@@ -56,10 +60,10 @@ export class Platform {
   #starts = 0;
   #names = 0;
 
-  constructor(world: World, settings: Settings, program: Program) {
+  constructor(world: World, settings: Settings, programs: readonly Program[]) {
     this.world = world;
     this.#settings = settings;
-    world.createDb = program.create;
+    this.#programs = programs;
   }
 
   count(what: string, times = 1): void {
@@ -75,9 +79,12 @@ export class Platform {
     return `${prefix}-${(this.#names += 1)}`;
   }
 
-  /** Starts a replica on a new machine, and waits until it is ready on the network of its service. */
-  async start(service: string): Promise<Member> {
+  /** Starts a replica on a new machine, and waits until it is ready on the network of its service. The releases take turns. */
+  async start(service: string, release?: Release): Promise<Member> {
     const number = (this.#starts += 1);
+    const program = this.#use(
+      release ?? (this.#programs[number % this.#programs.length] as Program).release,
+    );
     const host = `10.0.1.${number}`;
     const hasFile = service === HUB || service === WORKER || this.#settings.hasDisk;
     const config: NetworkDBOptions = {
@@ -89,6 +96,7 @@ export class Platform {
     return this.#run(
       await this.world.spawn({ name: `${service}${number}`, host, config, join }),
       service,
+      program.release,
     );
   }
 
@@ -97,7 +105,12 @@ export class Platform {
     this.members.splice(this.members.indexOf(member), 1);
     member.node.crash();
     await this.world.sleep(downMs);
-    return this.#run(await this.world.restart(member.node, { join: [SEEDS] }), member.service);
+    const { release } = this.#use(member.release);
+    return this.#run(
+      await this.world.restart(member.node, { join: [SEEDS] }),
+      member.service,
+      release,
+    );
   }
 
   async end(member: Member, how: 'stop' | 'crash'): Promise<void> {
@@ -142,6 +155,12 @@ export class Platform {
     this.count('tenants: networks forgotten', members.length * networks.length);
   }
 
+  /** Lets the last member of some networks forget them. */
+  wipe(member: Member, networks: readonly string[]): void {
+    this.forget([member], networks);
+    for (const network of networks) this.#written.delete(network);
+  }
+
   /** Returns how a member's copy of a network differs from what was written there, or null. */
   differenceAt(member: Member, network: string): string | null {
     return differenceOf(member.contentsOf(network), this.#written.get(network));
@@ -176,8 +195,15 @@ export class Platform {
     if (!this.#settings.variant.skip.includes(promise)) throw new BrokenPromise(promise, text);
   }
 
-  async #run(node: SimNode, service: string): Promise<Member> {
-    const member = new Member(node, service);
+  /** Chooses the release of the next process. */
+  #use(release: Release): Program {
+    const program = this.#programs.find((it) => it.release === release) as Program;
+    this.world.createDb = program.create;
+    return program;
+  }
+
+  async #run(node: SimNode, service: string, release: Release): Promise<Member> {
+    const member = new Member(node, service, release);
     member.watch().catch((error: unknown) => {
       if (node.isRunning) this.world.fail(error);
     });

@@ -2,7 +2,6 @@ import { randomBelow, SeededRandom } from '../../../src/runtime/index.ts';
 import { losing } from '../../framework/loss.ts';
 import { runEpisodes } from '../run/episodic.ts';
 import type { Outcome, RunOptions } from '../run/outcome.ts';
-import type { Program } from '../../../testkit/released-program.ts';
 import { programsOf } from '../run/mixes.ts';
 import type { Plan } from '../run/settings.ts';
 import type { Dice } from './episodes.ts';
@@ -16,13 +15,13 @@ import { HUB, Platform, WORKER } from './platform.ts';
 export async function runTenants(plan: Plan, tenants: number, o: RunOptions): Promise<Outcome> {
   const { seed, reapEntryMs, latencyMs, jitterMs, lossRate, duplicateRate, reorderRate } =
     plan.settings;
-  const [program] = await programsOf(plan.settings);
+  const programs = await programsOf(plan.settings);
   const network = { ...losing(lossRate), latencyMs, jitterMs, duplicateRate, reorderRate };
   return runEpisodes(
     {
       simulation: { seed, checks: true, network },
       reapEntryMs,
-      cast: (world) => new Platform(world, plan.settings, program as Program),
+      cast: (world) => new Platform(world, plan.settings, programs),
       live: async (platform) => live(platform, plan, tenants),
     },
     o,

@@ -13,27 +13,6 @@ import { counted, fill, memberOf } from '../replication/spread/outboxes/members.
  * has been fixed, remove it from that page, and its allowance from `sim/campaign/`.
  */
 
-test('gossip that is still queued undoes a wipe if the members join again at once', async () => {
-  for (const pauseMs of [0, 2_000]) {
-    await simulate({ nodes: 3, network: { latencyMs: 2 } }, async (world) => {
-      world.network.refusesLinks = true;
-      for (const { db } of world.nodes) db.on('warning', () => undefined);
-      const settingsOf = (it: Network) => it.table('settings', utf8(), { lifetime: 'network' });
-      const before = await joinAll(world);
-      settingsOf(before[0]!).set('plan', 'gold');
-      await before[0]!.flush();
-      for (const network of before) network.leave();
-      if (pauseMs > 0) await world.sleep(pauseMs);
-      const after = await joinAll(world);
-      await world.sleep(3_000);
-      assert.equal(
-        after.some((it) => settingsOf(it).has('plan')),
-        pauseMs === 0,
-      );
-    });
-  }
-});
-
 test('a member without TCP that missed the gossip of a join never lists the new member, whose flushes time out', async () => {
   await simulate({ nodes: 2 }, async (world) => {
     await joinAll(world);

@@ -85,7 +85,7 @@ test('a member that joins during a hand-over waits for it too', async () => {
   });
 });
 
-test('a holder that joins again stops waiting for its hand-over when the heir has crashed', async () => {
+test('a holder that joins again has its entries, although the heir has crashed', async () => {
   await simulate({ nodes: 2, network: { latencyMs: 20 } }, async (world) => {
     const [held] = await holderAndJoiners(world);
     const { db } = world.node('n1');
@@ -93,8 +93,8 @@ test('a holder that joins again stops waiting for its hand-over when the heir ha
     db.on('warning', ({ code }) => warnings.push(code));
     held.leave();
     world.node('n2').crash();
-    assert.equal(await sizeWhenReady(await db.joinNetwork('tenant', AT_ONCE)), 0);
-    assert.match(warnings.join(), /WARN_LASTING/);
+    assert.equal(await sizeWhenReady(await db.joinNetwork('tenant', AT_ONCE)), COUNT);
+    assert.doesNotMatch(warnings.join(), /WARN_LASTING/);
   });
 });
 

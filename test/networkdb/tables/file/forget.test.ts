@@ -1,5 +1,6 @@
 // What `leave({ forget: true })` does to the memory and the file of a node, also in the middle of a pass.
 import assert from 'node:assert/strict';
+import { readFileSync } from 'node:fs';
 import { test } from 'node:test';
 
 import type { Network, NetworkDB, Table } from '../../../../src/index.ts';
@@ -176,7 +177,7 @@ test('the warning at the limit names the networks that were left, and the cure',
 
 // The tests below show faults that "Known defects" in `docs/reference/guarantees.md` lists.
 
-test('a shared file loses a network that its saver forgets, and the replica that leaves it last does not warn', async () => {
+test('a shared file keeps a network that its saver forgets while another replica uses it', async () => {
   await simulate({ seed: 1 }, async (world) => {
     const options = { files: new MemoryFiles(), config: { tables: { file: PATH } } };
     const saver = await memberOf(await world.spawn(options));
@@ -186,18 +187,34 @@ test('a shared file loses a network that its saver forgets, and the replica that
     assert.match(options.files.get(PATH) ?? '', /checkout/);
     saver.network.leave({ forget: true });
     await world.sleep(2_000);
-    other.network.leave();
-    await world.sleep(10_000);
-    for (const { node } of [other, saver]) await node.stop();
+    for (const { node } of [other, saver]) node.crash();
     const next = await memberOf(await world.spawn(options));
-    assert.deepEqual([next.lasting.size, saver.warnings, other.warnings], [0, [], []]);
+    assert.deepEqual([next.lasting.size, saver.warnings], [1, []]);
   });
 });
 
-test('a crash soon after a second forget brings that network back from a large file', async () => {
+test('a shared file loses a network that all replicas forget, in either order', async () => {
+  for (const isSaverFirst of [true, false])
+    await simulate({ seed: 1 }, async (world) => {
+      const options = { files: new MemoryFiles(), config: { tables: { file: PATH } } };
+      const saver = await memberOf(await world.spawn(options));
+      const other = await memberOf(await world.spawn(options));
+      other.lasting.set('checkout', 'off');
+      for (const { network } of isSaverFirst ? [saver, other] : [other, saver]) {
+        await world.sleep(3_000);
+        network.leave({ forget: true });
+      }
+      await world.sleep(3_000);
+      assert.doesNotMatch(options.files.get(PATH) ?? '', /checkout/);
+    });
+});
+
+test('a crash soon after a forget brings back nothing, although a large file has not been rewritten', async () => {
   await withNode(async ({ world, disk, node, db, table }) => {
-    for (let at = 0; at < 70; at += 1) table.set(`large-${at}`, 'x'.repeat(60_000));
-    const tenants = await Promise.all(['first', 'second'].map((name) => db.joinNetwork(name)));
+    for (let at = 0; at < 140; at += 1) table.set(`large-${at}`, 'x'.repeat(60_000));
+    const tenants = await Promise.all(
+      ['first', 'second', 'reused'].map((name) => db.joinNetwork(name)),
+    );
     for (const tenant of tenants) open(tenant).set('order', 'v');
     await world.sleep(2_000);
     for (const tenant of tenants) {
@@ -205,9 +222,22 @@ test('a crash soon after a second forget brings that network back from a large f
       // Longer than the second within which the node saves other changes.
       await world.sleep(1_500);
     }
+    open(await db.joinNetwork('reused')).set('new', 'v');
+    await world.sleep(1_000);
     node.crash();
+    assert.match(disk.get(PATH) ?? '', /"second","t","order"/);
     const next = await start(world, disk);
     const sizeOf = async (name: string) => open(await next.db.joinNetwork(name)).size;
-    assert.deepEqual([await sizeOf('first'), await sizeOf('second')], [0, 1]);
+    assert.deepEqual([await sizeOf('first'), await sizeOf('second')], [0, 0]);
+    assert.deepEqual([...open(await next.db.joinNetwork('reused')).keys()], ['new']);
   });
+});
+
+test('the kept sample of a file with a forgotten network opens without it', async () => {
+  const disk = new Disk();
+  disk.set(PATH, readFileSync('test/golden/tables-file-2-forgot.txt', 'utf8'));
+  await withNode(async ({ db, table, warnings }) => {
+    const { kept } = db.stats().tables;
+    assert.deepEqual([[...table.keys()], kept.entries, warnings], [['new'], 0, []]);
+  }, disk);
 });

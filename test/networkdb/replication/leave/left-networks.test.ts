@@ -8,24 +8,6 @@ import { quickOr, slow } from '../../../support/slow.ts';
 import type { Member } from '../spread/outboxes/members.ts';
 import { fill, memberOf, withMembers } from '../spread/outboxes/members.ts';
 
-slow(
-  'only the last member that leaves a network warns of its lasting entries, and none with a file',
-  async () => {
-    for (const hasFile of [false, true]) {
-      const run: Parameters<typeof withMembers>[1] = async (world, [a, b]) => {
-        a.lasting.set('checkout', 'off');
-        await a.network.flush();
-        a.network.leave();
-        await world.until(() => b.network.peers().length === 1);
-        b.network.leave();
-        await world.sleep(10);
-        assert.deepEqual([a.warnings, b.warnings], [[], hasFile ? [] : ['WARN_LASTING_LOST']]);
-      };
-      await withMembers(2, run, hasFile ? { tables: { file: '/tables' } } : {});
-    }
-  },
-);
-
 test('the last member warns if it forgets the entries that its file had kept', async () => {
   const run: Parameters<typeof withMembers>[1] = async (world, [a, b]) => {
     a.lasting.set('checkout', 'off');
@@ -125,7 +107,7 @@ slow('a member that leaves beside a joiner sends it the lasting entries', async 
   });
 });
 
-test('the last members warn if they leave a network at once, also if they stop right after', async () => {
+test('the last members warn if they forget a network at once, or leave it and stop', async () => {
   for (const [count, stops] of [
     [2, false],
     [5, true],
@@ -133,7 +115,7 @@ test('the last members warn if they leave a network at once, also if they stop r
     await withMembers(count, async (world, members) => {
       members[0].lasting.set('checkout', 'off');
       await members[0].network.flush();
-      for (const { network } of members) network.leave();
+      for (const { network } of members) network.leave({ forget: !stops });
       if (stops) await Promise.all(members.map(({ node }) => node.db.stop()));
       else await world.sleep(100);
       assert.equal(losses(...members).length, count);
@@ -145,7 +127,7 @@ for (const [end, isFlushed] of [
   ['leaves', false],
   ['stops', true],
 ] as const) {
-  test(`a leave is quiet if the only member with a file ${end} at the same moment`, async () => {
+  test(`a leave and a stop are quiet if the only member with a file ${end} at the same moment`, async () => {
     await simulate({ seed: 1 }, async (world) => {
       const saver = await memberOf(await world.spawn(WITH_FILE));
       const leaver = await memberOf(await world.spawn());
@@ -155,18 +137,20 @@ for (const [end, isFlushed] of [
       if (end === 'leaves') saver.network.leave();
       else await saver.node.db.stop();
       await world.sleep(1_000);
+      await Promise.all([saver, leaver].map(({ node }) => node.db.stop()));
       assert.deepEqual(losses(saver, leaver), []);
     });
   });
 }
 
-test('a leave warns if the member with the file has left without its last write', async () => {
+test('a stop after a leave warns if the member with the file has gone without its last write', async () => {
   await simulate({ seed: 1 }, async (world) => {
     const saver = await memberOf(await world.spawn(WITH_FILE));
     const leaver = await memberOf(await world.spawn());
     leaver.lasting.set('checkout', 'off');
     for (const { network } of [leaver, saver]) network.leave();
-    await world.sleep(1_000);
+    await saver.node.db.stop();
+    await leaver.node.db.stop();
     assert.deepEqual(losses(leaver), LOST);
   });
 });
@@ -215,12 +199,12 @@ test('a stop after a leave waits for a frozen member only with unconfirmed write
   }
 });
 
-slow('a leave warns if the member that stays has no room for the entries', async () => {
+slow('forgetting warns if the member that stays has no room for the entries', async () => {
   await simulate({ seed: 1 }, async (world) => {
     await memberOf(await world.spawn({ config: { limits: { maxEntries: 5 } } }));
     const leaver = await memberOf(await world.spawn());
     fill(leaver.lasting, 50);
-    leaver.network.leave();
+    leaver.network.leave({ forget: true });
     await world.sleep(31_000);
     assert.deepEqual(losses(leaver), LOST);
   });
@@ -230,7 +214,7 @@ for (const [how, config, isFlushed, lossMs] of [
   ['forget it', WITH_FILE.config, true, 0],
   ['forget it without a flush', WITH_FILE.config, false, 0],
   ['forget it while packets are lost', WITH_FILE.config, true, 150],
-  ['leave it without a file', {}, true, 0],
+  ['forget it without a file', {}, true, 0],
 ] as const) {
   test(`a network stays empty if all members ${how}, and join it again at once`, async () => {
     for (const pauses of quickOr(
@@ -247,7 +231,7 @@ for (const [how, config, isFlushed, lossMs] of [
         const lossEndsAt = world.now + lossMs;
         world.network.dropPacket = () => world.now < lossEndsAt;
         const rejoins = members.map(async ({ network, node }, at) => {
-          network.leave({ forget: 'tables' in config });
+          network.leave({ forget: true });
           await world.sleep(pauses[at]!);
           return memberOf(node);
         });
@@ -291,25 +275,42 @@ slow('a member that restarts after a crash inherits the entries of a leave', asy
   });
 });
 
-for (const [how, beforeMs, afterMs, expected] of [
-  ['ten minutes before it inherits the entries', 600_000, 1_000, 'gold'],
-  ['15 s before it inherits the entries', 15_000, 0, 'gold'],
-  ['5 s before it has wiped the entries', 5_000, 1_000, undefined],
-  ['with it has wiped the entries, even if it returns late', 100, 12_000, undefined],
-] as const) {
-  test(`while the last holder waits for a dead member, a worker that left ${how}`, async () => {
-    const run: Parameters<typeof withMembers>[1] = async (world, [holder, worker, dead]) => {
-      holder.lasting.set('plan', 'gold');
-      await holder.network.flush();
-      worker.network.leave();
-      await world.sleep(beforeMs);
-      world.partition([[dead.node]]);
-      holder.network.leave();
-      await world.sleep(afterMs);
-      const { lasting } = await memberOf(worker.node);
-      await world.sleep(31_000);
-      assert.deepEqual([lasting.get('plan'), losses(holder)], [expected, expected ? [] : LOST]);
-    };
-    await withMembers(3, run, { suspicion: { mult: 20 } });
+for (const forget of [false, true]) {
+  test(`while the last holder waits for a dead member, a worker that returns gets the entries ${forget ? 'never after a forget' : 'after a leave'}`, async () => {
+    for (const [beforeMs, afterMs] of [
+      [15_000, 0],
+      [100, 12_000],
+    ] as const) {
+      const run: Parameters<typeof withMembers>[1] = async (world, [holder, worker, dead]) => {
+        holder.lasting.set('plan', 'gold');
+        await holder.network.flush();
+        worker.network.leave({ forget });
+        await world.sleep(beforeMs);
+        world.partition([[dead.node]]);
+        holder.network.leave({ forget });
+        await world.sleep(afterMs);
+        const network = await worker.node.db.joinNetwork('prod', { waitForSync: false });
+        await world.sleep(31_000);
+        const plan = network.table('settings', utf8(), { lifetime: 'network' }).get('plan');
+        assert.deepEqual([plan, losses(holder)], forget ? [undefined, LOST] : ['gold', []]);
+      };
+      await withMembers(3, run, { suspicion: { mult: 20 } });
+    }
   });
 }
+
+test('gossip that is still queued does not undo a wipe if the members join again at once', async () => {
+  await simulate({ nodes: 3, network: { latencyMs: 2 } }, async (world) => {
+    world.network.refusesLinks = true;
+    const before = await Promise.all(world.nodes.map(memberOf));
+    before[0]!.lasting.set('plan', 'gold');
+    await before[0]!.network.flush();
+    for (const { network } of before) network.leave({ forget: true });
+    const after = await Promise.all(world.nodes.map(memberOf));
+    await world.sleep(3_000);
+    assert.deepEqual(
+      after.map(({ lasting }) => lasting.size),
+      [0, 0, 0],
+    );
+  });
+});

@@ -1,0 +1,146 @@
+import { TODAY } from '../../../testkit/released-program.ts';
+import type { Step } from '../run/script.ts';
+import type { Dice } from './episodes.ts';
+import type { Member } from './member.ts';
+import type { Platform } from './platform.ts';
+import { HUB } from './platform.ts';
+
+/*
+ * Tenants that have one member at a time, or none, and move between all replicas but the hubs while faults strike.
+ *
+ * A member of 1.9 drops the entries when it leaves, and may be ready before a keeper's have arrived. So a tenant leaves
+ * it only once the next member has joined, and its own joins are checked when the fault has ended.
+ */
+
+const TENANTS = 8;
+const MOVES = 6;
+/** The time in which all have heard who holds a network, and a tables file has been written. */
+const NEWS_MS = 3_000;
+const ARRIVAL_MS = 120_000;
+
+/** What can happen during a move. Each resolves when the fault is over. */
+const FAULTS: readonly ((platform: Platform, victim: Member, ms: number) => Promise<void>)[] = [
+  async ({ world }, { node }, ms) => {
+    world.partition([[node]]);
+    await world.sleep(ms);
+    world.heal();
+  },
+  async ({ world }, { node }, ms) => {
+    node.pause(ms);
+    await world.sleep(ms);
+  },
+];
+
+/** The members of a tenant leave, and the next one joins before, at or after that moment, while one of the two is struck. */
+export async function moveDuringFaults(
+  platform: Platform,
+  { ms }: Step,
+  dice: Dice,
+): Promise<void> {
+  const { world } = platform;
+  let [from, tenants] = await addRoamers(platform, dice);
+  for (let move = 0; move < MOVES; move += 1) {
+    const to = dice.oneOf(hostsOf(platform).filter((it) => it !== from));
+    const [strike, victim] = [dice.oneOf(FAULTS), dice.oneOf([from, to])];
+    const fault = world.sleep(dice.oneOf([0, 2, 10, 50])).then(() => strike(platform, victim, ms));
+    const [leaveMs, joinMs] = [dice.oneOf([0, 5, 30]), dice.oneOf([0, 5, 30, ms / 2])];
+    const arrived = world.sleep(joinMs).then(() => arrive(platform, to, tenants));
+    await (from.release === TODAY ? world.sleep(leaveMs) : Promise.all([arrived, fault]));
+    // A frozen process calls nothing.
+    if (victim === from && strike === FAULTS[1]) await fault;
+    depart(platform, from, tenants);
+    await Promise.all([arrived, fault]);
+    await change(platform, to, tenants, dice);
+    platform.count('tenants: moves during faults', tenants.length);
+    from = to;
+  }
+  await wipe(platform, from, tenants, dice);
+}
+
+/** Tenants have no member while every replica is replaced or, if it has a tables file, killed and restarted. */
+export async function deployWhileIdle(platform: Platform, { ms }: Step, dice: Dice): Promise<void> {
+  const [last, tenants] = await addRoamers(platform, dice, TODAY);
+  depart(platform, last, tenants);
+  for (const host of dice.someOf(hostsOf(platform), Infinity)) {
+    await platform.world.sleep(NEWS_MS);
+    if (host.hasFile && dice.oneOf([true, false])) await platform.restart(host, ms);
+    else {
+      await platform.start(host.service, host.release);
+      await platform.end(host, 'stop');
+    }
+  }
+  await platform.world.sleep(NEWS_MS);
+  const next = dice.oneOf(hostsOf(platform));
+  await arrive(platform, next, tenants);
+  platform.count('tenants: deploys while idle');
+  await wipe(platform, next, tenants, dice);
+}
+
+function hostsOf({ members }: Platform): Member[] {
+  return members.filter(({ service }) => service !== HUB);
+}
+
+async function addRoamers(
+  platform: Platform,
+  dice: Dice,
+  release?: Member['release'],
+): Promise<[Member, string[]]> {
+  const hosts = hostsOf(platform);
+  const host = dice.oneOf(hosts.filter((it) => it.release === (release ?? it.release)));
+  const tenants = Array.from({ length: TENANTS }, () => platform.newName('roamer'));
+  await platform.join([host], tenants);
+  for (const tenant of tenants)
+    for (const key of ['plan', 'quota']) platform.write(host, tenant, key, platform.newName(key));
+  await platform.world.sleep(NEWS_MS);
+  return [host, tenants];
+}
+
+async function change(
+  platform: Platform,
+  host: Member,
+  tenants: string[],
+  dice: Dice,
+): Promise<void> {
+  for (const tenant of tenants) {
+    platform.write(host, tenant, dice.oneOf([...host.contentsOf(tenant).keys()]), null);
+    platform.write(host, tenant, platform.newName('order'), host.name);
+  }
+  // The fault may have hidden a leave from the others, or this member's join.
+  await platform.world.converge({ withinMs: ARRIVAL_MS });
+  await platform.world.sleep(NEWS_MS);
+}
+
+function depart(platform: Platform, host: Member, tenants: readonly string[]): void {
+  if (host.release !== TODAY) return platform.forget([host], tenants);
+  for (const tenant of tenants) host.on(tenant).leave();
+}
+
+async function arrive(platform: Platform, host: Member, tenants: readonly string[]): Promise<void> {
+  if (host.release === TODAY) return platform.join([host], tenants, 'moves');
+  await Promise.all(tenants.map((tenant) => host.node.db.joinNetwork(tenant)));
+  const hasAll = (): boolean => tenants.every((it) => platform.differenceAt(host, it) === null);
+  for (let ms = 0; ms < ARRIVAL_MS && !hasAll(); ms += 100) await platform.world.sleep(100);
+  for (const tenant of tenants) platform.expect('moves', host, tenant);
+}
+
+/** The last member forgets the tenants, and new ones take their names. Release 1.9 would not tell others of the wipe. */
+async function wipe(
+  platform: Platform,
+  last: Member,
+  tenants: string[],
+  dice: Dice,
+): Promise<void> {
+  const current = hostsOf(platform).filter(({ release }) => release === TODAY);
+  const wiper = last.release === TODAY ? last : dice.oneOf(current);
+  if (wiper !== last) {
+    await arrive(platform, wiper, tenants);
+    depart(platform, last, tenants);
+  }
+  await platform.world.converge({ withinMs: ARRIVAL_MS });
+  await platform.world.sleep(NEWS_MS);
+  platform.wipe(wiper, tenants);
+  await platform.world.sleep(NEWS_MS);
+  const next = dice.oneOf(current);
+  await platform.join([next], tenants, 'wipes');
+  platform.forget([next], tenants);
+}

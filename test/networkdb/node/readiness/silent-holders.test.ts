@@ -1,0 +1,136 @@
+// Nobody starts a network whose lasting entries a silent member holds, and joinNetwork() waits for that.
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+
+import type { Network } from '../../../../src/index.ts';
+import { utf8 } from '../../../../src/index.ts';
+import type { SimNode, World } from '../../../../src/simulator/index.ts';
+import { simulate } from '../../../../src/simulator/index.ts';
+import { programOf } from '../../../../testkit/released-program.ts';
+import { needs } from '../../../support/releases.ts';
+import { slow } from '../../../support/slow.ts';
+
+const DAY_MS = 86_400_000;
+const AT_ONCE = { waitForSync: false } as const;
+const policies = (network: Network) => network.table('policies', utf8(), { lifetime: 'network' });
+
+/** Lets a third host set a policy on `tenant`, runs `prepare`, and cuts that host off until it counts as failed. */
+async function withSilentHolder(
+  run: (world: World, next: SimNode, holder: SimNode) => Promise<void>,
+  prepare: (held: Network) => void = () => undefined,
+  createDb?: World['createDb'],
+): Promise<void> {
+  await simulate({ seed: 1, nodes: 2, maxVirtualMs: 2 * DAY_MS }, async (world) => {
+    world.createDb = createDb;
+    const holder = await world.spawn({ name: 'holder' });
+    world.createDb = undefined;
+    for (const { db } of world.nodes) db.on('warning', () => undefined);
+    for (const { db } of world.nodes) await db.joinNetwork('hosts');
+    const held = await holder.db.joinNetwork('tenant');
+    policies(held).set('ingress', 'deny');
+    await world.sleep(1_000);
+    prepare(held);
+    await world.sleep(10_000);
+    world.partition([[holder]]);
+    await world.sleep(20_000);
+    await run(world, world.node('n2'), holder);
+  });
+}
+
+async function waitsAndGetsPolicy(world: World, { db }: SimNode, waitMs = 300_000): Promise<void> {
+  const seen = db.joinNetwork('tenant').then((network) => policies(network).get('ingress'));
+  await world.sleep(waitMs);
+  assert.equal(db.network('tenant')?.standing, 'joining');
+  world.heal();
+  assert.equal(await seen, 'deny');
+}
+
+test('a join waits for a silent member or keeper, and resolves with its entries', async () => {
+  await withSilentHolder((world, next) => waitsAndGetsPolicy(world, next));
+  await withSilentHolder(
+    (world, next) => waitsAndGetsPolicy(world, next),
+    (held) => held.leave(),
+  );
+});
+
+test('a process that has started since the failure waits too', async () => {
+  await withSilentHolder(async (world) => waitsAndGetsPolicy(world, await world.spawn()));
+});
+
+slow('the wait outlasts the day for which a failed member is remembered', async () => {
+  await withSilentHolder(async (world, { db }) => {
+    const network = await db.joinNetwork('tenant', AT_ONCE);
+    await world.sleep(DAY_MS + 60_000);
+    assert.equal(network.standing, 'joining');
+  });
+});
+
+slow(
+  'a silent member of 1.9 counts as a holder on each of its networks',
+  needs('1.9'),
+  async () => {
+    const { create } = await programOf('1.9');
+    await withSilentHolder((world, next) => waitsAndGetsPolicy(world, next), undefined, create);
+  },
+);
+
+test('a join does not wait for a member that had deleted or forgotten its entries, nor on another network', async () => {
+  for (const [name, prepare] of [
+    ['tenant', (held: Network) => void policies(held).delete('ingress')],
+    ['tenant', (held: Network) => held.leave({ forget: true })],
+    ['other', undefined],
+  ] as const)
+    await withSilentHolder(async (_, { db }) => {
+      assert.equal((await db.joinNetwork(name, { timeoutMs: 1_000 })).standing, 'ready');
+    }, prepare);
+});
+
+test('the wait names the member and its cure, in a warning and in a timeout, and the network stays joined', async () => {
+  await withSilentHolder(async (_, { db }) => {
+    const messages: string[] = [];
+    db.on('warning', ({ code, message }) => code === 'WARN_JOINING' && messages.push(message));
+    const cure = /networkdb forget holder/;
+    const joined = db.joinNetwork('tenant', { timeoutMs: 15_000 });
+    await assert.rejects(joined, { code: 'ERR_TIMEOUT', message: cure });
+    assert.match(messages.join(), cure);
+    assert.equal(db.network('tenant')?.standing, 'joining');
+  });
+});
+
+test('the wait ends when the port of the member is closed', async () => {
+  await withSilentHolder(async (world, { db }, holder) => {
+    const network = await db.joinNetwork('tenant', AT_ONCE);
+    holder.crash();
+    await world.sleep(30_000);
+    assert.equal(network.standing, 'joining');
+    world.heal();
+    await network.ready({ timeoutMs: 10_000 });
+  });
+});
+
+test('a join that waits rejects when the member leaves the network, or stops', async () => {
+  await withSilentHolder(async (world, { db }) => {
+    const first = assert.rejects(db.joinNetwork('tenant'), { code: 'ERR_NETWORK_NOT_JOINED' });
+    await world.sleep(1_000);
+    db.network('tenant')?.leave();
+    await first;
+    const second = assert.rejects(db.joinNetwork('tenant'), { code: 'ERR_LEFT' });
+    await world.sleep(1_000);
+    await db.stop();
+    await second;
+  });
+});
+
+test('a join with { existing: true } never starts its network, and the option holds for that join alone', async () => {
+  await simulate({ seed: 1, nodes: 1 }, async (world) => {
+    const { db } = world.node('n1');
+    db.on('warning', () => undefined);
+    const waiting = db.joinNetwork('tenant', { existing: true, timeoutMs: 60_000 });
+    await assert.rejects(waiting, { code: 'ERR_TIMEOUT', message: /existing: true/ });
+    db.network('tenant')?.leave();
+    assert.equal((await db.joinNetwork('tenant')).standing, 'ready');
+    await assert.rejects(db.joinNetwork('other', { existing: 'yes' as never }), {
+      code: 'ERR_ARGUMENT_INVALID',
+    });
+  });
+});

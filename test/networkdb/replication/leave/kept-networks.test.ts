@@ -1,0 +1,310 @@
+// A network's lasting entries outlast its last member, until somebody forgets them.
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+
+import type { Network, NetworkDBOptions } from '../../../../src/index.ts';
+import { utf8 } from '../../../../src/index.ts';
+import type { SimNode, World } from '../../../../src/simulator/index.ts';
+import { simulate } from '../../../../src/simulator/index.ts';
+import { programOf } from '../../../../testkit/released-program.ts';
+import { needs } from '../../../support/releases.ts';
+import { seedsUpTo, slow, smallOr } from '../../../support/slow.ts';
+
+const WITH_FILE: NetworkDBOptions = { tables: { file: '/tables' } };
+const AT_ONCE = { waitForSync: false } as const;
+
+const policies = (network: Network) => network.table('policies', utf8(), { lifetime: 'network' });
+const keptBy = ({ db }: SimNode): number => db.stats().tables.kept.entries;
+const ingressAt = async ({ db }: SimNode): Promise<string | undefined> =>
+  policies(await db.joinNetwork('tenant', { timeoutMs: 5_000 })).get('ingress');
+
+type Hosts = [SimNode, SimNode, SimNode, ...SimNode[]];
+
+/** Runs a test with hosts of which the first is on the network `tenant`, and has set a policy there. */
+async function withTenant(
+  run: (world: World, hosts: Hosts, held: Network, warnings: string[]) => Promise<void>,
+  configs: readonly NetworkDBOptions[] = [{}, {}, {}],
+): Promise<void> {
+  await simulate({ seed: 1, checks: true }, async (world) => {
+    const warnings: string[] = [];
+    for (const config of configs)
+      (await world.spawn({ config })).db.on('warning', ({ code }) => warnings.push(code));
+    const hosts = [...world.nodes] as Hosts;
+    const held = await hosts[0].db.joinNetwork('tenant');
+    policies(held).set('ingress', 'deny');
+    await world.sleep(3_000);
+    await run(world, hosts, held, warnings);
+  });
+}
+
+test('the last member keeps the entries for the next, however late that comes, and then drops them', async () => {
+  for (const pauseMs of [0, 2 * 3_600_000])
+    await withTenant(async (world, [keeper, next], held, warnings) => {
+      held.leave();
+      assert.deepEqual(keeper.db.stats().tables.kept, {
+        networks: 1,
+        entries: 1,
+        largest: [{ network: 'tenant', entries: 1 }],
+      });
+      assert.equal(keeper.db.stats().tables.limits.maxEntries.used, 1);
+      await world.sleep(pauseMs);
+      const joined = await next.db.joinNetwork('tenant', { existing: true });
+      assert.equal(policies(joined).get('ingress'), 'deny');
+      await world.sleep(100);
+      assert.deepEqual([keptBy(keeper), warnings], [0, []]);
+    });
+});
+
+test('members that leave together each keep the entries, and the next one gets the last writes of all', async () => {
+  await withTenant(async (_, [, second, next], held, warnings) => {
+    const other = await second.db.joinNetwork('tenant');
+    policies(other).set('egress', 'allow');
+    policies(held).delete('ingress');
+    policies(held).set('quota', '1');
+    for (const network of [held, other]) network.leave();
+    const keys = [...policies(await next.db.joinNetwork('tenant')).keys()];
+    assert.deepEqual([keys, warnings], [['egress', 'quota'], []]);
+  });
+});
+
+for (const leaves of [true, false]) {
+  test(`a ${leaves ? 'keeper' : 'last member'} that stops hands the entries to a member outside the network`, async () => {
+    await withTenant(async (world, [first, second, third], held, warnings) => {
+      if (leaves) held.leave();
+      for (const host of [first, second]) {
+        const since = world.now;
+        await host.db.stop();
+        assert.ok(world.now - since < 1_000);
+      }
+      const joined = await third.db.joinNetwork('tenant', { existing: true });
+      assert.deepEqual([policies(joined).get('ingress'), warnings], ['deny', []]);
+    });
+  });
+}
+
+test('a stopping keeper passes over members that are frozen or nearly full', async () => {
+  const full = { limits: { maxEntries: 10 } };
+  await withTenant(
+    async (_, [keeper, frozen, crowded, free], held, warnings) => {
+      const own = (await crowded.db.joinNetwork('other')).table('t', utf8());
+      for (let at = 0; at < 9; at += 1) own.set(`${at}`, '');
+      frozen.pause(900);
+      held.leave();
+      await keeper.db.stop();
+      assert.deepEqual([keptBy(crowded), keptBy(free!)], [0, 1]);
+      assert.ok(!warnings.includes('WARN_LASTING_LOST'));
+    },
+    [{}, {}, full, {}],
+  );
+});
+
+test('a cluster that stops as a whole warns of kept entries, and nobody dials all the others', async () => {
+  const configs = Array.from({ length: 12 }, () => ({}));
+  await withTenant(async (world, hosts, held, warnings) => {
+    held.leave();
+    let dials = 0;
+    world.network.dropDial = () => ((dials += 1), false);
+    await Promise.all(hosts.map(({ db }) => db.stop()));
+    assert.deepEqual(warnings, ['WARN_LASTING_LOST']);
+    assert.ok(dials <= 6, `${dials} dials`);
+  }, configs);
+});
+
+test('a keeper that closes without a stop warns', async () => {
+  await withTenant(async (_, [keeper], held, warnings) => {
+    held.leave();
+    await keeper.db.close();
+    assert.deepEqual(warnings, ['WARN_LASTING_LOST']);
+  });
+});
+
+for (const leaves of [true, false]) {
+  test(`a restart serves the entries of its tables file, of a network that it ${leaves ? 'had left' : 'was on'}`, async () => {
+    await withTenant(
+      async (world, [keeper, next], held) => {
+        if (leaves) held.leave();
+        await world.sleep(1_000);
+        keeper.crash();
+        await world.restart(keeper);
+        assert.equal(await ingressAt(next), 'deny');
+      },
+      [WITH_FILE, {}, {}],
+    );
+  });
+}
+
+test('a join that waits for a silent keeper gets the entries from its file, once it has restarted', async () => {
+  await withTenant(
+    async (world, [keeper, next], held) => {
+      held.leave();
+      await world.sleep(1_000);
+      world.partition([[keeper]]);
+      keeper.crash();
+      await world.sleep(20_000);
+      const joined = next.db.joinNetwork('tenant');
+      await world.sleep(20_000);
+      const { db } = await world.restart(keeper, { join: false });
+      world.heal();
+      await db.join([next.host]);
+      assert.equal(policies(await joined).get('ingress'), 'deny');
+    },
+    [WITH_FILE, {}, {}],
+  );
+});
+
+test('a leaver drops the entries from its file only once another file has them', async () => {
+  for (const [config, isDropped] of [
+    [WITH_FILE, true],
+    [{}, false],
+  ] as const)
+    await withTenant(
+      async (world, [leaver, next], held) => {
+        held.leave();
+        await ingressAt(next);
+        await world.sleep(35_000);
+        const isSaved = leaver.files.get('/tables')?.includes('ingress');
+        assert.deepEqual([keptBy(leaver), isSaved], isDropped ? [0, false] : [1, true]);
+      },
+      [WITH_FILE, config, {}],
+    );
+});
+
+test('a leaver keeps the entries in its file if their recipient dies at once', async () => {
+  await withTenant(
+    async (world, [leaver, next], held) => {
+      held.leave();
+      await ingressAt(next);
+      next.crash();
+      await world.sleep(60_000);
+      assert.equal(await ingressAt(leaver), 'deny');
+    },
+    [WITH_FILE, WITH_FILE, {}],
+  );
+});
+
+test('a wipe removes the copy in the file of a former member too', async () => {
+  await withTenant(
+    async (world, [former, last], held) => {
+      held.leave();
+      (await last.db.joinNetwork('tenant')).leave({ forget: true });
+      await world.sleep(2_000);
+      former.crash();
+      assert.equal(await ingressAt(await world.restart(former)), undefined);
+    },
+    [WITH_FILE, {}, {}],
+  );
+});
+
+test('a member that forgets a network of which it has nothing wipes no file', async () => {
+  await withTenant(
+    async (world, [former, crashed, visitor], held) => {
+      held.leave();
+      await ingressAt(crashed);
+      crashed.crash();
+      await world.sleep(10_000);
+      (await visitor.db.joinNetwork('tenant')).leave({ forget: true });
+      await world.sleep(2_000);
+      assert.equal(await ingressAt(former), 'deny');
+    },
+    [WITH_FILE, {}, {}],
+  );
+});
+
+test('kept entries expire, and then nothing is left of their network', async () => {
+  await withTenant(async (world, [keeper, next], held) => {
+    await next.db.joinNetwork('hosts');
+    policies(held).delete('ingress');
+    held.table('tokens', utf8(), { lifetime: 'network', ttlMs: 10_000 }).set('a', 'v');
+    held.leave();
+    assert.equal(keptBy(keeper), 1);
+    await world.sleep(30_000);
+    assert.equal(keeper.db.stats().tables.entries, 0);
+    world.partition([[keeper]]);
+    await world.sleep(20_000);
+    assert.equal(await ingressAt(next), undefined);
+  });
+});
+
+test('a joiner without room for the kept entries does not wait for good, and their keeper goes on keeping them', async () => {
+  await withTenant(
+    async (world, [keeper, small], held, warnings) => {
+      for (let at = 0; at < 20; at += 1) policies(held).set(`${at}`, 'v');
+      held.leave();
+      await ingressAt(small);
+      await world.sleep(60_000);
+      assert.equal(keptBy(keeper), 21);
+      assert.ok(warnings.includes('WARN_LIMIT'));
+    },
+    [{}, { limits: { maxEntries: 5 } }, {}],
+  );
+});
+
+test('a join in a large cluster gets the entries of a keeper whose leave it has missed', async () => {
+  await simulate({ seed: 1, nodes: 36 }, async (world) => {
+    const [keeper, next] = world.nodes as Hosts;
+    world.network.dropPacket = () => true;
+    const held = await keeper.db.joinNetwork('tenant', AT_ONCE);
+    policies(held).set('ingress', 'deny');
+    held.leave();
+    await world.sleep(400);
+    world.network.dropPacket = () => false;
+    assert.equal(await ingressAt(next), 'deny');
+  });
+});
+
+slow('networks that came and went leave nothing behind, but for kept entries', async () => {
+  const count = smallOr(600, 10_000);
+  await simulate({ seed: 1, nodes: 2, trace: { maxLines: 10 } }, async (world) => {
+    const [host, other] = world.nodes as Hosts;
+    for (let at = 0; at < count; at += 1) {
+      const network = await host.db.joinNetwork(`tenant-${at}`);
+      network.table('endpoints', utf8()).set('web', 'v');
+      if (at % 2 === 0) policies(network).set('ingress', 'deny');
+      network.leave();
+    }
+    await world.sleep(3_600_000);
+    assert.equal(host.db.stats().tables.entries, count / 2);
+    await host.db.stop();
+    assert.deepEqual([other.db.stats().tables.entries, keptBy(other)], [count / 2, count / 2]);
+  });
+});
+
+slow('no cut at any moment of a move lets a joiner start without the entries', async () => {
+  for (const seed of seedsUpTo(12))
+    for (const victim of [0, 1])
+      for (const cutMs of [0, 4, 9, 14, 19, 24, 29, 34, 39, 49]) {
+        const network = { latencyMs: 3, jitterMs: 3 };
+        await simulate({ seed, nodes: 3, network }, async (world) => {
+          const [first, ...joiners] = world.nodes as Hosts;
+          const held = await first.db.joinNetwork('tenant');
+          policies(held).set('ingress', 'deny');
+          await world.sleep(1_000);
+          held.leave();
+          const early = joiners[0].db.joinNetwork('tenant');
+          await world.sleep(cutMs);
+          world.partition([[world.nodes[victim]!]]);
+          const seen = [early, joiners[1].db.joinNetwork('tenant')].map(async (joined) =>
+            policies(await joined).get('ingress'),
+          );
+          await world.sleep(cutMs % 2 === 0 ? 2_000 : 15_000);
+          world.heal();
+          assert.deepEqual(await Promise.all(seen), ['deny', 'deny'], `${victim}, ${cutMs} ms`);
+        });
+      }
+});
+
+slow('a member of 1.9 gets kept entries, but is not asked to keep any', needs('1.9'), async () => {
+  const { create } = await programOf('1.9');
+  await withTenant(
+    async (world, [keeper, next], held, warnings) => {
+      world.createDb = create;
+      const old = await world.spawn({ name: 'n1-old' });
+      held.leave();
+      await keeper.db.stop();
+      assert.deepEqual([keptBy(next), warnings], [1, []]);
+      const joined = await old.db.joinNetwork('tenant');
+      await world.until(() => policies(joined).has('ingress') && keptBy(next) === 0);
+    },
+    [{}, {}],
+  );
+});
