@@ -38,7 +38,8 @@ export async function moveDuringFaults(
   dice: Dice,
 ): Promise<void> {
   const { world } = platform;
-  let [from, tenants] = await addRoamers(platform, dice);
+  const [first, tenants] = await addRoamers(platform, dice);
+  let from = first;
   for (let move = 0; move < MOVES; move += 1) {
     const to = dice.oneOf(hostsOf(platform).filter((it) => it !== from));
     const [strike, victim] = [dice.oneOf(FAULTS), dice.oneOf([from, to])];

@@ -12,10 +12,10 @@ test('a join dials only the members of its network', async () => {
     let dials = 0;
     world.network.dropDial = () => ((dials += 1), false);
     await world.node('n2').db.joinNetwork('new');
-    assert.equal(dials, 0);
+    const forNew = dials;
     await world.node('n2').db.joinNetwork('tenant');
     // The request, and the answer.
-    assert.ok(dials <= 2, `${dials} dials`);
+    assert.ok(forNew === 0 && dials <= 2, `${forNew} and ${dials} dials`);
   });
 });
 
