@@ -1,5 +1,5 @@
 import type { Entry, EntryRef } from '../history/events.ts';
-import { isExpiring, placeText, SLOWLY_WATCHED } from '../history/events.ts';
+import { isExpiring, LASTING, placeText, SLOWLY_WATCHED } from '../history/events.ts';
 import type { History } from '../history/history.ts';
 import { during } from '../history/history.ts';
 import type { Rule } from './rule.ts';
@@ -11,13 +11,16 @@ import { entryText } from './versions.ts';
 export const WRITE_RULES: readonly Rule[] = [
   {
     name: 'stored',
-    promise: 'when a write returns, this node reads it; an unchanged value keeps its time',
+    promise:
+      'when a write returns, this node reads it; an unchanged value keeps its time, unless it is lasting',
     *check(history) {
       for (const write of history.of('wrote')) {
         const { value, before, after, table } = write;
         const { name } = history.lifeOf(write);
         const isSame = before?.owner === name && before.value === value && !isExpiring(table);
-        const isNewer = isSame ? write.time === before.time : write.time > (before?.time ?? -1);
+        const isKept = write.time === before?.time;
+        const isLater = write.time > (before?.time ?? -1);
+        const isNewer = isSame ? isKept || (table === LASTING && isLater) : isLater;
         if ((after?.value ?? null) === value && (after?.owner ?? name) === name && isNewer)
           continue;
         yield `${write.life} wrote '${value}' over ${entryText(before)} at ${placeText(write)} and read ${entryText(after)}`;

@@ -1,4 +1,4 @@
-// What `delete()` with `ifPresent` does to a key that the member does not hold.
+// What `delete()` does to a key that the member does not hold.
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
@@ -8,7 +8,6 @@ import type { World } from '../../../src/simulator/index.ts';
 import { simulate } from '../../../src/simulator/index.ts';
 import { joinAll } from '../node/readiness/replicas.ts';
 
-const IF_PRESENT = { ifPresent: true };
 const LASTING = { lifetime: 'network' } as const;
 const EXPIRING = { ...LASTING, ttlMs: 600_000 };
 
@@ -45,7 +44,7 @@ for (const [options, past] of [
       const changes = [writer, deleter].map(changesOf);
       writer.set('k', 'earlier');
       await world.sleep(10);
-      assert.equal(deleter.delete('k', IF_PRESENT), false);
+      assert.equal(deleter.delete('k'), false);
       await world.node('n2').db.network('prod')!.flush();
       assert.equal(writer.get('k'), undefined);
       await world.sleep(5_000);
@@ -59,8 +58,8 @@ test('the delete of a key that nobody has is no event, and a later write beats i
   await simulate({ nodes: 2, checks: true, network: { latencyMs: 20 } }, async (world) => {
     const [writer, deleter] = await tablesOf(world, LASTING);
     const changes = [writer, deleter].map(changesOf);
-    deleter.delete('never', IF_PRESENT);
-    deleter.delete('k', IF_PRESENT);
+    deleter.delete('never');
+    deleter.delete('k');
     await world.sleep(10);
     writer.create('k', 'later');
     await world.sleep(2_000);
@@ -72,9 +71,9 @@ test('the delete of a key that nobody has is no event, and a later write beats i
 test('an absent key gets no tombstone in an owned table, or from a delete that throws', async () => {
   await simulate({ nodes: 1 }, async (world) => {
     const network = await world.node('n1').db.joinNetwork('prod');
-    assert.equal(network.table('owned', utf8()).delete('k', IF_PRESENT), false);
+    assert.equal(network.table('owned', utf8()).delete('k'), false);
     const lasting = network.table('lasting', utf8(), LASTING);
-    assert.throws(() => lasting.delete('k'), { code: 'ERR_ENTRY_NOT_FOUND' });
+    assert.throws(() => lasting.delete('k', { ifPresent: false }), { code: 'ERR_ENTRY_NOT_FOUND' });
     assert.equal(world.node('n1').db.stats().tables.tombstones, 0);
   });
 });

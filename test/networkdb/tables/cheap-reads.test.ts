@@ -37,10 +37,9 @@ test('keys() takes a range and decodes nothing, and delete() can accept a missin
     const network = await world.node('n1').db.joinNetwork('prod');
     for (const key of ['a1', 'a2', 'a3', 'b']) network.table('t', utf8()).set(key, 'no JSON');
     const table = network.table('t', json(), { onUnreadable: () => assert.fail('decoded') });
-    const ifPresent = true;
-    assert.equal(table.delete('a2', { ifPresent }), true);
-    assert.equal(table.delete('a2', { ifPresent }), false);
-    assert.throws(() => table.delete('a2'), { code: 'ERR_ENTRY_NOT_FOUND' });
+    assert.equal(table.delete('a2'), true);
+    assert.equal(table.delete('a2'), false);
+    assert.throws(() => table.delete('a2', { ifPresent: false }), { code: 'ERR_ENTRY_NOT_FOUND' });
     assert.throws(() => table.delete('b', { ifExists: true } as never), /ifExists/);
     assert.deepEqual([...table.keys()], ['a1', 'a3', 'b']);
     assert.deepEqual([...table.keys({ prefix: 'a', reverse: true, limit: 1 })], ['a3']);

@@ -62,7 +62,7 @@ test('each misuse of a table throws its error code and changes nothing', () => {
   const cases: [string, () => void][] = [
     ['ERR_ENTRY_EXISTS', () => table.create('k', 'w')],
     ['ERR_ENTRY_NOT_FOUND', () => table.update('none', 'w')],
-    ['ERR_ENTRY_NOT_FOUND', () => table.delete('none')],
+    ['ERR_ENTRY_NOT_FOUND', () => table.delete('none', { ifPresent: false })],
     ['ERR_NAME_INVALID', () => table.set('', 'w')],
     ['ERR_NAME_INVALID', () => nets[0].table('')],
     ['ERR_TABLE_CODEC', () => table.set('k', 5 as unknown as string)],

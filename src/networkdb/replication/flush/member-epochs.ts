@@ -6,23 +6,15 @@ import type { Attachment } from '../../replica/peers/attachments.ts';
  * the network or restarts. An epoch is a period in which it has done neither. A confirmation notes the member's epoch
  * when it asks, and counts the answer only while the member still has that epoch.
  *
- * A new epoch begins whenever the member appears on the network again. One also begins with every new attachment (the
- * record of a join that the member announces), unless that shows that the member has been ready throughout. So an epoch
- * may end although the member still has its tables. That is harmless: the member is merely asked again. So
- * one membership epoch (`inbound/ended-epochs.ts`) can span several of these epochs.
+ * A new epoch begins whenever the member appears on the network again, and with every attachment (the record of a join
+ * that the member announces) that names another membership epoch (`inbound/ended-epochs.ts`). So an epoch may end
+ * although the member still has its tables, as after a failure. That is harmless: the member is merely asked again.
  */
 
-type Context = Uses<'attachments' | 'clock'>;
-
-/**
- * A member says for how long it has been ready. Its clock may run faster than ours, so only this share of that time is
- * trusted.
- */
-const TRUSTED_SHARE = 0.5;
+type Context = Uses<'attachments'>;
 
 /** A time during which a member has not dropped the tables of a network, as far as this node has heard. */
 export interface MemberEpoch {
-  readonly beganAt: number;
   /** The member has applied our deletes up to this Lamport time. See `evicted-deletes.ts`. */
   deletedUpTo: number;
 }
@@ -39,22 +31,21 @@ export class MemberEpochs {
   /** Returns a member's current epoch. It is the same object for as long as the epoch lasts, so it can be a map key. */
   of(network: string, member: string): MemberEpoch {
     const attachment = this.#state.attachments.peer(member, network);
-    if (attachment === undefined) return this.#begin();
+    if (attachment === undefined) return { deletedUpTo: 0 };
     let epoch = this.#epochs.get(attachment);
-    if (epoch === undefined) this.#epochs.set(attachment, (epoch = this.#begin()));
+    if (epoch === undefined) this.#epochs.set(attachment, (epoch = { deletedUpTo: 0 }));
     return epoch;
   }
 
   /**
-   * Carries a member's epoch over to its new attachment, if it has been ready since before the epoch began. A member
+   * Carries a member's epoch over to its new attachment, if that is of the same membership epoch. A member
    * renews its attachment for each process that joins through it. If each renewal ended the epoch, then while another
    * member is in a crash loop, a flush might never have valid answers from all members at once.
    */
   renewed(former: Attachment, attachment: Attachment): void {
     const epoch = this.#epochs.get(former);
-    if (epoch === undefined || former.isLeaving) return;
-    const readySince = this.#state.clock.now() - TRUSTED_SHARE * (attachment.readyMs ?? 0);
-    if (readySince < epoch.beganAt) this.#epochs.set(attachment, epoch);
+    if (epoch === undefined || former.isLeaving || former.endedUpTo === undefined) return;
+    if (attachment.endedUpTo === former.endedUpTo) this.#epochs.set(attachment, epoch);
   }
 
   /**
@@ -64,9 +55,5 @@ export class MemberEpochs {
   participantAdded(network: string, member: string): void {
     const attachment = this.#state.attachments.peer(member, network);
     if (attachment !== undefined) this.#epochs.delete(attachment);
-  }
-
-  #begin(): MemberEpoch {
-    return { beganAt: this.#state.clock.now(), deletedUpTo: 0 };
   }
 }

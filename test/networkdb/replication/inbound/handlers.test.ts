@@ -345,12 +345,8 @@ test('a hidden key can be created again, but not updated or deleted', () => {
     },
     { code: 'ERR_ENTRY_NOT_FOUND' },
   );
-  assert.throws(
-    () => {
-      self.engine.writer.delete(at);
-    },
-    { code: 'ERR_ENTRY_NOT_FOUND' },
-  );
+  assert.equal(self.engine.writer.delete(at), false);
+  assert.equal(self.engine.stats().tombstones, 0);
   self.engine.writer.create(at, encode('mine'));
   joined(self, 'peer', 2);
   receive(self, tableEvent({ time: 10 }));
