@@ -49,11 +49,11 @@ test('paths, hosts and ids that resemble keys are neither hidden nor refused', (
   const [hex32, hex64] = [keysOf(16, 'hex')[0], keysOf(32, 'hex')[0]];
   for (const text of [
     `/var/lib/docker/volumes/${hex64}/_data/tables`,
-    `C:\\data\\${hex64}\\tables`,
+    `..\\data\\${hex64}\\tables`,
     `${hex64}/10.0.0.5:7946`,
     `${hex32}-1234567890.eu-west-1.elb.amazonaws.com`,
     'orders-production-europe-west-1-blue-canary',
-    '/Users/JohnDoe/Projects/MyShopApp/DataFiles',
+    '/srv/OurTeams/Projects/MyShopApp/DataFolder',
     'OrdersProductionEuropeWestBlue01',
     'NETWORKDB_EXISTING_NETWORKS=',
     '123e4567-e89b-42d3-a456-426614174000',

@@ -1,4 +1,4 @@
-import { readNewKey, wireKeyLengths } from '../../codec/index.ts';
+import { readNewKey, WIRE_NAMES, wireKeyLengths } from '../../codec/index.ts';
 import { rule, Validator } from '../../runtime/index.ts';
 import type { MemberlistOptions } from './config.ts';
 import type { ClusterEnvironment } from './environment.ts';
@@ -43,7 +43,8 @@ export function withKeys<Options extends KeyOptions>(
     if (encryption?.rotateEveryMs) throw missingKey('the option encryption.rotateEveryMs');
     return unchanged;
   }
-  if (keys !== null) checkKeys(keys, wireKeyLengths(wire === 'memberlist' ? wire : 'protobuf'));
+  if (keys !== null)
+    checkKeys(keys, wireKeyLengths(WIRE_NAMES.find((name) => name === wire) ?? 'protobuf'));
   const filled = { ...encryption, keyFile, ...(keys !== null && { keys: keys.texts }) };
   return { options: { ...options, encryption: filled }, keyConflict };
 }

@@ -13,7 +13,7 @@ import { slow } from '../../support/slow.ts';
 const GO: MemberlistOptions = { wire: 'memberlist' };
 
 function keyOf(length: number): Uint8Array {
-  return new Uint8Array(length).fill(length);
+  return new Uint8Array(length).fill(length + 1);
 }
 
 for (const [name, options] of Object.entries({

@@ -242,7 +242,8 @@ function isAllowedModule(path: string, specifier: string): boolean {
   if (specifier === 'node:buffer') return BUFFER_FILES.includes(path);
   if (specifier === 'node:zlib') return ZLIB_FILES.includes(path);
   return (
-    specifier === 'node:crypto' && /^src\/codec\/(.*\/)?(aes|[^/]*cipher)[^/]*\.ts$/.test(path)
+    specifier === 'node:crypto' &&
+    /^src\/codec\/(.*\/)?(aes|guessable-keys|[^/]*cipher)[^/]*\.ts$/.test(path)
   );
 }
 
