@@ -1,5 +1,5 @@
 import { TokenBucket } from '../../../runtime/index.ts';
-import { isGo } from '../../replica/peers/kinds.ts';
+import { neverRewrites } from '../../go/index.ts';
 import type { Uses } from '../../replica/context.ts';
 import type { Router } from '../spread/router.ts';
 import { Cooldown } from './cooldown.ts';
@@ -40,13 +40,13 @@ export class OwnerNotices {
   }
 
   /**
-   * Sends a write to an owner, unless it is inactive or a Go node.
+   * Sends a write to an owner, unless it is inactive or would not react.
    *
    * @param id - identifies the notice for the cooldown
    */
   send(owner: string, id: string, encode: () => Uint8Array): void {
     const state = this.#state;
-    if (!state.nodes.isActive(owner) || isGo(state, owner)) return;
+    if (!state.nodes.isActive(owner) || neverRewrites(state, owner)) return;
     const now = state.clock.now();
     if (now < this.#sent.freeAt(id)) return;
     const skip = (): void => state.counters.add('tables.rewrites.skipped');

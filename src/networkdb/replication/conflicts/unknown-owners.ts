@@ -1,7 +1,7 @@
 import type { TableEvent } from '../../../codec/index.ts';
 import { NO_HISTORY } from '../../../codec/index.ts';
-import { isGo } from '../../replica/peers/kinds.ts';
 import { MAX_RESIDUAL_MS } from '../../config.ts';
+import { neverRewrites } from '../../go/index.ts';
 import type { Uses } from '../../replica/context.ts';
 import type { EntryLocation, EntryVersion, StoredEntry } from '../../store/entry.ts';
 import { compareVersions } from '../../store/entry.ts';
@@ -66,9 +66,9 @@ export function handleUnknownOwner(
     rewrites.plan({ address: held, mine: held, delayMs: GONE_AFTER_MS, isNeeded });
     return;
   }
-  // The stored entry is a third member's. Keep it if the incoming write's owner has left. Also keep it if a Go node
-  // wrote it, because a Go node would never rewrite it.
-  if (nodes.get(owner)?.state === 'left' || isGo(state, held.owner)) return;
+  // The stored entry is a third member's. Keep it if the incoming write's owner has left. Also keep it if its writer
+  // would never rewrite it.
+  if (nodes.get(owner)?.state === 'left' || neverRewrites(state, held.owner)) return;
   const residualMs = Math.min(residualReapSeconds * 1000, MAX_RESIDUAL_MS);
   if (residualMs <= state.options.reapPeriodMs) return;
   const expiresAt = state.countdown.after(residualMs);

@@ -4,7 +4,7 @@ import type { Uses } from '../../replica/context.ts';
 import type { NodeRecord } from '../../replica/peers/nodes.ts';
 import type { StoredEntry } from '../../store/entry.ts';
 import { isLasting, keyspacesFor, networkOf } from '../../store/keyspaces.ts';
-import { othersOn } from '../sync/peers.ts';
+import { othersOn } from '../../replica/peers/sharing.ts';
 import type { EvictedDeletes } from './evicted-deletes.ts';
 import { FIRST_ASKED, inTurn } from './hand-over-order.ts';
 

@@ -1,6 +1,6 @@
 import type { NetworkEvent, NodeEvent, StopEntry } from '../../../codec/index.ts';
 import { MAX_STOPS } from '../../../codec/index.ts';
-import { isGo } from '../../replica/peers/kinds.ts';
+import { speaksForOwners } from '../../go/index.ts';
 import type { Uses } from '../../replica/context.ts';
 import type { Attachment } from '../../replica/peers/attachments.ts';
 import type { NodeRecord } from '../../replica/peers/nodes.ts';
@@ -67,7 +67,7 @@ export class EndedEpochs {
    */
   isOver(write: EntryVersion, join: Attachment, sender: string | undefined): boolean {
     if (write.isDeleted || write.time > (join.endedUpTo ?? -1)) return false;
-    const isHeard = sender === write.owner || (sender !== undefined && isGo(this.#state, sender));
+    const isHeard = sender === write.owner || speaksForOwners(this.#state, sender);
     // Even such a copy can have been on its way since before the leave.
     return !isHeard || isRecent(this.#state, join.leftBeforeAt);
   }

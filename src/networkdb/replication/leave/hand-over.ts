@@ -2,7 +2,7 @@ import type { Keyspace } from '../../../codec/index.ts';
 import type { Waiter } from '../../../runtime/index.ts';
 import type { Uses } from '../../replica/context.ts';
 import { isLasting, keyspacesOf } from '../../store/keyspaces.ts';
-import { othersOn } from '../sync/peers.ts';
+import { othersOn } from '../../replica/peers/sharing.ts';
 import type { Confirmation, Confirmations } from '../flush/confirmations.ts';
 import { FIRST_ASKED, inTurn } from '../flush/hand-over-order.ts';
 import type { Router } from '../spread/router.ts';

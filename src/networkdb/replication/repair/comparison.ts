@@ -10,7 +10,7 @@ import type { Timer } from '../../../runtime/index.ts';
 import { sample } from '../../../runtime/index.ts';
 import type { Uses } from '../../replica/context.ts';
 import { distanceMs } from '../../replica/peers/distance.ts';
-import { comparedKeyspaces } from '../sync/peers.ts';
+import { comparedKeyspaces } from '../../replica/peers/sharing.ts';
 import type { ComparisonClient, Request } from './client.ts';
 import {
   boundsOf,

@@ -8,7 +8,7 @@ import type { Checksum } from '../../store/checksums.ts';
 import { encodeChecksum } from '../../store/checksums.ts';
 import type { LinkWatermarks } from '../spread/outboxes/link-watermarks.ts';
 import type { BulkSync } from '../sync/bulk-sync.ts';
-import { comparedNetworks, comparingOn } from '../sync/peers.ts';
+import { comparedNetworks, comparingOn } from '../../replica/peers/sharing.ts';
 import type { Route } from './client.ts';
 import { ComparisonClient } from './client.ts';
 import { PeerChecksums } from './peer-checksums.ts';

@@ -6,7 +6,7 @@ import type { StoredEntry } from '../../store/entry.ts';
 import { isExpiredEntry } from '../../store/entry.ts';
 import { isLasting, networkOf } from '../../store/keyspaces.ts';
 import type { BulkSync } from '../sync/bulk-sync.ts';
-import { isShared } from '../sync/peers.ts';
+import { isShared } from '../../replica/peers/sharing.ts';
 import type { Route } from './client.ts';
 import { answerHead, sendComparison } from './client.ts';
 import { LagTracker } from './lag.ts';

@@ -8,7 +8,7 @@ import { isValidName } from '../../store/names.ts';
 import { isLasting, networkOf } from '../../store/keyspaces.ts';
 import type { ComparisonClient, Request } from './client.ts';
 import { summarizeKeyspace } from './ranges.ts';
-import { othersOn } from '../sync/peers.ts';
+import { othersOn } from '../../replica/peers/sharing.ts';
 
 /*
  * Copies the peers' version vectors, so that they survive when processes are replaced. A vector lists the serial

@@ -1,24 +1,20 @@
-import type { Timer } from '../../../runtime/index.ts';
-import { randomFraction, sample, shuffle, StateError, Ticker } from '../../../runtime/index.ts';
-import { GoPeers } from '../../older/index.ts';
-import { isCurrent, isGo } from '../../replica/peers/kinds.ts';
+import { StateError, Ticker } from '../../../runtime/index.ts';
+import type { GoBridge } from '../../go/index.ts';
+import { isCurrent } from '../../replica/peers/kinds.ts';
 import type { Uses } from '../../replica/context.ts';
 import { isNameHeld } from '../../replica/peers/membership.ts';
 import { keyspacesOf } from '../../store/keyspaces.ts';
 import type { JoinKind, JoinResult, SyncParts } from './join-sync.ts';
 import { JoinSync } from './join-sync.ts';
-import { othersOn, sharedNetworks } from './peers.ts';
+import { othersOn, sharedNetworks } from '../../replica/peers/sharing.ts';
 
 /*
  * Schedules bulk syncs:
  *   - on joining a network, with every member (`join-sync.ts`);
  *   - the same again when the first peer appears on a network that we joined alone, or while no member has answered;
- *   - periodically for each network, with one random member (a second if that fails), and with one Go
- *     node if there are any (`go-peers.ts`);
- *   - when nodes return, with just one of them after a random delay, because half the cluster returns at
- *     once after a partition. Go nodes that dropped state are then sent it again.
- * In the last two cases, peers that run anti-entropy by checksums (`repair/scheduler.ts`) are skipped, because that
- * brings them up to date. The second case is called a catch-up sync.
+ *   - with a member that has restarted, for its own entries.
+ * The second case is called a catch-up sync. Later differences are left to anti-entropy by checksums
+ * (`repair/scheduler.ts`), whose rounds start here.
  */
 
 /**
@@ -31,16 +27,9 @@ const CATCH_UP_HOLDING_MS = 500;
 const CATCH_UP_ENTRIES_PER_MS = 50;
 const CATCH_UP_MAX_MS = 2_000;
 const ASK_AGAIN_MS = 5_000;
-const RETURN_DELAY_MAX_MS = 5_000;
-
-/**
- * After a full sync, pause for this multiple of its duration, up to one interval. Otherwise syncs would
- * starve other work on a busy machine or a slow path.
- */
-const REST_FACTOR = 9;
 
 type Context = Uses<'counters' | 'membership' | 'options' | 'warn'>;
-type Parts = SyncParts & { readonly state: Context };
+type Parts = SyncParts & { readonly state: Context; readonly go: GoBridge };
 
 /** Schedules bulk syncs. */
 export class SyncRounds {
@@ -53,21 +42,15 @@ export class SyncRounds {
   /** Set by the engine. Whether a member has said that it is inside `joinNetwork()`, and so will ask us for a sync. */
   willAsk: (network: string, member: string) => boolean = () => false;
   readonly #parts: Parts;
-  readonly #goPeers: GoPeers;
   #ticker: Ticker | null = null;
-  readonly #returned = new Set<string>();
   /** Networks on which we will sync with our first peer, unless it asks first. */
   readonly #catchUps = new Set<string>();
   /** Running initial and catch-up syncs, by network. */
   readonly #exchanges = new Map<string, JoinSync>();
   readonly #joins = new Set<(reason: Error | null) => void>();
-  #returnTimer: Timer | null = null;
-  #restsUntil = 0;
-  #isRoundRunning = false;
 
   constructor(parts: Parts) {
     this.#parts = parts;
-    this.#goPeers = new GoPeers(parts.state, parts.bulkSync);
   }
 
   start(): void {
@@ -205,82 +188,21 @@ export class SyncRounds {
    * request carries none.
    */
   nodeRestarted(node: string): void {
-    const { bulkSync, state } = this.#parts;
-    if (isGo(state, node)) return this.nodeReturned(node);
+    const { bulkSync, go, state } = this.#parts;
+    if (!isCurrent(state, node)) return this.nodeReturned(node);
     const networks = sharedNetworks(state, node);
     if (networks.length > 0) bulkSync.request(node, networks, 'own', undefined, { entries: [] });
-    this.#goPeers.returned([node]);
+    go.memberRestarted(node);
   }
 
-  /** Schedules a sync after a failed node returns. */
+  /** Schedules a comparison after a failed node returns. */
   nodeReturned(node: string): void {
-    const { repairs, state } = this.#parts;
-    repairs.hurry(node);
-    this.#returned.add(node);
-    const spreadMs = randomFraction(state.random) * RETURN_DELAY_MAX_MS;
-    const delayMs = Math.max(spreadMs, this.#restsUntil - state.clock.now());
-    this.#returnTimer ??= state.life.after(delayMs, () => {
-      this.#returnTimer = null;
-      const returned = [...this.#returned].sort();
-      this.#returned.clear();
-      const others = returned.filter((name) => !isCurrent(state, name));
-      // Go nodes may have dropped the returned members' entries, so we resend them (`go-peers.ts`).
-      // Sync first, so that what we resend includes the writes made during the outage.
-      this.#syncWithOne(shuffle(state.random, others), () => this.#goPeers.returned(returned));
-    });
+    this.#parts.repairs.hurry(node);
+    this.#parts.go.nodeReturned(node);
   }
 
   #round(): void {
-    const { repairs, state } = this.#parts;
-    repairs.round();
-    if (this.#isRoundRunning || state.clock.now() < this.#restsUntil) return;
-    // What follows visits every network, and serves only members that cannot compare checksums. Skip it if there are
-    // none.
-    if (state.nodes.names('active').every((name) => isCurrent(state, name))) return;
-    this.#isRoundRunning = true;
-    // Skip networks with a running initial or catch-up sync, which carries the same entries.
-    const due = state.attachments.joinedNetworks().filter((name) => !this.#exchanges.has(name));
-    this.#continueRound(new Set(due), new Set());
-  }
-
-  /** Syncs the next due network. @param met - the peers that this round has synced with */
-  #continueRound(due: Set<string>, met: Set<string>): void {
-    const { bulkSync, state } = this.#parts;
-    for (const network of due) {
-      due.delete(network);
-      // A peer that we are answering is already syncing with us.
-      const others = othersOn(state, network).filter((name) => !bulkSync.isAnswering(name));
-      const peers = sample(state.random, others, 2).filter((name) => !isCurrent(state, name));
-      if (peers.length === 0 || state.attachments.joined(network) === undefined) continue;
-      return this.#syncWithOne(peers, (synced, peer) => {
-        if (peer !== undefined) met.add(peer);
-        for (const name of synced) due.delete(name);
-        this.#continueRound(due, met);
-      });
-    }
-    this.#isRoundRunning = false;
-    this.#goPeers.visit(met);
-  }
-
-  /** Tries peers in order until a sync succeeds. `done` receives the synced networks and the peer. */
-  #syncWithOne(
-    peers: readonly string[],
-    done: (synced: readonly string[], peer?: string) => void,
-  ): void {
-    const { bulkSync, state } = this.#parts;
-    const at = peers.findIndex((name) => sharedNetworks(state, name).length > 0);
-    const peer = peers[at];
-    if (peer === undefined) return done([]);
-    const networks = sharedNetworks(state, peer);
-    const startedAt = state.clock.now();
-    bulkSync.request(peer, networks, 'all', (error) => {
-      if (state.life.isClosed) return;
-      const now = state.clock.now();
-      const longestMs = state.options.bulkSyncIntervalMs || 0;
-      const restMs = Math.min(REST_FACTOR * (now - startedAt), longestMs);
-      this.#restsUntil = Math.max(this.#restsUntil, now + restMs);
-      if (error === null) done(networks, peer);
-      else this.#syncWithOne(peers.slice(at + 1), done);
-    });
+    this.#parts.repairs.round();
+    this.#parts.go.round((network) => this.#exchanges.has(network));
   }
 }

@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
 import { asKeyspace } from '../../../../src/codec/index.ts';
-import { Poll } from '../../../../src/networkdb/older/index.ts';
+import { Poll } from '../../../../src/networkdb/replication/flush/polling.ts';
 import type { Task } from '../../../../src/networkdb/replication/flush/confirmations.ts';
 import { flush } from '../../../../src/networkdb/replication/flush/flush.ts';
 import type { FakeClusterOptions } from '../../../../testkit/peers/fake-membership.ts';

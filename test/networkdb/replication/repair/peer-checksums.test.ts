@@ -4,7 +4,7 @@ import { test } from 'node:test';
 import {
   comparedNetworks,
   comparedKeyspaces,
-} from '../../../../src/networkdb/replication/sync/peers.ts';
+} from '../../../../src/networkdb/replica/peers/sharing.ts';
 import { keyspacesOf } from '../../../../src/networkdb/store/keyspaces.ts';
 import type { Checksum } from '../../../../src/networkdb/store/checksums.ts';
 import { addChecksum, emptyChecksum } from '../../../../src/networkdb/store/checksums.ts';

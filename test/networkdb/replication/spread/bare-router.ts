@@ -4,7 +4,7 @@ import {
   TableEventReader,
 } from '../../../../src/codec/index.ts';
 import type { TablesOptions } from '../../../../src/networkdb/index.ts';
-import { LateJoiners } from '../../../../src/networkdb/older/index.ts';
+import { GoBridge } from '../../../../src/networkdb/go/index.ts';
 import { Writer } from '../../../../src/networkdb/replication/local-writes/writer.ts';
 import { Router } from '../../../../src/networkdb/replication/spread/router.ts';
 import type { EntryLocation } from '../../../../src/networkdb/store/entry.ts';
@@ -47,7 +47,7 @@ export class BareRouter extends BareNode {
       },
     });
     const syncs = { tell: ({ peer }: { peer: string }) => void this.told.push(peer) };
-    this.router = new Router(state, this.links.asLinks, new LateJoiners(state, syncs as never));
+    this.router = new Router(state, this.links.asLinks, new GoBridge(state, syncs as never));
     this.writer = new Writer(state, this.router);
     state.replica.onParticipant = (...added) => this.router.participantAdded(...added);
     this.router.start();

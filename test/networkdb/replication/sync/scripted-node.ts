@@ -17,6 +17,7 @@ import {
   GOSSIP_TYPE,
   NO_BYTES,
 } from '../../../../src/codec/index.ts';
+import { GoBridge } from '../../../../src/networkdb/go/index.ts';
 import type { TablesOptions } from '../../../../src/networkdb/index.ts';
 import { LinkWatermarks } from '../../../../src/networkdb/replication/spread/outboxes/link-watermarks.ts';
 import { BulkSync } from '../../../../src/networkdb/replication/sync/bulk-sync.ts';
@@ -67,6 +68,7 @@ export class ScriptedNode extends BareNode {
     state: this.state,
     bulkSync: this.bulkSync,
     repairs: this.repairs,
+    go: new GoBridge(this.state, this.bulkSync),
     inbound: { whenMerged: (run) => run() },
     presence: { ask: (_network, nodes, done) => done(nodes) },
   });

@@ -5,7 +5,7 @@ import type { Route } from '../../repair/client.ts';
 import { NO_PIGGYBACK, sendComparison } from '../../repair/client.ts';
 import type { Range } from '../../repair/ranges.ts';
 import { boundsOf, entriesIn, hasChecksum, measure, RANGE_BYTES } from '../../repair/ranges.ts';
-import { addressOf, recipientOf } from '../peers.ts';
+import { addressOf, recipientOf } from '../../../replica/peers/sharing.ts';
 import type { SyncStreams } from '../sync-streams.ts';
 
 type Context = Uses<

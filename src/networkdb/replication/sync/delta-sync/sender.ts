@@ -4,7 +4,7 @@ import { TimeoutError } from '../../../../runtime/index.ts';
 import type { Uses } from '../../../replica/context.ts';
 import type { Route } from '../../repair/client.ts';
 import { sendComparison } from '../../repair/client.ts';
-import { recipientOf } from '../peers.ts';
+import { recipientOf } from '../../../replica/peers/sharing.ts';
 import type { Selection } from '../sync-selection.ts';
 import type { SyncStreams } from '../sync-streams.ts';
 import { DeltaSync } from './delta-sync.ts';

@@ -9,6 +9,7 @@ import {
   GOSSIP_TYPE,
   NO_BYTES,
 } from '../../../../../src/codec/index.ts';
+import { GoBridge } from '../../../../../src/networkdb/go/index.ts';
 import type { TablesOptions } from '../../../../../src/networkdb/index.ts';
 import type { Write } from '../../../../../src/networkdb/replica/write.ts';
 import type { FreshList } from '../../../../../src/networkdb/replication/spread/gossip/broadcasts.ts';
@@ -45,6 +46,7 @@ export class BareGossip extends BareNode {
         },
       },
       () => false,
+      new GoBridge(this.state, {} as never),
     );
     if (isStarted) this.gossip.start();
   }

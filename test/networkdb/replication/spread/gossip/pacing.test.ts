@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
-import { GO_PACKETS } from '../../../../../src/networkdb/older/go-pacing.ts';
+import { GO_PACKETS } from '../../../../../src/networkdb/go/go-pacing.ts';
 import {
   PACKET_WINDOW_MS,
   PACKETS_PER_WINDOW,

@@ -6,7 +6,7 @@ import { test } from 'node:test';
 import { asKeyspace, decodeBulkSync, decodeGossip, GOSSIP_TYPE } from '../../../src/codec/index.ts';
 import type { TableContext } from '../../../src/networkdb/replica/context.ts';
 import type { BulkSync, SyncDone } from '../../../src/networkdb/replication/sync/bulk-sync.ts';
-import { GoPeers } from '../../../src/networkdb/older/go-peers.ts';
+import { GoPeers } from '../../../src/networkdb/go/go-peers.ts';
 import type { FakeNode } from '../../../testkit/peers/fake-membership.ts';
 import { encode, view } from '../../../testkit/peers/fake-membership.ts';
 import type { GoNode } from '../../../testkit/peers/go-node.ts';

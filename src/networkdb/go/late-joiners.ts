@@ -4,7 +4,7 @@ import type { Syncs } from './ports.ts';
 import { tupleKey } from '../store/map-keys.ts';
 
 /*
- * Go members and members of 0.1 have no anti-entropy by checksums. Other members do not pass large values on to them,
+ * Go members have no anti-entropy by checksums. Other members do not pass large values on to them,
  * and they may skip their initial sync. So such a member would lack a value that was written while it joined, until a
  * periodic sync happens to bring it. If one appears soon after a large write, the writer therefore sends it all its own
  * entries.
@@ -23,7 +23,7 @@ const RECENT_MS = 5_000;
 /** The wait before sending, because a new peer rejects our entries until it has learnt of this node. */
 const SETTLE_MS = 500;
 
-/** Serves Go members and members of 0.1 that may have missed a large write. */
+/** Serves Go members that may have missed a large write. */
 export class LateJoiners {
   readonly #state: Context;
   readonly #bulkSync: Syncs;

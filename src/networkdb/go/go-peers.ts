@@ -1,5 +1,5 @@
 import type { Uses } from '../replica/context.ts';
-import { takesAttachments } from './abilities.ts';
+import { takesAttachments } from './rules.ts';
 import { isGo } from '../replica/peers/kinds.ts';
 import type { Push, Syncs } from './ports.ts';
 

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
-import { GO_PACKETS, GoPacing } from '../../../src/networkdb/older/go-pacing.ts';
+import { GO_PACKETS, GoPacing } from '../../../src/networkdb/go/go-pacing.ts';
 import type { NodeTable } from '../../../src/networkdb/replica/peers/nodes.ts';
 import { VirtualClock } from '../../../src/simulator/index.ts';
 

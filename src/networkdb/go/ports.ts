@@ -1,4 +1,3 @@
-import type { ComparedKeyspace, Comparison, Keyspace } from '../../codec/index.ts';
 import type { EntryLocation, EntryVersion } from '../store/entry.ts';
 
 /*
@@ -15,29 +14,16 @@ export interface Push {
   readonly owners: readonly string[];
 }
 
-/** Starts bulk syncs. Each method calls `done` once, whether or not the sync succeeded. */
+/** Starts bulk syncs. It calls each `done` once, whether or not the sync succeeded. */
 export interface Syncs {
-  request(peer: string, networks: readonly string[], scope: 'all', done: () => void): void;
-  tell(push: Push, done: () => void): void;
-}
-
-/** A request to compare checksums. An answer that lists no keyspaces means that they match. */
-export interface Query {
-  sendBehind(
+  request(
     peer: string,
-    events: readonly Uint8Array[],
-    checksums: readonly ComparedKeyspace[],
+    networks: readonly string[],
+    scope: 'all',
+    done: (error: Error | null) => void,
   ): void;
-  cancel(): void;
-}
-
-/** Creates the requests that compare checksums with a peer. */
-export interface Queries {
-  open(onAnswer: (answer: Comparison) => void): Query;
-  /** Whether earlier queries are still carrying many bytes to a peer. If so, it should get only small queries. */
-  isBusy(peer: string): boolean;
-  /** The checksums of some owners' writes up to a Lamport time. */
-  summarize(keyspace: Keyspace, owners: readonly string[], time: number): ComparedKeyspace;
+  tell(push: Push, done: () => void): void;
+  isAnswering(peer: string): boolean;
 }
 
 /** What `equal-times.ts` needs to rewrite this node's entries, and to make other owners rewrite theirs. */

@@ -2,10 +2,9 @@ import { randomBelow } from '../../runtime/index.ts';
 import type { Uses } from '../replica/context.ts';
 
 /*
- * Earlier releases spread a backlog of writes along a ring, in which the members are ordered by name. Each member
- * passes the writes that are new to it on to its successor and to one distant member. The ring reaches everybody, and
- * the distant members double the coverage with each hop. This node must relay in the same way, or it would break their
- * chain.
+ * Go members have no links, so beside one a backlog of writes is spread along a ring, in which the members are ordered
+ * by name. Each member passes the writes that are new to it on to its successor and to one distant member. The ring
+ * reaches everybody, and the distant members double the coverage with each hop.
  */
 
 /** How many unreachable successors are skipped before relaying falls back to packets. */

@@ -28,12 +28,12 @@ const DELAY_SPAN_MS = 1_000;
  * pair.
  */
 export function resolveCollision(
-  parts: Rewriting & { readonly state: Context },
+  state: Context,
+  { writer, rewrites, notices }: Rewriting,
   address: EntryLocation,
   winner: EntryVersion,
   loser: EntryVersion,
 ): void {
-  const { state, writer, rewrites, notices } = parts;
   const { localName, random } = state;
   const isOtherGo = (name: string): boolean => name !== localName && isGo(state, name);
   if (!state.attachments.participants(address.keyspace).some(isOtherGo)) return;

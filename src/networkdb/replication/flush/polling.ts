@@ -1,11 +1,10 @@
-import type { Keyspace } from '../../codec/index.ts';
-import type { Uses } from '../replica/context.ts';
-import type { EntryLocation, StoredEntry } from '../store/entry.ts';
-import { locationKey } from '../store/map-keys.ts';
-import type { StoreContext, Write } from '../replica/write.ts';
-import { currentWrite } from '../replica/write.ts';
-import { knowsKeyspace } from '../replica/peers/kinds.ts';
-import type { Queries, Query } from './ports.ts';
+import type { ComparedKeyspace, Comparison, Keyspace } from '../../../codec/index.ts';
+import type { Uses } from '../../replica/context.ts';
+import type { EntryLocation, StoredEntry } from '../../store/entry.ts';
+import { locationKey } from '../../store/map-keys.ts';
+import type { StoreContext, Write } from '../../replica/write.ts';
+import { currentWrite } from '../../replica/write.ts';
+import { knowsKeyspace } from '../../replica/peers/kinds.ts';
 
 /*
  * Confirms writes without a link: with members of 0.2, and where no link can be opened. A poll sends the member
@@ -147,4 +146,23 @@ export class Poll {
       for (const request of requests) request.cancel();
     }
   }
+}
+
+/** A request to compare checksums. An answer that lists no keyspaces means that they match. */
+export interface Query {
+  sendBehind(
+    peer: string,
+    events: readonly Uint8Array[],
+    checksums: readonly ComparedKeyspace[],
+  ): void;
+  cancel(): void;
+}
+
+/** Creates the requests that compare checksums with a peer. */
+export interface Queries {
+  open(onAnswer: (answer: Comparison) => void): Query;
+  /** Whether earlier queries are still carrying many bytes to a peer. If so, it should get only small queries. */
+  isBusy(peer: string): boolean;
+  /** The checksums of some owners' writes up to a Lamport time. */
+  summarize(keyspace: Keyspace, owners: readonly string[], time: number): ComparedKeyspace;
 }
