@@ -11,7 +11,7 @@ import {
 } from '../../src/codec/index.ts';
 import { CHECKSUM_BUCKETS } from '../../src/networkdb/replica/peers/attachments.ts';
 import { keyspacesOf } from '../../src/networkdb/store/keyspaces.ts';
-import { comparisonBytes } from '../../src/networkdb/replication/repair/client.ts';
+import { comparisonBytes } from '../../src/networkdb/replication/compare/client.ts';
 import { sample, SeededRandom } from '../../src/runtime/index.ts';
 import type { FakeNode } from '../../testkit/peers/fake-membership.ts';
 import { FakeCluster, view } from '../../testkit/peers/fake-membership.ts';

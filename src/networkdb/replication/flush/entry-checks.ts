@@ -3,8 +3,8 @@ import type { Position } from '../../store/entry-pages.ts';
 import { comparePositions, LAST_POSITION } from '../../store/entry-pages.ts';
 import type { OwnerGroup, StoredEntry } from '../../store/entry.ts';
 import { addChecksum, emptyChecksum } from '../../store/checksums.ts';
-import type { ComparisonClient, Request } from '../repair/client.ts';
-import { rangeTo } from '../repair/ranges.ts';
+import type { ComparisonClient, Request } from '../compare/client.ts';
+import { rangeTo } from '../compare/ranges.ts';
 
 /*
  * A member without a link confirms writes in a poll (`polls.ts`), whose queries carry some entries along. This file

@@ -2,8 +2,8 @@ import type { ComparedKeyspace, Keyspace } from '../../../codec/index.ts';
 import { compoundMessageBytes, compoundPartBytes } from '../../../codec/index.ts';
 import type { Uses } from '../../replica/context.ts';
 import { currentWrite } from '../../replica/write.ts';
-import { comparisonBytes, requestHead } from '../repair/client.ts';
-import { summarizeKeyspace, summarizeOwners } from '../repair/ranges.ts';
+import { comparisonBytes, requestHead } from '../compare/client.ts';
+import { summarizeKeyspace, summarizeOwners } from '../compare/ranges.ts';
 import type { KeptWrite } from '../spread/write-numbers.ts';
 import type { OwnWrites } from './own-writes.ts';
 

@@ -6,7 +6,7 @@ import type { OwnerGroup, StoredEntry } from '../../store/entry.ts';
 import { networkOf } from '../../store/keyspaces.ts';
 import type { Checksum } from '../../store/checksums.ts';
 import { addChecksum, emptyChecksum } from '../../store/checksums.ts';
-import { boundsOf, hasChecksum, rangeTo } from '../repair/ranges.ts';
+import { boundsOf, hasChecksum, rangeTo } from '../compare/ranges.ts';
 
 /*
  * Narrows a reconciliation (`reconcile.ts`) down to the entries that a member may lack. A range is a run of one owner's

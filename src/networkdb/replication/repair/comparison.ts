@@ -11,7 +11,7 @@ import { sample } from '../../../runtime/index.ts';
 import type { Uses } from '../../replica/context.ts';
 import { distanceMs } from '../../replica/peers/distance.ts';
 import { comparedKeyspaces } from '../../replica/peers/sharing.ts';
-import type { ComparisonClient, Request } from './client.ts';
+import type { ComparisonClient, Request } from '../compare/client.ts';
 import {
   boundsOf,
   listOf,
@@ -24,7 +24,7 @@ import {
   summarizeKeyspace,
   timeTotalOf,
   WHOLE_KEYSPACE,
-} from './ranges.ts';
+} from '../compare/ranges.ts';
 
 /*
  * One repair (a run of anti-entropy) finds and fetches the entries that a peer holds and we lack. It compares the

@@ -7,8 +7,8 @@ import { isExpiredEntry } from '../../store/entry.ts';
 import { isLasting, networkOf } from '../../store/keyspaces.ts';
 import type { BulkSync } from '../sync/bulk-sync.ts';
 import { isShared } from '../../replica/peers/sharing.ts';
-import type { Route } from './client.ts';
-import { answerHead, sendComparison } from './client.ts';
+import type { Route } from '../compare/client.ts';
+import { answerHead, sendComparison } from '../compare/client.ts';
 import { LagTracker } from './lag.ts';
 import {
   boundsOf,
@@ -19,7 +19,7 @@ import {
   rangeTo,
   skipTo,
   timeTotalOf,
-} from './ranges.ts';
+} from '../compare/ranges.ts';
 
 type Context = Uses<
   | 'attachments'

@@ -6,8 +6,8 @@ import { ALL_TABLES } from '../../store/version-vectors.ts';
 import { tally } from '../../store/map-keys.ts';
 import { isValidName } from '../../store/names.ts';
 import { isLasting, networkOf } from '../../store/keyspaces.ts';
-import type { ComparisonClient, Request } from './client.ts';
-import { summarizeKeyspace } from './ranges.ts';
+import type { ComparisonClient, Request } from '../compare/client.ts';
+import { summarizeKeyspace } from '../compare/ranges.ts';
 import { othersOn } from '../../replica/peers/sharing.ts';
 
 /*

@@ -2,7 +2,7 @@ import type { Comparison } from '../../../codec/index.ts';
 import type { GossipError } from '../../../runtime/index.ts';
 import { StateError, TimeoutError } from '../../../runtime/index.ts';
 import type { Uses } from '../../replica/context.ts';
-import { sendComparison } from '../repair/client.ts';
+import { sendComparison } from '../compare/client.ts';
 import type { SyncContent } from './sync-content.ts';
 
 /*

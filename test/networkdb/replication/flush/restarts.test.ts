@@ -7,7 +7,7 @@ import { decodeComparison, decodeGossip } from '../../../../src/codec/index.ts';
 import {
   answerHead,
   ComparisonClient,
-} from '../../../../src/networkdb/replication/repair/client.ts';
+} from '../../../../src/networkdb/replication/compare/client.ts';
 import { Outboxes } from '../../../../src/networkdb/replication/spread/outboxes/outboxes.ts';
 import type { World } from '../../../../src/simulator/index.ts';
 import { simulate } from '../../../../src/simulator/index.ts';

@@ -8,8 +8,8 @@ import {
   decodeGossip,
   GOSSIP_TYPE,
 } from '../../../../src/codec/index.ts';
-import { comparisonBytes } from '../../../../src/networkdb/replication/repair/client.ts';
-import { rangeTo, WHOLE_KEYSPACE } from '../../../../src/networkdb/replication/repair/ranges.ts';
+import { comparisonBytes } from '../../../../src/networkdb/replication/compare/client.ts';
+import { rangeTo, WHOLE_KEYSPACE } from '../../../../src/networkdb/replication/compare/ranges.ts';
 import { SyncWalk } from '../../../../src/networkdb/replication/sync/sync-content.ts';
 import { select, summaryFor } from '../../../../src/networkdb/replication/sync/sync-selection.ts';
 import type { FakeClusterOptions, FakeNode } from '../../../../testkit/peers/fake-membership.ts';

@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
 import type { ComparedRange } from '../../../../src/codec/index.ts';
-import { rangeTo, WHOLE_KEYSPACE } from '../../../../src/networkdb/replication/repair/ranges.ts';
+import { rangeTo, WHOLE_KEYSPACE } from '../../../../src/networkdb/replication/compare/ranges.ts';
 import { RepairRun } from '../../../../src/networkdb/replication/repair/comparison.ts';
 import type { SentComparison } from '../sync/scripted-node.ts';
 import { nodeWith, only, OWNED } from '../sync/scripted-node.ts';

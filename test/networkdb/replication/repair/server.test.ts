@@ -8,7 +8,7 @@ import {
   rangeTo,
   summarizeKeyspace,
   WHOLE_KEYSPACE,
-} from '../../../../src/networkdb/replication/repair/ranges.ts';
+} from '../../../../src/networkdb/replication/compare/ranges.ts';
 import { keyspaceOf } from '../../../../src/networkdb/store/keyspaces.ts';
 import type { ScriptedNode } from '../sync/scripted-node.ts';
 import {

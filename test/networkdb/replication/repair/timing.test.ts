@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
 import { NO_BYTES } from '../../../../src/codec/index.ts';
-import { rangeTo, WHOLE_KEYSPACE } from '../../../../src/networkdb/replication/repair/ranges.ts';
+import { rangeTo, WHOLE_KEYSPACE } from '../../../../src/networkdb/replication/compare/ranges.ts';
 import type { ScriptedNode, SentComparison } from '../sync/scripted-node.ts';
 import { contentOf, GO, names, nodeWith, only, OWNED, peersOf } from '../sync/scripted-node.ts';
 

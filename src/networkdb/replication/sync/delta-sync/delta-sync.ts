@@ -3,13 +3,13 @@ import { MAX_COMPARED_IDS, OFFERED_CHECKSUM } from '../../../../codec/index.ts';
 import { LAST_POSITION } from '../../../store/entry-pages.ts';
 import type { StoredEntry } from '../../../store/entry.ts';
 import { addChecksum, emptyChecksum } from '../../../store/checksums.ts';
-import type { KeyspacePosition } from '../../repair/ranges.ts';
-import { compareKeyspacePositions, PARTS, RANGE_BYTES, rangeTo } from '../../repair/ranges.ts';
+import type { KeyspacePosition } from '../../compare/ranges.ts';
+import { compareKeyspacePositions, PARTS, RANGE_BYTES, rangeTo } from '../../compare/ranges.ts';
 import type { Selection } from '../sync-selection.ts';
 
 /*
  * A delta sync makes a large bulk sync send only the entries that the receiver lacks. The sender first describes its
- * entries in messages called offers. An offer divides the sender's sorted entries into ranges (`repair/ranges.ts`):
+ * entries in messages called offers. An offer divides the sender's sorted entries into ranges (`compare/ranges.ts`):
  *
  *   sender                                                receiver
  *   checksums of sixteen ranges of its snapshot   ---->

@@ -1,10 +1,10 @@
 import type { ComparedRange, Comparison, Keyspace } from '../../../../codec/index.ts';
 import { OFFERED_CHECKSUM } from '../../../../codec/index.ts';
 import type { Uses } from '../../../replica/context.ts';
-import type { Route } from '../../repair/client.ts';
-import { NO_PIGGYBACK, sendComparison } from '../../repair/client.ts';
-import type { Range } from '../../repair/ranges.ts';
-import { boundsOf, entriesIn, hasChecksum, measure, RANGE_BYTES } from '../../repair/ranges.ts';
+import type { Route } from '../../compare/client.ts';
+import { NO_PIGGYBACK, sendComparison } from '../../compare/client.ts';
+import type { Range } from '../../compare/ranges.ts';
+import { boundsOf, entriesIn, hasChecksum, measure, RANGE_BYTES } from '../../compare/ranges.ts';
 import { addressOf, recipientOf } from '../../../replica/peers/sharing.ts';
 import type { SyncStreams } from '../sync-streams.ts';
 
