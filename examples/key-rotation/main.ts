@@ -1,117 +1,89 @@
+import assert from 'node:assert/strict';
 import type { ChildProcess } from 'node:child_process';
 import { fork } from 'node:child_process';
 import { randomBytes } from 'node:crypto';
 import { once } from 'node:events';
-import { existsSync, mkdtempSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
-import { setTimeout as delay } from 'node:timers/promises';
 import { fileURLToPath } from 'node:url';
 
-import type { Told } from './member.ts';
+import { NetworkDB } from 'networkdb';
 
-/**
- * Three running processes rotate their cluster's key. One is killed during a rotation, and a new one joins with the old
- * key. Finally all are killed and restart from their key files.
+import { serveStore } from './http-store.ts';
+
+/*
+ * Three members take their key from a secret store, and `controller.ts` rotates it. The controller is killed before and
+ * after each of its two writes to the store. A new member can always join with the stored list, and the controller's
+ * next run finishes the change.
  */
 
-const LIMIT_MS = 30_000;
-const MEMBER = fileURLToPath(import.meta.url).replace(/main(\.[jt]s)$/, 'member$1');
-const folder = mkdtempSync(join(tmpdir(), 'key-rotation-'));
-const configured = randomBytes(32).toString('hex');
+const CONTROLLER = fileURLToPath(import.meta.url).replace(/main(\.[jt]s)$/, 'controller$1');
+const MOMENTS = [
+  'before it saves both keys',
+  'after it has saved both keys',
+  'before it saves the new key alone',
+  'after it has saved the new key alone',
+];
 
-/** A member process and its latest report. */
-class Member {
-  readonly child: ChildProcess;
-  told: Told = { port: 0, members: 0, keys: [], result: '' };
-  warnings = '';
+let stored = [randomBytes(32).toString('base64')];
+let controller: ChildProcess;
+/** The moments that the controller may still pass. */
+let momentsLeft = Infinity;
 
-  constructor(name: string, seed?: Member, key = configured) {
-    const args = [name, join(folder, name), ...(seed ? [`127.0.0.1:${seed.told.port}`] : [])];
-    this.child = fork(MEMBER, args, { env: { ...process.env, CLUSTER_KEYS: key }, silent: true });
-    this.child.stderr?.setEncoding('utf8').on('data', (text: string) => {
-      this.warnings += text;
-      process.stderr.write(text);
-    });
-    this.child.on('message', (told: Told) => (this.told = told));
-  }
-
-  async kill(): Promise<void> {
-    if (this.child.kill('SIGKILL')) await once(this.child, 'exit');
-  }
+function passMoment(): void {
+  if ((momentsLeft -= 1) >= 0) return;
+  controller.kill('SIGKILL');
+  throw new Error('the controller was killed');
 }
 
-async function until(what: string, holds: () => boolean): Promise<void> {
-  const since = performance.now();
-  while (!holds()) {
-    if (performance.now() - since > LIMIT_MS)
-      throw new Error(`timed out after ${LIMIT_MS} ms waiting for: ${what}`);
-    await delay(10);
-  }
-  console.log(what);
+const SECRET_URL = await serveStore({
+  get: () => Promise.resolve(stored),
+  put(keys) {
+    passMoment();
+    stored = [...keys];
+    passMoment();
+    return Promise.resolve();
+  },
+});
+
+function start(keys: readonly string[]): Promise<NetworkDB> {
+  const options = { bindAddress: '127.0.0.1', bindPort: 0, profile: 'local' } as const;
+  return NetworkDB.create({ ...options, encryption: { keys } });
 }
 
-let members: Member[] = [];
-/** Whether all members see each other and share a single key. */
-function isWhole(): boolean {
-  const [first] = members;
-  return members.every(({ told: { keys, members: seen } }) => {
-    return seen === members.length && keys.length === 1 && keys[0] === first?.told.keys[0];
-  });
+const members = await Promise.all([start(stored), start(stored), start(stored)]);
+const [first] = members;
+const seed = `127.0.0.1:${first.localMember.port}`;
+
+async function admits(keys: readonly string[]): Promise<boolean> {
+  const db = await start(keys);
+  await db.join([seed]).catch(() => undefined);
+  const isMember = db.members().length > 1;
+  await db.stop();
+  return isMember;
 }
 
-async function start(name: string, key?: string): Promise<Member> {
-  const member = new Member(name, members[0], key);
-  members.push(member);
-  // A member that is killed before its keys are in its file starts again with the configured key.
-  await until(`${name} has joined`, () => isWhole() && existsSync(join(folder, name)));
-  return member;
+/** @returns the controller's exit code, or null if it was killed */
+async function runController(moments: number): Promise<unknown> {
+  momentsLeft = moments;
+  controller = fork(CONTROLLER, [seed], { env: { ...process.env, SECRET_URL } });
+  const [code] = (await once(controller, 'exit')) as unknown[];
+  return code;
 }
 
 try {
-  const a = await start('a');
-  const b = await start('b');
-  await start('c');
-  let before = a.told.keys[0];
-  const isRotated = (): boolean => isWhole() && a.told.keys[0] !== before;
+  for (const db of members.slice(1)) await db.join([seed]);
+  for (const [passed, moment] of MOMENTS.entries()) {
+    const [old] = stored as [string];
+    assert.equal(await runController(passed), null);
+    assert.ok(await admits(stored));
+    console.log(`the controller was killed ${moment}, and the stored list admits a new member`);
 
-  a.child.send({});
-  await until('all use a new key', isRotated);
-
-  before = a.told.keys[0];
-  b.child.send({});
-  await until('b rotates the key', () => a.told.keys.length === 2 || a.told.keys[0] !== before);
-  members = members.filter((each) => each !== b);
-  await b.kill();
-  await until('b was killed, and the others finished the rotation', isRotated);
-
-  await start('d');
-  console.log('d had the configured key, and was given the current one');
-
-  before = a.told.keys[0];
-  const next = randomBytes(32).toString('hex');
-  a.child.send({ key: next, revoke: true });
-  await until('all use the key that was given, and the configured one is revoked', isRotated);
-  // A member with a wrong key warns, and keeps waiting in `joinCluster()`.
-  const refused = new Member('e', a);
-  try {
-    await until('e had the revoked key, and is refused', () =>
-      refused.warnings.includes('shares no key'),
-    );
-  } finally {
-    await refused.kill();
+    assert.equal(await runController(Infinity), 0);
+    const [key] = stored as [string];
+    const { using } = await first.keyring.status({ key });
+    const { lacking } = await first.keyring.status({ key: old });
+    assert.deepEqual(lacking, using);
+    console.log(`the store has ${stored.length} key, and ${using.length} members use it alone`);
   }
-  await start('f', next);
-
-  before = a.told.keys[0];
-  const names = ['a', 'c', 'd', 'f'];
-  await Promise.all(members.map((member) => member.kill()));
-  members = [];
-  console.log('all were killed');
-  for (const name of names) await start(name);
-  if (members[0]?.told.keys[0] !== before) throw new Error('the key changed across the restart');
-  console.log('all have the same key as before, from their files');
 } finally {
-  for (const { child } of members) child.kill('SIGKILL');
-  rmSync(folder, { recursive: true });
+  await Promise.all(members.map((db) => db.stop()));
 }

@@ -109,19 +109,15 @@ slow(
   },
 );
 
-slow('processes rotate the cluster key without losing a member', async (t) => {
-  const { code, said } = await new Program(t, 'key-rotation').ended();
-  assert.equal(code, 0, said);
-  assert.match(said, /^all use a new key$/m);
-  assert.match(said, /^b was killed, and the others finished the rotation$/m);
-  assert.match(said, /^d had the configured key, and was given the current one$/m);
-  assert.match(said, /^e had the revoked key, and is refused$/m);
-  assert.match(
-    said,
-    /shares no key with this node: no key in the key file \S+e works, .* encryption.keys;/,
-  );
-  assert.match(said, /^all have the same key as before, from their files\n$/m);
-});
+slow(
+  'a controller that is killed at each write to its secret store locks nobody out',
+  async (t) => {
+    const { code, said } = await new Program(t, 'key-rotation').ended();
+    assert.equal(code, 0, said);
+    assert.equal(said.match(/^the controller was killed .* admits a new member$/gm)?.length, 4);
+    assert.equal(said.match(/^the store has 1 key, and 3 members use it alone$/gm)?.length, 4);
+  },
+);
 
 slow(
   'a gateway fails no request when a replica is killed or frozen, and stops',
