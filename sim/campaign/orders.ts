@@ -5,6 +5,7 @@ import type { Breakage } from './break-hooks.ts';
 import { BREAKAGES } from './breakages.ts';
 import { ENDING_PROMISES } from './endings/cluster.ts';
 import { FULL_PROMISES } from './full/cluster.ts';
+import { KEY_PROMISES } from './keys/episodes.ts';
 import { LARGE_PROMISES } from './large/cluster.ts';
 import { DUTIES } from './liveness/bounds.ts';
 import { RULES } from './promises/index.ts';
@@ -102,8 +103,20 @@ function partOf(values: CommandValues, seed: number, variant: Variant): Part | n
 }
 
 function variantOf(values: CommandValues): Variant {
-  const { endings, full, large, liveness, mixed, old, release, rollouts, shop, skip, tenants } =
-    values;
+  const {
+    endings,
+    full,
+    keys,
+    large,
+    liveness,
+    mixed,
+    old,
+    release,
+    rollouts,
+    shop,
+    skip,
+    tenants,
+  } = values;
   const only = RELEASES.find((known) => known === release);
   if (release !== undefined && (only === undefined || mixed === true))
     throw new UsageError(
@@ -118,9 +131,13 @@ function variantOf(values: CommandValues): Variant {
     endings,
     rollouts,
     full,
+    keys,
     mixed,
   }).flatMap(([name, isOn]) => (isOn === true ? name : []));
-  if (other !== undefined && !((large ?? liveness ?? rollouts) === true && other === 'mixed'))
+  if (
+    other !== undefined &&
+    !((large ?? liveness ?? rollouts ?? keys) === true && other === 'mixed')
+  )
     throw new UsageError(`--${mode} cannot be combined with --${other}`);
   const releases = only ?? (mixed === true ? 'mixed' : 'today');
   const variant = {
@@ -131,6 +148,7 @@ function variantOf(values: CommandValues): Variant {
     ...(endings === true && { isAllEndings: true }),
     ...(rollouts === true && { isAllRollouts: true }),
     ...(full === true && { isAllFull: true }),
+    ...(keys === true && { isAllKeys: true }),
     ...(large === true && { isAllLarge: true }),
     ...(liveness === true && { isLiveness: true }),
   } as const;
@@ -150,6 +168,7 @@ function variantOf(values: CommandValues): Variant {
               ...ENDING_PROMISES,
               ...ROLLOUT_PROMISES,
               ...FULL_PROMISES,
+              ...KEY_PROMISES,
             ]),
           ];
   const unknown = names.find((name) => !known.includes(name));

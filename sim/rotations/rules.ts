@@ -108,7 +108,7 @@ class Run {
     this.#current = await this.#rotateAt(this.#pick(this.#pods).node);
   }
 
-  /** A member is down during a revocation, and returns with its old file and the new key configured. */
+  /** A member is down during a revocation, and returns with its old state and the new key, also in a typed file. */
   async revoke(): Promise<void> {
     const pod = this.#pods[1] as Pod;
     await this.#stop(pod.node);
@@ -116,6 +116,7 @@ class Run {
     await this.#cluster.settle(this.#seed.member.rotateKey({ key, revoke: true }));
     this.#expectOnly(key);
     this.#hasRotated = true;
+    if (pod.files.get(PATH)?.includes('networkdb-keys') === false) pod.files.set(PATH, toHex(key));
     pod.node = await this.#start(key, pod.files);
   }
 

@@ -154,6 +154,7 @@ export class Fleet {
     const life = name === `n${this.#started}` ? name : `${name}~${this.#started}`;
     const host = start.host ?? this.nextHost();
     const disk = start.disk ?? new Disk(life);
+    disk.renewTypedKeys(keys);
     const program = nth(this.programs, (settings.seed >> 2) + this.#started) as Program;
     const { release, cronCoordinator, rateLimiter, sessionStore, registry } = program;
     // In half of the runs with files, one process in three has none.

@@ -4,9 +4,9 @@ import { randomBelow, randomFraction, SeededRandom } from '../../../src/runtime/
 import { losing } from '../../framework/loss.ts';
 import { perform } from '../service/acts.ts';
 import { nth, outcomeOf } from '../service/caller.ts';
-import { Disk, KEY_FILE } from './disk.ts';
+import { Disk, KEY_FILE, textOf } from './disk.ts';
 import type { Fleet, Instance } from './fleet.ts';
-import { distribute, isCurrent, rekey, replaceKeys, textOf } from './key-steps.ts';
+import { distribute, isCurrent, rekey, replaceKeys } from './key-steps.ts';
 import { optionsOf } from './options.ts';
 import type { Step } from './script.ts';
 

@@ -1,6 +1,6 @@
 import { keyFingerprint } from '../../../src/codec/public.ts';
 import { nth, outcomeOf } from '../service/caller.ts';
-import { Disk, KEY_FILE } from './disk.ts';
+import { Disk, KEY_FILE, textOf } from './disk.ts';
 import type { Fleet, Start, Instance } from './fleet.ts';
 import { connect } from './process-steps.ts';
 import type { Step } from './script.ts';
@@ -95,9 +95,14 @@ export async function attemptJoin(fleet: Fleet, { key, other }: Step): Promise<v
     return visit(fleet, { keys: [old] }, 'with a revoked key');
   }
   const disk = new Disk('outdated');
-  disk.set(KEY_FILE, textOf(old));
-  disk.keys.add(keyFingerprint(old));
-  return visit(fleet, { disk }, 'with the valid key in its options and a revoked one in its file');
+  const name = keyFingerprint(old);
+  disk.set(KEY_FILE, `networkdb-keys 2\n${textOf(old)}#: configured ${name}\n`);
+  disk.keys.add(name);
+  return visit(
+    fleet,
+    { disk },
+    'with the valid key in its options and a revoked one in the file that it saved',
+  );
 }
 
 /** A process with old keys starts alone, rotates more often than the cluster has, and then finds the cluster. */
@@ -192,8 +197,4 @@ async function joinAndRecord(fleet: Fleet, instance: Instance, how: string): Pro
 /** Whether all processes of the run are held to today's rules for keys. */
 export function isCurrent({ settings }: Fleet): boolean {
   return settings.variant.releases !== 'mixed';
-}
-
-export function textOf(key: Uint8Array): string {
-  return `hex:${Buffer.from(key).toString('hex')}\n`;
 }

@@ -2,6 +2,7 @@ import type { TableRoute } from '../../../src/networkdb/index.ts';
 import { randomBelow, SeededRandom } from '../../../src/runtime/index.ts';
 import { endingsPlanOf, isEndingsSeed } from '../endings/plan.ts';
 import { fullPlanOf, isFullSeed } from '../full/plan.ts';
+import { isKeysSeed, keysPlanOf } from '../keys/plan.ts';
 import { hostPlanOf } from '../host/plan.ts';
 import { isLargeSeed, largePlanOf } from '../large/plan.ts';
 import { NOT_IN_LIVENESS, shortened, withLiveness } from '../liveness/plan.ts';
@@ -132,6 +133,7 @@ export function planOf(seed: number, variant: Variant = PLAIN): Plan {
   if (variant.isAllTenants === true) return tenantsPlanOf(settings, below, faultOf);
   if (variant.isAllEndings === true) return endingsPlanOf(settings, below);
   if (variant.isAllFull === true) return fullPlanOf(settings, below);
+  if (variant.isAllKeys === true) return keysPlanOf(settings, below);
   const isOld = variant.releases === 'today' && seed % OLD_EVERY === FIRST_OLD_SEED;
   if (isOld || variant.isAllOld === true) return oldPlanOf(settings, below, faultOf);
   if (variant.releases === 'today' && seed % HOST_EVERY === FIRST_HOST_SEED)
@@ -140,6 +142,7 @@ export function planOf(seed: number, variant: Variant = PLAIN): Plan {
     return turnoverPlanOf(settings, below, faultOf);
   if (variant.releases === 'today' && isEndingsSeed(seed)) return endingsPlanOf(settings, below);
   if (variant.releases === 'today' && isFullSeed(seed)) return fullPlanOf(settings, below);
+  if (isKeysSeed(seed)) return keysPlanOf(settings, below);
   const isUniform = variant.releases !== 'mixed';
   if (isUniform && seed % SHOP_EVERY === FIRST_SHOP_SEED)
     return shopPlanOf(settings, below, faultOf);

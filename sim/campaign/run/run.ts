@@ -1,6 +1,7 @@
 import { CheckError, simulate } from '../../../src/simulator/index.ts';
 import type { World } from '../../../src/simulator/index.ts';
 import { runEndings } from '../endings/run.ts';
+import { runKeys } from '../keys/run.ts';
 import { runFull } from '../full/run.ts';
 import { runSharedHost } from '../host/run.ts';
 import { runLarge } from '../large/run.ts';
@@ -44,6 +45,7 @@ export async function run(plan: Plan, o: RunOptions = {}): Promise<Outcome> {
   if (settings.isEndings === true) return runEndings(plan, o);
   if (settings.isRollouts === true) return runRollouts(plan, o);
   if (settings.isFull === true) return runFull(plan, o);
+  if (settings.isKeys === true) return runKeys(plan, o);
   if (settings.shop !== undefined) return runShop(plan, o);
   if (settings.tenants !== undefined) return runTenants(plan, settings.tenants, o);
   if (settings.large !== undefined)

@@ -67,6 +67,8 @@ export interface Variant {
   readonly isAllRollouts?: boolean;
   /** Whether every seed takes clusters to their limits (`full/plan.ts`). */
   readonly isAllFull?: boolean;
+  /** Whether every seed changes its key again and again (`keys/plan.ts`). */
+  readonly isAllKeys?: boolean;
   /** Whether every seed is a liveness run. */
   readonly isLiveness?: boolean;
   /** Names of promises that are not checked. */
@@ -92,6 +94,8 @@ export interface Settings {
   readonly isRollouts?: true;
   /** Whether the run takes clusters to their limits (`full/plan.ts`). It uses few of the other settings. */
   readonly isFull?: true;
+  /** Whether the run changes its key again and again (`keys/plan.ts`). It uses few of the other settings. */
+  readonly isKeys?: true;
   /** How the nodes and session stores are tuned, if the run is a shop (`shop/plan.ts`). It uses few of the other settings. */
   readonly shop?: { readonly options: NetworkDBOptions; readonly waitMs: number };
   /** The size of the table, if this is a large run (`large/plan.ts`). It uses few of the other settings. */

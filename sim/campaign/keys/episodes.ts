@@ -1,0 +1,244 @@
+import { keyFingerprint } from '../../../src/codec/public.ts';
+import type { GossipError } from '../../../src/index.ts';
+import { randomBelow, sample, SeededRandom } from '../../../src/runtime/index.ts';
+import { TODAY } from '../../../testkit/released-program.ts';
+import { KEY_FILE } from '../run/disk.ts';
+import type { Step } from '../run/script.ts';
+import type { Trouble } from './plan.ts';
+import { TROUBLES } from './plan.ts';
+import type { Pod, Service } from './service.ts';
+import { SYNC_MS } from './service.ts';
+
+/**
+ * The promises to an operator who follows `docs/run/keys.md`. The operator restarts only the members that a revocation
+ * has named as missing, and repeats a call that has left two keys in the store.
+ *
+ *   resolved  after a call that resolved, the members have its key, and a key that it revoked admits nobody
+ *   storable  however a change ends, a process can join with the stored list
+ *   together  after the partition has healed, all members are one cluster
+ *   finished  without faults, an interrupted change can be finished
+ *   typed     a key file stays as the operator typed it
+ */
+export const KEY_PROMISES = ['resolved', 'storable', 'together', 'finished', 'typed'] as const;
+
+/** Every member has noticed a partition after this time. */
+const NOTICED_MS = 30_000;
+const HEALING_MS = 300_000;
+/** The manual's half a minute, after which a removed key is worthless. */
+const WORTHLESS_MS = 30_000;
+const RESUMES = 3;
+
+/** Plays one change of key with its trouble, heals the cluster, and checks it. @throws BrokenPromise */
+export async function playChange(service: Service, step: Step): Promise<void> {
+  await new Episode(service, step).play();
+}
+
+class Episode {
+  readonly #service: Service;
+  readonly #step: Step;
+  readonly #trouble: Trouble;
+  readonly #random: SeededRandom;
+  /** The members that the operator restarts when the partition is over. */
+  readonly #missing = new Set<string>();
+  /** The keys of the revocations that resolved. */
+  readonly #promised: string[] = [];
+  /** The hosts on one side of the partition. */
+  #apart: string[] = [];
+  #newcomer: Pod | null = null;
+
+  constructor(service: Service, step: Step) {
+    this.#service = service;
+    this.#step = step;
+    this.#trouble = TROUBLES[step.other] as Trouble;
+    this.#random = new SeededRandom(step.key);
+  }
+
+  async play(): Promise<void> {
+    const [service, { id, kind }] = [this.#service, this.#step];
+    const { pods, stored: before, world } = service;
+    world.note(`episode ${id}: ${kind} with keys through ${service.way}, and ${this.#trouble}`);
+    service.count(`keys: ${this.#trouble}`);
+    if (kind === 'changeKey') await this.#takeSteps();
+    else await this.#meet(async (caller) => this.#call(caller));
+    if (this.#newcomer !== null) await service.remove(this.#newcomer);
+    service.check('storable', await service.admits(service.stored), 'the stored list is refused');
+    for (const key of this.#promised) {
+      const isLatest = key === this.#promised.at(-1) && service.stored.length === 1;
+      const isKept = !isLatest || (await service.admits([key]));
+      service.check('resolved', isKept, 'the key of a revocation that resolved is refused');
+    }
+    await this.#resume();
+    await this.#awaitWhole();
+    if (service.stored[0] !== before[0] || this.#promised.length > 0) {
+      await world.sleep(WORTHLESS_MS);
+      service.check('resolved', !(await service.admits(before)), 'the old key still admits');
+    }
+    service.check('storable', await service.admits(service.stored), 'the last list is refused');
+    for (const { disk, name, program, typed } of pods) {
+      const isKept = typed === null || disk.get(KEY_FILE) === typed;
+      const isExcused = program.release !== TODAY && program !== service.newest;
+      service.check('typed', isKept || isExcused, `${name} has overwritten its key file`);
+    }
+  }
+
+  /** Lets something happen during the trouble, and then ends the trouble. */
+  async #meet(act: (caller: Pod) => Promise<void>): Promise<void> {
+    const [service, trouble] = [this.#service, this.#trouble];
+    const { pods, world } = service;
+    let caller = this.#pick(this.#callers());
+    if (trouble.startsWith('a partition') && trouble !== 'a partition meanwhile') {
+      this.#split();
+      await world.sleep(this.#pick([0, NOTICED_MS, NOTICED_MS]));
+    }
+    if (trouble === 'a partition and a new member') {
+      await world.sleep(NOTICED_MS);
+      const isApart = this.#apart.includes(caller.host);
+      caller = await service.add(service.newest, (host) => {
+        if (isApart) world.partition([[...this.#apart, host]]);
+      });
+      this.#newcomer = caller;
+    }
+    const disturb = async (): Promise<void> => {
+      await world.sleep(this.#step.ms * this.#pick([0.1, 1, 30]));
+      if (trouble === 'a partition meanwhile') this.#split();
+      if (trouble === 'a crash of the caller') await service.restart(caller, 'crash');
+      if (trouble.endsWith('a restart'))
+        await service.restart(this.#pick(pods), this.#pick(['stop', 'crash'] as const));
+    };
+    await Promise.all([act(caller), disturb()]);
+    await world.sleep(SYNC_MS + this.#pick([0, NOTICED_MS]));
+    world.heal();
+    await this.#restartMissing();
+    await world.sleep(NOTICED_MS);
+  }
+
+  async #call(caller: Pod): Promise<void> {
+    const { kind } = this.#step;
+    if (kind === 'rekey') return this.#rotate(caller);
+    // The manual warns that a controller which dies after a late write cannot correct the store.
+    const isRace = kind === 'race' && !/restart|crash/.test(this.#trouble);
+    const callers = isRace ? [caller, this.#pick(this.#callers())] : [caller];
+    await Promise.all(callers.map(async (pod) => this.#revoke(pod, this.#service.newKey())));
+  }
+
+  async #rotate({ node }: Pod): Promise<void> {
+    const service = this.#service;
+    const running = service.pods.map((pod) => pod.node);
+    const result = await node.db.rotateKey({ revoke: false }).catch((error) => this.#failed(error));
+    if (result === null) return;
+    service.count('keys: rotations');
+    for (const { db, isRunning, name } of running) {
+      if (!isRunning || result.missing.includes(name) || db.members().length === 1) continue;
+      const has = db.keyring.list().some(({ fingerprint }) => fingerprint === result.fingerprint);
+      // A member does not know of failures before its start.
+      const isExcused = node === this.#newcomer?.node;
+      service.check('resolved', has || isExcused, `${name} lacks the key, but is not missing`);
+    }
+  }
+
+  async #revoke({ node }: Pod, key: string): Promise<void> {
+    const service = this.#service;
+    const save = async (keys: string[]): Promise<void> => {
+      await node.sleep(this.#pick([1, 20, 2000]));
+      service.store(keys);
+    };
+    // The last release has no `save`, and its manual stores the key after the call.
+    const isToday = service.newest.release === TODAY;
+    const result = await node.db
+      .rotateKey({ revoke: true, key, ...(isToday && { save }) })
+      .catch((error) => this.#failed(error));
+    if (result === null) return;
+    if (!isToday) service.store([key]);
+    service.count('keys: revocations');
+    this.#promised.push(key);
+    const isOurs = result.fingerprint === keyFingerprint(key);
+    service.check('resolved', isOurs, 'a revocation resolved with another key');
+    for (const name of result.missing) this.#missing.add(name);
+  }
+
+  #failed(error: unknown): null {
+    const { code, message } = error as GossipError;
+    if (!['ERR_ROTATION_BLOCKED', 'ERR_TIMEOUT', 'ERR_CLOSED', 'ERR_LEFT'].includes(code))
+      throw error;
+    this.#service.world.note(`a call fails: ${message}`);
+    this.#service.count(`keys: ${code}`);
+    return null;
+  }
+
+  /** The three steps in the store, of which one meets the trouble. Each is finished on all members before the next. */
+  async #takeSteps(): Promise<void> {
+    const service = this.#service;
+    const [old, next] = [service.stored[0] as string, service.newKey()];
+    const troubled = randomBelow(this.#random, 3);
+    for (const [at, list] of [[old, next], [next, old], [next]].entries()) {
+      const store = (): Promise<void> => Promise.resolve(service.store(list));
+      await (at === troubled ? this.#meet(store) : store());
+      for (const pod of service.isTyped ? [] : service.pods) await service.restart(pod);
+      await service.world.sleep(SYNC_MS);
+      if (service.isTyped) await this.#slip(list, old);
+      await this.#awaitWhole();
+    }
+    service.count('keys: changes in three steps');
+  }
+
+  /** One member's file is written again with its text, or for a while with that from before the change. */
+  async #slip(list: readonly string[], old: string): Promise<void> {
+    const service = this.#service;
+    // The last release takes a slip for an order.
+    if (service.pods.some(({ program }) => program !== service.newest)) return;
+    const pod = this.#pick(service.pods);
+    for (const keys of [this.#pick([list, [old]]), list]) {
+      service.type(pod, keys);
+      await service.world.sleep(SYNC_MS);
+    }
+    service.count('keys: slips in a file');
+  }
+
+  /** Finishes a change that has left two keys in the store, as the example `key-rotation` does. */
+  async #resume(): Promise<void> {
+    const service = this.#service;
+    for (let tries = 0; service.stored.length > 1 && tries < RESUMES; tries += 1) {
+      service.count('keys: resumed changes');
+      await this.#revoke(this.#pick(this.#callers()), service.stored.at(-1) as string);
+      await this.#restartMissing();
+      await service.world.sleep(NOTICED_MS);
+    }
+    service.check('finished', service.stored.length === 1, 'a revocation keeps failing');
+  }
+
+  async #restartMissing(): Promise<void> {
+    for (const pod of this.#service.pods) {
+      if (!this.#missing.delete(pod.name)) continue;
+      this.#service.count('keys: restarts of missing members');
+      await this.#service.restart(pod);
+    }
+  }
+
+  async #awaitWhole(): Promise<void> {
+    const { pods, world } = this.#service;
+    const sizes = (): number[] => pods.map(({ node }) => node.db.members().length);
+    const isWhole = (): boolean => sizes().every((size) => size === pods.length);
+    for (const end = world.now + HEALING_MS; !isWhole() && world.now < end;)
+      await world.sleep(1000);
+    this.#service.check(
+      'together',
+      isWhole(),
+      `the members see ${sizes().join()} of ${pods.length}`,
+    );
+  }
+
+  #split(): void {
+    const { pods, world } = this.#service;
+    const count = 1 + randomBelow(this.#random, pods.length >> 1);
+    this.#apart = sample(this.#random, pods, count).map(({ host }) => host);
+    world.partition([this.#apart]);
+  }
+
+  #callers(): Pod[] {
+    return this.#service.pods.filter(({ program }) => program === this.#service.newest);
+  }
+
+  #pick<Item>(items: readonly Item[]): Item {
+    return items[randomBelow(this.#random, items.length)] as Item;
+  }
+}
