@@ -166,6 +166,13 @@ const ROWS: Record<string, Row> = {
     pass((buffer) => db.keyring.replaceKeys([buffer], buffer));
     return db;
   }),
+  'RingKeys.status(options).key': key(async (stage, pass) => {
+    const db = await sealed(stage);
+    pass((buffer) => db.keyring.replaceKeys([buffer], buffer));
+    const { using } = await pass((buffer) => db.keyring.status({ key: buffer }));
+    assert.deepEqual(using, [db.name]);
+    return db;
+  }),
   'RotateKeyOptions.key': key(async (stage, pass) => {
     const db = await sealed(stage);
     await pass((buffer) => db.rotateKey({ key: buffer, revoke: false }));

@@ -56,7 +56,7 @@ test('rotateKey with a bare key shows the call, and not the key', async () => {
     for (const key of [new Uint8Array(32), Buffer.alloc(32), KEY]) {
       await assert.rejects(world.node('n1').db.rotateKey(key as never), {
         code: 'ERR_ARGUMENT_INVALID',
-        message: /^\D*rotateKey\(\{ key \}\)\D*$/,
+        message: /^\D*rotateKey\(\{ key, revoke \}\)\D*$/,
       });
     }
   });

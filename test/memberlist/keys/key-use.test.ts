@@ -30,7 +30,9 @@ function benchOfFive(keys: Uint8Array[] = KEYS) {
 }
 
 function counted({ parts }: ClaimsBench): Record<string, number> {
-  const heard = new RingKeys(parts, () => undefined).list().filter((key) => key.heardMembers > 0);
+  const heard = new RingKeys(parts, () => undefined, null as never)
+    .list()
+    .filter((key) => key.heardMembers > 0);
   return Object.fromEntries(heard.map((key) => [key.isPrimary ? 'one' : 'two', key.heardMembers]));
 }
 

@@ -9,10 +9,12 @@ const config = { encryption: { keys: [new Uint8Array(32).fill(1)] } };
 slow('a rotation names the members behind a partition as missing', async () => {
   await simulate({ nodes: 3, config }, async (world) => {
     const { db } = world.node('n1');
-    world.partition([['n1'], ['n2', 'n3']]);
-    await world.until(() => db.members().length === 1);
-    const { missing } = await db.rotateKey({ key: new Uint8Array(32).fill(2), revoke: true });
-    assert.deepEqual(missing, ['n2', 'n3']);
+    world.partition([['n1', 'n2'], ['n3']]);
+    await world.until(() => db.members().length === 2);
+    for (const revoke of [false, true]) {
+      const { missing } = await db.rotateKey({ key: new Uint8Array(32).fill(2), revoke });
+      assert.deepEqual(missing, ['n3']);
+    }
   });
 });
 

@@ -1,22 +1,12 @@
-import type { AskContext } from '../queries/ask-member.ts';
-import { askMember } from '../queries/ask-member.ts';
-import type { StatusHead } from '../queries/lines.ts';
+import type { AskContext } from './ask-member.ts';
+import { askMember } from './ask-member.ts';
+import type { StatusHead } from './lines.ts';
 import { reportOf } from '../key-state/outgoing.ts';
 import type { Uses } from '../member-context.ts';
 import type { MemberRecord } from '../members/member.ts';
 import { isMember } from '../members/member.ts';
-import type { KeysContext } from './key-manager.ts';
-
-/** What the members do with one key. Each is in one list, by name, and the lists are sorted. */
-export interface KeyStatus {
-  /** They encrypt with the key. */
-  readonly using: readonly string[];
-  /** They encrypt with another key, but decrypt with this one or let a process join with it. */
-  readonly accepting: readonly string[];
-  readonly lacking: readonly string[];
-  /** They did not answer in time, or have failed and may still run behind a partition. */
-  readonly silent: readonly string[];
-}
+import type { KeysContext } from '../keys/key-manager.ts';
+import type { KeyStatus } from '../keys/keyring-api.ts';
 
 /** Asks all members what they do with a key. Only their answers travel, and no key. */
 export async function keyStatus(
