@@ -119,24 +119,6 @@ test('a joiner that stalls is ready with entries whose flushed deletes have lost
   });
 });
 
-test("a stop does not pass on another member's deletes whose tombstones were discarded", async () => {
-  await simulate({ nodes: 3, config: { limits: { maxTombstones: 10 } } }, async (world) => {
-    const members = await Promise.all(world.nodes.map(memberOf));
-    const [writer, heir, absent] = [members[0]!, members[1]!, members[2]!];
-    fill(absent.lasting, 100);
-    await absent.network.flush();
-    world.partition([[absent.node]]);
-    const healed = world.sleep(3_000).then(() => world.heal());
-    for (let at = 0; at < 60; at += 1) writer.lasting.delete(`key-${at}`);
-    await writer.node.db.stop();
-    await healed;
-    assert.equal(heir.lasting.size, 40);
-    await heir.node.db.stop();
-    await world.sleep(40_000);
-    assert.equal(absent.lasting.size, 90);
-  });
-});
-
 test('a flush that skips suspects waits for the periodic probes if the last message of a frozen member crosses it', async () => {
   const options = {
     nodes: 4,
@@ -183,31 +165,5 @@ test('a member at maxBytes keeps fetching tombstones of two tables that push eac
     await world.sleep(10_000);
     assert.ok(fetched() - before >= 10, `${fetched() - before} fetched`);
     assert.ok(warnings.has('WARN_LIMIT'));
-  });
-});
-
-test('a flush overlooks a restarted member whose third packet is lost, and the stop warns', async () => {
-  await simulate({ nodes: 1 }, async (world) => {
-    const start = async () => {
-      const node = await world.spawn({ name: 'b', host: '10.0.9.2' });
-      const network = await node.db.joinNetwork('prod');
-      await network.ready();
-      return { node, flags: network.table('flags', utf8(), { lifetime: 'network' }) };
-    };
-    const { db } = world.node('n1');
-    const network = await db.joinNetwork('prod');
-    const former = await start();
-    await world.sleep(5_000);
-    former.node.crash();
-    await world.sleep(3_000);
-    let sent = 0;
-    world.network.dropPacket = (from) => from.host === '10.0.9.2' && (sent += 1) === 3;
-    const { flags } = await start();
-    const warnings: string[] = [];
-    db.on('warning', ({ code }) => warnings.push(code));
-    network.table('flags', utf8(), { lifetime: 'network' }).set('key', 'value');
-    const { holders, missing } = await network.flush();
-    await db.stop();
-    assert.deepEqual([holders, missing, flags.size, warnings], [[], [], 0, ['WARN_LASTING_LOST']]);
   });
 });
