@@ -1,3 +1,4 @@
+import { TODAY } from '../../../testkit/released-program.ts';
 import type { Event } from '../history/events.ts';
 import { LASTING, placeText, RETURN_MS } from '../history/events.ts';
 import type { History, Stay } from '../history/history.ts';
@@ -5,7 +6,7 @@ import { during, lastsUntil, peersAt } from '../history/history.ts';
 import { lacks, versionsIn } from './lasting.ts';
 import { isPrivate } from './owned.ts';
 import type { Rule } from './rule.ts';
-import { KNOWN_MS, when } from './rule.ts';
+import { keep, KNOWN_MS, when } from './rule.ts';
 import type { Version } from './versions.ts';
 import { entryIn, holds, versionOf, versionText } from './versions.ts';
 
@@ -93,7 +94,7 @@ export const CONFIRMATION_RULES: readonly Rule[] = [
         } else {
           for (const other of history.staysDuring(asked.network, asked.n, result.n)) {
             const { life } = other;
-            if (wasJoining(other, asked)) continue;
+            if (wasJoining(history, stay, other, asked)) continue;
             const isDue = peers.includes(life.name);
             if (isDue && !holders.includes(life.name)) yield `${text}, without ${life.id}`;
           }
@@ -171,10 +172,15 @@ function* flushesOf(history: History): Generator<[Event<'flushing'>, Event<'flus
   }
 }
 
-/** Whether a member was inside `joinNetwork()` when a flush began, or so shortly before that the flusher could not know. */
-function wasJoining(stay: Stay, asked: Event): boolean {
-  const enteredMs = during(stay, 'entered')[0]?.atMs ?? Infinity;
-  return enteredMs + KNOWN_MS > asked.atMs;
+/**
+ * Whether a member was inside `joinNetwork()` when a flush began. Under faults, and beside 1.9, the flusher may also have
+ * missed the end of a join just before.
+ */
+function wasJoining(history: History, flusher: Stay, stay: Stay, asked: Event): boolean {
+  const [entered] = during(stay, 'entered');
+  if (entered === undefined || entered.n > asked.n) return true;
+  const isKnown = history.isCalmAt(stay.entering) && keep(TODAY, flusher.life, stay.life);
+  return !isKnown && entered.atMs + KNOWN_MS > asked.atMs;
 }
 
 /** A stay's last write to each lasting key and each key of its own, before a position. */

@@ -140,14 +140,16 @@ export const WRITE_RULES: readonly Rule[] = [
   },
   {
     name: 'conflict',
-    promise: 'writeConflict is raised once, and names the winner of the tie',
+    promise:
+      'writeConflict is raised once, and names the winner of a tie, or the lost entry to its owner',
     *check(history) {
       const seen = new Set<string>();
       for (const conflict of history.of('conflict')) {
         const { life, time, winner, loser } = conflict;
         const text = `${life} was told that ${winner} beat ${loser} at ${placeText(conflict)}, time ${time}`;
         if (seen.has(text)) yield `${text}, twice`;
-        if (winner < loser) yield `${text}, although the higher name wins`;
+        const isLoser = history.lifeOf(conflict).name === loser;
+        if (winner < loser && !isLoser) yield `${text}, although the higher name wins`;
         seen.add(text);
       }
     },

@@ -6,6 +6,8 @@ import type { Network, Table } from '../../../../src/networkdb/index.ts';
 import { utf8 } from '../../../../src/networkdb/index.ts';
 import { DbCluster } from '../../../../testkit/cluster.ts';
 import { slow } from '../../../support/slow.ts';
+import type { Member } from '../spread/outboxes/members.ts';
+import { memberOf, withMembers } from '../spread/outboxes/members.ts';
 
 async function memberlistsOf(count: number) {
   const cluster = new DbCluster();
@@ -92,3 +94,22 @@ test('a flush with an invalid timeout or signal rejects and leaves no timer', as
   }
   await cluster.close();
 });
+
+test('a flush names the failed members of its network, also on a member that never met them', () =>
+  withMembers(4, async (world, [writer, cutOff, leaver, stayer]) => {
+    const failedFor = async ({ lasting, network }: Member): Promise<readonly string[]> => {
+      lasting.set('k', `${world.now}`);
+      return (await network.flush()).failed;
+    };
+    leaver.network.leave();
+    await world.sleep(1_000);
+    const split = (): void => world.partition([[cutOff.node, leaver.node]]);
+    split();
+    assert.deepEqual(await failedFor(writer), ['n2']);
+    const newcomer = await world.spawn({ join: [stayer!.node] });
+    split();
+    assert.deepEqual(await failedFor(await memberOf(newcomer)), ['n2']);
+    world.heal();
+    await world.until(() => writer.network.peers().includes('n2'));
+    assert.deepEqual(await failedFor(writer), []);
+  }));
