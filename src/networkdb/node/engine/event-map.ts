@@ -1,9 +1,8 @@
 import type { MemberEventMap } from '../../../memberlist/index.ts';
 import { StateError } from '../../../runtime/index.ts';
 import type { MessagesLost } from '../../messages/channels/losses.ts';
-import type { WriteConflict } from '../../replication/conflicts/conflicts.ts';
+import type { Converged, WriteConflict } from '../../replication/index.ts';
 import type { PeersChanged } from '../../ownership/ownership.ts';
-import type { Converged } from '../../replication/repair/convergence.ts';
 
 /** Events of a `NetworkDB`: those of the membership, the tables and the channels. */
 export interface NetworkDBEventMap extends MemberEventMap {

@@ -1,7 +1,7 @@
 import type { Uses } from '../../replica/context.ts';
 import type { OwnAttachment } from '../../replica/peers/attachments.ts';
 import { isNameHeld } from '../../replica/peers/membership.ts';
-import type { ClusterGossip } from '../../replication/spread/gossip/cluster-gossip.ts';
+import type { ClusterGossip } from '../../replication/index.ts';
 
 /*
  * A member says in its attachment whether it holds lasting entries of the network, because nobody starts that network
