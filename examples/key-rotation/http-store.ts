@@ -32,6 +32,8 @@ export function storeAt(url: string): SecretStore {
   };
   return {
     get: call,
-    put: async (keys) => void (await call({ method: 'PUT', body: JSON.stringify(keys) })),
+    async put(keys) {
+      await call({ method: 'PUT', body: JSON.stringify(keys) });
+    },
   };
 }

@@ -124,7 +124,7 @@ class Episode {
   async #rotate({ node }: Pod): Promise<void> {
     const service = this.#service;
     const running = service.pods.map((pod) => pod.node);
-    const result = await node.db.rotateKey({ revoke: false }).catch((error) => this.#failed(error));
+    const result = await node.db.rotateKey({ revoke: false }).catch((error: unknown) => this.#failed(error));
     if (result === null) return;
     service.count('keys: rotations');
     for (const { db, isRunning, name } of running) {
@@ -146,7 +146,7 @@ class Episode {
     const isToday = service.newest.release === TODAY;
     const result = await node.db
       .rotateKey({ revoke: true, key, ...(isToday && { save }) })
-      .catch((error) => this.#failed(error));
+      .catch((error: unknown) => this.#failed(error));
     if (result === null) return;
     if (!isToday) service.store([key]);
     service.count('keys: revocations');
@@ -171,7 +171,10 @@ class Episode {
     const [old, next] = [service.stored[0] as string, service.newKey()];
     const troubled = randomBelow(this.#random, 3);
     for (const [at, list] of [[old, next], [next, old], [next]].entries()) {
-      const store = (): Promise<void> => Promise.resolve(service.store(list));
+      const store = (): Promise<void> => {
+        service.store(list);
+        return Promise.resolve();
+      };
       await (at === troubled ? this.#meet(store) : store());
       for (const pod of service.isTyped ? [] : service.pods) await service.restart(pod);
       await service.world.sleep(SYNC_MS);

@@ -1,0 +1,138 @@
+import assert from 'node:assert/strict';
+
+import type { SimNode, World } from '../../../src/simulator/index.ts';
+import { MemoryFiles, simulate } from '../../../src/simulator/index.ts';
+import { admits } from '../../support/admits.ts';
+import { slow } from '../../support/slow.ts';
+
+/* A revocation needs a majority, however it is ordered. */
+
+const [OLD, NEW] = ['11'.repeat(32), '22'.repeat(32)];
+const config = { encryption: { keys: [OLD] } };
+const BLOCKED = { code: 'ERR_ROTATION_BLOCKED' };
+const NOTICED_MS = 30_000;
+
+const revoke = ({ db }: SimNode) => db.rotateKey({ revoke: true, key: NEW });
+const ringOf = ({ db }: SimNode): string =>
+  db.keyring
+    .list()
+    .map(({ fingerprint }) => fingerprint)
+    .join();
+
+async function cutOff(world: World, ...nodes: (string | SimNode)[]): Promise<void> {
+  world.partition([nodes]);
+  await world.sleep(NOTICED_MS);
+}
+
+async function heal(world: World): Promise<void> {
+  world.heal();
+  await world.until(() => world.nodes.every(({ db }) => db.members().length === world.nodes.length));
+}
+
+slow('neither the smaller side nor one of two halves can revoke, and nothing changes', async () => {
+  for (const nodes of [4, 5])
+    await simulate({ nodes, config }, async (world) => {
+      const caller = world.node('n1');
+      const before = ringOf(caller);
+      await cutOff(world, 'n1', 'n2');
+      let saves = 0;
+      const members = ['n3', 'n4', 'n5'].slice(0, nodes - 2);
+      const call = caller.db.rotateKey({ revoke: true, save: () => (saves += 1) });
+      await assert.rejects(call, { ...BLOCKED, fields: { members } });
+      assert.deepEqual([ringOf(caller), saves], [before, 0]);
+      await heal(world);
+    });
+});
+
+slow('members that a scale-up has just added do not count as replacements', async () => {
+  await simulate({ nodes: 3, config }, async (world) => {
+    await world.sleep(120_000);
+    const added = await world.spawnMany(2);
+    await world.sleep(10_000);
+    await cutOff(world, 'n1', added[0]!);
+    await assert.rejects(revoke(world.node('n1')), BLOCKED);
+    assert.deepEqual((await revoke(world.node('n2'))).missing, ['n1', 'n4']);
+  });
+});
+
+slow('a job that joins the smaller side to rotate the key does not give it a majority', async () => {
+  await simulate({ nodes: 5, config }, async (world) => {
+    await cutOff(world, 'n1', 'n2');
+    await world.sleep(120_000);
+    const job = await world.spawn({ join: false });
+    world.partition([['n1', 'n2', job]]);
+    await job.db.join([world.node('n1').host]);
+    await assert.rejects(revoke(job), { ...BLOCKED, fields: { members: ['n1', 'n2'] } });
+    await heal(world);
+    assert.ok(await admits(world, OLD));
+  });
+});
+
+slow('dead machines stop counting a minute after new members have replaced them', async () => {
+  await simulate({ nodes: 3, config }, async (world) => {
+    for (const name of ['n2', 'n3']) world.node(name).pause(3_600_000);
+    await world.sleep(NOTICED_MS);
+    await world.spawn();
+    await assert.rejects(revoke(world.node('n1')), BLOCKED);
+    await world.sleep(60_000);
+    await revoke(world.node('n1'));
+  });
+});
+
+slow('a revocation looks for closed ports itself when most of many members have crashed', async () => {
+  await simulate({ nodes: 20, config }, async (world) => {
+    for (const node of world.nodes.slice(2)) node.crash();
+    await revoke(world.node('n1'));
+  });
+});
+
+slow('the keyring revokes nothing on the smaller side, but still rolls step 1 back', async () => {
+  await simulate({ nodes: 3, config }, async (world) => {
+    const node = world.node('n1');
+    const { keyring } = node.db;
+    await cutOff(world, node);
+    keyring.add(NEW);
+    keyring.remove(NEW);
+    keyring.add(NEW);
+    keyring.use(NEW);
+    const before = ringOf(node);
+    assert.throws(() => keyring.remove(OLD), BLOCKED);
+    assert.throws(() => keyring.replaceKeys([NEW], NEW), BLOCKED);
+    assert.equal(ringOf(node), before);
+  });
+});
+
+slow('a member that a revocation has shut out returns through replaceKeys()', async () => {
+  await simulate({ nodes: 3, config }, async (world) => {
+    const node = world.node('n3');
+    await cutOff(world, node);
+    await revoke(world.node('n1'));
+    world.heal();
+    await world.sleep(NOTICED_MS);
+    await assert.rejects(node.db.rotateKey({ revoke: true, key: '33'.repeat(32) }), BLOCKED);
+    node.db.keyring.replaceKeys([NEW], NEW);
+    await heal(world);
+  });
+});
+
+slow('step 2 in the files of the smaller side waits, and ends after the healing', async () => {
+  await simulate({ config: { encryption: { keyFile: '/keys' } } }, async (world) => {
+    while (world.nodes.length < 5) {
+      const files = new MemoryFiles();
+      files.set('/keys', `${OLD},${NEW}`);
+      await world.spawn({ files });
+    }
+    const few = world.nodes.slice(0, 2);
+    const before = few.map(ringOf);
+    const warnings: string[] = [];
+    for (const { db } of few) db.on('warning', ({ message }) => warnings.push(message));
+    await cutOff(world, ...few);
+    for (const { files } of few) files.set('/keys', `${NEW},${OLD}`);
+    await world.sleep(60_000);
+    assert.deepEqual(few.map(ringOf), before);
+    assert.match(warnings.join(), /needs a majority/);
+    await heal(world);
+    await world.sleep(60_000);
+    assert.deepEqual([await admits(world, OLD), await admits(world, NEW)], [false, true]);
+  });
+});
