@@ -124,7 +124,9 @@ class Episode {
   async #rotate({ node }: Pod): Promise<void> {
     const service = this.#service;
     const running = service.pods.map((pod) => pod.node);
-    const result = await node.db.rotateKey({ revoke: false }).catch((error: unknown) => this.#failed(error));
+    const result = await node.db
+      .rotateKey({ revoke: false })
+      .catch((error: unknown) => this.#failed(error));
     if (result === null) return;
     service.count('keys: rotations');
     for (const { db, isRunning, name } of running) {

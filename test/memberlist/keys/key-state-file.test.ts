@@ -7,7 +7,14 @@ import type { Memberlist } from '../../../src/memberlist/index.ts';
 import { createMemoryRuntime, MemoryFiles } from '../../../src/simulator/index.ts';
 import { loadRelease } from '../../../testkit/released.ts';
 import type { KeyNode } from '../../support/key-cluster.ts';
-import { assertRing, countOf, KEY_FILE, KeyCluster, listOf, ringOf } from '../../support/key-cluster.ts';
+import {
+  assertRing,
+  countOf,
+  KEY_FILE,
+  KeyCluster,
+  listOf,
+  ringOf,
+} from '../../support/key-cluster.ts';
 import { keyOf, NEW, OLD, R1 } from '../../support/key-events.ts';
 import { needs } from '../../support/releases.ts';
 import { slow } from '../../support/slow.ts';
@@ -26,7 +33,8 @@ function diskWith(text: string): MemoryFiles {
 async function typedTrio(cluster: KeyCluster, ...keys: RingKey[]) {
   const disks = [1, 2, 3].map(() => diskWith(listOf(...keys)));
   const nodes: KeyNode[] = [];
-  for (const files of disks) nodes.push(await cluster.start([], { files, ...(nodes[0] && { seed: nodes[0] }) }));
+  for (const files of disks)
+    nodes.push(await cluster.start([], { files, ...(nodes[0] && { seed: nodes[0] }) }));
   const type = (count: number, ...list: RingKey[]): void => {
     for (const files of disks.slice(0, count)) files.set(KEY_FILE, listOf(...list));
     cluster.runFor(READ_MS);
@@ -49,21 +57,35 @@ test('a typed list stays as it is, and the golden state beside it is what a memb
   await cluster.close();
 });
 
-slow('a key file that a member created stays its own, so 1.9 finds the keys there', needs('1.9'), async () => {
-  const released = await loadRelease<{ Memberlist: typeof Memberlist }>('1.9', 'memberlist/index.js');
-  const cluster = new KeyCluster();
-  const files = new MemoryFiles();
-  const node = await cluster.start([OLD], { files });
-  const { fingerprint } = await cluster.settle(node.member.rotateKey({ revoke: true }));
-  await cluster.settle(node.member.close());
-  assert.equal(files.get(STATE), null);
-  const runtime = createMemoryRuntime({ network: cluster.network, host: '10.2.0.1', seed: 9, files });
-  const encryption = { keys: [OLD.bytes], keyFile: KEY_FILE };
-  const member = await cluster.settle(released.Memberlist.create({ bindAddress: '10.2.0.1', runtime, encryption }));
-  assert.equal(member.keyring.list()[0]?.fingerprint, fingerprint);
-  await cluster.settle(member.close());
-  await cluster.close();
-});
+slow(
+  'a key file that a member created stays its own, so 1.9 finds the keys there',
+  needs('1.9'),
+  async () => {
+    const released = await loadRelease<{ Memberlist: typeof Memberlist }>(
+      '1.9',
+      'memberlist/index.js',
+    );
+    const cluster = new KeyCluster();
+    const files = new MemoryFiles();
+    const node = await cluster.start([OLD], { files });
+    const { fingerprint } = await cluster.settle(node.member.rotateKey({ revoke: true }));
+    await cluster.settle(node.member.close());
+    assert.equal(files.get(STATE), null);
+    const runtime = createMemoryRuntime({
+      network: cluster.network,
+      host: '10.2.0.1',
+      seed: 9,
+      files,
+    });
+    const encryption = { keys: [OLD.bytes], keyFile: KEY_FILE };
+    const member = await cluster.settle(
+      released.Memberlist.create({ bindAddress: '10.2.0.1', runtime, encryption }),
+    );
+    assert.equal(member.keyring.list()[0]?.fingerprint, fingerprint);
+    await cluster.settle(member.close());
+    await cluster.close();
+  },
+);
 
 test("a text that replaces a member's own file is never overwritten, even if it is invalid", async () => {
   for (const text of [listOf(OLD), 'half a key']) {
@@ -107,14 +129,19 @@ slow('members that share a file take none of each other’s saves for an order',
     cluster.runFor(3 * READ_MS);
     assert.deepEqual(nodes.map(ringOf), [[fingerprint], [fingerprint]]);
   }
-  assert.deepEqual(nodes.flatMap(({ warnings }) => warnings), []);
+  assert.deepEqual(
+    nodes.flatMap(({ warnings }) => warnings),
+    [],
+  );
   await cluster.start([OLD], { seed });
   await cluster.close();
 });
 
 test('a key file of format 1 wins over a configured key that it does not know, with a warning', async () => {
   const cluster = new KeyCluster();
-  const files = diskWith(`networkdb-keys 1\nrotation 3 removed ${R1.fingerprint} -\n${listOf(R1)}\nadmits ${listOf(NEW)}\n`);
+  const files = diskWith(
+    `networkdb-keys 1\nrotation 3 removed ${R1.fingerprint} -\n${listOf(R1)}\nadmits ${listOf(NEW)}\n`,
+  );
   for (let start = 0; start < 2; start += 1) {
     const node = await cluster.start([OLD], { files });
     cluster.runFor(READ_MS);
@@ -132,21 +159,30 @@ test('a key after a semicolon is refused, and a comment there is not', async () 
     code: 'ERR_FILE',
     message: /line 1 has a key after a semicolon/,
   });
-  assertRing(await cluster.start([], { files: diskWith(`${listOf(OLD)} ; in use\n;${listOf(NEW)}`) }), OLD);
+  assertRing(
+    await cluster.start([], { files: diskWith(`${listOf(OLD)} ; in use\n;${listOf(NEW)}`) }),
+    OLD,
+  );
   await cluster.close();
 });
 
-slow('a key that leaves one file leaves only that member, and returns when the file is corrected', async () => {
-  const cluster = new KeyCluster();
-  const { nodes, type } = await typedTrio(cluster, OLD, NEW);
-  type(1, OLD);
-  cluster.runFor(60_000);
-  assert.deepEqual(nodes.map((node) => ringOf(node).length), [1, 2, 2]);
-  type(1, OLD, NEW);
-  cluster.runFor(2 * READ_MS);
-  for (const node of nodes) assertRing(node, OLD, NEW);
-  await cluster.close();
-});
+slow(
+  'a key that leaves one file leaves only that member, and returns when the file is corrected',
+  async () => {
+    const cluster = new KeyCluster();
+    const { nodes, type } = await typedTrio(cluster, OLD, NEW);
+    type(1, OLD);
+    cluster.runFor(60_000);
+    assert.deepEqual(
+      nodes.map((node) => ringOf(node).length),
+      [1, 2, 2],
+    );
+    type(1, OLD, NEW);
+    cluster.runFor(2 * READ_MS);
+    for (const node of nodes) assertRing(node, OLD, NEW);
+    await cluster.close();
+  },
+);
 
 slow('an outdated list that arrives right after step 3 is not obeyed', async () => {
   const cluster = new KeyCluster();

@@ -26,7 +26,9 @@ async function cutOff(world: World, ...nodes: (string | SimNode)[]): Promise<voi
 
 async function heal(world: World): Promise<void> {
   world.heal();
-  await world.until(() => world.nodes.every(({ db }) => db.members().length === world.nodes.length));
+  await world.until(() =>
+    world.nodes.every(({ db }) => db.members().length === world.nodes.length),
+  );
 }
 
 slow('neither the smaller side nor one of two halves can revoke, and nothing changes', async () => {
@@ -55,18 +57,21 @@ slow('members that a scale-up has just added do not count as replacements', asyn
   });
 });
 
-slow('a job that joins the smaller side to rotate the key does not give it a majority', async () => {
-  await simulate({ nodes: 5, config }, async (world) => {
-    await cutOff(world, 'n1', 'n2');
-    await world.sleep(120_000);
-    const job = await world.spawn({ join: false });
-    world.partition([['n1', 'n2', job]]);
-    await job.db.join([world.node('n1').host]);
-    await assert.rejects(revoke(job), { ...BLOCKED, fields: { members: ['n1', 'n2'] } });
-    await heal(world);
-    assert.ok(await admits(world, OLD));
-  });
-});
+slow(
+  'a job that joins the smaller side to rotate the key does not give it a majority',
+  async () => {
+    await simulate({ nodes: 5, config }, async (world) => {
+      await cutOff(world, 'n1', 'n2');
+      await world.sleep(120_000);
+      const job = await world.spawn({ join: false });
+      world.partition([['n1', 'n2', job]]);
+      await job.db.join([world.node('n1').host]);
+      await assert.rejects(revoke(job), { ...BLOCKED, fields: { members: ['n1', 'n2'] } });
+      await heal(world);
+      assert.ok(await admits(world, OLD));
+    });
+  },
+);
 
 slow('dead machines stop counting a minute after new members have replaced them', async () => {
   await simulate({ nodes: 3, config }, async (world) => {
@@ -79,12 +84,15 @@ slow('dead machines stop counting a minute after new members have replaced them'
   });
 });
 
-slow('a revocation looks for closed ports itself when most of many members have crashed', async () => {
-  await simulate({ nodes: 20, config }, async (world) => {
-    for (const node of world.nodes.slice(2)) node.crash();
-    await revoke(world.node('n1'));
-  });
-});
+slow(
+  'a revocation looks for closed ports itself when most of many members have crashed',
+  async () => {
+    await simulate({ nodes: 20, config }, async (world) => {
+      for (const node of world.nodes.slice(2)) node.crash();
+      await revoke(world.node('n1'));
+    });
+  },
+);
 
 slow('the keyring revokes nothing on the smaller side, but still rolls step 1 back', async () => {
   await simulate({ nodes: 3, config }, async (world) => {

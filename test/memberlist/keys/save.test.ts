@@ -10,7 +10,11 @@ import { slow } from '../../support/slow.ts';
 
 /* What a program needs to rotate by itself: `save`, `keyring.status()`, and one change at a time. */
 
-const [OLD, NEW, OTHER] = ['11', '22', '33'].map((byte) => `hex:${byte.repeat(32)}`) as [string, string, string];
+const [OLD, NEW, OTHER] = ['11', '22', '33'].map((byte) => `hex:${byte.repeat(32)}`) as [
+  string,
+  string,
+  string,
+];
 const options = { nodes: 3, network: { latencyMs: 2 }, config: { encryption: { keys: [OLD] } } };
 
 test('rotateKey() must be told whether to revoke', async () => {
@@ -42,32 +46,43 @@ test('save gets both keys before any member has the new one, and the new one alo
   });
 });
 
-slow('a save that fails stops the rotation before it begins, or says that the store is outdated', async () => {
-  await simulate(options, async (world) => {
-    for (const [failingLength, message, isRevoked] of [
-      [2, /sealed; the old key stays/, false],
-      [1, /sealed; the stored list is outdated/, true],
-    ] as const) {
-      const save = (keys: string[]) => keys.length !== failingLength || assert.fail('sealed');
-      const call = world.node('n1').db.rotateKey({ revoke: true, key: NEW, save });
-      await assert.rejects(call, { code: 'ERR_STORE_FAILED', message });
-      assert.deepEqual([await admits(world, NEW), await admits(world, OLD)], [isRevoked, !isRevoked]);
-    }
-  });
-});
+slow(
+  'a save that fails stops the rotation before it begins, or says that the store is outdated',
+  async () => {
+    await simulate(options, async (world) => {
+      for (const [failingLength, message, isRevoked] of [
+        [2, /sealed; the old key stays/, false],
+        [1, /sealed; the stored list is outdated/, true],
+      ] as const) {
+        const save = (keys: string[]) => keys.length !== failingLength || assert.fail('sealed');
+        const call = world.node('n1').db.rotateKey({ revoke: true, key: NEW, save });
+        await assert.rejects(call, { code: 'ERR_STORE_FAILED', message });
+        assert.deepEqual(
+          [await admits(world, NEW), await admits(world, OLD)],
+          [isRevoked, !isRevoked],
+        );
+      }
+    });
+  },
+);
 
-slow("a controller whose last write arrives after another's whole change corrects the store", async () => {
-  await simulate(options, async (world) => {
-    let stored = [OLD];
-    const slowly = async (keys: string[]): Promise<void> => {
-      if (keys.join() === NEW)
-        await world.node('n2').db.rotateKey({ revoke: true, key: OTHER, save: (it) => (stored = it) });
-      stored = keys;
-    };
-    await world.node('n1').db.rotateKey({ revoke: true, key: NEW, save: slowly });
-    assert.deepEqual(stored, [OTHER]);
-  });
-});
+slow(
+  "a controller whose last write arrives after another's whole change corrects the store",
+  async () => {
+    await simulate(options, async (world) => {
+      let stored = [OLD];
+      const slowly = async (keys: string[]): Promise<void> => {
+        if (keys.join() === NEW)
+          await world
+            .node('n2')
+            .db.rotateKey({ revoke: true, key: OTHER, save: (it) => (stored = it) });
+        stored = keys;
+      };
+      await world.node('n1').db.rotateKey({ revoke: true, key: NEW, save: slowly });
+      assert.deepEqual(stored, [OTHER]);
+    });
+  },
+);
 
 slow('of two revocations at once, one fails and names the key of the other', async () => {
   await simulate(options, async (world) => {
@@ -80,43 +95,58 @@ slow('of two revocations at once, one fails and names the key of the other', asy
   });
 });
 
-slow('a revocation revokes, although a call that does not goes to the same key beside it', async () => {
-  for (const delayMs of [0, 1, 2])
+slow(
+  'a revocation revokes, although a call that does not goes to the same key beside it',
+  async () => {
+    for (const delayMs of [0, 1, 2])
+      await simulate(options, async (world) => {
+        await Promise.all([
+          world.node('n1').db.rotateKey({ revoke: false, key: NEW }),
+          world
+            .sleep(delayMs)
+            .then(() => world.node('n2').db.rotateKey({ revoke: true, key: NEW })),
+        ]);
+        assert.equal(await admits(world, OLD), false);
+      });
+  },
+);
+
+slow(
+  'a revocation fails while another member has added a key, and that call while step 2 waits',
+  async () => {
     await simulate(options, async (world) => {
-      await Promise.all([
-        world.node('n1').db.rotateKey({ revoke: false, key: NEW }),
-        world.sleep(delayMs).then(() => world.node('n2').db.rotateKey({ revoke: true, key: NEW })),
-      ]);
-      assert.equal(await admits(world, OLD), false);
+      world.node('n3').db.keyring.add(NEW);
+      const blocked = { code: 'ERR_ROTATION_BLOCKED', message: new RegExp(keyFingerprint(NEW)) };
+      await assert.rejects(world.node('n1').db.rotateKey({ revoke: true, key: OTHER }), blocked);
+
+      const files = new MemoryFiles();
+      const { db } = await world.spawn({
+        files,
+        config: { encryption: { keys: [OLD], keyFile: '/keys' } },
+      });
+      await world.sleep(1000);
+      files.set('/keys', `${NEW},${OLD}`);
+      await world.sleep(5000);
+      assert.throws(() => db.keyring.add(OTHER), blocked);
     });
-});
+  },
+);
 
-slow('a revocation fails while another member has added a key, and that call while step 2 waits', async () => {
-  await simulate(options, async (world) => {
-    world.node('n3').db.keyring.add(NEW);
-    const blocked = { code: 'ERR_ROTATION_BLOCKED', message: new RegExp(keyFingerprint(NEW)) };
-    await assert.rejects(world.node('n1').db.rotateKey({ revoke: true, key: OTHER }), blocked);
-
-    const files = new MemoryFiles();
-    const { db } = await world.spawn({ files, config: { encryption: { keys: [OLD], keyFile: '/keys' } } });
-    files.set('/keys', `${NEW},${OLD}`);
-    await world.sleep(5000);
-    assert.throws(() => db.keyring.add(OTHER), blocked);
-  });
-});
-
-slow('a revocation that times out after the switch rejects, because the old key still admits', async () => {
-  const cluster = new KeyCluster();
-  const [a, , c] = await cluster.trio([KEYS.OLD]);
-  const isUsed = (): boolean => a.member.keyring.list()[0]?.fingerprint === KEYS.NEW.fingerprint;
-  cluster.loses = ({ from }) => from === c.host && isUsed();
-  const call = a.member.rotateKey({ revoke: true, key: KEYS.NEW.bytes, timeoutMs: 1500 });
-  await assert.rejects(cluster.settle(call), {
-    code: 'ERR_TIMEOUT',
-    message: /n3 did not confirm the new key; it is in use, but the old key is revoked only once/,
-  });
-  await cluster.close();
-});
+slow(
+  'a revocation that times out after the switch rejects, because the old key still admits',
+  async () => {
+    const cluster = new KeyCluster();
+    const [a, , c] = await cluster.trio([KEYS.OLD]);
+    const isUsed = (): boolean => a.member.keyring.list()[0]?.fingerprint === KEYS.NEW.fingerprint;
+    cluster.loses = ({ from }) => from === c.host && isUsed();
+    const call = a.member.rotateKey({ revoke: true, key: KEYS.NEW.bytes, timeoutMs: 1500 });
+    await assert.rejects(cluster.settle(call), {
+      code: 'ERR_TIMEOUT',
+      message: /n3 did not confirm the new key; it is in use, but the old key is revoked only once/,
+    });
+    await cluster.close();
+  },
+);
 
 slow('keyring.status() puts each member into one list, also one that is cut off', async () => {
   await simulate({ ...options, nodes: 5 }, async (world) => {
@@ -126,13 +156,10 @@ slow('keyring.status() puts each member into one list, also one that is cut off'
     world.partition([['n4']]);
     for (const waitMs of [0, 30_000]) {
       await world.sleep(waitMs);
-      assert.deepEqual(
-        await Promise.all([OLD, NEW].map((key) => db.keyring.status({ key }))),
-        [
-          { using: ['n1', 'n2', 'n3'], accepting: [], lacking: [], silent: ['n4'] },
-          { using: [], accepting: ['n1', 'n2'], lacking: ['n3'], silent: ['n4'] },
-        ],
-      );
+      assert.deepEqual(await Promise.all([OLD, NEW].map((key) => db.keyring.status({ key }))), [
+        { using: ['n1', 'n2', 'n3'], accepting: [], lacking: [], silent: ['n4'] },
+        { using: [], accepting: ['n1', 'n2'], lacking: ['n3'], silent: ['n4'] },
+      ]);
     }
     await assert.rejects(db.keyring.status({ key: 'short' }), { code: 'ERR_KEY_INVALID' });
   });
@@ -140,12 +167,18 @@ slow('keyring.status() puts each member into one list, also one that is cut off'
 
 test('a schedule may last a year', async () => {
   const yearMs = 366 * 86_400_000;
-  await simulate({ config: { encryption: { keys: [OLD], rotateEveryMs: yearMs } } }, async (world) => {
-    const node = await world.spawn();
-    for (const [jumpMs, isDue] of [[yearMs - 3_600_000, false], [3_600_000, true]] as const) {
-      node.jumpClock(jumpMs);
-      await world.sleep(120_000);
-      assert.equal(node.db.keyring.list()[0]?.fingerprint !== keyFingerprint(OLD), isDue);
-    }
-  });
+  await simulate(
+    { config: { encryption: { keys: [OLD], rotateEveryMs: yearMs } } },
+    async (world) => {
+      const node = await world.spawn();
+      for (const [jumpMs, isDue] of [
+        [yearMs - 3_600_000, false],
+        [3_600_000, true],
+      ] as const) {
+        node.jumpClock(jumpMs);
+        await world.sleep(120_000);
+        assert.equal(node.db.keyring.list()[0]?.fingerprint !== keyFingerprint(OLD), isDue);
+      }
+    },
+  );
 });
