@@ -105,7 +105,8 @@ test('a replica that drains from its start serves once its check passes', async 
 test('a good check does not count before the member has the tables', async () => {
   await simulate({}, async (world) => {
     const { db } = await world.spawn({ config: { existingNetworks: ['shop'] } });
-    const orders = registry(await db.joinNetwork('shop'), 'orders', json());
+    const network = await db.joinNetwork('shop', { waitForSync: false });
+    const orders = registry(network, 'orders', json());
     orders.register({}, { check: () => true });
     const message = /not serving, because the member is still joining shop/;
     await assert.rejects(orders.waitUntilServing({ timeoutMs: 5_000 }), { message });
