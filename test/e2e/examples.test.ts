@@ -202,3 +202,9 @@ slow('the feature flag service is not ready before it has the flags', NEEDS_UNIX
   holder.child.kill('SIGCONT');
   await late.hears(/^ready \d+\n[^]*dark-mode is true/m);
 });
+
+slow("a tenant's policies outlast a move and a deploy, but not its removal", async (t) => {
+  const { code, said } = await new Program(t, 'tenants').ended();
+  assert.equal(code, 0, said);
+  assert.match(said, /^acme has moved.* deny\na deploy .* deny\na new tenant .* allow\n$/);
+});

@@ -17,6 +17,7 @@ import { seedsUpTo, slow } from '../../../support/slow.ts';
 import type { Replica } from './replicas.ts';
 import { hostOf, reasonOf, startReplica } from './replicas.ts';
 
+const AT_ONCE = { waitForSync: false } as const;
 const EXISTING: NetworkDBOptions = { existingNetworks: ['prod'] };
 const NO_COPY =
   /^existingNetworks says that this network exists.*without NETWORKDB_EXISTING_NETWORKS/;
@@ -145,7 +146,7 @@ test('after the loss of every copy, one member without the option ends the wait 
     await world.sleep(LONG_MS);
     assert.equal(waiting[1]!.network.standing, 'ready');
     waiting[1]!.network.leave();
-    await waiting[1]!.db.joinNetwork('prod');
+    await waiting[1]!.db.joinNetwork('prod', AT_ONCE);
     await world.sleep(LONG_MS);
     assertWaiting(waiting[1]!);
   });
@@ -157,7 +158,8 @@ test("only the listed networks wait, and '*' lists all but those of the add-ons"
       const { db } = await world.spawn({ config: { existingNetworks } });
       existingNetworks.length = 0;
       const names = ['shop', 'tenant', 'networkdb.agents'];
-      const networks = await Promise.all(names.map((name) => db.joinNetwork(name)));
+      const networks = await Promise.all(names.map((name) => db.joinNetwork(name, AT_ONCE)));
+      await world.sleep(1_000);
       const result = networks.map(({ standing }) => standing);
       await db.stop();
       return result;
@@ -273,7 +275,7 @@ test("a holder that leaves without reaching the new members leaves them waiting,
     ];
     await world.sleep(2_000);
     world.network.dropDial = (from, to) => [from, to.host].includes(holder.host) && 'refuse';
-    const networks = await Promise.all(fresh.map(({ db }) => db.joinNetwork('prod')));
+    const networks = await Promise.all(fresh.map(({ db }) => db.joinNetwork('prod', AT_ONCE)));
     open(networks[0]!).set('default', 'on');
     await world.sleep(2_000);
     held.leave();
@@ -296,7 +298,7 @@ slow(
         const starting = startReplica(world, 3, [hostOf(2)], EXISTING);
         await world.until(() => holder.network.peers().length > 1);
         holder.network.leave();
-        await holder.db.joinNetwork('prod', { waitForSync: false });
+        await holder.db.joinNetwork('prod', AT_ONCE);
         const both = [holder, await starting];
         const sizes = await Promise.all(both.map((it) => sizeWhenReady(it, LONG_MS)));
         assert.deepEqual(sizes, [500, 500], `seed ${seed}`);
@@ -353,7 +355,7 @@ test('a member that joins just as the last holder stops is ready with its answer
   });
 });
 
-test('such an answer is no copy if that member had left the network before', async () => {
+test('if that member had left the network before, the entries come in its hand-over', async () => {
   await simulate({ nodes: 1 }, async (world) => {
     const holder = world.node('n1');
     const held = await holder.db.joinNetwork('prod');
@@ -363,7 +365,6 @@ test('such an answer is no copy if that member had left the network before', asy
     const joined = db.joinNetwork('prod');
     held.leave();
     const [network] = await Promise.all([joined, holder.db.stop()]);
-    await world.sleep(LONG_MS);
-    assert.equal(network.standing, 'joining');
+    assert.equal(network.table('settings', utf8(), { lifetime: 'network' }).size, 1);
   });
 });
