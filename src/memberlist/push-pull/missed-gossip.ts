@@ -10,7 +10,7 @@ import type { PushPull } from './push-pull.ts';
  * If two in a row differ while our own checksum stays the same, we compare at once with the sender of the second.
  */
 
-type Context = Uses<'delegates' | 'table'> & {
+type Context = Uses<'delegates' | 'local' | 'table'> & {
   readonly pushPull: Pick<PushPull, 'compareWith' | 'sums'>;
 };
 
@@ -37,6 +37,7 @@ export class MissedGossip {
 
   /** Handles the checksum in a member's ack. */
   heard(member: MemberRecord, theirs: number): void {
+    if (this.#context.local.state === 'left') return;
     const ours = this.sum;
     const lacksRecords = this.#ofRecords.note(ours >>> 16, theirs >>> 16);
     const lacksState = this.#ofState.note(ours & 0xffff, theirs & 0xffff);

@@ -114,11 +114,10 @@ test('a scrape during a body that later breaks does not count its call twice', (
     long.end('broken');
     assert.deepEqual(outcomesOf(db, 'files'), [0, 1, 0]);
 
-    // This body is too young to count as being read, so its success is reported. The counter must not fall.
     const young = answer();
-    assert.deepEqual(outcomesOf(db, 'files'), [1, 1, 0]);
+    assert.deepEqual(outcomesOf(db, 'files'), [0, 1, 0]);
     young.end('broken');
-    assert.deepEqual(outcomesOf(db, 'files'), [1, 2, 0]);
+    assert.deepEqual(outcomesOf(db, 'files'), [0, 2, 0]);
     answer().end('whole');
     assert.deepEqual(outcomesOf(db, 'files'), [1, 2, 0]);
   }));

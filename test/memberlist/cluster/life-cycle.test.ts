@@ -200,6 +200,7 @@ test('every public method of a closed member throws ERR_CLOSED', async () => {
     (m) => m.sendBestEffort('n1', key),
     (m) => m.internals.sendStream({ host: '10.0.0.2', port: 1 }, key, () => {}),
     (m) => m.on('join', () => {}),
+    (m) => m.once('join', () => {}),
     (m) => m.keyring.add(key),
     (m) => m.keyring.use(key),
     (m) => m.keyring.remove(key),
@@ -215,6 +216,7 @@ test('every public method of a closed member throws ERR_CLOSED', async () => {
     'constructor',
     'close',
     'off',
+    'removeListener',
     'nudge',
     'recordEvent',
     'name',
@@ -231,7 +233,7 @@ test('every public method of a closed member throws ERR_CLOSED', async () => {
   const { prototype } = member.constructor as { prototype: object };
   const untested = Object.getOwnPropertyNames(prototype).filter((name) => !tested.has(name));
   assert.deepEqual(untested, [], 'a new method belongs into this test');
-  member.off('join', () => {});
+  member.off('join', () => {}).removeListener('join', () => {});
   member.internals.nudge();
   member.internals.recordEvent('late', 'after the close');
   assert.equal(member.name, 'n1');
