@@ -8,10 +8,11 @@ import {
   checkAmbient,
   checkCycles,
   checkDirections,
+  checkDoors,
   checkErrorDocs,
   checkFolderCycles,
   checkLeftovers,
-  checkOlderDoors,
+  checkPeerQuestions,
   checkSwitchedOff,
   GROUPS,
 } from '../support/repo/tidy-rules.ts';
@@ -91,7 +92,9 @@ test('the imports that the layers allow are not findings', () => {
   for (const [path, line] of fine) assert.deepEqual(checkDirections([sample(path, line)]), []);
 });
 
-for (const layer of ['memberlist', 'networkdb', ...GROUPS].map((name) => `src/${name}`)) {
+const ORDERED = ['memberlist', 'networkdb', 'networkdb/replication', ...GROUPS];
+
+for (const layer of ORDERED.map((name) => `src/${name}`)) {
   test(`the folders of ${layer} import each other in one direction`, () => {
     assert.deepEqual(checkFolderCycles(sources, layer), []);
   });
@@ -118,42 +121,39 @@ test('two folders that import each other are found, even if no two files do', ()
   assert.deepEqual(checkFolderCycles(files.slice(1), 'src/a'), []);
 });
 
-test('only the folders named older read which release a peer runs', () => {
-  assert.deepEqual(checkOlderDoors(sources), []);
+test('replication and the rules for Go are reached only through their index.ts', () => {
+  assert.deepEqual(checkDoors(sources), []);
 });
 
-test('a feature bit outside older/, or an import that bypasses its index.ts, is found', () => {
-  const broken = [
-    'const isNew = has(peer, FEATURE.links);',
-    'const isNew = (record.features & 64) !== 0;',
-    "import { Poll } from './older/polling.ts';",
-  ];
-  for (const line of broken) {
-    assert.equal(checkOlderDoors([sample('src/a/one.ts', line)]).length, 1, line);
-  }
-  const fine = [
-    sample('src/a/older/one.ts', 'const isNew = has(peer, FEATURE.links);'),
-    sample('src/a/older/two.ts', "import { Poll } from './polling.ts';"),
-    sample('src/a/one.ts', "import { Poll } from './older/index.ts';"),
-  ];
-  assert.deepEqual(checkOlderDoors(fine), []);
+test('an import that gets past such a door is found', () => {
+  const count = (path: string, to: string): number =>
+    checkDoors([sample(`src/networkdb/${path}`, `import type { X } from '${to}';`)]).length;
+  assert.equal(count('tables/a.ts', '../replication/flush/flush.ts'), 1);
+  assert.equal(count('replication/a.ts', '../go/rules.ts'), 1);
+  assert.equal(count('tables/a.ts', '../replication/index.ts'), 0);
+  assert.equal(count('replication/a.ts', './flush/flush.ts'), 0);
 });
 
-test('a question about a wire, a version or the traits of a member is found outside older/', () => {
-  const broken: [string, string][] = [
-    ['src/memberlist', "const isGo = config.wire === 'memberlist';"],
-    ['src/memberlist', "const hasSums = this.#context.wire.name !== 'protobuf';"],
-    ['src/memberlist', 'const hasNacks = (peer.versions[1] ?? 0) >= 4;'],
-    ['src/memberlist', 'const hasPorts = config.protocolVersion > 1;'],
-    ['src/tools/cli', 'const isNew = member.canAct;'],
-    ['src/tools/survey', 'const { canAnswer } = member;'],
-    ['src/tools/page', 'const isNew = traitsOf(node).canAct;'],
-    ['src/add-ons/cron', 'const at = run.times?.[0] ?? run.dueAt;'],
-    ['src/add-ons/cron', 'const isOld = run.times === undefined;'],
+test('only one file reads feature bits, and only the folders named go ask about Go', () => {
+  assert.deepEqual(checkPeerQuestions(sources), []);
+});
+
+test('such a question is found elsewhere', () => {
+  const kinds = 'networkdb/replica/peers/kinds.ts';
+  const broken: [string, string, string][] = [
+    ['tools/a.ts', kinds, 'const isNew = (record.features & 64) !== 0;'],
+    ['networkdb/a.ts', kinds, 'const isNew = ((nodes.get(it)?.features ?? 0) & BIT) !== 0;'],
+    ['networkdb/replication/a.ts', 'networkdb/go/a.ts', 'const skips = isGo(state, peer);'],
+    ...[
+      "const isGo = config.wire === 'memberlist';",
+      "const hasSums = this.#context.wire.name !== 'protobuf';",
+      'const hasNacks = (peer.versions[1] ?? 0) >= 4;',
+      'const hasPorts = config.protocolVersion > 1;',
+    ].map((line): [string, string, string] => ['memberlist/a.ts', 'memberlist/go/a.ts', line]),
   ];
-  for (const [folder, line] of broken) {
-    assert.equal(checkOlderDoors([sample(`${folder}/one.ts`, line)]).length, 1, line);
-    assert.deepEqual(checkOlderDoors([sample(`${folder}/older/one.ts`, line)]), []);
+  for (const [path, home, line] of broken) {
+    assert.equal(checkPeerQuestions([sample(`src/${path}`, line)]).length, 1, line);
+    assert.deepEqual(checkPeerQuestions([sample(`src/${home}`, line)]), []);
   }
 });
 

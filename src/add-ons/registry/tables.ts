@@ -6,7 +6,7 @@ import { REGISTRY_PREFIXES } from '../../networkdb/index.ts';
  * service's codec encodes. The number in a table's name is the version of that format.
  *
  *   registry:1:SERVICE           while it should get requests
- *   registry-failing:1:SERVICE   after a failed check has ended that. Members of 1.5 neither write nor read this table
+ *   registry-failing:1:SERVICE   after a failed check has ended that
  *
  * A reader can see both entries for a moment. The first one then counts. The node knows these names
  * (`networkdb/store/headroom.ts`), so that an entry can move between them in full tables too.

@@ -7,7 +7,7 @@ export interface LocalService {
   readonly hasSeeds: boolean;
   /**
    * Whether the start also waits for local processes that do not show their service, because one may be a replica that
-   * runs an earlier release.
+   * cannot show it.
    */
   readonly awaitsAnonymous: boolean;
 }

@@ -29,22 +29,6 @@ slow(
   },
 );
 
-test('a GraphQL subscription waits 100 ms at most for publishers that send only to watchers, as in 1.0', async () => {
-  await simulate({ nodes: 3 }, async (world) => {
-    const [own, ...others] = await Promise.all(world.nodes.map(({ db }) => db.joinNetwork('n')));
-    const copies = others.map((each) => each.channel('graphql', json(), { route: 'watchers' }));
-    for (const copy of copies) await copy.publish(1, { topics: ['earlier'] });
-    await world.sleep(100);
-    world.node('n3').pause(20_000);
-    const [heard, began] = [[] as unknown[], world.now];
-    await new NetworkPubSub(own!).subscribe('news', (payload) => heard.push(payload));
-    assert.equal(Math.round(world.now - began), 100);
-    await copies[0]!.publish('at once', { topics: ['news'] });
-    await world.sleep(100);
-    assert.deepEqual(heard, ['at once']);
-  });
-});
-
 test('GraphQL clients get one object with sharePayloads, and otherwise a copy each', () =>
   withPair(async (a, b, world) => {
     for (const sharePayloads of [true, undefined]) {

@@ -152,39 +152,44 @@ function cyclesOf(targets: ReadonlyMap<string, readonly string[]>): string[] {
   return findings;
 }
 
-/** Names that read which release a peer runs. */
-const RELEASE_QUESTIONS = new Set(['FEATURE', 'announces', 'canAct', 'canAnswer']);
+/** The folders that others may enter only through their index.ts. */
+const DOORS = ['src/memberlist/go/', 'src/networkdb/go/', 'src/networkdb/replication/'];
 
-/** Expressions that do the same, in the folder that each is listed with. */
-const RELEASE_EXPRESSIONS: readonly (readonly [folder: string, pattern: RegExp])[] = [
-  ['src/memberlist/', /^[\w.#]*\bwire(\.name)? [!=]== '\w+'$/],
-  ['src/memberlist/', /\bversions\[\d\]$/],
-  ['src/memberlist/', /^[\w.#]*\bprotocolVersion [<>!=]=* \d+$/],
-  ['src/add-ons/cron/', /\btimes(\?\.\[\d\]| [!=]== undefined)$/],
+/** Finds imports that get into one of those folders past its index.ts. */
+export function checkDoors(files: readonly SourceFile[]): string[] {
+  return files.flatMap(importsOf).flatMap(({ from, to, line }) => {
+    const folder = DOORS.find((door) => to.startsWith(door) && !from.startsWith(door));
+    const isFine = folder === undefined || to === `${folder}index.ts`;
+    return isFine ? [] : `${from}:${line} imports ${to}: not through its index.ts`;
+  });
+}
+
+const KINDS = 'src/networkdb/replica/peers/kinds.ts';
+
+/** Expressions that ask what a peer runs: where each is looked for, and where it belongs. */
+const PEER_QUESTIONS: readonly (readonly [within: string, pattern: RegExp, home: string])[] = [
+  ['src/', /^[\w.#?()]*\bfeatures\b[^&]* & \w[\w.]*$/, KINDS],
+  ['src/networkdb/', /^isGo\(/, 'src/networkdb/go/'],
+  ['src/memberlist/', /^[\w.#]*\bwire(\.name)? [!=]== '\w+'$/, 'src/memberlist/go/'],
+  ['src/memberlist/', /\bversions\[\d\]$/, 'src/memberlist/go/'],
+  ['src/memberlist/', /^[\w.#]*\bprotocolVersion [<>!=]=* \d+$/, 'src/memberlist/go/'],
 ];
 
-/** Finds code outside the folders `older/` that asks which release a peer runs, or that gets in past their index.ts. */
-export function checkOlderDoors(files: readonly SourceFile[]): string[] {
+/** Finds code that reads feature bits, or asks about Go, outside the place for that. */
+export function checkPeerQuestions(files: readonly SourceFile[]): string[] {
   return files.flatMap((file) => {
-    const findings = importsOf(file).flatMap(({ to, line }) => {
-      const folder = /^.*\/older\//.exec(to)?.[0];
-      const isFine =
-        folder === undefined || file.path.startsWith(folder) || to === `${folder}index.ts`;
-      return isFine ? [] : `${file.path}:${line} imports ${to}: not through its index.ts`;
-    });
-    if (file.path.includes('/older/')) return findings;
-    const patterns = RELEASE_EXPRESSIONS.filter(([folder]) => file.path.startsWith(folder));
+    const { path } = file;
+    const asked = PEER_QUESTIONS.filter(
+      ([within, , home]) => path.startsWith(within) && !path.startsWith(home),
+    );
+    const findings: string[] = [];
     walkNodes(parse(file), (node) => {
-      const isQuestion = ts.isIdentifier(node) && RELEASE_QUESTIONS.has(node.text);
-      const isBitTest =
-        ts.isBinaryExpression(node) &&
-        node.operatorToken.kind === ts.SyntaxKind.AmpersandToken &&
-        /\bfeatures\b/.test(node.getText());
       const isExpression =
-        (ts.isBinaryExpression(node) || ts.isElementAccessExpression(node)) &&
-        patterns.some(([, pattern]) => pattern.test(node.getText()));
-      if (isQuestion || isBitTest || isExpression)
-        findings.push(`${file.path}: ${node.getText()}: ask older/`);
+        ts.isBinaryExpression(node) ||
+        ts.isElementAccessExpression(node) ||
+        ts.isCallExpression(node);
+      const found = isExpression && asked.find(([, pattern]) => pattern.test(node.getText()));
+      if (found) findings.push(`${path}: ${node.getText()}: ask ${found[2]}`);
     });
     return findings;
   });

@@ -4,10 +4,9 @@ import type { EntryLocation, StoredEntry } from '../../store/entry.ts';
 import { locationKey } from '../../store/map-keys.ts';
 import type { StoreContext, Write } from '../../replica/write.ts';
 import { currentWrite } from '../../replica/write.ts';
-import { knowsKeyspace } from '../../replica/peers/kinds.ts';
 
 /*
- * Confirms writes without a link: with members of 0.2, and where no link can be opened. A poll sends the member
+ * Confirms writes where no link can be opened. A poll sends the member
  * repeated queries. Each asks whether the member has the same checksum as we do for the writes up to the Lamport time
  * at which the poll began.
  *
@@ -115,7 +114,7 @@ export class Poll {
     let [upTo, bytes] = [progress.delivered, 0];
     const carry = (address: EntryLocation): void => {
       const write = currentWrite(state, address, state.clock.now());
-      if (write === null || !knowsKeyspace(state, member, address.keyspace)) return;
+      if (write === null) return;
       writes.push(write);
       bytes += write.message.length;
     };
@@ -134,9 +133,9 @@ export class Poll {
       onAnswer(isComplete && keyspaces.length === 0);
     });
     if (progress.requests.push(request) > MAX_OPEN_QUERIES) progress.requests.shift()?.cancel();
-    const checksums = [...this.#polled.owners]
-      .filter(([keyspace]) => knowsKeyspace(state, member, keyspace))
-      .map(([keyspace, owners]) => this.#client.summarize(keyspace, owners, this.#time));
+    const checksums = [...this.#polled.owners].map(([keyspace, owners]) =>
+      this.#client.summarize(keyspace, owners, this.#time),
+    );
     const events = writes.map(({ message }) => message);
     request.sendBehind(member, events, checksums);
   }

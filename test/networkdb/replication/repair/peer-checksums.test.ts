@@ -11,7 +11,7 @@ import { addChecksum, emptyChecksum } from '../../../../src/networkdb/store/chec
 import { randomBelow, SeededRandom } from '../../../../src/runtime/index.ts';
 import { PLAIN } from '../../../../testkit/plain-write.ts';
 import { slow } from '../../../support/slow.ts';
-import { GO, names, ScriptedNode } from '../sync/scripted-node.ts';
+import { names, ScriptedNode } from '../sync/scripted-node.ts';
 
 /** The checksum for a peer, added up from all entries' groups. */
 function recounted({ state }: ScriptedNode, peer: string): Checksum | null {
@@ -25,10 +25,10 @@ function recounted({ state }: ScriptedNode, peer: string): Checksum | null {
 slow('the running checksum for each peer equals a recount, whatever has changed', () => {
   const random = new SeededRandom(1);
   const pick = <T>(items: readonly T[]): T => items[randomBelow(random, items.length)] as T;
-  const [peers, networks] = [['a', 'b', 'old'], names(3, 'network-')];
+  const [peers, networks] = [['a', 'b', 'c'], names(3, 'network-')];
   const node = new ScriptedNode();
   const { attachments, networkClock, replica, store } = node.state;
-  for (const peer of peers) node.list(peer, peer === 'old' ? GO : {});
+  for (const peer of peers) node.list(peer);
   const ownedKeyspace = (network: string) => keyspacesOf(network)[0] ?? assert.fail();
   const anyEntry = (network: string) =>
     store.get(pick(keyspacesOf(network).slice(0, 2)), 't', pick(names(4)));
