@@ -1,6 +1,7 @@
 import { utf8 } from '../../../src/networkdb/index.ts';
 import { DEFAULT_STALL_TIMEOUT_MS } from '../../../src/networkdb/replica/peers/stall-timeout.ts';
 import type { Step } from '../run/script.ts';
+import type { Dice } from './dice.ts';
 import type { Member } from './member.ts';
 import { deployWhileIdle, moveDuringFaults } from './moves.ts';
 import type { Episode } from './plan.ts';
@@ -8,13 +9,6 @@ import type { Platform } from './platform.ts';
 import { HUB, WORKER } from './platform.ts';
 
 /* What happens to services and tenants. Each episode starts with members that agree, so any can be left out. */
-
-/** The random choices of an episode. */
-export interface Dice {
-  oneOf<T>(items: readonly T[]): T;
-  /** Draws different items, or all if there are no more. */
-  someOf<T>(items: readonly T[], count: number): T[];
-}
 
 /** The services that know nothing of tenants. A run has the first `nodes` of them. */
 export const SERVICES: readonly string[] = ['shop', 'billing', 'mail'];

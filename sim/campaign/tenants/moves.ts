@@ -1,6 +1,6 @@
 import { TODAY } from '../../../testkit/released-program.ts';
 import type { Step } from '../run/script.ts';
-import type { Dice } from './episodes.ts';
+import type { Dice } from './dice.ts';
 import type { Member } from './member.ts';
 import type { Platform } from './platform.ts';
 import { HUB } from './platform.ts';

@@ -4,7 +4,7 @@ import { runEpisodes } from '../run/episodic.ts';
 import type { Outcome, RunOptions } from '../run/outcome.ts';
 import { programsOf } from '../run/mixes.ts';
 import type { Plan } from '../run/settings.ts';
-import type { Dice } from './episodes.ts';
+import type { Dice } from './dice.ts';
 import { addTenants, EPISODES, SERVICES } from './episodes.ts';
 import type { Episode } from './plan.ts';
 import { HUB, Platform, WORKER } from './platform.ts';
