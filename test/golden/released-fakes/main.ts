@@ -1,10 +1,10 @@
 import type { Release } from '../../../testkit/released.ts';
 import { releaseFolder, RELEASES } from '../../../testkit/released.ts';
+import { unexplained } from '../released-breaks.ts';
 import { errorsOf, STRICTNESSES } from './compile.ts';
 import { Declarations } from './declarations.ts';
 import type { Resolution } from './inferred-exports.ts';
 import { declarationErrorsOf, inferredExportsOf, RESOLUTIONS } from './inferred-exports.ts';
-import { UPGRADE_STEPS } from './upgrade-steps.ts';
 import type { Use } from './uses.ts';
 import { usesOf } from './uses.ts';
 
@@ -49,14 +49,15 @@ function check(release: Release): string[] {
   compare('main entry alone', ofMain, exporting(api.imports.slice(0, 1), RESOLUTIONS.nodenext));
   compare('node10', exported, exporting(api.imports, RESOLUTIONS.node10));
   const names = new Set(Array.from(checked, ({ name }) => name));
-  const known = UPGRADE_STEPS[release] ?? [];
   console.log(
-    `${release}: ${checked.size} uses of ${names.size} functions; ${known.length} kinds of use have an upgrade step`,
+    `${release}: ${checked.size} uses of ${names.size} functions; ${broken.size} no longer compile`,
   );
   return [
     ...callables.flatMap(({ name }) => (names.has(name) ? [] : `${name}: no use was checked`)),
-    ...known.flatMap((use) => (broken.has(use) ? [] : `${use}: needs no upgrade step any more`)),
-    ...[...broken].flatMap(([use, why]) => (known.includes(use) ? [] : `${use}: broken${why}`)),
+    ...unexplained(
+      'uses',
+      Array.from(broken, ([use, why]) => `${use}: broken${why}`),
+    ),
   ];
 }
 

@@ -1,0 +1,50 @@
+/** A change that programs of the last release notice. */
+export interface Break {
+  /** Words of its step in docs/run/upgrading.md. */
+  readonly step: string;
+  /** The generated uses that no longer compile, as `entry: function, form (mode)`. See `released-fakes/`. */
+  readonly uses?: RegExp;
+  /** The compiler's errors in the release's examples, manual and imports. See `released-programs.ts`. */
+  readonly errors?: RegExp;
+  /** The names of the release's tests that fail, and its programs' new warnings. See `released-behaviour.ts`. */
+  readonly failures?: RegExp;
+}
+
+/** Every pattern must match something, so empty this list when a newer release is pinned. */
+export const BREAKS: readonly Break[] = [
+  {
+    step: '`revoke` has no default',
+    uses: /\.rotateKey, (call|value|bound value|typed wrapper|argument of map\(\)|fake that replaces its arguments) \(/,
+  },
+  {
+    step: '`BroadcastQueue`',
+    uses: /^networkdb\/memberlist: (Broadcast(Queue(Options)?)?|retransmitLimit)[.,]/,
+    errors: /names\.ts.*'(Broadcast(Queue(Options)?)?|retransmitLimit)'/,
+  },
+  { step: '`Wire.sharedNodes`', uses: /^networkdb\/codec: Wire\.sharedNodes,/ },
+  {
+    step: '`allowEarlyEviction()`',
+    uses: /^networkdb\/simulator: ProcessParts\.checks\.\S+\.(exempt|allowEarlyEviction),/,
+  },
+  {
+    step: 'Each function has one signature now',
+    uses: /: (etcd|kubernetes), (typed wrapper|typed mock|fake that passes its arguments to typed code) \(/,
+  },
+];
+
+/** @returns each finding that no break explains, and a line for each break that explains none */
+export function unexplained(
+  kind: 'uses' | 'errors' | 'failures',
+  findings: readonly string[],
+  breaks = BREAKS,
+): string[] {
+  const patterns = breaks.flatMap((each) => each[kind] ?? []);
+  const matches = (pattern: RegExp, finding: string): boolean =>
+    pattern.test(finding.split('\n', 1).join());
+  return [
+    ...findings.filter((finding) => !patterns.some((pattern) => matches(pattern, finding))),
+    ...patterns
+      .filter((pattern) => !findings.some((finding) => matches(pattern, finding)))
+      .map((pattern) => `${pattern} is listed in released-breaks.ts, but nothing breaks so`),
+  ];
+}
