@@ -90,7 +90,8 @@ class Episode {
       this.#split();
       await world.sleep(this.#pick([0, NOTICED_MS, NOTICED_MS]));
     }
-    if (trouble === 'a partition and a new member') {
+    // A new member learns only from today's members who is behind the partition.
+    if (trouble === 'a partition and a new member' && !service.isMixed) {
       await world.sleep(NOTICED_MS);
       const isApart = this.#apart.includes(caller.host);
       caller = await service.add(service.newest, (host) => {
@@ -190,7 +191,7 @@ class Episode {
   async #slip(list: readonly string[], old: string): Promise<void> {
     const service = this.#service;
     // The last release takes a slip for an order.
-    if (service.pods.some(({ program }) => program !== service.newest)) return;
+    if (service.isMixed) return;
     const pod = this.#pick(service.pods);
     for (const keys of [this.#pick([list, [old]]), list]) {
       service.type(pod, keys);

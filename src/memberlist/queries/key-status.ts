@@ -1,50 +1,83 @@
-import type { AskContext } from './ask-member.ts';
-import { askMember } from './ask-member.ts';
-import type { StatusHead } from './lines.ts';
+import { sample } from '../../runtime/index.ts';
 import { reportOf } from '../key-state/outgoing.ts';
+import type { KeysContext } from '../keys/key-manager.ts';
+import type { KeyStatus } from '../keys/keyring-api.ts';
 import type { Uses } from '../member-context.ts';
 import type { MemberRecord } from '../members/member.ts';
 import { isMember } from '../members/member.ts';
-import type { KeysContext } from '../keys/key-manager.ts';
-import type { KeyStatus } from '../keys/keyring-api.ts';
+import type { AskContext } from './ask-member.ts';
+import { askMember } from './ask-member.ts';
+import type { StatusHead } from './lines.ts';
+
+type Context = AskContext & KeysContext & Uses<'ports' | 'table'>;
+
+/** What a member says about its keys, and about the members that may run behind a partition. */
+interface Report extends Pick<StatusHead, 'absent' | 'admits'> {
+  readonly keys: readonly { readonly fingerprint: string }[];
+}
 
 /** Asks all members what they do with a key. Only their answers travel, and no key. */
-export async function keyStatus(
-  context: AskContext & KeysContext & Uses<'table'>,
-  fingerprint: string,
-): Promise<KeyStatus> {
-  const { majority, store } = context.keyManager;
+export async function keyStatus(context: Context, fingerprint: string): Promise<KeyStatus> {
+  const reports = await reportsOf(context, context.table.all().filter(isMember));
+  context.queries.stopped.throwIfAborted();
+  const silent = absentIn(context, reports);
   const found: Record<keyof KeyStatus, string[]> = {
     using: [],
     accepting: [],
     lacking: [],
-    silent: majority.absent(),
+    silent,
   };
-  const listOf = ({ admits, keys }: Report): keyof KeyStatus => {
-    const at = keys.findIndex((key) => key.fingerprint === fingerprint);
-    return at === 0 ? 'using' : at > 0 || admits.includes(fingerprint) ? 'accepting' : 'lacking';
-  };
-  const ask = async ({ address, isLocal }: MemberRecord): Promise<keyof KeyStatus> => {
-    if (isLocal) return listOf({ ...reportOf(store.keys), keys: store.keys.ring });
-    const lines = askMember(context, address, { ask: 'status' }, ANSWER_MS, { signal: undefined });
-    for await (const head of lines) return listOf(head as StatusHead);
-    return 'silent';
-  };
-  const open = context.table.all().filter(isMember);
-  const work = async (): Promise<void> => {
-    for (let record = open.pop(); record !== undefined; record = open.pop())
-      found[await ask(record).catch(() => 'silent' as const)].push(record.name);
-  };
-  await Promise.all(Array.from({ length: AT_ONCE }, work));
-  context.queries.stopped.throwIfAborted();
-  for (const names of Object.values(found)) names.sort();
+  for (const [name, report] of reports) {
+    const at = report?.keys.findIndex((key) => key.fingerprint === fingerprint);
+    if (report === null) silent.push(name);
+    else if (at === 0) found.using.push(name);
+    else
+      found[at !== -1 || report.admits.includes(fingerprint) ? 'accepting' : 'lacking'].push(name);
+  }
+  for (const list of Object.keys(found) as (keyof KeyStatus)[])
+    found[list] = [...new Set(found[list])].sort();
   return Object.freeze(found);
 }
 
-interface Report {
-  readonly admits: readonly string[];
-  readonly keys: readonly { readonly fingerprint: string }[];
+/** The members that may run behind a partition. A member that has joined since learns of them only by asking. */
+export async function absentMembers(context: Context): Promise<string[]> {
+  const peers = context.table.all().filter((record) => isMember(record) && !record.isLocal);
+  return absentIn(
+    context,
+    await reportsOf(context, sample(context.ports.random, peers, WITNESSES)),
+  );
+}
+
+function absentIn({ keyManager, table }: Context, reports: Map<string, Report | null>): string[] {
+  const told = [...reports.values()].flatMap((report) => report?.absent ?? []);
+  const members = new Set(table.all().flatMap((record) => (isMember(record) ? record.name : [])));
+  return [...keyManager.majority.absent(), ...told].filter((name) => !members.has(name));
+}
+
+/** By name; null for a member that gives no valid answer in time. */
+async function reportsOf(context: Context, members: readonly MemberRecord[]) {
+  const { keys: ours } = context.keyManager.store;
+  const ask = async ({ address, isLocal }: MemberRecord): Promise<Report | null> => {
+    if (isLocal) return { ...reportOf(ours), keys: ours.ring };
+    const lines = askMember(context, address, { ask: 'status' }, ANSWER_MS, { signal: undefined });
+    for await (const head of lines) {
+      const { absent = [], admits, keys } = head as StatusHead;
+      // A malformed answer throws here.
+      const names = keys.map(({ fingerprint }) => ({ fingerprint }));
+      return { absent: absent.slice(0, MAX_ABSENT).map(String), admits: [...admits], keys: names };
+    }
+    return null;
+  };
+  const [open, reports] = [[...members], new Map<string, Report | null>()];
+  const work = async (): Promise<void> => {
+    for (let record = open.pop(); record !== undefined; record = open.pop())
+      reports.set(record.name, await ask(record).catch(() => null));
+  };
+  await Promise.all(Array.from({ length: AT_ONCE }, work));
+  return reports;
 }
 
 const ANSWER_MS = 3000;
 const AT_ONCE = 32;
+const WITNESSES = 8;
+const MAX_ABSENT = 1000;

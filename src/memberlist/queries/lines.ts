@@ -45,6 +45,8 @@ export type StatusHead = Readonly<{
   revokedInFile: readonly string[];
   /** The keys in the member's key file that are not revoked. */
   validInFile: readonly string[];
+  /** The failed members that may still run, and that a revocation would shut out. Members of 1.9 do not say. */
+  absent?: readonly string[];
 }>;
 
 /** In `status`: how much of a limit is used. */

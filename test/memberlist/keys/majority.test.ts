@@ -73,6 +73,15 @@ slow(
   },
 );
 
+slow('a job that joins the larger side learns from the members whom it shuts out', async () => {
+  await simulate({ nodes: 5, config }, async (world) => {
+    await cutOff(world, 'n4', 'n5');
+    const job = await world.spawn();
+    assert.deepEqual((await job.db.keyring.status({ key: OLD })).silent, ['n4', 'n5']);
+    assert.deepEqual((await revoke(job)).missing, ['n4', 'n5']);
+  });
+});
+
 slow('dead machines stop counting a minute after new members have replaced them', async () => {
   await simulate({ nodes: 3, config }, async (world) => {
     for (const name of ['n2', 'n3']) world.node(name).pause(3_600_000);
