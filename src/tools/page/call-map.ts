@@ -96,7 +96,7 @@ function edgesTo(service: CalledService, to: Box, boxOfCaller: ReadonlyMap<strin
     return {
       from,
       to,
-      state: isFailing ? 'failing' : reports.length === 0 ? 'unreported' : 'ok',
+      state: isFailing ? 'failing' : 'ok',
       count: sum('count'),
       failures: sum('failures'),
       perSecond: sum('perSecond'),

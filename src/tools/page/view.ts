@@ -151,8 +151,7 @@ export interface ViewEdge extends Pick<ViewCalls, 'count' | 'failures' | 'perSec
   /** Places in `boxes`. */
   readonly from: number;
   readonly to: number;
-  /** `unreported`: the callers read the service's list, but their release cannot report calls. */
-  readonly state: 'ok' | 'failing' | 'unreported';
+  readonly state: 'ok' | 'failing';
   /** Its height in each column between its ends, from left to right. */
   readonly lanes: readonly number[];
 }

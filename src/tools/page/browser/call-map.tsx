@@ -14,7 +14,7 @@ const GAP = { least: 56, most: 170 };
 /** A wider map scrolls rather than shrink its text further. */
 const LEAST_SCALE = 0.75;
 const LABEL_LENGTH = 18;
-const EDGE_TONES = { ok: 'plain', failing: 'bad', unreported: 'plain unreported' } as const;
+const EDGE_TONES = { ok: 'plain', failing: 'bad' } as const;
 
 /** Who calls whom, from left to right. Pointing at a box, or focusing it, singles out its calls. */
 export function CallMap({ map }: { map: ViewMap }): JSX.Element {
@@ -63,9 +63,6 @@ export function CallMap({ map }: { map: ViewMap }): JSX.Element {
       <p class="legend dim">
         <span class="plain">calls, thicker if more</span>
         <span class="bad dashed">calls fail</span>
-        {edges.some(({ state }) => state === 'unreported') && (
-          <span class="plain dotted">the caller is too old to report</span>
-        )}
       </p>
       {omittedEdges > 0 && <p class="none">Not shown: {count(omittedEdges)} quieter edges.</p>}
     </Section>
@@ -130,10 +127,7 @@ function Edge(props: {
   const from = props.boxes[edge.from] as ViewBox;
   const to = props.boxes[edge.to] as ViewBox;
   const { line, arrow } = shapeOf(from, to, edge.lanes, props.step);
-  const figures =
-    edge.state === 'unreported'
-      ? 'not reported'
-      : `${rateText(edge)} calls/s, ${successText(edge) ?? 'none'} succeed`;
+  const figures = `${rateText(edge)} calls/s, ${successText(edge) ?? 'none'} succeed`;
   return (
     <g class={`edge ${EDGE_TONES[edge.state]} ${props.emphasis}`}>
       <title>{`${from.label} → ${to.label}: ${figures}`}</title>

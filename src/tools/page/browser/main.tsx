@@ -28,7 +28,8 @@ function App(): JSX.Element {
   );
   const view = polled.data?.view ?? null;
   const error = polled.error ?? polled.data?.error ?? null;
-  const verdict = error === null ? view && headlineOf(view) : 'NO CONTACT';
+  const trouble = polled.error === null && polled.data?.isKeyRefused ? 'Key revoked' : 'No contact';
+  const verdict = error === null ? view && headlineOf(view) : trouble.toUpperCase();
   useEffect(() => {
     document.title = [verdict, view?.name ?? 'networkdb'].filter(Boolean).join(' · ');
   }, [verdict, view?.name]);
@@ -56,7 +57,7 @@ function App(): JSX.Element {
       </header>
       {error !== null && (
         <p class="lost" role="alert">
-          No contact: {error}. What follows may be out of date.
+          {trouble}: {error}.{view !== null && ' What follows may be out of date.'}
         </p>
       )}
       {view === null ? (
