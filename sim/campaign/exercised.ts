@@ -77,6 +77,8 @@ const LEAST: Readonly<Record<string, number>> = {
   'registry: kills of a quiet backend': 1,
   'registry: stops': 3,
   'registry: gateways cut off': 3,
+  'rollouts: refusal': 10,
+  'rollouts: partition': 10,
   'endings: shared': 10,
   'endings: flushed writes': 200,
   'full: reached limits.maxTombstones': 1,

@@ -164,13 +164,15 @@ export class Rollout {
       ...(members === 'majority' && { majorityOf: old.length }),
     });
     if (hurdle === 'partition') await world.sleep(this.#below(20_000));
-    if (hurdle === 'silence') world.partition([farHosts]);
+    // Unlike the rules below, a partition also silences the connections that are open.
+    if (hurdle === 'silence' && isInPlace) world.partition([farHosts]);
     if (hurdle === 'outage') world.names.setFailing(true);
     if (hurdle === 'freeze') for (const { process } of far) process.pause(ms);
-    if (hurdle === 'refusal') {
+    if (hurdle === 'silence' || hurdle === 'refusal') {
       const isCut = (from: string, to: string): boolean =>
         farHosts.includes(from) !== farHosts.includes(to);
-      world.network.dropDial = (from, to) => isCut(from, to.host) && 'refuse';
+      world.network.dropDial = (from, to) =>
+        isCut(from, to.host) && (hurdle === 'silence' || 'refuse');
       world.network.dropPacket = (from, to) => isCut(from.host, to.host);
     }
     this.#endsAt = world.now + ms;

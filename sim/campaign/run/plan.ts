@@ -11,6 +11,7 @@ import { featureOf, isAct } from '../service/acts.ts';
 import { FEATURES, ADDED_FEATURES } from '../service/caller.ts';
 import { shopPlanOf } from '../shop/plan.ts';
 import { isTenantsSeed, tenantsPlanOf } from '../tenants/plan.ts';
+import { isRolloutsSeed, rolloutsPlanOf } from '../rollouts/plan.ts';
 import { turnoverPlanOf } from '../turnover/plan.ts';
 import type { Below, Step, StepKind } from './script.ts';
 import { scriptOf } from './script.ts';
@@ -132,6 +133,7 @@ export function planOf(seed: number, variant: Variant = PLAIN): Plan {
   if (variant.isAllLarge === true) return largePlanOf(settings, below, faultOf);
   if (variant.isAllTenants === true) return tenantsPlanOf(settings, below, faultOf);
   if (variant.isAllEndings === true) return endingsPlanOf(settings, below);
+  if (variant.isAllRollouts === true) return rolloutsPlanOf(settings, below);
   if (variant.isAllFull === true) return fullPlanOf(settings, below);
   if (variant.isAllKeys === true) return keysPlanOf(settings, below);
   const isOld = variant.releases === 'today' && seed % OLD_EVERY === FIRST_OLD_SEED;
@@ -147,6 +149,7 @@ export function planOf(seed: number, variant: Variant = PLAIN): Plan {
   if (isUniform && seed % SHOP_EVERY === FIRST_SHOP_SEED)
     return shopPlanOf(settings, below, faultOf);
   if (isTenantsSeed(seed)) return tenantsPlanOf(settings, below, faultOf);
+  if (isRolloutsSeed(seed)) return rolloutsPlanOf(settings, below);
   if (isLargeSeed(seed)) return largePlanOf(settings, below, faultOf);
   return ordinaryPlanOf(settings, below);
 }

@@ -87,10 +87,7 @@ export class Platform {
     );
     const host = `10.0.1.${number}`;
     const hasFile = service === HUB || service === WORKER || this.#settings.hasDisk;
-    const config: NetworkDBOptions = {
-      silentSeeds: 'wait',
-      ...(hasFile && { tables: { file: TABLES_FILE } }),
-    };
+    const config: NetworkDBOptions = hasFile ? { tables: { file: TABLES_FILE } } : {};
     const join = this.#hosts.size > 0 && [SEEDS];
     this.world.names.set(SEEDS, [...this.#hosts.add(host)]);
     return this.#run(

@@ -13,7 +13,6 @@ import { simulate } from '../../../src/simulator/index.ts';
 import { FakeEtcd } from '../../../testkit/peers/fake-etcd.ts';
 import { slow } from '../../support/slow.ts';
 
-const WAIT = { config: { silentSeeds: 'wait' } } as const;
 const FULL = new TransportError('ERR_STORE_FAILED', 'database space exceeded');
 
 class Registry {
@@ -27,7 +26,7 @@ class Registry {
     this.#fake = new FakeEtcd(world.network.clock);
   }
 
-  async start(options: SpawnOptions, wrap = (seeds: Seeds) => seeds) {
+  async start(options: SpawnOptions = {}, wrap = (seeds: Seeds) => seeds) {
     const node = await this.#world.spawn({ ...options, join: false });
     const { clock, random } = node.runtime;
     const direct = this.#fake.connect();
@@ -39,45 +38,42 @@ class Registry {
     await node.db.join(
       wrap(new Etcd({ ...ports, prefix: 'db/', onProblem: () => undefined }).seeds()),
     );
-    const network = await node.db.joinNetwork('prod');
+    const network = await node.db.joinNetwork('prod', { waitForSync: false });
     return { node, network, flags: network.table('flags', utf8(), { lifetime: 'network' }) };
   }
 }
 
-slow(
-  "with silentSeeds: 'wait', a member that cannot register waits for the tables, and says why",
-  async () => {
-    await simulate({}, async (world) => {
-      const registry = new Registry(world);
-      const first = await registry.start(WAIT);
-      await first.network.ready({ timeoutMs: 100 });
-      first.flags.set('k', 'kept');
-      registry.refuses = () => true;
-      const second = await registry.start(WAIT);
-      await second.network.ready({ timeoutMs: 100 });
-      await first.node.stop();
-      const third = await registry.start(WAIT);
-      await assert.rejects(
-        third.network.ready({ timeoutMs: 60_000 }),
-        /cannot register in etcd \(database space exceeded/,
-      );
+slow('a member that cannot register waits for the tables, and says why', async () => {
+  await simulate({}, async (world) => {
+    const registry = new Registry(world);
+    const first = await registry.start();
+    await first.network.ready({ timeoutMs: 100 });
+    first.flags.set('k', 'kept');
+    registry.refuses = () => true;
+    const second = await registry.start();
+    await second.network.ready({ timeoutMs: 100 });
+    await first.node.stop();
+    const third = await registry.start();
+    await assert.rejects(
+      third.network.ready({ timeoutMs: 60_000 }),
+      /cannot register in etcd \(database space exceeded/,
+    );
 
-      // After the repair, the new member happens to register before the one that has the tables.
-      registry.refuses = (name) => {
-        if (name !== third.node.name) return true;
-        registry.refuses = () => false;
-        return false;
-      };
-      await third.network.ready({ timeoutMs: 20_000 });
-      assert.equal(third.flags.get('k'), 'kept');
-    });
-  },
-);
+    // After the repair, the new member happens to register before the one that has the tables.
+    registry.refuses = (name) => {
+      if (name !== third.node.name) return true;
+      registry.refuses = () => false;
+      return false;
+    };
+    await third.network.ready({ timeoutMs: 20_000 });
+    assert.equal(third.flags.get('k'), 'kept');
+  });
+});
 
 test('the record of an earlier process is no registration, also among several sources', async () => {
   await simulate({}, async (world) => {
     const registry = new Registry(world);
-    const options = { ...WAIT, name: 'shop-0' };
+    const options = { name: 'shop-0' };
     const { node } = await registry.start(options);
     await world.sleep(100);
     node.crash();
@@ -89,11 +85,11 @@ test('the record of an earlier process is no registration, also among several so
   });
 });
 
-test("without silentSeeds: 'wait', a member that cannot register is ready at once", async () => {
+test("with silentSeeds: 'ignore', a member that cannot register is ready at once", async () => {
   await simulate({}, async (world) => {
     const registry = new Registry(world);
     registry.refuses = () => true;
-    const { network } = await registry.start({});
+    const { network } = await registry.start({ config: { silentSeeds: 'ignore' } });
     await network.ready();
     assert.ok(world.now < 100, `it took ${world.now} ms`);
   });

@@ -316,6 +316,21 @@ slow(
   },
 );
 
+slow('a closed port does not speak for a silent one when a partition heals', async () => {
+  for (let healsMs = 20_000; healsMs < 32_000; healsMs += 1_500) {
+    await simulate({ seed: 1 }, async (world) => {
+      const options = { bindPorts: { from: 7946, to: 7957 } };
+      (await startReplica(world, 1, [], options)).settings.set('vat', '19');
+      world.network.dropDial = (from, to) => from !== to.host;
+      const fresh = await startReplica(world, 2, [hostOf(1)], options);
+      await world.sleep(healsMs - world.now);
+      world.network.dropDial = null;
+      await fresh.network.ready({ timeoutMs: 40_000 });
+      assert.equal(fresh.settings.get('vat'), '19', `healed after ${healsMs} ms`);
+    });
+  }
+});
+
 test('a member asks all of a long list before it starts a network', async () => {
   await simulate({ seed: 1 }, async (world) => {
     const old = await startReplica(world, 1, [], { bindPort: 9000 });
