@@ -207,3 +207,28 @@ test(
     await closed;
   },
 );
+
+test(
+  'fetch() is told to leave in every form of writeHead(), which keeps all cookies',
+  LIMIT,
+  async (t) => {
+    const cookies = ['a=1', 'b=2'];
+    const pairs = cookies.map((cookie) => ['set-cookie', cookie]);
+    for (const headers of [pairs, pairs.flat(), { 'set-cookie': cookies }]) {
+      const server = createServer();
+      const { url, close } = await serve(t, server, PATIENT);
+      const asked = fetch(url);
+      const response = await nextResponse(server);
+      const closed = close();
+      response.writeHead(200, headers).end('done');
+      const answer = await asked;
+      const seen = [
+        answer.headers.get('keep-alive'),
+        answer.headers.getSetCookie(),
+        await answer.text(),
+      ];
+      assert.deepEqual(seen, ['timeout=0', cookies, 'done']);
+      await closed;
+    }
+  },
+);

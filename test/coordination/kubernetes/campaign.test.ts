@@ -300,3 +300,17 @@ test('a client before version 1.0 is refused by name, also behind a wrapper', as
     { code: 'ERR_STORE_REFUSED', message },
   );
 });
+
+test('a short lease names a second more, because Go can count from a second too early', async () => {
+  for (const [ttlMs, seconds] of [
+    [2_000, 3],
+    [3_000, 3],
+    [15_000, 15],
+  ] as const) {
+    const election = new Election();
+    const terms = election.connect('a', 0).store.lead('jobs', { as: 'a', ttlMs });
+    void terms[Symbol.asyncIterator]().next();
+    await election.pass(1);
+    assert.equal(election.lease?.spec['leaseDurationSeconds'], seconds);
+  }
+});

@@ -4,7 +4,7 @@ import type { TableEntry } from '../table-snapshot.ts';
 export type IndexTerms<T> = (
   value: T,
   key: string,
-) => string | readonly string[] | null | undefined;
+) => string | readonly (string | null | undefined)[] | null | undefined;
 
 /**
  * A table's entries by term, from {@link Table.index}. Each read agrees with {@link Table.entries} at that moment.

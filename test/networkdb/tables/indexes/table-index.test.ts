@@ -320,3 +320,49 @@ slow(
     index.close();
   },
 );
+
+test('an entry is listed under its other terms if one is missing', () =>
+  alone(({ network, warnings }) => {
+    const users = network.table('users', json<{ email: string; phone?: string | null }>());
+    users.set('ann', { email: 'a' });
+    users.set('bob', { email: 'b', phone: null });
+    assert.deepEqual(
+      [users.index(({ email, phone }) => [email, phone]).keys(), warnings],
+      [['a', 'b'], []],
+    );
+  }));
+
+test("an index and a cache freeze their own copy of a schema's default", () =>
+  alone(({ network }) => {
+    const roles = ['reader'];
+    const codec = json((value) => ({ roles, ...(value as object) }));
+    const users = network.table('users', codec, { cache: true });
+    users.set('ann', {} as never);
+    const [entry] = users.index(() => 'all').get('all');
+    const frozen = [entry!.value.roles, users.get('ann')!.roles, roles].map((it) =>
+      Object.isFrozen(it),
+    );
+    assert.deepEqual(frozen, [true, true, false]);
+  }));
+
+test("an index's memory grows with its terms, and with the objects in its values", () =>
+  alone(({ network, node }) => {
+    const bytesOf = (name: string, value: unknown, termCount: number): number => {
+      const table = network.table(name, json());
+      for (let at = 0; at < 100; at += 1) table.set(`${at}`, value);
+      const before = node.db.stats().tables.memoryBytes;
+      const index = table.index(() => Array.from({ length: termCount }, (_, at) => `${at}`));
+      assert.equal(index.size, termCount);
+      return (node.db.stats().tables.memoryBytes - before) / 100;
+    };
+    // V8 takes at least 8 bytes for a place in a list, and 24 for an object.
+    assert.ok(bytesOf('terms', 1, 100) > 100 * 8);
+    assert.ok(
+      bytesOf(
+        'nested',
+        Array.from({ length: 100 }, () => ({})),
+        1,
+      ) >
+        100 * (8 + 24),
+    );
+  }));
