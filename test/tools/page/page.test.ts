@@ -182,6 +182,16 @@ slow('members that may not be asked make the verdict unknown', async () => {
   await shop.close();
 });
 
+test('the page names the entries that a member keeps of a network that it has left', async () => {
+  const shop = await Shop.of(2);
+  const network = await shop.settle(shop.node(2).db.joinNetwork('tenant'));
+  network.table('t', json(), { lifetime: 'network' }).set('k', 1);
+  network.leave();
+  const { notes } = await viewOf(shop, pageOf(shop.node(1).db));
+  assert.deepEqual(notes, ['d2 keeps 1 lasting entry of a network that it is not on: tenant (1)']);
+  await shop.close();
+});
+
 test('the page names a revoked key that a read-only file still lists', async () => {
   const [shop, files, host, next] = [new Shop(), new MemoryFiles(), '10.0.7.7', '08'.repeat(32)];
   files.set('/keys', KEY);

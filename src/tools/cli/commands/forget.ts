@@ -43,7 +43,7 @@ export const forget: Command = {
     } else if (inEtcd === 'absent') {
       tellNotes(terminal, [`etcd does not list ${name} under this prefix`]);
     }
-    if (member === undefined && !wasInEtcd) {
+    if (member === undefined && forgottenBy === 0 && !wasInEtcd) {
       throw new Failure(EXIT.problem, `there is no failed member ${JSON.stringify(name)}`);
     }
     await printResult(context, { name, forgottenBy, missing, wasInEtcd }, [

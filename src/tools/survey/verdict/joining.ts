@@ -1,4 +1,4 @@
-import { NO_COPY_PREFIX } from '../../../networkdb/index.ts';
+import { NO_COPY_PREFIX, SILENT_HOLDER_PREFIX } from '../../../networkdb/index.ts';
 import { duration } from '../../../runtime/index.ts';
 import { counted, named } from '../asking.ts';
 import type { Status } from '../status.ts';
@@ -12,13 +12,20 @@ import type { Finding } from './finding.ts';
 
 /** Longer than a first member waits for DNS. */
 const STUCK_MS = 60_000;
-/** The wait for a copy of an existing network has no limit, so it is a problem as soon as the member warns of it. */
+/** A wait for a copy has no limit, so it is a problem as soon as the member warns of it. */
 const NO_COPY_STUCK_MS = 10_000;
 const MAX_NOTES = 3;
 const FIX =
   'remove the cause that it names: it needs seeds that answer, the key and label of the cluster, a name of its own, and TCP to the members';
 const NO_COPY_FIX =
   'if members with the tables still run, correct the seeds or the firewall that keeps it from them; at a first start, or if every copy is lost, start one member without NETWORKDB_EXISTING_NETWORKS, and then import your backup';
+const SILENT_HOLDER_FIX =
+  'let it reach that member; if that is gone for good, run networkdb forget for it, and then import your backup';
+/** The fixes of the waits for a copy, by the start of their reason. */
+const COPY_FIXES = [
+  [NO_COPY_PREFIX, NO_COPY_FIX],
+  [SILENT_HOLDER_PREFIX, SILENT_HOLDER_FIX],
+] as const;
 
 /** The network on which a member has been joining longest. */
 export interface Joining {
@@ -76,8 +83,8 @@ function joinersOf(
     if (joining === null) return [];
     const { forMs, network, reason } = joining;
     const text = `${name} has been joining ${network} for ${duration(forMs)}, because ${reason}`;
-    const lacksCopy = reason.startsWith(NO_COPY_PREFIX);
-    const isStuck = forMs >= (lacksCopy ? NO_COPY_STUCK_MS : STUCK_MS);
-    return { member: name, isStuck, text, fix: lacksCopy ? NO_COPY_FIX : FIX };
+    const [, copyFix] = COPY_FIXES.find(([prefix]) => reason.startsWith(prefix)) ?? [];
+    const isStuck = forMs >= (copyFix === undefined ? STUCK_MS : NO_COPY_STUCK_MS);
+    return { member: name, isStuck, text, fix: copyFix ?? FIX };
   });
 }
