@@ -136,7 +136,7 @@ function variantOf(values: CommandValues): Variant {
   }).flatMap(([name, isOn]) => (isOn === true ? name : []));
   if (
     other !== undefined &&
-    !((large ?? liveness ?? rollouts ?? keys) === true && other === 'mixed')
+    !((large ?? liveness ?? tenants ?? rollouts ?? keys) === true && other === 'mixed')
   )
     throw new UsageError(`--${mode} cannot be combined with --${other}`);
   const releases = only ?? (mixed === true ? 'mixed' : 'today');

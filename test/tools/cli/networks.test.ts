@@ -162,28 +162,37 @@ slow('status stays OK beside kept entries, and names their keeper and networks',
     network.leave();
   }
   const { exitCode, output } = await shop.run(['status']);
-  assert.match(output, /^OK.*\nkept: d2 keeps 3 lasting .*: tenant-2 \(2\), tenant-1 \(1\)\n/);
+  assert.match(
+    output,
+    /^shop: OK.*\nkept: d2 keeps 3 lasting .*: tenant-2 \(2\), tenant-1 \(1\)\n/,
+  );
   assert.equal(exitCode, 0);
   await shop.close();
 });
 
-slow('doctor names a silent holder, and forget ends the wait of members that know it only by report', async () => {
-  const shop = await Shop.of(2);
-  const held = await shop.settle(shop.node(2).db.joinNetwork('tenant'));
-  held.table('t', utf8(), { lifetime: 'network' }).set('k', 'v');
-  await shop.sleep(1_000);
-  const { db, host } = await shop.spawnDb({ encryption: { keys: [KEY] } });
-  for (const other of [host, shop.node(1).host]) shop.network.cut(other, shop.node(2).host);
-  await shop.sleep(20_000);
-  db.on('warning', () => undefined);
-  await shop.settle(db.join([shop.node(1).host]));
-  await shop.settle(db.joinNetwork('shop'));
-  await shop.settle(shop.node(1).db.stop());
-  const network = await db.joinNetwork('tenant', { waitForSync: false });
-  await shop.sleep(15_000);
-  const run = (...args: string[]) => shop.run([...args, '--seed', host]);
-  assert.match((await run('doctor')).output, /may still run \(d2\)[^]*run networkdb forget for it/);
-  assert.equal((await run('forget', 'd2')).output, 'd2 was forgotten by 1 member\n');
-  await shop.settle(network.ready({ timeoutMs: 5_000 }));
-  await shop.close();
-});
+slow(
+  'doctor names a silent holder, and forget ends the wait of members that know it only by report',
+  async () => {
+    const shop = await Shop.of(2);
+    const held = await shop.settle(shop.node(2).db.joinNetwork('tenant'));
+    held.table('t', utf8(), { lifetime: 'network' }).set('k', 'v');
+    await shop.sleep(1_000);
+    const { db, host } = await shop.spawnDb({ encryption: { keys: [KEY] } });
+    for (const other of [host, shop.node(1).host]) shop.network.cut(other, shop.node(2).host);
+    await shop.sleep(20_000);
+    db.on('warning', () => undefined);
+    await shop.settle(db.join([shop.node(1).host]));
+    await shop.settle(db.joinNetwork('shop'));
+    await shop.settle(shop.node(1).db.stop());
+    const network = await db.joinNetwork('tenant', { waitForSync: false });
+    await shop.sleep(15_000);
+    const run = (...args: string[]) => shop.run([...args, '--seed', host]);
+    assert.match(
+      (await run('doctor')).output,
+      /may still run \(d2\)[^]*run networkdb forget for it/,
+    );
+    assert.equal((await run('forget', 'd2')).output, 'd2 was forgotten by 1 member\n');
+    await shop.settle(network.ready({ timeoutMs: 5_000 }));
+    await shop.close();
+  },
+);
