@@ -4,10 +4,11 @@ import { test } from 'node:test';
 
 import { utf8 } from '../../../../src/index.ts';
 import { Compaction } from '../../../../src/networkdb/tables/file/compaction.ts';
-import type { LogFile } from '../../../../src/networkdb/tables/file/log-file.ts';
+import { LogFile } from '../../../../src/networkdb/tables/file/log-file.ts';
 import type { Clock } from '../../../../src/runtime/index.ts';
 import { slow, slowAfterFirst } from '../../../support/slow.ts';
-import { diskWith, PATH, start, withNode } from './disk.ts';
+import type { start } from './disk.ts';
+import { Disk, diskWith, PATH, withNode } from './disk.ts';
 import { entryOf } from './lines.ts';
 
 type Started = Awaited<ReturnType<typeof start>>;
@@ -97,7 +98,8 @@ slow('a file that only grows is never rewritten, and a busy one once in 90 s', a
 
 test('purges of a large file are a second apart for each megabyte', () => {
   const clock = { now: () => 0 } as Clock;
-  const compaction = new Compaction({ bytes: 0, maxBytes: Infinity } as LogFile, clock);
+  const file = new LogFile(new Disk().store(clock), PATH, 'n1', false);
+  const compaction = new Compaction(file, clock);
   Object.defineProperty(compaction.needed, 'bytes', { value: 307_200_000 });
   assert.equal(compaction.msToPurge, Infinity);
   compaction.fileRead({ hasOutdatedLines: true, isRegular: true });
