@@ -6,4 +6,3 @@
 
 export { GoBridge } from './bridge.ts';
 export * from './rules.ts';
-export { endsRequest, SECOND_ANSWER_MS } from './unnumbered.ts';

@@ -1,4 +1,4 @@
-import type { NetworkEvent } from '../../codec/index.ts';
+import type { BulkSync, NetworkEvent } from '../../codec/index.ts';
 import type { Uses } from '../replica/context.ts';
 import { isCurrent, isGo } from '../replica/peers/kinds.ts';
 
@@ -24,6 +24,21 @@ export function takesAttachments({ nodes }: Context, peer: string): boolean {
   const record = nodes.get(peer);
   if (record === undefined) return false;
   return record.features !== null || (record.metadata[0] ?? 0) >= LOCAL_GO_LEVEL;
+}
+
+/**
+ * Whether a Go node's bulk sync is the answer to a request, which it does not name. Go's own rule is that any message
+ * with a later Lamport time is. We also require that it omits no requested network that the peer is on. Even so, a late
+ * part of an earlier answer can be mistaken for the new one.
+ */
+export function endsRequest(
+  { attachments }: Uses<'attachments'>,
+  { node, networks, ownOnly, time }: BulkSync,
+  request: { readonly networks: readonly string[]; readonly time: number },
+): boolean {
+  const isOmitted = (name: string): boolean =>
+    !networks.includes(name) && attachments.isParticipant(name, node);
+  return time > request.time && ownOnly !== true && !request.networks.some(isOmitted);
 }
 
 /**

@@ -31,11 +31,10 @@ function scene(
   o: {
     bulkSyncIntervalMs?: number;
     metadata?: Uint8Array<ArrayBuffer>;
-    features?: number;
   } = {},
 ): Scene {
-  const { bulkSyncIntervalMs = false, metadata = new Uint8Array(0), ...announced } = o;
-  const cluster = new MixedCluster({ tables: { bulkSyncIntervalMs }, ...announced });
+  const { bulkSyncIntervalMs = false, metadata = new Uint8Array(0) } = o;
+  const cluster = new MixedCluster({ tables: { bulkSyncIntervalMs } });
   const ours = cluster.startOn('prod', names);
   const theirs = goNames.map((name) => cluster.startGo(name, metadata));
   for (const { engine, localName } of ours) engine.writer.set(at(localName), encode('x'));
@@ -207,10 +206,12 @@ slow('packets to a Go node are limited to its queue size, and the rest goes by s
     ).length;
   assert.ok(packets() <= 2 * 128, `${packets()} packets in less than half a second`);
   all.cluster.clock.runFor(1_000);
-  assert.equal(Object.keys(all.theirs[0]?.view() ?? {}).length, 10_002);
+  const arrived = (): number => Object.keys(all.theirs[0]?.view() ?? {}).length;
+  assert.ok(arrived() >= 10_002 - perBurst, 'only the last burst may be too small for a stream');
   const before = packets();
   all.cluster.clock.runFor(10_000);
   assert.ok(packets() - before <= 10 * 128 + 128);
+  assert.equal(arrived(), 10_002);
 });
 
 slow('each write in a long sequence reaches a Go node within 20 ms', () => {

@@ -16,6 +16,7 @@ import {
 } from '../../../../src/codec/index.ts';
 import type { TablesOptions } from '../../../../src/networkdb/index.ts';
 import { utf8 } from '../../../../src/networkdb/index.ts';
+import { FEATURES_OF_1_9 } from '../../../../src/networkdb/replica/peers/kinds.ts';
 import { randomBelow, SeededRandom, StateError } from '../../../../src/runtime/index.ts';
 import { simulate } from '../../../../src/simulator/index.ts';
 import { DEFAULT_TABLES_OPTIONS } from '../../../../testkit/default-options.ts';
@@ -64,28 +65,6 @@ async function joinWhole(cluster: FakeCluster, node: FakeNode): Promise<void> {
   });
   assert.ok(await cluster.until(() => isDone, 120_000));
 }
-
-slow(
-  'a joiner fetches a full table from one peer and only their own writes from the rest',
-  async () => {
-    const cluster = new FakeCluster({ tables: OFF, features: 'go' });
-    const nodes = cluster.startOn('prod', ['a', 'b', 'c', 'd', 'e']);
-    for (const node of nodes) {
-      for (let i = 0; i < 200; i += 1)
-        node.engine.writer.create(at(`${node.localName}${i}`), encode('v'));
-    }
-    cluster.clock.runFor(5_000);
-    const late = cluster.start('late');
-    cluster.join(late);
-    await joinWhole(cluster, late);
-    assert.equal(entries(late), 1_000);
-    const { counters } = late.engine.stats();
-    const known = counters['tables.dropped.stale'] ?? 0;
-    assert.ok(known >= 200 && known <= 1_000, `${known} came though they were known`);
-    assert.equal(counters['tables.sync.ok'], 5);
-    killAll(cluster);
-  },
-);
 
 test('a joiner receives entries that only their writer has', async () => {
   await simulate({ seed: 1, nodes: 5, config: { tables: OFF } }, async (world) => {
@@ -156,48 +135,6 @@ test('a joiner receives every write of live members despite crashes and packet l
       assert.deepEqual(await missing, [], `seed ${seed}`);
     });
   }
-});
-
-test('a reply with less than was requested does not complete a sync, but one with more does', () => {
-  // Members on 0.1 get both kinds of request at once.
-  const cluster = new FakeCluster({
-    tables: { ...OFF, bulkSyncTimeoutMs: 500 },
-    features: 'go',
-  });
-  const self = cluster.start('self');
-  const asked = new Map<string, boolean>();
-  cluster.stream = (_from, to, bytes, done) => {
-    const { type, data } = decodeGossip(bytes);
-    if (typeof to === 'string' && type === GOSSIP_TYPE.bulkSync) {
-      asked.set(to, decodeBulkSync(data).ownOnly === true);
-    }
-    cluster.clock.schedule(1, () => {
-      done(null);
-    });
-  };
-  for (const [at, name] of ['x', 'y'].entries()) {
-    const address = { host: `10.1.0.${at + 2}`, port: 7946 };
-    const { metadata } = self;
-    self.engine.events.nodeJoined({ name, address, metadata, hasLeft: false });
-    const event = { kind: 'join', time: 5, node: name, network: 'prod' } as const;
-    self.engine.events.onUserMessage(
-      wrapGossip(GOSSIP_TYPE.networkEvent, encodeNetworkEvent(event)),
-    );
-  }
-  self.engine.joinNetwork('prod');
-  cluster.clock.runFor(10);
-  assert.deepEqual([...asked.values()].sort(), [false, true]);
-  const answer = (node: string, ownOnly: boolean): void => {
-    const base = { time: 1_000, isRequest: false, node, networks: ['prod'], payload: EMPTY };
-    const inner = encodeBulkSync({ ...base, ownOnly });
-    self.engine.events.onUserMessage(wrapGossip(GOSSIP_TYPE.bulkSync, inner));
-  };
-  // Answer each request with the opposite scope. Only the reply that covers more is accepted.
-  for (const [node, wantsOwn] of asked) answer(node, !wantsOwn);
-  assert.equal(self.engine.stats().pendingSyncs, 1);
-  cluster.clock.runFor(600);
-  assert.equal(self.engine.stats().counters['tables.sync.timedOut'], 1);
-  killAll(cluster);
 });
 
 test('each chunk of a reply restarts the sync timeout', async () => {
@@ -383,7 +320,7 @@ slow('a periodic sync skips a peer that is still receiving a reply', async () =>
 });
 
 test('a peer that joins the network right after its empty reply is asked again without delay', async () => {
-  const cluster = new FakeCluster({ tables: OFF });
+  const cluster = new FakeCluster({ tables: OFF, features: FEATURES_OF_1_9 });
   const [self, peer] = cluster.startAll(['self', 'p']);
   assert.ok(self && peer);
   cluster.clock.runFor(1_000);

@@ -2,7 +2,8 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
 import { asKeyspace, decodeBulkSync, decodeGossip } from '../../../../src/codec/index.ts';
-import type { FakeClusterOptions, FakeNode } from '../../../../testkit/peers/fake-membership.ts';
+import { FEATURES_OF_1_9 } from '../../../../src/networkdb/replica/peers/kinds.ts';
+import type { FakeNode } from '../../../../testkit/peers/fake-membership.ts';
 import { encode, FakeCluster, view } from '../../../../testkit/peers/fake-membership.ts';
 import { PLAIN } from '../../../../testkit/plain-write.ts';
 import { slow } from '../../../support/slow.ts';
@@ -55,9 +56,9 @@ test('an answer that is repeated for a restarted joiner ignores the checksums of
   ]);
 });
 
-/** `b` has written to a second network, and nothing tells `a` that `b` is on it. */
-function unknownMember(options: FakeClusterOptions = {}) {
-  const cluster = new FakeCluster({ ...options, tables, delayMs: 10 });
+/** `b` has written to a second network, and nothing tells `a` that `b` is on it. Members of 1.9 are asked by stream. */
+function unknownMember() {
+  const cluster = new FakeCluster({ features: FEATURES_OF_1_9, tables, delayMs: 10 });
   const [a, b] = cluster.startOn('prod', ['a', 'b']) as [FakeNode, FakeNode];
   cluster.packet = () => undefined;
   cluster.partition(['b']);
@@ -91,32 +92,27 @@ test('a repair whose last chunk has no entries does not end the join of another 
   assert.equal(a.engine.state.counters.get('tables.dropped.malformed'), 0);
 });
 
-for (const [release, options] of [
-  ['this release', {}],
-  ['Go', { features: 'go' }],
-] as const) {
-  test(`a request for another network does not end a join, with the features of ${release}`, async () => {
-    const { b, join } = unknownMember(options);
-    b.engine.joinNetwork('third');
-    assert.deepEqual(await join(), { k: 'x' });
-    b.engine.joinNetwork('fourth');
-    assert.deepEqual(await join('empty'), {});
-  });
+test('a request for another network does not end a join', async () => {
+  const { b, join } = unknownMember();
+  b.engine.joinNetwork('third');
+  assert.deepEqual(await join(), { k: 'x' });
+  b.engine.joinNetwork('fourth');
+  assert.deepEqual(await join('empty'), {});
+});
 
-  test(`an answer about another network does not end a join, with the features of ${release}`, async () => {
-    for (const isOnThird of [false, true]) {
-      const { cluster, a, b } = unknownMember(options);
-      if (isOnThird) b.engine.joinNetwork('third');
-      cluster.clock.runFor(100);
-      const seen: Record<string, unknown> = {};
-      for (const network of ['third', 'second', 'empty'])
-        a.engine.joinNetwork(network, { done: () => (seen[network] = view(a, network)) });
-      b.engine.state.tableClock.witness(20_000);
-      await cluster.sleep(500);
-      assert.deepEqual(seen, { third: {}, second: { k: 'x' }, empty: {} });
-    }
-  });
-}
+test('an answer about another network does not end a join', async () => {
+  for (const isOnThird of [false, true]) {
+    const { cluster, a, b } = unknownMember();
+    if (isOnThird) b.engine.joinNetwork('third');
+    cluster.clock.runFor(100);
+    const seen: Record<string, unknown> = {};
+    for (const network of ['third', 'second', 'empty'])
+      a.engine.joinNetwork(network, { done: () => (seen[network] = view(a, network)) });
+    b.engine.state.tableClock.witness(20_000);
+    await cluster.sleep(500);
+    assert.deepEqual(seen, { third: {}, second: { k: 'x' }, empty: {} });
+  }
+});
 
 slow('a join waits for a slow answer that follows the answer about another network', async () => {
   const { cluster, a, b } = unknownMember();

@@ -114,18 +114,15 @@ test('each chunk of an answer is progress, and gives the peer the whole timeout 
   assert.deepEqual(outcomes, ['ERR_TIMEOUT']);
 });
 
-test('an answer of 0.1 that fits two requests ends them after a short wait, and one that fits a single request at once', () => {
-  for (const networks of [['x'], ['x', 'y']]) {
-    const node = nodeWith(['a'], GO);
-    const outcomes = networks.map((network) => request(node, 'a', network));
-    for (const { end } of node.syncs()) end(null);
-    node.receiveSync('a', { networks: [], time: 1 });
-    assert.deepEqual(outcomes.flat(), [], 'older than the requests');
-    node.receiveSync('a', { networks: [] });
-    assert.equal(outcomes.flat().length, networks.length === 1 ? 1 : 0);
-    node.run(250);
-    assert.deepEqual([outcomes.flat(), node.clock.pendingCount], [networks.map(() => 'ok'), 0]);
-  }
+test('a message from Go ends a request if it is later, and omits no network that the two share', () => {
+  const node = nodeWith(['a'], GO);
+  const outcomes = request(node, 'a', 'prod');
+  for (const { end } of node.syncs()) end(null);
+  node.receiveSync('a', { time: 1 });
+  node.receiveSync('a', { networks: [] });
+  assert.deepEqual(outcomes, []);
+  node.receiveSync('a');
+  assert.deepEqual([outcomes, node.clock.pendingCount], [['ok'], 0]);
 });
 
 test('times that are far ahead are refused once a whole sync has arrived', () => {

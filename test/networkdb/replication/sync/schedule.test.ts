@@ -68,11 +68,20 @@ test('a Go node is sent the entries of a member that has restarted, because it h
 test('of the Go members that return together, one is synced with, and so again after the next return', () => {
   const node = nodeWith(['a', 'b', 'c'], GO);
   for (const name of ['a', 'b']) node.rounds.nodeReturned(name);
-  node.answerSync(only(nextSyncs(node)));
+  const requests = (): string[] => {
+    const asked: string[] = [];
+    for (let sent = nextSyncs(node); sent.length > 0; sent = nextSyncs(node)) {
+      for (const request of sent.filter(({ isRequest }) => isRequest)) {
+        asked.push(request.to);
+        node.answerSync(request);
+      }
+      for (const { end } of sent.filter(({ isRequest }) => !isRequest)) end(null);
+    }
+    return asked;
+  };
+  assert.match(requests().join(), /^[ab]$/);
   node.rounds.nodeReturned('c');
-  const request = only(nextSyncs(node));
-  request.end(UNREACHABLE);
-  assert.deepEqual([request.to, nextSyncs(node)], ['c', []]);
+  assert.deepEqual(requests(), ['c']);
 });
 
 test('a member that compares tables gets a comparison when it returns, and no bulk sync', () => {
@@ -102,7 +111,7 @@ test('a round syncs the networks that it shares with a member in one request, al
   }
 });
 
-test('a round tries a second member if the first fails, and no third', () => {
+test('a round tries a second Go node if the first fails, and then only the one whose turn it is', () => {
   const node = nodeWith(['a', 'b', 'c'], GO, EVERY_SECOND);
   node.rounds.start();
   const first = only(nextSyncs(node));
@@ -110,6 +119,7 @@ test('a round tries a second member if the first fails, and no third', () => {
   const second = only(node.syncs());
   second.end(UNREACHABLE);
   assert.notEqual(first.to, second.to);
+  only(node.syncs()).end(UNREACHABLE);
   assert.deepEqual(node.syncs(), []);
 });
 
