@@ -17,11 +17,11 @@ export interface Keyed<Options> {
   readonly keyConflict: string | null;
 }
 
-type KeyOptions = Pick<MemberlistOptions, 'allowUnencrypted' | 'encryption' | 'runtime' | 'wire'>;
+type KeyOptions = Pick<MemberlistOptions, 'encryption' | 'runtime' | 'wire'>;
 
 /**
- * Fills in the keys and the key file from the environment, unless the options have either. With `allowUnencrypted`, an
- * empty list of keys declines them, for a process that is also a member of another cluster.
+ * Fills in the keys and the key file from the environment, unless the options have either. `encryption: false`
+ * declines them, for a process that is also a member of another cluster.
  *
  * @param environment - if omitted, that of the process; but a member with a transport of its own then takes no keys,
  * because a simulation must not depend on the shell
@@ -34,7 +34,7 @@ export function withKeys<Options extends KeyOptions>(
   const unchanged = { options, keyConflict: null };
   if (!rule.isGroup(options)) return unchanged;
   const { encryption, runtime, wire } = options;
-  if (declinesKeys(options))
+  if ((encryption as unknown) === false)
     return { ...unchanged, options: { ...options, encryption: undefined } };
   if (!rule.isUnset(encryption, 'keys') || !rule.isUnset(encryption, 'keyFile')) return unchanged;
   if (environment === undefined && runtime?.transport !== undefined) return unchanged;
@@ -47,12 +47,6 @@ export function withKeys<Options extends KeyOptions>(
     checkKeys(keys, wireKeyLengths(WIRE_NAMES.find((name) => name === wire) ?? 'protobuf'));
   const filled = { ...encryption, keyFile, ...(keys !== null && { keys: keys.texts }) };
   return { options: { ...options, encryption: filled }, keyConflict };
-}
-
-function declinesKeys({ allowUnencrypted, encryption }: KeyOptions): boolean {
-  const { keyFile, keys } = { ...encryption };
-  const isEmpty = Array.isArray(keys) && keys.length === 0;
-  return allowUnencrypted === true && isEmpty && (keyFile ?? null) === null;
 }
 
 /** The options would refuse a wrong key too, but without the name of its variable. */

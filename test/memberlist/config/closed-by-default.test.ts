@@ -4,10 +4,10 @@ import { createHash } from 'node:crypto';
 import { test } from 'node:test';
 import { inspect } from 'node:util';
 
-import type { NetworkDBOptions } from '../../../src/index.ts';
 import { joinCluster, NetworkDB } from '../../../src/index.ts';
 import type { MemberlistOptions } from '../../../src/memberlist/index.ts';
 import { Memberlist } from '../../../src/memberlist/index.ts';
+import type { LooseOptions } from '../../../src/runtime/index.ts';
 import { silentLogger } from '../../../src/runtime/index.ts';
 import type { SimProcess, World } from '../../../src/simulator/index.ts';
 import { simulate } from '../../../src/simulator/index.ts';
@@ -15,7 +15,7 @@ import { MemoryTransport } from '../../../src/simulator/network/transport.ts';
 import { withEnvironment } from '../../../testkit/shared-host.ts';
 import { slow } from '../../support/slow.ts';
 
-type Options = MemberlistOptions & NetworkDBOptions;
+type Options = LooseOptions<MemberlistOptions>;
 type Start = (options: Options) => Promise<Memberlist | NetworkDB>;
 
 const ENTRANCES: Readonly<Record<string, Start>> = {
@@ -93,12 +93,15 @@ for (const [name, start] of Object.entries(ENTRANCES)) {
         [{}, 2],
         [{ allowUnencrypted: true }, 2],
         [{ encryption: { keys: ['cd'.repeat(32)] } }, 1],
-        [{ encryption: { keys: [] }, allowUnencrypted: true }, 0],
+        [{ encryption: false }, 0],
       ] as const) {
         await using member = await startWith(options);
         assert.equal(member.keyring.list().length, count);
       }
-      await assert.rejects(startWith({ encryption: { keys: [] } }), /one key or more/);
+      await assert.rejects(
+        startWith({ encryption: { keys: [] }, allowUnencrypted: true }),
+        /one key or more/,
+      );
     },
   );
 
