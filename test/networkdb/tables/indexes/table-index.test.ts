@@ -345,15 +345,20 @@ test("an index and a cache freeze their own copy of a schema's default", () =>
     assert.deepEqual(frozen, [true, true, false]);
   }));
 
-test("an index's memory grows with its terms, and with the objects in its values", () =>
-  alone(({ network, node }) => {
+test("an index's memory grows with its terms, and with the objects in its values", async () => {
+  await simulate({ nodes: 0 }, async (world) => {
+    const memory = { read: () => ({ limitBytes: 8e9, usedBytes: 0 }) };
+    const ports = createMemoryRuntime({ network: world.network, host: '10.9.0.1', seed: 1 });
+    await using db = await NetworkDB.create({ runtime: Object.assign(ports, { memory }) });
+    const network = await db.joinNetwork('n');
+    const used = (): number => db.stats().tables.limits.memoryBytes!.used;
     const bytesOf = (name: string, value: unknown, termCount: number): number => {
       const table = network.table(name, json());
       for (let at = 0; at < 100; at += 1) table.set(`${at}`, value);
-      const before = node.db.stats().tables.memoryBytes;
+      const before = used();
       const index = table.index(() => Array.from({ length: termCount }, (_, at) => `${at}`));
       assert.equal(index.size, termCount);
-      return (node.db.stats().tables.memoryBytes - before) / 100;
+      return (used() - before) / 100;
     };
     // V8 takes at least 8 bytes for a place in a list, and 24 for an object.
     assert.ok(bytesOf('terms', 1, 100) > 100 * 8);
@@ -365,4 +370,5 @@ test("an index's memory grows with its terms, and with the objects in its values
       ) >
         100 * (8 + 24),
     );
-  }));
+  });
+});
