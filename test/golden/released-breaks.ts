@@ -28,7 +28,7 @@ export const BREAKS: readonly Break[] = [
   },
   {
     step: 'Each function has one signature now',
-    uses: /: (etcd|kubernetes), (typed wrapper|typed mock|fake that passes its arguments to typed code) \(/,
+    uses: /: (etcd|kubernetes|joinCluster|(NetworkDB|Memberlist)\.create), (typed wrapper|typed mock|fake that passes its arguments to typed code) \(/,
   },
 ];
 
