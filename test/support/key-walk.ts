@@ -61,7 +61,7 @@ class Member {
         sawCoordinator: note('waits'),
       },
       requests: { answered: () => true, ask: note('asks'), end: note('shares') },
-      retirement: { heard: ignore },
+      survey: { heard: ignore },
       renewal: { withheld: ignore },
       transport: { send: note('answers') },
     };

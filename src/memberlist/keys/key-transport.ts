@@ -10,9 +10,9 @@ import { openingKeys } from '../key-state/outgoing.ts';
 import { sharesTime } from '../go/index.ts';
 import { sendOverStream } from './key-stream.ts';
 import type { KeyStore } from './key-store.ts';
-import type { Majority } from './majority.ts';
+import type { MajorityContext } from './majority.ts';
 
-type Context = Uses<'config' | 'datedNonces' | 'ports' | 'replays'>;
+type Context = Uses<'config' | 'datedNonces' | 'ports' | 'replays'> & MajorityContext;
 
 /** The key that encrypts a datagram, and the way that it takes. */
 export interface Envelope {
@@ -28,19 +28,17 @@ export interface Envelope {
 export class KeyTransport {
   readonly #context: Context;
   readonly #store: KeyStore;
-  readonly #majority: Majority;
   readonly #codec: KeyMessageCodec;
   readonly #onStreamAnswer: (datagram: Uint8Array, from: Address) => void;
 
   constructor(
     context: Context,
-    { majority, store }: { readonly majority: Majority; readonly store: KeyStore },
+    store: KeyStore,
     onStreamAnswer: (datagram: Uint8Array, from: Address) => void,
   ) {
     const { config, datedNonces, ports } = context;
     this.#context = context;
     this.#store = store;
-    this.#majority = majority;
     this.#onStreamAnswer = onStreamAnswer;
     const entropy = sharesTime(config) ? datedNonces : ports.entropy;
     this.#codec = new KeyMessageCodec({ label: config.label, entropy });
@@ -75,7 +73,7 @@ export class KeyTransport {
   }
 
   send(to: Address, { carry, key }: Envelope, kind: KeyMessage['kind'], token: number): void {
-    const isOutnumbered = kind === 'answer' && !this.#majority.isReached();
+    const isOutnumbered = kind === 'answer' && !this.#context.absent.isMajority();
     const body = encodeKeyBody({ ...this.#store.message(kind, token, key), isOutnumbered });
     const datagram = this.#codec.seal(body, key);
     if (carry === undefined) this.#context.ports.transport.sendPacket(to, datagram);

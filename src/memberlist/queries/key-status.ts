@@ -2,6 +2,7 @@ import { sample } from '../../runtime/index.ts';
 import { reportOf } from '../key-state/outgoing.ts';
 import type { KeysContext } from '../keys/key-manager.ts';
 import type { KeyStatus } from '../keys/keyring-api.ts';
+import type { MajorityContext } from '../keys/majority.ts';
 import type { Uses } from '../member-context.ts';
 import type { MemberRecord } from '../members/member.ts';
 import { isMember } from '../members/member.ts';
@@ -9,7 +10,7 @@ import type { AskContext } from './ask-member.ts';
 import { askMember } from './ask-member.ts';
 import type { StatusHead } from './lines.ts';
 
-type Context = AskContext & KeysContext & Uses<'ports' | 'table'>;
+type Context = AskContext & KeysContext & MajorityContext & Uses<'ports' | 'table'>;
 
 /** What a member says about its keys, and about the members that may run behind a partition. */
 interface Report extends Pick<StatusHead, 'absent' | 'admits'> {
@@ -48,10 +49,10 @@ export async function absentMembers(context: Context): Promise<string[]> {
   );
 }
 
-function absentIn({ keyManager, table }: Context, reports: Map<string, Report | null>): string[] {
+function absentIn({ absent, table }: Context, reports: Map<string, Report | null>): string[] {
   const told = [...reports.values()].flatMap((report) => report?.absent ?? []);
   const members = new Set(table.all().flatMap((record) => (isMember(record) ? record.name : [])));
-  return [...keyManager.majority.absent(), ...told].filter((name) => !members.has(name));
+  return [...absent.names(), ...told].filter((name) => !members.has(name));
 }
 
 /** By name; null for a member that gives no valid answer in time. */

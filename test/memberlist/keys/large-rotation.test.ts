@@ -40,9 +40,8 @@ function driverOfMany() {
   const sent: { host: string; token: number }[] = [];
   const send = ({ host }: { host: string }, _envelope: unknown, _kind: unknown, token: number) =>
     sent.push({ host, token });
-  const coordinator: RotationCoordinator = new RotationCoordinator(context, {
-    store,
-    transport: { send },
+  const coordinator: RotationCoordinator = new RotationCoordinator(context, store, {
+    send,
   } as never);
   const order = (key: RingKey) =>
     coordinator.order({ key, source: 'random', isRevoking: false }, ignore);

@@ -33,12 +33,12 @@ test('a revoked key that a peer has turned down stays revoked when that peer is 
 });
 
 slow(
-  'a member stops asking a silent peer after half a minute, and keeps the key revoked',
+  'a member stops asking a silent peer after some seconds, and keeps the key revoked',
   async () => {
     const { cluster, files, node } = await afterRevocations();
     cluster.loses = () => true;
     files.set(KEY_FILE, listOf(NEW, OLD));
-    cluster.runFor(33_000);
+    cluster.runFor(5000);
     assert.notDeepEqual(cluster.sent({ kind: 'ask' }), []);
     cluster.forgetSent();
     cluster.runFor(2000);

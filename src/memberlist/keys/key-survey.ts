@@ -4,8 +4,8 @@ import { randomFraction } from '../../runtime/index.ts';
 import type { Uses } from '../member-context.ts';
 import type { MemberRecord } from '../members/member.ts';
 import { isMember } from '../members/member.ts';
-import { admittingKeys, isSameKey, isSendable, operatorKeys } from '../key-state/state.ts';
-import type { Majority } from './majority.ts';
+import { admittingKeys, isSameKey, isSendable, operatorKeys, without } from '../key-state/state.ts';
+import type { MajorityContext } from './majority.ts';
 import type { KeyTransport } from './key-transport.ts';
 import { newToken } from './key-requests.ts';
 import type { KeyMessage } from '../key-state/key-message.ts';
@@ -13,11 +13,11 @@ import { holdsUpRetirement, retirementKey } from '../key-state/on-rotation.ts';
 import type { RotationCoordinator } from './rotation-coordinator.ts';
 import type { KeyStore } from './key-store.ts';
 
-type Context = Uses<'ports' | 'table'>;
+export type SurveyContext = Uses<'ports' | 'table'> &
+  MajorityContext & { readonly rejoin: { readonly lost: { readonly size: number } } };
 
 interface Parts {
   readonly store: KeyStore;
-  readonly majority: Majority;
   readonly coordinator: RotationCoordinator;
   readonly transport: KeyTransport;
 }
@@ -34,22 +34,21 @@ interface Search {
 }
 
 /**
- * Gives up the rotated keys that a removed key could have fetched.
+ * Asks the members which keys their operator has given them, before a change that concerns them all (`key-table.ts`):
  *
- * This is called a retirement. A member sees that one is due when a key that it no longer has could have fetched its
- * rotated keys. It waits while another member still has the removed key, because that member would hand the next
- * rotated key to the removed key's holders as well. Then it takes the cluster back to the operator's first key, which
- * is never sent.
+ *   a key has left our key file                    It is revoked once a majority answers, and no member has it.
+ *   a removed key could have fetched rotated ones  A retirement gives those up once no member has it, because such a member
+ *                                                  would hand the next rotated key to the removed key's holders as well.
+ *   our key file lists a revoked key again         It returns if the files of all members do, and none counts as failed.
+ *                                                  We ask once, so the member whose file is edited last finds that out.
  *
- * The same survey decides when a key that has left the key file is revoked: once no member has it any longer.
- *
- * The member encrypts its questions to the others with the operator's first key. So a process that has only the removed
- * key cannot answer, and cannot hold up the retirement.
+ * The member encrypts its questions with the operator's first key. So a process that has only the removed key cannot
+ * answer, and cannot hold anything up.
  */
-export class Retirement {
+export class KeySurvey {
   /** Counts the answers of members whose keys differ from ours. */
   holdUps = 0;
-  readonly #context: Context;
+  readonly #context: SurveyContext;
   readonly #parts: Parts;
   #timer: Timer | null = null;
   #search: Search | null = null;
@@ -58,15 +57,23 @@ export class Retirement {
    * it lags, each survey costs only one datagram.
    */
   #behind: MemberRecord | null = null;
+  /** The revoked keys that our key file listed at the last review, and those that no answer has turned down since. */
+  #relisted: readonly RingKey[] = [];
+  #agreed: readonly RingKey[] = [];
 
-  constructor(context: Context, parts: Parts) {
+  constructor(context: SurveyContext, parts: Parts) {
     this.#context = context;
     this.#parts = parts;
   }
 
   /** Call it at the start, and after each change of the keys. */
   review(): void {
-    if (this.#timer === null && this.#target() !== null) this.#pause();
+    const { relisted } = this.#parts.store.keys;
+    const hasGained = without(relisted, this.#relisted).length > 0;
+    this.#agreed = hasGained ? relisted : this.#agreed.filter((key) => relisted.includes(key));
+    this.#relisted = relisted;
+    if (hasGained) this.#pause(0);
+    else if (this.#timer === null && this.#target() !== null) this.#pause();
   }
 
   stop(): void {
@@ -82,22 +89,24 @@ export class Retirement {
     if (search === null || member === undefined || !isSameKey(seal, search.key)) return;
     search.triesLeft.set(member, 0);
     search.answered = isOutnumbered === true ? null : (search.answered?.add(member) ?? null);
+    this.#agreed = this.#agreed.filter(({ fingerprint }) => inventory.added.includes(fingerprint));
     if (!holdsUpRetirement(this.#parts.store.keys, inventory.operatorKeys)) return;
     this.#behind = member;
     this.holdUps += 1;
     this.#pause();
   }
 
-  /** The key to go back to, or null if no retirement is due. */
+  /** The key under which we ask, or null if there is nothing to find out. */
   #target(): RingKey | null {
     const { keys } = this.#parts.store;
-    return retirementKey(keys) ?? (keys.dropped.length > 0 ? operatorKeys(keys)[0] : null) ?? null;
+    const isOpen = keys.dropped.length + this.#agreed.length > 0;
+    return retirementKey(keys) ?? (isOpen ? operatorKeys(keys)[0] : null) ?? null;
   }
 
-  #pause(): void {
+  #pause(leastMs = PAUSE_MS): void {
     const { clock, random } = this.#context.ports;
     this.stop();
-    this.#timer = clock.schedule(PAUSE_MS * (1 + randomFraction(random)), () => this.#round());
+    this.#timer = clock.schedule(leastMs * (1 + randomFraction(random)), () => this.#round());
   }
 
   #round(): void {
@@ -115,7 +124,7 @@ export class Retirement {
     const left = (record: MemberRecord): number => search.triesLeft.get(record) ?? TRIES;
     const open = table.all().filter((each) => isMember(each) && !each.isLocal && left(each) > 0);
     // Even with nobody to ask, wait a few rounds: a member that has just started may not know its peers yet.
-    if (open.length === 0 && search.rounds >= TRIES) return this.#retire(search);
+    if (open.length === 0 && search.rounds >= TRIES) return this.#conclude(search);
     open.sort(
       (a, b) => left(b) - left(a) || Number(b === this.#behind) - Number(a === this.#behind),
     );
@@ -129,10 +138,14 @@ export class Retirement {
     this.#timer = ports.clock.schedule(ROUND_MS, () => this.#round());
   }
 
-  #retire({ answered, key: { fingerprint } }: Search): void {
-    const { coordinator, majority, store } = this.#parts;
-    if (answered !== null && majority.isReached(answered.size + 1))
-      store.apply({ type: 'revokeDropped' });
+  #conclude({ answered, key: { fingerprint } }: Search): void {
+    const { coordinator, store } = this.#parts;
+    const { absent, rejoin, table } = this.#context;
+    const [count, keys] = [(answered?.size ?? -1) + 1, this.#agreed];
+    this.#agreed = [];
+    if (count >= table.memberCount() && rejoin.lost.size === 0)
+      store.apply({ type: 'reinstate', keys });
+    if (absent.isMajority(count)) store.apply({ type: 'revokeDropped' });
     // A retirement revokes the keys of `rotateKey({ key })`.
     else if (admittingKeys(store.keys).some((key) => isSendable(store.keys, key)))
       return this.#pause();
