@@ -82,6 +82,8 @@ const LEAST: Readonly<Record<string, number>> = {
   'endings: shared': 10,
   'endings: flushed writes': 200,
   'full: reached limits.maxTombstones': 1,
+  'keys: revocations': 3,
+  'keys: changes in three steps': 0.5,
   'keys added': 8,
   'keys used': 3,
   'keys removed': 1,

@@ -1,4 +1,5 @@
 import { keyFingerprint } from '../../../src/codec/public.ts';
+import type { GossipError, RingKeys } from '../../../src/index.ts';
 import { nth, outcomeOf } from '../service/caller.ts';
 import { Disk, KEY_FILE, textOf } from './disk.ts';
 import type { Fleet, Start, Instance } from './fleet.ts';
@@ -13,6 +14,7 @@ const JOIN_ATTEMPT_MS = 10_000;
 const FOLLOW_MS = 20_000;
 /** A revocation times out after a minute while a silent member is listed. Five outlast the longest suspicion. */
 const REVOCATION_TRIES = 5;
+const RETRY_MS = 5_000;
 const SKEWS_MS = [0, -180_000, 180_000];
 
 /** Performs the next step of a rotation by hand: add, use or remove. */
@@ -29,7 +31,7 @@ export function rotateByHand(fleet: Fleet, step: Step): void {
     fleet.count('keys added');
   } else if (step.key % 3 === 0 && !settings.isPrompt) {
     for (const keyring of keyrings) keyring.use(first);
-    for (const keyring of keyrings) keyring.remove(second);
+    for (const keyring of keyrings) removeWithMajority(fleet, keyring, second);
     fleet.keys = [first];
     fleet.count('keys removed');
   } else {
@@ -39,6 +41,26 @@ export function rotateByHand(fleet: Fleet, step: Step): void {
     fleet.keys = [second, first];
     fleet.count('keys used');
   }
+}
+
+/** A member that sees no majority refuses to revoke, so the operator tries again until it does, or has stopped. */
+function removeWithMajority(
+  fleet: Fleet,
+  keyring: Pick<RingKeys, 'remove'>,
+  key: Uint8Array,
+): void {
+  const attempt = (isRetry: boolean): void => {
+    try {
+      keyring.remove(key);
+    } catch (error) {
+      const { code } = error as GossipError;
+      if (code === 'ERR_ROTATION_BLOCKED') {
+        fleet.count('removals that waited for a majority');
+        fleet.world.network.clock.schedule(RETRY_MS, () => attempt(true));
+      } else if (!isRetry || code !== 'ERR_CLOSED') throw error;
+    }
+  };
+  attempt(false);
 }
 
 /** A member starts a rotation, and the run goes on. */

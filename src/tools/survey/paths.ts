@@ -122,8 +122,8 @@ export function routesAmong(members: readonly Surveyed[]): Route[] {
 /** A rotated key does not count: a member fetches it as soon as the network allows. */
 function lacksKeyOf(sender: Surveyed['status'], receiver: Surveyed['status']): boolean {
   const key = sender?.keys.find(({ isPrimary }) => isPrimary)?.fingerprint;
-  if (key === undefined || receiver === null || sender?.given?.includes(key) !== true) return false;
-  const held = [...receiver.keys.map(({ fingerprint }) => fingerprint), ...(receiver.admits ?? [])];
+  if (key === undefined || receiver === null || sender?.given.includes(key) !== true) return false;
+  const held = [...receiver.keys.map(({ fingerprint }) => fingerprint), ...receiver.admits];
   // While encryption is being turned on, members with a key still send plain packets to those without.
   return held.length > 0 && !held.includes(key);
 }

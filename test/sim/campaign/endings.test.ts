@@ -11,7 +11,7 @@ test('some seeds end or fill whole clusters, and with a flag all do', () => {
   assert.equal(plans.filter(({ settings }) => settings.isEndings).length, 10);
   const limits = plans.flatMap(({ settings, steps }) => (settings.isFull === true ? steps : []));
   assert.equal(new Set(limits.map(({ other }) => other)).size, LOW_LIMITS.length);
-  for (const flag of ['endings', 'full']) {
+  for (const flag of ['endings', 'full', 'keys']) {
     const plan = planOf(1, ordersOf({ [flag]: true }).variant);
     assert.ok(replayLine(plan).endsWith(` --${flag}`));
   }

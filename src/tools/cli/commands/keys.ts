@@ -95,12 +95,12 @@ interface Row {
   readonly encrypts: string | null;
   /** Other keys that decrypt incoming messages. */
   readonly decrypts: readonly string[];
-  /** The keys with which a process can fetch the current one; null if the member's release does not tell. */
-  readonly admits: readonly string[] | null;
+  /** The keys with which a process can fetch the current one. */
+  readonly admits: readonly string[];
   /** The keys that could have fetched the member's rotated keys. */
   readonly exposedTo: readonly string[];
-  /** The keys that the operator gave the member, in order; null if the member's release does not tell. */
-  readonly given: readonly string[] | null;
+  /** The keys that the operator gave the member, in order. */
+  readonly given: readonly string[];
   /** During a change of key, the step that the member has reached, for each key that may be the new one. */
   readonly steps: Readonly<Record<string, number | null>>;
 }
@@ -111,7 +111,7 @@ function describe(
 ): Row {
   const encrypts = held.find(({ isPrimary }) => isPrimary)?.fingerprint ?? null;
   // While a member has several keys from its operator, all decrypt, even if a rotation has taken them out of the keyring.
-  const configured = given !== null && given.length > 1 ? given : [];
+  const configured = given.length > 1 ? given : [];
   const decrypting = new Set([...held.map(({ fingerprint }) => fingerprint), ...configured]);
   return {
     name,

@@ -50,7 +50,7 @@ export const rotateKey: Command = {
       .map(({ name }) => name);
     const who = failed.length === 0 ? 'all members' : 'the running members';
     const answered = answeredOf(latest);
-    const admits = [...new Set(answered.flatMap(({ status }) => status.admits ?? []))].sort();
+    const admits = [...new Set(answered.flatMap(({ status }) => status.admits))].sort();
     const advice =
       missing.length === 0
         ? `rotating shuts nobody out; ${AFTER_A_LEAK}`

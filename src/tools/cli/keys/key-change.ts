@@ -16,8 +16,8 @@ import { adviceOnRemoved, describeRemoved } from '../../survey/index.ts';
 /** The steps that the members have reached if `newKey` is the new key. */
 export interface Reading {
   readonly newKey: string;
-  /** By name: 0 to 3, or null for a member whose release does not report its keys. */
-  readonly steps: ReadonlyMap<string, number | null>;
+  /** By name: 0 to 3. */
+  readonly steps: ReadonlyMap<string, number>;
 }
 
 /** A change of key, as far as the members show it. */
@@ -33,15 +33,15 @@ export interface KeyChange {
 }
 
 /**
- * @param silent - the members and seeds whose keys could not be checked
+ * @param unknown - the members and seeds whose keys could not be checked
  * @param named - the fingerprint of the new key, if the operator has given it
  */
 export function readKeyChange(
   members: readonly Answered[],
-  silent: readonly string[],
+  unknown: readonly string[],
   named: string | null,
 ): KeyChange {
-  const lists = members.flatMap(({ status }) => (status.given === null ? [] : [status.given]));
+  const lists = members.map(({ status }) => status.given);
   const keys = [...new Set(lists.flat())].sort();
   const readings = newKeysAmong(keys, members, named).map((newKey) => ({
     newKey,
@@ -51,7 +51,6 @@ export function readKeyChange(
   const progress = { isHalfDone, isRetirementDue: isRetirementDue(members) };
   const removals = adviceOnReturned(members);
   if (removals.length > 0) return { ...progress, readings: [], next: removals };
-  const unknown = [...silent, ...members.flatMap(({ name, status }) => (status.given ? [] : name))];
   const adviceTowards = (reading: Reading): string => {
     const oldKeys = keys.filter((key) => key !== reading.newKey);
     if (oldKeys.length > 0) return adviceFor(reading, listed(oldKeys), unknown);
@@ -74,7 +73,7 @@ export function isWaitingForKey(members: readonly Answered[]): boolean {
   return members.some(({ status: { added, given, keys } }) =>
     keys.some(
       ({ fingerprint, isPrimary }) =>
-        !isPrimary && fingerprint === given?.[0] && added.includes(fingerprint),
+        !isPrimary && fingerprint === given[0] && added.includes(fingerprint),
     ),
   );
 }
@@ -96,9 +95,8 @@ function newKeysAmong(
   return added.length === 1 ? added : keys;
 }
 
-function stepOf(status: Answered['status'], newKey: string): number | null {
+function stepOf(status: Answered['status'], newKey: string): number {
   const { given } = status;
-  if (given === null) return null;
   if (given[0] === newKey) return given.length === 1 && !isStep3Due(status) ? 3 : 2;
   return given.includes(newKey) ? 1 : 0;
 }
@@ -113,11 +111,11 @@ function adviceFor(
   oldKeys: string,
   unknown: readonly string[],
 ): string {
-  const reached = Math.min(...[...steps.values()].map((step) => step ?? 3));
+  const reached = Math.min(...steps.values());
   const late = [...steps].flatMap(([name, step]) => (step === reached ? name : []));
   const actions = [`add ${newKey}`, `make ${newKey} the first key`, `remove ${oldKeys}`];
   const action = `step ${reached + 1}, ${actions[reached] ?? ''}`;
-  const isAnyAhead = [...steps.values()].some((step) => step !== null && step > reached);
+  const isAnyAhead = [...steps.values()].some((step) => step > reached);
   if (isAnyAhead) return `finish ${action}, on ${listed(late)}`;
   if (unknown.length === 0) return `take ${action}, on all members`;
   return `make sure that step ${reached} is done on ${listed(unknown)}; then take ${action}`;
@@ -126,9 +124,9 @@ function adviceFor(
 /** A revoked key that is back is not taken for the new key of a change, until the operator puts it first somewhere. */
 function adviceOnReturned(members: readonly Answered[]): string[] {
   const returned = new Set(members.flatMap(({ status }) => status.returned));
-  for (const { status } of members) returned.delete(status.given?.[0] ?? '');
+  for (const { status } of members) returned.delete(status.given[0] ?? '');
   return [...returned].sort().map((key) => {
-    const names = members.flatMap(({ name, status }) => (status.given?.includes(key) ? name : []));
+    const names = members.flatMap(({ name, status }) => (status.given.includes(key) ? name : []));
     return `next: remove ${key} on ${listed(names)}, because that key was revoked and has been added again`;
   });
 }

@@ -17,13 +17,10 @@ export function describeKeys(members: readonly Answered[]): string[] {
 export function describeAdmitting(members: readonly Answered[]): string {
   if (members.every(({ status }) => status.keys.length === 0))
     return 'any process can join, because the members have no key';
-  const telling = members.filter(({ status }) => status.admits !== null);
-  if (telling.length === 0)
-    return 'members of this release do not report with which keys a process can join';
   const joining: string[] = [];
   const accepted: string[] = [];
   for (const key of admittingOf(members).slice(0, MAX_KEYS)) {
-    const accepting = members.filter(({ status }) => status.admits?.includes(key));
+    const accepting = members.filter(({ status }) => status.admits.includes(key));
     const names = accepting.map(({ name }) => name);
     const list = accepting.some(({ status }) => isEnoughToJoin(key, status)) ? joining : accepted;
     list.push(names.length === members.length ? key : `${key} (at ${named(names)})`);
@@ -37,7 +34,7 @@ export function describeAdmitting(members: readonly Answered[]): string {
 /** A member hands out a rotated key. If it encrypts with a key from its operator, a process needs that very key. */
 function isEnoughToJoin(key: string, { given, keys }: Answered['status']): boolean {
   const primary = keys.find(({ isPrimary }) => isPrimary)?.fingerprint;
-  return primary === undefined || primary === key || given?.includes(primary) !== true;
+  return primary === undefined || primary === key || !given.includes(primary);
 }
 
 /** Names the removed keys that could have fetched a key which the members still have. */
@@ -75,15 +72,15 @@ export function comparedKeys(
   { given, keys }: Answered['status'],
   members: readonly Answered[],
 ): string[] {
-  const isGivenToAll = members.every(({ status }) => status.given?.join() === given?.join());
-  const decrypting = isGivenToAll && given !== null && given.length > 1 ? given : [];
+  const isGivenToAll = members.every(({ status }) => status.given.join() === given.join());
+  const decrypting = isGivenToAll && given.length > 1 ? given : [];
   return keys.flatMap(({ fingerprint, isPrimary }) =>
     isPrimary || !decrypting.includes(fingerprint) ? fingerprint : [],
   );
 }
 
 function admittingOf(members: readonly Answered[]): string[] {
-  return [...new Set(members.flatMap(({ status }) => status.admits ?? []))].sort();
+  return [...new Set(members.flatMap(({ status }) => status.admits))].sort();
 }
 
 const MAX_KEYS = 32;
