@@ -313,7 +313,9 @@ test("with logKeys: false, a listener's failed write shows its key in no log lin
   withLogger(async ({ network, sleep, lines, warnings }) => {
     const table = network.table('sessions', utf8(), { logKeys: false });
     const channel = network.channel('logout', utf8());
-    channel.subscribe(({ message }) => table.delete(message), { local: true });
+    channel.subscribe(({ message }) => table.delete(message, { ifPresent: false }), {
+      local: true,
+    });
     await channel.publish(SECRET);
     await sleep(10);
     assert.match(warnings[0]!.message, /in the table sessions does not exist/);
