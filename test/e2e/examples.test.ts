@@ -195,7 +195,7 @@ slow('the feature flag service is not ready before it has the flags', NEEDS_UNIX
   await holder.hears(/dark-mode is true/);
 
   holder.child.kill('SIGSTOP');
-  const env = { NETWORKDB_SEEDS: seed, NETWORKDB_SILENT_SEEDS: 'wait' };
+  const env = { NETWORKDB_SEEDS: seed };
   const late = new Program(t, { file, env });
   const [first] = await late.hears(/^ready \d+$|still joining/m);
   assert.equal(first, 'still joining');

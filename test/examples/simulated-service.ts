@@ -65,7 +65,6 @@ export class Replica {
         bindAddress: host,
         encryption: { keys: ['07'.repeat(32)] },
         seeds: [SEED],
-        silentSeeds: 'wait',
         tables: { reapEntryMs: ESTIMATE_MS },
       } as const;
       const join = async (network: string, options: JoinClusterOptions) => {

@@ -87,7 +87,9 @@ export class Scene {
     node.db.on('warning', ({ code, message }) => this.tell(`${code} ${message}`));
     node.db.on('messagesLost', ({ reason }) => this.tell(`messagesLost ${reason}`));
     if (this.#members.length > 0) await this.attempt(() => node.db.join([this.a.node.host]));
-    const network = await node.db.joinNetwork('n');
+    // A member that the others ignore stays joining.
+    const network = await node.db.joinNetwork('n', { waitForSync: false });
+    await network.synced;
     const owned = network.table('owned', utf8());
     const lasting = network.table('lasting', utf8(), { lifetime: 'network' });
     this.#members.push({ node, network, owned, lasting });

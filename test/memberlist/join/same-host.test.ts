@@ -103,7 +103,7 @@ slow(
     };
     const localProcess = await start('a');
     const worker = await start('b');
-    const network = await cluster.settle(worker.joinNetwork('shop'));
+    const network = await cluster.settle(worker.joinNetwork('shop', { waitForSync: false }));
     // Long enough for the searches of every second and the periodic one to overlap.
     for (let tenth = 0; tenth < 1_200; tenth += 1) {
       cluster.runFor(100);

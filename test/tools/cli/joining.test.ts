@@ -8,10 +8,10 @@ import { slow } from '../../support/slow.ts';
 /** Starts a member whose only seed is silent. It stays joining, and writes one entry. */
 async function shopWithJoiner(): Promise<Shop> {
   const shop = new Shop();
-  const { db } = await shop.spawnDb({ encryption: { keys: [KEY] }, silentSeeds: 'wait' });
+  const { db } = await shop.spawnDb({ encryption: { keys: [KEY] } });
   db.on('warning', () => undefined);
   db.setBootstrap(['members.invalid']);
-  await shop.settle(db.joinNetwork('shop'));
+  await shop.settle(db.joinNetwork('shop', { waitForSync: false }));
   shop.flags(1).set('own', 1);
   assert.equal(db.network('shop')?.standing, 'joining');
   return shop;
@@ -48,7 +48,8 @@ slow(
     const shop = new Shop();
     const { db } = await shop.spawnDb({ encryption: { keys: [KEY] }, existingNetworks: ['*'] });
     db.on('warning', () => undefined);
-    await shop.settle(db.joinNetwork('shop'));
+    await shop.settle(db.joinNetwork('shop', { waitForSync: false }));
+    await shop.sleep(100);
     const printed = async (command: string): Promise<string> => {
       const { output, told } = await shop.run([command]);
       return [output, ...told].join(' ').replaceAll(/\s+/g, ' ');
@@ -107,3 +108,17 @@ slow(
     await shop.close();
   },
 );
+
+slow('doctor names a silent seed and the way out within 15 s', async () => {
+  const shop = new Shop();
+  shop.network.dropDial = (_, to) => to.host === '10.9.9.9';
+  const { db } = await shop.spawnDb({ encryption: { keys: [KEY] } });
+  db.on('warning', () => undefined);
+  db.setBootstrap(['10.9.9.9']);
+  await shop.settle(db.joinNetwork('shop', { waitForSync: false }));
+  await shop.sleep(11_000);
+  const { output, told } = await shop.run(['doctor']);
+  const printed = [output, ...told].join(' ').replaceAll(/\s+/g, ' ');
+  assert.match(printed, /10\.9\.9\.9 has not answered.*take it off the seeds.*to 'ignore'/);
+  await shop.close();
+});

@@ -148,12 +148,16 @@ slow(
   },
 );
 
-slow('a replica that stays paused is given up after the full wait, with a warning', async () => {
+slow('a replica that stays paused is waited for until it ends', async () => {
   await play(async (world) => {
-    (await readyWorker(world, 'shop')).process.pause(LONG_MS);
+    const old = await readyWorker(world, 'shop');
+    old.process.pause(LONG_MS);
     const fresh = new Worker(world, 'shop');
-    assert.ok((await fresh.ready) > 50_000);
-    assert.match(fresh.log, /WARN_READY_ALONE.*7946/);
+    await world.sleep(200_000);
+    assert.equal(fresh.joined, null);
+    assert.match(fresh.log, /WARN_JOINING.*7946.*without a limit/);
+    old.process.crash();
+    await world.until(() => fresh.joined !== null, { withinMs: 12_000 });
   });
 });
 
@@ -171,11 +175,12 @@ test('a third service that accepts a wrong key does not end the wait for a repli
   });
 });
 
-slow('two workers with a wrong key give their refusing replica the full wait', async () => {
+slow('two workers with a wrong key stay joining beside their refusing replica', async () => {
   await play(async (world) => {
     await readyWorker(world, 'shop');
     const workers = [1, 2].map(() => new Worker(world, 'shop', { key: 'b' }));
-    for (const worker of workers) assert.ok((await worker.ready) > FULL_WAIT_MS);
+    await world.sleep(150_000);
+    for (const worker of workers) assert.equal(worker.joined, null);
   });
 });
 
@@ -274,7 +279,7 @@ slow('a node from create() waits for a paused stranger', async () => {
     const { runtime } = world.start('plain', () => undefined, { host: HOST });
     const [bindPorts, encryption] = [{ from: 7946, to: 7977 }, { keys: ['a'.repeat(64)] }];
     const db = await NetworkDB.create({ bindAddress: HOST, bindPorts, encryption, runtime });
-    const network = await db.joinNetwork('shop');
+    const network = await db.joinNetwork('shop', { waitForSync: false });
     await world.sleep(30_000);
     assert.equal(network.standing, 'joining');
   });

@@ -100,7 +100,8 @@ test('a single seed list is retried until a seed answers', async () => {
   await simulate({}, async (world) => {
     const { node } = await lonely(world);
     assert.equal(await node.db.join(once(['10.0.0.77'])), 0);
-    await world.sleep(2_500);
+    // After the first retry and before the second, whatever their jitter.
+    await world.sleep(2_000);
     await world.spawn({ host: '10.0.0.77', join: false });
     await world.until(() => world.hasOneView(), { withinMs: 3_000 });
   });
