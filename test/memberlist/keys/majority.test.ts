@@ -1,4 +1,5 @@
 import assert from 'node:assert/strict';
+import { test } from 'node:test';
 
 import type { SimNode, World } from '../../../src/simulator/index.ts';
 import { MemoryFiles, simulate } from '../../../src/simulator/index.ts';
@@ -31,7 +32,7 @@ async function heal(world: World): Promise<void> {
   );
 }
 
-slow('neither the smaller side nor one of two halves can revoke, and nothing changes', async () => {
+test('neither the smaller side nor one of two halves can revoke, and nothing changes', async () => {
   for (const nodes of [4, 5])
     await simulate({ nodes, config }, async (world) => {
       const caller = world.node('n1');
