@@ -86,7 +86,7 @@ export function applyStep(self: FakeNode, step: Step): boolean {
     else if (step.op === 'leaveNetwork') engine.leaveNetwork(network);
     else if (step.op === 'create') engine.writer.create(at, encode(step.value ?? ''));
     else if (step.op === 'update') engine.writer.update(at, encode(step.value ?? ''));
-    else if (step.op === 'delete') engine.writer.delete(at);
+    else if (step.op === 'delete') engine.writer.delete(at, 'any', false);
     else if (step.op === 'memberJoin') engine.events.nodeJoined(node);
     else if (step.op === 'memberLeave') engine.events.nodeGone(node);
     else if (step.op === 'mergeRemoteState') engine.events.mergeRemoteState(bytes);

@@ -53,7 +53,7 @@ export class OurTables {
         this.#table(request).update(request.key ?? '', utf8(request.value ?? ''));
         return {};
       case 'deleteEntry':
-        this.#table(request).delete(request.key ?? '');
+        this.#table(request).delete(request.key ?? '', { ifPresent: false });
         return {};
       case 'fill':
         this.#fill(request);

@@ -23,9 +23,12 @@ test('a member without TCP that missed the gossip of a join never lists the new 
     world.cut('n3', blocked, 'oneWay', 'packets');
     const { db } = await starting;
     db.on('warning', () => undefined);
+    // The notes of the join would introduce the member, so they are lost too.
+    const joining = db.joinNetwork('prod');
     await world.sleep(1_500);
-    for (const name of ['n1', 'n3']) world.mend(name, blocked, 'oneWay', 'packets');
-    const network = await db.joinNetwork('prod');
+    world.mend(seed, blocked, 'oneWay', 'packets');
+    const network = await joining;
+    world.mend('n3', blocked, 'oneWay', 'packets');
     await world.sleep(quickOr(45_000, 120_000));
 
     assert.equal(db.member('n2')?.state, 'alive');
@@ -131,10 +134,10 @@ test('a flush that skips suspects waits for the periodic probes if the last mess
   // The wait depends on when the next probe is due.
   const longestMs = { plain: 0, crossed: 0 };
   for (const [seed, kind] of [
-    [1, 'plain'],
-    [1, 'crossed'],
-    [2, 'crossed'],
-    [3, 'crossed'],
+    [4, 'plain'],
+    [4, 'crossed'],
+    [7, 'crossed'],
+    [8, 'crossed'],
   ] as const) {
     await simulate({ ...options, seed }, async (world) => {
       const [writer, frozen] = await joinAll(world);

@@ -119,7 +119,7 @@ for (const how of ['restarts', 'fails and restarts', 'leaves and joins again'] a
       const rejected = assert.rejects(flushed, { ...TIMEOUT, fields });
       await world.sleep(200);
       let { node } = b;
-      if (how === 'leaves and joins again') b.network.leave();
+      if (how === 'leaves and joins again') b.network.leave({ forget: true });
       else {
         node.crash();
         if (how !== 'restarts') await world.until(() => a.network.peers().length === 1);
