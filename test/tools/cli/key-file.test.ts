@@ -24,7 +24,7 @@ slow('the key is found in an ordinary environment file', async () => {
     `a stray line\ncluster_key=${KEY}`,
     `API_KEY=example\nSESSION_KEY=${FOREIGN}\nGOSSIP_KEY=${KEY}\n`,
     `PORT=3000\n${KEY}\n`,
-    `${'A'.repeat(43)}=\n${KEY}\n`,
+    `${'Q'.repeat(43)}=\n${KEY}\n`,
   ];
   for (const input of files) {
     const { exitCode, told } = await runCommand(cluster, MEMBERS, { input });
