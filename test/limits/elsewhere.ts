@@ -82,7 +82,9 @@ export const ELSEWHERE: Readonly<Record<string, readonly Test[]>> = {
   // All members show all entries, and nothing waits.
   'corrections waiting after a conflict or restart': [[OWNERS, 'thousands of pending rewrites']],
   // The owner rewrites every entry in the end.
-  'notices of conflicts to owners': [[OWNERS, 'beyond 100 a second']],
+  'notices of conflicts to owners': [
+    ['networkdb/replication/conflicts/owner-notices', 'beyond a burst of 1,000'],
+  ],
   // A shorter payload arrives.
   'payload of a ping delegate': [[PARTS, 'a ping payload above 256 bytes']],
   // The reader gets the next event.

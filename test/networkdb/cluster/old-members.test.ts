@@ -3,9 +3,11 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
 import { encodeCapabilities, encodeLinkGreeting, NO_BYTES } from '../../../src/codec/index.ts';
+import { every } from '../../../src/coordination/discovery/index.ts';
 import type { Memberlist } from '../../../src/memberlist/index.ts';
 import type { NetworkDB } from '../../../src/networkdb/index.ts';
 import { DbCluster } from '../../../testkit/cluster.ts';
+import { settleFully } from '../../support/command.ts';
 
 const OF_1_8 = encodeCapabilities(0xdfbbff, NO_BYTES);
 const OF_1_9 = encodeCapabilities(0x1dfbbff, NO_BYTES);
@@ -43,6 +45,30 @@ test('a join fails if the seed is too old, or lists a running member that is', a
     assert.deepEqual(namesOf(db), [db.name]);
     await cluster.settle(db.close());
   }
+  await cluster.close();
+});
+
+test('an old seed that answers late keeps a joiner waiting until it is upgraded', async () => {
+  const cluster = new DbCluster();
+  const { db } = await cluster.spawnDb();
+  const sleep = (ms: number): Promise<void> =>
+    settleFully(cluster, new Promise<void>((resolve) => cluster.clock.schedule(ms, resolve)));
+  const seed = '10.0.0.9';
+  cluster.network.dropDial = (_, to) => to.host === seed;
+  db.join(every(1_000, () => [seed])).catch(() => undefined);
+  await cluster.settle(db.joinNetwork('prod', { waitForSync: false }));
+  let metadata = OF_1_8;
+  const delegates = { user: { localMetadata: () => metadata } };
+  await sleep(15_000);
+  const { member } = await cluster.spawn({ nodeName: 'old' }, { host: seed, delegates });
+  cluster.network.dropDial = () => false;
+  await sleep(200_000);
+  assert.equal(db.stats().tables.networks['prod']?.standing, 'joining');
+  assert.match(db.stats().tables.networks['prod']?.joiningReason ?? '', /1\.9 first/);
+  metadata = OF_1_9;
+  await cluster.settle(member.updateNode());
+  await sleep(60_000);
+  assert.deepEqual(namesOf(db), [db.name, 'old']);
   await cluster.close();
 });
 

@@ -4,7 +4,6 @@ import { test } from 'node:test';
 
 import { asKeyspace } from '../../../src/codec/index.ts';
 import { encodeCapabilities } from '../../../src/networkdb/index.ts';
-import { LOCAL_FEATURES } from '../../../src/networkdb/replica/peers/kinds.ts';
 import type { FakeNode } from '../../../testkit/peers/fake-membership.ts';
 import { encode, view } from '../../../testkit/peers/fake-membership.ts';
 import type { GoNode } from '../../../testkit/peers/go-node.ts';
@@ -14,8 +13,8 @@ import { fullOnly, slow, smallOr } from '../../support/slow.ts';
 /** Long enough for many rounds of bulk syncs. */
 const LONG_MS = smallOr(300_000, 3_600_000);
 const at = (key: string) => ({ keyspace: asKeyspace('prod'), table: 't', key });
-/** Metadata that makes a Go node look like one of our nodes, which disables rewrites. */
-const DISGUISE = encodeCapabilities(LOCAL_FEATURES, new Uint8Array(0));
+/** Metadata of no kind that the tables know. It hides that a node runs Go, which disables rewrites. */
+const DISGUISE = encodeCapabilities(0, new Uint8Array(0));
 
 const count = (node: FakeNode, name: string): number => node.engine.stats().counters[name] ?? 0;
 const written = (nodes: readonly FakeNode[]): number =>

@@ -6,9 +6,8 @@ import type { StoreContext, Write } from '../../replica/write.ts';
 import { currentWrite } from '../../replica/write.ts';
 
 /*
- * Confirms writes where no link can be opened. A poll sends the member
- * repeated queries. Each asks whether the member has the same checksum as we do for the writes up to the Lamport time
- * at which the poll began.
+ * Confirms writes where no link can be opened. A poll sends the member repeated queries. Each asks whether the member
+ * has the same checksum as we do for the writes up to the Lamport time at which the poll began.
  *
  * A key that is overwritten meanwhile drops out of that checksum, so a member that has neither of its values would
  * match. Each query therefore carries the new values of such keys in front of it, in the same message.

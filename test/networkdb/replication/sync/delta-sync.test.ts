@@ -76,7 +76,7 @@ test('a small sync is sent without an offer', () => {
   assert.deepEqual([node.comparisons().length, node.syncs().length], [0, 1]);
 });
 
-test('an earlier release, which takes an offer for a comparison, is sent everything', () => {
+test('a member whose answer to an offer names no range is sent everything', () => {
   const { node } = waitingOffer();
   node.answerComparison(only(node.comparisons()));
   assert.equal(contentOf(only(node.syncs())).length, 501);

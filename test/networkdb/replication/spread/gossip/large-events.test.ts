@@ -119,7 +119,7 @@ test('a large value written right after rejoining a network reaches all members'
   }
 });
 
-test('a writer sends its entries to late joiners of 0.1 two at a time', () => {
+test('a writer sends its entries to late joiners of Go two at a time', () => {
   const cluster = new FakeCluster({
     features: 'go',
     delayMs: 50,
