@@ -37,7 +37,7 @@ for (const step of STEPS) {
             get: async () => stored,
             put: (keys) => node.sleep(STORE_MS).then(() => void (stored = [...keys])),
           };
-          return [node, rotate(node.db as never, store)];
+          return [node, rotate(node.db, store)];
         };
 
         const [killed, call] = await run();

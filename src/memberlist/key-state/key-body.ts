@@ -97,11 +97,10 @@ export function decodeKeyBody(body: Uint8Array, lengths: readonly number[]): Key
   const view = new DataView(body.buffer, body.byteOffset, body.length);
   const [kind, step] = [KEY_MESSAGE_KINDS[view.getUint8(1)], KEY_STEPS[view.getUint8(2)]];
   const [former = 0, revoked = 0, lineage = 0] = body.subarray(COUNTS_AT);
-  if (kind === undefined || step === undefined) return null;
+  const has = (flag: number): boolean => (view.getUint8(3) & flag) !== 0;
+  if (kind === undefined || step === undefined || !has(FLAG.hasInventory)) return null;
   if (former > MAX_SENT_KEYS || revoked > MAX_SENT_REVOCATIONS || lineage > MAX_LINEAGE)
     return null;
-  const has = (flag: number): boolean => (view.getUint8(3) & flag) !== 0;
-  if (!has(FLAG.hasInventory)) return null;
   const nameAt = (at: number, bytes = 4): string => toHex(body.subarray(at, at + bytes));
   const keyAt = (at: number): RingKey | undefined => {
     const length = view.getUint8(at);

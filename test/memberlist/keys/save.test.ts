@@ -84,6 +84,26 @@ slow(
   },
 );
 
+slow(
+  'a first write that arrives after its call has timed out and been repeated is corrected',
+  async () => {
+    await simulate(options, async (world) => {
+      const { db } = world.node('n1');
+      const delaysMs = [5000];
+      let stored = [OLD];
+      const save = async (keys: string[]): Promise<void> => {
+        await world.sleep(delaysMs.shift() ?? 0);
+        stored = keys;
+      };
+      const first = db.rotateKey({ revoke: true, key: NEW, save, timeoutMs: 1000 });
+      await assert.rejects(first, { code: 'ERR_TIMEOUT', message: /the key is not saved yet/ });
+      await db.rotateKey({ revoke: true, key: OTHER, save });
+      await world.sleep(10_000);
+      assert.deepEqual(stored, [OTHER]);
+    });
+  },
+);
+
 slow('of two revocations at once, one fails and names the key of the other', async () => {
   await simulate(options, async (world) => {
     const keys = [NEW, OTHER];
