@@ -158,7 +158,7 @@ test('an entry for which the function fails is left out, with a warning that nam
   const mistakes: [(value: string[]) => unknown, RegExp][] = [
     [() => assert.fail('no zone'), /no zone/],
     [() => 7, /type number/],
-    [() => ['fine', undefined], /type undefined/],
+    [() => ['fine', {}], /type object/],
     [() => Promise.reject(new Error('late')), /must be synchronous/],
     [(value) => value.reverse(), /read only/],
   ];
@@ -287,7 +287,7 @@ test('indexes count as memory of the tables until they are closed', async () => 
       assert.equal(indexes.at(-1)!.size, 10);
       await world.sleep(1);
     }
-    assert.equal(indexes.length, 5);
+    assert.equal(indexes.length, 7);
     assert.match(warnings.join(), /^WARN_LIMIT the tables take .* their indexes take .* close\(\)/);
     for (const index of indexes) index.close();
     assert.equal(used(), before);
