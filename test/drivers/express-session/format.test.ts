@@ -1,4 +1,4 @@
-// The stored formats of sessions, and clusters with members of 0.4.
+// The stored formats of sessions, and clusters with members of 1.9.
 import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { test } from 'node:test';
