@@ -19,7 +19,7 @@ async function warningsWith(
   await simulate({}, async (world) => {
     const { db } = await world.spawn({ config });
     db.on('warning', ({ code, message }) => code === 'WARN_USAGE' && messages.push(message));
-    await db.joinNetwork('shop');
+    await db.joinNetwork('shop', { waitForSync: false });
     await then(db, world);
   });
   return messages;

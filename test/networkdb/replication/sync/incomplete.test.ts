@@ -24,14 +24,16 @@ test('a join that no member answers warns, and the tables arrive later', async (
     const node = await world.spawn();
     await world.sleep(1_000);
     for (const other of [a, b]) world.cut(node, other.node, 'both', 'streams');
-    const joiner = await memberOf(node);
-    assert.equal(joiner.lasting.size, 0);
-    assert.ok(joiner.warnings.includes('WARN_SYNC_INCOMPLETE'));
+    const warnings: string[] = [];
+    node.db.on('warning', ({ code }) => warnings.push(code));
+    const joining = memberOf(node);
+    await node.db.network('prod')?.synced;
+    assert.ok(warnings.includes('WARN_SYNC_INCOMPLETE'));
     await world.sleep(60_000);
     assert.equal(readiness(node.db), 503);
     world.heal();
     await world.until(() => readiness(node.db) === 200, { withinMs: 30_000 });
-    assert.equal(joiner.lasting.get('checkout'), 'off');
+    assert.equal((await joining).lasting.get('checkout'), 'off');
   });
 });
 
