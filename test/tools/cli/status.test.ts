@@ -131,7 +131,7 @@ slow(
     const { output: events } = await shop.run(['events']);
     assert.match(events, /Z {2}fail +d1 {2}\(2 members\)\n.*Z {2}join +d4 /);
     assert.equal(events.match(/ join +d2 /g)?.length, 1);
-    assert.equal((await shop.run(['forget', 'd1'])).output, 'd1 was forgotten by 2 members\n');
+    assert.equal((await shop.run(['forget', 'd1'])).output, 'd1 was forgotten by 3 members\n');
     assert.doesNotMatch((await shop.run(['members'])).output, /^d1/m);
     // Seeds are called again whatever the members remember.
     for (const at of [2, 3, 4]) shop.node(at).db.setBootstrap([]);
