@@ -37,6 +37,7 @@ test('a replica that DNS does not list waits for a fresh answer, and then has th
   await simulate({ seed: 1 }, async (world) => {
     const old = await startReplica(world, 1, []);
     old.settings.set('checkout', 'on');
+    await world.spawn({ host: hostOf(9), join: false });
     world.names.set('members', [hostOf(9)]);
     const fresh = await startReplica(world, 2, ['members']);
     const owned = ownedBy(fresh.network);
@@ -46,20 +47,21 @@ test('a replica that DNS does not list waits for a fresh answer, and then has th
     });
     assert.deepEqual(owned.changes, ['+0 -0']);
     world.names.set('members', [hostOf(1), hostOf(2)]);
-    await fresh.network.ready({ timeoutMs: 2_000 });
+    // By now it pauses for four seconds between lookups.
+    await fresh.network.ready({ timeoutMs: 5_000 });
     assert.equal(fresh.settings.get('checkout'), 'on');
     assert.equal(old.network.standing, 'ready');
   });
 });
 
-test('a listed host that is silent, or a source that fails, costs the whole wait and a warning', async () => {
+test("with 'ignore', a listed host that is silent, or a source that fails, costs 40 s and a warning", async () => {
   const failing = every(30_000, () => Promise.reject(new Error('the registry is down')));
   for (const seeds of [['members'], failing]) {
     await simulate({ seed: 1 }, async (world) => {
       world.names.set('members', [hostOf(1), hostOf(2)]);
       world.network.cut(hostOf(1), hostOf(2));
-      const { network, warnings } = await startReplica(world, 1, seeds);
-      await network.ready();
+      const { network, warnings } = await startReplica(world, 1, seeds, { silentSeeds: 'ignore' });
+      await network.ready({ timeoutMs: 60_000 });
       assert.ok(world.now >= 40_000 && world.now < 42_000, `${world.now} ms`);
       assert.ok(warnings.includes('WARN_READY_ALONE'));
     });

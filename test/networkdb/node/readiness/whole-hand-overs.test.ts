@@ -204,7 +204,7 @@ slow(
         });
       }
     }
-    assert.equal(outcomes.size, 2);
+    assert.deepEqual([...outcomes], [20]);
   },
 );
 
