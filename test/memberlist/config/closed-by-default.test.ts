@@ -180,8 +180,9 @@ test('a key is refused as a label, a name, a file or a seed, and is not shown', 
         isRefused,
       );
     }
-    await simulate({ nodes: 1 }, (world) =>
-      assert.rejects(world.node('n1').db.join([text]), isRefused),
-    );
+    await simulate({ nodes: 1 }, async (world) => {
+      for (const seeds of [[text], text])
+        await assert.rejects(world.node('n1').db.join(seeds as string[]), isRefused);
+    });
   }
 });
