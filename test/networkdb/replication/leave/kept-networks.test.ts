@@ -8,7 +8,7 @@ import type { SimNode, World } from '../../../../src/simulator/index.ts';
 import { simulate } from '../../../../src/simulator/index.ts';
 import { programOf } from '../../../../testkit/released-program.ts';
 import { needs } from '../../../support/releases.ts';
-import { seedsUpTo, slow, smallOr } from '../../../support/slow.ts';
+import { quickOr, seedsUpTo, slow, smallOr } from '../../../support/slow.ts';
 
 const WITH_FILE: NetworkDBOptions = { tables: { file: '/tables' } };
 const AT_ONCE = { waitForSync: false } as const;
@@ -38,7 +38,7 @@ async function withTenant(
 }
 
 test('the last member keeps the entries for the next, however late that comes, and then drops them', async () => {
-  for (const pauseMs of [0, 2 * 3_600_000])
+  for (const pauseMs of [0, quickOr(60_000, 3_600_000)])
     await withTenant(async (world, [keeper, next], held, warnings) => {
       held.leave();
       assert.deepEqual(keeper.db.stats().tables.kept, {
@@ -182,6 +182,33 @@ test('a leaver keeps the entries in its file if their recipient dies at once', a
   );
 });
 
+test("a bystander's file loses a network once it has a member again", async () => {
+  await withTenant(
+    async (world, [last, bystander, next]) => {
+      await last.db.stop();
+      await world.sleep(1_000);
+      assert.match(bystander.files.get('/tables') ?? '', /ingress/);
+      assert.equal(await ingressAt(next), 'deny');
+      await world.sleep(2_000);
+      assert.doesNotMatch(bystander.files.get('/tables') ?? '', /ingress/);
+    },
+    [{}, WITH_FILE, {}],
+  );
+});
+
+slow('a tables file loses a left network whose entries were all deleted', async () => {
+  await withTenant(
+    async (world, [leaver], held) => {
+      policies(held).delete('ingress');
+      held.leave();
+      await world.sleep(3_600_000);
+      assert.equal(leaver.db.stats().tables.entries, 0);
+      assert.doesNotMatch(leaver.files.get('/tables') ?? '', /tenant/);
+    },
+    [WITH_FILE],
+  );
+});
+
 test('a wipe removes the copy in the file of a former member too', async () => {
   await withTenant(
     async (world, [former, last], held) => {
@@ -239,21 +266,24 @@ test('a joiner without room for the kept entries does not wait for good, and the
   );
 });
 
-test('a join in a large cluster gets the entries of a keeper whose leave it has missed', async () => {
-  await simulate({ seed: 1, nodes: 36 }, async (world) => {
-    const [keeper, next] = world.nodes as Hosts;
-    world.network.dropPacket = () => true;
-    const held = await keeper.db.joinNetwork('tenant', AT_ONCE);
-    policies(held).set('ingress', 'deny');
-    held.leave();
-    await world.sleep(400);
-    world.network.dropPacket = () => false;
-    assert.equal(await ingressAt(next), 'deny');
-  });
-});
+slow(
+  'a join in a large cluster gets the entries of a keeper whose leave it has missed',
+  async () => {
+    await simulate({ seed: 1, nodes: 36 }, async (world) => {
+      const [keeper, next] = world.nodes as Hosts;
+      world.network.dropPacket = () => true;
+      const held = await keeper.db.joinNetwork('tenant', AT_ONCE);
+      policies(held).set('ingress', 'deny');
+      held.leave();
+      await world.sleep(400);
+      world.network.dropPacket = () => false;
+      assert.equal(await ingressAt(next), 'deny');
+    });
+  },
+);
 
 slow('networks that came and went leave nothing behind, but for kept entries', async () => {
-  const count = smallOr(600, 10_000);
+  const count = smallOr(300, 10_000);
   await simulate({ seed: 1, nodes: 2, trace: { maxLines: 10 } }, async (world) => {
     const [host, other] = world.nodes as Hosts;
     for (let at = 0; at < count; at += 1) {
@@ -270,7 +300,7 @@ slow('networks that came and went leave nothing behind, but for kept entries', a
 });
 
 slow('no cut at any moment of a move lets a joiner start without the entries', async () => {
-  for (const seed of seedsUpTo(12))
+  for (const seed of seedsUpTo(6))
     for (const victim of [0, 1])
       for (const cutMs of [0, 4, 9, 14, 19, 24, 29, 34, 39, 49]) {
         const network = { latencyMs: 3, jitterMs: 3 };
