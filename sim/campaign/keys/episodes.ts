@@ -133,9 +133,9 @@ class Episode {
     for (const { db, isRunning, name } of running) {
       if (!isRunning || result.missing.includes(name) || db.members().length === 1) continue;
       const has = db.keyring.list().some(({ fingerprint }) => fingerprint === result.fingerprint);
-      // A member does not know of failures before its start.
-      const isExcused = node === this.#newcomer?.node;
-      service.check('resolved', has || isExcused, `${name} lacks the key, but is not missing`);
+      // Without `revoke`, `missing` leaves out a failed member that seems replaced. It fetches the key when it returns.
+      const isListed = node.db.members().some((member) => member.name === name);
+      service.check('resolved', has || !isListed, `${name} lacks the key, but is not missing`);
     }
   }
 

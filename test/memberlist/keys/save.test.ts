@@ -185,6 +185,14 @@ slow('keyring.status() puts each member into one list, also one that is cut off'
   });
 });
 
+test('keyring.status() rejects if its member ends while it waits', async () => {
+  await simulate(options, async (world) => {
+    const call = world.node('n1').db.keyring.status({ key: OLD });
+    world.node('n1').crash();
+    await assert.rejects(call, { code: 'ERR_CLOSED' });
+  });
+});
+
 test('a schedule may last a year', async () => {
   const yearMs = 366 * 86_400_000;
   await simulate(
