@@ -62,7 +62,7 @@ export const REAL_CALLS: Record<string, () => Promise<unknown>> = {
     await db.stop(() => undefined);
   },
   'LocalNode.caughtUp': alone(async ({ name, node }) => {
-    assert.equal(await node.caughtUp?.(name), false);
+    assert.equal(await node.caughtUp(name), false);
   }),
   'Kubernetes.close': () => kubernetes(NO_API, { namespace: 'default' }).close(),
   'Kubernetes.[Symbol.asyncDispose]': () =>
@@ -117,7 +117,7 @@ export const REAL_CALLS: Record<string, () => Promise<unknown>> = {
     await close();
   }),
   'FollowedMember.ping': alone(async ({ node }) => {
-    assert.equal(await node.follow?.('unknown', () => undefined).ping?.(), 'silent');
+    assert.equal(await node.follow('unknown', () => undefined).ping(), 'silent');
   }),
   'Registry.*': alone(async (network) => {
     await using orders = registry(network, 'orders', utf8());

@@ -166,7 +166,7 @@ export class Duties {
       );
     }
     const { suspectMs } = this.#referee.bounds;
-    if (suspectMs !== null && network.node.detector !== undefined) {
+    if (suspectMs !== null) {
       const what = `a flush past suspects by ${node.name}`;
       this.#referee.time(
         { duty: 'skips', what, needsEverybody: false, extraMs: suspectMs },

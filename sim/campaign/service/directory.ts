@@ -40,9 +40,9 @@ export class Directory {
     };
     db.on('fail', ({ name }) => this.#doubtedUntil.set(name, Infinity), { signal });
     db.on('join', joined, { signal });
-    const unfollow = network.node.onStanding?.(() => this.#noteOffer());
+    const unfollow = network.node.onStanding(() => this.#noteOffer());
     this.#registry.subscribe((values) => this.#noteList(values));
-    signal.addEventListener('abort', () => unfollow?.());
+    signal.addEventListener('abort', () => unfollow());
   }
 
   /** What this member has registered, if anything. */

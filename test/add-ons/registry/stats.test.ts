@@ -155,7 +155,7 @@ test('a latency is reported to within 5 %', () => {
 
 test('an instance that returns to the list is not judged by its earlier failures', () =>
   withFleet(ALONE, async ({ backend: { db, name, orders }, world }) => {
-    const tries = () => [...db.node.details!('calls')].find(({ kind }) => kind === 'tries');
+    const tries = () => [...db.node.details('calls')].find(({ kind }) => kind === 'tries');
     await assert.rejects(orders.run(() => assert.fail()));
     assert.equal(tries()?.['latest'], 'f');
     await orders.withdraw();

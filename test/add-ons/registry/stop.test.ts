@@ -93,7 +93,7 @@ test('a stop waits for a beforeStop listener for 5 s at most, and not past a clo
       await replicaOf(world.node('n1')),
       await replicaOf(world.node('n2')),
     ];
-    for (const { db } of [slowOne, closed]) db.node.beforeStop!(() => new Promise(() => undefined));
+    for (const { db } of [slowOne, closed]) db.node.beforeStop(() => new Promise(() => undefined));
     const since = world.now;
     await Promise.all([closed.db.stop(), closed.db.close()]);
     assert.ok(world.now - since < 100);

@@ -71,7 +71,7 @@ slow(
       busy.pause(900);
       const restarted = new Sidecar(busy).restart(world.sleep(950));
       assert.ok((await write(writer, SKIP)).tookMs < 30);
-      assert.equal(writer.db.node.detector?.reasonFor(busy.name), 'closed');
+      assert.equal(writer.db.node.detector.reasonFor(busy.name), 'closed');
       await restarted;
       assert.deepEqual((await write(writer, SKIP)).missing, []);
       await world.sleep(6_000);

@@ -26,7 +26,7 @@ async function eventsOf(shop: Shop, ...kinds: string[]): Promise<string[]> {
 
 test('recorded events are shown in order, also if they repeat, and are no problem', async () => {
   const shop = await Shop.of(2);
-  for (const kind of ['off', 'on', 'off']) shop.node(2).db.node.recordEvent?.(kind, 'pump');
+  for (const kind of ['off', 'on', 'off']) shop.node(2).db.node.recordEvent(kind, 'pump');
   assert.deepEqual(await eventsOf(shop, 'on', 'off'), [
     'off pump (d2)',
     'on pump (d2)',
@@ -39,9 +39,9 @@ test('recorded events are shown in order, also if they repeat, and are no proble
 test('a noisy subject or kind pushes out only its own events', async () => {
   const shop = await Shop.of(1);
   const { node } = shop.node(1).db;
-  node.recordEvent?.('off', 'x'.repeat(5_000), 'valve');
-  for (let at = 0; at < 300; at += 1) node.recordEvent?.('off', `pump ${at}`, 'pump');
-  for (let at = 0; at < 300; at += 1) node.recordEvent?.('tick', `${at}`);
+  node.recordEvent('off', 'x'.repeat(5_000), 'valve');
+  for (let at = 0; at < 300; at += 1) node.recordEvent('off', `pump ${at}`, 'pump');
+  for (let at = 0; at < 300; at += 1) node.recordEvent('tick', `${at}`);
   assert.deepEqual(await eventsOf(shop, 'off'), [
     `off ${'x'.repeat(1_000)}… (d1)`,
     ...Array.from({ length: 10 }, (_, at) => `off pump ${290 + at} (d1)`),
@@ -56,7 +56,7 @@ slow('the recorded events of many members hide no join', async () => {
   const joins = await eventsOf(shop, 'join');
   assert.notDeepEqual(joins, []);
   for (let at = 0; at < 1_200; at += 1)
-    shop.node(1 + (at % 6)).db.node.recordEvent?.('tick', `${at}`);
+    shop.node(1 + (at % 6)).db.node.recordEvent('tick', `${at}`);
   assert.equal((await eventsOf(shop, 'tick')).length, 1_000);
   assert.deepEqual(await eventsOf(shop, 'join'), joins);
   await shop.close();
@@ -219,7 +219,7 @@ test('a caller that ejects an instance after its return elsewhere gets a line of
     [2, 'ejected'],
     [1, 'ejected'],
   ] as const) {
-    shop.node(number).db.node.recordEvent?.(kind, 'x', 'calls to x');
+    shop.node(number).db.node.recordEvent(kind, 'x', 'calls to x');
     await shop.sleep(5_000);
     const members = answeredOf(await settleFully(shop, surveyor.survey()));
     followed.push(...(await settleFully(shop, timeline.update(members))).map((it) => it.kind));

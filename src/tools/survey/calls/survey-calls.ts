@@ -42,7 +42,7 @@ export async function surveyCalls(
       if (lostMs >= MAX_LOST_MS) throw new Error('no time is left');
       lines = await collect(client.ask(via, query, ANSWER_MS));
       if (lines.length > LINES_PER_TURN) await (turn = turn.then(() => client.pause(1)));
-    } catch (error) {
+    } catch {
       lostMs += client.now() - askedAt;
       for (const one of read) one.silentCallers.push(name);
       return;

@@ -17,7 +17,7 @@ import { slow, smallOr } from '../../../../support/slow.ts';
 
 const NAMES = ['a', 'b', 'c', 'd', 'e', 'f', 'g', 'h', 'i'];
 /** Too many for direct packets, so that writes take the gossip ring. */
-const MANY = [...NAMES, ...'jklmnopq'];
+const MANY = [...NAMES, ...'jklmnopq'.split('')];
 const OFF = { bulkSyncIntervalMs: false } as const;
 
 const at = (key: string): { keyspace: Keyspace; table: string; key: string } => ({
