@@ -50,9 +50,7 @@ export const forget: Command = {
       `${name} was forgotten by ${counted(forgottenBy, 'member')}${wasInEtcd ? ' and by etcd' : ''}`,
     ]);
     if (missing.length === 0) return inEtcd === 'kept' ? EXIT.problem : EXIT.fine;
-    tellNotes(terminal, [
-      `${named(missing)} did not answer or cannot forget, as members of 0.2 cannot`,
-    ]);
+    tellNotes(terminal, [`${named(missing)} did not answer, or cannot forget a member`]);
     return EXIT.problem;
   },
 };
