@@ -83,7 +83,9 @@ test('a vanished instance is forgotten after a minute beside one that answers, u
     await world.sleep(80_000);
     assert.deepEqual(listed(open), ['n3', 'n4']);
     world.partition([[backend.node]]);
-    await world.sleep(75_000);
+    // After its pause, it gets a second chance before it counts as failed.
+    await world.until(() => !gateway.network.peers().includes('n3'));
+    await world.sleep(61_000);
     await backends[1]!.orders.withdraw();
     assert.deepEqual(listed(open), []);
   }));
