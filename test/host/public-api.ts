@@ -115,7 +115,7 @@ class Walker {
 
   #reference(name: string, type: ts.TypeNode): boolean {
     const [first] = (type as ts.NodeWithTypeArguments).typeArguments ?? [];
-    if (first !== undefined && /^(Omit|Partial|Pick|Required)</.test(type.getText())) {
+    if (first !== undefined && /^(LooseOptions|Omit|Partial|Pick|Required)</.test(type.getText())) {
       return this.#take(name, first) || type.getText().startsWith('Partial');
     }
     const results = this.#named(type).map((declaration) => {

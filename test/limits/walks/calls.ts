@@ -176,7 +176,7 @@ export const CALLS: Walks = {
       },
     })),
   ],
-  'entries, presence included': [
+  'entries, presence and [kept ones](../use/networks.md#move-a-tenant) included': [
     joinerRefusing('maxEntries', 10),
     ...(['owned', 'lasting'] as const).map((kind): Walk => ({
       of: kind,
