@@ -60,6 +60,7 @@ test('paths, hosts and ids that resemble keys are neither hidden nor refused', (
     'a'.repeat(300),
   ])
     assert.deepEqual([withoutKeys(text), holdsKey(text)], [text, false]);
+  assert.equal(withoutKeys(`put hex:${hex32}`), `put hex:${HIDDEN_KEY}`);
   assert.equal(withoutKeys(`the network ${hex32} is ready`), `the network ${hex32} is ready`);
 });
 

@@ -268,7 +268,7 @@ export interface RejoinOptions {
 export const rejoinRule: Rule<RejoinOptions> = rule.group({
   reconnectIntervalMs: rule.durationOrOff(1000),
   bootstrapIntervalMs: rule.durationOrOff(60_000),
-  peersFile: rule.optionalDataFile(),
+  peersFile: rule.optionalFile(),
 });
 
 /**

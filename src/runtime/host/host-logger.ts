@@ -4,7 +4,7 @@ import { withoutKeys } from '../key-text.ts';
 import type { LogFields, Logger } from '../logger.ts';
 import { printable } from '../text.ts';
 import { caught, inContext } from './callbacks.ts';
-import { errorText, readThrown, withCodeOf, withMessage, withoutProperties } from './thrown.ts';
+import { errorText, errorWithoutKeys, withoutProperties } from './thrown.ts';
 
 type Level = keyof Logger;
 type CodedError = Error & { readonly code?: unknown };
@@ -150,11 +150,7 @@ function shownField(value: unknown, name: string): unknown {
 
 function valueWithoutKeys(value: unknown, depth: number): unknown {
   if (typeof value === 'string') return withoutKeys(value);
-  if (types.isNativeError(value)) {
-    const text = errorText(value);
-    if (withoutKeys(text) === text) return value;
-    return withCodeOf(value, withMessage(value, withoutKeys(readThrown(value).message)));
-  }
+  if (types.isNativeError(value)) return errorWithoutKeys(value);
   if (depth === 0 || typeof value !== 'object' || value === null) return value;
   const inner = (each: unknown): unknown => valueWithoutKeys(each, depth - 1);
   if (Array.isArray(value)) return value.map(inner);

@@ -172,6 +172,7 @@ test('a key is refused as a label, a name, a file or a seed, and is not shown', 
       { label: text },
       { nodeName: `shop CLUSTER_KEYS=${text}` },
       { tables: { file: text } },
+      { encryption: { keys: [KEY], keyFile: text } },
       { rejoin: { peersFile: text } },
     ]) {
       const started = NetworkDB.create({ ...LOCAL, encryption: { keys: [KEY] }, ...options });

@@ -59,7 +59,8 @@ slow(
     const { db } = await shop.add({
       bindAddress: host,
       runtime,
-      encryption: { keys: [KEY], keyFile: SECRET },
+      // A key of 16 bytes without padding could be a real path, so it is not refused.
+      encryption: { keys: [KEY], keyFile: SECRET.slice(0, 22) },
     });
     const warnings: unknown[] = [];
     db.on('warning', (warning) => warnings.push(warning));

@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { inspect } from 'node:util';
 
 import { keyFingerprint } from '../../../src/codec/index.ts';
 import { MemoryFiles, simulate } from '../../../src/simulator/index.ts';
@@ -209,4 +210,21 @@ test('a schedule may last a year', async () => {
       }
     },
   );
+});
+
+slow('the error of a save shows no key, and keeps a cause that has none', async () => {
+  await simulate(options, async (world) => {
+    const failure = (save: (keys: string[]) => unknown): Promise<unknown> =>
+      world
+        .node('n1')
+        .db.rotateKey({ revoke: true, key: NEW, save })
+        .catch((error: unknown) => error);
+    const leaky = await failure((keys) => {
+      throw Object.assign(new Error('the command failed'), { code: 7, cmd: `put ${keys.join()}` });
+    });
+    assert.doesNotMatch(inspect(leaky, { depth: 8 }), /[\da-f]{64}/);
+    assert.match(inspect(leaky), /the command failed[^]*code: 7/);
+    const cause = new Error('sealed');
+    assert.equal(((await failure(() => Promise.reject(cause))) as Error).cause, cause);
+  });
 });

@@ -34,7 +34,7 @@ test('db.options has what was given, the defaults, and what the node has chosen 
 test('db.options is frozen, and has every option but those that hold keys or objects of the program', async () => {
   await simulate({}, async (world) => {
     const config = {
-      encryption: { keys: [KEY], keyFile: KEY },
+      encryption: { keys: [KEY], keyFile: 'q83Vn0LrT5xYw1ZbHk7Pd2' },
       allowedNetworks: ['10.0.0.0/8'],
       tags: { zone: 'a' },
     };
@@ -43,7 +43,7 @@ test('db.options is frozen, and has every option but those that hold keys or obj
       assert.ok(Object.isFrozen(group), JSON.stringify(group));
       assert.ok(!ArrayBuffer.isView(group));
     }
-    assert.ok(!JSON.stringify(options).includes(KEY));
+    assert.doesNotMatch(JSON.stringify(options), new RegExp(`${KEY}|q83Vn0`));
     const paths = Object.entries({ ...options, tags: null, allowedNetworks: null }).flatMap(
       ([name, group]) => {
         const fields = typeof group === 'object' ? Object.keys(group ?? {}) : [];
