@@ -88,7 +88,8 @@ export class Scene {
     node.db.on('messagesLost', ({ reason }) => this.tell(`messagesLost ${reason}`));
     if (this.#members.length > 0) await this.attempt(() => node.db.join([this.a.node.host]));
     // A member that the others ignore stays joining.
-    const network = await node.db.joinNetwork('n', { waitForSync: false });
+    node.db.joinNetwork('n').catch(() => undefined);
+    const network = node.db.network('n') as Network;
     await network.synced;
     const owned = network.table('owned', utf8());
     const lasting = network.table('lasting', utf8(), { lifetime: 'network' });

@@ -113,7 +113,7 @@ slow('five staged faults are found, each with its fix', async () => {
     [/WARN_FOREIGN_TRAFFIC.*10\.1\.0\.7.* label/, /to the sender/],
     [/^a different profile on d8: probe\.intervalMs 5000/, /same profile/],
     // It hears of each suspicion over its own streams, and so stays listed.
-    [/^d9 at 10\.1\.0\.200:7946 could not be queried/, /advertiseAddress/],
+    [/^d9 at 10\.1\.0\.200:7946 .*nobody listens there/, /advertiseAddress/],
     [/^d1 has used 9 of 10 of limits\.maxEntries/, /raise limits\.maxEntries/],
   ];
   for (const [problem, fix] of expected) {

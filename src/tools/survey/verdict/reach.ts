@@ -165,7 +165,10 @@ export function findUnanswered({ members }: Survey): Finding[] {
       );
     }
     if (member.absence === 'closed')
-      return found(`has stopped: ${ABSENCES.closed[0]}`, 'start it again, if it should run');
+      return found(
+        `has stopped: ${ABSENCES.closed[0]}`,
+        'start it again, if it should run; if it does run, its address is wrong, so set its NETWORKDB_ADVERTISE (or advertiseAddress)',
+      );
     if (isMute(member)) {
       return found(
         'does not answer: its process is stopped, or its event loop is blocked, or its machine is down or cut off',

@@ -111,12 +111,15 @@ slow(
 slow('a member warns if only other joining members have sent it tables', async () => {
   await withSlowSource(async (world, source) => {
     write(source, 1, 1_000_000);
-    const joining = [memberOf(await world.spawn()), memberOf(await world.spawn())];
+    const warned = new Set<string>();
+    const networks = [];
+    for (const { db } of [await world.spawn(), await world.spawn()]) {
+      db.on('warning', ({ code }) => code === 'WARN_SYNC_INCOMPLETE' && warned.add(db.name));
+      networks.push(await db.joinNetwork('prod', { waitForSync: false }));
+    }
     await world.sleep(1_000);
     world.partition([[source.node.host]]);
-    for (const { warnings } of await Promise.all(joining)) {
-      await world.sleep(10);
-      assert.ok(warnings.includes('WARN_SYNC_INCOMPLETE'), warnings.join());
-    }
+    await world.until(() => warned.size === 2, { withinMs: 120_000 });
+    assert.ok(networks.every(({ standing }) => standing === 'joining'));
   });
 });
