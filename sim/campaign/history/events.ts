@@ -229,6 +229,8 @@ export interface EventFields {
   operatorKey: { key: string };
   /** The process got keys from its configuration, its key file or `keyring.add()`. */
   given: { keys: readonly string[] };
+  /** The networks of which the member keeps lasting entries without being on them. */
+  kept: { networks: readonly string[] };
   /** `keyring.list()`, the primary first. */
   keyring: { keys: readonly string[] };
   /** The keys in the operator's configuration, and the earlier ones that the cluster has revoked. */

@@ -127,6 +127,10 @@ export const CONFIRMATION_RULES: readonly Rule[] = [
             name !== life.name && left.members.includes(name);
           const isLast = others.length === 0 || !peersAt(stay, over.n).some(isTaker);
           if (isLast && life.start.disk !== null) continue;
+          // A keeper cannot read what it keeps. The seeds with tenants check that its entries are whole.
+          const isKept = ({ atMs, n, networks }: Event<'kept'>): boolean =>
+            n > left.n && atMs <= left.atMs + KNOWN_MS && networks.includes(network);
+          if (isLast && history.of('kept').some(isKept)) continue;
           const versions = versionsIn(stay, () => true);
           // Where nobody has opened the lasting table, a deleted value is no loss.
           const copies = reads.filter((read) => LASTING in read.tables);

@@ -80,6 +80,8 @@ export class Fleet {
   cutOffFromNewHosts: readonly string[] = [];
   readonly #lockServer: LockServer;
   readonly #hosts: string[] = [];
+  /** The members whose machines have vanished. */
+  readonly vanishedNames: Set<string> = new Set();
   readonly #vanished: string[] = [];
   #brokenPath: [string, string] | null = null;
   #started = 0;
@@ -260,6 +262,7 @@ export class Fleet {
     service.killed();
     if (vanishes) {
       this.#vanished.push(node.host);
+      this.vanishedNames.add(node.name);
       this.#cutOff(node.host);
     }
     node.crash();

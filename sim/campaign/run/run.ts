@@ -121,11 +121,10 @@ async function quiet(fleet: Fleet): Promise<void> {
   }
 }
 
-/** Counts hidden entries, apart from the lasting ones that a file keeps for networks that the node is not on. */
-function hiddenIn({ history, networks, world }: Fleet, { node, service }: Instance): number {
-  const hasFile = typeof history.lives.get(service.caller.life)?.start.disk === 'string';
+/** Counts hidden entries, apart from the lasting ones that the node keeps of networks that it is not on. */
+function hiddenIn({ networks, world }: Fleet, { node, service }: Instance): number {
   const isAway = networks.some((network) => service.site(network) === null);
-  if (!hasFile || !isAway) return node.db.stats().tables.hidden;
+  if (!isAway) return node.db.stats().tables.hidden;
   return world.checks?.tables.hiddenOf(world.checks.lifeOf(node.db)) ?? 0;
 }
 

@@ -1,3 +1,4 @@
+import type { TableStats } from '../../../src/networkdb/index.ts';
 import type { EventFields, Told } from '../history/events.ts';
 import { LASTING } from '../history/events.ts';
 import type { Caller, Surroundings } from './caller.ts';
@@ -98,6 +99,15 @@ export class Service {
     return site;
   }
 
+  /** Records the networks whose entries it keeps for their next member. */
+  #noteKept(): void {
+    const { db, record } = this.caller;
+    // Release 1.9 keeps none.
+    const { kept }: Partial<TableStats> = db.node.isOpen ? db.stats().tables : {};
+    const networks = kept?.largest.map(({ network }) => network) ?? [];
+    if (networks.length > 0) record({ kind: 'kept', networks });
+  }
+
   /** Leaves a network. @returns false if it is not on it, or is still joining it */
   exit(network: string): boolean {
     const site = this.site(network);
@@ -124,6 +134,7 @@ export class Service {
   read(why: EventFields['read']['why'] = 'asked'): void {
     const { db, has, record } = this.caller;
     this.notePeers();
+    if (has('lasting')) this.#noteKept();
     for (const [network, site] of this.#sites) {
       site?.read(why);
       const joining = site === null && has('lasting') ? db.network(network) : undefined;
