@@ -41,7 +41,7 @@ export async function recover(fleet: Fleet): Promise<Recovery> {
   world.note(`faults ended; nodes must converge within ${boundMs.toFixed(0)} ms`);
   while (world.now - start < boundMs) {
     introduce(fleet);
-    await forgetAwaited(fleet);
+    endWaitsForHolders(fleet);
     if (fleet.isSettled && world.checks?.problems().length === 0) break;
     await world.sleep(POLL_MS);
   }
@@ -53,22 +53,14 @@ export async function recover(fleet: Fleet): Promise<Recovery> {
   return { calmMs, calmShare: safeMs > 0 ? calmMs / safeMs : 0 };
 }
 
-/** Does what `WARN_JOINING` tells the operator to do, if a join waits for a member whose machine has vanished. */
-async function forgetAwaited(fleet: Fleet): Promise<void> {
-  const { instances, vanishedNames } = fleet;
-  if (vanishedNames.size === 0) return;
-  const dbs = instances.map(({ node }) => node.db).filter(({ node }) => node.isOpen);
-  const reasons = dbs
+/** A join waits without a limit for a holder whose machine has vanished, so the operator must step in. */
+function endWaitsForHolders(fleet: Fleet): void {
+  const reasons = fleet.instances
+    .map(({ node }) => node.db)
+    .filter((db) => db.node.isOpen)
     .filter((db) => db.networks().some((name) => db.network(name)?.standing === 'joining'))
     .flatMap((db) => Object.values(db.stats().tables.networks).map((it) => it.joiningReason));
-  for (const name of vanishedNames) {
-    if (!reasons.some((reason) => reason?.includes(`networkdb forget ${name},`))) continue;
-    fleet.count('silent holders forgotten');
-    for (const db of dbs) {
-      const { host, port } = db.localMember;
-      for await (const line of db.queries.ask({ host, port }, { ask: 'forget', name })) void line;
-    }
-  }
+  fleet.switchOn((name) => reasons.some((it) => it?.includes(`networkdb forget ${name},`)));
 }
 
 /** Reads everything until the history keeps every promise. @throws BreachError if waiting cannot help, or did not */
@@ -82,7 +74,7 @@ export async function rest(fleet: Fleet): Promise<void> {
     if (breaches.length === 0) return;
     const mayMend = breaches.some(({ rule }) => rule.isEventual === true);
     if (!mayMend || world.now >= endMs) throw new BreachError(breaches);
-    await forgetAwaited(fleet);
+    endWaitsForHolders(fleet);
     await world.sleep(waitMs);
   }
 }
@@ -118,7 +110,7 @@ export async function outwaitJoins(fleet: Fleet): Promise<void> {
   if (!instances.some(isJoining)) return;
   const endMs = world.now + SETTLE_MS;
   while (instances.some(isJoining) && world.now < endMs) {
-    await forgetAwaited(fleet);
+    endWaitsForHolders(fleet);
     await world.sleep(POLL_MS);
   }
   await world.sleep(DUE_TASKS_MS);

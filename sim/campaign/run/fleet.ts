@@ -80,9 +80,8 @@ export class Fleet {
   cutOffFromNewHosts: readonly string[] = [];
   readonly #lockServer: LockServer;
   readonly #hosts: string[] = [];
-  /** The members whose machines have vanished. */
-  readonly vanishedNames: Set<string> = new Set();
-  readonly #vanished: string[] = [];
+  /** The machines that have vanished, with the names of their members. */
+  readonly #vanished = new Map<string, string>();
   #brokenPath: [string, string] | null = null;
   #started = 0;
   #ending = 0;
@@ -137,7 +136,7 @@ export class Fleet {
   nextHost(): string {
     const host = `10.4.${this.#hosts.length >> 7}.${1 + (this.#hosts.length & 127)}`;
     this.#hosts.push(host);
-    for (const gone of this.#vanished) this.world.network.cut(gone, host);
+    for (const gone of this.#vanished.keys()) this.world.network.cut(gone, host);
     return host;
   }
 
@@ -261,8 +260,7 @@ export class Fleet {
     this.#retire(instance);
     service.killed();
     if (vanishes) {
-      this.#vanished.push(node.host);
-      this.vanishedNames.add(node.name);
+      this.#vanished.set(node.host, node.name);
       this.#cutOff(node.host);
     }
     node.crash();
@@ -280,6 +278,16 @@ export class Fleet {
     return { name: node.name, host: node.host, disk };
   }
 
+  /** Switches the vanished machines of some members on again. Nothing runs there, so their ports are closed. */
+  switchOn(isWanted: (member: string) => boolean): void {
+    for (const [host, member] of this.#vanished) {
+      if (!isWanted(member)) continue;
+      this.#vanished.delete(host);
+      this.count('machines of silent holders switched on');
+      this.heal();
+    }
+  }
+
   /** Ends cuts and partitions. Vanished machines stay away. */
   heal(): void {
     this.world.heal();
@@ -287,7 +295,7 @@ export class Fleet {
     const usual = this.has('narrow') ? NARROW_BYTES_PER_SECOND : null;
     for (const host of this.#slowHosts.splice(0)) this.world.network.setBandwidth(host, usual);
     this.cutOffFromNewHosts = [];
-    for (const host of this.#vanished) this.#cutOff(host);
+    for (const host of this.#vanished.keys()) this.#cutOff(host);
     if (!this.#isCalm && this.#brokenPath !== null) this.world.network.cut(...this.#brokenPath);
   }
 
