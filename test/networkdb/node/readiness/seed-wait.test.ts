@@ -331,6 +331,42 @@ slow('a closed port does not speak for a silent one when a partition heals', asy
   }
 });
 
+test('machines that a list names are ready as soon as all have answered', async () => {
+  await simulate({ seed: 1 }, async (world) => {
+    const seeds = namesOf(world, [1, 2, 3]);
+    const all = await Promise.all([1, 2, 3].map((at) => startReplica(world, at, seeds)));
+    await Promise.all(all.map(({ network }) => network.ready({ timeoutMs: 2_000 })));
+    assert.ok(all.every(({ warnings }) => !warnings.includes('WARN_READY_ALONE')));
+  });
+});
+
+test('another service that has given up on a silent host does not end the wait for it', async () => {
+  await simulate({ seed: 1 }, async (world) => {
+    (await startReplica(world, 1, [])).settings.set('vat', '19');
+    const billing = await world.spawn({ host: hostOf(3), join: false });
+    await billing.db.joinNetwork('billing');
+    world.partition([[hostOf(1)]]);
+    world.names.set('members', [1, 2, 3].map(hostOf));
+    const fresh = await startReplica(world, 2, ['members']);
+    await world.sleep(15_000);
+    assert.match(reasonOf(fresh), /10.1.0.1 has not answered/);
+    world.heal();
+    await fresh.network.ready({ timeoutMs: 20_000 });
+    assert.equal(fresh.settings.get('vat'), '19');
+  });
+});
+
+test('a member whose key is rejected says so, also without joinCluster()', async () => {
+  await simulate({ seed: 1 }, async (world) => {
+    await startReplica(world, 1, [], { encryption: { keys: ['a'.repeat(64)] } });
+    const fresh = await startReplica(world, 2, [hostOf(1)], {
+      encryption: { keys: ['b'.repeat(64)] },
+    });
+    await world.sleep(12_000);
+    assert.ok(fresh.warnings.includes('WARN_JOINING'));
+  });
+});
+
 test('a member asks all of a long list before it starts a network', async () => {
   await simulate({ seed: 1 }, async (world) => {
     const old = await startReplica(world, 1, [], { bindPort: 9000 });
