@@ -1,6 +1,7 @@
 import type { WriteAck } from '../../../codec/index.ts';
 import { isDraining } from '../../ownership/candidates.ts';
 import { runsRelease2 } from '../../replica/peers/kinds.ts';
+import { keyspacesFor } from '../../store/keyspaces.ts';
 import { inTurn } from '../flush/hand-over-order.ts';
 import type { Router } from '../spread/router.ts';
 import { sayComplete } from './completion.ts';
@@ -29,6 +30,8 @@ export class Keeping extends Departure {
   readonly since: KeptSince;
   /** Whether the entries are a whole copy. */
   isWhole = false;
+  /** If this node had only tombstones when it left: the clock time until which it keeps them at least. */
+  deletesUntil: number | null = null;
   /** Counts the batches that keepers have deposited here. A try that began before the latest one is worthless. */
   deposits = 0;
   /** Null until this node stops. Then the members that it need not ask, and the bystanders that it has asked. */
@@ -50,7 +53,8 @@ export class Keeping extends Departure {
   }
 
   recipients(): string[] {
-    if (this.#stop === null) return this.members();
+    // A bystander would not keep tombstones alone.
+    if (this.#stop === null || this.deletesUntil !== null) return this.members();
     const { asked, skipped } = this.#stop;
     const { attachments, localName, nodes } = this.state;
     const bystanders = nodes
@@ -85,11 +89,17 @@ export class Keeping extends Departure {
   }
 
   protected reportLoss(): void {
-    const { options, replica, warn } = this.state;
+    const { options, replica, store, warn } = this.state;
+    if (options.file !== null) return;
     const entries = replica.liveLasting(this.network);
-    if (entries === 0 || options.file !== null) return;
     const silent = this.members().filter((it) => !this.search.hasRefused(it));
-    if (silent.length > 0) warn.lastingEntriesUnconfirmed(this.network, entries, silent);
+    if (entries === 0) {
+      // A delete is lost only if a member that lacks it may still be running.
+      const lacking = [...silent, ...replica.failureReports.names(this.network)];
+      const deletes = store.sizeOf(keyspacesFor(this.network, 'network'));
+      if (this.deletesUntil !== null && lacking.length > 0)
+        warn.lastingEntriesUnconfirmed(this.network, deletes, lacking);
+    } else if (silent.length > 0) warn.lastingEntriesUnconfirmed(this.network, entries, silent);
     else warn.lastingEntriesLost(this.network, entries);
   }
 }

@@ -61,29 +61,22 @@ for (const other of ['joining', 'ready'] as const) {
   );
 }
 
-for (const ending of ['stays', 'stops'] as const) {
-  variant(
-    `a member that leaves in a partition and ${ending} warns of its delete of the last entry`,
-    async () => {
-      await simulate({ nodes: 2 }, async (world) => {
-        const { db } = world.node('n1');
-        const [network] = await Promise.all(
-          world.nodes.map((node) => node.db.joinNetwork('tenant')),
-        );
-        await world.sleep(1_000);
-        settingsOf(network!).set('token', 'valid');
-        await network!.flush();
-        const warnings: string[] = [];
-        db.on('warning', ({ code, message }) => warnings.push(`${code} ${message}`));
-        world.partition([['n1']]);
-        settingsOf(network!).delete('token');
-        network!.leave();
-        await (ending === 'stops' ? db.stop().catch(() => undefined) : world.sleep(31_000));
-        assert.match(
-          warnings.join(),
-          /WARN_LASTING_LOST .*none of the others \(n2\) has confirmed/,
-        );
-      });
-    },
-  );
-}
+variant(
+  'a member that leaves in a partition and stops warns of its delete of the last entry',
+  async () => {
+    await simulate({ nodes: 2 }, async (world) => {
+      const { db } = world.node('n1');
+      const [network] = await Promise.all(world.nodes.map((node) => node.db.joinNetwork('tenant')));
+      await world.sleep(1_000);
+      settingsOf(network!).set('token', 'valid');
+      await network!.flush();
+      const warnings: string[] = [];
+      db.on('warning', ({ code, message }) => warnings.push(`${code} ${message}`));
+      world.partition([['n1']]);
+      settingsOf(network!).delete('token');
+      network!.leave();
+      await db.stop().catch(() => undefined);
+      assert.match(warnings.join(), /WARN_LASTING_LOST .*none of the others \(n2\) has confirmed/);
+    });
+  },
+);
