@@ -41,6 +41,9 @@ export class Holdings {
   readonly #state: Context;
   readonly #gossip: Pick<ClusterGossip, 'announceNetwork' | 'tell'>;
   readonly #news = new WeakMap<OwnAttachment, News>();
+  /** The networks for which this node says that it holds entries. A review looks at no others, unless `#file` has changed. */
+  readonly #held = new Set<string>();
+  #file: OwnAttachment['file'];
 
   constructor(state: Context, gossip: Pick<ClusterGossip, 'announceNetwork' | 'tell'>) {
     this.#state = state;
@@ -55,6 +58,7 @@ export class Holdings {
       [...attachments.peers()].some(
         (it) => attachments.peer(it, network)?.holdsLasting === true && replica.nodes.isActive(it),
       );
+    if (holdsLasting) this.#held.add(network);
     return { holdsLasting, file: replica.file };
   }
 
@@ -63,6 +67,7 @@ export class Holdings {
     const own = this.#state.attachments.joined(network);
     if (own === undefined || own.holdsLasting === true) return;
     own.holdsLasting = true;
+    this.#held.add(network);
     const news = { at: this.#state.clock.now(), isAnnounced: false, isAwaited: false };
     this.#news.set(own, news);
     // This call comes in the middle of a write.
@@ -108,8 +113,12 @@ export class Holdings {
   /** Call periodically, so that a table that is often empty for a moment causes few announcements. */
   review(): void {
     const { attachments, replica } = this.#state;
-    for (const network of attachments.joinedNetworks()) {
-      const own = attachments.requireJoined(network);
+    const networks = this.#file === replica.file ? this.#held : attachments.joinedNetworks();
+    this.#file = replica.file;
+    for (const network of networks) {
+      const own = attachments.joined(network);
+      if (own?.holdsLasting !== true) this.#held.delete(network);
+      if (own === undefined) continue;
       const isEmptied =
         own.holdsLasting === true && own.readyAt !== null && replica.liveLasting(network) === 0;
       if (!isEmptied && own.file === replica.file) continue;

@@ -74,7 +74,8 @@ test('a packet continues in a later turn after a leave, or after many malformed 
 });
 
 test('the new events of a stream are relayed, although it ends with many known ones', () => {
-  const { cluster, self } = bench({ tables: { batchMs: 0 } });
+  // Beside Go, every write goes round the gossip ring.
+  const { cluster, self } = bench({ features: 'go', tables: { batchMs: 0 } });
   receive(self, encodeCompoundMessage(Array.from({ length: 600 }, () => tableEvent({}))));
   cluster.clock.runFor(10);
   assert.equal(self.engine.stats().counters['tables.sent.events'], 1);

@@ -244,10 +244,13 @@ test('the entries of a repair do not end the join of another network', async () 
   store([b], 'missed');
   const missed = b.engine.state.store.get(asKeyspace('prod'), 't', 'missed');
   assert.ok(missed !== undefined);
-  b.engine.repairs.server.send(a.localName, [missed]);
   const seen: unknown[] = [];
   a.engine.joinNetwork('second', { done: () => seen.push(view(a, 'second')) });
-  await cluster.sleep(100);
+  // The join dials `b` once its packets have gone unanswered. A repair is on its way at that moment too.
+  for (let waitedMs = 0; waitedMs < 1_500; waitedMs += 5) {
+    b.engine.repairs.server.send(a.localName, [missed]);
+    await cluster.sleep(5);
+  }
   assert.deepEqual(seen, [{ k: 'x' }]);
 });
 
