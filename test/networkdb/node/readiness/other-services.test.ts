@@ -182,6 +182,21 @@ slow(
   },
 );
 
+slow('a name that is gone for a moment does not take a cut-off replica off the seeds', async () => {
+  await simulate({ seed: 1 }, async (world) => {
+    const [, shop] = await startBoth(world);
+    world.partition([[hostOf(1)]]);
+    await world.until(() => shop.db.members().length === 1);
+    const next = await start(world, 'billing', 3, [1, 2, 3]);
+    world.names.set('members', []);
+    await world.sleep(12_000);
+    world.names.set('members', [1, 2, 3].map(hostOf));
+    assert.equal(next.network.standing, 'joining');
+    world.heal();
+    assert.equal(await ratesOnceReady(next), '19');
+  });
+});
+
 slow(
   'a crashed replica delays nobody if its port is closed or its host is no seed, and never another network',
   async () => {

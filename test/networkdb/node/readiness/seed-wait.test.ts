@@ -91,7 +91,7 @@ const SITUATIONS: readonly (readonly [string, Stage, readonly [Fate, Fate, Fate]
   ],
   [
     'a host from an API refuses',
-    () => every(30_000, () => [hostOf(3)]),
+    () => every(30_000, () => [1, 3].map(hostOf)),
     ['ready', 'alone', 'alone'],
   ],
   ['a host of a fixed list refuses', () => [hostOf(3)], ['ready', 'ready', 'ready']],
@@ -365,6 +365,18 @@ test('a member whose key is rejected says so, also without joinCluster()', async
     await world.sleep(12_000);
     assert.ok(fresh.warnings.includes('WARN_JOINING'));
   });
+});
+
+test('a function that lags, and lists nobody or only this member, is asked again', async () => {
+  for (const first of [[], [hostOf(2)]]) {
+    await simulate({ seed: 1 }, async (world) => {
+      (await startReplica(world, 1, [])).settings.set('vat', '19');
+      const seeds = every(30_000, () => (world.now < 2_000 ? first : [1, 2].map(hostOf)));
+      const fresh = await startReplica(world, 2, seeds);
+      await fresh.network.ready({ timeoutMs: 10_000 });
+      assert.equal(fresh.settings.get('vat'), '19');
+    });
+  }
 });
 
 test('a member asks all of a long list before it starts a network', async () => {
