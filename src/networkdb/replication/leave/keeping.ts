@@ -1,6 +1,7 @@
 import type { WriteAck } from '../../../codec/index.ts';
 import { isDraining } from '../../ownership/candidates.ts';
 import { runsRelease2 } from '../../replica/peers/kinds.ts';
+import { isSuspectedHere } from '../../replica/peers/membership.ts';
 import { keyspacesFor } from '../../store/keyspaces.ts';
 import { inTurn } from '../flush/hand-over-order.ts';
 import type { Router } from '../spread/router.ts';
@@ -15,8 +16,8 @@ import { FinalCopy, lastingChecksum } from './final-copy.ts';
  * them. That may be the next joiner, a month later. A keeper's attachment is a leave that says that it is handing over,
  * so a joiner waits for it (`node/readiness/network-standing.ts`).
  *
- * A keeper that stops also asks bystanders: members of the cluster that are not on the network. One of them becomes the
- * next keeper (`left-networks.ts`).
+ * A keeper that stops, or cannot reach the members, asks bystanders: members of the cluster that are not on the network.
+ * One of them becomes the next keeper (`left-networks.ts`).
  */
 
 /** When a whole cluster stops, everybody refuses, and nobody should dial all the others to find that out. */
@@ -53,18 +54,16 @@ export class Keeping extends Departure {
   }
 
   recipients(): string[] {
+    const members = this.members();
     // A bystander would not keep tombstones alone.
-    if (this.#stop === null || this.deletesUntil !== null) return this.members();
+    if (this.deletesUntil !== null) return members;
+    if (this.#stop === null)
+      return this.#needsDetour(members) ? this.#bystanders().slice(0, MAX_BYSTANDERS) : members;
     const { asked, skipped } = this.#stop;
-    const { attachments, localName, nodes } = this.state;
-    const bystanders = nodes
-      .names('active')
-      .filter((it) => runsRelease2(this.state, it) && !attachments.isParticipant(this.network, it))
-      .filter((it) => asked.size < MAX_BYSTANDERS || asked.has(it));
-    // A draining member is probably about to stop.
-    const rank = (member: string): number => Number(isDraining(this.state, member));
-    const ordered = inTurn(localName, bystanders.sort()).sort((a, b) => rank(a) - rank(b));
-    return [...this.members(), ...ordered].filter((it) => !skipped.includes(it));
+    const bystanders = this.#bystanders().filter(
+      (it) => asked.size < MAX_BYSTANDERS || asked.has(it),
+    );
+    return [...members, ...bystanders].filter((it) => !skipped.includes(it));
   }
 
   async handTo(member: string, goesOn: (ack: WriteAck) => boolean): Promise<Reply> {
@@ -82,6 +81,23 @@ export class Keeping extends Departure {
 
   exhausted(): void {
     if (this.#stop !== null) this.giveUp();
+  }
+
+  /** Whether the members run, but this node cannot reach them. A deposit is not passed on, or it could circle for good. */
+  #needsDetour(members: readonly string[]): boolean {
+    const isOutOfReach = (member: string): boolean =>
+      !this.isReachable(member) && !isSuspectedHere(this.state.membership, member);
+    return this.since !== 'deposit' && members.length > 0 && members.every(isOutOfReach);
+  }
+
+  #bystanders(): string[] {
+    const { attachments, localName, nodes } = this.state;
+    const bystanders = nodes
+      .names('active')
+      .filter((it) => runsRelease2(this.state, it) && !attachments.isParticipant(this.network, it));
+    // A draining member is probably about to stop.
+    const rank = (member: string): number => Number(isDraining(this.state, member));
+    return inTurn(localName, bystanders.sort()).sort((a, b) => rank(a) - rank(b));
   }
 
   protected checksum(): Uint8Array {

@@ -110,6 +110,45 @@ test('a cluster that stops as a whole warns of kept entries, and nobody dials al
   }, configs);
 });
 
+test('a keeper that cannot reach the joiner passes the entries through a third member', async () => {
+  await withTenant(async (world, [keeper, , next], held) => {
+    await next.db.joinNetwork('hosts');
+    held.leave();
+    await world.sleep(1_000);
+    world.cut(keeper, next);
+    const joined = await next.db.joinNetwork('tenant', { timeoutMs: 30_000 });
+    assert.equal(policies(joined).get('ingress'), 'deny');
+  });
+});
+
+test('a former member waits for a silent holder, although its file has an older copy', async () => {
+  await withTenant(
+    async (world, [former, holder], held) => {
+      held.leave();
+      policies(await holder.db.joinNetwork('tenant')).set('egress', 'deny');
+      await world.sleep(1_000);
+      world.partition([[holder]]);
+      await world.sleep(15_000);
+      const seen = former.db.joinNetwork('tenant').then((it) => policies(it).get('egress'));
+      await world.sleep(10_000);
+      world.heal();
+      assert.equal(await seen, 'deny');
+    },
+    [WITH_FILE, {}, {}],
+  );
+});
+
+test('a member that forgets a network does not warn if the other one leaves and keeps it', async () => {
+  await withTenant(async (world, [, second], held, warnings) => {
+    const other = await second.db.joinNetwork('tenant');
+    await world.sleep(1_000);
+    other.leave({ forget: true });
+    held.leave();
+    await world.sleep(1_000);
+    assert.deepEqual(warnings, []);
+  });
+});
+
 test('a keeper that closes without a stop warns', async () => {
   await withTenant(async (_, [keeper], held, warnings) => {
     held.leave();
@@ -149,6 +188,24 @@ test('a join that waits for a silent keeper gets the entries from its file, once
       assert.equal(policies(await joined).get('ingress'), 'deny');
     },
     [WITH_FILE, {}, {}],
+  );
+});
+
+test('a restart also serves the deletes in its tables file', async () => {
+  await withTenant(
+    async (world, [stale, deleter, next]) => {
+      const other = await deleter.db.joinNetwork('tenant');
+      await world.sleep(1_000);
+      stale.crash();
+      policies(other).delete('ingress');
+      await world.sleep(1_000);
+      for (const node of [deleter, stale]) await world.restart(node, { join: [next] });
+      await world.sleep(10_000);
+      const joined = await next.db.joinNetwork('tenant');
+      await world.sleep(1_000);
+      assert.equal(policies(joined).size, 0);
+    },
+    [WITH_FILE, WITH_FILE, {}],
   );
 });
 
