@@ -115,8 +115,10 @@ test('import refuses text in a table of JSON, unless it is meant', async () => {
   const input = fileOf(flag('checkout', 'False'));
   const { exitCode, told } = await shop.run(['import', 'backup'], { input });
   assert.deepEqual([exitCode, shop.flags(1).get('checkout')], [2, true]);
-  assert.match(told.join(), /line 2: the table holds JSON/);
-  assert.equal((await shop.run(['import', 'backup', '--text'], { input })).exitCode, 0);
+  assert.match(told.join(), /line 2: .* not valid JSON/);
+  const sure = ['import', 'backup', '--yes'];
+  assert.match((await shop.run(sure, { input })).told.join(), /line 2: the table holds JSON/);
+  assert.equal((await shop.run([...sure, '--text'], { input })).exitCode, 0);
   await shop.close();
 });
 

@@ -183,17 +183,21 @@ slow(
     const { exitCode, told } = await runCommand(shop, args, terminal);
     assert.deepEqual([exitCode, flags.get('a')], [1, { on: false }]);
     assert.match(told.join(), /add --yes/);
-    assert.equal((await runCommand(shop, [...args, '--json'], terminal)).exitCode, 0);
+    assert.equal((await runCommand(shop, [...args, '--json'], terminal)).exitCode, 1);
     await shop.close();
   },
 );
 
-slow('a script writes an unreadable value, and is told so', async () => {
+slow('a script needs --yes to replace a readable value with an unreadable one', async () => {
   const shop = await Shop.of(2);
   const flags = open(shop, 2);
-  for (const write of [() => set(shop, 'a', TYPO), () => importing(shop, { a: TYPO })]) {
+  for (const write of [
+    (...flag: string[]) => set(shop, 'a', TYPO, ...flag),
+    (...flag: string[]) => importing(shop, { a: TYPO }, flag),
+  ]) {
     flags.set('a', { on: false });
-    const { exitCode, told } = await write();
+    assert.deepEqual([(await write()).exitCode, flags.get('a')], [1, { on: false }]);
+    const { exitCode, told } = await write('--yes');
     assert.deepEqual([exitCode, flags.get('a')], [0, undefined]);
     assert.match(told.join(), /^note: .*the key "a" .* reads as absent on d2: .* field on$/);
   }
@@ -204,7 +208,7 @@ slow('set asks nothing when its input has been used for the key', async () => {
   const shop = await Shop.of(1);
   open(shop, 1).set('a', { on: false });
   const confirm = () => assert.fail('nobody can answer');
-  assert.equal((await shop.run(['set', 'shop', 'flags', 'a', TYPO], { confirm })).exitCode, 0);
+  assert.equal((await shop.run(['set', 'shop', 'flags', 'a', TYPO], { confirm })).exitCode, 1);
   await shop.close();
 });
 
@@ -339,7 +343,7 @@ slow('a setting counts as unreadable from one failed read until its value change
   flags.set('k0', { on: true });
   flags.delete('k1');
   assert.equal(gaugeOf(shop, 2), 0);
-  await importing(shop, many(1_001, TYPO));
+  await importing(shop, many(1_001, TYPO), ['--yes']);
   assert.deepEqual([[...flags].length, gaugeOf(shop, 2)], [0, 1_000]);
   shop.node(2).db.network('shop')!.leave();
   await shop.sleep(1_000);
