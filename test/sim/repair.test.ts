@@ -14,6 +14,8 @@ slow('the missed writes of each pattern arrive by comparison and not by gossip',
 
 slow('a joiner is sent one copy of the table', async () => {
   const sent = await playRepair({ ...SMALL, scenario: 'join' });
-  const copies = (sent.comparisonBytes + sent.entryBytes) / (SMALL.entries * entryBytes('node0'));
+  // An entry says that it was made by create().
+  const bytes = entryBytes('node0') + 6;
+  const copies = (sent.comparisonBytes + sent.entryBytes) / (SMALL.entries * bytes);
   assert.ok(copies > 0.5 && copies <= 1.05, `${copies} copies`);
 });

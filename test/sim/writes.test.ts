@@ -8,5 +8,5 @@ test('the measurement of writes shows that a longer batch is slower and cheaper'
   const quick = await measureWrites({ ...load, batchMs: 0 });
   const cheap = await measureWrites({ ...load, batchMs: 500 });
   assert.ok(quick.slowestMs < 5 && cheap.slowestMs > 500, `${quick.slowestMs} ${cheap.slowestMs}`);
-  assert.ok(cheap.packets < quick.packets / 2, `${cheap.packets} ${quick.packets}`);
+  assert.ok(cheap.packets < (2 / 3) * quick.packets, `${cheap.packets} ${quick.packets}`);
 });

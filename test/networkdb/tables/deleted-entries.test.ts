@@ -253,9 +253,10 @@ slow('a member whose first sync broke off does not take the rest for deleted', a
     const held = (): number => world.nodes[1]?.db.stats().tables.entries ?? 0;
     await world.until(() => held() > 0);
     world.partition(world.nodes.map((node) => [node]));
-    const joiner = await joining;
-    assert.ok(joiner.flags.size < 8);
+    await world.sleep(60_000);
+    assert.ok(held() < 8);
     await heal(world);
+    const joiner = await joining;
     assert.deepEqual([source.flags.size, joiner.flags.size], [8, 8]);
   });
 });

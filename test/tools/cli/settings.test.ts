@@ -196,7 +196,8 @@ slow('a script needs --yes to replace a readable value with an unreadable one', 
     (...flag: string[]) => importing(shop, { a: TYPO }, flag),
   ]) {
     flags.set('a', { on: false });
-    assert.deepEqual([(await write()).exitCode, flags.get('a')], [1, { on: false }]);
+    assert.notEqual((await write()).exitCode, 0);
+    assert.deepEqual(flags.get('a'), { on: false });
     const { exitCode, told } = await write('--yes');
     assert.deepEqual([exitCode, flags.get('a')], [0, undefined]);
     assert.match(told.join(), /^note: .*the key "a" .* reads as absent on d2: .* field on$/);

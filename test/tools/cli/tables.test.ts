@@ -92,7 +92,7 @@ slow(
     });
     cluster.clock.schedule(10_000, () => void second.db.close());
     cluster.clock.schedule(15_000, () => void third.db.close());
-    const args = ['watch', 'shop', 'services', ...withKey];
+    const args = ['watch', 'shop', 'services', '--seed', second.host, '--key-file', '-'];
     const { output, told, exitCode } = await runCommand(cluster, args, typed);
     assert.deepEqual(output.replaceAll(/ +/g, ' ').split('\n'), [
       '+ shop services d2 d2 {"port":80}',
