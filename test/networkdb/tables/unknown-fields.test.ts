@@ -98,6 +98,42 @@ test('an item without an id is known by its place, and one with another id is a 
   assert.deepEqual(storedAfter(listOf(knowing('id')), stored, replaced), replaced);
 });
 
+test('no item gets the unknown fields of another', () => {
+  const schema = listOf(knowing('email', 'role', 'userId', 'quota'));
+  const [ann, bob] = [
+    { on: true, email: 'ann' },
+    { on: true, email: 'bob' },
+  ];
+  assert.deepEqual(storedAfter(schema, [{ ...ann, admin: true }], [bob]), [bob]);
+
+  const roles = [
+    { role: 'owner', ...ann, code: 1 },
+    { role: 'viewer', ...bob, code: 2 },
+  ];
+  const swapped = [
+    { role: 'viewer', ...ann },
+    { role: 'owner', ...bob },
+  ];
+  assert.deepEqual(storedAfter(schema, roles, swapped), swapped);
+
+  const user = (userId: number, quota: number) => ({ on: true, userId, quota });
+  assert.deepEqual(
+    storedAfter(schema, [{ ...user(1, 1), admin: true }, user(2, 1)], [user(2, 2), user(1, 2)]),
+    [user(2, 2), { ...user(1, 2), admin: true }],
+  );
+});
+
+test('an item is known by its name as the schema has changed it, and a field may be named like a method', () => {
+  const schema = listOf((item) => {
+    const { name, on } = item as { name: string; on: boolean };
+    return { name: name.toLowerCase(), on };
+  });
+  const stored = [{ name: 'Ann', on: true, valueOf: 5 }];
+  assert.deepEqual(storedAfter(schema, stored, [{ name: 'ann', on: false }]), [
+    { name: 'ann', on: false, valueOf: 5 },
+  ]);
+});
+
 test('the schema does not run for a write that drops nothing, and a few times for a long list', () => {
   let runs = 0;
   const schema = (value: unknown) => (

@@ -1,13 +1,17 @@
 /*
- * Which item of a new list is which of the old one? The field of one item must not move to another, so each rule pairs
- * only what the earlier ones have left:
+ * Which item of a new list is which of the old one? A field that moves to another item can grant that one a right, so
+ * it is better lost than guessed. Each rule pairs only what the earlier ones have left:
  *
  *   1. The item is unchanged.
- *   2. It has the same `id`, `key` or `name`. Lists without those use their first text field that tells the items apart.
- *   3. In a list without those names, it is in the same place, and no item has moved, come or gone.
+ *   2. It has the same `id`, `key` or `name`.
+ *   3. In a list without those, it is the only one with the same texts and the same numbers such as `userId`. An item
+ *      that has none of these must also be in the same place.
  */
 
 const ID_NAMES = ['id', 'key', 'name'];
+const ID_ENDING = /(?:^id|_id|Id|ID)$/;
+
+type Identify = (item: unknown, at: number) => unknown;
 
 /**
  * Pairs the items of two lists of JSON values.
@@ -22,36 +26,58 @@ export function pairItems(
 ): Map<number, number> {
   const pairs = new Map<number, number>();
   const unpaired = new Set(after.keys());
-  const pairBy = (old: readonly unknown[], identify: (item: unknown) => unknown): void => {
-    const places = new Map<unknown, number[]>();
-    for (const at of [...unpaired].reverse()) {
-      const id = identify(after[at]);
-      if (places.has(id)) places.get(id)?.push(at);
-      else if (id !== undefined) places.set(id, [at]);
-    }
-    for (const [was, item] of old.entries()) {
-      const is = pairs.has(was) ? undefined : places.get(identify(item))?.pop();
-      if (is !== undefined && unpaired.delete(is)) pairs.set(was, is);
+  const pairBy = (old: readonly unknown[], identify: Identify, isUnchanged = false): void => {
+    const places = placesOf(after, unpaired, identify);
+    const open = [...old.keys()].filter((was) => !pairs.has(was));
+    for (const [id, olds] of placesOf(old, open, identify)) {
+      const news = places.get(id) ?? [];
+      if (!isUnchanged && (olds.length > 1 || news.length > 1)) continue;
+      for (const [nth, is] of news.slice(0, olds.length).entries()) {
+        pairs.set(olds[nth] as number, is);
+        unpaired.delete(is);
+      }
     }
   };
-  pairBy(outputs, textOf);
-  const names = Object.keys(Object(before[0]) as object).filter((name) =>
-    after.some((item) => idOf(item, name) !== undefined),
+  pairBy(outputs, textOf, true);
+  const idName = ID_NAMES.find(
+    (name) =>
+      after.some((item) => idOf(item, name) !== undefined) &&
+      before.some((item) => idOf(item, name) !== undefined) &&
+      new Set(before.map((item) => idOf(item, name))).size === before.length,
   );
-  const isUnique = (name: string): boolean =>
-    new Set(before.map((item) => idOf(item, name))).size === before.length;
-  const idName = ID_NAMES.find((name) => names.includes(name) && isUnique(name));
-  const name =
-    idName ?? names.find((it) => typeof idOf(before[0], it) === 'string' && isUnique(it));
-  if (name !== undefined) pairBy(before, (item) => idOf(item, name));
-  const isInPlace = before.length === after.length && [...pairs].every(([was, is]) => was === is);
-  if (idName === undefined && isInPlace) for (const at of unpaired) pairs.set(at, at);
+  const identify: Identify = idName === undefined ? marksOf : (item) => idOf(item, idName);
+  for (const old of [outputs, before]) pairBy(old, identify);
   return pairs;
+}
+
+/** Groups some positions of a list by the identity of their items. Items without one are left out. */
+function placesOf(
+  items: readonly unknown[],
+  positions: Iterable<number>,
+  identify: Identify,
+): Map<unknown, number[]> {
+  const places = new Map<unknown, number[]>();
+  for (const at of positions) {
+    const id = identify(items[at], at);
+    if (places.has(id)) places.get(id)?.push(at);
+    else if (id !== undefined) places.set(id, [at]);
+  }
+  return places;
 }
 
 function idOf(item: unknown, name: string): string | number | undefined {
   const value = (Object(item) as Record<string, unknown>)[name];
   return typeof value === 'string' || typeof value === 'number' ? value : undefined;
+}
+
+/** The fields that may say which item this is, or else its place. */
+function marksOf(item: unknown, at: number): string | number {
+  const marks = Object.entries(Object(item) as object)
+    .filter(
+      ([name, it]) => typeof it === 'string' || (typeof it === 'number' && ID_ENDING.test(name)),
+    )
+    .map((field) => JSON.stringify(field));
+  return marks.length === 0 ? at : marks.sort().join();
 }
 
 function textOf(item: unknown): string | undefined {
