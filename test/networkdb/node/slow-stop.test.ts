@@ -96,12 +96,16 @@ slow(
   },
 );
 
-slow('a hand-over that needs too long fails after 20 s, and its error says so', async () => {
-  await withSlowSender(async (_world, { node, lasting }) => {
-    for (let at = 0; at < 4; at += 1) lasting.set(`${at}`, 'x'.repeat(1_000_000));
-    await assert.rejects(node.db.stop(), { code: 'ERR_TIMEOUT', message: /after 20000 ms/ });
-  });
-});
+slow(
+  'a hand-over of large values goes on past 20 s, although four members share the uplink',
+  async () => {
+    await withSlowSender(async (_world, { node, lasting }, receivers) => {
+      for (let at = 0; at < 4; at += 1) lasting.set(`${at}`, 'x'.repeat(1_000_000));
+      await node.db.stop();
+      assert.ok(receivers.some((it) => it.lasting.size === 4));
+    });
+  },
+);
 
 slow('stop() does not wait out its 20 s for members that take nothing', async () => {
   await withSlowSender(async (world, sender, receivers) => {
