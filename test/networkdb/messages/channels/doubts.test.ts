@@ -112,3 +112,28 @@ slow('a deploy that replaces several publishing members at a time reports no los
     );
   });
 });
+
+slow(
+  'a loss is reported when a sender that ran on behind a partition is replaced in its place',
+  async () => {
+    for (const name of ['sender', 'successor']) {
+      await simulate({ nodes: 1 }, async (world) => {
+        const { db } = world.node('n1');
+        (await db.joinNetwork('prod')).channel('news').subscribe(() => undefined);
+        const sender = await world.spawn({ name: 'sender', host: '10.0.9.1' });
+        const news = (await sender.db.joinNetwork('prod')).channel('news');
+        await world.sleep(2_000);
+        world.partition([[sender]]);
+        await world.sleep(90_000);
+        let reports = 0;
+        db.on('messagesLost', () => (reports += 1));
+        await news.publish(new Uint8Array(1));
+        sender.crash();
+        world.heal();
+        await (await world.spawn({ name, host: '10.0.9.1' })).db.joinNetwork('prod');
+        await world.sleep(2_000);
+        assert.equal(reports, 1, name);
+      });
+    }
+  },
+);
