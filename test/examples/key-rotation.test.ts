@@ -62,3 +62,17 @@ for (const step of STEPS) {
     },
   );
 }
+
+slow(
+  "the controller leaves an operator's step 2 alone, whose second key is the leaked one",
+  async () => {
+    const keys = ['22'.repeat(32), OLD];
+    await simulate({ nodes: 3, config: { encryption: { keys } } }, async (world) => {
+      const store = {
+        get: async () => keys,
+        put: async () => assert.fail('the store was written'),
+      };
+      await assert.rejects(rotate(world.node('n1').db, store), /another change of key/);
+    });
+  },
+);

@@ -156,6 +156,8 @@ class Episode {
     this.#promised.push(key);
     const isOurs = result.fingerprint === keyFingerprint(key);
     service.check('resolved', isOurs, 'a revocation resolved with another key');
+    const isMost = 2 * result.missing.length > service.pods.length;
+    service.check('together', !isMost, 'a revocation has shut most of the members out');
     for (const name of result.missing) this.#missing.add(name);
   }
 

@@ -83,16 +83,21 @@ slow('a job that joins the larger side learns from the members whom it shuts out
   });
 });
 
-slow('dead machines stop counting a minute after new members have replaced them', async () => {
-  await simulate({ nodes: 3, config }, async (world) => {
-    for (const name of ['n2', 'n3']) world.node(name).pause(3_600_000);
-    await world.sleep(NOTICED_MS);
-    await world.spawn();
-    await assert.rejects(revoke(world.node('n1')), BLOCKED);
-    await world.sleep(60_000);
-    await revoke(world.node('n1'));
-  });
-});
+slow(
+  'dead machines stop counting a minute after new members have replaced all that failed together',
+  async () => {
+    await simulate({ nodes: 3, config }, async (world) => {
+      for (const name of ['n2', 'n3']) world.node(name).pause(3_600_000);
+      await world.sleep(NOTICED_MS);
+      await world.spawn();
+      await world.sleep(60_000);
+      await assert.rejects(revoke(world.node('n1')), BLOCKED, 'one of two is not enough');
+      await world.spawn();
+      await world.sleep(60_000);
+      await revoke(world.node('n1'));
+    });
+  },
+);
 
 slow(
   'a revocation looks for closed ports itself when most of many members have crashed',
@@ -152,5 +157,35 @@ slow('step 2 in the files of the smaller side waits, and ends after the healing'
     await heal(world);
     await world.sleep(60_000);
     assert.deepEqual([await admits(world, OLD), await admits(world, NEW)], [false, true]);
+  });
+});
+
+slow('a member that starts behind a partition counts its silent seeds', async () => {
+  await simulate({ nodes: 3, config }, async (world) => {
+    const seeds = world.nodes.map(({ host }) => host);
+    const job = await world.spawn({ join: false });
+    world.partition([[job]]);
+    await assert.rejects(job.db.join(seeds), { code: 'ERR_JOIN_FAILED' });
+    await assert.rejects(revoke(job), { ...BLOCKED, fields: { members: seeds } });
+  });
+});
+
+slow("the smaller side never saves a list that lacks the larger side's key", async () => {
+  for (const waitMs of [0, NOTICED_MS])
+    await simulate({ nodes: 3, config }, async (world) => {
+      let stored = [OLD];
+      world.partition([['n1']]);
+      await world.sleep(waitMs);
+      const save = (keys: string[]) => (stored = keys);
+      await Promise.allSettled([world.node('n1').db.rotateKey({ revoke: false, save })]);
+      assert.match(stored.join(), new RegExp(OLD));
+    });
+});
+
+test('no rotation brings a revoked key back', async () => {
+  await simulate({ nodes: 1, config }, async (world) => {
+    await revoke(world.node('n1'));
+    const call = world.node('n1').db.rotateKey({ revoke: true, key: OLD });
+    await assert.rejects(call, { code: 'ERR_KEY_INVALID', message: /is revoked/ });
   });
 });
