@@ -95,3 +95,19 @@ slow('a stop does not wait for the answer to a frozen member', async () => {
     assert.ok(leftAt - began < 700, `${leftAt - began} ms`);
   });
 });
+
+slow('a limiter that was frozen gets the hits of a member that has ended meanwhile', async () => {
+  for (const end of ['stop', 'crash'] as const) {
+    await simulate({ nodes: 3 }, async (world) => {
+      const [former, , frozen] = await Promise.all(world.nodes.map(open));
+      await world.sleep(2_000);
+      world.node('n3').pause(20_000);
+      await world.sleep(10_000);
+      former!.hit('ann', 50);
+      await world.sleep(1_000);
+      await world.node('n1')[end]();
+      await world.sleep(15_000);
+      assert.equal(frozen!.get('ann'), 50, end);
+    });
+  }
+});
