@@ -1,6 +1,7 @@
 import type { Address, MarkerSockets } from '../../runtime/index.ts';
 import { formatAddress, isLocalScope } from '../../runtime/index.ts';
 import { workersHost } from '../config/choose-address.ts';
+import { portsOf } from '../config/port-range.ts';
 import type { Uses } from '../member-context.ts';
 import { withoutMembers } from '../members/endpoint-index.ts';
 import type { NetworkMarkerSockets } from './network-marker-sockets.ts';
@@ -74,12 +75,22 @@ export class LocalProcesses {
     return this.skipsStrangers ? this.addresses.filter(isAwaited) : [];
   }
 
-  /** Whether a process of this service, or on one of this node's networks, is no member and has not answered. */
+  /**
+   * Whether a replica may run on this host that is no member and has not answered. For a caller of `joinCluster()`, that
+   * holds of each port until it has been tried, or has shown another service.
+   */
   get hasSilentReplica(): boolean {
-    const { local, networkMarkers, seeds, table } = this.#context;
-    const isReplica = (it: Address): boolean =>
-      (this.#identities.get(it.port)?.names.length ?? 0) > 0 || networkMarkers.sharesAny(it);
-    const silent = this.addresses.filter((it) => isReplica(it) && seeds.mayHideWorker(it));
+    const { config, local, networkMarkers, seeds, table } = this.#context;
+    const mayBeReplica = (it: Address): boolean => {
+      const identity = this.#identities.get(it.port);
+      const isStranger = identity?.hasPortMarker === true && identity.names.length === 0;
+      return (this.#markerSockets !== null && !isStranger) || networkMarkers.sharesAny(it);
+    };
+    const silent = (config.bindPorts === null ? [] : portsOf(config.bindPorts))
+      .map((port) => ({ host: workersHost(config), port }))
+      .filter(
+        (it) => it.port !== local.address.port && mayBeReplica(it) && seeds.mayHideWorker(it),
+      );
     const advertised = silent.map(({ port }) => ({ host: local.address.host, port }));
     return silent.length > 0 && withoutMembers(table, advertised).length > 0;
   }

@@ -251,11 +251,19 @@ slow('a member of 1.9 joins one that reports a failed member', needs('1.9'), asy
 });
 
 test('a new member waits for a frozen worker on another host, although its successor answers for that host', async () => {
-  for (const afterMs of [500, 20_000]) {
+  for (const [afterMs, hasMarkerSockets] of [
+    [0, true],
+    [4_000, false],
+    [20_000, true],
+  ] as const) {
     await simulate({ seed: 1 }, async (world) => {
       const options = { seeds: [1, 3].map(hostOf), bindPorts: { from: 7946, to: 7948 } };
       world.start('idle', () => undefined, { host: hostOf(3) });
-      const holder = await readyWorker(world, 'billing', { host: hostOf(1), options });
+      const holder = await readyWorker(world, 'billing', {
+        host: hostOf(1),
+        options,
+        hasMarkerSockets,
+      });
       holder.setFlag('on');
       holder.process.pause(60_000);
       const successor = new Worker(world, 'billing', { host: hostOf(1), options });
