@@ -3,7 +3,6 @@ import {
   encodeComparison,
   encodeCompoundMessage,
   GOSSIP_TYPE,
-  totalBytes,
   wrapGossip,
 } from '../../../codec/index.ts';
 import type { Address } from '../../../runtime/index.ts';
@@ -34,8 +33,15 @@ export interface Request {
   /**
    * Sends some table events and a check in one message, so that the peer compares the checksums after it has applied
    * the events.
+   *
+   * @param done - called when the message has been sent, or has failed
    */
-  sendBehind(peer: string, events: readonly Uint8Array[], keyspaces: Comparison['keyspaces']): void;
+  sendBehind(
+    peer: string,
+    events: readonly Uint8Array[],
+    keyspaces: Comparison['keyspaces'],
+    done?: () => void,
+  ): void;
   /**
    * Asks for the version vectors of each keyspace whose checksum matches. The peer answers only if at least one
    * checksum matches.
@@ -76,9 +82,6 @@ export interface Piggyback {
 
 export const NO_PIGGYBACK: Piggyback = { events: [], done: () => undefined };
 
-/** A peer counts as busy while streams carry this many bytes of events to it. */
-const BUSY_BYTES = 65_536;
-
 /** Sends a comparison message, by stream if it exceeds a packet. @returns whether it went by packet */
 export function sendComparison(
   state: Context,
@@ -113,8 +116,6 @@ export class ComparisonClient {
     number,
     { readonly asked: Set<string>; readonly onAnswer: OnAnswer }
   >();
-  /** By peer: the size of the events that streams are still carrying to it. */
-  readonly #loadBytes = new Map<string, number>();
   /** It starts at random, for the answers that name no process: see {@link answered}. */
   #number: number;
 
@@ -135,11 +136,8 @@ export class ComparisonClient {
     };
     return {
       send: (peer, keyspaces, settled = 0) => ask(peer, { settled, keyspaces }),
-      sendBehind: (peer, events, keyspaces) => {
-        const sizeBytes = totalBytes(events);
-        this.#addLoad(peer, sizeBytes);
-        ask(peer, { keyspaces }, { events, done: () => this.#addLoad(peer, -sizeBytes) });
-      },
+      sendBehind: (peer, events, keyspaces, done = () => undefined) =>
+        void ask(peer, { keyspaces }, { events, done }),
       askForVectors: (peer, keyspaces) => void ask(peer, { keyspaces, wantsMemory: true }),
       cancel: () => this.#pending.delete(number),
     };
@@ -148,11 +146,6 @@ export class ComparisonClient {
   /** How long to wait for a peer's answer in a packet, if `localMs` is enough on a local network. */
   answerMs(peer: string, localMs: number): number {
     return localMs + distanceMs(this.#state, peer);
-  }
-
-  /** Whether the events of earlier requests are still on their way to a peer, and are enough to fill a slow path. */
-  isBusy(peer: string): boolean {
-    return (this.#loadBytes.get(peer) ?? 0) >= BUSY_BYTES;
   }
 
   /**
@@ -177,11 +170,5 @@ export class ComparisonClient {
     if (!isListed(localName, answer.asker) || !isListed(answer.node, answer.process)) return;
     const pending = this.#pending.get(answer.number);
     if (pending?.asked.has(answer.node) === true) pending.onAnswer(answer);
-  }
-
-  #addLoad(peer: string, changeBytes: number): void {
-    const loadBytes = (this.#loadBytes.get(peer) ?? 0) + changeBytes;
-    if (loadBytes > 0) this.#loadBytes.set(peer, loadBytes);
-    else this.#loadBytes.delete(peer);
   }
 }

@@ -211,7 +211,7 @@ export function rangeTo(
   return { owner, time, hash, kind, hashes: [], late: [] };
 }
 
-function checksumRange(end: KeyspacePosition, { hashA, hashB }: Checksum): ComparedRange {
+export function checksumRange(end: KeyspacePosition, { hashA, hashB }: Checksum): ComparedRange {
   return { ...rangeTo(end, 'checksum'), hashes: [hashA, hashB] };
 }
 

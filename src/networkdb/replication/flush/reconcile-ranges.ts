@@ -6,7 +6,7 @@ import type { OwnerGroup, StoredEntry } from '../../store/entry.ts';
 import { networkOf } from '../../store/keyspaces.ts';
 import type { Checksum } from '../../store/checksums.ts';
 import { addChecksum, emptyChecksum } from '../../store/checksums.ts';
-import { boundsOf, hasChecksum, rangeTo } from '../compare/ranges.ts';
+import { boundsOf, checksumRange, hasChecksum, rangeTo } from '../compare/ranges.ts';
 
 /*
  * Narrows a reconciliation (`reconcile.ts`) down to the entries that a member may lack. A range is a run of one owner's
@@ -87,8 +87,7 @@ export function encodeRanges(node: string, asked: readonly SnapshotRange[]): Uin
     if (keyspaces.at(-1)?.name !== keyspace)
       keyspaces.push({ name: keyspace, ranges: (ranges = []) });
     if (after !== end) ranges.push(rangeTo({ owner, time: after.time, hash: after.hash }, 'same'));
-    const { hashA, hashB } = totalOf(pages.map(({ checksum }) => checksum));
-    ranges.push({ ...rangeTo(lastOf(pages), 'checksum'), hashes: [hashA, hashB] });
+    ranges.push(checksumRange(lastOf(pages), checksumOf(pages)));
     end = lastOf(pages);
   }
   return encodeComparison({ node, isAnswer: false, number: 0, settled: 0, keyspaces });
@@ -144,6 +143,10 @@ function totalOf(checksums: readonly Readonly<Checksum>[]): Checksum {
   return total;
 }
 
-function lastOf(pages: SnapshotRange['pages']): StoredEntry {
+export function checksumOf(pages: SnapshotRange['pages']): Checksum {
+  return totalOf(pages.map(({ checksum }) => checksum));
+}
+
+export function lastOf(pages: SnapshotRange['pages']): StoredEntry {
   return pages.at(-1)?.entries.at(-1) as StoredEntry;
 }

@@ -11,9 +11,7 @@ import type { Outcome } from '../spread/outboxes/ack-progress.ts';
  * A new question goes over the link at once. All further work is shared, and happens in rounds:
  *
  *   - Questions that got no outcome over the link are repeated together, in one attempt for each set of tables.
- *   - A member without a link is polled: it is asked repeatedly whether its checksums match ours (`polls.ts`). A poll
- *     covers all questions from before its start.
- *   - A member that has not answered the last poll gets only an empty query, until it answers.
+ *   - A member without a link is polled (`polls.ts`), with one query for all questions.
  *
  * There is no timer here. Each waiting confirmation asks again and again, and a call that comes before the next round
  * is due does nothing.
@@ -29,11 +27,9 @@ export interface Question {
   readonly hear: (outcome: Exclude<Outcome, 'unknown'>) => void;
 }
 
-/** Receives the answers to a poll. */
+/** What one round of a poll reports to. */
 export interface PollListener {
-  /** Whether the member has answered anything since it was first polled. */
-  readonly hasAnswered: boolean;
-  readonly onAnswer: () => void;
+  readonly isOver: () => boolean;
   /** Called when the member holds the writes of all questions up to this number. */
   readonly onHeld: (number: number) => void;
 }
@@ -45,13 +41,8 @@ export interface Ways<Q> {
   overLink(questions: readonly Q[], done: (outcome: Outcome) => void): void;
   /** Sends a few queries, however many questions there are. @param questions - oldest first */
   poll(questions: readonly Q[], listener: PollListener): void;
-  /** Prepares a query without checksums. Any running member answers it, so it cheaply shows when to resume polling. */
-  emptyQuery(onAnswer: () => void): EmptyQuery;
-}
-
-interface EmptyQuery {
-  send(): void;
-  cancel(): void;
+  /** Called when no question is open any longer. */
+  endPoll(): void;
 }
 
 /**
@@ -76,9 +67,6 @@ export class SharedRetries<Q extends Question> {
   /** By scope: the questions that wait for the next attempt over the link. */
   readonly #toRepeat = new Map<string, Set<Q>>();
   #nextRoundAt = -Infinity;
-  #hasAnswered = false;
-  #owesAnswer = false;
-  #emptyQuery: EmptyQuery | null = null;
 
   constructor(state: Uses<'clock'>, member: string, ways: Ways<Q>) {
     this.#state = state;
@@ -115,8 +103,7 @@ export class SharedRetries<Q extends Question> {
       this.#toRepeat.delete(question.scopeKey);
     if (this.#open.size > 0) return;
     this.#nextRoundAt = -Infinity;
-    this.#hasAnswered = false;
-    this.#expectNoAnswer();
+    this.#ways.endPoll();
   }
 
   #round(): void {
@@ -146,31 +133,13 @@ export class SharedRetries<Q extends Question> {
 
   #poll(): void {
     if (!this.needsPolls) return;
-    const onAnswer = (): void => {
-      this.#hasAnswered = this.#open.size > 0;
-      this.#expectNoAnswer();
-    };
-    if (this.#owesAnswer) {
-      this.#emptyQuery ??= this.#ways.emptyQuery(() => {
-        onAnswer();
-        this.#poll();
-      });
-      return this.#emptyQuery.send();
-    }
-    this.#owesAnswer = true;
     const onHeld = (upTo: number): void => {
       const covered = [...this.#open].filter(({ number }) => number <= upTo);
       this.#close(covered, 'holds');
       if (covered.length > 0) this.#round();
     };
     const questions = [...this.#open].sort((a, b) => a.number - b.number);
-    this.#ways.poll(questions, { hasAnswered: this.#hasAnswered, onAnswer, onHeld });
-  }
-
-  #expectNoAnswer(): void {
-    this.#owesAnswer = false;
-    this.#emptyQuery?.cancel();
-    this.#emptyQuery = null;
+    this.#ways.poll(questions, { isOver: () => !this.needsPolls, onHeld });
   }
 
   #close(questions: readonly Q[], outcome: Exclude<Outcome, 'unknown'>): void {

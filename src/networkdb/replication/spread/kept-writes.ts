@@ -64,13 +64,8 @@ export class KeptWrites {
    * a later flush to the others.
    *
    * @param tables - the tables that are flushed, or undefined for all
-   * @returns those of the writes that fit in a packet
    */
-  beforeFlush(
-    network: string,
-    members: readonly string[],
-    tables?: readonly string[],
-  ): readonly Write[] {
+  beforeFlush(network: string, members: readonly string[], tables?: readonly string[]): void {
     const { attachments, clock } = this.#state;
     this.#touches.release();
     const only =
@@ -98,9 +93,9 @@ export class KeptWrites {
       }
     }
     const forwarded = kept.filter((write) => write.forwarded !== undefined);
-    if (forwarded.length === 0) return writes;
+    if (forwarded.length === 0) return;
     this.#bypassForwarders(network, new Set(linked), tables);
-    return [...writes, ...this.#fillGaps(network, members, forwarded)];
+    this.#fillGaps(network, members, forwarded);
   }
 
   /** Keeps the key of a local write that has not gone over every member's own link. */
@@ -142,28 +137,17 @@ export class KeptWrites {
   /**
    * Fills the gaps in some members' acknowledgement progress: the kept writes that their links have not carried. A
    * small write is queued on those links. For a large one, the flush will first ask whether it has arrived.
-   *
-   * @returns the writes that were to be queued on the links, as opposed to the large ones
    */
-  #fillGaps(
-    network: string,
-    members: readonly string[],
-    kept: readonly KeptWrite[],
-  ): readonly Write[] {
+  #fillGaps(network: string, members: readonly string[], kept: readonly KeptWrite[]): void {
     const outboxes = members.map((member) => this.#outboxes.of(network, member));
-    return kept.flatMap((location) => {
+    for (const location of kept) {
       const open = outboxes.filter(({ progress }) => progress.isGap(location.number));
-      if (open.length === 0) return [];
-      if (location.forwarded === 'large') {
-        for (const outbox of open) outbox.addForwarded(location);
-        return [];
-      }
-      const [write] = currentWrites(this.#state, [location]);
-      if (write === undefined) return [];
-      for (const { member } of open)
-        if (this.#links.isUsable(member)) this.#outboxes.send(member, write, 'store');
-      return write;
-    });
+      if (location.forwarded === 'large') for (const outbox of open) outbox.addForwarded(location);
+      else if (open.length > 0)
+        for (const write of currentWrites(this.#state, [location]))
+          for (const { member } of open)
+            if (this.#links.isUsable(member)) this.#outboxes.send(member, write, 'store');
+    }
   }
 }
 

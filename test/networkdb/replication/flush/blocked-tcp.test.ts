@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
 import { slow } from '../../../support/slow.ts';
-import { fill, withMembers } from '../spread/outboxes/members.ts';
+import { fill, memberOf, withMembers } from '../spread/outboxes/members.ts';
 
 slow(
   'a burst that an open link took when TCP was cut arrives in packets, and is confirmed',
@@ -57,3 +57,40 @@ for (const lacks of ['only other entries', 'one of them'] as const) {
     },
   );
 }
+
+slow('with TCP blocked, a writer that keeps overwriting its keys has them confirmed', async () => {
+  await withMembers(2, async (world, [a, b]) => {
+    fill(a.lasting, 2_000);
+    await a.network.flush();
+    world.cut(a.node, b.node, 'both', 'streams');
+    await world.sleep(30_000);
+    fill(a.lasting, 200, '0');
+    let round = 0;
+    let isFlushed = false;
+    const flushed = a.network.flush({ timeoutMs: 3_000 }).finally(() => (isFlushed = true));
+    const overwrite = async (): Promise<void> => {
+      fill(a.lasting, 200, String((round += 1)));
+      await world.sleep(5);
+      if (!isFlushed) await overwrite();
+    };
+    const held = flushed.then(() => [...b.lasting.values()].filter((it) => /^\d+$/.test(it)));
+    await Promise.all([overwrite(), flushed]);
+    assert.equal((await held).length, 200);
+  });
+});
+
+test('with TCP blocked, a member that refuses the value which replaced a flushed one is no holder', async () => {
+  await withMembers(1, async (world, [a]) => {
+    const b = await memberOf(await world.spawn({ config: { limits: { maxEntries: 1 } } }));
+    a.table.set('fits', 'value');
+    await world.until(() => b.table.size === 1);
+    world.cut(a.node, b.node, 'both', 'streams');
+    await world.sleep(30_000);
+    await a.network.flush();
+    await world.sleep(11_000);
+    a.table.set('refused', 'first');
+    const flushed = a.network.flush({ timeoutMs: 2_000 });
+    a.table.set('refused', 'second');
+    await assert.rejects(flushed, { code: 'ERR_TIMEOUT' });
+  });
+});

@@ -3,7 +3,6 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
 import { asKeyspace } from '../../../../src/codec/index.ts';
-import { Poll } from '../../../../src/networkdb/replication/flush/polling.ts';
 import type { Task } from '../../../../src/networkdb/replication/flush/confirmations.ts';
 import { flush } from '../../../../src/networkdb/replication/flush/flush.ts';
 import type { FakeClusterOptions } from '../../../../testkit/peers/fake-membership.ts';
@@ -130,8 +129,8 @@ test('a flush asks for one acknowledgement, however many tables earlier flushes 
   assert.deepEqual([confirm(), acks.mock.callCount()], ['holds', 1]);
 });
 
-test('a flush without links leaves no query open, and adds no work to later writes', (t) => {
-  const { a, b, write, confirm } = pair({ links: false });
+test('a flush without links leaves no query open for long', (t) => {
+  const { a, b, cluster, confirm } = pair({ links: false });
   const { client } = a.engine.repairs;
   const open = client.open.bind(client);
   const cancels: { mock: { callCount(): number } }[] = [];
@@ -142,8 +141,6 @@ test('a flush without links leaves no query open, and adds no work to later writ
   };
   b.kill();
   assert.equal(confirm(), undefined);
+  cluster.clock.runFor(5_000);
   assert.ok(cancels.length > 0 && cancels.every(({ mock }) => mock.callCount() > 0));
-  const noted = t.mock.method(Poll.prototype, 'overwritten');
-  write('t', 'later');
-  assert.equal(noted.mock.callCount(), 0);
 });

@@ -81,7 +81,7 @@ test('a shared poll confirms only the flushes from before its start', async () =
   });
 });
 
-test('a poll that cannot succeed holds up no later flush', async () => {
+test('a poll whose keys are overwritten confirms the earlier flush and the later one', async () => {
   await withMembers(2, async (world, [a, b]) => {
     world.cut(a.node, b.node, 'both', 'streams');
     fill(a.lasting, 20);

@@ -55,10 +55,7 @@ test('a Go member that appears just after a large write is sent our entries', ()
 test('a node that is alone queues no write, and keeps none for a flush', () => {
   const node = new BareRouter();
   node.set('k');
-  assert.deepEqual(
-    [node.router.gossip.size.own, node.router.kept.beforeFlush('prod', [])],
-    [0, []],
-  );
+  assert.deepEqual([node.router.gossip.size.own, node.router.numbers.kept('prod')], [0, []]);
 });
 
 test('for 2 s after a member has arrived, writes go along the gossip ring, which also reaches unknown members', () => {
@@ -187,10 +184,10 @@ test('in a large network a write goes to one member of each other group, and a l
   node.set('small');
   assert.deepEqual(node.waysOf('small'), ['link a', 'link x11 for ..', 'link y11 for ..']);
   node.set('large', LARGE);
-  assert.deepEqual(
-    node.router.kept.beforeFlush('prod', ['x11', 'y11']).map(({ key }) => key),
-    ['small'],
-  );
+  const before = [node.waysOf('small').length, node.waysOf('large').length];
+  node.router.kept.beforeFlush('prod', ['x11', 'y11']);
+  assert.deepEqual(node.waysOf('small').slice(before[0]), ['link x11', 'link y11']);
+  assert.equal(node.waysOf('large').length, before[1]);
 });
 
 test('another member forwards a write to its group if the first one is silent, unreachable or gone', () => {
