@@ -10,8 +10,9 @@ import { slow } from '../../support/slow.ts';
 
 /** No test sees the end of this window. */
 const ENDLESS = { name: 'api', windowMs: 2 ** 40 };
-/** A batch and a trip through the network. */
-const SOON_MS = 15;
+/** A batch and a trip through the network, for a key that is far from its limit, and for any other. */
+const SOON_MS = 30;
+const NEAR_MS = 15;
 
 type Scenario = (a: RateLimiter, b: RateLimiter, world: World) => Promise<void>;
 
@@ -40,13 +41,34 @@ test("a busy member's hits count elsewhere within a batch, also for a first refu
   });
 });
 
-slow('a busy member sends at most a hundred messages a second', async (t) => {
-  await withPair(async (a, _, world) => {
-    const send = t.mock.method(a.shared.exchange.sender, 'send');
-    await world.sleep(1_000);
-    assert.ok(send.mock.callCount() <= 100, `${send.mock.callCount()} messages`);
-  });
-});
+slow(
+  'hits leave with the shorter batch if their key is near its limit or fast, or has no limit',
+  async () => {
+    const ways: ((a: RateLimiter) => unknown)[] = [
+      (a) => a.consume('ann', 10),
+      (a) => Array.from({ length: 6 }, () => a.consume('ann', 100)),
+      (a) => a.hit('ann'),
+    ];
+    for (const hit of ways) {
+      await withPair(async (a, b, world) => {
+        hit(a);
+        await world.sleep(NEAR_MS);
+        assert.equal(b.get('ann'), a.get('ann'), String(hit));
+      });
+    }
+  },
+);
+
+slow(
+  'a busy member whose keys are far from the limit sends at most 40 messages a second',
+  async (t) => {
+    await withPair(async (a, _, world) => {
+      const send = t.mock.method(a.shared.exchange.sender, 'send');
+      await world.sleep(1_000);
+      assert.ok(send.mock.callCount() <= 40, `${send.mock.callCount()} messages`);
+    });
+  },
+);
 
 slow(
   'the last hits reach the others when a limiter closes, and when its node leaves or stops',
