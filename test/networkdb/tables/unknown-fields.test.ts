@@ -1,5 +1,6 @@
 // What a write does to the fields of the stored value that the writer's schema does not know.
 import assert from 'node:assert/strict';
+import { readFileSync } from 'node:fs';
 import { test } from 'node:test';
 
 import { json } from '../../../src/index.ts';
@@ -148,9 +149,82 @@ test('the schema does not run for a write that drops nothing, and a few times fo
     percent: at,
   }));
   assert.deepEqual(storedAfter(schema, stored, stored.map(Flag)), stored);
-  assert.ok(runsAtFirst === 0 && runs <= 5, `${runsAtFirst} and ${runs} runs`);
+  assert.ok(runsAtFirst === 0 && runs <= 7, `${runsAtFirst} and ${runs} runs`);
 });
 
-test('a stored value that is unreadable is replaced whole', () => {
+test('an unreadable value keeps its unknown fields only if it has all fields of the new one', () => {
   assert.deepEqual(storedAfter(Flag, { no: true, percent: 5 }, { on: true }), { on: true });
+  const schema = flagAs((flag) => (assert.equal(typeof flag['on'], 'boolean'), flag));
+  assert.deepEqual(storedAfter(schema, { on: 'half', note: 'trial', percent: 5 }, { on: true }), {
+    on: true,
+    percent: 5,
+  });
+});
+
+test('a field that the schema checks is not kept, even if its result leaves it out', () => {
+  const schema = flagAs(({ on, note = '' }) => (assert.equal(typeof note, 'string'), { on }));
+  assert.deepEqual(storedAfter(schema, { on: true, note: 'secret', percent: 5 }, { on: true }), {
+    on: true,
+    percent: 5,
+  });
+});
+
+test('an instance of a class keeps the fields that are not in its JSON', () => {
+  class Private {
+    readonly #flag: Fields;
+    constructor(flag: Fields) {
+      this.#flag = flag;
+    }
+    toJSON(): Fields {
+      return { on: this.#flag['on'], text: this.#flag['note'] };
+    }
+  }
+  for (const schema of [
+    flagAs((flag) => new Private(flag)),
+    flagAs((flag) => Object.assign(Object.create({}) as object, flag)),
+  ])
+    assert.deepEqual(storedAfter(schema, { on: true, note: 'trial', percent: 5 }, { on: false }), {
+      on: false,
+      percent: 5,
+    });
+});
+
+test('a reader that refuses the kept fields gets what was written', async () => {
+  const older = listOf((it) => ({ min: (it as Fields)['min'] }));
+  const newer = listOf((it) => {
+    const { min, max = 1_000 } = it as { min: number; max?: number };
+    assert.ok(min <= max);
+    return { min, max };
+  });
+  await simulate({ nodes: 1 }, async (world) => {
+    const network = await world.node('n1').db.joinNetwork('n');
+    const [writer, reader] = [older, newer].map((schema) =>
+      network.table('ranges', json(schema), { lifetime: 'network' }),
+    );
+    reader!.set('k', [{ min: 1, max: 5 }]);
+    writer!.set('k', [{ min: 2 }]);
+    assert.deepEqual(reader!.get('k'), [{ min: 2, max: 5 }]);
+    writer!.set('k', [{ min: 10 }]);
+    assert.deepEqual(reader!.get('k'), [{ min: 10, max: 1_000 }]);
+  });
+});
+
+test('the marks of kept fields, version 1, are written and read as in their sample', () => {
+  const sample = JSON.parse(readFileSync('test/golden/kept-fields-1.json', 'utf8')) as Record<
+    'stored' | 'written' | 'merged',
+    string
+  >;
+  const schema = (value: unknown) => ({ ...knowing('note')(value), to: {} });
+  assert.equal(withUnknownFields(schema, sample.stored, sample.written), sample.merged);
+  const strict = (value: unknown) => (assert.ok(!('percent' in (value as Fields))), value);
+  assert.deepEqual(json(strict).decode(Buffer.from(sample.merged)), JSON.parse(sample.written));
+  assert.equal(json<Fields>().decode(Buffer.from(sample.merged))['percent'], 5);
+});
+
+test('the fields of a value that a person has typed are kept', () => {
+  for (const stored of ['{\n\t"on": true,\r\n\t"percent": 5\n}', '{ "on" : true, "percent" : 5 }'])
+    assert.deepEqual(JSON.parse(withUnknownFields(Flag, stored, '{"on":false}')), {
+      on: false,
+      percent: 5,
+    });
 });

@@ -80,7 +80,8 @@ function marksOf(item: unknown, at: number): string | number {
   return marks.length === 0 ? at : marks.sort().join();
 }
 
-function textOf(item: unknown): string | undefined {
+/** The JSON of a value, if it has one. */
+export function textOf(item: unknown): string | undefined {
   try {
     return JSON.stringify(item);
   } catch {
