@@ -9,6 +9,7 @@ interface Suite {
 /** By the name that follows `npm run bench --`. */
 export const SUITES: ReadonlyMap<string, Suite> = new Map([
   ['balancing', { path: 'balancing/main.js' }],
+  ['core', { path: 'core/main.js', needsBuild: true }],
   ['discovery', { path: 'discovery/main.js', needsBuild: true }],
   ['drivers', { path: 'drivers/main.js' }],
   ['import', { path: 'import-time.js', needsBuild: true }],
@@ -20,5 +21,4 @@ export const SUITES: ReadonlyMap<string, Suite> = new Map([
   ['rehearsal', { path: 'rehearsal/main.js' }],
   ['sick-replica', { path: 'sick-replica/main.js' }],
   ['sizing', { path: 'sizing/main.js' }],
-  ['start-stop', { path: 'start-stop/main.js' }],
 ]);

@@ -114,11 +114,11 @@ func until(patience time.Duration, holds func() bool, what string) error {
 }
 
 // fill stores entries as this member's own without queueing what tells of them.
-func (m *member) fill(count, length int) {
+func (m *member) fill(network string, count, length int) {
 	m.db.Lock()
 	defer m.db.Unlock()
 	for i := range count {
-		storeEntry(m.db, networkName, tableName, keyOf(i), &storedEntry{
+		storeEntry(m.db, network, tableName, keyOf(i), &storedEntry{
 			node: m.name, time: serf.LamportTime(i + 1), value: valueOf(i, length),
 		})
 	}
@@ -150,7 +150,7 @@ func hostMember(args []string) {
 	if err := m.db.JoinNetwork(networkName); err != nil {
 		fail(err)
 	}
-	m.fill(entries, length)
+	m.fill(networkName, entries, length)
 	traffic := countTraffic()
 	fmt.Println(m.port)
 	// A line asks for the bytes sent since; the end of the input ends it, and so its parent's end.

@@ -6,6 +6,12 @@
 /** Every member listens on this port of an address of its own. */
 export const PORT = 7946;
 
+/** The table of the steady writes. Each value begins with the time of its write, in so many digits. */
+export const WRITTEN = { table: 'written', digits: 13 };
+
+/** The network of the large table. */
+export const LARGE_NETWORK = 'l0a1r2g3e4n5e6t7w8o9r0k1s';
+
 /** One member. */
 export interface Place {
   readonly name: string;
@@ -25,6 +31,16 @@ export type Order =
   | { readonly do: 'stop' }
   /** Waits until each member lists exactly `count` instances. */
   | { readonly do: 'list'; readonly count: number }
+  /** Lets the members write in turn, each to a key of its own. */
+  | { readonly do: 'write'; readonly count: number; readonly perSecond: number }
+  /** Waits until each member has the last writes, whose times add up to `sum`. */
+  | { readonly do: 'hold'; readonly sum: number }
+  /** Starts one member that is on no network. */
+  | { readonly do: 'enter'; readonly place: Place; readonly seed: string }
+  /** Lets that member start the large network, with `count` entries. */
+  | { readonly do: 'fill'; readonly count: number }
+  /** Lets that member join the large network, and waits until it has `count` entries. */
+  | { readonly do: 'fetch'; readonly count: number }
   | { readonly do: 'report' };
 
 /** The answer to every order. */
@@ -33,4 +49,8 @@ export interface Answer {
   readonly cpuMs: number;
   /** How often an instance has left a member's list. */
   readonly removals: number;
+  /** After `write`: the sum of the times of each member's last write. */
+  readonly sum?: number;
+  /** After `hold`: by the time of each write, how many milliseconds it took to the last member of this process. */
+  readonly lags?: Readonly<Record<string, number>>;
 }

@@ -1,0 +1,100 @@
+import { readFileSync } from 'node:fs';
+import { availableParallelism } from 'node:os';
+
+import { Child } from '../../testkit/child.ts';
+import { nodeName } from '../framework/workload.ts';
+import type { Answer, Order, Place } from './orders.ts';
+import { trafficSoFar } from './traffic.ts';
+
+/* The processes of one side. The standing members share a process for each core. Any other member gets a new one. */
+
+export type Host = Child<Order, Answer>;
+
+/** Totals of all processes, at one time or between two. */
+export type Usage = Readonly<Record<'ms' | 'cpuMs' | 'bytes' | 'dials', number>>;
+
+const ORDER_LIMIT_MS = 300_000;
+
+export const ask = (host: Host, order: Order): Promise<Answer> =>
+  host.ask(order, undefined, ORDER_LIMIT_MS);
+
+export const sum = (values: readonly number[]): number => values.reduce((a, b) => a + b, 0);
+
+/** The resident memory of a process: its present one, or its peak. */
+export function residentBytes({ pid }: Host, field: 'VmRSS' | 'VmHWM' = 'VmRSS'): number {
+  const status = readFileSync(`/proc/${pid}/status`, 'utf8');
+  return 1_024 * Number(new RegExp(`${field}:\\s*(\\d+)`).exec(status)?.[1]);
+}
+
+export class Cluster {
+  readonly hosts: readonly Host[];
+  /** Of the standing members. */
+  readonly places: readonly Place[];
+  readonly #command: readonly string[];
+  readonly #started: Host[] = [];
+  #placed = 0;
+
+  /** @param command - starts a process that follows `orders.ts` */
+  constructor(command: readonly string[], size: number) {
+    this.#command = command;
+    this.places = Array.from({ length: size }, () => this.newPlace());
+    const length = Math.min(availableParallelism(), size);
+    this.hosts = Array.from({ length }, () => this.newHost());
+  }
+
+  get seed(): string {
+    return this.places[0]!.address;
+  }
+
+  /** The namespace routes these addresses to loopback. */
+  newPlace(): Place {
+    const at = (this.#placed += 1);
+    return { name: nodeName(at), address: `10.0.${Math.floor(at / 250)}.${(at % 250) + 1}` };
+  }
+
+  newHost(): Host {
+    const host: Host = new Child(this.#command, { messages: 'lines' });
+    this.#started.push(host);
+    return host;
+  }
+
+  /** Gives an order to the processes of the standing members. */
+  askAll(order: Order): Promise<Answer[]> {
+    return Promise.all(this.hosts.map((host) => ask(host, order)));
+  }
+
+  /** Starts the standing members, and waits until each lists all. */
+  async form(): Promise<void> {
+    const { hosts, seed } = this;
+    for (const [at, host] of hosts.entries()) {
+      const places = this.places.filter((_, i) => i % hosts.length === at);
+      await ask(host, { do: 'add', places, seed });
+    }
+    await this.askAll({ do: 'meet', count: this.places.length, seed });
+    await this.askAll({ do: 'publish' });
+    await this.askAll({ do: 'list', count: this.places.length });
+  }
+
+  /** @returns what the standing members and those of `others` have used while `work` ran */
+  async usageOf(others: readonly Host[], work: () => Promise<unknown>): Promise<Usage> {
+    const read = async (): Promise<Usage> => {
+      const reports = [...this.hosts, ...others].map((host) => ask(host, { do: 'report' }));
+      const cpuMs = sum((await Promise.all(reports)).map((answer) => answer.cpuMs));
+      return { ms: performance.now(), cpuMs, ...trafficSoFar() };
+    };
+    const before = await read();
+    await work();
+    const after = await read();
+    const added = (key: keyof Usage): number => after[key] - before[key];
+    return { ms: added('ms'), cpuMs: added('cpuMs'), bytes: added('bytes'), dials: added('dials') };
+  }
+
+  /** How often a standing member has dropped an instance from its list. */
+  async removals(): Promise<number> {
+    return sum((await this.askAll({ do: 'report' })).map(({ removals }) => removals));
+  }
+
+  async end(): Promise<void> {
+    await Promise.all(this.#started.map((host) => host.stop('SIGKILL')));
+  }
+}

@@ -1,0 +1,100 @@
+import { existsSync } from 'node:fs';
+import { join, resolve } from 'node:path';
+import { fileURLToPath, pathToFileURL } from 'node:url';
+
+import { releaseFolder, RELEASES } from '../../testkit/released.ts';
+import type { Command, CommandValues } from '../../testkit/report/command.ts';
+import { numberOf, UsageError } from '../../testkit/report/command.ts';
+import { tableText } from '../../testkit/report/report.ts';
+import type { Figures } from '../framework/bench.ts';
+import { chosen, main } from '../framework/command.ts';
+import { outputOf } from '../framework/output.ts';
+import { buildGo } from '../framework/programs.ts';
+import { runsOf, takeTurns } from '../framework/runs.ts';
+import type { Plan } from './play.ts';
+import { JOBS } from './play.ts';
+import { tableOf } from './table.ts';
+
+const HOST = fileURLToPath(new URL('host.js', import.meta.url));
+const PLAYER = fileURLToPath(new URL('player.js', import.meta.url));
+const RUN_LIMIT_MS = 3_600_000;
+/** Go's members each exchange their tables once in 30 s, so a shorter idle time would meet only some of them. */
+const WAITS = { restMs: 10_000, idleMs: 30_000, writeMs: 10_000, tailMs: 4_000 };
+const QUICK_WAITS = { restMs: 2_000, idleMs: 2_000, writeMs: 1_000, tailMs: 1_000 };
+/** Runs the rest of its arguments in a network of their own, where every member has an address on loopback. */
+const IN_NAMESPACE = [
+  '--net',
+  '--map-root-user',
+  'sh',
+  '-ec',
+  'PATH=$PATH:/usr/sbin; ip link set lo up mtu 1500; ip route add local 10.0.0.0/16 dev lo; exec "$@"',
+  'sh',
+];
+
+const COMMAND: Command = {
+  name: 'npm run bench -- core',
+  summary:
+    "What every core job costs a large cluster, beside Go's NetworkDB. Needs Linux, root, ip and Go.",
+  help: `  --sides A,B   networkdb, Go, a release (${RELEASES.join(', ')}) or the folder of a build (default: networkdb,Go)
+  --jobs A,B    of ${JOBS.join(', ')} (default: all, in about three minutes for each side and run)
+  --members N   the members that keep running (default: 100)
+  --rate N      the writes of all members in a second (default: 10)
+  --entries N   the entries of the large table (default: 100000)
+  --rounds N    starts, stops and joins in each run (default: 3)
+  --runs N      runs of each side, each in new processes (default: 1)
+  --quick       waits only briefly for the cluster to fall quiet: a rough look`,
+  options: {
+    sides: { type: 'string' },
+    jobs: { type: 'string' },
+    members: { type: 'string' },
+    rate: { type: 'string' },
+    entries: { type: 'string' },
+    rounds: { type: 'string' },
+    runs: { type: 'string' },
+    quick: { type: 'boolean' },
+  },
+  run,
+};
+
+async function run(values: CommandValues): Promise<number> {
+  const sides = String(values['sides'] ?? 'networkdb,Go').split(',');
+  const plan: Omit<Plan, 'command'> = {
+    jobs: chosen(values, 'jobs', JOBS, String) ?? JOBS,
+    size: numberOf(values, 'members', 100, { min: 2, max: 1_000 }),
+    writesPerSecond: numberOf(values, 'rate', 10, { min: 1, max: 1_000 }),
+    entries: numberOf(values, 'entries', 100_000, { min: 1, max: 1_000_000 }),
+    rounds: numberOf(values, 'rounds', 3, { min: 1, max: 100 }),
+    ...(values['quick'] === true ? QUICK_WAITS : WAITS),
+  };
+  const runs = runsOf(values, 1);
+  const players = [];
+  for (const side of sides) players.push({ side, command: await commandOf(side) });
+  await inNamespace(['true']).catch(() => {
+    throw new UsageError('the members get a network namespace, which needs Linux, root and ip');
+  });
+  const results = await takeTurns(players, runs, async ({ side, command }, done) => {
+    console.error(`${side}, run ${done + 1}`);
+    const args = [process.execPath, PLAYER, JSON.stringify({ ...plan, command })];
+    return JSON.parse(await inNamespace(args)) as Figures;
+  });
+  console.log(tableText(tableOf(plan, sides, results)));
+  return 0;
+}
+
+function inNamespace(command: readonly string[]): Promise<string> {
+  return outputOf('unshare', [...IN_NAMESPACE, ...command], { timeout: RUN_LIMIT_MS });
+}
+
+/** Builds the side if it needs that. @returns the command for one of its processes @throws UsageError */
+async function commandOf(side: string): Promise<string[]> {
+  if (side === 'Go') return [(await buildGo()).side.program, 'host'];
+  const release = RELEASES.find((each) => each === side);
+  const folder = release === undefined ? side : join(releaseFolder(release), 'dist');
+  const build = resolve(side === 'networkdb' ? 'dist' : folder);
+  if (!existsSync(join(build, 'index.js')))
+    throw new UsageError(`--sides: ${side} is no side, and ${build} has no index.js`);
+  // V8 would otherwise collect the garbage of a process's start some seconds later, in the middle of a measurement.
+  return [process.execPath, '--no-memory-reducer', HOST, pathToFileURL(build).href];
+}
+
+await main(COMMAND);

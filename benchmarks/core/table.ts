@@ -1,0 +1,84 @@
+import type { ReportTable } from '../../testkit/report/report.ts';
+import type { Figures } from '../framework/bench.ts';
+import type { Comparison } from '../framework/summary.ts';
+import { comparisonTable, medianOrNull, ratiosOf } from '../framework/summary.ts';
+import type { Job, Plan } from './play.ts';
+
+/* The rows of the report, and our aims. */
+
+const UNITS = { ms: 1, kB: 1e3, MB: 1e6, '': 1 };
+
+/** The aim is the highest ratio to Go that we accept. */
+type Row = readonly [name: string, figure: string, unit: keyof typeof UNITS, aim?: number];
+
+const costs = (bytesAim: number, cpuAim: number): Row[] => [
+  ['bytes', 'bytes', 'kB', bytesAim],
+  ['CPU time', 'cpuMs', 'ms', cpuAim],
+];
+const OWN_CPU: Row = ['CPU time of that member', 'ownCpuMs', 'ms'];
+const DIALS: Row = ['connections', 'dials', ''];
+const KNOWN: Row = ['until all know', 'knownMs', 'ms'];
+
+const ROWS: Readonly<Record<Job, readonly [title: string, ...rows: Row[]]>> = {
+  start: [
+    'a start',
+    ...costs(0.15, 0.9),
+    OWN_CPU,
+    DIALS,
+    KNOWN,
+    ['until that member is ready', 'doneMs', 'ms'],
+    ['memory of that member afterwards', 'ownBytes', 'MB'],
+  ],
+  stop: [
+    'a stop',
+    ...costs(0.5, 1),
+    OWN_CPU,
+    DIALS,
+    KNOWN,
+    ['until that member has stopped', 'doneMs', 'ms'],
+  ],
+  kill: ['a kill', ...costs(0.5, 1.5), DIALS, KNOWN],
+  write: ['a write', ...costs(0.5, 0.5), KNOWN],
+  join: [
+    'a joiner',
+    ...costs(0.7, 0.5),
+    OWN_CPU,
+    ['until it has the table', 'knownMs', 'ms'],
+    ['its peak memory', 'peakBytes', 'MB'],
+  ],
+  idle: ['an idle second', ...costs(0.5, 0.8), ['memory of all members', 'allBytes', 'MB']],
+};
+
+/** @param results - for each side, the figures of each run */
+export function tableOf(
+  { jobs, size }: Pick<Plan, 'jobs' | 'size'>,
+  sides: readonly string[],
+  results: readonly (readonly Figures[])[],
+): ReportTable {
+  const rows = jobs.flatMap((job) => {
+    const [title, ...ofJob] = ROWS[job];
+    return ofJob.map(([name, figure, ...rest]): Row => [
+      `${title}: ${name}`,
+      `${job} ${figure}`,
+      ...rest,
+    ]);
+  });
+  rows.push(['removals of running instances', 'removals', '']);
+  const compared = rows.map(([name, figure, unit]): Comparison => {
+    const read = (figures: Figures): number => (figures[figure] ?? NaN) / UNITS[unit];
+    return { name, unit, isCount: unit === '', samples: results.map((side) => side.map(read)) };
+  });
+  const table = comparisonTable(`The core jobs among ${size} members`, sides, compared);
+  const go = sides.indexOf('Go');
+  if (go < 1) return table;
+  const aims = compared.map(({ samples }, at) => {
+    const [aim, ratio] = [rows[at]![3], medianOrNull(ratiosOf(samples[0]!, samples[go]!))];
+    if (aim === undefined || ratio === null) return '';
+    return `${aim}: ${ratio >= 0 && ratio <= aim ? 'met' : 'missed'}`;
+  });
+  return {
+    ...table,
+    columns: [...table.columns, 'aim beside Go'],
+    rows: table.rows.map((cells, at) => [...cells, aims[at]!]),
+  };
+}
