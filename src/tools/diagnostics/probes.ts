@@ -15,9 +15,13 @@ export function whyNotReady(db: NetworkDB): string | null {
   if (!db.node.isOpen) return 'the node is closed';
   if (db.localMember.state === 'left') return 'the node has left its cluster';
   const { membership, tables } = db.stats();
-  const networks = Object.entries(tables.networks);
-  if (networks.length === 0 && membership.refusedBy.length > 0) return 'the seeds refuse this node';
-  for (const [name, { joiningReason, standing }] of networks) {
+  if (tables.startNetworks === null)
+    return membership.refusedBy.length > 0
+      ? 'the seeds refuse this node'
+      : 'the node has not joined a network yet';
+  // A tenant that waits later must not take the others out of service.
+  for (const name of tables.startNetworks) {
+    const { joiningReason, standing } = tables.networks[name] ?? {};
     if (standing === 'left') return 'the node has left its cluster';
     if (standing === 'joining')
       return `the node is still joining ${name}, because ${joiningReason}`;

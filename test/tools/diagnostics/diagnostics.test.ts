@@ -188,7 +188,8 @@ test('a node is ready once it holds the tables of its networks, until it leaves'
   await simulate({ seed: 2, nodes: 2 }, async (world) => {
     const db = world.nodes[0]!.db;
     const handler = diagnostics(db);
-    assert.equal((await get(handler, '/ready')).status, 200);
+    assert.equal((await get(handler, '/ready')).body, 'the node has not joined a network yet\n');
+    await db.joinNetwork('hosts');
     await world.nodes[1]!.db.joinNetwork('shop');
     const joining = db.joinNetwork('shop');
     assert.deepEqual(
@@ -202,6 +203,20 @@ test('a node is ready once it holds the tables of its networks, until it leaves'
     await db.close();
     for (const url of ['/', '/ready', '/metrics'])
       assert.equal((await get(handler, url)).status, 503);
+  });
+});
+
+test('neither a later join that waits nor a leave takes readiness back', async () => {
+  await simulate({ seed: 2, nodes: 1 }, async (world) => {
+    const { db } = world.node('n1');
+    const hosts = await db.joinNetwork('hosts');
+    await world.sleep(2_000);
+    const tenant = await db.joinNetwork('tenant', { existing: true, waitForSync: false });
+    await world.sleep(2_000);
+    const handler = diagnostics(db);
+    assert.deepEqual([tenant.standing, (await get(handler, '/ready')).status], ['joining', 200]);
+    for (const network of [hosts, tenant]) network.leave();
+    assert.equal((await get(handler, '/ready')).status, 200);
   });
 });
 

@@ -8,7 +8,7 @@ import type { SimNode, World } from '../../../../src/simulator/index.ts';
 import { simulate } from '../../../../src/simulator/index.ts';
 import { programOf } from '../../../../testkit/released-program.ts';
 import { needs } from '../../../support/releases.ts';
-import { slow } from '../../../support/slow.ts';
+import { slow, smallOr } from '../../../support/slow.ts';
 
 const DAY_MS = 86_400_000;
 const AT_ONCE = { waitForSync: false } as const;
@@ -57,11 +57,15 @@ test('a process that has started since the failure waits too', async () => {
   await withSilentHolder(async (world) => waitsAndGetsPolicy(world, await world.spawn()));
 });
 
-slow('the wait outlasts the day for which a failed member is remembered', async () => {
-  await withSilentHolder(async (world, { db }) => {
-    const network = await db.joinNetwork('tenant', AT_ONCE);
+slow('the only holder is remembered for over a day, whether or not a join waits', async () => {
+  await withSilentHolder(async (world, next) => {
+    await world.node('n1').db.stop();
+    const later = await world.spawn();
     await world.sleep(DAY_MS + 60_000);
-    assert.equal(network.standing, 'joining');
+    for (const { db } of [next, later])
+      await assert.rejects(db.joinNetwork('tenant', { timeoutMs: 10_000 }), /forget holder/);
+    await world.sleep(3_600_000);
+    assert.equal(next.db.network('tenant')?.standing, 'joining');
   });
 });
 
@@ -104,6 +108,48 @@ test('the wait ends when the port of the member is closed', async () => {
     await world.sleep(30_000);
     assert.equal(network.standing, 'joining');
     world.heal();
+    await network.ready({ timeoutMs: 10_000 });
+  });
+});
+
+/** Lets a host with a tables file set a policy on `tenant`, perhaps leave that, and crash. */
+async function withCrashedSaver(
+  leaves: boolean,
+  run: (world: World, saver: SimNode) => Promise<void>,
+): Promise<void> {
+  await simulate({ seed: 1, nodes: 2, checks: true }, async (world) => {
+    const saver = await world.spawn({ name: 'saver', config: { tables: { file: '/tables' } } });
+    for (const { db } of world.nodes) db.on('warning', () => undefined);
+    const held = await saver.db.joinNetwork('tenant');
+    policies(held).set('ingress', 'deny');
+    if (leaves) held.leave();
+    await world.sleep(3_000);
+    saver.crash();
+    await run(world, saver);
+  });
+}
+
+test('a join waits for the restart of a crashed member or keeper that has a tables file', async () => {
+  for (const leaves of [false, true])
+    for (const downMs of smallOr([8_000], [0, 50, 1_000, 8_000, 100_000]))
+      for (const joinMs of smallOr([7_000], [0, downMs / 2, downMs, downMs + 20]))
+        for (const isNew of [false, true])
+          await withCrashedSaver(leaves, async (world, saver) => {
+            const restarted = world.sleep(downMs).then(() => world.restart(saver));
+            await world.sleep(joinMs);
+            const { db } = isNew ? await world.spawn() : world.node('n2');
+            const seen = policies(await db.joinNetwork('tenant')).get('ingress');
+            assert.equal(seen, 'deny', JSON.stringify({ leaves, downMs, joinMs, isNew }));
+            await restarted;
+          });
+});
+
+slow('that wait ends two minutes after its port was found closed', async () => {
+  await withCrashedSaver(true, async (world) => {
+    await world.sleep(20_000);
+    const network = await world.node('n2').db.joinNetwork('tenant', AT_ONCE);
+    await world.sleep(115_000);
+    assert.equal(network.standing, 'joining');
     await network.ready({ timeoutMs: 10_000 });
   });
 });

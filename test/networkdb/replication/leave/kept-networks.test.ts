@@ -395,3 +395,35 @@ slow('a member of 1.9 gets kept entries, but is not asked to keep any', needs('1
     [{}, {}],
   );
 });
+
+test('a tenant that is emptied and forgotten while a member is cut off stays empty', async () => {
+  await withTenant(async (world, [away, remover, next], held) => {
+    const removed = await remover.db.joinNetwork('tenant');
+    world.partition([[away]]);
+    await world.sleep(20_000);
+    policies(removed).delete('ingress');
+    removed.leave({ forget: true });
+    await world.sleep(smallOr(10_000, 3_600_000));
+    world.heal();
+    await world.until(() => !policies(held).has('ingress'), { withinMs: 120_000 });
+    assert.equal(await ingressAt(next), undefined);
+  });
+});
+
+test('a keeper of deletes alone offers them from its tables file after a restart', async () => {
+  await withTenant(
+    async (world, [away, keeper, next]) => {
+      const emptied = await keeper.db.joinNetwork('tenant');
+      await away.db.stop();
+      policies(emptied).delete('ingress');
+      emptied.leave();
+      await world.sleep(3_000);
+      keeper.crash();
+      for (const host of [keeper, away]) await world.restart(host);
+      await world.sleep(3_000);
+      const joined = await next.db.joinNetwork('tenant');
+      assert.equal(policies(joined).get('ingress'), undefined);
+    },
+    [WITH_FILE, WITH_FILE, {}],
+  );
+});
