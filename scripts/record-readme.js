@@ -23,10 +23,11 @@ const LINE = 19;
 /** The lines that get a colour, by their CSS class. */
 const KINDS = { typed: /^\$/, gone: /^Killed/, second: /3002$/ };
 
-/** The first JavaScript block of the README. */
+/** The README's program that registers a service. */
 function example() {
-  const code = /^```js\n([\s\S]*?)^```$/m.exec(readFileSync('README.md', 'utf8'))?.[1];
-  if (code === undefined) throw new Error('README.md has no JavaScript example');
+  const blocks = readFileSync('README.md', 'utf8').matchAll(/^```js\n([\s\S]*?)^```$/gm);
+  const code = [...blocks].find(([block]) => block.includes('.register('))?.[1];
+  if (code === undefined) throw new Error('README.md registers no service');
   return code;
 }
 

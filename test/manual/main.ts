@@ -3,10 +3,10 @@ import { spawnSync } from 'node:child_process';
 import { randomBytes } from 'node:crypto';
 import { join } from 'node:path';
 import { test } from 'node:test';
+import { setTimeout as wait } from 'node:timers/promises';
 
 import type { Child } from '../../testkit/child.ts';
 import { LIMIT_MS } from '../apps/app.ts';
-import { FIRST_SCREEN_OUTPUT, firstScreenProgram } from '../support/repo/first-screen.ts';
 import { Page } from './page.ts';
 import { Reader } from './reader.ts';
 import { FLAG_SERVICE, toggleFlags } from './toggles.ts';
@@ -21,13 +21,6 @@ import { FLAG_SERVICE, toggleFlags } from './toggles.ts';
 /** .ci/run has packed the package, and passes its path. */
 const PACK = 'npm ci && npm pack';
 
-/** What the README's first program imports, and its snippets use. */
-const SNIPPET_IMPORTS = `
-  import { createServer } from 'node:http';
-  import { joinCluster, json } from 'networkdb';
-  import { listen } from 'networkdb/http';
-  import { registry } from 'networkdb/registry';`;
-
 async function pressCtrlC(terminal: Child): Promise<void> {
   assert.deepEqual(await terminal.stop('SIGINT', LIMIT_MS), { code: 0, signal: null });
 }
@@ -38,13 +31,21 @@ async function terminate(terminal: Child): Promise<void> {
 
 async function followReadme(reader: Reader): Promise<void> {
   const readme = new Page('README.md');
-  const firstScreen = firstScreenProgram(readme.next('ts'));
+  const [stock, tuned, rotate] = [readme.next('js'), readme.next('js'), readme.next('js')];
+  const installs = readme.nextCommands();
   // The steps demo and stranger of .ci/run run these two.
   assert.deepEqual(readme.nextCommands(), ['npm ci && npm run demo', 'npm ci && npm test']);
-  const installs = readme.nextCommands();
-  const program = readme.next('js');
-  const snippets: string[] = [];
-  while (readme.unread[0] === 'ts') snippets.push(readme.next('ts'));
+  const [service, gateway] = [readme.next('js'), readme.next('js')];
+  assert.deepEqual(readme.unread, []);
+  const withFile = readme.quotes("joinCluster('shop', { tables: { file: 'shop.tables' } })");
+  const programs = {
+    [readme.quotes('stock.mjs')]: stock,
+    'kept.mjs': stock.replace("joinCluster('shop')", withFile),
+    'tuned.mjs': `${tuned}process.exit();`,
+    [readme.quotes('rotate.mjs')]: rotate,
+    [readme.quotes('service.mjs')]: service,
+    [readme.quotes('gateway.mjs')]: gateway,
+  };
 
   readme.quotes(PACK);
   await reader.install('tools', 'npm install --prefix . pnpm@10');
@@ -53,55 +54,70 @@ async function followReadme(reader: Reader): Promise<void> {
   for (const command of installs) {
     const project = `with-${command.split(' ')[0]}`;
     assert.doesNotMatch(await reader.install(project, `npm init -y && ${command}`), /\bwarn\b/i);
-    await reader.save(project, { [readme.quotes('service.mjs')]: program });
-    const starts = [3001, 3002].map((port) => readme.quotes(`node service.mjs ${port}`));
-    await runInTwoTerminals(reader, project, starts);
+    await reader.save(project, programs);
+    await shareStock(reader, project, readme);
+    await reader.closeTerminals();
   }
-  await reader.save('with-npm', { 'first-screen.mjs': firstScreen });
-  assert.equal(
-    await reader.run('with-npm', 'node --no-warnings first-screen.mjs'),
-    FIRST_SCREEN_OUTPUT,
-  );
-  await runSnippets(reader, 'with-npm', snippets);
-  assert.deepEqual(readme.unread, []);
+  await keepStock(reader, 'with-npm');
+  await reader.run('with-npm', 'node tuned.mjs');
+  await rotateBesideStock(reader, 'with-npm', readme);
+  await callByName(reader, 'with-npm', readme);
 }
 
-async function runInTwoTerminals(
+async function shareStock(
   reader: Reader,
   project: string,
-  starts: readonly string[],
-): Promise<void> {
-  const [first, second] = starts.map((command) => reader.start(project, command)) as [Child, Child];
+  readme: Page,
+  env: Record<string, string> = {},
+): Promise<Child[]> {
+  const lines = ['apples 3', 'pears 5'].map((line) => readme.quotes(line));
+  const terminals = lines.map((it) =>
+    reader.start(project, readme.quotes(`node stock.mjs ${it}`), env),
+  );
+  for (const terminal of terminals)
+    for (const line of lines) await terminal.prints(new RegExp(`^${line}$`, 'm'), LIMIT_MS);
+  return terminals;
+}
+
+/** The program has no handler for Ctrl+C, so its file must hold the entry without a clean stop. */
+async function keepStock(reader: Reader, project: string): Promise<void> {
+  const writer = reader.start(project, 'node kept.mjs apples 3');
+  await writer.prints(/^apples 3$/m, LIMIT_MS);
+  await wait(2_000);
+  await writer.stop('SIGINT', LIMIT_MS);
+  await reader.start(project, 'node kept.mjs').prints(/^apples 3$/m, LIMIT_MS);
+  await reader.closeTerminals();
+}
+
+async function rotateBesideStock(reader: Reader, project: string, readme: Page): Promise<void> {
+  const env = { CLUSTER_KEYS: randomBytes(32).toString('hex') };
+  const terminals = await shareStock(reader, project, readme, env);
+  const job = reader.start(project, 'node rotate.mjs', env);
+  assert.equal(await job.ended(LIMIT_MS), 0, job.tail());
+  const saved = await reader.run(project, 'cat new-keys.txt');
+  reader.start(project, 'node stock.mjs plums 7', { CLUSTER_KEYS: saved });
+  for (const terminal of terminals) await terminal.prints(/^plums 7$/m, LIMIT_MS);
+  await assert.rejects(
+    reader.run(project, `CLUSTER_KEYS=${env.CLUSTER_KEYS} npx networkdb status`),
+    { code: 3 },
+  );
+  await reader.closeTerminals();
+}
+
+async function callByName(reader: Reader, project: string, readme: Page): Promise<void> {
+  const start = (port: number): Child =>
+    reader.start(project, readme.quotes(`node service.mjs ${port}`));
+  const [first, second] = [start(3001), start(3002)];
   for (const terminal of [first, second])
     await terminal.prints(/^hello from 3002\nhello from 3001$/m, LIMIT_MS);
+  reader.start(project, 'node gateway.mjs');
+  const curl = 'curl -s --retry 20 --retry-delay 1 --retry-connrefused localhost:8080';
+  assert.match(await reader.run(project, curl), /^hello from 300[12]$/);
   await second.stop('SIGKILL');
   await first.prints(new RegExp(`^[^]{${first.output.length},}(hello from 3001\n){3}`), LIMIT_MS);
   await pressCtrlC(first);
   assert.doesNotMatch(first.output, /Error/);
-}
-
-/** Runs each snippet in a member with a key. */
-async function runSnippets(
-  reader: Reader,
-  project: string,
-  snippets: readonly string[],
-): Promise<void> {
-  const env = { CLUSTER_KEYS: randomBytes(32).toString('hex') };
-  const programs = snippets.map((code, at): [string, string] => {
-    const start = code.includes('joinCluster(')
-      ? ''
-      : "const { db, network } = await joinCluster('shop');";
-    const keys = `const oldKey = String(process.env.CLUSTER_KEYS), newKey = '${'08'.repeat(32)}';`;
-    const body = code.includes('keyring')
-      ? `${keys}\nfor (const step of [1, 2, 3]) {\n${code}}`
-      : code;
-    return [`snippet-${at}.mjs`, [SNIPPET_IMPORTS, start, body, 'process.exit();'].join('\n')];
-  });
-  await reader.save(project, Object.fromEntries(programs));
-  for (const [name] of programs) {
-    const member = reader.start(project, `node ${name}`, env);
-    assert.equal(await member.ended(LIMIT_MS), 0, member.tail());
-  }
+  await reader.closeTerminals();
 }
 
 async function followGuide(reader: Reader): Promise<void> {

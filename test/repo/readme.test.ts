@@ -9,11 +9,9 @@ import { test } from 'node:test';
 import { setTimeout as wait } from 'node:timers/promises';
 
 import { freePort } from '../../testkit/ports.ts';
-import { Page } from '../manual/page.ts';
 import { stopBesideClients, WITH_WEBSOCKETS } from '../support/lingering-clients.ts';
 import type { DocBlock } from '../support/repo/doc-blocks.ts';
 import { compileBlocks, runnableModule, tsBlocks } from '../support/repo/doc-blocks.ts';
-import { FIRST_SCREEN_OUTPUT, firstScreenProgram } from '../support/repo/first-screen.ts';
 import {
   blocksForBoth,
   mainJobBlocks,
@@ -73,16 +71,6 @@ test('only its typed form excuses a JavaScript block from compiling', () => {
   );
 });
 
-test("the README's first lines call a backend by name, and write a table", async () => {
-  const lines = new Page('README.md').next('ts');
-  const code = firstScreenProgram(lines.replace(CALL, "joinCluster('shop', { bindPort: 0 })"));
-  const block = { where: 'README.md', code, isRunnable: true };
-  assert.deepEqual(await run(block, 'first-screen', TIME_LIMIT_MS), {
-    error: null,
-    output: FIRST_SCREEN_OUTPUT,
-  });
-});
-
 /** A process that runs the first JavaScript block of a page. */
 interface Pasted {
   readonly child: ChildProcess;
@@ -107,9 +95,9 @@ function gatewayProgram(): string {
 /**
  * Saves a page's program, with ports that no other test uses. test/manual/ runs the programs unchanged.
  *
- * @returns a function that starts the page's first program, whose `gateway` starts the manual's gateway in the same cluster
+ * @returns a function that starts the page's first program with the marker, and whose `gateway` starts the manual's gateway in the same cluster
  */
-async function paste(page: string): Promise<Start & { path: string; gateway: Start }> {
+async function paste(page: string, marker = ''): Promise<Start & { path: string; gateway: Start }> {
   const from = Math.min(await freePort(), 65_500);
   const options = JSON.stringify({ bindPorts: { from, to: from + 7 }, label: `pasted-${from}` });
   const save = (name: string, code = ''): string => {
@@ -120,7 +108,7 @@ async function paste(page: string): Promise<Start & { path: string; gateway: Sta
     writeFileSync(path, module.replace(CALL, `joinCluster('shop', { ...${options}, $1 })`));
     return path;
   };
-  const program = jsBlocks(page).find((code) => CALL.test(code));
+  const program = jsBlocks(page).find((code) => CALL.test(code) && code.includes(marker));
   const path = save('pasted', program);
   return Object.assign(starterOf(path), {
     path,
@@ -160,11 +148,27 @@ async function interrupt({ child }: Pasted, signal: NodeJS.Signals = 'SIGINT'): 
   assert.deepEqual(await exited, process.platform === 'win32' ? [null, signal] : [0, null]);
 }
 
+test("the README's first program runs as pasted: two processes share a table", async (t) => {
+  const start = await paste('README.md');
+  const terminals = [start('apples', '3'), start('pears', '5')];
+  t.after(() => terminals.forEach(({ child }) => child.kill('SIGKILL')));
+  for (const terminal of terminals)
+    for (const line of [/^apples 3$/m, /^pears 5$/m]) await terminal.printed(line);
+});
+
+test('the pages for newcomers hide no line of their programs', () => {
+  const first = documents.filter(({ path }) => /^(README\.md|docs\/start\/)/.test(path));
+  assert.deepEqual(
+    first.filter(({ text }) => text.includes('<!-- given')).map(({ path }) => path),
+    [],
+  );
+});
+
 test(
-  'the example of the README runs as pasted: two processes call each other, and stop on either signal',
+  'the service of the README runs as pasted: two processes call each other, and stop on either signal',
   NEEDS_UNIX,
   async () => {
-    const start = await paste('README.md');
+    const start = await paste('README.md', '.register(');
     const ports = [await freePort(), await freePort()];
     const [a, b] = [start(`${ports[0]}`), start(`${ports[1]}`)];
     await a.printed(new RegExp(`hello from ${ports[1]}`));
