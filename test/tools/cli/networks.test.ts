@@ -171,6 +171,24 @@ slow('status stays OK beside kept entries, and names their keeper and networks',
 });
 
 slow(
+  'export fails if it has to leave out the kept entries of a network without members',
+  async () => {
+    const shop = await Shop.of(2);
+    const { db } = shop.node(2);
+    const tenant = await shop.settle(db.joinNetwork('tenant'));
+    for (const network of [tenant, db.network('shop')!])
+      network.table('t', utf8(), { lifetime: 'network' }).set('k', 'v');
+    tenant.leave();
+    await shop.sleep(1_000);
+    const { exitCode, told } = await shop.run(['export']);
+    assert.match(told.join(), /may be incomplete: d2 keeps 1 lasting entry .*: tenant \(1\)/);
+    assert.equal(exitCode, 1);
+    assert.equal((await shop.run(['export', 'shop'])).exitCode, 0);
+    await shop.close();
+  },
+);
+
+slow(
   'doctor names a silent holder, and forget ends the wait of members that know it only by report',
   async () => {
     const shop = await Shop.of(2);
