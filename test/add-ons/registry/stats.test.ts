@@ -100,12 +100,12 @@ test('a scrape during a body that later breaks does not count its call twice', (
     const balancer = new Balancer(clock, { failOpenList: [instance] }, 0);
     const about = { network: 'shop', service: 'files' };
     balancer.history.totals = new ServiceTotals(db.node, about, balancer);
-    const answer = (): AnswerBody => {
+    const answer = (isRead = () => true): AnswerBody => {
       balancer.history.add(clock.now(), 1, 'success');
       const body = new AnswerBody(balancer, balancer.records.of(instance), {
         startedAt: clock.now(),
       });
-      body.countAsLoad(() => true);
+      body.countAsLoad(isRead);
       return body;
     };
     const long = answer();
@@ -120,6 +120,17 @@ test('a scrape during a body that later breaks does not count its call twice', (
     assert.deepEqual(outcomesOf(db, 'files'), [0, 2, 0]);
     answer().end('whole');
     assert.deepEqual(outcomesOf(db, 'files'), [1, 2, 0]);
+
+    let isRead = false;
+    const late = answer(() => isRead);
+    await world.sleep(100);
+    // A later answer makes the balancer look for the reader, in vain.
+    answer(() => false);
+    isRead = true;
+    await world.sleep(100);
+    assert.deepEqual(outcomesOf(db, 'files'), [2, 2, 0]);
+    late.end('broken');
+    assert.deepEqual(outcomesOf(db, 'files'), [2, 3, 0]);
   }));
 
 test("a service's series outlast its handles, until a hundred others need the room", () =>
