@@ -9,6 +9,7 @@ import { invalidations } from './commands/invalidations.ts';
 import { keyOrders } from './commands/key-orders.ts';
 import { life } from './commands/life.ts';
 import { rotations } from './commands/rotations.ts';
+import { scale } from './commands/scale.ts';
 import { trace } from './commands/trace.ts';
 import { writes } from './commands/writes.ts';
 
@@ -23,6 +24,7 @@ const COMMANDS: readonly Command[] = [
   life,
   keyOrders,
   rotations,
+  scale,
   trace,
   writes,
 ];
