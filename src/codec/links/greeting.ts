@@ -25,12 +25,9 @@ export interface LinkGreeting {
   readonly process: number;
   /** Counts the links of that process. Each one numbers the frames that it sends from 0. */
   readonly serial: number;
-  /**
-   * The first of the links whose count of received frames this one continues. An end that leaves it out
-   * continues none, and does not expect the other end to.
-   */
-  readonly since?: number;
-  /** The address that this end advertises, which tells two processes of one name apart. Only with `since`. */
+  /** The first of the links whose count of received frames this one continues. */
+  readonly since: number;
+  /** The address that this end advertises, which tells two processes of one name apart. */
   readonly address?: string | undefined;
 }
 
@@ -38,9 +35,7 @@ export function encodeLinkGreeting(greeting: LinkGreeting): Uint8Array {
   const { from, to, process, serial, since, address } = greeting;
   const out = new ByteWriter(NO_BYTES).byte(MARK);
   for (const name of [from, to].map(encodeText)) out.varint(name.length).put(name);
-  out.varint(process).varint(serial);
-  if (since === undefined) return out.finish();
-  out.varint(since);
+  out.varint(process).varint(serial).varint(since);
   if (address !== undefined) out.varint(address.length).put(encodeText(address));
   return out.finish();
 }
@@ -52,11 +47,9 @@ export function decodeLinkGreeting(bytes: Uint8Array): LinkGreeting {
     const reader = new CopyingReader(bytes).reset(bytes, 1);
     const from = requireName(reader.stringVerify());
     const to = requireName(reader.stringVerify());
-    const greeting = { from, to, process: readCount(reader), serial: readCount(reader) };
-    if (reader.pos >= reader.len) return greeting;
-    const since = readCount(reader);
-    if (reader.pos >= reader.len) return { ...greeting, since };
-    return { ...greeting, since, address: reader.stringVerify() };
+    const [process, serial, since] = [readCount(reader), readCount(reader), readCount(reader)];
+    const greeting = { from, to, process, serial, since };
+    return reader.pos < reader.len ? { ...greeting, address: reader.stringVerify() } : greeting;
   } catch (error) {
     throw asCodecError('link greeting', error);
   }

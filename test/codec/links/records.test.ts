@@ -57,10 +57,7 @@ test('a key is spent after its number of records', () => {
 });
 
 test('greetings and records keep their bytes', () => {
-  const greeting = { from: 'a', to: 'b', process: 2 ** 47, serial: 3 };
-  assert.equal(hex(encodeLinkGreeting(greeting)), '4c016101628080808080802003');
-  assert.deepEqual(decodeLinkGreeting(encodeLinkGreeting(greeting)), greeting);
-  const continuing = { ...greeting, since: 2 };
+  const continuing = { from: 'a', to: 'b', process: 2 ** 47, serial: 3, since: 2 };
   assert.equal(hex(encodeLinkGreeting(continuing)), '4c01610162808080808080200302');
   assert.deepEqual(decodeLinkGreeting(encodeLinkGreeting(continuing)), continuing);
   const [writer, lane] = [new LinkRecordWriter(), laneId(LANE.channel, 'n', 'c')];

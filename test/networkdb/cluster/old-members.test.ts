@@ -106,7 +106,13 @@ test('an old member that comes in through one of 1.9 is not listed, and gets no 
   assert.deepEqual([namesOf(db), warnings.length], [[db.name, 'recent'], 1]);
   const getsLink = ({ internals, name }: Memberlist): Promise<boolean> =>
     new Promise((resolve) => {
-      const greeting = encodeLinkGreeting({ from: name, to: db.name, process: 1, serial: 1 });
+      const greeting = encodeLinkGreeting({
+        from: name,
+        to: db.name,
+        process: 1,
+        serial: 1,
+        since: 1,
+      });
       internals.longLived.dial({ endpoint: { host, port: db.localMember.port } }, greeting, {
         onAnswer: () => (resolve(true), { onRecord: () => undefined, onClose: () => undefined }),
         onFailed: () => resolve(false),

@@ -162,7 +162,7 @@ export class ServerPool {
     return due.member;
   }
 
-  /** Returns the member's `RANK`, or Infinity if its release has no services. */
+  /** Returns the member's `RANK`, or Infinity if it runs Go. */
   #rank(member: string): number {
     const { localName } = this.#state;
     const { links, servers } = this.#parts;
