@@ -1,20 +1,25 @@
-import type { AliveMessage, PacketMessage } from '../../codec/index.ts';
+import type { AliveMessage } from '../../codec/index.ts';
 import type { Address } from '../../runtime/index.ts';
 import type { Uses } from '../member-context.ts';
 import { usesRingRelay } from '../member-context.ts';
 import type { MemberRecord } from '../members/member.ts';
 import { aliveClaim } from '../members/member.ts';
 import type { Gossip } from '../gossip/gossip.ts';
+import { PROMPT_MS } from '../gossip/gossip.ts';
+import type { NewsListener } from '../news/listener.ts';
+import type { Claim } from '../news/rules.ts';
+import { ACCUSATION_SHARE, CLOSING_SHARE } from '../news/rules.ts';
+import type { NewsTeller } from '../news/teller.ts';
 import type { PacketSender } from '../packets/packet-sender.ts';
 
 export interface GossipContext extends Uses<
-  'config' | 'counters' | 'local' | 'newcomers' | 'ports' | 'queue' | 'warn' | 'wire'
+  'config' | 'counters' | 'local' | 'newcomers' | 'ports' | 'queue' | 'table' | 'warn' | 'wire'
 > {
   readonly sender: PacketSender;
   readonly gossip: Gossip;
+  readonly newsListener: NewsListener;
+  readonly teller: NewsTeller;
 }
-
-type Claim = PacketMessage & { readonly node: string };
 
 /**
  * The origin of a claim received by push/pull, which decides how a new member (a newcomer) is announced:
@@ -37,6 +42,10 @@ export type ClaimPath = Address | ExchangePath;
  * Queues claims (messages which say that a node is alive, suspect or dead) for sending. Most go to random members. The
  * announcement of a newcomer may instead go around the gossip ring, in which the members are sorted by name and each
  * passes it to its two neighbours (`join-announcements.ts`). A claim replaces any older one about the same node.
+ *
+ * Where it can, one member tells a claim to all instead (`news/teller.ts`). A member tells its own claims. Many may
+ * accuse a member at once, so they send their claims to one spokesman, its successor in the order of names. Accusers and
+ * seeds hold their gossip back for a moment, and start it if nobody has told the claim by then.
  */
 export class ClaimBroadcaster {
   /** Clock time at which the last claim about the local node was queued. */
@@ -47,10 +56,60 @@ export class ClaimBroadcaster {
     this.#context = context;
   }
 
-  /** Queues a claim for random gossip. */
+  /** Spreads a claim that has changed our record. */
   spread(claim: Claim, finished?: () => void): void {
-    const { gossip, local, newcomers, ports, queue } = this.#context;
+    const { config, local, newsListener, sender, table, teller } = this.#context;
+    const subject = table.get(claim.node) as MemberRecord;
+    if (subject !== local && newsListener.wasTold(claim)) return this.forget(claim.node);
+    const spokesman = claim.type === 'alive' ? undefined : table.successorOf(subject);
+    if ((subject === local || spokesman === local) && this.tell(claim, finished)) return;
+    const key = keyOf(claim.node);
+    const isAccuser = claim.type !== 'alive' && (claim.from === local.name || teller.isHeld(key));
+    const asks =
+      isAccuser && subject !== local && spokesman?.state === 'alive' && !spokesman.isLocal;
+    const waitMs = ACCUSATION_SHARE * config.probe.timeoutMs;
+    if (!asks || !teller.hold(key, waitMs, () => this.gossip(claim)))
+      return this.gossip(claim, finished);
+    this.#unqueue(claim.node);
+    for (const { address } of [spokesman, subject]) sender.sendTogether(address, [claim]);
+  }
+
+  /** Tells a claim to all members. @returns false if it must be gossiped */
+  tell(claim: Claim, finished?: () => void): boolean {
+    const { ports, table, teller, wire } = this.#context;
+    const subject = table.get(claim.node) as MemberRecord;
+    const isTold = teller.tell({
+      message: wire.encodePacketMessage(claim),
+      key: keyOf(claim.node),
+      subject,
+      waitMs: PROMPT_MS,
+      gossip: () => this.gossip(claim, finished),
+      done: finished,
+    });
+    if (isTold) this.#unqueue(claim.node);
+    if (isTold && subject.isLocal) this.announcedAt = ports.clock.now();
+    return isTold;
+  }
+
+  /** Ends all gossip about a node. */
+  forget(node: string): void {
+    this.#context.teller.cancel(keyOf(node));
+    this.#unqueue(node);
+    // The node may be our first peer.
+    this.#context.gossip.nudgeNewcomers();
+  }
+
+  #unqueue(node: string): void {
+    this.#context.queue.drop(node);
+    this.#context.newcomers.drop(node);
+  }
+
+  /** Queues a claim for random gossip. */
+  gossip(claim: Claim, finished?: () => void): void {
+    const { gossip, local, newcomers, ports, queue, teller } = this.#context;
     if (claim.node === local.name) this.announcedAt = ports.clock.now();
+    teller.cancel(keyOf(claim.node));
+    teller.count();
     const message = this.#encode(claim);
     newcomers.drop(claim.node);
     if (message === null) {
@@ -64,21 +123,31 @@ export class ClaimBroadcaster {
     gossip.nudge();
   }
 
-  /**
-   * Announces a newcomer. The claim goes around the gossip ring only if it came in a packet or from the newcomer
-   * itself.
-   */
+  /** Announces a newcomer, unless it has told of itself or is about to. */
   spreadNewcomer(claim: AliveMessage, path: ClaimPath): void {
-    const { config, gossip, local, newcomers, ports, queue } = this.#context;
+    const { config, local, newsListener, teller } = this.#context;
+    if (newsListener.wasTold(claim)) return this.forget(claim.node);
+    const [key, waitMs] = [keyOf(claim.node), CLOSING_SHARE * config.probe.timeoutMs];
+    const relay = (): void => this.#relayNewcomer(claim, path);
+    teller.cancel(key);
+    if (path !== 'newcomer' || claim.node === local.name || !teller.hold(key, waitMs, relay))
+      relay();
+    else this.#unqueue(claim.node);
+  }
+
+  /** The claim goes around the gossip ring only if it came in a packet or from the newcomer itself. */
+  #relayNewcomer(claim: AliveMessage, path: ClaimPath): void {
+    const { config, gossip, local, newcomers, ports, queue, teller } = this.#context;
     const { node } = claim;
     if (!usesRingRelay(config)) {
-      return path === 'known' ? gossip.nudgeNewcomers() : this.spread(claim);
+      return path === 'known' ? gossip.nudgeNewcomers() : this.gossip(claim);
     }
     if (path === 'known' || path === 'exchange') {
       newcomers.markUnrelayed(node, ports.clock.now());
-      return path === 'known' ? gossip.nudgeNewcomers() : this.spread(claim);
+      return path === 'known' ? gossip.nudgeNewcomers() : this.gossip(claim);
     }
     const message = this.#encode(claim);
+    teller.count();
     // Our own announcement also stays in the gossip queue, because a newcomer's member list is the least reliable.
     if (node !== local.name) queue.drop(node);
     if (message === null) newcomers.drop(node);
@@ -97,7 +166,9 @@ export class ClaimBroadcaster {
     const { config, gossip, newcomers, ports } = this.#context;
     if (typeof from === 'string' || claim.incarnation !== record.incarnation) return;
     const { name, state } = record;
-    if (state === 'alive' && newcomers.isUnrelayed(name)) return this.spreadNewcomer(claim, from);
+    const isHeld = this.#context.teller.isHeld(keyOf(name));
+    if (state === 'alive' && (isHeld || newcomers.isUnrelayed(name)))
+      return this.spreadNewcomer(claim, from);
     if (newcomers.received(name, from) || state !== 'alive' || !usesRingRelay(config)) return;
     const now = ports.clock.now();
     if (now - record.stateChangedAt > ANSWERED_INTERVALS * (config.gossip.intervalMs || 0)) return;
@@ -132,6 +203,10 @@ export class ClaimBroadcaster {
     counters.add('claims.dropped', excess + alreadyDropped);
     this.#context.warn.claimsDropped();
   }
+}
+
+function keyOf(node: string): string {
+  return `claim ${node}`;
 }
 
 /** Number of gossip intervals after a join during which a peer may still repeat the announcement. */

@@ -207,7 +207,7 @@ export class Gossip {
 /** Pause between extra rounds, so that a leave does not take a second. */
 const HURRIED_ROUND_MS = 20;
 /** Batching delay for new updates. */
-const PROMPT_MS = 2;
+export const PROMPT_MS = 2;
 /** Maximum packets of new updates per recipient per slot, and the slot's length in milliseconds. */
 const MAX_PROMPT_PACKETS = 32;
 const PROMPT_SLOT_MS = 10;

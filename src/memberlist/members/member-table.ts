@@ -1,6 +1,7 @@
 import type { NodeState } from '../../codec/index.ts';
+import { crc32 } from '../../codec/index.ts';
 import type { Random } from '../../runtime/index.ts';
-import { randomBelow, sample, shuffle } from '../../runtime/index.ts';
+import { randomBelow, sample, shuffle, utf8 } from '../../runtime/index.ts';
 import type { MemberRecord } from './member.ts';
 import { OrderedList } from './ordered-list.ts';
 import { isMember } from './member.ts';
@@ -24,6 +25,10 @@ type TableChange = 'changed' | 'reencoded' | 'forgotten';
  * @remarks SWIM section 4.3, round-robin probe target selection
  */
 export class MemberTable {
+  /** The sum of {@link nameHash} over the members, as a uint32. */
+  namesSum = 0;
+  /** Called when a node has become a member. */
+  onListed: ((record: MemberRecord) => void) | null = null;
   readonly #random: Random;
   readonly #watchers: RecordWatcher<TableChange>[] = [];
   readonly #members = new OrderedList<MemberRecord>(byName);
@@ -78,6 +83,16 @@ export class MemberTable {
     return (this.#neighbours ??= this.#members.around(this.#local));
   }
 
+  /** Returns the other alive or suspect nodes. */
+  peers(): MemberRecord[] {
+    return this.#members.filter(({ isLocal }) => !isLocal);
+  }
+
+  /** Returns the member that follows a node in the order of names. */
+  successorOf(record: MemberRecord): MemberRecord | undefined {
+    return this.#members.around(record)[0];
+  }
+
   countStates(): Record<NodeState, number> {
     const counts = { alive: 0, suspect: 0, dead: 0, left: 0 };
     for (const { state } of this.#order) counts[state] += 1;
@@ -101,8 +116,10 @@ export class MemberTable {
     if (isMember(record) === isListed) return;
     if (this.#neighbours !== null && affects(record.name, this.#neighbours))
       this.#neighbours = null;
-    if (isListed) this.#members.removeAt(cursor);
-    else this.#members.insert(record, cursor);
+    this.namesSum = (this.namesSum + (isListed ? -1 : 1) * nameHash(record.name)) >>> 0;
+    if (isListed) return this.#members.removeAt(cursor);
+    this.#members.insert(record, cursor);
+    this.onListed?.(record);
   }
 
   /**
@@ -183,6 +200,11 @@ export class MemberTable {
     }
     return picked;
   }
+}
+
+/** A uint32 that all members derive from a name. */
+export function nameHash(name: string): number {
+  return crc32(utf8(name));
 }
 
 /** Maximum records removed per turn of the event loop. */

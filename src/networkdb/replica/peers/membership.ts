@@ -3,6 +3,7 @@ import type {
   Memberlist,
   MemberSender,
   LongLivedDialler,
+  News,
   Pings,
   ReadinessEvidence,
   Suspicions,
@@ -29,6 +30,7 @@ export class MembershipBridge {
   /** The memberlist's own packet sender. */
   sender: MemberSender = { packetRoomBytes: 0, sendToMembers: () => undefined };
   identity: Identity = LONE_MEMBER.identity;
+  news: News = LONE_MEMBER.news;
   pings: Pings = LONE_MEMBER.pings;
   readiness: ReadinessEvidence = LONE_MEMBER.readiness;
   suspicions: Suspicions = LONE_MEMBER.suspicions;
@@ -43,8 +45,9 @@ export class MembershipBridge {
   /** Forwards all later calls to the running memberlist. */
   attach(memberlist: Memberlist): void {
     this.#memberlist = memberlist;
-    const { identity, pings, readiness, sender, suspicions } = memberlist.internals;
+    const { identity, news, pings, readiness, sender, suspicions } = memberlist.internals;
     this.identity = identity;
+    this.news = news;
     this.pings = pings;
     this.readiness = readiness;
     this.suspicions = suspicions;

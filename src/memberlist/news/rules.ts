@@ -1,0 +1,39 @@
+import type { AliveMessage, DeadMessage, SuspectMessage } from '../../codec/index.ts';
+import type { MemberTable } from '../members/member-table.ts';
+import { nameHash } from '../members/member-table.ts';
+import { isMember } from '../members/member.ts';
+
+/*
+ * What the teller of news (`teller.ts`) and its listeners (`listener.ts`) agree on. Times are shares of the probe
+ * timeout, which is the longest round trip that a cluster expects.
+ */
+
+/** Says that a node is alive, suspect or dead. */
+export type Claim = AliveMessage | SuspectMessage | DeadMessage;
+
+/** An ack waits this long for a packet to share. */
+export const ACK_SHARE: number = 1 / 16;
+/** The teller waits this long for the acks, and a seed for its joiner to tell of itself. */
+export const CLOSING_SHARE: number = 1 / 4;
+/** An accuser waits this long for the spokesman to tell its accusation. */
+export const ACCUSATION_SHARE: number = 1 / 8;
+/** A deputy waits this long for the closing note. */
+export const DEPUTY_SHARE = 1;
+
+/** For this long, both sides remember what was told. */
+export const RECENT_MS = 2_000;
+
+/** A checksum of the members' names. It leaves out those that the news itself may add or remove. */
+export function namesSum(table: MemberTable, except: readonly string[]): number {
+  let sum = table.namesSum;
+  for (const name of new Set(except)) {
+    const record = table.get(name);
+    if (record !== undefined && isMember(record)) sum = (sum - nameHash(name)) >>> 0;
+  }
+  return sum;
+}
+
+/** Orders the members anew for each telling. The first few are its deputies. */
+export function deputyRank(name: string, id: number): number {
+  return Math.imul(nameHash(name) ^ id, 0x9e37_79b1) >>> 0;
+}

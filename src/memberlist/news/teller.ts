@@ -1,0 +1,306 @@
+import type { NewsMessage } from '../../codec/index.ts';
+import { encodeNews, MAX_NEWS_ITEMS } from '../../codec/index.ts';
+import type { Timer } from '../../runtime/index.ts';
+import { atEndOfTurn, formatAddress, utf8Length } from '../../runtime/index.ts';
+import type { Uses } from '../member-context.ts';
+import { usesRingRelay } from '../member-context.ts';
+import type { MemberRecord } from '../members/member.ts';
+import type { PacketSender } from '../packets/packet-sender.ts';
+import type { Rider } from '../packets/riders.ts';
+import { CLOSING_SHARE, deputyRank, namesSum, RECENT_MS } from './rules.ts';
+
+/*
+ * One member tells all others a piece of news, and they do not gossip it. That costs each member a packet and an ack,
+ * where gossip costs about ten packets. Both share other packets if they can (`packets/riders.ts`).
+ *
+ *   teller          members        deputies
+ *   news ──────────▶ ─────────────▶           a few of the members are deputies
+ *        ◀───── ack ◀──────────────
+ *   closing ──────────────────────▶           when all have acknowledged, or the time is up
+ *                    ◀──── the messages       to the members that the note names; without a note, to all
+ *
+ * What a deputy passes on is plain gossip to its receiver. The teller's list may lack members, so news counts as told
+ * only where the receiver lists the same names. Any other receiver gossips it. The teller gossips it too unless all
+ * have acknowledged and agreed, and sends it to each member that it lists in the next moments.
+ *
+ * Gossip remains the only road in a small cluster, where it is as cheap; in a burst of news, where it shares packets;
+ * and beside a member that does not read news.
+ */
+
+type Context = Uses<'config' | 'counters' | 'delegates' | 'local' | 'ports' | 'table'> & {
+  readonly nameConflicts: { readonly holder: unknown };
+  readonly prober: { readonly roundTripMs: number };
+  readonly sender: PacketSender;
+};
+
+/** What becomes of a piece of news that waits to be gossiped. */
+interface Outcome {
+  /** Gossips it after all. @param missing - the members that have not acknowledged it */
+  gossip(missing: readonly string[]): void;
+  /** Called instead if all members have it, or newer news has replaced it. */
+  readonly done?: (() => void) | undefined;
+}
+
+/** A claim or a user message for all members. */
+export interface Piece extends Outcome {
+  readonly message: Uint8Array;
+  /** It replaces the piece with the same key. */
+  readonly key: string | null;
+  /** The member that a claim is about. */
+  readonly subject?: MemberRecord;
+  /** How long it may wait for other packets. By default it leaves at the end of the turn. */
+  readonly waitMs?: number;
+  /** If set, it is told only as one of the first few pieces that follow this member's own news. */
+  readonly isFollower?: boolean;
+}
+
+/** The pieces that share a message. */
+interface Telling extends Rider {
+  readonly id: number;
+  readonly pieces: Piece[];
+  readonly missing: Set<string>;
+  deputies: readonly MemberRecord[];
+  /** Null while pieces can be added. */
+  encoded: Uint8Array | null;
+  isDisputed: boolean;
+  isClosed: boolean;
+  /** When it is sent, or closed. */
+  timer: Timer | null;
+  readonly startedAt: number;
+}
+
+/** From this many members on, gossip repeats each message twice as often (`retransmitLimit`). */
+const MIN_MEMBERS = 10;
+const DEPUTIES = 4;
+const MAX_FOLLOWERS = 4;
+/** The most tellings of this node within `RECENT_MS`. */
+const MAX_TELLINGS = 16;
+/** More pieces than this in a second, told or gossiped by anybody, are a burst. */
+const BURST_PIECES = 32;
+/** Node reads this many packets in a turn. If it sent more, the acks could overflow the socket's buffer. */
+const TURN_PACKETS = 32;
+/** The most bytes of a message of news besides its teller's name and its pieces, and those in front of each piece. */
+const HEADER_BYTES = 24;
+const PIECE_BYTES = 3;
+
+/** Tells news to all members, and holds back the gossip of news that another member is about to tell. */
+export class NewsTeller {
+  readonly #context: Context;
+  /** Oldest first. */
+  #recent: Telling[] = [];
+  /** By key, or by themselves if they have none. */
+  readonly #undecided = new Map<string | Outcome, Outcome>();
+  readonly #holds = new Map<string, Timer>();
+  #followersLeft = 0;
+  #secondEndsAt = -Infinity;
+  #piecesInSecond = 0;
+
+  constructor(context: Context) {
+    this.#context = context;
+    context.table.onListed = (record) => this.#listed(record);
+  }
+
+  /** @returns false if the caller must gossip the piece */
+  tell(piece: Piece): boolean {
+    const { local, ports } = this.#context;
+    if (piece.key !== null) this.cancel(piece.key);
+    const recent = this.#recentTellings();
+    if (piece.isFollower === true && (this.#followersLeft === 0 || recent.length === 0))
+      return false;
+    if (!this.#fit([piece]) || !this.#isTellingBetter()) return false;
+    const last = recent.at(-1);
+    const isOpen = last?.encoded === null && this.#fit([...last.pieces, piece]);
+    if (!isOpen && recent.length >= MAX_TELLINGS) return false;
+    const telling = isOpen ? last : this.#begin();
+    telling.pieces.push(piece);
+    this.#undecided.set(piece.key ?? piece, piece);
+    const { subject = local, waitMs } = piece;
+    if (subject.state === 'dead') this.#address(telling, subject);
+    if (piece.isFollower === true) this.#followersLeft -= 1;
+    else if (subject === local) this.#followersLeft = MAX_FOLLOWERS;
+    const send = (): void => this.#send(telling);
+    if (waitMs !== undefined) telling.timer ??= ports.clock.schedule(waitMs, send);
+    else {
+      telling.timer?.cancel();
+      telling.timer = atEndOfTurn(ports.clock, send);
+    }
+    return true;
+  }
+
+  /**
+   * Puts off gossip, because another member is expected to tell the news. A further call does not lengthen the wait.
+   *
+   * @returns false if the caller must gossip now
+   */
+  hold(key: string, waitMs: number, gossip: () => void): boolean {
+    if (!this.#holds.has(key)) {
+      this.cancel(key);
+      if (!this.#isTellingBetter()) return false;
+      const end = (): void => {
+        const outcome = this.#undecided.get(key);
+        this.cancel(key);
+        outcome?.gossip([]);
+      };
+      this.#holds.set(key, this.#context.ports.clock.schedule(waitMs, end));
+      this.count();
+    }
+    this.#undecided.set(key, { gossip });
+    return true;
+  }
+
+  isHeld(key: string): boolean {
+    return this.#holds.has(key);
+  }
+
+  /** Makes sure that the news with this key is not gossiped. */
+  cancel(key: string): void {
+    const outcome = this.#undecided.get(key);
+    this.#undecided.delete(key);
+    this.#holds.get(key)?.cancel();
+    this.#holds.delete(key);
+    outcome?.done?.();
+  }
+
+  /** Counts a piece of news from any member towards a burst. */
+  count(): void {
+    const now = this.#context.ports.clock.now();
+    if (now >= this.#secondEndsAt) [this.#secondEndsAt, this.#piecesInSecond] = [now + 1_000, 0];
+    this.#piecesInSecond += 1;
+  }
+
+  acknowledged({ from, ids, kind }: NewsMessage): void {
+    for (const telling of this.#recent.filter(({ id }) => ids.includes(id))) {
+      if (!telling.missing.delete(from)) continue;
+      // A node that has just started has no other sign that many members start with it.
+      if (kind === 'differingAck') this.count();
+      telling.isDisputed ||= kind === 'differingAck';
+      if (telling.missing.size === 0) this.#close(telling);
+    }
+  }
+
+  stop(): void {
+    for (const { timer } of this.#recent.splice(0)) timer?.cancel();
+    for (const key of [...this.#holds.keys()]) this.cancel(key);
+    for (const { done } of this.#undecided.values()) done?.();
+    this.#undecided.clear();
+  }
+
+  #isTellingBetter(): boolean {
+    const { config, delegates, nameConflicts, ports, table } = this.#context;
+    const { readsNews } = delegates.readiness ?? {};
+    if (readsNews === undefined || !usesRingRelay(config) || nameConflicts.holder !== null)
+      return false;
+    const isBurst = this.#piecesInSecond > BURST_PIECES && ports.clock.now() < this.#secondEndsAt;
+    if (isBurst || table.memberCount() < MIN_MEMBERS) return false;
+    return table.peers().every(({ metadata }) => readsNews(metadata));
+  }
+
+  #fit(pieces: readonly Piece[]): boolean {
+    const { local, sender } = this.#context;
+    const bytes = pieces.reduce((sum, { message }) => sum + PIECE_BYTES + message.length, 0);
+    const roomBytes = sender.maxBroadcastBytes - HEADER_BYTES - utf8Length(local.name);
+    return pieces.length <= MAX_NEWS_ITEMS && bytes <= roomBytes;
+  }
+
+  #recentTellings(): readonly Telling[] {
+    if (this.#recent.length === 0) return this.#recent;
+    const since = this.#context.ports.clock.now() - RECENT_MS;
+    return (this.#recent = this.#recent.filter((it) => !it.isClosed || it.startedAt > since));
+  }
+
+  #begin(): Telling {
+    const { counters, ports, sender, table } = this.#context;
+    const telling: Telling = {
+      id: ports.random.uint32(),
+      pieces: [],
+      to: new Map(),
+      missing: new Set(),
+      deputies: [],
+      encoded: null,
+      isDisputed: false,
+      isClosed: false,
+      timer: null,
+      startedAt: ports.clock.now(),
+      message: () => (telling.encoded ??= this.#encode(telling)),
+    };
+    for (const record of table.peers()) this.#address(telling, record);
+    this.#recent.push(telling);
+    sender.riders.add(telling);
+    counters.add('news.told');
+    return telling;
+  }
+
+  #address({ missing, to }: Telling, { address, name }: MemberRecord): void {
+    to.set(formatAddress(address), address);
+    missing.add(name);
+  }
+
+  #encode(telling: Telling): Uint8Array {
+    const { local, table } = this.#context;
+    const { id, pieces } = telling;
+    const subjects = pieces.flatMap(({ subject }) => subject?.name ?? []);
+    const ranked = table
+      .peers()
+      .map((record) => ({ record, rank: deputyRank(record.name, id) }))
+      .sort((a, b) => a.rank - b.rank)
+      .slice(0, DEPUTIES);
+    telling.deputies = ranked.map(({ record }) => record);
+    return encodeNews({
+      kind: 'news',
+      from: local.name,
+      ids: [id],
+      namesSum: namesSum(table, [local.name, ...subjects]),
+      deputyRank: ranked.at(-1)?.rank ?? 0,
+      messages: pieces.map(({ message }) => message),
+    });
+  }
+
+  /** Sends to the members that no other packet has taken the news to. The deputies come first. */
+  #send(telling: Telling): void {
+    const { config, ports, prober, sender } = this.#context;
+    const { clock } = ports;
+    if (telling.encoded === null) {
+      telling.message();
+      sender.sendRiders(telling.deputies.map(({ address }) => address));
+    }
+    const turn = [];
+    for (const address of telling.to.values()) if (turn.push(address) === TURN_PACKETS) break;
+    sender.sendRiders(turn);
+    const next = (run: () => void): Timer => (telling.timer = clock.afterPendingInput(run));
+    if (telling.to.size > 0) return void next(() => this.#send(telling));
+    const waitMs = CLOSING_SHARE * config.probe.timeoutMs + 2 * prober.roundTripMs;
+    telling.timer = clock.schedule(waitMs, () => next(() => this.#close(telling)));
+  }
+
+  #close(telling: Telling): void {
+    if (telling.isClosed) return;
+    const { counters, local, sender } = this.#context;
+    const missing = [...telling.missing];
+    telling.isClosed = true;
+    telling.timer?.cancel();
+    sender.riders.delete(telling);
+    const note = encodeNews({ kind: 'closing', from: local.name, ids: [telling.id], missing });
+    const deputies = telling.deputies.map(({ address }) => address);
+    if (missing.length <= MAX_NEWS_ITEMS && note.length <= sender.maxBroadcastBytes)
+      sender.sendParts(deputies, [note]);
+    const isKnown = missing.length === 0 && !telling.isDisputed;
+    if (!isKnown) counters.add('news.gossiped');
+    for (const piece of telling.pieces) {
+      const key = piece.key ?? piece;
+      if (this.#undecided.get(key) !== piece) continue;
+      this.#undecided.delete(key);
+      if (isKnown) piece.done?.();
+      else piece.gossip(missing);
+    }
+  }
+
+  /** A member that was not listed when the news left may have fetched its state just before. */
+  #listed(record: MemberRecord): void {
+    if (record.isLocal) return;
+    for (const telling of this.#recentTellings()) {
+      const messages = telling.pieces.map(({ message }) => message);
+      if (telling.encoded === null) this.#address(telling, record);
+      else this.#context.sender.sendParts([record.address], messages);
+    }
+  }
+}
