@@ -2,6 +2,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
+import { every } from '../../../src/coordination/discovery/index.ts';
+import { whyNotReady } from '../../../src/tools/diagnostics/probes.ts';
 import { KEY, Shop } from '../../support/shop.ts';
 import { slow } from '../../support/slow.ts';
 
@@ -109,16 +111,29 @@ slow(
   },
 );
 
-slow('doctor names a silent seed and the way out within 15 s', async () => {
-  const shop = new Shop();
-  shop.network.dropDial = (_, to) => to.host === '10.9.9.9';
-  const { db } = await shop.spawnDb({ encryption: { keys: [KEY] } });
-  db.on('warning', () => undefined);
-  db.setBootstrap(['10.9.9.9']);
-  await shop.settle(db.joinNetwork('shop', { waitForSync: false }));
-  await shop.sleep(11_000);
-  const { output, told } = await shop.run(['doctor']);
-  const printed = [output, ...told].join(' ').replaceAll(/\s+/g, ' ');
-  assert.match(printed, /10\.9\.9\.9 has not answered.*take it off the seeds.*to 'ignore'/);
-  await shop.close();
-});
+const WAITS = [
+  ['a silent seed', true, /10\.9\.9\.9 has not answered.*take it off the seeds.*to 'ignore'/],
+  ['a refusing seed', 'refuse', /10\.9\.9\.9 refuses connections.*start a member there/],
+] as const;
+
+for (const [what, verdict, reason] of WAITS) {
+  slow(`within 15 s, the warning, the probe and doctor name ${what} and the way out`, async () => {
+    const shop = new Shop();
+    shop.network.dropDial = (_, to) => to.host === '10.9.9.9' && verdict;
+    const { db } = await shop.spawnDb({ encryption: { keys: [KEY] } });
+    const warnings: string[] = [];
+    db.on('warning', ({ code, message }) => warnings.push(`${code} ${message}`));
+    db.join(every(30_000, () => ['10.9.9.9'])).catch(() => undefined);
+    await shop.settle(db.joinNetwork('shop', { waitForSync: false }));
+    assert.equal((await shop.run(['doctor'])).exitCode, 0, 'a short wait is no problem');
+    await shop.sleep(12_000 - (db.stats().tables.networks['shop']?.joiningMs ?? 0));
+    assert.match(warnings.find((it) => it.startsWith('WARN_JOINING')) ?? '', reason);
+    assert.match(whyNotReady(db) ?? '', reason);
+    const { exitCode, output } = await shop.run(['doctor', '--json']);
+    const { findings } = JSON.parse(output) as { findings: Record<string, string>[] };
+    assert.deepEqual([exitCode, findings.map(({ code }) => code)], [1, ['joining']]);
+    assert.match(findings[0]?.['problem'] ?? '', /10\.9\.9\.9[^(]*$/);
+    assert.match(`${findings[0]?.['problem']} ${findings[0]?.['fix']}`, reason);
+    await shop.close();
+  });
+}

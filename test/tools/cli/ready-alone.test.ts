@@ -63,6 +63,6 @@ slow('nothing is cured while a member is still joining', async () => {
   const shop = new Shop();
   await startCutOff(shop, 'wait');
   assert.equal(shop.node(1).db.stats().membership.counters['warnings.WARN_JOINING'], 1);
-  assert.deepEqual((await doctor(shop))('joining shop'), ['notes']);
+  assert.deepEqual((await doctor(shop))('joining shop'), ['findings']);
   await shop.close();
 });

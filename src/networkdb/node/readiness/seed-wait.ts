@@ -1,5 +1,6 @@
-import type { BootstrapBlocker } from '../../../memberlist/index.ts';
+import type { BootstrapBlocker, ReadinessEvidence } from '../../../memberlist/index.ts';
 import type { SilentSeeds } from '../../config.ts';
+import type { Obstacle } from './obstacles.ts';
 
 /*
  * A member without a copy starts a network only once every host of its seeds has answered. A stalled deploy loses
@@ -13,17 +14,6 @@ export interface Patience {
   /** Whether a tables file gave the member a copy. */
   readonly hasSavedCopy: boolean;
   readonly dnsCacheMs: number;
-}
-
-/** A wait for an answer that is missing. */
-export interface SeedWait {
-  readonly cause: 'seeds';
-  readonly text: string;
-  readonly limitMs: number;
-  /** How long the wait lasts, and how the operator ends it. */
-  readonly wayOut: string;
-  /** Whether a healthy start has this wait too, so that its end is no reason to warn. */
-  readonly isUsual: boolean;
 }
 
 export const RETRY_MS = 1_000;
@@ -55,34 +45,47 @@ function limitOf({ kind, isFutile }: BootstrapBlocker, patience: Patience): numb
 export function longestSeedWait(
   blockers: readonly BootstrapBlocker[],
   patience: Patience,
-): SeedWait | null {
+): Obstacle | null {
   const limitMs = blockers.reduce((most, it) => Math.max(most, limitOf(it, patience)), 0);
   const longest = blockers.filter((it) => limitOf(it, patience) === limitMs);
   const isUsual = ({ kind }: BootstrapBlocker): boolean =>
     kind === 'lone' || (kind === 'closed' && limitMs === 0);
   const blocker = longest.find((it) => !isUsual(it)) ?? longest[0];
   if (blocker === undefined) return null;
-  const { cure, text } = blocker;
   const length = limitMs === Infinity ? 'without a limit' : `up to ${limitMs / 1_000} s`;
   const isShortened = limitOf(blocker, { ...patience, silentSeeds: 'ignore' }) < limitMs;
-  const wayOut = `it waits ${length} (${cure}${isShortened ? `; ${IGNORE}` : ''})`;
-  return { cause: 'seeds', text, limitMs, wayOut, isUsual: isUsual(blocker) };
+  const text = `${blocker.text}; it waits ${length}`;
+  const wayOut = isShortened ? `${blocker.cure}; ${IGNORE}` : blocker.cure;
+  return {
+    cause: 'seeds',
+    text,
+    limitMs,
+    wayOut,
+    doubt: isUsual(blocker) ? undefined : blocker.text,
+  };
 }
 
 /**
  * Measures a member's wait for its seeds. It counts retries and does not read the clock, because time during which the
  * process was frozen is no waiting.
+ *
+ * A host that the seeds list late gets the whole wait too. That adds at most `LONG_WAIT_MS`, because a pod that crashes
+ * over and over at new addresses must not stop a first start for good.
  */
 export class WaitedTime {
+  readonly #seeds: Pick<ReadinessEvidence, 'searchedMs'>;
   #waitedMs: number;
+  /** The part of the wait that has not counted, because a new host was listed after it. */
+  #addedMs = 0;
   #allMs = 0;
   #limitMs = Infinity;
   /** The retries since the limit last fell. What has taken the place of a longer wait has had no time of its own. */
   #retries = 0;
 
-  /** @param searchedMs - how long the node had been asking its seeds before it joined the network */
-  constructor(searchedMs: number) {
-    this.#waitedMs = searchedMs;
+  /** The time for which the node has asked its seeds before it joined the network counts too. */
+  constructor(seeds: Pick<ReadinessEvidence, 'searchedMs'>) {
+    this.#seeds = seeds;
+    this.#waitedMs = seeds.searchedMs() ?? 0;
   }
 
   /** The time until the seeds are asked for the last few times. */
@@ -101,10 +104,14 @@ export class WaitedTime {
     this.#limitMs = limitMs;
     this.#allMs += RETRY_MS;
     if (limitMs !== Infinity) this.#waitedMs += RETRY_MS;
+    const earlierMs = Math.max(0, this.#waitedMs - (this.#seeds.searchedMs() ?? Infinity));
+    const addedMs = Math.min(earlierMs, LONG_WAIT_MS - this.#addedMs);
+    this.#addedMs += addedMs;
+    this.#waitedMs -= addedMs;
   }
 
   restart(): void {
-    this.#waitedMs = 0;
+    this.#waitedMs = this.#addedMs = 0;
   }
 
   hasReached(limitMs: number = Infinity): boolean {

@@ -1,4 +1,3 @@
-import { NO_COPY_PREFIX, SILENT_HOLDER_PREFIX } from '../../../networkdb/index.ts';
 import { duration } from '../../../runtime/index.ts';
 import { counted, named } from '../asking.ts';
 import type { Status } from '../status.ts';
@@ -10,38 +9,32 @@ import type { Finding } from './finding.ts';
  * Members that are not ready yet. That is normal in a deploy, and a problem only if it lasts.
  */
 
-/** Longer than a first member waits for DNS. */
+/** Large tables on a slow path can take this long. */
 const STUCK_MS = 60_000;
-/** A wait for a copy has no limit, so it is a problem as soon as the member warns of it. */
-const NO_COPY_STUCK_MS = 10_000;
+/** A wait that the operator can end is a problem as soon as the member warns of it. */
+const WARNED_MS = 10_000;
 const MAX_NOTES = 3;
 const FIX =
   'remove the cause that it names: it needs seeds that answer, the key and label of the cluster, a name of its own, and TCP to the members';
-const NO_COPY_FIX =
-  'if members with the tables still run, correct the seeds or the firewall that keeps it from them; at a first start, or if every copy is lost, start one member without NETWORKDB_EXISTING_NETWORKS, and then import your backup';
-const SILENT_HOLDER_FIX =
-  'let it reach that member; if that is gone for good, run networkdb forget for it, and then import your backup';
-/** The fixes of the waits for a copy, by the start of their reason. */
-const COPY_FIXES = [
-  [NO_COPY_PREFIX, NO_COPY_FIX],
-  [SILENT_HOLDER_PREFIX, SILENT_HOLDER_FIX],
-] as const;
 
 /** The network on which a member has been joining longest. */
 export interface Joining {
   readonly network: string;
   readonly forMs: number;
   readonly reason: string;
+  /** The part of the reason that says how to end the wait. */
+  readonly wayOut: string | null;
 }
 
 /** Null if the member is ready on all its networks, or has not said. */
 export function joiningOf(status: Status | null): Joining | null {
   const all = (status?.networks ?? [])
     .filter(({ standing }) => standing === 'joining')
-    .map(({ network, joiningMs, joiningReason }) => ({
+    .map(({ network, joiningMs, joiningReason, joiningWayOut }) => ({
       network,
       forMs: joiningMs ?? 0,
       reason: joiningReason ?? 'it does not say why',
+      wayOut: joiningWayOut,
     }));
   return all.sort((a, b) => b.forMs - a.forMs)[0] ?? null;
 }
@@ -81,10 +74,10 @@ function joinersOf(
   return answeredOf(survey).flatMap(({ name, status }) => {
     const joining = joiningOf(status);
     if (joining === null) return [];
-    const { forMs, network, reason } = joining;
-    const text = `${name} has been joining ${network} for ${duration(forMs)}, because ${reason}`;
-    const [, copyFix] = COPY_FIXES.find(([prefix]) => reason.startsWith(prefix)) ?? [];
-    const isStuck = forMs >= (copyFix === undefined ? STUCK_MS : NO_COPY_STUCK_MS);
-    return { member: name, isStuck, text, fix: copyFix ?? FIX };
+    const { forMs, network, reason, wayOut } = joining;
+    const isStuck = forMs >= (wayOut === null ? STUCK_MS : WARNED_MS);
+    const cause = isStuck && wayOut !== null ? reason.replace(` (${wayOut})`, '') : reason;
+    const text = `${name} has been joining ${network} for ${duration(forMs)}, because ${cause}`;
+    return { member: name, isStuck, text, fix: wayOut ?? FIX };
   });
 }

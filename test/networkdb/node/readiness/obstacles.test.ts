@@ -3,7 +3,6 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
 import type { BootstrapBlocker } from '../../../../src/memberlist/index.ts';
-import { NO_COPY_PREFIX } from '../../../../src/networkdb/index.ts';
 import type {
   SeedsEvidence,
   TablesEvidence,
@@ -101,11 +100,6 @@ test('each doubt about the seeds hides those that come after it', () => {
 test('the way out names the option only where that would shorten the wait', () => {
   const wayOut = (kind: BootstrapBlocker['kind']): string | undefined =>
     seedsObstacle({ ...NO_DOUBT, blockers: blockersOf(kind) })?.wayOut;
-  assert.match(wayOut('silent') ?? '', /^it waits without a limit \(a cure; .* to 'ignore'\)$/);
-  assert.equal(wayOut('stale'), 'it waits up to 40 s (a cure)');
-});
-
-test('the wait for a copy begins with the word by which doctor recognises it', () => {
-  assert.equal(NO_COPY_PREFIX, 'existingNetworks ');
-  assert.ok(seedsObstacle({ ...NO_DOUBT, needsCopy: true })?.text.startsWith(NO_COPY_PREFIX));
+  assert.match(wayOut('silent') ?? '', /^a cure; .* to 'ignore'$/);
+  assert.equal(wayOut('stale'), 'a cure');
 });

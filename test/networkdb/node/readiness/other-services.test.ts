@@ -198,7 +198,7 @@ slow('a name that is gone for a moment does not take a cut-off replica off the s
 });
 
 slow(
-  'a crashed replica delays nobody if its port is closed or its host is no seed, and never another network',
+  'a crashed replica delays its successor only while its host is a seed, and never another network',
   async () => {
     for (const isHostOff of [false, true]) {
       await simulate({ seed: 1 }, async (world) => {
@@ -209,7 +209,10 @@ slow(
         await world.until(() => shop.db.members().length === 2);
         await (await shop.db.joinNetwork('tenant')).ready({ timeoutMs: 1_000 });
         const next = await start(world, 'billing', 3, isHostOff ? [2, 3] : [1, 2, 3]);
-        await next.network.ready({ timeoutMs: 2_000 });
+        await world.sleep(2_000);
+        assert.equal(next.network.standing, isHostOff ? 'ready' : 'joining');
+        world.names.set('members', [2, 3].map(hostOf));
+        await next.network.ready({ timeoutMs: 5_000 });
       });
     }
   },

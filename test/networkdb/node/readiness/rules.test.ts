@@ -94,7 +94,7 @@ test('waiting networks share one search of the seeds a second, and are ready as 
 function onSmallerSide(): ReturnType<typeof scene> {
   const it = scene();
   it.cluster.members.set('near', 'ready');
-  it.cluster.blockers = ['x', 'y', 'z'].map((silentHost) => ({ ...SILENT, silentHost }));
+  it.cluster.blockers = ['x', 'y', 'z'].map((host) => ({ ...SILENT, host, isMute: true }));
   it.sync({ readySources: ['near'] });
   it.clock.runFor(200_000);
   assert.match(it.standing.reason ?? '', /^more seeds are silent \(x, y, z\) than ready/);
