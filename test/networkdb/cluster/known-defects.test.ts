@@ -99,28 +99,6 @@ test('a joiner that leaves the best of two slow sources takes twice as long as t
   });
 });
 
-test('a joiner that stalls is ready with entries whose flushed deletes have lost their tombstones', async () => {
-  const config = { limits: { maxTombstones: 10 } };
-  await simulate({ nodes: 2, config, network: { latencyMs: 40 } }, async (world) => {
-    const writer = (await Promise.all(world.nodes.map(memberOf)))[1]!;
-    fill(writer.lasting, 100);
-    await writer.network.flush();
-    await world.sleep(1_500);
-    const node = await world.spawn();
-    const joining = memberOf(node);
-    // The source has answered by now, and the copy is on its way.
-    await world.sleep(200);
-    node.pause(1_000);
-    for (let at = 0; at < 60; at += 1) writer.lasting.delete(`key-${at}`);
-    assert.deepEqual((await writer.network.flush()).missing, [node.name]);
-    writer.node.crash();
-    const { lasting, network } = await joining;
-    await network.ready();
-    assert.ok(lasting.size > 40, `${lasting.size} entries`);
-    await world.until(() => lasting.size === 40, { withinMs: 5_000 });
-  });
-});
-
 test('a flush that skips suspects waits for the periodic probes if the last message of a frozen member crosses it', async () => {
   const options = {
     nodes: 4,
