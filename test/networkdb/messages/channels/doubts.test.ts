@@ -52,18 +52,21 @@ test('a stop names the receiver that it could not reach, and only that one repor
   });
 });
 
-slow('a receiver that has missed the whole announcement of a stop reports a loss', async () => {
-  await withReaders(3, async ([cutOff, sender, other], world) => {
-    await world.sleep(10_000);
-    world.cut(cutOff.node, sender.node);
-    world.network.dropPacket = (_, to) => to.host === cutOff.node.host;
-    await sender.channel.publish('price');
-    await sender.node.db.stop();
-    await world.sleep(2_000);
-    world.network.dropPacket = null;
-    await world.sleep(10_000);
-    assert.deepEqual([cutOff.missed, other!.missed], [['n2'], []]);
-  });
+slow('a receiver that has missed the announcement of a stop reports only a real loss', async () => {
+  for (const isLost of [true, false]) {
+    await withReaders(3, async ([deaf, sender, other], world) => {
+      if (isLost) world.cut(deaf.node, sender.node);
+      world.network.dropPacket = (_, to) => to.host === deaf.node.host;
+      await sender.channel.publish('price');
+      await sender.node.db.stop();
+      await world.sleep(2_000);
+      world.network.dropPacket = null;
+      // A push/pull brings the leave, but not what the sender has said in it.
+      await deaf.node.db.join([other!.node.host]);
+      await world.sleep(10_000);
+      assert.deepEqual([deaf.missed, other!.missed], [isLost ? ['n2'] : [], []]);
+    });
+  }
 });
 
 test('members that were ready without knowing of each other both report a loss', async () => {
@@ -135,5 +138,59 @@ slow(
         assert.equal(reports, 1, name);
       });
     }
+  },
+);
+
+slow('a receiver that only the sender cannot reach hears of the loss from the others', async () => {
+  await withReaders(3, async ([cutOff, sender, other], world) => {
+    world.cut(cutOff.node, sender.node);
+    await sender.channel.publish('price');
+    await world.sleep(15_000);
+    assert.deepEqual(cutOff.missed, ['n2']);
+    await world.sleep(180_000);
+    assert.deepEqual([cutOff.missed, other!.missed], [['n2'], []]);
+    await sender.channel.publish('price');
+    await world.sleep(25_000);
+    assert.deepEqual(cutOff.missed, ['n2', 'n2']);
+  });
+});
+
+slow('a loss is reported at whatever moment of its stop the sender is killed', async () => {
+  for (const afterMs of [0, 5, 300, 1_100, 1_300]) {
+    await withReaders(3, async ([cutOff, sender], world) => {
+      world.cut(cutOff.node, sender.node);
+      await sender.channel.publish('price');
+      sender.node.db.stop().catch(() => undefined);
+      await world.sleep(afterMs);
+      sender.node.crash();
+      await world.sleep(30_000);
+      assert.deepEqual(cutOff.missed, ['n2'], `${afterMs} ms`);
+    });
+  }
+});
+
+slow('a crash is not reported again by a later deploy', async () => {
+  await withReaders(3, async ([receiver, sender], world) => {
+    sender.node.crash();
+    await world.sleep(120_000);
+    await reader(await world.spawn());
+    await world.sleep(120_000);
+    assert.deepEqual(receiver.missed, ['n2']);
+  });
+});
+
+slow(
+  'a sender that ends behind a partition is reported again, also without a successor',
+  async () => {
+    await withReaders(3, async ([receiver, sender], world) => {
+      world.partition([[sender.node]]);
+      await world.sleep(90_000);
+      await sender.channel.publish('price');
+      sender.node.crash();
+      assert.deepEqual(receiver.missed, ['n2']);
+      world.heal();
+      await world.sleep(200_000);
+      assert.deepEqual(receiver.missed, ['n2', 'n2']);
+    });
   },
 );

@@ -120,3 +120,15 @@ test('a third member is asked once at a time, and vouches only through a push/pu
     assert.equal(unknown.has('a'), !hasSucceeded);
   }
 });
+
+test("a packet from a member's predecessor, or to this node's, does not make the member known", () => {
+  const { node, unknown, known } = start('a');
+  node.state.membership.identity.processOf = (name) => (name === 'a' ? 2 : 4);
+  for (const isQuestion of [false, true]) {
+    unknown.exchanged({ sender: 'a', isQuestion, fromProcess: 1, toProcess: 4 });
+    unknown.exchanged({ sender: 'a', isQuestion, fromProcess: 2, toProcess: 3 });
+  }
+  assert.deepEqual(known.splice(0), []);
+  unknown.exchanged({ sender: 'a', isQuestion: false, fromProcess: 2, toProcess: 4 });
+  assert.deepEqual(known, [['a', []]]);
+});
