@@ -60,9 +60,12 @@ slow(
 );
 
 slow(
-  'a busy member whose keys are far from the limit sends at most 40 messages a second',
+  'a busy member whose keys are far from the limit, or over it, sends at most 40 messages a second',
   async (t) => {
     await withPair(async (a, _, world) => {
+      a.hit('bot', 101);
+      await world.sleep(SOON_MS);
+      world.node('n1').every(2, () => a.hitAgainst(100, 'bot'));
       const send = t.mock.method(a.shared.exchange.sender, 'send');
       await world.sleep(1_000);
       assert.ok(send.mock.callCount() <= 40, `${send.mock.callCount()} messages`);
