@@ -228,3 +228,18 @@ test('the fields of a value that a person has typed are kept', () => {
       percent: 5,
     });
 });
+
+test('a schema does not say what its values mean, so a field outlasts its variant and a transform runs again', async () => {
+  const inCents = (value: unknown) => {
+    const { kind, price } = value as { kind: string; price: number };
+    return { kind, price: 100 * price };
+  };
+  await simulate({ nodes: 1 }, async (world) => {
+    const network = await world.node('n1').db.joinNetwork('n');
+    const older = network.table('offers', json(inCents), { lifetime: 'network' });
+    const plain = network.table('offers', json(), { lifetime: 'network' });
+    plain.set('k', { kind: 'rent', price: 5, days: 7 });
+    older.set('k', { ...older.get('k')!, kind: 'sale' });
+    assert.deepEqual(plain.get('k'), { kind: 'sale', price: 500, days: 7 });
+  });
+});
