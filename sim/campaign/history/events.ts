@@ -229,8 +229,8 @@ export interface EventFields {
   operatorKey: { key: string };
   /** The process got keys from its configuration, its key file or `keyring.add()`. */
   given: { keys: readonly string[] };
-  /** The networks of which the member keeps lasting entries without being on them. */
-  kept: { networks: readonly string[] };
+  /** The lasting entries that the member keeps of a network that it is not on. */
+  kept: OnNetwork & { tables: Readonly<Record<string, readonly Entry[]>> };
   /** `keyring.list()`, the primary first. */
   keyring: { keys: readonly string[] };
   /** The keys in the operator's configuration, and the earlier ones that the cluster has revoked. */

@@ -127,15 +127,14 @@ export const CONFIRMATION_RULES: readonly Rule[] = [
             name !== life.name && left.members.includes(name);
           const isLast = others.length === 0 || !peersAt(stay, over.n).some(isTaker);
           if (isLast && life.start.disk !== null) continue;
-          // A keeper cannot read what it keeps. The seeds with tenants check that its entries are whole.
-          const isKept = ({ atMs, n, networks }: Event<'kept'>): boolean =>
-            n > left.n && atMs <= left.atMs + KNOWN_MS && networks.includes(network);
-          if (isLast && history.of('kept').some(isKept)) continue;
+          const kept = (isLast ? history.of('kept') : []).filter(
+            (it) => it.n > left.n && it.atMs <= left.atMs + KNOWN_MS && it.network === network,
+          );
           const versions = versionsIn(stay, () => true);
           // Where nobody has opened the lasting table, a deleted value is no loss.
-          const copies = reads.filter((read) => LASTING in read.tables);
+          const copies = [...reads, ...kept].filter((read) => LASTING in read.tables);
           for (const version of versions) {
-            const isHeld = (read: Event<'read'>): boolean =>
+            const isHeld = (read: Event<'read'> | Event<'kept'>): boolean =>
               holds(history, read, entryIn(read, version), version);
             if (copies.length === 0 ? isDeletedIn(versions, version) : copies.some(isHeld))
               continue;

@@ -44,7 +44,10 @@ export function holds(
 const indexes = new WeakMap<readonly Entry[], ReadonlyMap<string, Entry>>();
 
 /** The entry that a read found. */
-export function entryIn(read: Event<'read'>, { table, key }: EntryRef): Entry | undefined {
+export function entryIn(
+  read: Pick<Event<'read'>, 'tables'>,
+  { table, key }: EntryRef,
+): Entry | undefined {
   const entries = read.tables[table];
   if (entries === undefined) return undefined;
   if (!indexes.has(entries)) indexes.set(entries, new Map(entries.map((one) => [one.key, one])));

@@ -4,7 +4,7 @@ import { LASTING } from '../history/events.ts';
 import type { Caller, Surroundings } from './caller.ts';
 import { outcomeOf } from './caller.ts';
 import { Site } from './site.ts';
-import { lastingEntries } from './tables.ts';
+import { keptEntries, lastingEntries } from './tables.ts';
 
 /**
  * The application in every member of a campaign or a soak. It uses only the public API, does only what it is asked
@@ -99,13 +99,13 @@ export class Service {
     return site;
   }
 
-  /** Records the networks whose entries it keeps for their next member. */
+  /** Records the entries that it keeps for the next member of a network. */
   #noteKept(): void {
     const { db, record } = this.caller;
     // Release 1.9 keeps none.
     const { kept }: Partial<TableStats> = db.node.isOpen ? db.stats().tables : {};
-    const networks = kept?.largest.map(({ network }) => network) ?? [];
-    if (networks.length > 0) record({ kind: 'kept', networks });
+    for (const { network } of kept?.largest ?? [])
+      record({ kind: 'kept', network, tables: { [LASTING]: keptEntries(db, network) } });
   }
 
   /** Leaves a network. @returns false if it is not on it, or is still joining it */

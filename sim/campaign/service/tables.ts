@@ -1,3 +1,5 @@
+import { bytesOf } from '../../../src/codec/index.ts';
+import { inspect } from '../../../src/networkdb/node/inspector.ts';
 import type { FlushOptions, Network, Table, TableEntry } from '../../../src/networkdb/index.ts';
 import { utf8 } from '../../../src/networkdb/index.ts';
 import type { Entry } from '../history/events.ts';
@@ -148,6 +150,15 @@ interface FlushSize {
 /** What a member holds of the lasting table while its `joinNetwork()` still waits. */
 export function lastingEntries(network: Network): readonly Entry[] {
   return entriesOf(network.table(LASTING, utf8(), { lifetime: 'network' }));
+}
+
+/** What a member keeps of the lasting table of a network that it is not on. */
+export function keptEntries(db: object, network: string): readonly Entry[] {
+  return inspect(db)
+    .lastingEntries(network, LASTING)
+    .map(({ key, value, owner, time }) =>
+      labelled({ key, value: utf8().decode(bytesOf(value)), owner, time }),
+    );
 }
 
 function entriesOf(table: Table<string>): readonly Entry[] {

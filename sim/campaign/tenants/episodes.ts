@@ -1,6 +1,7 @@
 import { utf8 } from '../../../src/networkdb/index.ts';
 import { DEFAULT_STALL_TIMEOUT_MS } from '../../../src/networkdb/replica/peers/stall-timeout.ts';
 import type { Step } from '../run/script.ts';
+import { claimApart } from './claims.ts';
 import type { Dice } from './dice.ts';
 import type { Member } from './member.ts';
 import { deployWhileIdle, moveDuringFaults } from './moves.ts';
@@ -25,6 +26,7 @@ export const EPISODES: Readonly<
 > = {
   bounce: moveDuringFaults,
   blackout: deployWhileIdle,
+  isolate: claimApart,
 
   /** New tenants arrive. */
   async enter(platform, _, dice) {

@@ -18,6 +18,8 @@ export class Member {
   readonly warnings: string[] = [];
   /** The members for which a message has waited until this one's patience ended. */
   readonly waitedFor: string[] = [];
+  /** Its `writeConflict` events. */
+  readonly conflicts: string[] = [];
   /** By network: the lasting entries, as one watch of all networks has reported them. */
   readonly watched: Map<string, Contents> = new Map();
 
@@ -26,6 +28,9 @@ export class Member {
     this.node = node;
     this.service = service;
     node.db.on('warning', ({ code }) => this.warnings.push(code));
+    node.db.on('writeConflict', ({ winner, loser, network, key }) =>
+      this.conflicts.push(`${winner} beat ${loser} at ${network}/${key}`),
+    );
     node.db.on('messagesLost', ({ to, reason }) => {
       if (reason === 'silent') this.waitedFor.push(to);
     });

@@ -46,6 +46,8 @@ export async function moveDuringFaults(
     const fault = world.sleep(dice.oneOf([0, 2, 10, 50])).then(() => strike(platform, victim, ms));
     const [leaveMs, joinMs] = [dice.oneOf([0, 5, 30]), dice.oneOf([0, 5, 30, ms / 2])];
     const arrived = world.sleep(joinMs).then(() => arrive(platform, to, tenants));
+    // A breach is thrown below, and must not count as unhandled until then.
+    arrived.catch(() => undefined);
     await (from.release === TODAY ? world.sleep(leaveMs) : Promise.all([arrived, fault]));
     // A frozen process calls nothing.
     if (victim === from && strike === FAULTS[1]) await fault;

@@ -19,6 +19,7 @@ import { Member } from './member.ts';
  *   moves       a tenant's next member has its entries, whenever the last one left, and whatever fault or deploy came
  *               between. If that one forgot them beside a joiner, a warning may say that they are lost
  *   wipes       a network that its last member forgot is empty for the next
+ *   claims      the writer of a `create()` that loses is told once, also if it has left the network, and nobody else is
  *   leavers     no message with `afterWrites` waits for a member that has left its network
  *   wildcard    a watch of all networks ends with the contents of each
  */
@@ -31,6 +32,7 @@ export const TENANT_PROMISES = [
   'parked',
   'moves',
   'wipes',
+  'claims',
   'leavers',
   'wildcard',
 ] as const;

@@ -3,6 +3,8 @@ import type { Waiters } from '../../runtime/index.ts';
 import { StateError } from '../../runtime/index.ts';
 import type { TableEngine } from './engine/engine.ts';
 import type { AttachmentObserver } from '../replica/peers/nodes.ts';
+import type { StoredEntry } from '../store/entry.ts';
+import { keyspaceOf } from '../store/keyspaces.ts';
 import type { StoreWatcher } from '../store/store.ts';
 
 /* The simulator's view into a node. No entry point of the package exports it. */
@@ -24,6 +26,8 @@ export interface Inspector {
   watchState(watcher: NodeWatcher): void;
   /** Reports every entry stored from now on, local or remote. */
   watchEntries(stored: StoreWatcher['stored']): void;
+  /** The live entries of a lasting table without expiry, also if the node only keeps them. */
+  lastingEntries(network: string, table: string): readonly StoredEntry[];
   /** The checksums that a push/pull compares. */
   pushPullSums(): Readonly<Record<'records' | 'state', Uint8Array>>;
   /** Counts leaked resources by name. All should be 0 after closing. */
@@ -65,6 +69,11 @@ export function inspectorOf(
       store.watch(watcher.store);
     },
     watchEntries: (stored) => store.watch({ stored }),
+    lastingEntries: (network, table) =>
+      store
+        .groupsOf(keyspaceOf(network, 'network'))
+        .flatMap(({ entries }) => entries.toArray())
+        .filter((entry) => entry.table === table && entry.isLive),
     pushPullSums: () => memberlist.pushPullSums(),
     leftBehind() {
       const { watchers, pendingSyncs, waitingBytes, queued } = engine.stats();

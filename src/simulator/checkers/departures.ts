@@ -16,7 +16,8 @@ import { factText } from './facts.ts';
  *
  *   off a network       it announced the leave with exactly that Lamport time
  *   out of the cluster  it announced the leave with that time or incarnation; or it failed and
- *                       another name has its address; or it has been gone for a day; or its room is needed
+ *                       another name has its address, or the operator has it forgotten; or it has been gone for a
+ *                       day; or its room is needed
  *   a former process    it failed and another process took its name: drop entries, not attachments
  *
  * A delayed leave from an earlier process with the same name can also justify dropping an active
@@ -149,7 +150,8 @@ export class Departures {
     if (view === undefined) return;
     const before = view.nodes.get(node);
     if (node !== view.start.name && this.isWatched(node)) {
-      if (state === 'left') this.#checkLeft(view, fact);
+      const isDismissed = fact.isDismissed === true && before?.state === 'failed';
+      if (state === 'left' && !isDismissed) this.#checkLeft(view, fact);
       if (state === 'forgotten' && !isLongGone(view, before, ownMs)) {
         fail(fact, 'a node is remembered for a day');
       }

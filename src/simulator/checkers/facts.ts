@@ -135,6 +135,8 @@ export interface NodeFact extends AtOwn {
   readonly kind: 'node';
   readonly node: string;
   readonly state: 'active' | 'failed' | 'left' | 'forgotten';
+  /** Whether the change follows an operator's `forget`. */
+  readonly isDismissed?: boolean;
   /** Lamport time of the latest announcement received from the node. */
   readonly time: number;
   readonly endpoint: string;

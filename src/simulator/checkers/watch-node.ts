@@ -79,6 +79,7 @@ export function watchNode(
   const reportOn = (keyspace: Keyspace, fact: Fact): void => {
     if (!isExpiring(keyspace)) report(fact);
   };
+  const dismissed = new Set<string>();
   inspect(db).watchState({
     record: (record, what) => {
       checksums.recordChanged(record);
@@ -95,6 +96,7 @@ export function watchNode(
       leaving: (time) => {
         report({ kind: 'farewell', atMs: now(), life, node: name, time });
       },
+      dismissed: (node) => void dismissed.add(node),
       attachment: (node, network, attached) => {
         const fact = { ...attachment(node, network, attached), isOwn: false };
         report(fact);
@@ -104,7 +106,8 @@ export function watchNode(
         const { name: node, address } = record;
         const time = record.time ?? 0;
         const state = what === 'forgotten' ? what : record.state;
-        report({ kind: 'node', ...at(), node, state, time, endpoint: endpointText(address) });
+        const about = { endpoint: endpointText(address), isDismissed: dismissed.delete(node) };
+        report({ kind: 'node', ...at(), node, state, time, ...about });
       },
     },
     store: {
