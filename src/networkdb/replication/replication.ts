@@ -3,6 +3,7 @@ import { Links } from '../links/links.ts';
 import type { TableContext } from '../replica/context.ts';
 import { Conflicts } from './conflicts/conflicts.ts';
 import type { WriteConflict } from './conflicts/conflicts.ts';
+import { Creators } from './conflicts/creators.ts';
 import { OwnerNotices } from './conflicts/owner-notices.ts';
 import { Reassertions } from './conflicts/reassertions.ts';
 import { StaleStateRefuter } from './conflicts/refutations.ts';
@@ -60,6 +61,7 @@ export abstract class Replication {
   readonly rewrites: Reassertions;
   readonly notices: OwnerNotices;
   readonly conflicts: Conflicts;
+  readonly creators: Creators;
   readonly inbound: Inbound;
   readonly unknown: UnknownMembers;
   readonly returning: ReturningOwners;
@@ -83,7 +85,7 @@ export abstract class Replication {
     this.joinBarrier = new FlusherSide(state, this.links, this.confirmations);
     this.gates = new WriteGates(state, this.router, this.confirmations);
     this.clusterGossip = new ClusterGossip(state);
-    this.leftNetworks = new LeftNetworks(state, this.router, this.clusterGossip);
+    this.leftNetworks = new LeftNetworks(state, this, this.clusterGossip);
     this.leftNetworks.onHandedOver = (network) => this.heardOfHandOver(network);
     this.presence = new PresencePolls(state, (network) => this.leftNetworks.offerRestored(network));
     this.writer = new Writer(state, this.router);
@@ -96,6 +98,7 @@ export abstract class Replication {
       state.counters.add('tables.writeConflicts');
       this.conflicted(conflict);
     });
+    this.creators = new Creators(state, this.conflicts, this.router.outboxes);
     this.inbound = new Inbound(this);
     this.returning = new ReturningOwners(state, this.bulkSync, this.repairs);
     this.unknown = new UnknownMembers(state, {
@@ -111,6 +114,7 @@ export abstract class Replication {
       fullSize: (network) => this.quorumSize.sizeToReport(network),
       onHandOver: (network, ...handOver) => this.heardFromSender(network, ...handOver),
       deposit: (network, event) => handleDeposit(this, network, event),
+      onLostCreate: (notice) => this.creators.told(notice),
       onComplete: (network) => {
         this.heardOfCompletion(network);
         this.leftNetworks.heardOfCompletion(network);

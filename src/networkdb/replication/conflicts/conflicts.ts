@@ -6,7 +6,7 @@ import { networkOf } from '../../store/keyspaces.ts';
 /*
  * Two nodes can write the same key at the same Lamport time. All nodes pick the same winner. The other
  * write is lost, which the operator may want to know. So is a `create()` that a later write replaces unseen
- * (`lost-creates.ts`). Converging with Go nodes takes extra work: see
+ * (`creators.ts`). Converging with Go nodes takes extra work: see
  * `reassertions.ts`.
  */
 
@@ -19,6 +19,8 @@ export interface WriteConflict extends EntryAddress {
   /** The node whose write is lost. */
   readonly loser: string;
 }
+
+type Stamp = Pick<EntryVersion, 'owner' | 'time'>;
 
 /** Number of conflicts remembered. An evicted conflict is reported again if it recurs. */
 const REMEMBERED = 1024;
@@ -33,9 +35,9 @@ export class Conflicts {
   }
 
   /** Records that two owners wrote a key without knowing of each other. */
-  note(address: EntryLocation, winner: EntryVersion, loser: EntryVersion): void {
+  note(address: EntryLocation, winner: Stamp, loser: Stamp): void {
     const { table, key } = address;
-    const id = `${winner.time}:${tupleKey(locationKey(address), tupleKey(winner.owner, loser.owner))}`;
+    const id = `${loser.time}:${tupleKey(locationKey(address), tupleKey(winner.owner, loser.owner))}`;
     // Refresh a recurring conflict so that it is not evicted.
     const isKnown = this.#seen.delete(id);
     const [oldest = id] = this.#seen.add(id);

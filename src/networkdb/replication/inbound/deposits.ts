@@ -13,7 +13,7 @@ const DEPOSIT_SHARE = 0.9;
  * @returns whether this node now has it, or a write that beats it
  */
 export function handleDeposit(
-  { leftNetworks, state }: HandlerParts,
+  { creators, leftNetworks, state }: HandlerParts,
   network: string,
   event: TableEventReader,
 ): boolean {
@@ -21,12 +21,15 @@ export function handleDeposit(
   if (!isLasting(keyspace) || networkOf(keyspace) !== network) return false;
   if (problemOf(state, event, network) !== null) return false;
   if (!isPlausible(state, state.tableClock, time, owner)) return false;
-  const needsRoom = !isDeleted && state.store.get(keyspace, table, key)?.isLive !== true;
+  const held = state.store.get(keyspace, table, key);
+  const needsRoom = !isDeleted && held?.isLive !== true;
   if (needsRoom && state.store.occupied >= DEPOSIT_SHARE * state.options.limits.maxEntries)
     return false;
   leftNetworks.deposited(network);
   const [value, serial] = isDeleted ? ['', 0] : [event.value, event.serial];
   const version = { time, owner, isDeleted, value, history, serial };
+  if (held !== undefined)
+    creators.compared(event, version, held, state.expiry.compare(version, held));
   state.replica.restore({ address: { keyspace, table, key }, version });
   return true;
 }

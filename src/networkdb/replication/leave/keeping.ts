@@ -1,10 +1,13 @@
 import type { WriteAck } from '../../../codec/index.ts';
+import { encodeTableEventMessage, NO_HISTORY, WRITES_KIND } from '../../../codec/index.ts';
 import { isDraining } from '../../ownership/candidates.ts';
 import { runsRelease2 } from '../../replica/peers/kinds.ts';
 import { isSuspectedHere } from '../../replica/peers/membership.ts';
+import type { EntryLocation, EntryVersion } from '../../store/entry.ts';
 import { keyspacesFor } from '../../store/keyspaces.ts';
 import { inTurn } from '../flush/hand-over-order.ts';
 import type { Router } from '../spread/router.ts';
+import type { BulkSync } from '../sync/bulk-sync.ts';
 import { sayComplete } from './completion.ts';
 import type { DepartureContext } from './departure.ts';
 import { Departure } from './departure.ts';
@@ -26,6 +29,12 @@ const MAX_BYSTANDERS = 6;
 /** Where the kept entries have come from. */
 export type KeptSince = 'leave' | 'file' | 'deposit';
 
+/** The ways by which a keeper reaches a member. */
+export interface Roads {
+  readonly router: Router;
+  readonly bulkSync: Pick<BulkSync, 'request'>;
+}
+
 /** The departure of entries that this node keeps until a member holds them. */
 export class Keeping extends Departure {
   readonly since: KeptSince;
@@ -33,13 +42,15 @@ export class Keeping extends Departure {
   isWhole = false;
   /** If this node had only tombstones when it left: the clock time until which it keeps them at least. */
   deletesUntil: number | null = null;
-  /** Counts the batches that keepers have deposited here. A try that began before the latest one is worthless. */
-  deposits = 0;
+  /** Counts the deposits here, and the deletes that were repeated. A try that began before the latest one is worthless. */
+  changes = 0;
   /** Null until this node stops. Then the members that it need not ask, and the bystanders that it has asked. */
   #stop: { readonly skipped: readonly string[]; readonly asked: Set<string> } | null = null;
+  readonly #bulkSync: Roads['bulkSync'];
 
-  constructor(state: DepartureContext, router: Router, network: string, since: KeptSince) {
-    super(state, router, network);
+  constructor(state: DepartureContext, roads: Roads, network: string, since: KeptSince) {
+    super(state, roads.router, network);
+    this.#bulkSync = roads.bulkSync;
     this.since = since;
   }
 
@@ -67,20 +78,48 @@ export class Keeping extends Departure {
   }
 
   async handTo(member: string, goesOn: (ack: WriteAck) => boolean): Promise<Reply> {
-    const { deposits, network, state } = this;
+    const { changes, network, state } = this;
     const outbox = this.router.outboxes.of(network, member);
     const copy = new FinalCopy(state, network);
     const isMember = state.attachments.isParticipant(network, member);
     if (!isMember) this.#stop?.asked.add(member);
     const reply = await (isMember ? copy.handTo(outbox, goesOn) : copy.deposit(outbox, goesOn));
     if (reply !== 'holds') return reply;
-    if (this.deposits !== deposits) return 'unknown';
+    if (isMember && !(await this.#searchForDeleted(member))) return 'unknown';
+    if (this.changes !== changes) return 'unknown';
     if (this.isWhole) sayComplete(state, outbox);
     return reply;
   }
 
+  /** Takes a lasting write that a member has sent. If this node has deleted it, the member gets a new tombstone. */
+  received(member: string, write: EntryLocation & EntryVersion): void {
+    const { localName: owner, store, versionVectors } = this.state;
+    const { keyspace, table, key, time } = write;
+    if (write.isDeleted || store.get(keyspace, table, key) !== undefined) return;
+    if (versionVectors.judge(write, write) !== 'deleted') return;
+    this.changes += 1;
+    const tombstone = encodeTableEventMessage({
+      ...{ kind: 'delete', keyspace, table, key, owner, time: time + 1 },
+      ...{ value: '', residualReapSeconds: 0, history: NO_HISTORY, serial: 0 },
+    });
+    this.router.outboxes.of(this.network, member).ask('', WRITES_KIND.direct, tombstone, () => {});
+  }
+
   exhausted(): void {
     if (this.#stop !== null) this.giveUp();
+  }
+
+  /**
+   * The copy lacks the deletes whose tombstones were evicted. A sync brings the member's entries to `received`, and gives
+   * the member the version vectors. @returns whether it has succeeded, or was needless
+   */
+  async #searchForDeleted(member: string): Promise<boolean> {
+    const { network, state } = this;
+    if (!keyspacesFor(network, 'network').some((it) => state.versionVectors.hasEvicted(it)))
+      return true;
+    return new Promise((done) =>
+      this.#bulkSync.request(member, [network], 'all', (error) => done(error === null)),
+    );
   }
 
   /** Whether the members run, but this node cannot reach them. A deposit is not passed on, or it could circle for good. */

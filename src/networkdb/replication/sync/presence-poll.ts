@@ -14,7 +14,8 @@ import { attachmentMessage } from '../spread/gossip/cluster-gossip.ts';
 /*
  * A joiner may not have heard yet that a node is on its network, or keeps the entries. So it asks the other nodes by
  * packet. The question carries its own attachment, and the answer that of the node, if it has one. A leaver adds some
- * members, because it may just have handed its entries to one of them.
+ * members, because it may just have handed its entries to one of them. If the network has few, any node adds those that
+ * hold its lasting entries, because the joiner may have missed that news, and they may be silent by now.
  *
  * Only an answer counts. A node that gives none is asked again, and then dialled (`join-sync.ts`).
  */
@@ -93,7 +94,12 @@ export class PresencePolls {
     const { attachments, localName: node } = this.#state;
     this.#onAsked(network);
     const members = attachments.own(network)?.isLeaving ? attachments.participants(network) : [];
-    const named = members.filter((it) => it !== asker).slice(0, MAX_NAMED);
+    const holders = (
+      attachments.participantCount(network) > MAX_NAMED ? [] : [...attachments.peers()]
+    ).filter((it) => attachments.peer(it, network)?.holdsLasting === true);
+    const named = [...new Set([...members, ...holders])]
+      .filter((it) => it !== asker)
+      .slice(0, MAX_NAMED);
     this.#send([asker], [...named, node], { network, node, note: JOIN_NOTE.presenceAnswer, time });
   }
 

@@ -53,6 +53,40 @@ test('a join waits for a silent member or keeper, and resolves with its entries'
   );
 });
 
+test('a joiner that has missed the news of the entries hears of their silent holder from the others', async () => {
+  for (const [knowsJoin, silentMs] of [
+    [true, 0],
+    [false, 0],
+    [false, 15_000],
+  ] as const)
+    await simulate({ seed: 1, nodes: 4, checks: true }, async (world) => {
+      const [next, holder] = [world.node('n1'), world.node('n4')];
+      for (const { db } of world.nodes) db.on('warning', () => undefined);
+      if (knowsJoin) await holder.db.joinNetwork('tenant');
+      await world.sleep(3_000);
+      world.partition([[next]]);
+      const held = holder.db.network('tenant') ?? (await holder.db.joinNetwork('tenant', AT_ONCE));
+      policies(held).set('ingress', 'deny');
+      await world.sleep(3_000);
+      world.heal();
+      world.partition([[holder]]);
+      await world.sleep(silentMs);
+      await waitsAndGetsPolicy(world, next, 20_000);
+    });
+});
+
+test('a join that cannot reach the only member says how to end its wait', async () => {
+  await simulate({ seed: 1, nodes: 3 }, async (world) => {
+    const [{ db }, third, member] = [world.node('n1'), world.node('n2'), world.node('n3')];
+    for (const node of world.nodes) node.db.on('warning', () => undefined);
+    policies(await member.db.joinNetwork('tenant')).set('ingress', 'deny');
+    world.cut('n1', 'n3');
+    await assert.rejects(db.joinNetwork('tenant', { timeoutMs: 30_000 }), /host that reaches both/);
+    await third.db.joinNetwork('tenant');
+    await db.network('tenant')?.ready({ timeoutMs: 60_000 });
+  });
+});
+
 test('a process that has started since the failure waits too', async () => {
   await withSilentHolder(async (world) => waitsAndGetsPolicy(world, await world.spawn()));
 });
@@ -112,6 +146,24 @@ test('the wait ends when the port of the member is closed', async () => {
   });
 });
 
+test('the wait ends when the operator has the member forgotten, and the checkers accept that', async () => {
+  await simulate({ seed: 1, nodes: 2, checks: true }, async (world) => {
+    const [{ db }, holder] = [world.node('n1'), world.node('n2')];
+    db.on('warning', () => undefined);
+    policies(await holder.db.joinNetwork('tenant')).set('ingress', 'deny');
+    await world.sleep(1_000);
+    world.partition([[holder]]);
+    holder.crash();
+    const network = await db.joinNetwork('tenant', AT_ONCE);
+    await world.sleep(20_000);
+    assert.equal(network.standing, 'joining');
+    const { host, port } = db.localMember;
+    for await (const line of db.queries.ask({ host, port }, { ask: 'forget', name: 'n2' }))
+      assert.deepEqual(line, { wasFailed: true });
+    await network.ready({ timeoutMs: 5_000 });
+  });
+});
+
 /** Lets a host with a tables file set a policy on `tenant`, perhaps leave that, and crash. */
 async function withCrashedSaver(
   leaves: boolean,
@@ -144,13 +196,17 @@ test('a join waits for the restart of a crashed member or keeper that has a tabl
           });
 });
 
-slow('that wait ends two minutes after its port was found closed', async () => {
+slow('that wait ends two minutes after its port was found closed, with a warning', async () => {
   await withCrashedSaver(true, async (world) => {
     await world.sleep(20_000);
-    const network = await world.node('n2').db.joinNetwork('tenant', AT_ONCE);
+    const { db } = world.node('n2');
+    const network = await db.joinNetwork('tenant', AT_ONCE);
     await world.sleep(115_000);
     assert.equal(network.standing, 'joining');
+    const messages: string[] = [];
+    db.on('warning', ({ code, message }) => code === 'WARN_READY_ALONE' && messages.push(message));
     await network.ready({ timeoutMs: 10_000 });
+    assert.match(messages.join(), /crashed member \(saver\)/);
   });
 });
 

@@ -111,15 +111,61 @@ slow(
   },
 );
 
-slow('an update by a member of 1.9 is no conflict', needs('1.9'), async () => {
-  const older = await programOf('1.9');
-  await simulate({ nodes: 1 }, async (world) => {
-    const told: string[] = [];
-    const creator = await open(world.node('n1'), LASTING, told);
-    create(creator);
-    world.createDb = older.create;
-    const table = await open(await world.spawn(), LASTING, told);
-    await apart(world, [creator, table], { n2: [set] });
-    assert.deepEqual([creator.get('k'), told], ['set created', []]);
-  });
+test('a writer that has left the network is told too, whoever holds its entry at the heal', async () => {
+  for (const side of [['n1'], ['n1', 'n3']])
+    await simulate({ nodes: 3 }, async (world) => {
+      const told: string[] = [];
+      const [first, second] = await Promise.all(world.nodes.map((it) => open(it, LASTING, told)));
+      world.partition([side]);
+      create(first!);
+      world.node('n1').db.network('prod')?.leave();
+      await world.sleep(500);
+      set(second!);
+      world.heal();
+      await world.sleep(8_000);
+      assert.deepEqual(told, ['n1: n2 beat n1']);
+    });
 });
+
+slow('beside a member of 1.9, a loss is reported, and an update is not', needs('1.9'), async () => {
+  const older = await programOf('1.9');
+  const scripts: [Script, told: string[]][] = [
+    [{ n1: [create], n2: [create] }, ['n1: n2 beat n1']],
+    [{ n1: [create], n2: [set] }, ['n1: n2 beat n1']],
+    [{ before: [create], n3: [set] }, []],
+    [{ before: [create], n3: [set], n2: [set] }, []],
+    [{ n1: [set], n2: [create] }, []],
+  ];
+  for (const [script, expected] of scripts)
+    await simulate({ nodes: 2 }, async (world) => {
+      const told: string[] = [];
+      world.createDb = older.create;
+      await world.spawn();
+      const tables = await Promise.all(world.nodes.map((it) => open(it, LASTING, told)));
+      await apart(world, tables, script);
+      assert.deepEqual(told, expected);
+    });
+});
+
+slow(
+  'nor is an update of an entry whose id a member of 1.9 has dropped',
+  needs('1.9'),
+  async () => {
+    const older = await programOf('1.9');
+    await simulate({ nodes: 2 }, async (world) => {
+      const told: string[] = [];
+      world.createDb = older.create;
+      const former = await world.spawn();
+      const creator = await open(world.node('n1'), LASTING, told);
+      await open(former, LASTING, told);
+      create(creator);
+      await world.sleep(500);
+      world.cut('n1', 'n2');
+      const table = await open(world.node('n2'), LASTING, told);
+      world.heal();
+      await former.stop();
+      await apart(world, [creator, table], { n2: [set] });
+      assert.deepEqual([creator.get('k'), told], ['set created', []]);
+    });
+  },
+);

@@ -427,3 +427,24 @@ test('a keeper of deletes alone offers them from its tables file after a restart
     [WITH_FILE, WITH_FILE, {}],
   );
 });
+
+test('a keeper delivers the deletes whose tombstones it has evicted, and passes on its record of them', async () => {
+  const config = { limits: { maxTombstones: 3 } };
+  for (const isPassedOn of [false, true])
+    await simulate({ seed: 1, nodes: 3, config }, async (world) => {
+      const [away, keeper, next] = [...world.nodes] as Hosts;
+      const stale = await away.db.joinNetwork('tenant');
+      const held = await keeper.db.joinNetwork('tenant');
+      const keys = Array.from({ length: 10 }, (_, at) => `grant-${at}`);
+      for (const key of ['ingress', ...keys]) policies(held).set(key, 'allow');
+      await held.flush();
+      world.partition([[away]]);
+      await world.sleep(15_000);
+      for (const key of keys) policies(held).delete(key);
+      held.leave();
+      if (isPassedOn) await next.db.joinNetwork('tenant');
+      await world.sleep(1_000);
+      world.heal();
+      await world.until(() => policies(stale).size === 1, { withinMs: 120_000 });
+    });
+});
