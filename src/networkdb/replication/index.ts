@@ -8,7 +8,7 @@ export type { FlushOptions, FlushResult } from './flush/flush.ts';
 export { flush } from './flush/flush.ts';
 export type { FlusherSide } from './flush/join-barrier/flusher.ts';
 export type { MajorityCount, QuorumSize } from './flush/quorum-size.ts';
-export { attachmentChecksum, localPushPull } from './inbound/attachment-exchange.ts';
+export { localPushPull } from './inbound/attachment-exchange.ts';
 export type { HandlerParts } from './inbound/handlers.ts';
 export { replay } from './inbound/handlers.ts';
 export type { Inbound } from './inbound/inbound.ts';
