@@ -350,6 +350,7 @@ slow('local writes are sent before a backlog of relayed ones', () => {
   };
   for (let i = 0; i < 200; i += 1) a.engine.writer.create(at(`relayed${i}`), new Uint8Array(100));
   cluster.clock.runFor(3);
+  order.length = 0;
   b.engine.writer.create(at('mine'), encode('v'));
   cluster.clock.runFor(4_000);
   const mine = order.findIndex((text) => text.includes('mine'));
