@@ -1,6 +1,5 @@
 import type { BootstrapBlocker, ReadinessEvidence } from '../../../memberlist/index.ts';
 import type { SilentSeeds } from '../../config.ts';
-import type { Obstacle } from './obstacles.ts';
 
 /*
  * A member without a copy starts a network only once every host of its seeds has answered. A stalled deploy loses
@@ -14,6 +13,13 @@ export interface Patience {
   /** Whether a tables file gave the member a copy. */
   readonly hasSavedCopy: boolean;
   readonly dnsCacheMs: number;
+}
+
+/** A wait for an answer that is missing. `Obstacle` explains the fields. */
+export interface SeedWait extends Readonly<Record<'text' | 'wayOut', string>> {
+  readonly cause: 'seeds';
+  readonly limitMs: number;
+  readonly doubt: string | undefined;
 }
 
 export const RETRY_MS = 1_000;
@@ -45,7 +51,7 @@ function limitOf({ kind, isFutile }: BootstrapBlocker, patience: Patience): numb
 export function longestSeedWait(
   blockers: readonly BootstrapBlocker[],
   patience: Patience,
-): Obstacle | null {
+): SeedWait | null {
   const limitMs = blockers.reduce((most, it) => Math.max(most, limitOf(it, patience)), 0);
   const longest = blockers.filter((it) => limitOf(it, patience) === limitMs);
   const isUsual = ({ kind }: BootstrapBlocker): boolean =>
