@@ -5,10 +5,12 @@ import {
   lstatSync,
   mkdirSync,
   mkdtempSync,
+  readdirSync,
   readFileSync,
   rmSync,
   statSync,
   symlinkSync,
+  utimesSync,
   writeFileSync,
 } from 'node:fs';
 import { open } from 'node:fs/promises';
@@ -143,6 +145,23 @@ test(
     });
   },
 );
+
+test('writes of one file at once all succeed, and clear away what a dead writer has left', async () => {
+  await inFolder(async (folder) => {
+    const path = join(folder, 'keys');
+    writeFileSync(`${path}.new`, 'half of');
+    utimesSync(`${path}.new`, 1000, 1000);
+    const write = (text: string) => new Promise((done) => nodeFiles().write(path, text, done));
+    assert.equal(await write('first'), null);
+    const texts = ['a', 'b', 'c', 'd', 'e', 'f'];
+    assert.deepEqual(
+      await Promise.all(texts.map(write)),
+      texts.map(() => null),
+    );
+    assert.ok(texts.includes(readFileSync(path, 'utf8')));
+    assert.deepEqual(readdirSync(folder), ['keys']);
+  });
+});
 
 test('a log loses only its corrupt line and has its own size limit', async () => {
   await inFolder(async (folder) => {
