@@ -1,6 +1,8 @@
 import type { TableWarnings } from '../../warnings.ts';
 import type { Damage } from './log-contents.ts';
 import type { LogFile } from './log-file.ts';
+import { linesOfLog } from './long-lines.ts';
+import { LogReader } from './tables-file-text.ts';
 
 /*
  * Damage is reported only if the file shows it. A file that is empty, or that was cut exactly at the end of a line,
@@ -10,16 +12,25 @@ import type { LogFile } from './log-file.ts';
 /** Suffix for the copy of a damaged file. */
 const COPY = '.damaged';
 
-/** Keeps a copy of a damaged tables file for an operator, as long as that does not stand in the way of saving. */
+/**
+ * Keeps what could not be read of a damaged tables file for an operator, as long as that does not stand in the way of
+ * saving. The copy lacks the entries that were loaded, because it would keep their values after a delete.
+ */
 export class DamagedCopy {
   /** What the latest read found, until it has been reported. */
   found: Damage | null = null;
   readonly #file: LogFile;
+  readonly #label: string;
   readonly #report: (warning: (warn: TableWarnings) => void) => void;
 
   /** @param report - queues a warning, which is raised once the application can listen for it */
-  constructor(file: LogFile, report: (warning: (warn: TableWarnings) => void) => void) {
+  constructor(
+    file: LogFile,
+    label: string,
+    report: (warning: (warn: TableWarnings) => void) => void,
+  ) {
     this.#file = file;
+    this.#label = label;
     this.#report = report;
   }
 
@@ -53,9 +64,17 @@ export class DamagedCopy {
   /** @returns the path of the copy, or null if it could not be written */
   async #copy(): Promise<string | null> {
     const path = this.#file.path + COPY;
-    return this.#file.copyTo(path).then(
+    return this.#file.writeCopy(path, this.#linesWithoutEntries()).then(
       () => path,
       () => null,
     );
+  }
+
+  async *#linesWithoutEntries(): AsyncGenerator<string, void> {
+    const reader = new LogReader(this.#label);
+    for await (const lines of linesOfLog(this.#file.read(), () => this.#file.read()))
+      yield lines
+        .map((line) => (line !== '' && reader.read(line) === null ? `${line}\n` : ''))
+        .join('');
   }
 }

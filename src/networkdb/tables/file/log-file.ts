@@ -102,8 +102,8 @@ export class LogFile {
     await this.#noteState(size.bytes);
   }
 
-  async copyTo(path: string): Promise<void> {
-    await this.#streams.replace(path, this.#streams.read(this.path, this.#mayBeExposed));
+  async writeCopy(path: string, pieces: AsyncIterable<string>): Promise<void> {
+    await this.#streams.replace(path, pieces);
   }
 
   /** Removes a copy, if the `FileStore` supports that. @returns whether there was one */

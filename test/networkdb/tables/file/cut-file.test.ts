@@ -71,7 +71,7 @@ test('an empty file, a bare header and a file without its last line feed raise n
     assert.deepEqual((await runFrom(text)).warnings, [], text);
 });
 
-test('a job that only reads a damaged file and stops at once is warned, and leaves a copy', async () => {
+test('a job that only reads a damaged file and stops at once is warned, and leaves a copy without the entries', async () => {
   const damaged = (await wholeFile()).replace('"a"', '"x"');
   for (const stop of ['stop', 'close'] as const) {
     const files = new MemoryFiles();
@@ -83,6 +83,11 @@ test('a job that only reads a damaged file and stops at once is warned, and leav
       await db[stop]();
     });
     assert.match(warnings.join('\n'), /^the tables file \/tables: line \d is damaged.*$/, stop);
-    assert.equal(files.get(`${PATH}.damaged`), damaged);
+    const entries = (text: string | null) => text?.split('\n').filter((it) => /^\w{8} /.test(it));
+    assert.ok(entries(damaged)!.length > 1);
+    assert.deepEqual(
+      entries(files.get(`${PATH}.damaged`)),
+      entries(damaged)?.filter((it) => it.includes('"x"')),
+    );
   }
 });

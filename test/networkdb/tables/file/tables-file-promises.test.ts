@@ -244,7 +244,7 @@ test('the warning of a damaged file names no copy that could not be written', as
     files.fault = 'noCopy';
     const { warnings } = await start(world, files);
     await world.sleep(20_000);
-    assert.doesNotMatch(warnings.join(), /The original is in/);
+    assert.doesNotMatch(warnings.join(), /What could not be read is in/);
     assert.match(warnings.join(), /line 2 is damaged/);
   });
 });

@@ -176,7 +176,7 @@ test('the copy of a damaged file gives way when the entries need its room', asyn
     const files = new SmallVolume(10_000);
     files.set(PATH, `${logHead('')}${'?'.repeat(4_000)}\n${line('a', '1')}`);
     const { table, warnings } = await start(world, files);
-    assert.match(warnings.join(), /line 3 is damaged.*The original is in/);
+    assert.match(warnings.join(), /line 3 is damaged.*What could not be read is in/);
     table.set('b', 'x'.repeat(7_000));
     await world.sleep(1_000);
     assert.deepEqual(
@@ -198,7 +198,7 @@ for (const capacity of [Infinity, 4_096]) {
       assert.deepEqual(read(files.get(PATH)), { values: new Map([['a', '1']]), damaged: [] });
       assert.equal(warnings.length, 1);
       assert.match(warnings.join(), /has only zero bytes/);
-      assert.equal(files.sizeOf(COPY), capacity === Infinity ? 4_096 : 0);
+      assert.equal(files.sizeOf(COPY), capacity === Infinity ? 4_097 : 0);
     });
   });
 }
