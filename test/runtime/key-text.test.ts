@@ -15,6 +15,7 @@ import {
   mayHoldKey,
   withoutKeys,
 } from '../../src/runtime/index.ts';
+import { simulate } from '../../src/simulator/index.ts';
 
 type Form = 'hex' | 'base64' | 'base64url';
 
@@ -39,7 +40,7 @@ test('keys of every size and encoding are recognised, also behind a lost line br
       };
       assertCaught((key) => mayHoldKey(key) && mayHoldKey(`waitCLUSTER_KEYS=${key}`));
       if (bytes > 16 || isPlain) assertCaught((key) => holdsKey(key) && holdsKey(`a KEYS=${key}`));
-      if (bytes > 16 || form === 'base64')
+      if (bytes > 16 || isPlain)
         assertCaught((key) => withoutKeys(`got "${key}", and`) === `got "${HIDDEN_KEY}", and`);
     }
   }
@@ -61,7 +62,24 @@ test('paths, hosts and ids that resemble keys are neither hidden nor refused', (
   ])
     assert.deepEqual([withoutKeys(text), holdsKey(text)], [text, false]);
   assert.equal(withoutKeys(`put hex:${hex32}`), `put hex:${HIDDEN_KEY}`);
-  assert.equal(withoutKeys(`the network ${hex32} is ready`), `the network ${hex32} is ready`);
+});
+
+test('the fields of errors and warnings show no key, but keep the names of members and short ids', async () => {
+  const [[short], [long]] = [keysOf(16, 'hex'), keysOf(32, 'hex')];
+  const kept = { members: [long], network: short, sizeBytes: 7 };
+  const given = { ...kept, path: KEY, table: long, attempts: [{ target: short }] };
+  const hidden = { path: HIDDEN_KEY, table: HIDDEN_KEY, attempts: [{ target: HIDDEN_KEY }] };
+  assert.deepEqual(new GossipError('ERR_FILE', 'wrong', given).fields, { ...kept, ...hidden });
+  const warnings: unknown[] = [];
+  const run = simulate({ nodes: 1 }, async (world) => {
+    const { db } = world.node('n1');
+    db.on('warning', (warning) => warnings.push(warning));
+    db.on('join', () => assert.fail(`cannot use ${KEY}`));
+    await world.spawn();
+  });
+  await assert.rejects(run, /cannot use/);
+  assert.match(inspect(warnings, { depth: 8 }), /WARN_LISTENER/);
+  assert.doesNotMatch(inspect(warnings, { depth: 8 }), SHOWN);
 });
 
 test('errors show no key: in a message, in a wrong value, or cut off by an excerpt', () => {

@@ -1,10 +1,10 @@
 import { inspect, types } from 'node:util';
 
-import { withoutKeys } from '../key-text.ts';
+import { fieldsWithoutKeys, withoutKeys } from '../key-text.ts';
 import type { LogFields, Logger } from '../logger.ts';
 import { printable } from '../text.ts';
 import { caught, inContext } from './callbacks.ts';
-import { errorText, errorWithoutKeys, withoutProperties } from './thrown.ts';
+import { errorText, hideInError, withoutProperties } from './thrown.ts';
 
 type Level = keyof Logger;
 type CodedError = Error & { readonly code?: unknown };
@@ -24,7 +24,11 @@ export function hostLogger(
   let hasFailed = false;
   const writeLine = writerFor(logger);
   const writePrintable: Write = (level, fields, message) =>
-    writeLine(level, mapValues(fields, shownField), withoutKeys(printable(message)));
+    writeLine(
+      level,
+      mapValues(fieldsWithoutKeys(fields, hideInError), printableValue),
+      withoutKeys(printable(message)),
+    );
   const write = caught(writePrintable, (error) => {
     if (hasFailed) return;
     hasFailed = true;
@@ -143,23 +147,6 @@ function mapValues(
     Object.entries(fields).map(([name, value]) => [name, change(value, name)]),
   );
 }
-
-function shownField(value: unknown, name: string): unknown {
-  return printableValue(name === 'node' ? value : valueWithoutKeys(value, MAX_DEPTH));
-}
-
-function valueWithoutKeys(value: unknown, depth: number): unknown {
-  if (typeof value === 'string') return withoutKeys(value);
-  if (types.isNativeError(value)) return errorWithoutKeys(value);
-  if (depth === 0 || typeof value !== 'object' || value === null) return value;
-  const inner = (each: unknown): unknown => valueWithoutKeys(each, depth - 1);
-  if (Array.isArray(value)) return value.map(inner);
-  const isPlain = Object.getPrototypeOf(value) === Object.prototype;
-  return isPlain ? mapValues(value as LogFields, inner) : value;
-}
-
-/** Reaches the texts in a list of records, such as the attempts of a join. */
-const MAX_DEPTH = 2;
 
 function printableValue(value: unknown): unknown {
   if (typeof value === 'string') return printable(value);
