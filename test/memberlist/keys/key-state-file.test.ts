@@ -15,7 +15,7 @@ import {
   listOf,
   ringOf,
 } from '../../support/key-cluster.ts';
-import { keyOf, NEW, OLD, R1 } from '../../support/key-events.ts';
+import { keyOf, NEW, OLD, R1, R2 } from '../../support/key-events.ts';
 import { needs } from '../../support/releases.ts';
 import { slow } from '../../support/slow.ts';
 
@@ -86,6 +86,50 @@ slow(
     await cluster.close();
   },
 );
+
+slow('wrong keys, with which two members meet, can be rolled back to the saved one', async () => {
+  for (const isTyped of [false, true]) {
+    const cluster = new KeyCluster();
+    const disks = [new MemoryFiles(), new MemoryFiles()];
+    const deploy = async (key: RingKey): Promise<KeyNode[]> => {
+      const nodes: KeyNode[] = [];
+      for (const files of disks) {
+        if (isTyped) files.set(KEY_FILE, listOf(key));
+        nodes.push(
+          await cluster.start(isTyped ? [] : [key], { files, ...(nodes[0] && { seed: nodes[0] }) }),
+        );
+      }
+      cluster.runFor(READ_MS);
+      return nodes;
+    };
+    let nodes = await deploy(OLD);
+    await cluster.settle(nodes[0]!.member.rotateKey({ revoke: true, key: NEW.bytes }));
+    for (const key of [R1, R2, OLD, OLD]) {
+      for (const { member } of nodes) await cluster.settle(member.close());
+      nodes = await deploy(key);
+      for (const node of nodes) assertRing(node, key === OLD ? NEW : key);
+    }
+    await cluster.close();
+  }
+});
+
+test('the golden state of format 2.2 is what a member saves and opens', async () => {
+  const cluster = new KeyCluster();
+  const [before, sample] = ['2.1', '2.2'].map((version) =>
+    readFileSync(`test/golden/key-file-${version}-state.txt`, 'utf8').replaceAll('\r', ''),
+  );
+  const files = diskWith(listOf(R1));
+  files.set(STATE, before!);
+  const seed = await cluster.start([R1]);
+  const { member } = await cluster.start([], { files, seed });
+  await cluster.settle(member.close());
+  const undated = (text?: string | null) => text?.replace(/ \d{13}/, '');
+  assert.equal(undated(files.get(STATE)), undated(sample));
+  files.set(STATE, sample!);
+  files.set(KEY_FILE, listOf(OLD));
+  assertRing(await cluster.start([], { files }), NEW);
+  await cluster.close();
+});
 
 test("a text that replaces a member's own file is never overwritten, even if it is invalid", async () => {
   for (const text of [listOf(OLD), 'half a key']) {
