@@ -8,8 +8,6 @@ export interface SecretStore {
 
 /** Replaces the cluster's key with a random one, and revokes the old one. It finishes a run that was interrupted. */
 export async function rotate(db: NetworkDB, store: SecretStore): Promise<KeyRotationResult> {
-  // With wrong ports or seeds, this job would be a cluster of its own, and store a key that the service lacks.
-  if (db.members().length === 1) throw new Error('the controller has found no member');
   const [old, next] = await store.get();
   if (old !== undefined && next !== undefined) await assertInterrupted(db, old, next);
   return db.rotateKey({

@@ -23,6 +23,8 @@ export const KEY_PROMISES = ['resolved', 'storable', 'together', 'finished', 'ty
 
 /** Every member has noticed a partition after this time. */
 const NOTICED_MS = 30_000;
+/** Newcomers pass for replacements after this time. */
+const SETTLED_MS = 90_000;
 const HEALING_MS = 300_000;
 /** The manual's half a minute, after which a removed key is worthless. */
 const WORTHLESS_MS = 30_000;
@@ -44,7 +46,8 @@ class Episode {
   readonly #promised: string[] = [];
   /** The hosts on one side of the partition. */
   #apart: string[] = [];
-  #newcomer: Pod | null = null;
+  /** The members that have started during the partition. They are stopped after it. */
+  readonly #newcomers: Pod[] = [];
 
   constructor(service: Service, step: Step) {
     this.#service = service;
@@ -60,7 +63,7 @@ class Episode {
     service.count(`keys: ${this.#trouble}`);
     if (kind === 'changeKey') await this.#takeSteps();
     else await this.#meet(async (caller) => this.#call(caller));
-    if (this.#newcomer !== null) await service.remove(this.#newcomer);
+    for (const pod of this.#newcomers) await service.remove(pod);
     service.check('storable', await service.admits(service.stored), 'the stored list is refused');
     for (const key of this.#promised) {
       const isLatest = key === this.#promised.at(-1) && service.stored.length === 1;
@@ -90,15 +93,7 @@ class Episode {
       this.#split();
       await world.sleep(this.#pick([0, NOTICED_MS, NOTICED_MS]));
     }
-    // A new member learns only from today's members who is behind the partition.
-    if (trouble === 'a partition and a new member' && !service.isMixed) {
-      await world.sleep(NOTICED_MS);
-      const isApart = this.#apart.includes(caller.host);
-      caller = await service.add(service.newest, (host) => {
-        if (isApart) world.partition([[...this.#apart, host]]);
-      });
-      this.#newcomer = caller;
-    }
+    if (trouble === 'a partition and newcomers') caller = await this.#addNewcomers(caller);
     const disturb = async (): Promise<void> => {
       await world.sleep(this.#step.ms * this.#pick([0.1, 1, 30]));
       if (trouble === 'a partition meanwhile') this.#split();
@@ -109,16 +104,40 @@ class Episode {
     await Promise.all([act(caller), disturb()]);
     await world.sleep(SYNC_MS + this.#pick([0, NOTICED_MS]));
     world.heal();
+    this.#apart = [];
     await this.#restartMissing();
     await world.sleep(NOTICED_MS);
+  }
+
+  /**
+   * Starts members on one side, as a job, a scale-up or replacements would. Their seeds may follow the partition.
+   *
+   * @returns the member of that side that makes the call
+   */
+  async #addNewcomers(beside: Pod): Promise<Pod> {
+    const { newest, pods, world } = this.#service;
+    const side = this.#sideOf(beside);
+    for (let count = this.#pick([1, 1, 2, pods.length]); count > 0; count -= 1) {
+      const pod = await this.#service.add(newest, (host) => {
+        if (this.#apart.includes(beside.host)) this.#apart.push(host);
+        world.partition([this.#apart]);
+        return this.#pick([side, pods]);
+      });
+      this.#newcomers.push(pod);
+    }
+    await world.sleep(this.#pick([0, 0, SETTLED_MS]));
+    return this.#pick([beside, ...this.#newcomers]);
+  }
+
+  #sideOf({ host }: Pod): Pod[] {
+    const isApart = this.#apart.includes(host);
+    return this.#service.pods.filter((pod) => this.#apart.includes(pod.host) === isApart);
   }
 
   async #call(caller: Pod): Promise<void> {
     const { kind } = this.#step;
     if (kind === 'rekey') return this.#rotate(caller);
-    // The manual warns that a controller which dies after a late write cannot correct the store.
-    const isRace = kind === 'race' && !/restart|crash/.test(this.#trouble);
-    const callers = isRace ? [caller, this.#pick(this.#callers())] : [caller];
+    const callers = kind === 'race' ? [caller, this.#pick(this.#callers())] : [caller];
     await Promise.all(callers.map(async (pod) => this.#revoke(pod, this.#service.newKey())));
   }
 
@@ -139,8 +158,8 @@ class Episode {
     }
   }
 
-  async #revoke({ node }: Pod, key: string): Promise<void> {
-    const service = this.#service;
+  async #revoke(caller: Pod, key: string): Promise<void> {
+    const [service, { node }] = [this.#service, caller];
     const save = async (keys: string[]): Promise<void> => {
       await node.sleep(this.#pick([1, 20, 2000]));
       service.store(keys);
@@ -156,8 +175,12 @@ class Episode {
     this.#promised.push(key);
     const isOurs = result.fingerprint === keyFingerprint(key);
     service.check('resolved', isOurs, 'a revocation resolved with another key');
-    const isMost = 2 * result.missing.length > service.pods.length;
+    const older = service.pods.filter((pod) => !this.#newcomers.includes(pod));
+    const isMost = 2 * result.missing.length > older.length;
     service.check('together', !isMost, 'a revocation has shut most of the members out');
+    const beside = this.#sideOf(caller).filter((pod) => older.includes(pod));
+    const hasWon = this.#newcomers.length === 0 || 2 * beside.length > older.length;
+    service.check('together', hasWon, 'newcomers have given their side a majority');
     for (const name of result.missing) this.#missing.add(name);
   }
 

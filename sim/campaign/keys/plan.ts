@@ -13,7 +13,7 @@ export const TROUBLES = [
   'none',
   'a partition before',
   'a partition meanwhile',
-  'a partition and a new member',
+  'a partition and newcomers',
   'a partition and a restart',
   'a restart',
   'a crash of the caller',

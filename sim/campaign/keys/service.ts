@@ -76,17 +76,17 @@ export class Service extends Stage {
     pod.disk.set(KEY_FILE, pod.typed);
   }
 
-  /** Starts one more member. @param beforeJoin - gets its address */
-  async add(program?: Program, beforeJoin?: (host: string) => void): Promise<Pod> {
+  /** Starts one more member. @param beforeJoin - gets its address, and returns its seeds */
+  async add(program?: Program, beforeJoin?: (host: string) => Pod[]): Promise<Pod> {
     const at = (this.#added += 1);
     const disk = new Disk(`disk ${at}`);
     disk.hasReadOnlyKeys = this.way === 'a read-only file';
     program ??= this.#programs[at % this.#programs.length] as Program;
     const place = { name: `api-${at}`, host: `10.1.0.${at}`, disk, program, typed: null };
     const pod = Object.assign(place, { node: await this.#start(place) });
-    beforeJoin?.(place.host);
+    const seeds = beforeJoin?.(place.host);
     this.pods.push(pod);
-    await this.#join(pod);
+    await this.#join(pod, seeds);
     return pod;
   }
 
@@ -132,8 +132,8 @@ export class Service extends Stage {
   }
 
   /** A member whose join fails stays up, and goes on asking its seeds. */
-  async #join(pod: Pod): Promise<void> {
-    const seeds = this.pods.filter((other) => other !== pod).map(({ host }) => host);
+  async #join(pod: Pod, listed: readonly Pod[] = this.pods): Promise<void> {
+    const seeds = listed.filter((other) => other !== pod).map(({ host }) => host);
     if (seeds.length > 0) await outcomeOf(pod.node.db.join(seeds));
   }
 

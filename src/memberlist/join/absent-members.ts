@@ -1,57 +1,73 @@
 import type { Address } from '../../runtime/index.ts';
 import { sameAddress } from '../../runtime/index.ts';
 import type { Uses } from '../member-context.ts';
+import type { Member } from '../members/member.ts';
+import { isMember } from '../members/member.ts';
 import type { Peer, Pinger } from '../packets/pinger.ts';
 import type { LostMembers } from './lost-members.ts';
+import { isOwnHost } from './seed-survey.ts';
 
-type Context = Uses<'delegates' | 'endpoints' | 'events' | 'local' | 'table'> & {
-  readonly seeds: { unansweredHosts(): string[] };
+type Context = Uses<'delegates' | 'endpoints' | 'events' | 'local' | 'ports' | 'table'> & {
+  readonly seeds: { hosts(): Address[]; unansweredHosts(): string[] };
   readonly pinger: Pinger;
   readonly rejoin: { readonly lost: LostMembers };
 };
 
+/** The clock times at which we first listed a member, last had a sign of its life, and saw it fail or leave. */
+type Run = Pick<Member, 'name' | 'host'> & Record<'listedAt' | 'heardAt' | 'goneAt', number>;
+
 /**
  * Tells which failed members may still run behind a partition, and so whether this side is the larger one. A firewall
  * that rejects connections makes the other side look crashed, and nothing here can tell the two apart.
+ *
+ * Either side can gain members, so each failure must have been outlived by most of those that were there before it.
+ * A newcomer knows of no such failure, and learns of it from the answers of the others (`isOutnumbered`).
  */
 export class AbsentMembers {
   readonly #context: Context;
   readonly #pinged = new WeakSet<Peer>();
   /** The failed members that we reach, but with which we share no key. */
   readonly #strangers = new WeakSet<Peer>();
-  /** The hosts on which we have known a member, oldest first. */
-  readonly #knownHosts = new Set<string>();
+  /** The runs that have ended, in that order. */
+  readonly #runs: Run[] = [];
 
   constructor(context: Context) {
     this.#context = context;
-    context.events.listeners.on('join', ({ host }) => {
-      const [oldest = host] = this.#knownHosts.add(host);
-      if (this.#knownHosts.size > MAX_HOSTS) this.#knownHosts.delete(oldest);
-    });
+    const { endpoints, events, ports, table } = context;
+    const onGone = ({ host, name, port, state }: Member): void => {
+      const goneAt = ports.clock.now();
+      const listedAt = table.get(name)?.listedAt ?? goneAt;
+      const heardAt = state === 'left' ? goneAt : endpoints.heardAt({ host, port });
+      const latest = Math.max(heardAt, listedAt + TOGETHER_MS, goneAt - DETECTION_MS);
+      this.#runs.push({ name, host, listedAt, heardAt: Math.min(latest, goneAt), goneAt });
+      if (this.#runs.length > MAX_RUNS) this.#runs.shift();
+    };
+    events.listeners.on('fail', onGone);
+    events.listeners.on('leave', onGone);
   }
 
-  /** The failed members that nobody has replaced or forgotten, and whose ports are not closed. */
+  get hasMetMember(): boolean {
+    return this.#runs.length > 0 || this.#context.table.memberCount() > 1;
+  }
+
+  /** The failed members that may still run, and that a revocation would shut out. */
   names(): string[] {
-    const { delegates, endpoints, rejoin } = this.#context;
-    const hasEnded = (name: string): boolean => {
-      const peer = rejoin.lost.get(name);
-      const holder = peer && endpoints.find(peer.address);
-      return rejoin.lost.hasEnded(name) || (holder?.state === 'alive' && holder.name !== name);
-    };
-    return (delegates.mayStillRun?.() ?? rejoin.lost.names()).filter((it) => !hasEnded(it)).sort();
+    const failed = this.#failed();
+    const open = failed.filter(({ isOver }) => isOver !== true);
+    return [...new Set([...open, ...this.#notOutlived(failed)].map(({ name }) => name))].sort();
   }
 
   /**
    * The seeds that do not answer, and on which we have never known a member. A member that starts behind a partition
-   * sees no failure, so they are its only sign of the other side. Addresses of the other IP family may be twins.
+   * sees no failure, so they are its only sign of the other side.
    */
   strangeSeeds(): string[] {
-    const { local, seeds } = this.#context;
-    const isOurFamily = (host: string): boolean =>
-      host.includes(':') === local.address.host.includes(':');
-    return seeds
-      .unansweredHosts()
-      .filter((host) => isOurFamily(host) && !this.#knownHosts.has(host));
+    const { seeds, table } = this.#context;
+    const known = [...this.#runs, ...table.all().map((it) => it.address)];
+    return this.#otherHosts(
+      seeds.unansweredHosts(),
+      known.map(({ host }) => host),
+    );
   }
 
   /**
@@ -60,14 +76,19 @@ export class AbsentMembers {
    * @param countsStrangers - whether such seeds, and members that refuse all our keys, count against it
    */
   isMajority(count?: number, countsStrangers = true): boolean {
-    const { pinger, rejoin, table } = this.#context;
-    const absent = this.names()
-      .map((name) => rejoin.lost.get(name))
-      .filter((peer) => countsStrangers || peer === undefined || !this.#strangers.has(peer));
-    const against = absent.length + (countsStrangers ? this.strangeSeeds().length : 0);
-    if (2 * (count ?? table.memberCount()) > table.memberCount() + against) return true;
-    for (const peer of absent) {
-      if (peer === undefined || this.#pinged.has(peer)) continue;
+    const { pinger, rejoin, seeds, table } = this.#context;
+    const failed = this.#failed().filter(({ name }) => {
+      const peer = rejoin.lost.get(name);
+      return countsStrangers || peer === undefined || !this.#strangers.has(peer);
+    });
+    const strange = countsStrangers ? this.strangeSeeds().length : 0;
+    const listed = strange === 0 ? [] : seeds.hosts().map(({ host }) => host);
+    const reached = this.#otherHosts(listed, seeds.unansweredHosts()).length + 1;
+    const against = failed.filter(({ isReplaced }) => isReplaced !== true).length + strange;
+    const isMost = 2 * (count ?? table.memberCount()) > table.memberCount() + against;
+    if (isMost && reached > strange && this.#notOutlived(failed).length === 0) return true;
+    for (const peer of failed.flatMap(({ name }) => rejoin.lost.get(name) ?? [])) {
+      if (this.#pinged.has(peer)) continue;
       this.#pinged.add(peer);
       pinger.streamPing(peer, PING_MS, (it) =>
         rejoin.lost.noteAttempt(peer.name, it === 'refused'),
@@ -82,7 +103,50 @@ export class AbsentMembers {
     for (const peer of lost.names().flatMap((name) => lost.get(name) ?? []))
       if (sameAddress(peer.address, address)) this.#strangers.add(peer);
   }
+
+  /** The failed members that nobody has forgotten, and whose ports are neither closed nor another member's. */
+  #failed(): { name: string; isReplaced?: boolean; isOver?: boolean }[] {
+    const { delegates, endpoints, rejoin } = this.#context;
+    const all = delegates.failedMembers?.() ?? rejoin.lost.names().map((name) => ({ name }));
+    return all.filter(({ name }) => {
+      const peer = rejoin.lost.get(name);
+      const holder = peer && endpoints.find(peer.address);
+      return !rejoin.lost.hasEnded(name) && (holder?.state !== 'alive' || holder.name === name);
+    });
+  }
+
+  /** The first group of members that fell silent together, and that were at least half of the members of that time. */
+  #notOutlived(failed: readonly { readonly name: string }[]): Run[] {
+    if (failed.length === 0) return [];
+    const live = this.#context.table.all().filter(isMember);
+    const [isLive, isOpen] = [live, failed].map((some) => new Set(some.map(({ name }) => name)));
+    let open = this.#runs.toReversed().filter(({ name }) => isOpen?.delete(name));
+    for (let first = open.at(-1); first !== undefined; first = open.at(-1)) {
+      const { goneAt: failedAt } = first;
+      const group = open.filter(({ heardAt }) => heardAt <= failedAt);
+      const silentAt = Math.max(...group.map(({ heardAt }) => heardAt));
+      const outlived = this.#runs.filter(
+        (run) => run.goneAt > silentAt && (run.heardAt > failedAt || isLive?.has(run.name)),
+      );
+      const witnesses = [...live, ...outlived].filter(({ listedAt }) => listedAt <= silentAt);
+      if (new Set(witnesses.map(({ name }) => name)).size <= group.length) return group;
+      open = open.filter(({ heardAt }) => heardAt > failedAt);
+    }
+    return [];
+  }
+
+  /** Leaves out `except`, our own host, and addresses of the other IP family, which may be twins. */
+  #otherHosts(hosts: readonly string[], except: readonly string[]): string[] {
+    const [rest, own] = [new Set(hosts), this.#context.local.address.host];
+    for (const host of except) rest.delete(host);
+    const isOurFamily = (host: string): boolean => host.includes(':') === own.includes(':');
+    return [...rest].filter((host) => isOurFamily(host) && !isOwnHost(this.#context, host));
+  }
 }
 
-const MAX_HOSTS = 8192;
+const MAX_RUNS = 2048;
 const PING_MS = 3000;
+/** Members that we have listed within this time of each other have come together, as in the answer to our join. */
+const TOGETHER_MS = 1000;
+/** A failure is noticed within this time. It bounds the silence of a member whose packets come from another address. */
+const DETECTION_MS = 60_000;

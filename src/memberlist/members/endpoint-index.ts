@@ -5,7 +5,7 @@ import { isMember } from './member.ts';
 import type { MemberTable } from './member-table.ts';
 
 /**
- * Tracks which member uses an endpoint, and which key the endpoint used last.
+ * Tracks which member uses an endpoint, and which key the endpoint used last, and when.
  *
  * Stale entries stay until there are too many. Members are indexed only from the first lookup on,
  * because most nodes never need one.
@@ -13,7 +13,7 @@ import type { MemberTable } from './member-table.ts';
 export class EndpointIndex {
   readonly #table: MemberTable;
   #members: Map<string, MemberRecord> | null = null;
-  readonly #lastKeys = new Map<string, string>();
+  readonly #lastKeys = new Map<string, { fingerprint: string; at: number }>();
 
   constructor(table: MemberTable) {
     this.#table = table;
@@ -32,12 +32,19 @@ export class EndpointIndex {
 
   /** Returns the fingerprint of an endpoint's last key. It tells an operator when an old key can be removed. */
   lastKey(endpoint: Address): string | undefined {
-    return this.#lastKeys.get(formatAddress(endpoint));
+    return this.#lastKeys.get(formatAddress(endpoint))?.fingerprint;
   }
 
-  noteKey(from: Address, fingerprint: string): void {
-    if (this.lastKey(from) === fingerprint) return;
-    this.#lastKeys.set(sharedAddressText(from), fingerprint);
+  /** Returns the clock time of an endpoint's last encrypted packet. */
+  heardAt(endpoint: Address): number {
+    return this.#lastKeys.get(formatAddress(endpoint))?.at ?? -Infinity;
+  }
+
+  noteKey(from: Address, fingerprint: string, now: number): void {
+    const last = this.#lastKeys.get(formatAddress(from));
+    const at = Math.floor(now);
+    if (last?.fingerprint === fingerprint) return void (last.at = at);
+    this.#lastKeys.set(sharedAddressText(from), { fingerprint, at });
     if (!this.#isOvergrown(this.#lastKeys)) return;
     const members = this.#index();
     for (const text of this.#lastKeys.keys()) if (!members.has(text)) this.#lastKeys.delete(text);

@@ -5,7 +5,7 @@ import type { KeyStatus } from '../keys/keyring-api.ts';
 import type { MajorityContext } from '../keys/majority.ts';
 import type { Uses } from '../member-context.ts';
 import type { MemberRecord } from '../members/member.ts';
-import { isMember } from '../members/member.ts';
+import { isLivePeer, isMember } from '../members/member.ts';
 import type { AskContext } from './ask-member.ts';
 import { askMember } from './ask-member.ts';
 import type { StatusHead } from './lines.ts';
@@ -13,7 +13,7 @@ import type { StatusHead } from './lines.ts';
 type Context = AskContext & KeysContext & MajorityContext & Uses<'ports' | 'table'>;
 
 /** What a member says about its keys, and about the members that may run behind a partition. */
-interface Report extends Pick<StatusHead, 'absent' | 'admits'> {
+interface Report extends Pick<StatusHead, 'absent' | 'admits' | 'isOutnumbered'> {
   readonly keys: readonly { readonly fingerprint: string }[];
 }
 
@@ -40,13 +40,17 @@ export async function keyStatus(context: Context, fingerprint: string): Promise<
   return Object.freeze(found);
 }
 
-/** The members that may run behind a partition. A member that has joined since learns of them only by asking. */
-export async function absentMembers(context: Context): Promise<string[]> {
-  const peers = context.table.all().filter((record) => isMember(record) && !record.isLocal);
-  return absentIn(
-    context,
-    await reportsOf(context, sample(context.ports.random, peers, WITNESSES)),
-  );
+/**
+ * Asks a few members what a member that has joined during a partition cannot know: who may run behind it, and whether
+ * they see no majority (`doubters`).
+ */
+export async function askWitnesses(
+  context: Context,
+): Promise<Record<'absent' | 'doubters', string[]>> {
+  const peers = context.table.all().filter(isLivePeer);
+  const reports = await reportsOf(context, sample(context.ports.random, peers, WITNESSES));
+  const doubters = [...reports].flatMap(([name, it]) => (it?.isOutnumbered === true ? name : []));
+  return { absent: absentIn(context, reports), doubters: doubters.sort() };
 }
 
 function absentIn({ absent, table }: Context, reports: Map<string, Report | null>): string[] {
@@ -62,10 +66,11 @@ async function reportsOf(context: Context, members: readonly MemberRecord[]) {
     if (isLocal) return { ...reportOf(ours), keys: ours.ring };
     const lines = askMember(context, address, { ask: 'status' }, ANSWER_MS, { signal: undefined });
     for await (const head of lines) {
-      const { absent = [], admits, keys } = head as StatusHead;
+      const { absent = [], admits, isOutnumbered = false, keys } = head as StatusHead;
       // A malformed answer throws here.
       const names = keys.map(({ fingerprint }) => ({ fingerprint }));
-      return { absent: absent.slice(0, MAX_ABSENT).map(String), admits: [...admits], keys: names };
+      const away = absent.slice(0, MAX_ABSENT).map(String);
+      return { absent: away, admits: [...admits], isOutnumbered, keys: names };
     }
     return null;
   };

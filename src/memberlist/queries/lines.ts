@@ -47,6 +47,8 @@ export type StatusHead = Readonly<{
   validInFile: readonly string[];
   /** The failed members that may still run, and that a revocation would shut out. Members of 1.9 do not say. */
   absent?: readonly string[];
+  /** Whether the member sees no majority for a revocation. Members of 1.9 do not say. */
+  isOutnumbered?: boolean;
 }>;
 
 /** In `status`: how much of a limit is used. */

@@ -83,21 +83,81 @@ slow('a job that joins the larger side learns from the members whom it shuts out
   });
 });
 
-slow(
-  'dead machines stop counting a minute after new members have replaced all that failed together',
-  async () => {
+/** Starts a member on the side of these, whose only seed is the first of them. */
+async function spawnBeside(world: World, side: SimNode[]): Promise<SimNode> {
+  const node = await world.spawn({ join: false });
+  side.push(node);
+  world.partition([side]);
+  await node.db.join([side[0]!.host]);
+  return node;
+}
+
+slow('no number of newcomers gives a half or the smaller side a majority', async () => {
+  for (const [nodes, few, newcomers] of [
+    [2, 1, 1],
+    [4, 2, 1],
+    [3, 1, 4],
+  ] as const)
+    for (const [beforeMs, afterMs] of [
+      [0, 0],
+      [NOTICED_MS, 0],
+      [NOTICED_MS, 120_000],
+    ] as const)
+      await simulate({ nodes, config }, async (world) => {
+        await world.sleep(10_000);
+        const side = world.nodes.slice(0, few);
+        world.partition([side]);
+        await world.sleep(beforeMs);
+        while (side.length < few + newcomers) await spawnBeside(world, side);
+        await world.sleep(afterMs);
+        for (const caller of [side.at(-1)!, side[0]!])
+          await assert.rejects(revoke(caller), BLOCKED);
+        for (const isRevoking of [true, false]) {
+          const call = side.at(-1)!.db.rotateKey({ revoke: isRevoking, save: () => assert.fail() });
+          await assert.rejects(call, BLOCKED);
+        }
+        await heal(world);
+      });
+});
+
+slow('newcomers do not outvote the silent seeds of members that have restarted', async () => {
+  await simulate({ nodes: 4, config }, async (world) => {
+    const seeds = world.nodes.map(({ host }) => host);
+    const side: SimNode[] = [];
+    for (const node of world.nodes.slice(0, 2)) await node.stop();
+    for (const host of seeds.slice(0, 2)) side.push(await world.spawn({ host, join: false }));
+    world.partition([side]);
+    for (const { db } of side) await db.join(seeds);
+    await assert.rejects(revoke(await spawnBeside(world, side)), BLOCKED);
+  });
+});
+
+slow('machines that die one by one and are replaced never block a revocation', async () => {
+  for (const stepMs of [15_000, 120_000])
     await simulate({ nodes: 3, config }, async (world) => {
-      for (const name of ['n2', 'n3']) world.node(name).pause(3_600_000);
-      await world.sleep(NOTICED_MS);
-      await world.spawn();
-      await world.sleep(60_000);
-      await assert.rejects(revoke(world.node('n1')), BLOCKED, 'one of two is not enough');
-      await world.spawn();
-      await world.sleep(60_000);
-      await revoke(world.node('n1'));
+      const running = [...world.nodes];
+      for (let count = 0; count < 6; count += 1) {
+        await world.sleep(stepMs);
+        running.shift()!.pause(36_000_000);
+        const node = await world.spawn({ join: false });
+        await node.db.join([running[0]!.host]);
+        running.push(node);
+      }
+      await world.sleep(90_000);
+      await revoke(running[0]!);
     });
-  },
-);
+});
+
+slow('a member that was cut off does not block the others after a death meanwhile', async () => {
+  await simulate({ nodes: 5, config }, async (world) => {
+    await cutOff(world, 'n1');
+    world.node('n5').pause(36_000_000);
+    await world.sleep(300_000);
+    world.heal();
+    await world.until(() => world.node('n1').db.members().length === 4);
+    assert.deepEqual((await revoke(world.node('n1'))).missing, ['n5']);
+  });
+});
 
 slow(
   'a revocation looks for closed ports itself when most of many members have crashed',

@@ -105,6 +105,56 @@ slow(
   },
 );
 
+slow('a controller that dies right after a late write leaves the store to the other', async () => {
+  for (const lateLength of [2, 1])
+    await simulate(options, async (world) => {
+      const late = world.node('n1');
+      let stored = [OLD];
+      let other: Promise<unknown> | undefined;
+      const save = async (keys: string[]): Promise<void> => {
+        if (keys.length === lateLength) {
+          const { db } = world.node('n2');
+          other = db.rotateKey({ revoke: true, key: OTHER, save: (it) => (stored = it) });
+          await world.sleep(10_000);
+          late.crash();
+        }
+        stored = keys;
+      };
+      await late.db.rotateKey({ revoke: true, key: NEW, save }).catch(() => undefined);
+      await other;
+      assert.deepEqual(stored, [OTHER]);
+    });
+});
+
+slow('a single replica saves its own key, at its start if it is its own seed', async () => {
+  for (const isOwnSeed of [false, true])
+    await simulate({ ...options, nodes: 0 }, async (world) => {
+      const { db, host } = await world.spawn({ join: false });
+      if (isOwnSeed) db.setBootstrap([host]);
+      else await world.sleep(61_000);
+      let stored = [OLD];
+      await db.rotateKey({ revoke: true, key: NEW, save: (keys) => (stored = keys) });
+      assert.deepEqual([stored, await admits(world, NEW)], [[NEW], true]);
+    });
+});
+
+slow('a job without seeds, or with a wrong port, saves nothing until it has joined', async () => {
+  for (const hasSeeds of [false, true])
+    await simulate(options, async (world) => {
+      const { host } = world.node('n1');
+      const { db } = await world.spawn({ join: false });
+      if (hasSeeds) await db.join([`${host}:17946`]).catch(() => world.sleep(120_000));
+      let stored = [OLD];
+      const rotate = () => db.rotateKey({ revoke: true, key: NEW, save: (it) => (stored = it) });
+      for (let tries = 0; tries < 3; tries += 1, await world.sleep(45_000))
+        await assert.rejects(rotate(), { code: 'ERR_ROTATION_BLOCKED', message: /met no member/ });
+      assert.deepEqual(stored, [OLD]);
+      await db.join([host]);
+      await rotate();
+      assert.deepEqual([stored, await admits(world, OLD)], [[NEW], false]);
+    });
+});
+
 slow('of two revocations at once, one fails and names the key of the other', async () => {
   await simulate(options, async (world) => {
     const keys = [NEW, OTHER];
