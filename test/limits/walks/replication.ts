@@ -164,4 +164,29 @@ export const REPLICATION: Walks = {
       },
     },
   ],
+  'lost `create()` calls that wait to be reported to writers that have left the network': [
+    {
+      isDear: true,
+      told: /^tables.dropped.limit/,
+      reach: async (scene) => {
+        const { b, c, world } = scene;
+        const creator = await scene.add();
+        let told = 0;
+        creator.node.db.on('writeConflict', () => (told += 1));
+        world.partition([[creator.node, c.node]]);
+        for (const key of keys(10_100)) creator.lasting.create(key, 'first');
+        creator.network.leave();
+        await world.sleep(2_000);
+        for (const key of keys(10_100)) b.lasting.set(key, 'second');
+        world.heal();
+        world.partition([[creator.node]]);
+        await world.until(() => c.lasting.get('k10099') === 'second', { withinMs: 120_000 });
+        return async () => {
+          world.heal();
+          await world.until(() => told >= 10_000, { withinMs: 120_000 });
+          await scene.remove(creator);
+        };
+      },
+    },
+  ],
 };

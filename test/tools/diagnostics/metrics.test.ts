@@ -90,6 +90,7 @@ test('a seed that is down refuses nobody: the first node is ready, and status na
   const { db, host } = await shop.spawnDb({ encryption: { keys: [KEY] } });
   const seeds = [shop.node(1).host, host];
   await shop.settle(db.join(seeds));
+  await shop.settle(db.joinNetwork('shop'));
   let status = 0;
   const request = { method: 'GET', url: '/ready', headers: {}, socket: {} };
   diagnostics(db)(request, { writeHead: (code) => (status = code), end: () => undefined });

@@ -16,7 +16,9 @@ import type { Conflicts } from './conflicts.ts';
  * for a value.
  */
 
-type Context = Uses<'attachments' | 'expiry' | 'life' | 'localName' | 'networks' | 'nodes'>;
+type Context = Uses<
+  'attachments' | 'drop' | 'expiry' | 'life' | 'localName' | 'networks' | 'nodes'
+>;
 
 interface Notice {
   readonly network: string;
@@ -52,7 +54,8 @@ export class Creators {
     if (creator === localName) return this.#conflicts.note(at, winner, loser);
     const join = attachments.peer(creator, network);
     const seesIt = join?.isLeaving === false && join.isJoining !== true;
-    if (seesIt || !isLasting(keyspace) || this.#notices.size >= MAX_NOTICES) return;
+    if (seesIt || !isLasting(keyspace) || !this.#isTellable(creator)) return;
+    if (this.#notices.size >= MAX_NOTICES) return this.#state.drop('limit');
     const body = encodeTableEventMessage({
       ...{ kind: 'create', keyspace, table, key, owner: winner.owner, time: winner.time },
       ...{ value: String(loser.time), residualReapSeconds: 0, history: NO_HISTORY, serial: 0 },
@@ -71,6 +74,10 @@ export class Creators {
     this.#conflicts.note(event, { owner, time }, loser);
   }
 
+  #isTellable(name: string): boolean {
+    return runsRelease2(this.#state, name) && this.#state.nodes.get(name)?.state !== 'left';
+  }
+
   #sendAfter(ms: number): void {
     this.#retry ??= this.#state.life.after(ms, () => {
       this.#retry = null;
@@ -82,9 +89,9 @@ export class Creators {
   #send(notice: Notice): void {
     const { networks, nodes } = this.#state;
     const { network, creator, body } = notice;
-    if (notice.isOnItsWay || nodes.isFailed(creator)) return;
-    if (!nodes.isActive(creator) || !runsRelease2(this.#state, creator) || !networks.has(network))
+    if (!this.#isTellable(creator) || !networks.has(network))
       return void this.#notices.delete(notice);
+    if (notice.isOnItsWay || nodes.isFailed(creator)) return;
     notice.isOnItsWay = true;
     this.#outboxes.of(network, creator).ask('', WRITES_KIND.lostCreate, body, (ack) => {
       notice.isOnItsWay = false;

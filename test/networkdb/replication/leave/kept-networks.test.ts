@@ -233,7 +233,8 @@ test('a leaver keeps the entries in its file if their recipient dies at once', a
       await ingressAt(next);
       next.crash();
       await world.sleep(60_000);
-      assert.equal(await ingressAt(leaver), 'deny');
+      // The join waits for the recipient's restart first, because its file may be newer.
+      assert.equal(policies(await leaver.db.joinNetwork('tenant')).get('ingress'), 'deny');
     },
     [WITH_FILE, WITH_FILE, {}],
   );
