@@ -14,8 +14,9 @@ import { QueueDelay } from './queue-delay.ts';
  *   within a round trip or two.
  *
  * After a pause, both measurements are zero, so the window has a floor. That is `START_BYTES`, or what the uplink
- * carried when it was last busy if that is less. A short probe timeout lowers the floor and the burst allowance (see
- * below) in proportion, because members then suspect a silent node sooner.
+ * carried when it was last busy if that is less. A new process starts with a quarter of it, which a fast uplink makes up
+ * for in one round trip. A short probe timeout lowers the floor and the burst allowance (see below) in proportion,
+ * because members then suspect a silent node sooner.
  *
  * Acknowledgements are read only once in each turn of the event loop. So on a busy host, a burst that exceeds the floor
  * starts a turn or two late, even on a fast uplink.
@@ -57,6 +58,8 @@ export class Uplink {
   readonly delay: QueueDelay;
   readonly #clock: Clock;
   readonly #probes: ProbeTimes;
+  /** The round trip of probes when little was last in flight. */
+  #pathMs = 0;
   #writtenTo = 0;
   #passedTo = 0;
   /**
@@ -130,10 +133,15 @@ export class Uplink {
   }
 
   /**
-   * The most that a record should carry while `linkCount` links take turns. Infinity if full records are small enough.
+   * The most that a record should carry while `linkCount` links take turns. Infinity if full records are small enough. A
+   * round is a small part of what the uplink has lately carried, so that all receivers keep hearing from this node.
    */
   recordBytesFor(linkCount: number): number {
-    const roundBytes = probeTimeoutShare(this.#probes.probeTimeoutMs) * ROUND_BYTES;
+    if (linkCount === 1) return Infinity;
+    const roundBytes = Math.min(
+      probeTimeoutShare(this.#probes.probeTimeoutMs) * ROUND_BYTES,
+      this.#carriedBy(this.#clock.now()) / MAX_GROWTH,
+    );
     const shareBytes = Math.floor(roundBytes / linkCount);
     return shareBytes >= FULL_RECORD_BYTES ? Infinity : Math.max(shareBytes, MIN_RECORD_BYTES);
   }
@@ -173,8 +181,9 @@ export class Uplink {
     this.#carriedAt = now;
     if (wasBusy || this.#carriedBytes > this.#rememberedBytes) {
       this.#rememberedBytes = this.#carriedBytes;
-      this.#bounds = boundsFor(probeTimeoutMs, this.#rememberedBytes);
-    }
+      this.#bounds = boundsFor(probeTimeoutMs, this.#rememberedBytes, this.#carriedBytes);
+    } else if (this.#rememberedBytes === Infinity && this.#carriedBytes > floorBytes)
+      this.#bounds = boundsFor(probeTimeoutMs, Infinity, this.#carriedBytes);
     this.acknowledgedBytes += totalBytes;
     return totalBytes;
   }
@@ -187,7 +196,11 @@ export class Uplink {
 
   #allowanceBytes(): number {
     const { allowanceBytes } = (this.#bounds ??= boundsFor(this.#probes.probeTimeoutMs, Infinity));
-    return Math.min(this.#probes.roundTripMs * ASSUMED_BYTES_PER_MS, allowanceBytes);
+    const { probeTimeoutMs, roundTripMs } = this.#probes;
+    // During a burst, probes wait in the uplink's queue, so a slow uplink would pass for a long path.
+    if (this.#flightBytes < OWN_BYTES) this.#pathMs = roundTripMs;
+    const bytes = Math.min(this.#pathMs * ASSUMED_BYTES_PER_MS, allowanceBytes);
+    return bytes > probeTimeoutShare(probeTimeoutMs) * START_BYTES ? bytes : 0;
   }
 
   /** What the uplink would carry in a probe timeout at the rate of the current burst, or 0 if there is none. */
@@ -213,15 +226,19 @@ interface Bounds {
   readonly allowanceBytes: number;
 }
 
-/** @param rememberedBytes - what the uplink carries in a probe timeout, or Infinity if it has never been busy */
-function boundsFor(probeTimeoutMs: number, rememberedBytes: number): Bounds {
+/**
+ * @param rememberedBytes - what the uplink carries in a probe timeout, or Infinity if it has never been busy
+ * @param provenBytes - what it has been seen to carry
+ */
+function boundsFor(
+  probeTimeoutMs: number,
+  rememberedBytes: number,
+  provenBytes = START_BYTES / MAX_GROWTH,
+): Bounds {
   const share = probeTimeoutShare(probeTimeoutMs);
   const startBytes = Math.max(share * START_BYTES, 2 * OWN_BYTES);
   return {
-    floorBytes: Math.min(
-      startBytes,
-      Math.max(rememberedBytes, startBytes / MAX_GROWTH, 2 * OWN_BYTES),
-    ),
+    floorBytes: Math.min(startBytes, Math.max(provenBytes, 2 * OWN_BYTES)),
     allowanceBytes: Math.min(share * MAX_ALLOWANCE_BYTES, rememberedBytes),
   };
 }
@@ -233,14 +250,13 @@ function probeTimeoutShare(probeTimeoutMs: number): number {
 
 /** What a link may have in flight even when the window is full. */
 export const OWN_BYTES = 4_096;
-/** The window's floor until the uplink has proved slow. An uplink of 1 Mbit/s carries it in a second. */
+/** The window's floor once the uplink has carried that much. An uplink of 1 Mbit/s carries it in a second. */
 const START_BYTES = 131_072;
 /** The probe timeout for which `START_BYTES`, `MAX_ALLOWANCE_BYTES` and `ROUND_BYTES` are chosen. */
 const USUAL_PROBE_TIMEOUT_MS = 500;
 /**
  * The window is at most this multiple of what a burst has delivered. A traffic shaper lets its first bytes through at
- * full speed, so a short sample can overstate the rate. The floor shrinks by at most this factor, so that one round
- * trip restores it if the measurement was too low.
+ * full speed, so a short sample can overstate the rate.
  */
 const MAX_GROWTH = 4;
 /**

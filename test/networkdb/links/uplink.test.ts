@@ -78,6 +78,7 @@ for (const { receivers, sizeBytes, roundTrips } of [
     async () => {
       await withMembers(receivers + 1, async (world, [sender, ...others]) => {
         const watches = others.map(({ network }) => network.channel('files').watch());
+        await sender.network.channel('earlier').publish(new Uint8Array(sizeBytes));
         await chat(world, sender, 1);
         world.setLinks({ latencyMs: 50 });
         world.network.setBandwidth(sender.node.host, 1_250_000_000);
