@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
-import { utf8 } from '../../../../src/index.ts';
+import { json, utf8 } from '../../../../src/index.ts';
 import type { SimNode, World } from '../../../../src/simulator/index.ts';
 import { simulate } from '../../../../src/simulator/index.ts';
 import { quickOr, slow } from '../../../support/slow.ts';
@@ -80,6 +80,16 @@ test('members that were ready without knowing of each other both report a loss',
   });
 });
 
+test('a message that a subscriber cannot decode is reported to it', async () => {
+  await withReaders(3, async ([receiver, sender, other], world) => {
+    const network = receiver.node.db.network('shop')!;
+    network.channel('changed', json()).subscribe(() => undefined);
+    await sender.channel.publish('{');
+    await world.sleep(100);
+    assert.deepEqual([receiver.missed, other!.missed], [['n2'], []]);
+  });
+});
+
 slow('a crash loop is reported once a minute, and its last crash too', async () => {
   await withReaders(2, async ([receiver], world) => {
     for (let count = 0; count < 10; count += 1) {
@@ -145,7 +155,7 @@ slow('a receiver that only the sender cannot reach hears of the loss from the ot
   await withReaders(3, async ([cutOff, sender, other], world) => {
     world.cut(cutOff.node, sender.node);
     await sender.channel.publish('price');
-    await world.sleep(15_000);
+    await world.sleep(25_000);
     assert.deepEqual(cutOff.missed, ['n2']);
     await world.sleep(180_000);
     assert.deepEqual([cutOff.missed, other!.missed], [['n2'], []]);

@@ -89,7 +89,7 @@ test('a send that no watch can decode is reported to its sender', async () => {
       return a!.lost.splice(0).map(({ to, reason }) => `${to} ${reason}`);
     };
     assert.deepEqual(await lostAfter(out.send('n2', '{'), out.send('n2', '1')), ['n2 unread']);
-    assert.deepEqual(await lostAfter(out.send('n1', '{')), ['n1 unread']);
+    assert.deepEqual(await lostAfter(out.send('n1', '{')), ['n1 missed', 'n1 unread']);
     assert.deepEqual(await lostAfter(out.publish('{')), []);
 
     // Each of two watches reads what the other cannot.

@@ -176,6 +176,8 @@ test('a join does not warn of a failed flusher if a ready member stays, or if it
     join.endSync();
     joiner.byPacket('stays', 'caughtUp');
     fetches[0]!.end();
+    assert.equal(join.ends, isJoining ? 1 : 0, 'a ready member confirms the join once more');
+    joiner.byPacket('stays', 'caughtUp');
     assert.deepEqual([join.ends, (joiner.engine.state.membership as FakeNode).warnings], [1, []]);
   }
 });
