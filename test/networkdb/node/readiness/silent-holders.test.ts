@@ -196,7 +196,7 @@ test('a join waits for the restart of a crashed member or keeper that has a tabl
           });
 });
 
-slow('that wait ends two minutes after its port was found closed, with a warning', async () => {
+test('that wait ends two minutes after its port was found closed, with a warning', async () => {
   await withCrashedSaver(true, async (world) => {
     await world.sleep(20_000);
     const { db } = world.node('n2');

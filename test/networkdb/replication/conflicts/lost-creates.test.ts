@@ -7,8 +7,10 @@ import { utf8 } from '../../../../src/index.ts';
 import type { SimNode, World } from '../../../../src/simulator/index.ts';
 import { MemoryFiles, simulate } from '../../../../src/simulator/index.ts';
 import { programOf } from '../../../../testkit/released-program.ts';
+import { encode } from '../../../../testkit/peers/fake-membership.ts';
 import { needs } from '../../../support/releases.ts';
 import { slow } from '../../../support/slow.ts';
+import { at as entryAt, receiveWrite, twoMembers } from './two-members.ts';
 
 type Write = (table: Table<string>) => unknown;
 
@@ -169,3 +171,12 @@ slow(
     });
   },
 );
+
+test('a winner without an id proves a conflict only where no member runs Go', () => {
+  for (const isGo of [false, true]) {
+    const { self } = twoMembers(isGo ? { features: 'go' } : {});
+    self.engine.writer.create(entryAt('k'), encode('created'));
+    receiveWrite(self, { owner: 'peer', time: self.engine.state.tableClock.time + 5 });
+    assert.equal(self.conflicts.length, isGo ? 0 : 1);
+  }
+});

@@ -449,3 +449,18 @@ test('a keeper delivers the deletes whose tombstones it has evicted, and passes 
       await world.until(() => policies(stale).size === 1, { withinMs: 120_000 });
     });
 });
+
+test('the file of a node that was stopped during a removal brings the tenant back', async () => {
+  await withTenant(
+    async (world, [stopped, remover, next]) => {
+      const removed = await remover.db.joinNetwork('tenant');
+      await stopped.db.stop();
+      policies(removed).delete('ingress');
+      removed.leave({ forget: true });
+      await world.restart(stopped);
+      await world.sleep(1_000);
+      assert.equal(await ingressAt(next), 'deny');
+    },
+    [WITH_FILE, {}, {}],
+  );
+});
