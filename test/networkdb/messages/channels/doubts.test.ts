@@ -204,3 +204,17 @@ slow(
     });
   },
 );
+
+test('a sender that stays silent for good is reported again only when the next member arrives', async () => {
+  await withReaders(2, async ([receiver, sender], world) => {
+    world.partition([[sender.node]]);
+    await world.sleep(15_000);
+    await sender.channel.publish('price');
+    sender.node.crash();
+    await world.sleep(70_000);
+    assert.deepEqual(receiver.missed, ['n2']);
+    await world.spawn({ join: [receiver.node] });
+    await world.sleep(1_000);
+    assert.deepEqual(receiver.missed, ['n2', 'n2']);
+  });
+});
