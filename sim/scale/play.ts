@@ -29,7 +29,11 @@ const PARTITION_MS = 40_000;
 
 /** Plays one event. @param atEnd - called while the members still run */
 export async function playScale(o: ScaleOptions, atEnd?: () => void): Promise<EventCost> {
-  const options = { seed: o.seed, network: { latencyMs: 0.5 }, trace: { logLevel: 'none' } } as const;
+  const options = {
+    seed: o.seed,
+    network: { latencyMs: 0.5 },
+    trace: { logLevel: 'none' },
+  } as const;
   const { value } = await simulate(options, async (world) => {
     const service = new Service(world);
     const isInstance = (n: number): boolean => n % o.instanceEvery === 0;

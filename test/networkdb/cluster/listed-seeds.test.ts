@@ -30,10 +30,10 @@ async function join(world: World, seeds: readonly SimNode[], prepare?: (node: Si
   return { node, count, dialled: namesOf(seeds.filter(({ host }) => dialled.has(host))) };
 }
 
-test('eight seeds get an exchange, and the acks of the others count as their answers', () =>
+test('three seeds get an exchange, and the acks of the others count as their answers', () =>
   withSeeds(async (world, seeds) => {
     const { count, dialled } = await join(world, seeds);
-    assert.deepEqual([count, dialled], [SEEDS, namesOf(seeds.slice(0, 8))]);
+    assert.deepEqual([count, dialled], [SEEDS, namesOf(seeds.slice(0, 3))]);
   }));
 
 slow('a seed that gets no packets has its exchange, and one that has crashed does not count', () =>
@@ -43,7 +43,7 @@ slow('a seed that gets no packets has its exchange, and one that has crashed doe
     const { count, dialled } = await join(world, seeds, (it) =>
       world.cut(it, deaf, 'both', 'packets'),
     );
-    assert.deepEqual([count, dialled.slice(8)], [SEEDS - 1, [deaf.name]]);
+    assert.deepEqual([count, dialled.slice(3)], [SEEDS - 1, [deaf.name]]);
   }),
 );
 
@@ -73,6 +73,6 @@ slow('members of 1.9 answer the pings', needs('1.9'), async () => {
     await world.sleep(3_000);
     world.createDb = undefined;
     const { count, dialled } = await join(world, seeds);
-    assert.deepEqual([count, dialled.length], [SEEDS, 8]);
+    assert.deepEqual([count, dialled.length], [SEEDS, 3]);
   });
 });

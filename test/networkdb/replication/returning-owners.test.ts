@@ -46,8 +46,8 @@ function afterReturn(announced: Announced = {}, isDeleted = false) {
   fail();
   comeBack();
   owners.whenShown('a', () => steps.push('receipt'));
-  const answer = (isMatch: boolean): void => {
-    for (const onAnswer of [...checks]) onAnswer({ keyspaces: isMatch ? [] : [{}] });
+  const answer = (isMatch: boolean, ranges = [{ kind: 'differs' }]): void => {
+    for (const onAnswer of [...checks]) onAnswer({ keyspaces: isMatch ? [] : [{ ranges }] });
   };
   const isShown = (): boolean => isVisible(store.get(locationOf('k').keyspace, 't', 'k'));
   return { node, owners, steps, checks, syncs, answer, isShown, fail, comeBack };
@@ -73,6 +73,17 @@ test('checksums that differ lead to one sync, and then to a repair with repeated
   assert.deepEqual([steps, checks.size, isShown()], [['check', 'repair', 'check'], 1, false]);
   answer(true);
   assert.ok(isShown());
+});
+
+test('an owner that does not list us yet is asked again by packet, and by stream in the end', () => {
+  const { node, steps, answer } = afterReturn();
+  for (const pauseMs of [15, 30, 60, 120, 240]) {
+    answer(false, []);
+    node.run(pauseMs);
+    assert.deepEqual([...new Set(steps.splice(0))], ['check']);
+  }
+  answer(false, []);
+  assert.deepEqual(steps, ['sync']);
 });
 
 test('an owner that does not answer is asked for its entries, which are shown after a second anyway', () => {

@@ -432,15 +432,14 @@ test('compounds nest up to four levels, and a malformed part does not affect the
   self.kill();
 });
 
-test('a push/pull lists all attachments, restamps local ones on a join, and is not relayed', () => {
+test('a push/pull lists all attachments, keeps their times in a join with company, and is not relayed', () => {
   const { self } = bench();
   const read = (join: boolean): string[] =>
     decodeNetworkPushPull(decodeGossip(self.engine.events.localState(join)).data).networks.map(
       (entry) => `${entry.node} ${entry.network} ${entry.time}`,
     );
-  const clock = self.engine.stats().clocks.network;
   assert.deepEqual(read(false), ['self prod 2', 'peer prod 5']); // 1 was the join, 2 its readiness
-  assert.deepEqual(read(true), [`self prod ${clock + 1}`, 'peer prod 5']);
+  assert.deepEqual(read(true), read(false));
   const before = self.engine.stats().queued.cluster;
   const networks = [
     { network: 'prod', time: 8, node: 'other', isLeaving: false },
