@@ -172,24 +172,21 @@ slow('a member does not follow one of 1.9 that has given up', needs('1.9'), asyn
   }
 });
 
-slow(
-  'a deploy on one of two equal sides loses the writes of the other with a warning',
-  async () => {
-    for (const stopsTogether of [false, true]) {
-      await simulate({ seed: 1 }, async (world) => {
-        const old = [await startHolder(world, 1)];
-        list(world, 1, 2, 3, 4, 5);
-        for (const at of [2, 3, 4]) old.push(await startReplica(world, at, SEEDS));
-        await world.sleep(3_000);
-        world.partition([[3, 4].map(hostOf)]);
-        const far = old.slice(2);
-        far[0]?.settings.set('vat', '7');
-        await world.sleep(stopsTogether ? 500 : 20_000);
-        assert.equal(await vatOnceReady(await startReplica(world, 5, SEEDS)), '19');
-        if (stopsTogether) await Promise.all(far.map(({ db }) => db.stop()));
-        else for (const { db } of far) await db.stop();
-        assert.ok(far.some(({ warnings }) => warnings.includes('WARN_LASTING_LOST')));
-      });
-    }
-  },
-);
+test('a deploy on one of two equal sides loses the writes of the other with a warning', async () => {
+  for (const stopsTogether of [false, true]) {
+    await simulate({ seed: 1 }, async (world) => {
+      const old = [await startHolder(world, 1)];
+      list(world, 1, 2, 3, 4, 5);
+      for (const at of [2, 3, 4]) old.push(await startReplica(world, at, SEEDS));
+      await world.sleep(3_000);
+      world.partition([[3, 4].map(hostOf)]);
+      const far = old.slice(2);
+      far[0]?.settings.set('vat', '7');
+      await world.sleep(stopsTogether ? 500 : 20_000);
+      assert.equal(await vatOnceReady(await startReplica(world, 5, SEEDS)), '19');
+      if (stopsTogether) await Promise.all(far.map(({ db }) => db.stop()));
+      else for (const { db } of far) await db.stop();
+      assert.ok(far.some(({ warnings }) => warnings.includes('WARN_LASTING_LOST')));
+    });
+  }
+});
