@@ -1,11 +1,11 @@
 import type { Timer } from '../../runtime/index.ts';
-import { Ticker, TokenBucket } from '../../runtime/index.ts';
+import { sameAddress, Ticker, TokenBucket } from '../../runtime/index.ts';
 import type { Uses } from '../member-context.ts';
 import type { MemberRecord } from '../members/member.ts';
 import type { PacketSender } from '../packets/packet-sender.ts';
 import { isMember } from '../members/member.ts';
 
-type Context = Uses<'config' | 'loopHealth' | 'newcomers' | 'ports' | 'table'> & {
+type Context = Uses<'config' | 'local' | 'loopHealth' | 'newcomers' | 'ports' | 'table'> & {
   readonly rollCall: { isUnreachable(record: MemberRecord): boolean };
   readonly sender: PacketSender;
 };
@@ -21,8 +21,9 @@ type Context = Uses<'config' | 'loopHealth' | 'newcomers' | 'ports' | 'table'> &
  * @remarks memberlist gossip, plus an immediate first send (Go waits for the next tick)
  */
 export class Gossip {
+  /** Enforces `gossip.maxBytesPerSecond`, also for news. */
+  readonly budget: TokenBucket;
   readonly #context: Context;
-  readonly #budget: TokenBucket;
   #ticker: Ticker | null = null;
   #prompt: Timer | null = null;
   #newcomerPrompt: Timer | null = null;
@@ -34,7 +35,7 @@ export class Gossip {
   constructor(context: Context) {
     this.#context = context;
     const perSecond = context.config.gossip.maxBytesPerSecond;
-    this.#budget = new TokenBucket(context.ports.clock, { perSecond });
+    this.budget = new TokenBucket(context.ports.clock, { perSecond });
   }
 
   start(): void {
@@ -88,7 +89,7 @@ export class Gossip {
     const { sender } = this.#context;
     if (!sender.mayHaveBroadcasts()) return;
     for (const target of this.#targets()) {
-      if (!this.#budget.hasCredit()) return;
+      if (!this.budget.hasCredit()) return;
       const parts = sender.takeBroadcasts(sender.gossipRoomBytes, false);
       if (parts.length === 0) return;
       this.#send([target], parts);
@@ -119,7 +120,7 @@ export class Gossip {
       this.#slotEndsAt = now + PROMPT_SLOT_MS;
       this.#slotPackets = 0;
     }
-    while (this.#slotPackets < MAX_PROMPT_PACKETS && this.#budget.hasCredit()) {
+    while (this.#slotPackets < MAX_PROMPT_PACKETS && this.budget.hasCredit()) {
       const targets = this.#targets();
       if (targets.length === 0) return;
       const parts = sender.takeBroadcasts(sender.gossipRoomBytes, true);
@@ -134,7 +135,7 @@ export class Gossip {
     const { config, newcomers, ports, sender, table } = this.#context;
     const neighbours = table.neighbours();
     if (neighbours.length === 0) return;
-    for (let packet = 0; packet < MAX_PROMPT_PACKETS && this.#budget.hasCredit(); packet += 1) {
+    for (let packet = 0; packet < MAX_PROMPT_PACKETS && this.budget.hasCredit(); packet += 1) {
       const messages = newcomers.takeFresh(sender.gossipRoomBytes, ports.clock.now());
       if (messages.length === 0) break;
       this.#newcomersSentAt = ports.clock.now();
@@ -151,7 +152,7 @@ export class Gossip {
     newcomers.expireUnrelayed(now - UNRELAYED_INTERVALS * intervalMs);
     if (newcomers.length === 0) return;
     this.nudgeNewcomers();
-    for (let packet = 0; packet < MAX_REPEATED_PACKETS && this.#budget.hasCredit(); packet += 1) {
+    for (let packet = 0; packet < MAX_REPEATED_PACKETS && this.budget.hasCredit(); packet += 1) {
       const repeat = newcomers.takeRepeat(sender.gossipRoomBytes, now, intervalMs / 2);
       if (repeat === null) return;
       this.#send([...repeat.to, ...this.#others(repeat.awaitsEcho ? 1 : 0)], repeat.messages);
@@ -160,7 +161,7 @@ export class Gossip {
 
   #send(to: readonly MemberRecord[], messages: readonly Uint8Array[]): void {
     const addresses = to.map(({ address }) => address);
-    this.#budget.spend(this.#context.sender.sendParts(addresses, messages));
+    this.budget.spend(this.#context.sender.sendParts(addresses, messages));
   }
 
   /** Picks random members. Excludes the neighbours, which would take a duplicate to mean their echo was lost. */
@@ -183,10 +184,10 @@ export class Gossip {
   /**
    * Picks random recipients. Failed and unreachable members get gossip too, so that they can refute. But at most one of
    * them is picked while enough members answer, because after a mass failure they would otherwise use up every
-   * retransmission.
+   * retransmission. So would the many names that a crash loop leaves at one address, so each address is picked once.
    */
   #targets(): MemberRecord[] {
-    const { table, config, ports, rollCall } = this.#context;
+    const { table, config, local, ports, rollCall } = this.#context;
     const goneSince = ports.clock.now() - config.gossip.toTheDeadMs;
     const picked = table.pick(config.gossip.nodes, (record) => {
       if (record.isLocal || record.state === 'left') return false;
@@ -194,13 +195,16 @@ export class Gossip {
     });
     const isGone = (record: MemberRecord): boolean =>
       !isMember(record) || rollCall.isUnreachable(record);
-    const gone = picked.filter(isGone);
-    if (gone.length <= 1) return picked;
-    const others = table.pick(
-      gone.length - 1,
-      (it) => !it.isLocal && !isGone(it) && !picked.includes(it),
-    );
-    return [...picked.filter((it) => !isGone(it)), ...others, ...gone].slice(0, picked.length);
+    const chosen: MemberRecord[] = [];
+    const isFree = ({ address }: MemberRecord): boolean =>
+      ![local, ...chosen].some((it) => sameAddress(it.address, address));
+    for (const record of picked)
+      if (isFree(record) && !(isGone(record) && chosen.some(isGone))) chosen.push(record);
+    for (const record of picked.filter((it) => !chosen.includes(it))) {
+      const [other = record] = table.pick(1, (it) => !isGone(it) && isFree(it));
+      if (isFree(other)) chosen.push(other);
+    }
+    return chosen;
   }
 }
 

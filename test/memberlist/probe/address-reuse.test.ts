@@ -117,19 +117,22 @@ slow('a restart is noticed behind a mapped port', async () => {
   });
 });
 
-slow('the earlier runs of a crash loop do not pile up among the members', async () => {
-  await simulate({}, async (world) => {
-    const site = await new Site(world).grow(3);
-    const runs: Run[] = [];
-    while (runs.length < 20) {
-      runs.at(-1)?.process.crash();
-      runs.push(await site.start(REUSED));
-      await world.sleep(200);
-      // Gossip can miss the end of a run, which then stays until it is probed.
-      const listed = runs.slice(0, -4).filter((run) => site.listing(run).length > 0);
-      assert.ok(listed.length <= 2, `${listed.length} of ${runs.length} runs`);
-    }
-  });
+slow('a crash loop leaves no earlier run among the members', async () => {
+  for (const seed of seedsUpTo(8)) {
+    await simulate({ seed }, async (world) => {
+      const site = await new Site(world).grow(3);
+      const runs: Run[] = [];
+      while (runs.length < 20) {
+        runs.at(-1)?.process.crash();
+        runs.push(await site.start(REUSED));
+        await world.sleep(200);
+        assert.deepEqual(
+          runs.slice(0, -4).flatMap((run) => site.listing(run)),
+          [],
+        );
+      }
+    });
+  }
 });
 
 slow('the next probe finds a new process that has joined nobody', async () => {

@@ -4,7 +4,7 @@ import { test } from 'node:test';
 
 import type { SimNode, World } from '../../../src/simulator/index.ts';
 import { simulate } from '../../../src/simulator/index.ts';
-import { slow, slowAfterFirst } from '../../support/slow.ts';
+import { seedsUpTo, slow, slowAfterFirst } from '../../support/slow.ts';
 
 /** Lets all machines but the first few vanish, and returns those. */
 function keepOnly(world: World, count: number): SimNode[] {
@@ -46,19 +46,17 @@ for (const [count, nodes] of [
   [3, 10],
   [3, 20],
 ] as const) {
-  variant(`${count} survivors of ${nodes} usually drop the lost machines within 18 s`, async () => {
-    const timesMs: number[] = [];
-    for (const seed of [1, 2, 3]) {
+  variant(`${count} survivors of ${nodes} drop the lost machines within 18 s`, async () => {
+    for (const seed of seedsUpTo(3)) {
       await simulate({ seed, nodes }, async (world) => {
-        const [kept, began] = [keepOnly(world, count), world.now];
+        // A survivor that has not heard of the last joiner yet could not confirm its failure.
+        await world.until(() => areAlone(world.nodes));
+        const kept = keepOnly(world, count);
         await world.sleep(6_000);
         for (const { db } of kept) assert.equal(db.healthScore, 0);
-        // In about one run of twelve, a survivor needs the longest suspicion for one machine.
-        await world.until(() => areAlone(kept), { withinMs: 40_000 });
-        timesMs.push(world.now - began);
+        await world.until(() => areAlone(kept), { withinMs: 12_000 });
       });
     }
-    assert.ok(timesMs.filter((ms) => ms > 18_000).length <= 1, timesMs.join());
   });
 }
 
