@@ -1,4 +1,4 @@
-// A stop is announced to the tables, by gossip and directly, and to the membership layer, by gossip alone.
+// In a small cluster, a stop reaches the tables by gossip and directly, and the membership layer by gossip alone.
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
@@ -7,7 +7,7 @@ import { simulate } from '../../../src/simulator/index.ts';
 
 for (const sharesNetwork of [true, false]) {
   test(`a member that misses the gossip of a stop reports a leave, ${sharesNetwork ? 'on the same' : 'on another'} network`, () =>
-    simulate({ seed: 1, nodes: 3 }, async (world) => {
+    simulate({ seed: 1, nodes: 8 }, async (world) => {
       const [watcher, leaver, ...others] = world.nodes as [SimNode, SimNode, ...SimNode[]];
       for (const { db } of [leaver, ...others]) await db.joinNetwork('shop');
       await watcher.db.joinNetwork(sharesNetwork ? 'shop' : 'billing');

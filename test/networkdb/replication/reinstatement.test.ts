@@ -2,6 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
 import { asKeyspace, encodeNodeEvent, GOSSIP_TYPE, wrapGossip } from '../../../src/codec/index.ts';
+import type { Pings } from '../../../src/memberlist/index.ts';
 import { encode, FakeCluster, view } from '../../../testkit/peers/fake-membership.ts';
 
 const at = (key: string) => ({ keyspace: asKeyspace('prod'), table: 't', key });
@@ -31,6 +32,8 @@ test('a late leave event from an earlier process is undone if the member is stil
   const inner = encodeNodeEvent({ kind: 'leave', time: 1_000, node: 'b' });
   a.engine.events.onUserMessage(wrapGossip(GOSSIP_TYPE.nodeEvent, inner));
   assert.deepEqual(view(a), {});
+  const pings: Pings = { ...a.pings, answers: (_peer, _options, done) => done(b.isUp) };
+  Object.assign(a, { pings });
   cluster.clock.runFor(60_000);
   assert.deepEqual(view(a), { k: 'v' });
   assert.deepEqual(a.engine.peers('prod'), ['a', 'b']);
