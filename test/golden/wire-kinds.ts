@@ -5,6 +5,7 @@ import type {
   LinkStatus,
   NetworkEvent,
   NetworkPushPull,
+  NewsMessage,
   NodeEvent,
   PacketMessage,
   StreamMessage,
@@ -24,6 +25,7 @@ import {
   decodeLinkRecord,
   decodeNetworkEvent,
   decodeNetworkPushPull,
+  decodeNews,
   decodeNodeEvent,
   decodeTableEvent,
   decodeWriteAck,
@@ -35,6 +37,7 @@ import {
   encodeLinkGreeting,
   encodeNetworkEvent,
   encodeNetworkPushPull,
+  encodeNews,
   encodeNodeEvent,
   encodeStops,
   encodeTableEvent,
@@ -292,6 +295,7 @@ const sealedRecords: WireKind<{
 /** Every kind by name. */
 export const WIRE_KINDS = {
   packetMessage,
+  news: { write: encodeNews, read: decodeNews } satisfies WireKind<Required<NewsMessage>>,
   compound: {
     write: ({ parts }) => encodeCompound(parts),
     read: (bytes) => ({ parts: splitCompound(bytes).parts }),

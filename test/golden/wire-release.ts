@@ -81,6 +81,11 @@ export function presentEntries(): GoldenEntry[] {
   };
   const messages = PACKET_MESSAGES.map((message) => add('packetMessage', message));
   const user = new Uint8Array([8, ...utf8('of the layer above')]);
+  const news = { from: 'n1', ids: [7], namesSum: 0, deputyRank: 0, messages: [], missing: [] };
+  add('news', { ...news, kind: 'news', namesSum: 9, deputyRank: 3, messages: [user] });
+  add('news', { ...news, kind: 'ack', ids: [7, 8] });
+  add('news', { ...news, kind: 'differingAck' });
+  add('news', { ...news, kind: 'closing', missing: ['n2'] });
   const compound = add('compound', { parts: [...messages, user] });
   for (const sealing of sealings()) {
     for (const message of [messages[0], compound]) add('packet', { ...sealing, message });

@@ -42,7 +42,7 @@ test('the golden file covers every value kind and every packet and stream messag
   assert.deepEqual(new Set(entries.map(({ kind }) => kind)), new Set(Object.keys(WIRE_KINDS)));
   const firstBytes = new Set(
     entries
-      .filter(({ kind }) => ['packetMessage', 'streamMessage', 'compound'].includes(kind))
+      .filter(({ kind }) => ['packetMessage', 'news', 'streamMessage', 'compound'].includes(kind))
       .map(({ hex }) => Number.parseInt(hex.slice(0, 2), 16)),
   );
   // The remaining types are envelopes or belong to the other wire.

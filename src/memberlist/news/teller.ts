@@ -1,7 +1,8 @@
 import type { NewsMessage } from '../../codec/index.ts';
 import { encodeNews, MAX_NEWS_ITEMS } from '../../codec/index.ts';
-import type { Timer } from '../../runtime/index.ts';
+import type { Timer, TokenBucket } from '../../runtime/index.ts';
 import { atEndOfTurn, formatAddress, utf8Length } from '../../runtime/index.ts';
+import type { Outcome, Piece } from '../delegates/news.ts';
 import type { Uses } from '../member-context.ts';
 import { usesRingRelay } from '../member-context.ts';
 import type { MemberRecord } from '../members/member.ts';
@@ -28,31 +29,11 @@ import { CLOSING_SHARE, deputyRank, namesSum, RECENT_MS } from './rules.ts';
  */
 
 type Context = Uses<'config' | 'counters' | 'delegates' | 'local' | 'ports' | 'table'> & {
+  readonly gossip: { readonly budget: TokenBucket };
   readonly nameConflicts: { readonly holder: unknown };
   readonly prober: { readonly roundTripMs: number };
   readonly sender: PacketSender;
 };
-
-/** What becomes of a piece of news that waits to be gossiped. */
-interface Outcome {
-  /** Gossips it after all. @param missing - the members that have not acknowledged it */
-  gossip(missing: readonly string[]): void;
-  /** Called instead if all members have it, or newer news has replaced it. */
-  readonly done?: (() => void) | undefined;
-}
-
-/** A claim or a user message for all members. */
-export interface Piece extends Outcome {
-  readonly message: Uint8Array;
-  /** It replaces the piece with the same key. */
-  readonly key: string | null;
-  /** The member that a claim is about. */
-  readonly subject?: MemberRecord;
-  /** How long it may wait for other packets. By default it leaves at the end of the turn. */
-  readonly waitMs?: number;
-  /** If set, it is told only as one of the first few pieces that follow this member's own news. */
-  readonly isFollower?: boolean;
-}
 
 /** The pieces that share a message. */
 interface Telling extends Rider {
@@ -148,6 +129,12 @@ export class NewsTeller {
     return true;
   }
 
+  /** Whether a member has acknowledged the piece with this key, which was told a moment ago. */
+  hasHeard(member: string, key: string): boolean {
+    const telling = this.#recent.findLast(({ pieces }) => pieces.some((it) => it.key === key));
+    return telling?.missing.has(member) === false;
+  }
+
   isHeld(key: string): boolean {
     return this.#holds.has(key);
   }
@@ -186,12 +173,12 @@ export class NewsTeller {
   }
 
   #isTellingBetter(): boolean {
-    const { config, delegates, nameConflicts, ports, table } = this.#context;
+    const { config, delegates, gossip, nameConflicts, ports, table } = this.#context;
     const { readsNews } = delegates.readiness ?? {};
     if (readsNews === undefined || !usesRingRelay(config) || nameConflicts.holder !== null)
       return false;
     const isBurst = this.#piecesInSecond > BURST_PIECES && ports.clock.now() < this.#secondEndsAt;
-    if (isBurst || table.memberCount() < MIN_MEMBERS) return false;
+    if (isBurst || !gossip.budget.hasCredit() || table.memberCount() < MIN_MEMBERS) return false;
     return table.peers().every(({ metadata }) => readsNews(metadata));
   }
 
@@ -236,8 +223,9 @@ export class NewsTeller {
   }
 
   #encode(telling: Telling): Uint8Array {
-    const { local, table } = this.#context;
-    const { id, pieces } = telling;
+    const { gossip, local, table } = this.#context;
+    const { id, missing, pieces } = telling;
+    for (const { message } of pieces) gossip.budget.spend(message.length * missing.size);
     const subjects = pieces.flatMap(({ subject }) => subject?.name ?? []);
     const ranked = table
       .peers()

@@ -29,3 +29,4 @@ export type { JoinResult } from './sync/join-sync.ts';
 export { MAX_OTHERS } from './sync/join-sync.ts';
 export type { SyncRounds } from './sync/sync-rounds.ts';
 export type { PeerSyncStats } from './sync/sync-stats.ts';
+export { OWN_LEAVE } from './spread/gossip/cluster-gossip.ts';

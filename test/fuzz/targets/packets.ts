@@ -1,7 +1,9 @@
 import type { Wire, WireName } from '../../../src/codec/index.ts';
 import {
   addChecksum,
+  decodeNews,
   encodeCompound,
+  encodeNews,
   encodePacketMessage,
   decodePacketMessage,
   labelHeader,
@@ -106,6 +108,15 @@ export function packetTargets(): FuzzTarget[] {
   const longLabel = labelHeader(new Uint8Array(255).fill(0x61));
   return [
     ...openTargets('protobuf'),
+    {
+      name: 'news',
+      seeds: [
+        encodeNews({ kind: 'news', from: 'a', ids: [7], namesSum: 9, messages: [user, user] }),
+        encodeNews({ kind: 'ack', from: 'b', ids: [7, 8] }),
+        encodeNews({ kind: 'closing', from: 'a', ids: [7], missing: ['c', 'd'] }),
+      ],
+      run: decodeNews,
+    },
     {
       name: 'keys of a cluster',
       seeds: [NO_ROTATION, { ...rotating, isGiven: true }].map((state) => {

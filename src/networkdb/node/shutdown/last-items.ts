@@ -1,6 +1,7 @@
 import type { Links } from '../../links/links.ts';
 import type { Uses } from '../../replica/context.ts';
 import { oneWayMs } from '../../replica/peers/distance.ts';
+import { OWN_LEAVE } from '../../replication/index.ts';
 
 /**
  * Each step of `takeLastItems` waits this long for an answer. For a distant member that has been sending messages or
@@ -26,11 +27,12 @@ export async function takeLastItems(
     membership.pings.roundTrip(member, stepMs(member), () => answered.resolve(undefined));
     return answered.promise;
   };
-  // Ping each member twice. The first round trip gives the member time to hear of the leave. The second gives the
-  // messages and calls that it had queued by then time to arrive.
-  await Promise.allSettled(members.map(roundTrip));
+  // The first round trip gives a member time to hear of the leave, unless it has acknowledged that. The second gives
+  // the messages and calls that it had queued by then time to arrive.
+  const unaware = members.filter((member) => !membership.news.hasHeard(member, OWN_LEAVE));
+  await Promise.allSettled(unaware.map(roundTrip));
   await Promise.allSettled(members.map(roundTrip));
   await links.drained({ timeoutMs: STEP_MS });
   // Closing a connection discards the acknowledgements that are still in it, so give them one round trip to arrive.
-  await Promise.allSettled(members.map(roundTrip));
+  await Promise.allSettled(members.filter((it) => links.hasSentMessages(it)).map(roundTrip));
 }
