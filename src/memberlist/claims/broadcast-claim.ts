@@ -64,14 +64,17 @@ export class ClaimBroadcaster {
     const spokesman = claim.type === 'alive' ? undefined : table.successorOf(subject);
     if ((subject === local || spokesman === local) && this.tell(claim, finished)) return;
     const key = keyOf(claim.node);
-    const isAccuser = claim.type !== 'alive' && (claim.from === local.name || teller.isHeld(key));
+    const isHeld = teller.isHeld(key);
+    const isAccuser = claim.type !== 'alive' && (claim.from === local.name || isHeld);
     const asks =
       isAccuser && subject !== local && spokesman?.state === 'alive' && !spokesman.isLocal;
     const waitMs = ACCUSATION_SHARE * config.probe.timeoutMs;
     if (!asks || !teller.hold(key, waitMs, () => this.gossip(claim)))
       return this.gossip(claim, finished);
     this.#unqueue(claim.node);
-    for (const { address } of [spokesman, subject]) sender.sendTogether(address, [claim]);
+    sender.sendTogether(spokesman.address, [claim]);
+    // The suspect's time to refute is running.
+    if (claim.type === 'suspect' && !isHeld) sender.sendTogether(subject.address, [claim]);
   }
 
   /** Tells a claim to all members. @returns false if it must be gossiped */

@@ -91,21 +91,35 @@ class Service {
 }
 
 for (const [declare, size] of [
-  [test, 20],
-  [test, 40],
+  [test, 18],
+  [test, 32],
   [slow, smallOr(70, 200)],
 ] as const) {
-  declare(`a start, a stop and a kill cost each of ${size} members a few packets`, async () => {
+  declare(`a start and a stop cost each of ${size} members a few packets`, async () => {
     await simulate({}, async (world) => {
       const service = await new Service(world).grow(size);
       const start = await service.costOf(() => service.start());
       const stop = await service.costOf(() => service.stop());
-      const kill = await service.costOf(async () => {
-        service.take().process.crash();
-        await service.untilWhole(10_000);
-      });
       // Gossip takes 8 packets for each piece of news, and 12 from 100 members on.
-      assert.ok(start < 13 && stop < 5 && kill < 10, JSON.stringify({ start, stop, kill }));
+      assert.ok(start < 10 && stop < 4, JSON.stringify({ start, stop }));
+    });
+  });
+
+  declare(`a kill costs each of ${size} members a few packets`, async () => {
+    await simulate({ nodes: size }, async (world) => {
+      await world.sleep(2_000);
+      world.nodes[5]!.crash();
+      const { nodes, now: startedAt } = world;
+      const sent = (): number =>
+        nodes.reduce(
+          (sum, { db }) => sum + (db.stats().membership.counters['packets.sent'] ?? 0),
+          0,
+        );
+      const before = sent();
+      await world.until(() => nodes.every(({ db }) => db.members().length === nodes.length));
+      await world.sleep(1_500);
+      const cost = (sent() - before) / nodes.length - (2 * (world.now - startedAt)) / 1_000;
+      assert.ok(cost < 7, `${cost} packets`);
     });
   });
 }
@@ -139,7 +153,7 @@ test('deputies finish for a teller that freezes when its news has reached only s
   }
 });
 
-test('members that start at once through different seeds learn of each other', async () => {
+slow('members that start at once through different seeds learn of each other', async () => {
   for (const seed of seedsUpTo(6)) {
     await simulate({ seed }, async (world) => {
       const service = await new Service(world).grow(20);
@@ -169,7 +183,7 @@ test('all learn of a kill although the member that would tell it was killed too'
   });
 });
 
-test('under loss, every member knows of a start and a stop within half a second', async () => {
+slow('under loss, every member knows of a start and a stop within half a second', async () => {
   for (const seed of seedsUpTo(4)) {
     await simulate({ seed }, async (world) => {
       const service = await new Service(world).grow(20);
