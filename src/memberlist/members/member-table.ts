@@ -1,10 +1,12 @@
 import type { NodeState } from '../../codec/index.ts';
+import { RECORD_SUM_BYTES } from '../../codec/index.ts';
 import { crc32 } from '../../codec/index.ts';
 import type { Random } from '../../runtime/index.ts';
 import { randomBelow, sample, shuffle, utf8 } from '../../runtime/index.ts';
 import type { MemberRecord } from './member.ts';
 import { OrderedList } from './ordered-list.ts';
-import { isMember } from './member.ts';
+import { isMember, toNode } from './member.ts';
+import { hashOfRecord } from './record-hash.ts';
 
 /** Called right after each change to a record, before any other reaction to it. Must not throw. */
 export type RecordWatcher<Change = 'changed' | 'forgotten'> = (
@@ -27,6 +29,8 @@ type TableChange = 'changed' | 'reencoded' | 'forgotten';
 export class MemberTable {
   /** The sum of {@link nameHash} over the members, as a uint32. */
   namesSum = 0;
+  /** The sum of the hashes of the members' records, as two int32. */
+  readonly recordsSum: DataView = new DataView(new ArrayBuffer(RECORD_SUM_BYTES));
   /** Called when a node has become a member. */
   onListed: ((record: MemberRecord) => void) | null = null;
   readonly #random: Random;
@@ -50,6 +54,7 @@ export class MemberTable {
 
   /** Must be called after modifying a record. */
   changed(record: MemberRecord, what: 'changed' | 'reencoded' = 'changed'): void {
+    this.#updateSum(record);
     this.#updateSorted(record);
     for (const watcher of this.#watchers) watcher(record, what);
   }
@@ -107,6 +112,15 @@ export class MemberTable {
     this.#order[at] = record;
     if (record.isLocal) this.#local = record;
     if (isMember(record)) this.#updateSorted(record);
+  }
+
+  #updateSum(record: MemberRecord): void {
+    const { hashA = 0, hashB = 0 } = isMember(record) ? hashOfRecord(toNode(record)) : {};
+    const sum = this.recordsSum;
+    sum.setInt32(0, sum.getInt32(0) + hashA - record.hashA);
+    sum.setInt32(4, sum.getInt32(4) + hashB - record.hashB);
+    record.hashA = hashA;
+    record.hashB = hashB;
   }
 
   /** Adds a record to the sorted member list or removes it, depending on its state. */

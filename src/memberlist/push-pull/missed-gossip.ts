@@ -11,28 +11,27 @@ import type { PushPull } from './push-pull.ts';
  */
 
 type Context = Uses<'delegates' | 'local' | 'table'> & {
-  readonly pushPull: Pick<PushPull, 'compareWith' | 'sums'>;
+  readonly pushPull: Pick<PushPull, 'compareWith'>;
 };
 
 /** Notices in the acks to probes that this node has missed gossip. */
 export class MissedGossip {
   readonly #context: Context;
-  #recordsSum: number | null = null;
+  readonly #recordsSum: Uint8Array;
   /** Each half of the checksum is followed by itself, so that constant changes of one do not hide the other. */
   readonly #ofRecords = new Differences();
   readonly #ofState = new Differences();
 
   constructor(context: Context) {
     this.#context = context;
-    context.table.watch(() => (this.#recordsSum = null));
+    this.#recordsSum = new Uint8Array(context.table.recordsSum.buffer);
   }
 
-  /** 16 bits for the member records, and 16 for the state of the tables' layer, which keeps that checksum at hand. */
+  /** 16 bits for the member records, and 16 for the state of the tables' layer. Both sums are at hand. */
   get sum(): number {
-    const { delegates, pushPull } = this.#context;
-    this.#recordsSum ??= folded(pushPull.sums(1).records);
+    const { delegates } = this.#context;
     const state = delegates.readiness && delegates.user?.stateSum?.();
-    return this.#recordsSum * 0x1_0000 + folded(state ?? []);
+    return folded(this.#recordsSum) * 0x1_0000 + folded(state ?? []);
   }
 
   /** Handles the checksum in a member's ack. */
@@ -58,8 +57,8 @@ class Differences {
   }
 }
 
-function folded(bytes: Iterable<number>): number {
+function folded(bytes: ArrayLike<number>): number {
   let sum = 0;
-  for (const byte of bytes) sum = (257 * sum + byte) % 65_521;
+  for (let at = 0; at < bytes.length; at += 1) sum = (257 * sum + (bytes[at] as number)) % 65_521;
   return sum;
 }

@@ -160,8 +160,9 @@ export class Broadcasts {
     for (const { message } of own) budget.limitBytes -= message.length + PART_OVERHEAD_BYTES;
     const events = own.concat(this.lists.relay.take(budget));
     this.#retransmit('own', own);
+    const { ring } = this;
     for (const side of SIDES) {
-      if (this.ring[side] === undefined) continue;
+      if (ring[side] === undefined) continue;
       const unacked = events.filter(({ ackedBy }) => ackedBy !== side && ackedBy !== 'both');
       this.#retransmit(side, unacked);
     }
@@ -211,9 +212,9 @@ export class Broadcasts {
     if (events.length === 0) return;
     const limit = this.#sendLimit(list);
     const sentAt = this.#state.clock.now();
-    for (const event of events) {
-      const sends = event.sends + 1;
-      if (sends < limit) this.lists[list].put({ ...event, sends, sentAt });
+    for (const { table, key, message, sends, ackedBy } of events) {
+      if (sends + 1 < limit)
+        this.lists[list].put({ table, key, message, sends: sends + 1, sentAt, ackedBy });
     }
   }
 
