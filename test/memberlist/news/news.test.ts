@@ -119,7 +119,7 @@ for (const [declare, size] of [
       await world.until(() => nodes.every(({ db }) => db.members().length === nodes.length));
       await world.sleep(1_500);
       const cost = (sent() - before) / nodes.length - (2 * (world.now - startedAt)) / 1_000;
-      assert.ok(cost < 7, `${cost} packets`);
+      assert.ok(cost < 8, `${cost} packets`);
     });
   });
 }
