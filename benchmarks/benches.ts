@@ -10,9 +10,8 @@ import { bulkEvents, gossipEvents } from './networkdb/events.bench.ts';
 import { get } from './networkdb/get.bench.ts';
 import { memory } from './networkdb/memory.bench.ts';
 import { idleNetworks, joinsAtOnce, joinsInTurn } from './clusters/networks.bench.ts';
-import { idle, killed } from './clusters/quiet.bench.ts';
 import { LOAD_BENCHES } from './brokers/workloads.ts';
-import { manyCreates, oneCreate } from './clusters/spread.bench.ts';
+import { manyCreates } from './clusters/spread.bench.ts';
 import { largeValues, sync, syncCold, syncGoWire } from './clusters/sync.bench.ts';
 import { besideMap } from './situations/beside-map.bench.ts';
 import { loss } from './situations/loss.bench.ts';
@@ -39,10 +38,7 @@ export const CLUSTER_BENCHES: readonly AnyBench[] = [
   syncCold,
   syncGoWire,
   largeValues,
-  oneCreate,
   manyCreates,
-  killed,
-  idle,
   idleNetworks,
   joinsInTurn,
   joinsAtOnce,

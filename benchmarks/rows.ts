@@ -28,7 +28,6 @@ export type Unit =
   | 'ms cpu/s'
   | 'bytes'
   | 'bytes/s'
-  | '1/s'
   | 'members'
   | 'dials'
   | 'times';
@@ -163,24 +162,11 @@ const coldRow = (entries: string, size: number): Row[] =>
     [`bulk sync of ${entries}, the first of both processes`, 'ms', null],
   ]);
 
-const clusterRows = (size: number): Row[] => [
-  ...rowsOf({ bench: 'one-create', size, unit: 'ms' }, [
-    [`one create until all of ${size}, median of 10`, 'ms', 0.5],
-    [`one create until all of ${size}, longest of 10`, 'most-ms', null],
-  ]),
-  ...rowsOf({ bench: 'many-creates', size, unit: 'ms' }, [
-    [`1,000 creates until all of ${size}`, 'ms', 0.05],
+const burstRows = (size: number, target: number | null): Row[] =>
+  rowsOf({ bench: 'many-creates', size, unit: 'ms' }, [
+    [`1,000 creates until all of ${size}`, 'ms', target],
     [`1,000 creates until all of ${size}, processor time`, 'cpu-ms', null, 'ms cpu'],
-  ]),
-  ...rowsOf({ bench: 'killed', size, unit: 'ms' }, [
-    [`killed process known to all of ${size}`, 'ms', 0.3],
-  ]),
-  ...rowsOf({ bench: 'idle', size, unit: 'ms cpu/s' }, [
-    [`idle member of ${size}, processor time`, 'cpu-ms-per-s', size === 20 ? 2.5 : null],
-    [`idle member of ${size}, bytes sent`, 'bytes-per-s', size === 20 ? 1 : null, 'bytes/s'],
-    [`idle member of ${size}, packets sent`, 'packets-per-s', null, '1/s'],
-  ]),
-];
+  ]);
 
 const joinRows = (how: string, bench: string): Row[] =>
   rowsOf({ bench, size: 1_000, unit: 'ms' }, [
@@ -209,22 +195,9 @@ const clusters: readonly Row[] = [
     ['24 MB in 24 entries', 'ms', null],
     ['24 MB in 24 entries, bytes sent by both', 'bytes', null, 'bytes'],
   ]),
-  ...clusterRows(5),
-  ...clusterRows(20),
-  ...rowsOf({ bench: 'one-create', size: 50, unit: 'ms' }, [
-    ['one create until all of 50, median of 10', 'ms', null],
-  ]),
-  ...rowsOf({ bench: 'many-creates', size: 50, unit: 'ms' }, [
-    ['1,000 creates until all of 50', 'ms', null],
-    ['1,000 creates until all of 50, processor time', 'cpu-ms', null, 'ms cpu'],
-  ]),
-  ...rowsOf({ bench: 'killed', size: 50, unit: 'ms' }, [
-    ['killed process known to all of 50', 'ms', null],
-  ]),
-  ...rowsOf({ bench: 'idle', size: 50, unit: 'ms cpu/s' }, [
-    ['idle member of 50, processor time', 'cpu-ms-per-s', null],
-    ['idle member of 50, bytes sent', 'bytes-per-s', null, 'bytes/s'],
-  ]),
+  ...burstRows(5, 0.05),
+  ...burstRows(20, 0.05),
+  ...burstRows(50, null),
   ...networkRows,
 ];
 

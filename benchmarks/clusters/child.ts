@@ -3,7 +3,7 @@ import { keyOf, NETWORK, valueOf, WARM_UP_NETWORK } from '../framework/workload.
 import type { ChildAnswer, ChildOrder } from './other-process.ts';
 import type { LoopDelay } from './loop-delay.ts';
 import { watchLoop } from './loop-delay.ts';
-import { join, joinNetwork, noneSent, startMember } from './cluster.ts';
+import { joinNetwork, noneSent, startMember } from './cluster.ts';
 
 /** A child process with one member. It exits with its parent. */
 
@@ -13,10 +13,9 @@ const sent = noneSent();
 let endWatch: (() => LoopDelay) | null = null;
 
 async function start(order: Extract<ChildOrder, { do: 'start' }>): Promise<ChildAnswer> {
-  const { at, wire, entries, warmUp, valueBytes, port } = order;
+  const { at, wire, entries, warmUp, valueBytes } = order;
   // Keep the queue tiny, or these writes would be gossiped to the first joiner on top of the bulk sync.
   const member = await startMember(at, { wire, sent, maxQueuedEvents: QUEUED_EVENTS });
-  if (port !== 0) await join(member, port);
   const fill = (table: Table<Uint8Array>, count: number): void => {
     for (let i = 0; i < count; i += 1) table.create(keyOf(i), valueOf(i, valueBytes));
   };

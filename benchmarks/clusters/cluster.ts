@@ -27,7 +27,7 @@ export interface MemberOptions {
   readonly maxQueuedEvents?: number;
 }
 
-export const noneSent = (): Sent => ({ packets: 0, packetBytes: 0, streamBytes: 0 });
+export const noneSent = (): Sent => ({ packetBytes: 0, streamBytes: 0 });
 
 export async function startMember(at: number, options: MemberOptions = {}): Promise<ClusterMember> {
   const { wire = 'protobuf', sent, maxQueuedEvents } = options;

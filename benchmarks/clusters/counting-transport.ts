@@ -10,7 +10,6 @@ import { NodeTransport } from '../../src/runtime/node/index.ts';
 
 /** Traffic sent so far, after encryption, excluding UDP and TCP headers. */
 export interface Sent {
-  packets: number;
   packetBytes: number;
   streamBytes: number;
 }
@@ -42,7 +41,6 @@ export class CountingTransport extends NodeTransport {
     bytes: Uint8Array,
     done?: (error: GossipError | null) => void,
   ): void {
-    this.#sent.packets += 1;
     this.#sent.packetBytes += bytes.length;
     super.sendPacket(to, bytes, done);
   }

@@ -14,8 +14,6 @@ export type ChildOrder =
       /** Entries in the warm-up network. */
       readonly warmUp: number;
       readonly valueBytes: number;
-      /** Port of the member to join, or 0 for none. */
-      readonly port: number;
     }
   /** Resets the counters and starts monitoring the event loop. */
   | { readonly do: 'watch' }

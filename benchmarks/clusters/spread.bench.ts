@@ -1,4 +1,3 @@
-import { quantile } from '../../testkit/report/statistics.ts';
 import type { AnyBench } from '../framework/bench.ts';
 import { benchOf, check } from '../framework/bench.ts';
 import { cpuMs } from '../framework/timing.ts';
@@ -9,8 +8,6 @@ import { closeAll, isSettled, pause, startCluster, until } from './cluster.ts';
 /** Time for one member's creates to reach all `size` members, all in this process. */
 
 const SETTLE_MS = 2_000;
-const SINGLES = 10;
-const BETWEEN_MS = 137;
 const MANY = 1_000;
 
 /** Starts a cluster and waits until it is idle. On a busy machine the initial syncs can outlast the pause. */
@@ -27,24 +24,6 @@ async function waitForAll(members: readonly ClusterMember[], count: number): Pro
     'the entries to reach all members',
   );
 }
-
-export const oneCreate: AnyBench = benchOf({
-  name: 'one-create',
-  subject: {},
-  async play(_, { size }) {
-    const members = await clusterAtRest(size);
-    const took: number[] = [];
-    for (let at = 0; at < SINGLES; at += 1) {
-      const startedAt = performance.now();
-      members[at % size]?.table?.create(keyOf(at), valueOf(at));
-      await waitForAll(members, at + 1);
-      took.push(performance.now() - startedAt);
-      await pause(BETWEEN_MS);
-    }
-    await closeAll(members);
-    return { ms: quantile(took, 0.5), 'most-ms': quantile(took, 1) };
-  },
-});
 
 export const manyCreates: AnyBench = benchOf({
   name: 'many-creates',

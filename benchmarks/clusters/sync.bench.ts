@@ -22,7 +22,7 @@ interface Exchange {
 }
 
 async function play({ wire, valueBytes, warmUp }: Exchange, { size }: Extent): Promise<Figures> {
-  const holder = { at: 2, wire, entries: size, warmUp, valueBytes, port: 0 };
+  const holder = { at: 2, wire, entries: size, warmUp, valueBytes };
   const other = await startOther(holder);
   const sent = noneSent();
   const member = await startMember(1, { wire, sent });

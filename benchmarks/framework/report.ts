@@ -31,7 +31,6 @@ const UNIT_TEXTS: Readonly<Record<Unit, string>> = {
   'ms cpu/s': 'ms CPU/s',
   bytes: 'B',
   'bytes/s': 'B/s',
-  '1/s': 'a second',
   members: '',
   dials: 'dials',
   times: '',

@@ -1,8 +1,6 @@
 package main
 
 import (
-	"math"
-	"slices"
 	"time"
 
 	"github.com/armon/go-metrics"
@@ -20,14 +18,13 @@ func countTraffic() counted {
 	return counted{sink}
 }
 
-// sent gives packets and bytes, both as they leave the member, sealed.
-func (c counted) sent() (packets, packetBytes, streamBytes float64) {
+// sent gives the bytes as they leave the member, sealed.
+func (c counted) sent() (packetBytes, streamBytes float64) {
 	for _, interval := range c.sink.Data() {
 		interval.RLock()
 		for name, counter := range interval.Counters {
 			switch name {
 			case "bench.memberlist.udp.sent":
-				packets += float64(counter.Count)
 				packetBytes += counter.Sum
 			case "bench.memberlist.tcp.sent":
 				streamBytes += counter.Sum
@@ -35,7 +32,7 @@ func (c counted) sent() (packets, packetBytes, streamBytes float64) {
 		}
 		interval.RUnlock()
 	}
-	return packets, packetBytes, streamBytes
+	return packetBytes, streamBytes
 }
 
 // sync2 lets a member join another process that holds entries. Nothing needs to be warmed up, and a network before it
@@ -54,7 +51,7 @@ func largeValues(size int, _ time.Duration) (Figures, error) {
 }
 
 func exchange(size, length int, patience time.Duration) (Figures, error) {
-	other, err := startChild(2, size, length, 0)
+	other, err := startChild(2, size, length)
 	if err != nil {
 		return nil, err
 	}
@@ -79,7 +76,7 @@ func exchange(size, length int, patience time.Duration) (Figures, error) {
 		return Figures{}, nil
 	}
 	took, used := millis(start), cpuMillis()-cpu
-	_, packetBytes, streamBytes := traffic.sent()
+	packetBytes, streamBytes := traffic.sent()
 	others, err := other.sentBytes()
 	return Figures{"ms": took, "cpu-ms": used, "bytes": packetBytes + streamBytes + others}, err
 }
@@ -101,28 +98,6 @@ func waitForAll(members []*member, size int, patience time.Duration) error {
 	}, "entries at all")
 }
 
-func oneCreate(size int, _ time.Duration) (Figures, error) {
-	members, err := cluster(size)
-	if err != nil {
-		return nil, err
-	}
-	time.Sleep(2 * time.Second)
-	var took []float64
-	for i := range 10 {
-		start := time.Now()
-		if err := members[i%size].db.CreateEntry(tableName, networkName, keyOf(i), valueOf(i, valueBytes)); err != nil {
-			return nil, err
-		}
-		if err := waitForAll(members, i+1, time.Minute); err != nil {
-			return nil, err
-		}
-		took = append(took, millis(start))
-		time.Sleep(137 * time.Millisecond)
-	}
-	slices.Sort(took)
-	return Figures{"ms": (took[4] + took[5]) / 2, "most-ms": took[9]}, nil
-}
-
 func manyCreates(size int, _ time.Duration) (Figures, error) {
 	members, err := cluster(size)
 	if err != nil {
@@ -139,60 +114,4 @@ func manyCreates(size int, _ time.Duration) (Figures, error) {
 		return nil, err
 	}
 	return Figures{"ms": millis(start), "cpu-ms": cpuMillis() - before}, nil
-}
-
-// killed ends the process of one member, without a word, and waits until no other counts it any more.
-func killed(size int, _ time.Duration) (Figures, error) {
-	members, err := cluster(size - 1)
-	if err != nil {
-		return nil, err
-	}
-	victim, err := startChild(size, 0, 0, members[0].port)
-	if err != nil {
-		return nil, err
-	}
-	defer victim.kill()
-	all := func(count int) func() bool {
-		return func() bool {
-			for _, m := range members {
-				if len(m.db.ClusterPeers()) != count {
-					return false
-				}
-			}
-			return true
-		}
-	}
-	if err := until(time.Minute, all(size), "the victim"); err != nil {
-		return nil, err
-	}
-	time.Sleep(3 * time.Second)
-	victim.kill()
-	start := time.Now()
-	if err := until(2*time.Minute, all(size-1), "the news"); err != nil {
-		return nil, err
-	}
-	return Figures{"ms": millis(start)}, nil
-}
-
-const idleFor = 30 * time.Second
-
-func idle(size int, _ time.Duration) (Figures, error) {
-	traffic := countTraffic()
-	members, err := cluster(size)
-	if err != nil {
-		return nil, err
-	}
-	time.Sleep(5 * time.Second)
-	packets, packetBytes, streamBytes := traffic.sent()
-	cpu := cpuMillis()
-	time.Sleep(idleFor)
-	packets2, packetBytes2, streamBytes2 := traffic.sent()
-	per := idleFor.Seconds() * float64(len(members))
-	bytes := packetBytes2 - packetBytes + streamBytes2 - streamBytes
-	figures := Figures{
-		"packets-per-s": (packets2 - packets) / per,
-		"bytes-per-s":   bytes / per,
-		"cpu-ms-per-s":  (cpuMillis() - cpu) / per,
-	}
-	return figures, check(!math.IsNaN(bytes) && packets2 > packets, "traffic")
 }

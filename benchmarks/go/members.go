@@ -132,20 +132,14 @@ type child struct {
 	port    int
 }
 
-// hostMember is what the child does: `member AT ENTRIES VALUE_BYTES JOIN_PORT`, where port 0 joins nobody.
+// hostMember is what the child does: `member AT ENTRIES VALUE_BYTES`.
 func hostMember(args []string) {
 	at, _ := strconv.Atoi(args[0])
 	entries, _ := strconv.Atoi(args[1])
 	length, _ := strconv.Atoi(args[2])
-	port, _ := strconv.Atoi(args[3])
 	m, err := startMember(at)
 	if err != nil {
 		fail(err)
-	}
-	if port != 0 {
-		if err := m.join(port); err != nil {
-			fail(err)
-		}
 	}
 	if err := m.db.JoinNetwork(networkName); err != nil {
 		fail(err)
@@ -155,17 +149,17 @@ func hostMember(args []string) {
 	fmt.Println(m.port)
 	// A line asks for the bytes sent since; the end of the input ends it, and so its parent's end.
 	for input := bufio.NewScanner(os.Stdin); input.Scan(); {
-		_, packetBytes, streamBytes := traffic.sent()
+		packetBytes, streamBytes := traffic.sent()
 		fmt.Println(packetBytes + streamBytes)
 	}
 }
 
-func startChild(at, entries, length, port int) (*child, error) {
+func startChild(at, entries, length int) (*child, error) {
 	program, err := os.Executable()
 	if err != nil {
 		return nil, err
 	}
-	command := exec.Command(program, "member", fmt.Sprint(at), fmt.Sprint(entries), fmt.Sprint(length), fmt.Sprint(port))
+	command := exec.Command(program, "member", fmt.Sprint(at), fmt.Sprint(entries), fmt.Sprint(length))
 	command.Stderr = os.Stderr
 	input, err := command.StdinPipe()
 	if err != nil {

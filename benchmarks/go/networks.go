@@ -74,11 +74,11 @@ func idleNetworks(size int, _ time.Duration) (Figures, error) {
 		}
 	}
 	time.Sleep(networksSettleFor)
-	_, packetBytes, streamBytes := traffic.sent()
+	packetBytes, streamBytes := traffic.sent()
 	cpu := cpuMillis()
 	time.Sleep(networksIdleFor)
 	used := cpuMillis() - cpu
-	_, packetBytes2, streamBytes2 := traffic.sent()
+	packetBytes2, streamBytes2 := traffic.sent()
 	per := networksIdleFor.Seconds() * idleMembers
 	bytes := packetBytes2 - packetBytes + streamBytes2 - streamBytes
 	return Figures{"cpu-ms-per-s": used / per, "bytes-per-s": bytes / per}, check(bytes > 0, "traffic")
