@@ -7,13 +7,15 @@ import type { EntryLocation, EntryVersion } from '../../store/entry.ts';
 import { isLasting, networkOf } from '../../store/keyspaces.ts';
 import { isValidName } from '../../store/names.ts';
 import { isLostCreate } from '../local-writes/lost-creates.ts';
+import { isLarge } from '../spread/groups.ts';
 import type { Outboxes } from '../spread/outboxes/outboxes.ts';
 import type { Conflicts } from './conflicts.ts';
 
 /*
  * A member sees for itself that its `create()` has lost. But a lasting entry outlives its writer's leave of the network,
- * so then each node that holds both versions tells that writer. The notice is the winner's event, with the loser's time
- * for a value.
+ * and the news of that leave may come late. So each node that holds both versions tells that writer. In a large network
+ * that would take many connections, so there it tells only one that is not a ready member. The notice is the winner's
+ * event, with the loser's time for a value.
  */
 
 type Context = Uses<
@@ -52,9 +54,8 @@ export class Creators {
     const { attachments, localName } = this.#state;
     const [network, creator] = [networkOf(keyspace), loser.owner];
     if (creator === localName) return this.#conflicts.note(at, winner, loser);
-    const join = attachments.peer(creator, network);
-    const seesIt = join?.isLeaving === false && join.isJoining !== true;
-    if (seesIt || !isLasting(keyspace) || !this.#isTellable(creator)) return;
+    if (!isLasting(keyspace) || !this.#isTellable(creator)) return;
+    if (isLarge(this.#state, network) && attachments.isReady(network, creator)) return;
     if (this.#notices.size >= MAX_NOTICES) return this.#state.drop('limit');
     const body = encodeTableEventMessage({
       ...{ kind: 'create', keyspace, table, key, owner: winner.owner, time: winner.time },
@@ -71,6 +72,9 @@ export class Creators {
     if (typeof time !== 'number' || !isValid || !isValidName('network', networkOf(keyspace)))
       return;
     const loser = { owner: this.#state.localName, time: Number(event.value) };
+    // A write of this join is in the store, where the winner meets it.
+    if (loser.time > (this.#state.attachments.joined(networkOf(keyspace))?.endedUpTo ?? Infinity))
+      return;
     this.#conflicts.note(event, { owner, time }, loser);
   }
 
