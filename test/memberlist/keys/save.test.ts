@@ -146,8 +146,10 @@ slow('a job without seeds, or with a wrong port, saves nothing until it has join
       if (hasSeeds) await db.join([`${host}:17946`]).catch(() => world.sleep(120_000));
       let stored = [OLD];
       const rotate = () => db.rotateKey({ revoke: true, key: NEW, save: (it) => (stored = it) });
-      for (let tries = 0; tries < 3; tries += 1, await world.sleep(45_000))
+      for (let tries = 0; tries < 3; tries += 1) {
         await assert.rejects(rotate(), { code: 'ERR_ROTATION_BLOCKED', message: /met no member/ });
+        await world.sleep(45_000);
+      }
       assert.deepEqual(stored, [OLD]);
       await db.join([host]);
       await rotate();
