@@ -132,6 +132,17 @@ slow('newcomers do not outvote the silent seeds of members that have restarted',
   });
 });
 
+test('the smaller side revokes once its older members have ended, if its seeds list no other', async () => {
+  await simulate({ nodes: 3, config }, async (world) => {
+    const side = [world.node('n1')];
+    await cutOff(world, ...side);
+    const newcomer = await spawnBeside(world, side);
+    await side[0]!.stop();
+    await revoke(newcomer);
+    assert.notEqual(ringOf(newcomer), ringOf(world.node('n2')));
+  });
+});
+
 slow('machines that die one by one and are replaced never block a revocation', async () => {
   for (const stepMs of [15_000, 120_000])
     await simulate({ nodes: 3, config }, async (world) => {

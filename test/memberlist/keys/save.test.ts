@@ -126,6 +126,22 @@ slow('a controller that dies right after a late write leaves the store to the ot
     });
 });
 
+test("a write that lands after its controller has died replaces another controller's list", async () => {
+  await simulate(options, async (world) => {
+    let stored = [OLD];
+    const save = async (keys: string[]): Promise<void> => {
+      world.node('n1').crash();
+      await world
+        .node('n2')
+        .db.rotateKey({ revoke: true, key: OTHER, save: (it) => (stored = it) });
+      stored = keys;
+    };
+    await assert.rejects(world.node('n1').db.rotateKey({ revoke: true, key: NEW, save }));
+    await world.until(() => stored.includes(NEW));
+    assert.equal(await admits(world, ...stored), false);
+  });
+});
+
 slow('a single replica saves its own key, at its start if it is its own seed', async () => {
   for (const isOwnSeed of [false, true])
     await simulate({ ...options, nodes: 0 }, async (world) => {
