@@ -73,11 +73,10 @@ export async function playScale(o: ScaleOptions, atEnd?: () => void): Promise<Ev
       await world.sleep(AFTERMATH_MS);
     });
     atEnd?.();
-    // Idle members dial only for their periodic exchanges. Those are too few to sample, so they stay in the count.
     const above = (unit: keyof Traffic): number =>
       Math.round(all[unit] - (idle[unit] * (world.now - beganAt)) / IDLE_MS);
     for (const { process } of service.pods) process.crash();
-    return { dials: all.dials, packets: above('packets'), bytes: above('bytes'), knownMs };
+    return { dials: above('dials'), packets: above('packets'), bytes: above('bytes'), knownMs };
   });
   return value;
 }

@@ -37,12 +37,6 @@ export class Service {
   constructor(world: World) {
     this.world = world;
     world.network.onPacket = null;
-    world.network.dropDial = (from, { host }) => {
-      if (host === from || host.startsWith('127.')) return false;
-      this.#dials += 1;
-      this.onDial(host);
-      return false;
-    };
   }
 
   get traffic(): Traffic {
@@ -58,6 +52,7 @@ export class Service {
     return new Promise((resolve) => {
       this.world.start(nodeName, async (process) => {
         const { host: bindAddress, runtime } = process;
+        this.#countDials(process);
         this.#listed.add(bindAddress);
         this.#publish();
         await process.sleep(bootMs);
@@ -119,6 +114,17 @@ export class Service {
         await world.sleep(Math.max(5, (world.now - beganAt) / 20));
       }
     }
+  }
+
+  #countDials({ host, runtime: { transport } }: SimProcess): void {
+    const dial = transport.dial.bind(transport);
+    transport.dial = (to, handlers) => {
+      if (to.host !== host && !to.host.startsWith('127.')) {
+        this.#dials += 1;
+        this.onDial(to.host);
+      }
+      return dial(to, handlers);
+    };
   }
 
   #publish(): void {

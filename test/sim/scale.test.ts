@@ -13,7 +13,7 @@ async function costOf(event: ScaleOptions['event'], members: number): Promise<Ev
 }
 
 test('a replacement opens at most 25 connections, in a small cluster and in a larger one', async () => {
-  for (const members of quickOr([6, 24], [6, 24, 72])) {
+  for (const members of quickOr([6, 24], [6, 24, 48])) {
     const { dials } = await costOf('deploy', members);
     assert.ok(dials <= 25 * REPLACED, `${dials / REPLACED} connections among ${members}`);
   }

@@ -75,9 +75,11 @@ export class UnlistedSeeds {
     return {
       choose: (found) => (seeds.push(...found), found),
       isWanted: (to, first) => {
-        if (endpoints.find(to) !== undefined || !this.#mayPing(to) || !isSettled()) return true;
-        if (to.port === first.port && (dials -= 1) >= 0) return true;
-        if (to.port === first.port || !this.#hasMember(to)) this.#ping(to, first);
+        if (endpoints.find(to) !== undefined || !this.#mayPing(to)) return true;
+        const isFirst = to.port === first.port;
+        if (!isFirst && this.#hasMember(to)) return false;
+        if (!isSettled() || (isFirst && (dials -= 1) >= 0)) return true;
+        this.#ping(to, first);
         return false;
       },
     };
