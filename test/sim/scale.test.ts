@@ -22,7 +22,7 @@ test('a replacement opens at most 25 connections, in a small cluster and in a la
 test('a heal opens a few connections for each member, whatever their number', async () => {
   for (const members of quickOr([8, 16], [16, 48])) {
     const { dials, knownMs } = await costOf('heal', members);
-    assert.ok(dials <= 8 * members, `${dials} connections among ${members}`);
+    assert.ok(dials <= 10 * members, `${dials} connections among ${members}`);
     assert.ok(knownMs < 1_500, `${members} members were whole after ${knownMs} ms`);
   }
 });

@@ -53,6 +53,9 @@ function afterReturn(announced: Announced = {}, isDeleted = false) {
   return { node, owners, steps, checks, syncs, answer, isShown, fail, comeBack };
 }
 
+/** A silent owner is asked this often before it gets a stream. */
+const CHECKS = ['check', 'check', 'check'];
+
 test('after a false alarm one check shows the entries, and leaves no timer or request', () => {
   const { node, owners, steps, checks, answer, isShown } = afterReturn();
   assert.deepEqual([isShown(), steps], [false, ['check']]);
@@ -77,33 +80,34 @@ test('checksums that differ lead to one sync, and then to a repair with repeated
 
 test('an owner that does not list us yet is asked again by packet, and by stream in the end', () => {
   const { node, steps, answer } = afterReturn();
-  for (const pauseMs of [15, 30, 60, 120, 240]) {
+  for (const pauseMs of [40, 80]) {
     answer(false, []);
     node.run(pauseMs);
     assert.deepEqual([...new Set(steps.splice(0))], ['check']);
   }
   answer(false, []);
+  node.run(160);
   assert.deepEqual(steps, ['sync']);
 });
 
 test('an owner that does not answer is asked for its entries, which are shown after a second anyway', () => {
   const { node, steps, syncs, isShown } = afterReturn();
   node.run(999);
-  assert.deepEqual([isShown(), steps], [false, ['check', 'sync']]);
+  assert.deepEqual([isShown(), steps], [false, [...CHECKS, 'sync']]);
   node.run(1);
   syncs[0]?.();
-  assert.deepEqual([isShown(), steps], [true, ['check', 'sync', 'receipt']]);
+  assert.deepEqual([isShown(), steps], [true, [...CHECKS, 'sync', 'receipt']]);
 });
 
 test('the entries of an owner that fails again stay hidden, and its next return gets its own second', () => {
   const { node, steps, syncs, isShown, fail, comeBack } = afterReturn();
   node.run(900);
   fail();
-  assert.deepEqual([isShown(), steps.splice(0)], [false, ['check', 'sync', 'receipt']]);
+  assert.deepEqual([isShown(), steps.splice(0)], [false, [...CHECKS, 'sync', 'receipt']]);
   comeBack();
   syncs[0]?.();
   node.run(900);
-  assert.deepEqual([isShown(), steps], [false, ['check', 'sync']]);
+  assert.deepEqual([isShown(), steps], [false, [...CHECKS, 'sync']]);
 });
 
 test('nothing waits for an owner that cannot compare, has only tombstones, or has left the network', () => {
