@@ -75,6 +75,23 @@ test('a silent member is asked less and less often, and not after this node has 
   assert.deepEqual(node.run(8_000), []);
 });
 
+test('in a large cluster, a ready node waits longer for a process that has just started', () => {
+  const firstQuestionAt = (members: number, isReady: boolean, ageMs = 0): number | undefined => {
+    const { node, unknown } = start();
+    node.add(Array.from({ length: members - 2 }, (_, at) => `m${at}`));
+    if (!isReady) node.state.attachments.setReadyAt(node.state.attachments.own('prod')!, null);
+    node.list('a', { startedAt: node.clock.wallTime() - ageMs });
+    unknown.listed('a', 'new');
+    return node.run(2_100)[0]?.at;
+  };
+  assert.deepEqual(
+    [10, 100, 300].map((members) => firstQuestionAt(members, true)),
+    [200, 1_500, 2_000],
+  );
+  assert.equal(firstQuestionAt(100, false), 200);
+  assert.equal(firstQuestionAt(100, true, 60_000), 200, 'a member of another cluster, in a merge');
+});
+
 test('a waiting caller brings the first question forward, but causes no further ones', () => {
   const { node, unknown } = start('a');
   unknown.askNow();
