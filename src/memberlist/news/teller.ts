@@ -286,9 +286,11 @@ export class NewsTeller {
   #listed(record: MemberRecord): void {
     if (record.isLocal) return;
     for (const telling of this.#recentTellings()) {
-      const messages = telling.pieces.map(({ message }) => message);
+      // An accusation of the member itself is over, and may be about its predecessor.
+      const pieces = telling.pieces.filter(({ subject }) => subject !== record);
+      const messages = pieces.map(({ message }) => message);
       if (telling.encoded === null) this.#address(telling, record);
-      else this.#context.sender.sendParts([record.address], messages);
+      else if (messages.length > 0) this.#context.sender.sendParts([record.address], messages);
     }
   }
 }
