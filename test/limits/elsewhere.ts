@@ -10,7 +10,7 @@ const LINKS = 'networkdb/links/links';
 const OWNERS = 'networkdb/replication/conflicts/unknown-owners';
 const PARTS = 'limits/parts';
 
-/** By the first cell of their row in `docs/reference/limits.md`. */
+/** By the first cell of their row on one of the two pages of limits. */
 export const ELSEWHERE: Readonly<Record<string, readonly Test[]>> = {
   // The warnings end when there is room again.
   'memory of the tables': [

@@ -1,8 +1,8 @@
 /*
- * Walks the limits of `docs/reference/limits.md`: reaches each, checks who is told and what still works, removes the cause, and
- * checks that all members agree again without a restart.
+ * Walks the limits of `docs/reference/limits.md` and `docs/internals/limits.md`: reaches each, checks who is told and what still
+ * works, removes the cause, and checks that all members agree again without a restart.
  *
- * A new row on that page fails the first test until a file in `walks/` has a walk under the text of its first cell. If three
+ * A new row on either page fails the first test until a file in `walks/` has a walk under the text of its first cell. If three
  * simulated members cannot reach the limit, write a test that reaches it and checks the way back, and name that in
  * `elsewhere.ts`.
  */
@@ -24,12 +24,15 @@ import { REPLICATION } from './walks/replication.ts';
 const WALKS = [CALLS, REPLICATION, MEMBERSHIP, OPERATORS, AGENTS].flatMap((walks) =>
   Object.entries(walks),
 );
-const PAGE = readFileSync('docs/reference/limits.md', 'utf8').replaceAll('\r\n', '\n');
+const read = (path: string): string => readFileSync(path, 'utf8').replaceAll('\r\n', '\n');
+const PAGE = read('docs/reference/limits.md');
+const INTERNALS = read('docs/internals/limits.md');
 
 /** The first cell of each row, and the first sentence of each item in the sections without a table. */
-function limitsOnPage(): string[] {
-  const cells = [...PAGE.matchAll(/^\| (.+?) +\|/gm)].map(([, cell = '']) => cell);
-  const sections = PAGE.split(/^## .*\n/m)
+function limitsOn(page: string): string[] {
+  const cells = [...page.matchAll(/^\| (.+?) +\|/gm)].map(([, cell = '']) => cell);
+  const sections = page
+    .split(/^## .*\n/m)
     .slice(1)
     .filter((text) => !text.includes('\n| '));
   const items = sections.flatMap((text) => text.trim().split(/\n(?=- |\n)/));
@@ -46,7 +49,7 @@ function limitsOnPage(): string[] {
 
 test('every limit on the page is accounted for, and every option of limits is on the page', () => {
   const known = [...WALKS.map(([row]) => row), ...Object.keys(ELSEWHERE)];
-  const listed = limitsOnPage();
+  const listed = [PAGE, INTERNALS].flatMap(limitsOn);
   const missing = listed.filter((row) => !known.includes(row));
   const unknown = known.filter((row) => !listed.includes(row));
   assert.deepEqual({ missing, unknown }, { missing: [], unknown: [] });

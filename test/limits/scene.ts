@@ -21,7 +21,7 @@ export interface Walk {
 /** Removes the cause. */
 export type Cure = () => unknown;
 
-/** Walks, by the first cell of their row in `docs/reference/limits.md`. */
+/** Walks, by the first cell of their row on one of the two pages of limits. */
 export type Walks = Readonly<Record<string, readonly Walk[]>>;
 
 export const MIB = 1_048_576;

@@ -11,7 +11,12 @@ import { setTimeout as wait } from 'node:timers/promises';
 import { freePort } from '../../testkit/ports.ts';
 import { stopBesideClients, WITH_WEBSOCKETS } from '../support/lingering-clients.ts';
 import type { DocBlock } from '../support/repo/doc-blocks.ts';
-import { compileBlocks, runnableModule, tsBlocks } from '../support/repo/doc-blocks.ts';
+import {
+  compileBlocks,
+  fencedBlocks,
+  runnableModule,
+  tsBlocks,
+} from '../support/repo/doc-blocks.ts';
 import {
   blocksForBoth,
   mainJobBlocks,
@@ -160,6 +165,21 @@ test('the pages for newcomers hide no line of their programs', () => {
   const first = documents.filter(({ path }) => /^(README\.md|docs\/start\/)/.test(path));
   assert.deepEqual(
     first.filter(({ text }) => text.includes('<!-- given')).map(({ path }) => path),
+    [],
+  );
+});
+
+test("a page's first block shows where its node comes from, or the text before it says so", () => {
+  const tasks = documents.filter(({ path }) => /^docs\/(use|run)\//.test(path));
+  const unexplained = tasks.filter((page) => {
+    const first = fencedBlocks(page).find(({ language }) => /^[jt]s$/.test(language));
+    if (first === undefined || !/^declare const (db|network|orders):/m.test(first.code))
+      return false;
+    const before = page.text.slice(0, page.text.indexOf('<!-- given'));
+    return !/comes?\s+from\s+\[`(joinCluster|registry)\(\)`\]/.test(before);
+  });
+  assert.deepEqual(
+    unexplained.map(({ path }) => path),
     [],
   );
 });
