@@ -8,7 +8,7 @@ import type { Gossip } from '../gossip/gossip.ts';
 import { PROMPT_MS } from '../gossip/gossip.ts';
 import type { NewsListener } from '../news/listener.ts';
 import type { Claim } from '../news/rules.ts';
-import { ACCUSATION_SHARE, CLOSING_SHARE } from '../news/rules.ts';
+import { ACCUSATION_SHARE, JOINER_SHARE } from '../news/rules.ts';
 import type { NewsTeller } from '../news/teller.ts';
 import type { PacketSender } from '../packets/packet-sender.ts';
 
@@ -130,7 +130,7 @@ export class ClaimBroadcaster {
   spreadNewcomer(claim: AliveMessage, path: ClaimPath): void {
     const { config, local, newsListener, teller } = this.#context;
     if (newsListener.wasTold(claim)) return this.forget(claim.node);
-    const [key, waitMs] = [keyOf(claim.node), CLOSING_SHARE * config.probe.timeoutMs];
+    const [key, waitMs] = [keyOf(claim.node), JOINER_SHARE * config.probe.timeoutMs];
     const relay = (): void => this.#relayNewcomer(claim, path);
     teller.cancel(key);
     if (path !== 'newcomer' || claim.node === local.name || !teller.hold(key, waitMs, relay))

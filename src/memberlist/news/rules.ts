@@ -13,12 +13,18 @@ export type Claim = AliveMessage | SuspectMessage | DeadMessage;
 
 /** An ack waits this long for a packet to share. */
 export const ACK_SHARE: number = 1 / 16;
-/** The teller waits this long for the acks, and a seed for its joiner to tell of itself. */
-export const CLOSING_SHARE: number = 1 / 4;
+/** The teller waits this long for the acks. While they keep coming, or most are missing, it waits on in steps. */
+export const CLOSING_SHARES: Readonly<Record<'least' | 'step' | 'most', number>> = {
+  least: 1 / 4,
+  step: 1 / 8,
+  most: 1,
+};
+/** A seed waits this long for its joiner to tell of itself. */
+export const JOINER_SHARE: number = 1 / 2;
 /** An accuser waits this long for the spokesman to tell its accusation. */
 export const ACCUSATION_SHARE: number = 1 / 8;
 /** A deputy waits this long for the closing note. */
-export const DEPUTY_SHARE = 1;
+export const DEPUTY_SHARE = 1.5;
 
 /** For this long, both sides remember what was told. */
 export const RECENT_MS = 2_000;

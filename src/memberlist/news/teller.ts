@@ -8,7 +8,7 @@ import { usesRingRelay } from '../member-context.ts';
 import type { MemberRecord } from '../members/member.ts';
 import type { PacketSender } from '../packets/packet-sender.ts';
 import type { Rider } from '../packets/riders.ts';
-import { CLOSING_SHARE, deputyRank, namesSum, RECENT_MS } from './rules.ts';
+import { CLOSING_SHARES, deputyRank, namesSum, RECENT_MS } from './rules.ts';
 
 /*
  * One member tells all others a piece of news, and they do not gossip it. That costs each member a packet and an ack,
@@ -43,6 +43,7 @@ interface Telling extends Rider {
   deputies: readonly MemberRecord[];
   /** Null while pieces can be added. */
   encoded: Uint8Array | null;
+  acknowledgedAt: number;
   isDisputed: boolean;
   isClosed: boolean;
   /** When it is sent, or closed. */
@@ -158,6 +159,7 @@ export class NewsTeller {
   acknowledged({ from, ids, kind }: NewsMessage): void {
     for (const telling of this.#recent.filter(({ id }) => ids.includes(id))) {
       if (!telling.missing.delete(from)) continue;
+      telling.acknowledgedAt = this.#context.ports.clock.now();
       // A node that has just started has no other sign that many members start with it.
       if (kind === 'differingAck') this.count();
       telling.isDisputed ||= kind === 'differingAck';
@@ -204,6 +206,7 @@ export class NewsTeller {
       missing: new Set(),
       deputies: [],
       encoded: null,
+      acknowledgedAt: -Infinity,
       isDisputed: false,
       isClosed: false,
       timer: null,
@@ -254,23 +257,35 @@ export class NewsTeller {
     const turn = [];
     for (const address of telling.to.values()) if (turn.push(address) === TURN_PACKETS) break;
     sender.sendRiders(turn);
-    const next = (run: () => void): Timer => (telling.timer = clock.afterPendingInput(run));
-    if (telling.to.size > 0) return void next(() => this.#send(telling));
-    const waitMs = CLOSING_SHARE * config.probe.timeoutMs + 2 * prober.roundTripMs;
-    telling.timer = clock.schedule(waitMs, () => next(() => this.#close(telling)));
+    const waitMs = CLOSING_SHARES.least * config.probe.timeoutMs + 2 * prober.roundTripMs;
+    if (telling.to.size > 0) telling.timer = clock.afterPendingInput(() => this.#send(telling));
+    else this.#awaitAcks(telling, waitMs);
+  }
+
+  /** A busy host takes long to handle a hundred packets, and copies for the late members would only add to that. */
+  #awaitAcks(telling: Telling, waitMs: number): void {
+    const { config, ports, table } = this.#context;
+    const { clock } = ports;
+    const stepMs = CLOSING_SHARES.step * config.probe.timeoutMs;
+    const review = (): void => {
+      const awaited = table.peers().filter(({ name }) => telling.missing.has(name));
+      const isComing = clock.now() - telling.acknowledgedAt < stepMs;
+      const leftMs = telling.startedAt + CLOSING_SHARES.most * config.probe.timeoutMs - clock.now();
+      if (leftMs < 1 || !(isComing || 2 * awaited.length > table.memberCount()))
+        this.#close(telling);
+      else this.#awaitAcks(telling, Math.min(stepMs, leftMs));
+    };
+    telling.timer = clock.schedule(waitMs, () => (telling.timer = clock.afterPendingInput(review)));
   }
 
   #close(telling: Telling): void {
     if (telling.isClosed) return;
-    const { counters, local, sender } = this.#context;
+    const { counters, sender } = this.#context;
     const missing = [...telling.missing];
     telling.isClosed = true;
     telling.timer?.cancel();
     sender.riders.delete(telling);
-    const note = encodeNews({ kind: 'closing', from: local.name, ids: [telling.id], missing });
-    const deputies = telling.deputies.map(({ address }) => address);
-    if (missing.length <= MAX_NEWS_ITEMS && note.length <= sender.maxBroadcastBytes)
-      sender.sendParts(deputies, [note]);
+    this.#dismissDeputies(telling, missing);
     const isKnown = missing.length === 0 && !telling.isDisputed;
     if (!isKnown) counters.add('news.gossiped');
     for (const piece of telling.pieces) {
@@ -280,6 +295,18 @@ export class NewsTeller {
       if (isKnown) piece.done?.();
       else piece.gossip(missing);
     }
+  }
+
+  /** If a note cannot name all missing members, one deputy that has the news gets none, and so sends it to all. */
+  #dismissDeputies({ deputies, id }: Telling, missing: readonly string[]): void {
+    const { local, sender } = this.#context;
+    const closing = { kind: 'closing', from: local.name, ids: [id] } as const;
+    const note = encodeNews({ ...closing, missing });
+    const fits = missing.length <= MAX_NEWS_ITEMS && note.length <= sender.maxBroadcastBytes;
+    const kept = fits ? null : deputies.find(({ name }) => !missing.includes(name));
+    if (kept === undefined) return;
+    const to = deputies.filter((it) => it !== kept).map(({ address }) => address);
+    sender.sendParts(to, [fits ? note : encodeNews(closing)]);
   }
 
   /** A member that was not listed when the news left may have fetched its state just before. */

@@ -148,7 +148,7 @@ test('deputies finish for a teller that freezes when its news has reached only s
       teller.db.drain();
       await world.sleep(5);
       teller.process.pause(10_000);
-      await service.untilDraining(teller, 510);
+      await service.untilDraining(teller, 760);
     });
   }
 });
@@ -163,6 +163,20 @@ slow('members that start at once through different seeds learn of each other', a
   }
 });
 
+test('members that are slow to acknowledge get no copies', async () => {
+  await simulate({ nodes: 12 }, async (world) => {
+    await world.sleep(2_000);
+    const [teller, ...others] = world.nodes;
+    for (const [at, node] of others.entries()) node.pause(150 + 20 * at);
+    teller!.db.drain();
+    await world.sleep(2_000);
+    const count = (name: string): number =>
+      world.nodes.reduce((sum, { db }) => sum + (db.stats().membership.counters[name] ?? 0), 0);
+    assert.equal(count('news.passedOn'), 0);
+    assert.ok(others.every(({ db }) => db.member(teller!.name)?.isDraining === true));
+  });
+});
+
 test('a seed announces a joiner that freezes before it has told of itself', async () => {
   await simulate({ nodes: 12 }, async (world) => {
     await world.sleep(3_000);
@@ -170,7 +184,7 @@ test('a seed announces a joiner that freezes before it has told of itself', asyn
     const joiner = await world.spawn();
     joiner.pause(10_000);
     await world.until(() => others.every(({ db }) => db.members().length === 13), {
-      withinMs: 250,
+      withinMs: 400,
     });
   });
 });
