@@ -138,12 +138,13 @@ slow('sustained writes leave packets for links, which wake members less often', 
 
 slow('members that join in quick succession are announced together', async () => {
   await simulate({ seed: 1, nodes: 1 }, async (world) => {
-    const joiners = await world.spawnMany(12, { join: false });
+    // From ten members on, a joiner tells all of itself. One announcement at a time takes 184 packets here.
+    const joiners = await world.spawnMany(8, { join: false });
     const { packets } = await costOf(world, async () => {
       for (const { db } of joiners) await db.join([world.node('n1').host]);
       await world.sleep(100);
     });
-    atMost(packets, 280, 'packets');
+    atMost(packets, 150, 'packets');
   });
 });
 
