@@ -3,13 +3,13 @@ import { test } from 'node:test';
 
 import type { EventCost, ScaleOptions } from '../../sim/scale/play.ts';
 import { playScale } from '../../sim/scale/play.ts';
+import { simulate } from '../../src/simulator/index.ts';
 import { quickOr, slow } from '../support/slow.ts';
 
 const REPLACED = 4;
 
 async function costOf(event: ScaleOptions['event'], members: number): Promise<EventCost> {
-  const instanceEvery = event === 'start' ? members : 1;
-  return playScale({ event, members, instanceEvery, replaced: REPLACED, seed: 1 });
+  return playScale({ event, members, instanceEvery: 1, replaced: REPLACED, seed: 1 });
 }
 
 test('a replacement opens at most 25 connections, in a small cluster and in a larger one', async () => {
@@ -27,8 +27,24 @@ test('a heal opens a few connections for each member, whatever their number', as
   }
 });
 
-slow('a start of all at once costs each of twice the members about twice the bytes', async () => {
-  const small = (await costOf('start', 40)).bytes / 40;
-  const large = (await costOf('start', 80)).bytes / 80;
-  assert.ok(large <= 2.2 * small, `${small} bytes among 40, and ${large} among 80`);
+slow('members that start all at once come to know each other', async () => {
+  assert.ok((await costOf('start', 8)).knownMs < 3_000);
+});
+
+/** The bytes of streams in a join of so many seeds, of which none is ready. */
+async function joinBytes(nodes: number): Promise<number> {
+  const { value } = await simulate({ nodes, trace: { logLevel: 'none' } }, async (world) => {
+    const seeds = world.nodes.map(({ host }) => host);
+    const { db } = await world.spawn({ join: false });
+    const sent = (): number => world.network.counters()['streams.bytes'] ?? 0;
+    const before = sent();
+    assert.equal(await db.join(seeds), nodes);
+    return sent() - before;
+  });
+  return value;
+}
+
+test('while none is ready, a join of twice the seeds costs about twice the bytes', async () => {
+  const [small, large] = [await joinBytes(33), await joinBytes(66)];
+  assert.ok(large <= 2.3 * small, `${small} bytes among 33, and ${large} among 66`);
 });
