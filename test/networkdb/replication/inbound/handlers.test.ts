@@ -388,7 +388,9 @@ test('a sync request from an unknown node is answered once the node joins', () =
   ]);
   receive(self, wrapGossip(GOSSIP_TYPE.bulkSync, encodeBulkSync({ ...body, payload })));
   cluster.clock.runFor(100);
-  const answers = (): number => sent.filter(({ to }) => to === 'late').length;
+  const answers = (): number =>
+    sent.filter((it) => it.to === 'late' && decodeGossip(it.bytes).type === GOSSIP_TYPE.bulkSync)
+      .length;
   assert.equal(answers(), 0);
   assert.deepEqual(view(self), {});
   joined(self, 'late', 9);
