@@ -62,9 +62,16 @@ export class SeedPings {
       overdue.cancel();
       this.#due.delete(address);
     };
-    const cancel = pinger.check({ name, address }, TIMES, (hasAnswered) => {
+    // The ack may overtake the merge of the first exchange, which shows whether some member is ready.
+    const judge = (hasAnswered: boolean): void => {
+      const ready = hasAnswered ? delegates.readiness?.readyMember() : 'none';
+      if (ready !== 'unread') return done(ready === 'known');
+      const turn = listening.afterPendingInput(() => judge(true));
+      cancel = () => turn.cancel();
+    };
+    let cancel = pinger.check({ name, address }, TIMES, (hasAnswered) => {
       end();
-      done(hasAnswered && delegates.readiness?.readyMember() === 'known');
+      judge(hasAnswered);
     });
     return () => {
       end();

@@ -36,6 +36,17 @@ test('three seeds get an exchange, and the acks of the others count as their ans
     assert.deepEqual([count, dialled], [SEEDS, namesOf(seeds.slice(0, 3))]);
   }));
 
+slow('an ack that overtakes the merge of the first exchange counts too', async () => {
+  await simulate({ seed: 1, nodes: 50, checks: false }, async (world) => {
+    const seeds = [...world.nodes];
+    await Promise.all(seeds.map(({ db }) => db.joinNetwork('a-network-with-a-long-name')));
+    await world.sleep(1_000);
+    world.setLinks({ latencyMs: 0 });
+    const { count, dialled } = await join(world, seeds);
+    assert.deepEqual([count, dialled.length], [seeds.length, 3]);
+  });
+});
+
 slow('a seed that gets no packets has its exchange, and one that has crashed does not count', () =>
   withSeeds(async (world, seeds) => {
     const [deaf, crashed] = seeds.slice(-2) as [SimNode, SimNode];
