@@ -207,7 +207,7 @@ slow(
     const run = (...args: string[]) => shop.run([...args, '--seed', host]);
     assert.match(
       (await run('doctor')).output,
-      /may still run \(d2\)[^]*run networkdb forget for it/,
+      /may still run \(d2\)[^]*fix: .*run networkdb forget d2/,
     );
     assert.equal((await run('forget', 'd2')).output, 'd2 was forgotten by 1 member\n');
     await shop.settle(network.ready({ timeoutMs: 5_000 }));
