@@ -78,6 +78,7 @@ slow(
       db.keyring.add(KEY);
       db.keyring.use(KEY);
       await shop.sleep(5_000);
+      await shop.settle(db.joinNetwork('shop'));
       assert.deepEqual([db.members().length, ready()], [2, 200]);
       await shop.close();
     }
