@@ -178,8 +178,12 @@ export async function play(plan: Plan): Promise<Figures> {
     await delay(plan.restMs);
     // This round does not count. It lets the standing members compile their part.
     await jobs.startAndStop();
-    await delay(plan.tailMs);
     const removedBefore = await cluster.removals();
+    const rounds = [];
+    while ((has('start') || has('stop')) && rounds.length < plan.rounds)
+      rounds.push(await jobs.startAndStop());
+    // A young cluster is busier, so an earlier baseline would make the events look too cheap.
+    await delay(plan.tailMs);
     let idle = await cluster.usageOf([], () => delay(plan.idleMs));
     const figures: Record<string, number> = {
       'idle cpuMs': (idle.cpuMs * 1_000) / idle.ms,
@@ -188,9 +192,6 @@ export async function play(plan: Plan): Promise<Figures> {
     };
     const note = (job: Job, events: readonly Event[], sumUp?: typeof mean): void =>
       void Object.assign(figures, figuresOf(job, events, idle, sumUp));
-    const rounds = [];
-    while ((has('start') || has('stop')) && rounds.length < plan.rounds)
-      rounds.push(await jobs.startAndStop());
     for (const job of ['start', 'stop'] as const)
       note(
         job,
