@@ -15,10 +15,9 @@ export function whyNotReady(db: NetworkDB): string | null {
   if (!db.node.isOpen) return 'the node is closed';
   if (db.localMember.state === 'left') return 'the node has left its cluster';
   const { membership, tables } = db.stats();
-  if (tables.startNetworks === null)
-    return membership.refusedBy.length > 0
-      ? 'the seeds refuse this node'
-      : 'the node has not joined a network yet';
+  if (Object.keys(tables.networks).length === 0 && membership.refusedBy.length > 0)
+    return 'the seeds refuse this node';
+  if (tables.startNetworks === null) return 'the node has joined no cluster or network yet';
   // A tenant that waits later must not take the others out of service.
   for (const name of tables.startNetworks) {
     const { joiningReason, standing } = tables.networks[name] ?? {};

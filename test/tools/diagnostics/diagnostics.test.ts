@@ -184,11 +184,20 @@ slow('other methods, paths and options are refused with the reason', async () =>
   });
 });
 
+test('a node is not ready before its first join, and a host without networks is ready after it', async () => {
+  await simulate({ seed: 2, nodes: 1 }, async (world) => {
+    const { db } = await world.spawn({ join: false });
+    const handler = diagnostics(db);
+    assert.match((await get(handler, '/ready')).body, /has joined no cluster or network yet/);
+    await db.join([world.nodes[0]!.host]);
+    assert.equal((await get(handler, '/ready')).status, 200);
+  });
+});
+
 test('a node is ready once it holds the tables of its networks, until it leaves', async () => {
   await simulate({ seed: 2, nodes: 2 }, async (world) => {
     const db = world.nodes[0]!.db;
     const handler = diagnostics(db);
-    assert.equal((await get(handler, '/ready')).body, 'the node has not joined a network yet\n');
     await db.joinNetwork('hosts');
     await world.nodes[1]!.db.joinNetwork('shop');
     const joining = db.joinNetwork('shop');
