@@ -50,11 +50,11 @@ export class AbsentMembers {
     return this.#runs.length > 0 || this.#context.table.memberCount() > 1;
   }
 
-  /** The failed members that may still run, and that a revocation would shut out. */
+  /** The failed members that may still run, and that a revocation would shut out. A replacement is no proof of an end. */
   names(): string[] {
-    const failed = this.#failed();
-    const open = failed.filter(({ isOver }) => isOver !== true);
-    return [...new Set([...open, ...this.#notOutlived(failed)].map(({ name }) => name))].sort();
+    return this.#failed()
+      .map(({ name }) => name)
+      .sort();
   }
 
   /**
@@ -86,7 +86,7 @@ export class AbsentMembers {
     const reached = this.#otherHosts(listed, seeds.unansweredHosts()).length + 1;
     const against = failed.filter(({ isReplaced }) => isReplaced !== true).length + strange;
     const isMost = 2 * (count ?? table.memberCount()) > table.memberCount() + against;
-    if (isMost && reached > strange && this.#notOutlived(failed).length === 0) return true;
+    if (isMost && reached > strange && this.#areOutlived(failed)) return true;
     for (const peer of failed.flatMap(({ name }) => rejoin.lost.get(name) ?? [])) {
       if (this.#pinged.has(peer)) continue;
       this.#pinged.add(peer);
@@ -105,7 +105,7 @@ export class AbsentMembers {
   }
 
   /** The failed members that nobody has forgotten, and whose ports are neither closed nor another member's. */
-  #failed(): { name: string; isReplaced?: boolean; isOver?: boolean }[] {
+  #failed(): { name: string; isReplaced?: boolean }[] {
     const { delegates, endpoints, rejoin } = this.#context;
     const all = delegates.failedMembers?.() ?? rejoin.lost.names().map((name) => ({ name }));
     return all.filter(({ name }) => {
@@ -115,9 +115,9 @@ export class AbsentMembers {
     });
   }
 
-  /** The first group of members that fell silent together, and that were at least half of the members of that time. */
-  #notOutlived(failed: readonly { readonly name: string }[]): Run[] {
-    if (failed.length === 0) return [];
+  /** Whether each group of members that fell silent together was outlived by more members of that time than it has. */
+  #areOutlived(failed: readonly { readonly name: string }[]): boolean {
+    if (failed.length === 0) return true;
     const live = this.#context.table.all().filter(isMember);
     const [isLive, isOpen] = [live, failed].map((some) => new Set(some.map(({ name }) => name)));
     let open = this.#runs.toReversed().filter(({ name }) => isOpen?.delete(name));
@@ -129,10 +129,10 @@ export class AbsentMembers {
         (run) => run.goneAt > silentAt && (run.heardAt > failedAt || isLive?.has(run.name)),
       );
       const witnesses = [...live, ...outlived].filter(({ listedAt }) => listedAt <= silentAt);
-      if (new Set(witnesses.map(({ name }) => name)).size <= group.length) return group;
+      if (new Set(witnesses.map(({ name }) => name)).size <= group.length) return false;
       open = open.filter(({ heardAt }) => heardAt > failedAt);
     }
-    return [];
+    return true;
   }
 
   /** Leaves out `except`, our own host, and addresses of the other IP family, which may be twins. */

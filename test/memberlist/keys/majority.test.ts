@@ -77,7 +77,10 @@ slow(
 slow('a job that joins the larger side learns from the members whom it shuts out', async () => {
   await simulate({ nodes: 5, config }, async (world) => {
     await cutOff(world, 'n4', 'n5');
+    await world.spawn();
     const job = await world.spawn();
+    // The two pass for replacements by now.
+    await world.sleep(90_000);
     assert.deepEqual((await job.db.keyring.status({ key: OLD })).silent, ['n4', 'n5']);
     assert.deepEqual((await revoke(job)).missing, ['n4', 'n5']);
   });
