@@ -115,9 +115,9 @@ export abstract class Replication {
       onHandOver: (network, ...handOver) => this.heardFromSender(network, ...handOver),
       deposit: (network, event) => handleDeposit(this, network, event),
       onLostCreate: (notice) => this.creators.told(notice),
-      onComplete: (network) => {
-        this.heardOfCompletion(network);
-        this.leftNetworks.heardOfCompletion(network);
+      onComplete: (network, isOld) => {
+        this.heardOfCompletion(network, isOld);
+        this.leftNetworks.heardOfCompletion(network, isOld);
       },
     });
     this.rounds = new SyncRounds(this);
@@ -134,7 +134,7 @@ export abstract class Replication {
   protected abstract heardFromSender(network: string, member: string, checksum: Uint8Array): void;
 
   /** A member says that its hand-over to this node is complete. */
-  protected abstract heardOfCompletion(network: string): void;
+  protected abstract heardOfCompletion(network: string, isOld: boolean): void;
 
   /** This node has learnt a member's networks. @param missed - those on which it has published without that member */
   protected abstract memberKnown(member: string, missed: readonly string[]): void;

@@ -9,9 +9,12 @@ import type { Outbox } from '../spread/outboxes/outbox.ts';
  *
  * Call this only if this node has a copy itself, and the recipient has confirmed all of it. Nothing waits for the
  * answer, because the rest of a stop keeps the link open for several more round trips.
+ *
+ * @param isOld - whether the copy comes from a tables file, so that members may have changed the entries since
  */
-export function sayComplete(state: Uses<'attachments'>, outbox: Outbox): void {
+export function sayComplete(state: Uses<'attachments'>, outbox: Outbox, isOld = false): void {
   const { member, network } = outbox;
   const isJoining = outbox.isJoining || !state.attachments.isReady(network, member);
-  if (isJoining) outbox.ask('', WRITES_KIND.handOverComplete, NO_BYTES, () => undefined);
+  const body = isOld ? Uint8Array.of(1) : NO_BYTES;
+  if (isJoining) outbox.ask('', WRITES_KIND.handOverComplete, body, () => undefined);
 }

@@ -27,7 +27,7 @@ import { FinalCopy, lastingChecksum } from './final-copy.ts';
 const MAX_BYSTANDERS = 6;
 
 /** Where the kept entries have come from. */
-export type KeptSince = 'leave' | 'file' | 'deposit';
+export type KeptSince = 'leave' | 'file' | 'spare' | 'deposit';
 
 /** The ways by which a keeper reaches a member. */
 export interface Roads {
@@ -40,6 +40,8 @@ export class Keeping extends Departure {
   readonly since: KeptSince;
   /** Whether the entries are a whole copy. */
   isWhole = false;
+  /** Whether they come from a tables file, this node's or a depositor's. */
+  isOld: boolean;
   /** If this node had only tombstones when it left: the clock time until which it keeps them at least. */
   deletesUntil: number | null = null;
   /** Counts the deposits here, and the deletes that were repeated. A try that began before the latest one is worthless. */
@@ -52,6 +54,7 @@ export class Keeping extends Departure {
     super(state, roads.router, network);
     this.#bulkSync = roads.bulkSync;
     this.since = since;
+    this.isOld = since === 'file' || since === 'spare';
   }
 
   /**
@@ -87,7 +90,7 @@ export class Keeping extends Departure {
     if (reply !== 'holds') return reply;
     if (isMember && !(await this.#searchForDeleted(member))) return 'unknown';
     if (this.changes !== changes) return 'unknown';
-    if (this.isWhole) sayComplete(state, outbox);
+    if (this.isWhole) sayComplete(state, outbox, this.isOld);
     return reply;
   }
 

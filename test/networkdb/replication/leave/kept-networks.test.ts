@@ -240,6 +240,65 @@ test('a leaver keeps the entries in its file if their recipient dies at once', a
   );
 });
 
+for (const fate of ['crashes without a file', 'restarts before it has saved them'] as const)
+  test(`a leaver serves the entries from its file if their recipient ${fate}`, async () => {
+    const restarts = fate !== 'crashes without a file';
+    await withTenant(
+      async (world, [, next, last], held) => {
+        held.leave();
+        await ingressAt(next);
+        if (restarts) await world.restart(next);
+        else await world.sleep(60_000).then(() => next.crash());
+        await world.sleep(60_000);
+        assert.equal(await ingressAt(last), 'deny');
+      },
+      [WITH_FILE, restarts ? WITH_FILE : {}, {}],
+    );
+  });
+
+test("a copy from another node's file does not end the wait for a silent holder", async () => {
+  await withTenant(
+    async (world, [first, holder, joiner], held) => {
+      held.leave();
+      policies(await holder.db.joinNetwork('tenant')).set('egress', 'deny');
+      await world.sleep(1_000);
+      world.partition([[holder]]);
+      await world.sleep(20_000);
+      await world.restart(first, { join: [joiner] });
+      await assert.rejects(ingressAt(joiner), { code: 'ERR_TIMEOUT' });
+      world.heal();
+      const network = joiner.db.network('tenant') as Network;
+      await network.ready();
+      assert.deepEqual([...policies(network).keys()], ['egress', 'ingress']);
+    },
+    [WITH_FILE, WITH_FILE, {}],
+  );
+});
+
+test("a removed tenant's entries stay deleted if a former host with a file joins at once", async () => {
+  await withTenant(
+    async (world, [former, remover], held) => {
+      held.leave();
+      await world.sleep(1_000);
+      const network = await remover.db.joinNetwork('tenant');
+      policies(network).delete('ingress');
+      network.leave({ forget: true });
+      assert.equal(await ingressAt(former), undefined);
+    },
+    [WITH_FILE, WITH_FILE, {}],
+  );
+});
+
+test('a network that began during a partition starts on the other side too', async () => {
+  await withTenant(async (world, [first, , apart]) => {
+    await apart.db.joinNetwork('hosts');
+    world.partition([[apart]]);
+    await world.sleep(30_000);
+    policies(await first.db.joinNetwork('new')).set('ingress', 'deny');
+    assert.equal(policies(await apart.db.joinNetwork('new')).size, 0);
+  });
+});
+
 test("a bystander's file loses a network once it has a member again", async () => {
   await withTenant(
     async (world, [last, bystander, next]) => {
