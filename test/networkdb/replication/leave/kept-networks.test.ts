@@ -4,6 +4,8 @@ import { test } from 'node:test';
 
 import type { Network, NetworkDBOptions } from '../../../../src/index.ts';
 import { utf8 } from '../../../../src/index.ts';
+import { TransportError } from '../../../../src/runtime/index.ts';
+import { MemoryFiles } from '../../../../src/simulator/files.ts';
 import type { SimNode, World } from '../../../../src/simulator/index.ts';
 import { simulate } from '../../../../src/simulator/index.ts';
 import { programOf } from '../../../../testkit/released-program.ts';
@@ -255,6 +257,37 @@ for (const fate of ['crashes without a file', 'restarts before it has saved them
       [WITH_FILE, restarts ? WITH_FILE : {}, {}],
     );
   });
+
+test('a leaver keeps the entries in its file if their recipient cannot write its own', async (t) => {
+  const broken = new Set<unknown>();
+  const store = MemoryFiles.prototype.store;
+  t.mock.method(
+    MemoryFiles.prototype,
+    'store',
+    function (this: MemoryFiles, clock: Parameters<typeof store>[0]) {
+      const files = store.call(this, clock);
+      const failing =
+        (name: 'append' | 'write'): typeof files.write =>
+        (path, text, done) => {
+          if (!broken.has(this)) return files[name]?.(path, text, done);
+          clock.schedule(0, () => done(new TransportError('ERR_FILE', 'EIO')));
+        };
+      return { ...files, append: failing('append'), write: failing('write') };
+    },
+  );
+  await withTenant(
+    async (world, [leaver, next], held) => {
+      broken.add(next.files);
+      held.leave();
+      await ingressAt(next);
+      await world.sleep(120_000);
+      assert.doesNotMatch(next.files.get('/tables') ?? '', /ingress/);
+      assert.match(leaver.files.get('/tables') ?? '', /ingress/);
+      assert.equal(keptBy(leaver), 1);
+    },
+    [WITH_FILE, WITH_FILE, {}],
+  );
+});
 
 test("a copy from another node's file does not end the wait for a silent holder", async () => {
   await withTenant(
