@@ -1,5 +1,6 @@
 // What stop() and leave() deliver and report when the sender's uplink carries 1 Mbit/s.
 import assert from 'node:assert/strict';
+import { createHash } from 'node:crypto';
 
 import type { World } from '../../../src/simulator/index.ts';
 import { simulate } from '../../../src/simulator/index.ts';
@@ -114,5 +115,21 @@ slow('stop() does not wait out its 20 s for members that take nothing', async ()
     const startedAt = world.now;
     await sender.node.db.stop();
     assert.ok(world.now - startedAt < 5_000);
+  });
+});
+
+slow('stop() goes on while a repair after a partition carries the lasting entries', async () => {
+  await withSlowSender(async (world, sender, receivers) => {
+    world.partition([[sender.node]]);
+    await world.sleep(30_000);
+    for (let at = 0; at < 20; at += 1) {
+      const noise = createHash('shake128', { outputLength: 75_000 }).update(String(at));
+      sender.lasting.set(`key-${at}`, noise.digest('base64'));
+    }
+    await world.sleep(5_000);
+    world.heal();
+    await world.sleep(5_000);
+    await sender.node.db.stop();
+    assert.ok(receivers.some(({ lasting }) => lasting.size === 20));
   });
 });
