@@ -55,7 +55,10 @@ export async function playScale(o: ScaleOptions, atEnd?: () => void): Promise<Ev
           await Promise.all(batch.map((old) => service.replace(old)));
         }
       },
-      heal: () => Promise.resolve(world.heal()),
+      heal: () => {
+        world.heal();
+        return Promise.resolve();
+      },
       start: () =>
         Promise.all(
           Array.from({ length: o.members }, (_, n) =>

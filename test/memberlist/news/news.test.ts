@@ -95,7 +95,7 @@ for (const [declare, size] of [
   [test, 32],
   [slow, smallOr(70, 200)],
 ] as const) {
-  declare(`a start and a stop cost each of ${size} members a few packets`, async () => {
+  void declare(`a start and a stop cost each of ${size} members a few packets`, async () => {
     await simulate({}, async (world) => {
       const service = await new Service(world).grow(size);
       const start = await service.costOf(() => service.start());
@@ -105,7 +105,7 @@ for (const [declare, size] of [
     });
   });
 
-  declare(`a kill costs each of ${size} members a few packets`, async () => {
+  void declare(`a kill costs each of ${size} members a few packets`, async () => {
     await simulate({ nodes: size }, async (world) => {
       await world.sleep(2_000);
       world.nodes[5]!.crash();

@@ -269,7 +269,7 @@ test('a leaver keeps the entries in its file if their recipient cannot write its
       const failing =
         (name: 'append' | 'write'): typeof files.write =>
         (path, text, done) => {
-          if (!broken.has(this)) return files[name]?.(path, text, done);
+          if (!broken.has(this)) return files[name](path, text, done);
           clock.schedule(0, () => done(new TransportError('ERR_FILE', 'EIO')));
         };
       return { ...files, append: failing('append'), write: failing('write') };
