@@ -90,6 +90,21 @@ slow('a revoked key that has returned through the key files can become the first
   await service.cluster.close();
 });
 
+slow('the lists that two rotations have saved order nothing when they arrive late', async () => {
+  const last = 'c3'.repeat(32);
+  const service = await Service.after();
+  const lists: string[][] = [];
+  const save = (keys: string[]): number => lists.push(keys);
+  for (const key of [NEW, last])
+    await service.cluster.settle(service.nodes[0]!.member.rotateKey({ revoke: true, key, save }));
+  assert.equal(lists.length, 4);
+  for (const keys of lists) {
+    service.write([0, 1, 2], keys);
+    assert.deepEqual(service.keys, Array(3).fill(keyFingerprint(last)));
+  }
+  await service.cluster.close();
+});
+
 slow('a late text that has been corrected no longer counts', async () => {
   const service = await Service.after(...STEPS);
   service.write([0], [NEW, OLD]);
