@@ -117,11 +117,15 @@ test('no item gets the unknown fields of another', () => {
   ];
   assert.deepEqual(storedAfter(schema, roles, swapped), swapped);
 
-  const user = (userId: number, quota: number) => ({ on: true, userId, quota });
-  assert.deepEqual(
-    storedAfter(schema, [{ ...user(1, 1), admin: true }, user(2, 1)], [user(2, 2), user(1, 2)]),
-    [user(2, 2), { ...user(1, 2), admin: true }],
-  );
+  for (const [name, one, other] of [
+    ['userId', 1, 2],
+    ['quota', 1, 2],
+    ['role', { id: 1 }, { id: 2 }],
+  ] as const) {
+    const stored = [{ on: true, name: 'Bob', [name]: one, admin: true }];
+    const namesake = [{ on: true, name: 'Bob', [name]: other }];
+    assert.deepEqual(storedAfter(listOf(knowing('name', name)), stored, namesake), namesake);
+  }
 });
 
 test('an item is known by its name as the schema has changed it, and a field may be named like a method', () => {
@@ -190,22 +194,22 @@ test('an instance of a class keeps the fields that are not in its JSON', () => {
 });
 
 test('a reader that refuses the kept fields gets what was written', async () => {
-  const older = listOf((it) => ({ min: (it as Fields)['min'] }));
+  const older = listOf((it) => ({ id: 1, min: (it as Fields)['min'] }));
   const newer = listOf((it) => {
     const { min, max = 1_000 } = it as { min: number; max?: number };
     assert.ok(min <= max);
-    return { min, max };
+    return { id: 1, min, max };
   });
   await simulate({ nodes: 1 }, async (world) => {
     const network = await world.node('n1').db.joinNetwork('n');
     const [writer, reader] = [older, newer].map((schema) =>
       network.table('ranges', json(schema), { lifetime: 'network' }),
     );
-    reader!.set('k', [{ min: 1, max: 5 }]);
-    writer!.set('k', [{ min: 2 }]);
-    assert.deepEqual(reader!.get('k'), [{ min: 2, max: 5 }]);
-    writer!.set('k', [{ min: 10 }]);
-    assert.deepEqual(reader!.get('k'), [{ min: 10, max: 1_000 }]);
+    reader!.set('k', [{ id: 1, min: 1, max: 5 }]);
+    writer!.set('k', [{ id: 1, min: 2 }]);
+    assert.deepEqual(reader!.get('k'), [{ id: 1, min: 2, max: 5 }]);
+    writer!.set('k', [{ id: 1, min: 10 }]);
+    assert.deepEqual(reader!.get('k'), [{ id: 1, min: 10, max: 1_000 }]);
   });
 });
 

@@ -3,13 +3,12 @@
  * it is better lost than guessed. Each rule pairs only what the earlier ones have left:
  *
  *   1. The item is unchanged.
- *   2. It has the same `id`, `key` or `name`.
- *   3. In a list without those, it is the only one with the same texts and the same numbers such as `userId`. An item
- *      that has none of these must also be in the same place.
+ *   2. It has the same `id` or `key`.
+ *   3. In a list without those, only its booleans have changed, and no other item has the rest. Any other field may be
+ *      what tells it from others. An item with only booleans must be in the same place.
  */
 
-const ID_NAMES = ['id', 'key', 'name'];
-const ID_ENDING = /(?:^id|_id|Id|ID)$/;
+const ID_NAMES = ['id', 'key'];
 
 type Identify = (item: unknown, at: number) => unknown;
 
@@ -73,10 +72,8 @@ function idOf(item: unknown, name: string): string | number | undefined {
 /** The fields that may say which item this is, or else its place. */
 function marksOf(item: unknown, at: number): string | number {
   const marks = Object.entries(Object(item) as object)
-    .filter(
-      ([name, it]) => typeof it === 'string' || (typeof it === 'number' && ID_ENDING.test(name)),
-    )
-    .map((field) => JSON.stringify(field));
+    .filter(([, it]) => typeof it !== 'boolean' && it !== undefined)
+    .map((field) => textOf(field));
   return marks.length === 0 ? at : marks.sort().join();
 }
 
