@@ -34,6 +34,8 @@ const MAX_HOSTS = 64;
  * - We still look for our cluster, whose members may be sending to an earlier process at our address.
  */
 export class ForeignTraffic {
+  /** The latest sender whose key we did not know, and the clock time of its traffic. */
+  stranger: { readonly host: string; readonly at: number } | null = null;
   readonly #context: ForeignTrafficContext;
   readonly #store: KeyStore;
   readonly #requests: KeyRequests;
@@ -55,6 +57,7 @@ export class ForeignTraffic {
       ports.logger.warn({ what, code: refusal.code, ...from }, 'invalid traffic was refused');
     };
     if (refusal.code !== 'ERR_KEY_MISMATCH') return warn();
+    this.stranger = { host: from.host, at: ports.clock.now() };
     const member = endpoints.find(from);
     const isMember = member !== undefined;
     if (isMember) reachability.undecryptable(member);

@@ -29,6 +29,11 @@ function assertInCluster(context: Context): void {
   const { absent, local, ports, seeds } = context;
   if (absent.hasMetMember) return;
   if (ports.clock.now() - local.listedAt < JOB_MS) jobs.add(local);
+  const { stranger } = context.keyManager.foreign;
+  if (stranger !== null && ports.clock.now() - stranger.at < STRANGER_MS) {
+    const text = `this process has met no member, and ${stranger.host} sends to it with another key, which save() could overwrite: restart this process with the stored key, or stop that one`;
+    throw new StateError('ERR_ROTATION_BLOCKED', text, { members: [] });
+  }
   const hosts = seeds.hosts();
   const isOwnSeed = hosts.length > 0 && hosts.every((seed) => isOwnAddress(context, seed));
   if (isOwnSeed || (seeds.targets.length === 0 && !jobs.has(local))) return;
@@ -38,3 +43,5 @@ function assertInCluster(context: Context): void {
 
 const jobs = new WeakSet();
 const JOB_MS = 60_000;
+/** Members that have lost their seed try it again within this time. */
+const STRANGER_MS = 600_000;

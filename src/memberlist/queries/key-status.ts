@@ -13,7 +13,7 @@ import type { StatusHead } from './lines.ts';
 type Context = AskContext & KeysContext & MajorityContext & Uses<'ports' | 'table'>;
 
 /** What a member says about its keys, and about the members that may run behind a partition. */
-interface Report extends Pick<StatusHead, 'absent' | 'admits' | 'isOutnumbered'> {
+interface Report extends Pick<StatusHead, 'absent' | 'added' | 'admits' | 'isOutnumbered'> {
   readonly keys: readonly { readonly fingerprint: string }[];
 }
 
@@ -38,6 +38,17 @@ export async function keyStatus(context: Context, fingerprint: string): Promise<
   for (const list of Object.keys(found) as (keyof KeyStatus)[])
     found[list] = [...new Set(found[list])].sort();
   return Object.freeze(found);
+}
+
+/** Asks all members for the keys that a change has added, and finds those that every member who answers has. */
+export async function addedKeys(context: Context): Promise<Record<'byAll' | 'bySome', string[]>> {
+  const answers = await reportsOf(context, context.table.all().filter(isMember));
+  const reports = [...answers.values()].filter((report) => report !== null);
+  const bySome = [...new Set(reports.flatMap(({ added }) => added))];
+  return {
+    bySome,
+    byAll: bySome.filter((it) => reports.every(({ admits }) => admits.includes(it))),
+  };
 }
 
 /**
@@ -66,11 +77,11 @@ async function reportsOf(context: Context, members: readonly MemberRecord[]) {
     if (isLocal) return { ...reportOf(ours), keys: ours.ring };
     const lines = askMember(context, address, { ask: 'status' }, ANSWER_MS, { signal: undefined });
     for await (const head of lines) {
-      const { absent = [], admits, isOutnumbered = false, keys } = head as StatusHead;
+      const { absent = [], added, admits, isOutnumbered = false, keys } = head as StatusHead;
       // A malformed answer throws here.
       const names = keys.map(({ fingerprint }) => ({ fingerprint }));
       const away = absent.slice(0, MAX_ABSENT).map(String);
-      return { absent: away, admits: [...admits], isOutnumbered, keys: names };
+      return { absent: away, added: [...added], admits: [...admits], isOutnumbered, keys: names };
     }
     return null;
   };

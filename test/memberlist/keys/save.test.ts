@@ -296,3 +296,61 @@ slow('the error of a save shows no key, and keeps a cause that has none', async 
     assert.equal(((await failure(() => Promise.reject(cause))) as Error).cause, cause);
   });
 });
+
+test('a save that resolves to an HTTP error has failed', async () => {
+  await simulate(options, async (world) => {
+    const { db } = world.node('n1');
+    const rotate = (status: number) =>
+      db.rotateKey({ revoke: true, save: async () => new Response(null, { status }) });
+    await assert.rejects(rotate(503), {
+      code: 'ERR_STORE_FAILED',
+      message: /503; the old key stays/,
+    });
+    assert.ok(await admits(world, OLD));
+    await rotate(204);
+  });
+});
+
+slow(
+  'a job without a key finishes the change that a dead job has left in the key files',
+  async () => {
+    await simulate({ ...options, nodes: 0 }, async (world) => {
+      const disks = Array.from({ length: 10 }, () => new MemoryFiles());
+      for (const files of disks) {
+        files.set('/keys', OLD);
+        await world.spawn({ files, config: { encryption: { keyFile: '/keys' } } });
+      }
+      let stored = [OLD, NEW];
+      const runJob = async (): Promise<unknown> => {
+        await world.sleep(5000);
+        const job = await world.spawn({ config: { encryption: { keys: stored } } });
+        const call = job.db.rotateKey({ revoke: true, save: (keys) => (stored = keys) });
+        return call.finally(() => job.stop());
+      };
+      for (const files of disks.slice(1)) files.set('/keys', stored.join());
+      await assert.rejects(runJob(), { code: 'ERR_ROTATION_BLOCKED' });
+      assert.deepEqual(stored, [OLD, NEW]);
+      disks[0]!.set('/keys', stored.join());
+      await runJob();
+      assert.deepEqual([stored, await admits(world, OLD)], [[NEW], false]);
+      assert.doesNotMatch(disks[0]!.get('/keys.state')!, /^sendable/m);
+      await runJob();
+      assert.deepEqual([await admits(world, ...stored), await admits(world, NEW)], [true, false]);
+    });
+  },
+);
+
+slow('the only seed saves nothing when it has restarted with a revoked key', async () => {
+  await simulate(options, async (world) => {
+    const seed = world.node('n1');
+    await world.node('n2').db.rotateKey({ revoke: true, key: NEW });
+    seed.crash();
+    const { db } = await world.spawn({ host: seed.host, join: false });
+    db.setBootstrap([seed.host]);
+    for (const waitMs of [20_000, 3_600_000]) {
+      await world.sleep(waitMs);
+      const call = db.rotateKey({ revoke: true, save: () => assert.fail('saved') });
+      await assert.rejects(call, { code: 'ERR_ROTATION_BLOCKED', message: /another key/ });
+    }
+  });
+});
