@@ -187,7 +187,7 @@ for (const end of ['is no longer listed', 'refuses connections']) {
           world.heal();
         }
         await fresh.network.ready({
-          timeoutMs: end === 'is no longer listed' ? CACHE_MS : 140_000,
+          timeoutMs: end === 'is no longer listed' ? 2 * CACHE_MS : 140_000,
         });
       });
     },

@@ -64,7 +64,12 @@ test('a node keeps a limited number of reports, those of the latest failures, an
       Array.from({ length: 1_000 }, (_, at) => entry(from + at, { keptSeconds: 100 + from + at })),
     );
   reports.merge([entry(5_000, { host: 'no address' })]);
-  const kept = reports.list(() => false).map(({ node }) => node);
+  const kept = reports
+    .list(
+      () => false,
+      () => new Set(),
+    )
+    .map(({ node }) => node);
   assert.deepEqual([reports.addresses().length, kept[0], kept.at(-1)], [1_024, 'm1999', 'm976']);
 });
 
@@ -76,8 +81,18 @@ test('a report ends when its member or a successor appears, or after a day, howe
   assert.deepEqual(one.reports.addresses('n'), [{ host: '10.0.0.3', port: 7946 }]);
   assert.deepEqual(one.reports.addresses('another'), []);
   for (let hour = 0; hour < 24; hour += 1) {
-    other.reports.merge(one.reports.list(() => false));
-    one.reports.merge(other.reports.list(() => false));
+    other.reports.merge(
+      one.reports.list(
+        () => false,
+        () => new Set(),
+      ),
+    );
+    one.reports.merge(
+      other.reports.list(
+        () => false,
+        () => new Set(),
+      ),
+    );
     for (const { countdown } of [one, other]) countdown.advance(3_600_000);
   }
   assert.deepEqual([one.reports.addresses(), other.reports.addresses()], [[], []]);
