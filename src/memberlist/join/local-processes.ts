@@ -25,7 +25,12 @@ import { bindingOf, bindingsAt } from './network-marker-sockets.ts';
 
 type Context = Uses<'config' | 'delegates' | 'endpoints' | 'local' | 'ports' | 'table'> & {
   readonly networkMarkers: NetworkMarkerSockets;
-  readonly seeds: { readonly hasAny: boolean; mayHideWorker(address: Address): boolean };
+  readonly seeds: {
+    readonly hasAny: boolean;
+    mayHideWorker(address: Address): boolean;
+    isFrozen(address: Address): boolean;
+    hasOutdatedAnswer(address: Address): boolean;
+  };
 };
 
 /**
@@ -77,13 +82,15 @@ export class LocalProcesses {
 
   /**
    * Whether a replica may run on this host that is no member and has not answered. For a caller of `joinCluster()`, that
-   * holds of each port until it has been tried, or has shown another service.
+   * holds of each port until it has been tried, or has shown another service. A process of another service counts once
+   * it is found frozen, because it may be a replica of the member that asks.
    */
   get hasSilentReplica(): boolean {
     const { config, local, networkMarkers, seeds, table } = this.#context;
     const mayBeReplica = (it: Address): boolean => {
       const identity = this.#identities.get(it.port);
       const isStranger = identity?.hasPortMarker === true && identity.names.length === 0;
+      if (isStranger && seeds.isFrozen(it) && !seeds.hasOutdatedAnswer(it)) return true;
       return (this.#markerSockets !== null && !isStranger) || networkMarkers.sharesAny(it);
     };
     const silent = (config.bindPorts === null ? [] : portsOf(config.bindPorts))

@@ -24,11 +24,14 @@ export class UnheardSeeds {
   besidePeer(network?: string): BootstrapBlocker[] {
     const { membership, nodes, replica } = this.#state;
     const members = nodes.names('active').flatMap((it) => nodes.get(it)?.address ?? []);
-    const known = new Set([...members, ...replica.failureReports.addresses()].map((it) => it.host));
+    const failed = new Set(replica.failureReports.addresses().map((it) => it.host));
+    const known = new Set([...members.map((it) => it.host), ...failed]);
     const holders = network === undefined ? [] : replica.failureReports.holders(network);
     for (const { address } of holders) known.delete(address.host);
-    const mayHold = ({ host, isLookup, mayBeTwin }: BootstrapBlocker): boolean =>
-      host === undefined ? isLookup === true : mayBeTwin !== true && !known.has(host);
+    const mayHold = ({ host, isLookup, isPartial, mayBeTwin }: BootstrapBlocker): boolean =>
+      host === undefined
+        ? isLookup === true
+        : mayBeTwin !== true && (!known.has(host) || (isPartial === true && !failed.has(host)));
     return membership.readiness.bootstrapBlockers().filter(mayHold);
   }
 

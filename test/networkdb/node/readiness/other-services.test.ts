@@ -283,3 +283,24 @@ test('a new member waits for a frozen worker on another host, although its succe
     });
   }
 });
+
+test('a new member waits for a frozen holder, although a later process of another service answers for its host', async () => {
+  for (const end of ['wakes', 'is killed'] as const) {
+    await simulate({ seed: 1 }, async (world) => {
+      const bindPorts = { from: 7946, to: 7948 };
+      const options = { seeds: [1, 3].map(hostOf), bindPorts };
+      world.start('idle', () => undefined, { host: hostOf(3) });
+      const holder = await readyWorker(world, 'shop', { host: hostOf(1), options });
+      holder.setFlag('on');
+      holder.process.pause(90_000);
+      await readyWorker(world, 'billing', { host: hostOf(1), options: { bindPorts } });
+      await world.sleep(20_000);
+      const fresh = new Worker(world, 'shop', { host: hostOf(3), options });
+      await world.sleep(30_000);
+      assert.equal(fresh.joined, null);
+      if (end === 'is killed') holder.process.crash();
+      await world.until(() => fresh.joined !== null, { withinMs: 90_000 });
+      assert.equal(fresh.flagWhenReady, end === 'wakes' ? 'on' : undefined);
+    });
+  }
+});
