@@ -354,3 +354,44 @@ slow('the only seed saves nothing when it has restarted with a revoked key', asy
     }
   });
 });
+
+slow('a controller that stops during a write leaves the store to the next one', async () => {
+  for (const [stopMs, timeoutMs] of [
+    [100, 60_000],
+    [4500, 60_000],
+    [1500, 1000],
+  ] as const)
+    await simulate(options, async (world) => {
+      let stored = [OLD];
+      const rotate = (name: string, key: string, saveMs: number, timeoutMs?: number) => {
+        const save = (keys: string[]) => world.sleep(saveMs).then(() => (stored = keys));
+        return world.node(name).db.rotateKey({ revoke: true, key, save, timeoutMs });
+      };
+      rotate('n1', NEW, 4000, timeoutMs).catch(() => undefined);
+      await world.sleep(stopMs);
+      await world.node('n1').db.stop();
+      await world.sleep(1000);
+      await rotate('n2', OTHER, 100);
+      await world.sleep(20_000);
+      assert.deepEqual(stored, [OTHER]);
+    });
+});
+
+slow('a closed member begins no write, and a write that hangs delays a stop by 20 s', async () => {
+  for (const [end, saveMs, mostMs] of [
+    ['close', 1000, 100],
+    ['stop', 60_000, 22_000],
+  ] as const)
+    await simulate(options, async (world) => {
+      const { db } = world.node('n1');
+      let saves = 0;
+      const save = () => world.sleep(saveMs * (saves += 1));
+      db.rotateKey({ revoke: true, save }).catch(() => undefined);
+      await world.until(() => saves > 0);
+      const began = world.now;
+      await db[end]();
+      assert.ok(world.now - began < mostMs);
+      await world.sleep(saveMs + 1000);
+      assert.equal(saves, 1);
+    });
+});
