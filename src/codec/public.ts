@@ -59,6 +59,7 @@ export type {
   NetworkEvent,
   NetworkPushPull,
   NodeEvent,
+  PushPullHead,
 } from './tables/messages.ts';
 export {
   decodeBulkSync,
