@@ -226,7 +226,7 @@ test('every public method of a closed member throws ERR_CLOSED', async () => {
   // Simulations call these on closed members too.
   for (const name of ['watchRecords', 'abandon']) tested.add(name);
   // Internal, and without effect on a closed member: a node calls them while it starts or stops.
-  for (const name of ['setSeedOrigin', 'giveUpName']) tested.add(name);
+  for (const name of ['setSeedOrigin', 'giveUpName', 'finishSaves']) tested.add(name);
   for (const call of [...waiting, ...immediate]) {
     tested.add(/m\.(\w+)/.exec(call.toString())?.[1] ?? '');
   }
