@@ -34,6 +34,8 @@ for (const lacks of ['only other entries', 'one of them'] as const) {
     async () => {
       await withMembers(3, async (world, [a, b, c]) => {
         const large = 'x'.repeat(3_000);
+        // Before a burst opens a link, which would take five seconds to be found dead.
+        world.cut(a.node, b.node, 'both', 'streams');
         fill(a.lasting, 60);
         await world.until(() => c.lasting.size === 60);
         for (let at = 0; at < 60; at += 1) {
@@ -42,7 +44,7 @@ for (const lacks of ['only other entries', 'one of them'] as const) {
           await world.sleep(2);
         }
         await c.network.flush();
-        for (const { node } of [a, c]) world.cut(node, b.node, 'both', 'streams');
+        world.cut(c.node, b.node, 'both', 'streams');
         c.lasting.set('unrelated', large);
         if (lacks === 'one of them') {
           a.lasting.set('last', large);
