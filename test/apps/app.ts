@@ -21,7 +21,8 @@ export const LIMIT_MS = 90_000;
 const COMMAND_LIMIT_MS = 180_000;
 const GOSSIP_PORTS = 8;
 /** `main.ts` numbers the applications that it runs side by side, so that each picks from ports of its own. */
-const LOWEST_PORT = 10_000 + 1_000 * Number(process.env['NETWORKDB_APP_NUMBER'] ?? 0);
+const PORTS_PER_APP = 400;
+const LOWEST_PORT = 10_100 + PORTS_PER_APP * Number(process.env['NETWORKDB_APP_NUMBER'] ?? 0);
 
 /** Whether applications get the newest release of each package, instead of the locked one. */
 export const IS_NEWEST = process.argv.includes('--newest');
@@ -173,7 +174,7 @@ const taken = new Set<number>();
 /** The first of some free ports, below those that the system hands out by itself. */
 export async function freeRange(length = GOSSIP_PORTS): Promise<number> {
   for (;;) {
-    const from = LOWEST_PORT + randomInt(1_000 - length);
+    const from = LOWEST_PORT + randomInt(PORTS_PER_APP - length);
     const ports = Array.from({ length }, (_, offset) => from + offset);
     if (ports.some((port) => taken.has(port))) continue;
     for (const port of ports) taken.add(port);

@@ -103,7 +103,7 @@ function gatewayProgram(): string {
  * @returns a function that starts the page's first program with the marker, and whose `gateway` starts the manual's gateway in the same cluster
  */
 async function paste(page: string, marker = ''): Promise<Start & { path: string; gateway: Start }> {
-  const from = Math.min(await freePort(), 65_500);
+  const from = await freePort();
   const options = JSON.stringify({ bindPorts: { from, to: from + 7 }, label: `pasted-${from}` });
   const save = (name: string, code = ''): string => {
     assert.ok(CALL.test(code));

@@ -1,25 +1,17 @@
 import cluster from 'node:cluster';
 import { once } from 'node:events';
 import { createServer } from 'node:http';
-import type { AddressInfo } from 'node:net';
 
 import { listen } from '../../../src/add-ons/http/index.ts';
 import { NetworkDB } from '../../../src/index.ts';
+import { freePort } from '../../../testkit/ports.ts';
 
 /* Prints the URLs of two workers: on a free port, on a fixed one, and of a server that was starting on a fixed one. */
 
 const HOST = '127.0.0.1';
 
-async function freePorts(): Promise<number[]> {
-  const servers = [createServer().listen(0, HOST), createServer().listen(0, HOST)];
-  await Promise.all(servers.map((server) => once(server, 'listening')));
-  const ports = servers.map((server) => (server.address() as AddressInfo).port);
-  await Promise.all(servers.map((server) => once(server.close(), 'close')));
-  return ports;
-}
-
 if (cluster.isPrimary) {
-  const env = { PORTS: (await freePorts()).join() };
+  const env = { PORTS: [await freePort(), await freePort()].join() };
   const workers = [cluster.fork(env), cluster.fork(env)];
   const messages = await Promise.all(workers.map((worker) => once(worker, 'message')));
   console.log(JSON.stringify(messages.flat().filter(Boolean)));

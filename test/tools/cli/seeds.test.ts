@@ -1,17 +1,12 @@
 import assert from 'node:assert/strict';
-import { once } from 'node:events';
-import type { AddressInfo } from 'node:net';
-import { createServer } from 'node:net';
 
 import { seedsOf } from '../../../src/tools/cli/seeds.ts';
+import { freePort } from '../../../testkit/ports.ts';
 import { recordingTerminal } from '../../support/command.ts';
 import { slow } from '../../support/slow.ts';
 
 slow('an etcd that is down gives a warning, and the other seeds are asked', async () => {
-  const server = createServer().listen(0, '127.0.0.1');
-  await once(server, 'listening');
-  const etcd = `etcd:http://127.0.0.1:${(server.address() as AddressInfo).port}`;
-  await once(server.close(), 'close');
+  const etcd = `etcd:http://127.0.0.1:${await freePort()}`;
   const { terminal, told } = recordingTerminal([]);
   try {
     process.env['NETWORKDB_SEEDS'] = `${etcd},10.0.0.2`;

@@ -1,7 +1,4 @@
 import assert from 'node:assert/strict';
-import { once } from 'node:events';
-import type { AddressInfo } from 'node:net';
-import { createServer } from 'node:net';
 import { describe, it } from 'node:test';
 
 import type { Answer } from 'dns-packet';
@@ -10,6 +7,7 @@ import { encode } from 'dns-packet';
 import type { GossipError } from '../../../../src/runtime/index.ts';
 import type { AddressRecord } from '../../../../src/runtime/node/names/dns-message.ts';
 import { askOverTcp } from '../../../../src/runtime/node/names/dns-tcp.ts';
+import { freePort } from '../../../../testkit/ports.ts';
 import { runReal } from '../../../support/drivers.ts';
 import type { Behaviour } from '../../../support/ports/name-server.ts';
 import {
@@ -118,11 +116,7 @@ describe('a DNS query over TCP', () => {
   });
 
   it('fails if no server is listening', async () => {
-    const gone = createServer().listen(0, '127.0.0.1');
-    await once(gone, 'listening');
-    const { port } = gone.address() as AddressInfo;
-    gone.close();
-    await once(gone, 'close');
+    const port = await freePort();
     assert.equal((await ask(port)).error?.code, 'ERR_NAME_LOOKUP');
   });
 
