@@ -88,7 +88,9 @@ export class Replacements {
     const local = (this.#local ??= { ...run, arrivedAt: now });
     const leadMs = leadOf(run, local);
     const arrivedAt = leadMs > 0 ? local.arrivedAt - leadMs : now;
-    const newcomer: Newcomer = { ...run, arrivedAt, departure: null, isGone: false };
+    // Avoid a spread: V8 would give each object its own shape, which is larger than the object and slow to read.
+    const { address, name, startedAt } = run;
+    const newcomer = { name, address, startedAt, arrivedAt, departure: null, isGone: false };
     if (departure !== undefined) take(newcomer, departure);
     const at = this.#recent.findIndex((other) => (other.startedAt ?? 0) <= (run.startedAt ?? 0));
     this.#recent.splice(at < 0 ? this.#recent.length : at, 0, newcomer);
