@@ -7,7 +7,7 @@ import { isOwnHost } from './seed-survey.ts';
  * A DNS name can list a thousand members, and each would send the same member list. So once a join has that list, it
  * only pings a seed at whose address a member is listed. The ping names that member, and its ack counts as the seed's
  * answer. Without an ack, the address gets its exchange after all: the member may be behind a partition, packets may be
- * blocked, or another process may have taken over the address.
+ * blocked, or another process may have taken over the address. So does one whose ack reports a silent replica.
  */
 
 /** What {@link SeedPings} uses. */
@@ -69,9 +69,9 @@ export class SeedPings {
       const turn = listening.afterPendingInput(() => judge(true));
       cancel = () => turn.cancel();
     };
-    let cancel = pinger.check({ name, address }, TIMES, (hasAnswered) => {
+    let cancel = pinger.check({ name, address }, TIMES, (hasAnswered, ack) => {
       end();
-      judge(hasAnswered);
+      judge(hasAnswered && ack?.hasSilentReplica !== true);
     });
     return () => {
       end();

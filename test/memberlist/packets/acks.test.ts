@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
+import type { AckWaiter } from '../../../src/memberlist/packets/acks.ts';
 import { AckTable } from '../../../src/memberlist/packets/acks.ts';
 import type { Random } from '../../../src/runtime/index.ts';
 import { SeededRandom } from '../../../src/runtime/index.ts';
@@ -11,9 +12,9 @@ function table(random: Random = new SeededRandom(1)): { clock: VirtualClock; ack
   return { clock, acks: new AckTable({ clock, random }) };
 }
 
-function waiter(log: string[]): { onAck(p: Uint8Array): void; onNack(): void; onExpire(): void } {
+function waiter(log: string[]): AckWaiter {
   return {
-    onAck: (payload) => log.push(`ack ${payload.join()}`),
+    onAck: ({ payload }) => log.push(`ack ${payload.join()}`),
     onNack: () => log.push('nack'),
     onExpire: () => log.push('expired'),
   };
@@ -23,8 +24,8 @@ test('an ack is delivered once and frees its sequence number', () => {
   const { clock, acks } = table();
   const log: string[] = [];
   const seq = acks.register(100, waiter(log));
-  assert.equal(acks.ack(seq, Uint8Array.of(7)), true);
-  assert.equal(acks.ack(seq, Uint8Array.of(8)), false);
+  assert.equal(acks.ack({ type: 'ack', seq, payload: Uint8Array.of(7) }), true);
+  assert.equal(acks.ack({ type: 'ack', seq, payload: Uint8Array.of(8) }), false);
   assert.deepEqual(log, ['ack 7']);
   assert.equal(clock.pendingCount, 0);
 });
@@ -35,7 +36,7 @@ test('a nack is delivered without ending the wait for the ack', () => {
   const seq = acks.register(100, waiter(log));
   assert.equal(acks.nack(seq), true);
   assert.equal(acks.nack(seq), true);
-  acks.ack(seq, new Uint8Array(0));
+  acks.ack({ type: 'ack', seq, payload: new Uint8Array(0) });
   assert.equal(acks.nack(seq), false);
   assert.deepEqual(log, ['nack', 'nack', 'ack ']);
 });
@@ -48,7 +49,7 @@ test('an unanswered sequence number expires once, at its timeout', () => {
   assert.deepEqual(log, []);
   clock.runFor(1);
   assert.deepEqual(log, ['expired']);
-  assert.equal(acks.ack(seq, new Uint8Array(0)), false);
+  assert.equal(acks.ack({ type: 'ack', seq, payload: new Uint8Array(0) }), false);
   assert.equal(clock.pendingCount, 0);
 });
 
@@ -56,14 +57,16 @@ test('an ack already queued at the timeout still counts', () => {
   const { clock, acks } = table();
   const log: string[] = [];
   const seq = acks.register(100, waiter(log));
-  clock.schedule(100, () => clock.schedule(0, () => acks.ack(seq, Uint8Array.of(1))));
+  clock.schedule(100, () =>
+    clock.schedule(0, () => acks.ack({ type: 'ack', seq, payload: Uint8Array.of(1) })),
+  );
   clock.runFor(1000);
   assert.deepEqual(log, ['ack 1']);
 });
 
 test('unknown sequence numbers are ignored', () => {
   const { acks } = table();
-  assert.equal(acks.ack(12, new Uint8Array(0)), false);
+  assert.equal(acks.ack({ type: 'ack', seq: 12, payload: new Uint8Array(0) }), false);
   assert.equal(acks.nack(12), false);
 });
 
@@ -109,7 +112,7 @@ test('late steps run in order until the ack or the timeout', () => {
   clock.runFor(1000);
   const seq = acks.register(100, { ...waiter(log), late });
   clock.runFor(20);
-  acks.ack(seq, Uint8Array.of(1));
+  acks.ack({ type: 'ack', seq, payload: Uint8Array.of(1) });
   clock.runFor(1000);
   assert.deepEqual(log, ['at 10', 'at 30', 'expired', 'at 1010', 'ack 1']);
 });
