@@ -302,3 +302,32 @@ slow(
     ]);
   },
 );
+
+slow('a stop beside busy senders reports no loss on either side', async () => {
+  await withMembers(async (members, world) => {
+    const [stopping, ...senders] = members;
+    let [count, isPublishing] = [0, true];
+    for (const { node, network } of senders)
+      node.every(1, () => isPublishing && void announce(network, `k${(count += 1)}`));
+    await world.sleep(20);
+    await stopping.node.db.stop();
+    isPublishing = false;
+    await world.sleep(3_000);
+    assert.deepEqual(
+      members.flatMap(({ lost }) => lost),
+      [],
+    );
+    assert.doesNotMatch(stopping.heard.join(), /early/);
+  });
+});
+
+test('a send() is reported to its sender if the receiver stops before it has arrived', async () => {
+  await withMembers(async ([a, b], world) => {
+    world.cut(a.node, b.node);
+    a.table.set('k', 1);
+    await a.network.channel('c', json(), ORDERED).send('n2', 'k');
+    await b.node.db.stop();
+    await world.sleep(4_000);
+    assert.deepEqual(a.lost, ['n2 gone']);
+  });
+});

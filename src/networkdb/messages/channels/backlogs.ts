@@ -41,14 +41,16 @@ export class Backlogs {
   }
 
   /**
-   * Charges the headers of a queued batch of messages to the member's budget, until the batch is acknowledged or
-   * lost. The batch's fixed overhead is charged too, because headers split a burst into many small batches.
+   * Charges the headers of a queued batch of messages to the member's budget. The batch's fixed overhead is charged
+   * too, because headers split a burst into many small batches.
+   *
+   * @returns what to call once the batch is acknowledged or lost, if it has headers
    */
-  chargeHeaders(member: string, queuedItem: QueuedItem): void {
-    if (queuedItem.headers === null) return;
-    const costBytes = queuedItem.headers.length + ITEM_COST_BYTES;
+  chargeHeaders(member: string, { headers }: QueuedItem): (() => void) | null {
+    if (headers === null) return null;
+    const costBytes = headers.length + ITEM_COST_BYTES;
     this.#charge(member, costBytes);
-    queuedItem.onSettled = () => this.#charge(member, -costBytes);
+    return () => this.#charge(member, -costBytes);
   }
 
   #charge(member: string, costBytes: number): void {

@@ -9,7 +9,7 @@ import type { Result } from './play.ts';
 import { compare } from './play.ts';
 import { seedsToPlay } from './seeds.ts';
 
-/** These seeds show a known defect, and have their own test. */
+/** With these seeds, clients' errors move calls off their route, so they have their own test. */
 const STRAYING = { noisy: [16, 40], pages: [11] };
 
 const pagesOf = (seed: number): Mix =>

@@ -194,7 +194,7 @@ slow(
   async () => {
     await withReaders(3, async ([receiver, sender], world) => {
       world.partition([[sender.node]]);
-      await world.sleep(90_000);
+      await world.sleep(30_000);
       await sender.channel.publish('price');
       sender.node.crash();
       assert.deepEqual(receiver.missed, ['n2']);
@@ -205,16 +205,60 @@ slow(
   },
 );
 
-test('a sender that stays silent for good is reported again only when the next member arrives', async () => {
+test('a sender that stays silent is reported again after one minute, after two, and after four', async () => {
   await withReaders(2, async ([receiver, sender], world) => {
     world.partition([[sender.node]]);
-    await world.sleep(15_000);
+    const counts: number[] = [];
+    for (const waitMs of [30_000, 60_000, 60_000, 60_000, 60_000]) {
+      await world.sleep(waitMs);
+      counts.push(receiver.missed.length);
+    }
+    assert.deepEqual(counts, [1, 2, 3, 3, 4]);
+  });
+});
+
+test('a frozen subscriber is told, although the sender came and went meanwhile', async () => {
+  await withReaders(3, async ([frozen, other], world) => {
+    frozen.node.pause(30_000);
+    await world.sleep(20_000);
+    const job = await reader(await world.spawn({ join: [other.node] }));
+    await job.channel.publish('price');
+    await job.node.db.stop();
+    await world.sleep(20_000);
+    assert.deepEqual(frozen.missed, ['n1']);
+  });
+});
+
+test('a subscription that lives through a leave of its network is told at the next join', async () => {
+  await withReaders(3, async ([lasting, sender, other], world) => {
+    const { db } = other!.node;
+    const closed = new AbortController();
+    (await db.joinNetwork('tenant')).channel('c').subscribe(() => 0, { signal: closed.signal });
+    closed.abort();
+    db.network('tenant')!.leave();
+    lasting.node.db.network('shop')!.leave();
+    await world.sleep(2_000);
     await sender.channel.publish('price');
-    sender.node.crash();
-    await world.sleep(70_000);
-    assert.deepEqual(receiver.missed, ['n2']);
-    await world.spawn({ join: [receiver.node] });
-    await world.sleep(1_000);
-    assert.deepEqual(receiver.missed, ['n2', 'n2']);
+    await Promise.all([lasting.node.db.joinNetwork('shop'), db.joinNetwork('tenant')]);
+    await world.sleep(100);
+    assert.deepEqual([lasting.missed, other!.missed], [['n1'], []]);
+  });
+});
+
+test('a joiner whose first packets are lost has missed nothing that was published before it was ready', async () => {
+  await withReaders(2, async ([sender, seed], world) => {
+    sender.node.every(20, () => void sender.channel.publish('price'));
+    const node = await world.spawn({ join: [seed.node] });
+    await world.until(() => sender.node.db.members().length === 3);
+    await world.sleep(50);
+    // The join stays open, and the sender hears of it only in the answer to its question.
+    seed.node.pause(600);
+    world.network.dropPacket = (_, to) => to.host === sender.node.host;
+    const joiner = reader(node);
+    await world.sleep(100);
+    world.network.dropPacket = null;
+    const { missed } = await joiner;
+    await world.sleep(2_000);
+    assert.deepEqual(missed, []);
   });
 });

@@ -175,8 +175,6 @@ test('the warning at the limit names the networks that were left, and the cure',
   await withNode(run, new Disk(), { maxEntries: 2 });
 });
 
-// The tests below show faults that "Known defects" in `docs/reference/guarantees.md` lists.
-
 test('a shared file keeps a network that its saver forgets while another replica uses it', async () => {
   await simulate({ seed: 1 }, async (world) => {
     const options = { files: new MemoryFiles(), config: { tables: { file: PATH } } };
