@@ -25,8 +25,8 @@ export const DEPEND_ON_TIMING = [
   'WARN_PATH_MTU',
 ];
 
-/** The statement of a build that counts a warning. The bundler may have wrapped its line. */
-const COUNTING = /\(\s*`warnings\.\$\{\s*code\s*\}`\s*\);/;
+/** The name under which a build counts a warning. The bundler may have wrapped its line. */
+const COUNTING = /`warnings\.\$\{\s*code\s*\}`/;
 
 /** Makes a copy of the build append each warning to a file, whatever logger, listener or bundler a program has. */
 export function recordWarnings(dist: string, file: string): void {
@@ -41,7 +41,7 @@ export function recordWarnings(dist: string, file: string): void {
   assert.ok(path !== undefined, `no file in ${dist} matches ${COUNTING}`);
   writeFileSync(
     path,
-    readFileSync(path, 'utf8').replace(COUNTING, (found) => found + append),
+    readFileSync(path, 'utf8').replace(COUNTING, (found) => `((() => { ${append} })(), ${found})`),
   );
 }
 
