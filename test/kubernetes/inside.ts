@@ -5,6 +5,7 @@ import { crashingDeployment, crashingStatefulset } from './service/crashes.ts';
 import { image } from './service/image.ts';
 import { deployment, statefulset } from './service/kubernetes.ts';
 import { rollouts } from './service/rollouts.ts';
+import { upgradedDeployment, upgradedStatefulset } from './service/upgrades.ts';
 import type { Stage } from './stage.ts';
 
 /* Plays one suite inside its sandbox. Its end is the end of everything that it has started. */
@@ -18,6 +19,8 @@ const SUITES: Record<string, (stage: Stage) => Promise<void>> = {
   statefulset,
   'crashing-deployment': crashingDeployment,
   'crashing-statefulset': crashingStatefulset,
+  'upgraded-deployment': upgradedDeployment,
+  'upgraded-statefulset': upgradedStatefulset,
 };
 
 const [home = '', suite = '', shared = '', form] = process.argv.slice(2);

@@ -20,7 +20,8 @@ import { prepareBuild } from './service/image.ts';
  */
 
 const SHORT_SUITES = ['leaders', 'compose', 'deployment', 'rollouts', 'crashing-deployment'];
-const SUITES = [...SHORT_SUITES, 'statefulset', 'crashing-statefulset'];
+const UPGRADES = ['upgraded-deployment', 'upgraded-statefulset'];
+const SUITES = [...SHORT_SUITES, 'statefulset', 'crashing-statefulset', ...UPGRADES];
 
 const flag = { type: 'boolean', default: false } as const;
 const { values, positionals } = parseArgs({
@@ -57,7 +58,11 @@ try {
   await Promise.all([
     installTools(),
     suites.includes('leaders') && installClient(folder),
-    deploys.length > 0 && prepareBuild(folder),
+    deploys.length > 0 &&
+      prepareBuild(
+        folder,
+        deploys.some((name) => UPGRADES.includes(name)),
+      ),
   ]);
   if (suites.includes('leaders')) await play('leaders');
   // The suites take turns. On two cores, two clusters that scale up together starve their pods until requests time out.

@@ -2,6 +2,7 @@ import assert from 'node:assert/strict';
 import { cpSync, mkdirSync, readFileSync, realpathSync, writeFileSync } from 'node:fs';
 import { dirname, join, resolve } from 'node:path';
 
+import { extractRelease, LAST_RELEASE } from '../../../testkit/released.ts';
 import { startDocker } from '../sandbox/docker.ts';
 import { run, shell } from '../sandbox/programs.ts';
 import { TOOLS } from '../sandbox/tools.ts';
@@ -16,31 +17,25 @@ export const EXAMPLE = resolve('examples', 'service');
 
 /** Where a run keeps its copy of the example, with the packed library in it. */
 export const projectIn = (shared: string): string => join(shared, 'project');
-/** Where a run keeps the images `shop:1`, `shop:2`, `shop:database`, `shop:crashing` and `pause:1`. */
+/** The same for the last release, if a suite needs it. Its manifests name `RELEASED_IMAGE`. */
+export const releasedProjectIn = (shared: string): string =>
+  join(shared, 'released', 'examples', 'service');
+export const RELEASED_IMAGE = 'shop:released';
+/** Where a run keeps `pause:1` and all images of `shop`: `1`, `2`, `database`, `crashing` and `released`. */
 export const imagesIn = (shared: string): string => join(shared, 'images.tar');
 
 /** The part that needs the network, so it runs outside the sandbox. */
-export async function prepareBuild(shared: string): Promise<void> {
-  const [project, root, scratch] = [
-    projectIn(shared),
-    join(shared, 'base'),
-    join(shared, 'scratch'),
-  ];
-  cpSync(EXAMPLE, project, { recursive: true });
-  const packed = await run(['npm', 'pack', '--silent', '--pack-destination', project]);
-  const tarball = join(project, packed.trim().split('\n').at(-1)!);
-  cpSync(EXAMPLE, scratch, { recursive: true });
-  const quiet = ['--ignore-scripts', '--no-audit', '--no-fund'];
-  await run([
-    'npm',
-    'install',
-    ...quiet,
-    '--prefix',
-    scratch,
-    '--cache',
-    join(root, 'cache'),
-    tarball,
-  ]);
+export async function prepareBuild(shared: string, withRelease: boolean): Promise<void> {
+  const root = join(shared, 'base');
+  cpSync(EXAMPLE, projectIn(shared), { recursive: true });
+  await packInto(projectIn(shared), '.', root);
+  if (withRelease) {
+    const [checkout, project] = [join(shared, 'released'), releasedProjectIn(shared)];
+    extractRelease(LAST_RELEASE, ['.'], checkout);
+    await shell('npm ci --ignore-scripts --no-audit --no-fund', checkout);
+    await shell(`sed -i 's/image: shop:1/image: ${RELEASED_IMAGE}/' kubernetes/*.yaml`, project);
+    await packInto(project, checkout, root);
+  }
   const registry = (await run(['npm', 'config', 'get', 'registry'])).trim();
   const npm = dirname(dirname(realpathSync((await shell('command -v npm')).trim())));
   await shell(
@@ -50,6 +45,17 @@ export async function prepareBuild(shared: string): Promise<void> {
     printf '%s\\n' cache=/cache offline=true audit=false update-notifier=false 'registry=${registry}' > root/.npmrc`,
     root,
   );
+}
+
+/** Packs a checkout into a project, and fills the cache of the base image with the project's packages. */
+async function packInto(project: string, checkout: string, root: string): Promise<void> {
+  const scratch = `${project}-scratch`;
+  cpSync(project, scratch, { recursive: true });
+  const packed = await shell(`npm pack --silent --pack-destination '${project}'`, checkout);
+  const tarball = join(project, packed.trim().split('\n').at(-1)!);
+  const quiet = ['--ignore-scripts', '--no-audit', '--no-fund'];
+  const places = ['--prefix', scratch, '--cache', join(root, 'cache')];
+  await run(['npm', 'install', ...quiet, ...places, tarball]);
 }
 
 export async function image({ shared, step }: Stage): Promise<void> {
@@ -77,7 +83,8 @@ export async function image({ shared, step }: Stage): Promise<void> {
       docker build --network=none -t shop:1 '${projectIn(shared)}'
       printf 'FROM shop:1\\nLABEL version=2\\n' | docker build -t shop:2 -
       for name in database crashing; do docker build -t shop:$name $name; done
-      docker save -o '${imagesIn(shared)}' pause:1 shop:1 shop:2 shop:database shop:crashing`,
+      [ ! -d released ] || docker build --network=none -t ${RELEASED_IMAGE} '${releasedProjectIn(shared)}'
+      docker save -o '${imagesIn(shared)}' pause:1 shop`,
       shared,
     );
   });

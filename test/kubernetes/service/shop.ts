@@ -64,17 +64,20 @@ export class Shop {
     this.change = changesOn({ logs, upstreams, replicas }, stage);
   }
 
-  /** @param keepsPace - whether `minReadySeconds` stays, which adds minutes to every rollout */
+  /**
+   * @param keepsPace - whether `minReadySeconds` stays, which adds minutes to every rollout
+   * @param image - the one that the manifests name
+   */
   static async start(
     stage: Stage,
     kind: 'deployment' | 'statefulset',
-    { keepsPace = false } = {},
+    { keepsPace = false, manifests = join(EXAMPLE, 'kubernetes'), image = 'shop:1' } = {},
   ): Promise<Shop> {
     let shop!: Shop;
-    const applyFile = (name: string) =>
-      kubectl('apply', '-f', join(EXAMPLE, 'kubernetes', `${name}.yaml`));
+    const applyFile = (name: string) => kubectl('apply', '-f', join(manifests, `${name}.yaml`));
     await stage.step('the cluster starts', async () => {
       shop = new Shop(stage, kind, await startCluster(stage.home, imagesIn(stage.shared)));
+      shop.#image = image;
       await kubectl(
         'label',
         'namespace',
