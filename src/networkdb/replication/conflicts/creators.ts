@@ -14,8 +14,8 @@ import type { Conflicts } from './conflicts.ts';
 /*
  * A member sees for itself that its `create()` has lost. But a lasting entry outlives its writer's leave of the network,
  * and the news of that leave may come late. So each node that holds both versions tells that writer. In a large network
- * that would take many connections, so there it tells only one that is not a ready member. The notice is the winner's
- * event, with the loser's time for a value.
+ * that would take many connections, so there the notice waits for such news, and is dropped if none comes. The notice is
+ * the winner's event, with the loser's time for a value.
  */
 
 type Context = Uses<
@@ -26,11 +26,17 @@ interface Notice {
   readonly network: string;
   readonly creator: string;
   readonly body: Uint8Array;
+  /** The Lamport time of the write that has lost. */
+  readonly time: number;
+  /** How much longer it waits for the news of a leave. Time in which the creator is failed does not count. */
+  waitMs: number;
   isOnItsWay: boolean;
 }
 
 const MAX_NOTICES = 10_000;
 const RETRY_MS = 2_000;
+/** A member that stays for this long has got the winner, and the news of a leave has reached everybody. */
+const LEAVE_NEWS_MS = 60_000;
 
 /** Reports each lost `create()` to its writer. */
 export class Creators {
@@ -51,17 +57,16 @@ export class Creators {
     const [winner, loser] = order > 0 ? [received, held] : [held, received];
     const { keyspace, table, key } = at;
     if (order === 0 || !isLostCreate(this.#state, keyspace, winner, loser)) return;
-    const { attachments, localName } = this.#state;
     const [network, creator] = [networkOf(keyspace), loser.owner];
-    if (creator === localName) return this.#conflicts.note(at, winner, loser);
+    if (creator === this.#state.localName) return this.#conflicts.note(at, winner, loser);
     if (!isLasting(keyspace) || !this.#isTellable(creator)) return;
-    if (isLarge(this.#state, network) && attachments.isReady(network, creator)) return;
     if (this.#notices.size >= MAX_NOTICES) return this.#state.drop('limit');
     const body = encodeTableEventMessage({
       ...{ kind: 'create', keyspace, table, key, owner: winner.owner, time: winner.time },
       ...{ value: String(loser.time), residualReapSeconds: 0, history: NO_HISTORY, serial: 0 },
     });
-    this.#notices.add({ network, creator, body, isOnItsWay: false });
+    const { time } = loser;
+    this.#notices.add({ network, creator, body, time, waitMs: LEAVE_NEWS_MS, isOnItsWay: false });
     this.#sendAfter(0);
   }
 
@@ -91,11 +96,13 @@ export class Creators {
   }
 
   #send(notice: Notice): void {
-    const { networks, nodes } = this.#state;
-    const { network, creator, body } = notice;
-    if (!this.#isTellable(creator) || !networks.has(network))
+    const { attachments, networks, nodes } = this.#state;
+    const { network, creator, body, time } = notice;
+    if (!this.#isTellable(creator) || !networks.has(network) || notice.waitMs <= 0)
       return void this.#notices.delete(notice);
     if (notice.isOnItsWay || nodes.isFailed(creator)) return;
+    const hasLeft = (attachments.peer(creator, network)?.endedUpTo ?? Infinity) >= time;
+    if (!hasLeft && isLarge(this.#state, network)) return void (notice.waitMs -= RETRY_MS);
     notice.isOnItsWay = true;
     this.#outboxes.of(network, creator).ask('', WRITES_KIND.lostCreate, body, (ack) => {
       notice.isOnItsWay = false;

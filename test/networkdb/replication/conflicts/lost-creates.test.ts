@@ -4,10 +4,12 @@ import { test } from 'node:test';
 
 import type { Table, TableOptions } from '../../../../src/index.ts';
 import { utf8 } from '../../../../src/index.ts';
+import { keyspaceOf } from '../../../../src/networkdb/store/keyspaces.ts';
 import type { SimNode, World } from '../../../../src/simulator/index.ts';
 import { MemoryFiles, simulate } from '../../../../src/simulator/index.ts';
 import { programOf } from '../../../../testkit/released-program.ts';
-import { encode } from '../../../../testkit/peers/fake-membership.ts';
+import type { FakeNode } from '../../../../testkit/peers/fake-membership.ts';
+import { encode, FakeCluster } from '../../../../testkit/peers/fake-membership.ts';
 import { needs } from '../../../support/releases.ts';
 import { slow } from '../../../support/slow.ts';
 import { at as entryAt, receiveWrite, twoMembers } from './two-members.ts';
@@ -127,6 +129,26 @@ test('a writer that has left the network is told too, whoever holds its entry at
       await world.sleep(8_000);
       assert.deepEqual(told, ['n1: n2 beat n1']);
     });
+});
+
+slow('in a large network, the writer is told when the news of its leave comes late', async () => {
+  const cluster = new FakeCluster({ links: true, detectMs: 600_000 });
+  const names = Array.from({ length: 36 }, (_, at) => `n${at}`);
+  const [creator, heir, rival] = cluster.startOn('prod', names) as [FakeNode, FakeNode, FakeNode];
+  const at = { ...entryAt('k'), keyspace: keyspaceOf('prod', 'network') };
+  cluster.partition(['n2']);
+  creator.engine.writer.create(at, encode('created'));
+  await cluster.sleep(500);
+  cluster.partition(['n0', 'n1']);
+  creator.engine.leaveNetwork('prod');
+  rival.engine.writer.set(at, encode('set'));
+  await cluster.sleep(5_000);
+  cluster.crash(heir);
+  cluster.heal();
+  for (const node of cluster.nodes.values())
+    if (node !== creator) cluster.pushPull(creator, node, false);
+  await cluster.sleep(5_000);
+  assert.equal(creator.conflicts.length, 1);
 });
 
 slow('beside a member of 1.9, a loss is reported, and an update is not', needs('1.9'), async () => {
