@@ -54,8 +54,8 @@ export class EarlyEvents {
   }
 
   /**
-   * Buffers an event. At a limit, evicts the oldest event and warns, except that there is no
-   * warning if the evicted or the new event came from a bulk sync or a repair.
+   * Buffers an event. At a limit, evicts the oldest event. That is worth a warning only for a write, because a node is
+   * asked for its attachments when it appears, and only if neither event came from a bulk sync or a repair.
    */
   keep(event: EarlyEvent): void {
     const { counters, options } = this.#state;
@@ -97,7 +97,7 @@ export class EarlyEvents {
     limit: 'maxEarlyEvents' | 'maxEarlyEventsPerOwner',
   ): void {
     this.#drop(old);
-    if (old.isSynced !== true && by.isSynced !== true)
+    if (old.network !== undefined && old.isSynced !== true && by.isSynced !== true)
       this.#state.limits.reached(limit, { node: by.node });
   }
 
