@@ -26,14 +26,13 @@ type Context = Uses<
 /** That this node has just begun to hold lasting entries of a network. */
 interface News {
   readonly at: number;
-  isAnnounced: boolean;
+  readonly witnesses: readonly string[];
   /** Whether a flush waits for a member to have heard it. */
   isAwaited: boolean;
 }
 
 /** Gossip has spread an announcement after this long. */
 const SPREAD_MS = 2_000;
-/** A flush tells this many members, and waits for the first. */
 const WITNESSES = 3;
 
 /** Keeps this node's attachments up to date with what it holds. */
@@ -62,46 +61,43 @@ export class Holdings {
     return { holdsLasting, file: replica.file };
   }
 
-  /** Call when a live lasting entry has been stored. */
+  /**
+   * Call when a live lasting entry has been stored. If the only member of a network fell silent right after its first
+   * one, nobody would know that there is something to wait for. So it tells some members of the cluster at once.
+   */
   stored(network: string): void {
-    const own = this.#state.attachments.joined(network);
+    const { attachments, clock, localName, nodes, random } = this.#state;
+    const own = attachments.joined(network);
     if (own === undefined || own.holdsLasting === true) return;
     own.holdsLasting = true;
     this.#held.add(network);
-    const news = { at: this.#state.clock.now(), isAnnounced: false, isAwaited: false };
-    this.#news.set(own, news);
-    // This call comes in the middle of a write.
-    this.#state.life.after(0, () => news.isAnnounced || this.#announce(own));
+    if (!this.#announce(own) || attachments.participantCount(network) > 1) return;
+    const others = nodes
+      .names('active')
+      .filter((name) => name !== localName && runsRelease2(this.#state, name));
+    if (others.length === 0) return;
+    const witnesses = sample(random, others, WITNESSES);
+    this.#news.set(own, { at: clock.now(), witnesses, isAwaited: false });
+    this.#gossip.tell(witnesses, network);
   }
 
   /**
-   * The only member of a network has nobody to confirm its writes. If it fell silent right after its first lasting one,
-   * nobody would know that there is something to wait for. So its flush waits until a member of the cluster has heard
-   * that, or for one probe timeout.
+   * Such a member has nobody to confirm its writes. So its flush waits until one of those that it has told answers, or
+   * for one probe timeout.
    *
    * @param onHeard - called when that wait ends, if this call has begun it
    * @returns whether a flush must wait
    */
   awaitsWitness(network: string, onHeard: () => void): boolean {
-    const { attachments, clock, joinPackets, localName, membership, nodes, random } = this.#state;
+    const { attachments, clock, joinPackets, membership } = this.#state;
     const own = attachments.joined(network);
     const news = own && this.#news.get(own);
     if (own === undefined || news === undefined) return false;
     if (news.isAwaited) return true;
-    const isNeeded =
-      attachments.participantCount(network) === 1 && clock.now() - news.at < SPREAD_MS;
-    const others = (isNeeded ? nodes.names('active') : []).filter(
-      (name) => name !== localName && runsRelease2(this.#state, name),
-    );
-    if (others.length === 0) {
-      this.#news.delete(own);
+    if (attachments.participantCount(network) > 1 || clock.now() - news.at >= SPREAD_MS)
       return false;
-    }
-    if (!news.isAnnounced) this.#announce(own);
     news.isAwaited = true;
-    const witnesses = sample(random, others, WITNESSES);
-    this.#gossip.tell(witnesses, network);
-    for (const witness of witnesses)
+    for (const witness of news.witnesses)
       joinPackets.roundTrip(
         witness,
         membership.probeTimeoutMs,
@@ -128,12 +124,13 @@ export class Holdings {
     }
   }
 
-  #announce(own: OwnAttachment): void {
+  /** @returns false if this node must not speak for the attachment */
+  #announce(own: OwnAttachment): boolean {
     const { attachments, life, membership, networkClock } = this.#state;
-    if (attachments.joined(own.network) !== own || life.hasLeft || isNameHeld(membership)) return;
-    const news = this.#news.get(own);
-    if (news !== undefined) news.isAnnounced = true;
+    if (attachments.joined(own.network) !== own || life.hasLeft || isNameHeld(membership))
+      return false;
     attachments.stampOwn(own, networkClock.increment());
     this.#gossip.announceNetwork('join', own.network, own.time);
+    return true;
   }
 }

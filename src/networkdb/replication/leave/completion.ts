@@ -12,7 +12,7 @@ import type { Outbox } from '../spread/outboxes/outbox.ts';
  *
  * @param isOld - whether the copy comes from a tables file, so that members may have changed the entries since
  */
-export function sayComplete(state: Uses<'attachments'>, outbox: Outbox, isOld = false): void {
+export function sayComplete(state: Uses<'attachments'>, outbox: Outbox, isOld: boolean): void {
   const { member, network } = outbox;
   const isJoining = outbox.isJoining || !state.attachments.isReady(network, member);
   const body = isOld ? Uint8Array.of(1) : NO_BYTES;

@@ -66,10 +66,10 @@ export async function handOver(
   const isHeld = (): boolean => candidates().some((name) => confirmation.outcomes.has(name));
   let wasHeld = false;
   const finish = (): void => {
-    const staying = candidates();
-    for (const recipient of attachments.own(network)?.hasCopy === true ? staying : [])
+    const { hasCopy = false, isCopyOutdated = false } = attachments.own(network) ?? {};
+    for (const recipient of hasCopy ? candidates() : [])
       if (confirmation.outcomes.has(recipient))
-        sayComplete(state, router.outboxes.of(network, recipient));
+        sayComplete(state, router.outboxes.of(network, recipient), isCopyOutdated);
     wasHeld = isHeld();
     waiter.resolve(undefined);
   };

@@ -38,10 +38,6 @@ export interface Roads {
 /** The departure of entries that this node keeps until a member holds them. */
 export class Keeping extends Departure {
   readonly since: KeptSince;
-  /** Whether the entries are a whole copy. */
-  isWhole = false;
-  /** Whether they come from a tables file, this node's or a depositor's. */
-  isOld: boolean;
   /** If this node had only tombstones when it left: the clock time until which it keeps them at least. */
   deletesUntil: number | null = null;
   /** Counts the deposits here, and the deletes that were repeated. A try that began before the latest one is worthless. */
@@ -54,7 +50,7 @@ export class Keeping extends Departure {
     super(state, roads.router, network);
     this.#bulkSync = roads.bulkSync;
     this.since = since;
-    this.isOld = since === 'file' || since === 'spare';
+    this.isOld ||= since === 'file' || since === 'spare';
   }
 
   /**

@@ -9,7 +9,7 @@ import type { Reply } from './final-copy.ts';
 import { FinalCopy } from './final-copy.ts';
 
 /*
- * A node that forgets a network, or has only tombstones there, keeps nothing for later members. But those that it
+ * A node that forgets a network keeps nothing for later members. But those that it
  * leaves behind may lack its last writes, so it offers them a snapshot. The offer ends once none of them has taken
  * anything for as long as a sync may take.
  *
@@ -26,7 +26,6 @@ export class LastWrites extends Departure {
   /** Whether a member that was still joining may need these entries. */
   readonly isAwaited: boolean;
   readonly #copy: FinalCopy;
-  readonly #isWhole: boolean;
   /** The members at the leave. A member's joins name their membership epoch by `endedUpTo`. */
   readonly #joins = new Map<string, { epoch: number | undefined; wasReady: boolean }>();
   /** What no tables file of this node keeps. */
@@ -37,7 +36,6 @@ export class LastWrites extends Departure {
     super(state, router, network);
     const { attachments, replica, store } = state;
     this.#copy = new FinalCopy(state, network);
-    this.#isWhole = attachments.own(network)?.hasCopy === true;
     for (const member of this.members()) {
       const epoch = attachments.peer(member, network)?.endedUpTo;
       this.#joins.set(member, { epoch, wasReady: attachments.isReady(network, member) });
@@ -80,7 +78,7 @@ export class LastWrites extends Departure {
         this.#joins.delete(member);
       return goesOn(ack) && this.recipients().includes(member);
     });
-    if (reply === 'holds' && this.#isWhole) sayComplete(this.state, outbox);
+    if (reply === 'holds' && this.isWhole) sayComplete(this.state, outbox, this.isOld);
     return reply;
   }
 

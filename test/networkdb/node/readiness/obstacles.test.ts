@@ -19,6 +19,7 @@ const SYNCED_ALONE: TablesEvidence = {
   hasReadyTables: false,
   sources: [],
   handOverSender: undefined,
+  returningMember: undefined,
   lacksTables: false,
   isSyncing: false,
   unasked: [],
@@ -26,7 +27,6 @@ const SYNCED_ALONE: TablesEvidence = {
 };
 
 const NO_DOUBT: SeedsEvidence = {
-  returningMember: undefined,
   blockers: [],
   needsCopy: false,
   isCalledExisting: false,
@@ -45,6 +45,7 @@ test('each thing that the tables lack hides those that come after it', () => {
     [{ unasked: ['joiner'] }, 'tables', /waits for tables from joiner/],
     [{ isSyncing: true }, 'tables', /^a sync is running/],
     [{ lacksTables: true }, 'tables', /no member has sent/],
+    [{ returningMember: 'back' }, 'tables', /^back has not yet said/],
     [{ handOverSender: 'sender' }, 'tables', /^sender has left/],
     [{ sources: ['holder'] }, 'tables', /waits for tables from holder/],
     [{ isSynced: false }, 'tables', /first sync/],
@@ -85,7 +86,6 @@ test('each doubt about the seeds hides those that come after it', () => {
     [{ blockers: blockersOf('closed', 'silent') }, 'seeds', Infinity, /^silent/],
     [{ needsCopy: true }, 'seeds', undefined, /^existingNetworks says .*, and silent/],
     [{ blockers: blockersOf('silent', 'rejected') }, 'refused', undefined, /^rejected/],
-    [{ returningMember: 'back' }, 'tables', undefined, /^back has not yet said/],
   ];
   let evidence = NO_DOUBT;
   assert.equal(seedsObstacle(evidence), null);

@@ -75,6 +75,21 @@ test('a joiner that has missed the news of the entries hears of their silent hol
     });
 });
 
+test('a join waits for a member that stalls right after the first lasting write of its network', async () => {
+  for (const leaves of [false, true])
+    await simulate({ seed: 1, nodes: 3, checks: true }, async (world) => {
+      const [holder, next] = [world.node('n1'), world.node('n2')];
+      for (const { db } of world.nodes) db.on('warning', () => undefined);
+      await next.db.joinNetwork('hosts');
+      const held = await holder.db.joinNetwork('tenant');
+      await world.sleep(3_000);
+      policies(held).set('ingress', 'deny');
+      if (leaves) held.leave();
+      holder.pause(20_000);
+      assert.equal(policies(await next.db.joinNetwork('tenant')).get('ingress'), 'deny');
+    });
+});
+
 test('a join that cannot reach the only member says how to end its wait', async () => {
   await simulate({ seed: 1, nodes: 3 }, async (world) => {
     const [{ db }, third, member] = [world.node('n1'), world.node('n2'), world.node('n3')];
@@ -109,6 +124,25 @@ slow(
   async () => {
     const { create } = await programOf('1.9');
     await withSilentHolder((world, next) => waitsAndGetsPolicy(world, next), undefined, create);
+  },
+);
+
+slow(
+  "a joiner of 1.9 with silentSeeds: 'wait' waits for a silent holder",
+  needs('1.9'),
+  async () => {
+    const { create } = await programOf('1.9');
+    await withSilentHolder(async (world, next, holder) => {
+      world.createDb = create;
+      const join = [next.host, holder.host];
+      const { db } = await world.spawn({ config: { silentSeeds: 'wait' }, join });
+      db.on('warning', () => undefined);
+      const network = await db.joinNetwork('tenant');
+      await assert.rejects(network.ready({ timeoutMs: 300_000 }), { code: 'ERR_TIMEOUT' });
+      world.heal();
+      await network.ready();
+      assert.equal(policies(network).get('ingress'), 'deny');
+    });
   },
 );
 

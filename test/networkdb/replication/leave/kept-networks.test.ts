@@ -84,6 +84,29 @@ for (const leaves of [true, false]) {
   });
 }
 
+slow(
+  'a host stops soon, and without a warning, just after it has taken 300 tenants over',
+  async () => {
+    await simulate({ seed: 1, nodes: 3 }, async (world) => {
+      const [first, second] = [world.node('n1'), world.node('n2')];
+      const warnings: string[] = [];
+      for (const { db } of world.nodes) db.on('warning', ({ code }) => warnings.push(code));
+      const joinAll = ({ db }: SimNode): Promise<Network[]> =>
+        Promise.all(Array.from({ length: 300 }, (_, at) => db.joinNetwork(`tenant-${at}`)));
+      for (const tenant of await joinAll(first)) {
+        policies(tenant).set('ingress', 'deny');
+        tenant.leave();
+      }
+      await joinAll(second);
+      const since = world.now;
+      await second.db.stop();
+      assert.ok(world.now - since < 1_000, `${world.now - since} ms`);
+      await world.sleep(2_000);
+      assert.deepEqual([keptBy(first) + keptBy(world.node('n3')), warnings], [300, []]);
+    });
+  },
+);
+
 test('a stopping keeper passes over members that are frozen or nearly full', async () => {
   const full = { limits: { maxEntries: 10 } };
   await withTenant(
@@ -276,11 +299,12 @@ test('a leaver keeps the entries in its file if their recipient cannot write its
     },
   );
   await withTenant(
-    async (world, [leaver, next], held) => {
+    async (world, [leaver, next], held, warnings) => {
       broken.add(next.files);
       held.leave();
       await ingressAt(next);
-      await world.sleep(120_000);
+      await world.sleep(110_000);
+      assert.deepEqual(warnings, ['WARN_TABLES_FILE', 'WARN_TABLES_FILE']);
       assert.doesNotMatch(next.files.get('/tables') ?? '', /ingress/);
       assert.match(leaver.files.get('/tables') ?? '', /ingress/);
       assert.equal(keptBy(leaver), 1);
@@ -305,6 +329,80 @@ test("a copy from another node's file does not end the wait for a silent holder"
       assert.deepEqual([...policies(network).keys()], ['egress', 'ingress']);
     },
     [WITH_FILE, WITH_FILE, {}],
+  );
+});
+
+test('a joiner waits for the hand-over of a keeper that has returned, also with an older copy', async () => {
+  for (const config of [WITH_FILE, {}])
+    await withTenant(
+      async (world, [, keeper, joiner, neighbour], held) => {
+        await joiner.db.joinNetwork('hosts');
+        held.leave();
+        const kept = await keeper.db.joinNetwork('tenant');
+        policies(kept).set('egress', 'deny');
+        kept.leave();
+        await world.sleep(1_000);
+        world.partition([[keeper, neighbour!]]);
+        const keys = joiner.db.joinNetwork('tenant').then((it) => [...policies(it).keys()]);
+        await world.sleep(20_000);
+        // Its hand-over is slower than the news of its return, as when a failed dial backs off.
+        world.network.dropDial = (from, { host }) => from === keeper.host && host === joiner.host;
+        world.heal();
+        await world.sleep(10_000);
+        world.network.dropDial = null;
+        assert.deepEqual(await keys, ['egress', 'ingress']);
+      },
+      [config, WITH_FILE, {}, {}],
+    );
+});
+
+test('an older copy does not end the wait for a silent holder by changing hands', async () => {
+  await withTenant(
+    async (world, [, holder, visitor, joiner], held) => {
+      held.leave();
+      policies(await holder.db.joinNetwork('tenant')).set('egress', 'deny');
+      await world.sleep(1_000);
+      world.partition([[holder]]);
+      await world.sleep(20_000);
+      await assert.rejects(ingressAt(visitor), { code: 'ERR_TIMEOUT' });
+      visitor.db.network('tenant')?.leave();
+      await assert.rejects(ingressAt(visitor), { code: 'ERR_TIMEOUT' });
+      visitor.db.network('tenant')?.leave();
+      await assert.rejects(ingressAt(joiner!), { code: 'ERR_TIMEOUT' });
+    },
+    [WITH_FILE, {}, {}, {}],
+  );
+});
+
+test('a network whose last entry was just deleted still exists for the next member', async () => {
+  await withTenant(async (_, [, next], held, warnings) => {
+    policies(held).delete('ingress');
+    held.leave();
+    const joined = await next.db.joinNetwork('tenant', { existing: true, timeoutMs: 5_000 });
+    assert.deepEqual([policies(joined).size, warnings], [0, []]);
+  });
+});
+
+test('after a power cut, a network can start before its only file is back, whose entries then merge', async () => {
+  await withTenant(
+    async (world, [late, early], held) => {
+      policies(held).set('egress', 'deny');
+      await world.sleep(2_000);
+      for (const node of [late, early]) node.crash();
+      const join = [late.host, early.host];
+      const { db } = await world.restart(early, { join: false });
+      const codes: string[] = [];
+      db.on('warning', ({ code }) => codes.push(code));
+      await db.join(join).catch(() => undefined);
+      const table = policies(await db.joinNetwork('tenant'));
+      assert.equal(table.size, 0);
+      table.set('ingress', 'allow');
+      await world.restart(late, { join });
+      await world.sleep(5_000);
+      assert.deepEqual([table.get('egress'), table.get('ingress')], ['deny', 'allow']);
+      assert.ok(codes.includes('WARN_BLIND_OVERWRITE'));
+    },
+    [WITH_FILE, WITH_FILE],
   );
 });
 
