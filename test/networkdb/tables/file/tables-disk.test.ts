@@ -148,7 +148,7 @@ test('on a full disk, changes stay in memory with a warning until space is avail
   process.set('a', '2', 2);
   process.set('b', '2', 3);
   await process.run(12_000);
-  assert.equal(process.warnings.length, 3);
+  assert.equal(process.warnings.length, 1);
   assert.match(process.warnings[0] ?? '', /\/data\/tables: ENOSPC: .*; changes are kept in memory/);
   // Another process can still start from the file.
   const other = await Process.start(disk);
