@@ -52,6 +52,8 @@ export interface CopyScope {
   readonly network: string;
   readonly table: string;
   readonly key?: string;
+  /** Whether the network has no member, so that its keepers are asked. */
+  readonly isKept?: true;
 }
 
 type Client = Cluster['client'];

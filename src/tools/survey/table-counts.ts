@@ -24,11 +24,20 @@ export interface TableCount {
 
 type Line = Read<TableLine, 'network' | 'entries', 'table' | 'bytes' | 'isLasting'>;
 
-/** Asks members for the sizes of their tables. The rows are in the order of networks and tables. */
+interface Counts {
+  /** In the order of networks and tables. */
+  readonly rows: readonly TableCount[];
+  /** By network: the members that have listed it. */
+  readonly networks: ReadonlyMap<string, { readonly names: ReadonlySet<string> }>;
+  readonly failures: readonly string[];
+}
+
+/** Asks members for the sizes of their tables. @param withKept - whether to list kept tables too, without their sizes */
 export async function countTables(
   client: MemberQueries,
   members: readonly Surveyed[],
-): Promise<{ readonly rows: readonly TableCount[]; readonly failures: readonly string[] }> {
+  withKept = false,
+): Promise<Counts> {
   const networks = new Map<
     string,
     { names: Set<string>; tables: Map<string, Map<string, Line>> }
@@ -36,7 +45,9 @@ export async function countTables(
   const failures: string[] = [];
   await mapSome(members, WIDTH, async ({ name, via }) => {
     try {
-      for (const line of (await collect(client.ask(via, { ask: 'tables' }))).map(readLine)) {
+      for (const line of (await collect(client.ask(via, { ask: 'tables', withKept }))).map(
+        readLine,
+      )) {
         const { names, tables } = networks.get(line.network) ?? {
           names: new Set<string>(),
           tables: new Map<string, Map<string, Line>>(),
@@ -66,7 +77,7 @@ export async function countTables(
       return { network, table, entries, bytes, members: names.size, missing, missingAt, isLasting };
     });
   });
-  return { rows, failures };
+  return { rows, networks, failures };
 }
 
 function inOrder<T>(map: ReadonlyMap<string, T>): (readonly [string, T])[] {

@@ -171,19 +171,26 @@ slow('status stays OK beside kept entries, and names their keeper and networks',
 });
 
 slow(
-  'export fails if it has to leave out the kept entries of a network without members',
+  'export backs up a network without members, by merging the copies of its keepers',
   async () => {
     const shop = await Shop.of(2);
-    const { db } = shop.node(2);
-    const tenant = await shop.settle(db.joinNetwork('tenant'));
-    for (const network of [tenant, db.network('shop')!])
-      network.table('t', utf8(), { lifetime: 'network' }).set('k', 'v');
-    tenant.leave();
+    const open = async (at: number) => {
+      const network = await shop.settle(shop.node(at).db.joinNetwork('tenant'));
+      return { network, table: network.table('t', utf8(), { lifetime: 'network' }) };
+    };
+    const [first, second] = [await open(1), await open(2)];
+    first.table.set('deleted', 'v');
     await shop.sleep(1_000);
-    const { exitCode, told } = await shop.run(['export']);
-    assert.match(told.join(), /may be incomplete: d2 keeps 1 lasting entry .*: tenant \(1\)/);
-    assert.equal(exitCode, 1);
-    assert.equal((await shop.run(['export', 'shop'])).exitCode, 0);
+    second.table.delete('deleted');
+    first.table.set('kept', 'v');
+    for (const { network } of [first, second]) network.leave();
+    for (const words of [[], ['tenant'], ['tenant', 't']]) {
+      const { exitCode, output } = await shop.run(['export', ...words]);
+      assert.deepEqual(output.split('\n').slice(1, -2), [
+        '{"network":"tenant","table":"t","key":"kept","value":"v"}',
+      ]);
+      assert.equal(exitCode, 0);
+    }
     await shop.close();
   },
 );

@@ -3,25 +3,36 @@ import { StateError } from '../../../runtime/index.ts';
 import type { Uses } from '../../replica/context.ts';
 import { payloadOf } from '../../store/deadlines.ts';
 import type { StoredEntry } from '../../store/entry.ts';
-import { isVisible } from '../../store/entry.ts';
-import { keyspacesFor } from '../../store/keyspaces.ts';
+import { isExpiring, isLasting, keyspacesFor, networkOf } from '../../store/keyspaces.ts';
 import { addChecksum, emptyChecksum } from '../../store/checksums.ts';
 import { valueText } from '../../tables/file/tables-file-text.ts';
-import type { CopyLine, SumLine } from './lines.ts';
+import type { CopyLine, SumLine, TableLine } from './lines.ts';
 import { walk } from './walk.ts';
 
 /*
  * Gives an operator's tool this member's copy of a lasting table, or of one key. The copy includes each entry's
- * version, and the deleted keys, so that the tool can merge the copies of several members.
+ * version, and the deleted keys, so that the tool can merge the copies of several members. With `isKept`, it is
+ * the copy of a network that this member is not on.
  */
 
 type Context = Uses<'attachments' | 'clock' | 'store'>;
+
+/** The lines of `tables` for the networks that this node is not on. One with only deletes has no tables. */
+export function* keptTableLines({ store }: Context): Generator<TableLine, void> {
+  for (const { keyspace, liveCounts } of [...store.hiddenGroups()]) {
+    if (!isLasting(keyspace)) continue;
+    const [network, expires] = [networkOf(keyspace), isExpiring(keyspace)];
+    yield { network, members: 0 };
+    for (const [table, entries] of liveCounts)
+      yield { network, table, entries, bytes: 0, isLasting: true, expires };
+  }
+}
 
 /** Answers `copy` with one line per key. */
 export function* copyLines(state: Context, query: Query): Generator<CopyLine, void> {
   for (const entry of storedIn(state, query)) {
     const { key, time, owner, deadline } = entry;
-    yield isVisible(entry)
+    yield entry.isLive
       ? { key, time, owner, value: valueText(payloadOf(entry)), expiresAt: deadline }
       : { key, time, owner, value: null };
   }
@@ -33,27 +44,29 @@ export async function copyChecksumLines(
   query: Query,
   signal: AbortSignal,
 ): Promise<SumLine[]> {
-  const { joinTime } = state.attachments.requireJoined(String(query['network']));
+  const own = state.attachments.joined(String(query['network']));
   const sum = emptyChecksum();
   await walk({ clock: state.clock, signal }, storedIn(state, query), (entry) => {
     addChecksum(sum, entry);
     return true;
   });
-  return [{ sum: `${sum.hashA}/${sum.hashB}`, joinTime }];
+  return [{ sum: `${sum.hashA}/${sum.hashB}`, ...(own && { joinTime: own.joinTime }) }];
 }
 
 /**
  * The entries of one membership epoch. A leave drops the copy, and its entries would then look like deletes.
  *
- * @throws StateError if this member leaves meanwhile, or the query has the `joinTime` of an earlier membership epoch
+ * @throws StateError if this member leaves or drops a kept copy meanwhile, or the query has the `joinTime` of an
+ * earlier membership epoch
  */
 function* storedIn(state: Context, query: Query): Generator<StoredEntry, void> {
   const network = String(query['network']);
-  const own = state.attachments.requireJoined(network);
-  const joinTime = query['joinTime'] ?? own.joinTime;
+  const own = query['isKept'] === true ? undefined : state.attachments.requireJoined(network);
+  const joinTime = query['joinTime'] ?? own?.joinTime;
+  const [group] = keyspacesFor(network, 'network').flatMap((it) => state.store.groupsOf(it));
   const requireSameEpoch = (): void => {
-    if (!own.isLeaving && own.joinTime === joinTime) return;
-    const text = `this node has left the network ${network} meanwhile`;
+    if (own ? !own.isLeaving && own.joinTime === joinTime : group?.state === 'hidden') return;
+    const text = `this node has ${own ? 'left' : 'handed on'} the network ${network} meanwhile`;
     throw new StateError('ERR_NETWORK_NOT_JOINED', text, { network });
   };
   requireSameEpoch();
