@@ -107,3 +107,18 @@ test('a log line hides keys in its message, fields and errors, but keeps the nam
   assert.doesNotMatch(text, SHOWN);
   assert.ok(text.includes(node!) && text.includes('E_MINE') && text.includes('refused'));
 });
+
+test("an error's cause shows no key, and stays the same object if it has none", () => {
+  const causeOf = (cause: unknown): unknown => new GossipError('ERR_FILE', 'no', { cause }).cause;
+  for (const cause of [
+    KEY,
+    new Error(`cannot open ${KEY}`),
+    new Error('refused', { cause: new AggregateError([new Error(KEY)]) }),
+    Object.assign(new Error('refused'), { headers: new Map([['token', KEY]]) }),
+  ])
+    assert.doesNotMatch(inspect(causeOf(cause), { depth: 8 }), SHOWN);
+  const lookup = Object.assign(new TypeError('unknown'), { code: 'ENOTFOUND', hostname: KEY });
+  assert.match(inspect(causeOf(lookup)), /TypeError\]: unknown[^]*code: 'ENOTFOUND'\s*}$/);
+  const ours = new GossipError('ERR_FILE', 'no', { members: keysOf(32, 'hex') });
+  for (const cause of [new Error('refused'), ours]) assert.equal(causeOf(cause), cause);
+});
