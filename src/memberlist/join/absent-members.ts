@@ -1,10 +1,12 @@
+import { NO_BYTES } from '../../codec/index.ts';
 import type { Address } from '../../runtime/index.ts';
 import { sameAddress } from '../../runtime/index.ts';
 import type { Uses } from '../member-context.ts';
-import type { Member } from '../members/member.ts';
+import type { Member, MemberRecord } from '../members/member.ts';
 import { isMember } from '../members/member.ts';
 import type { Peer, Pinger } from '../packets/pinger.ts';
 import type { LostMembers } from './lost-members.ts';
+import type { SeedHost } from './seed-survey.ts';
 import { isOwnHost } from './seed-survey.ts';
 
 type Context = Uses<'delegates' | 'endpoints' | 'events' | 'local' | 'ports' | 'table'> & {
@@ -14,7 +16,8 @@ type Context = Uses<'delegates' | 'endpoints' | 'events' | 'local' | 'ports' | '
 };
 
 /** The clock times at which we first listed a member, last had a sign of its life, and saw it fail or leave. */
-type Run = Pick<Member, 'name' | 'host'> & Record<'listedAt' | 'heardAt' | 'goneAt', number>;
+type Run = Pick<MemberRecord, 'name' | 'address' | 'startId'> &
+  Record<'listedAt' | 'heardAt' | 'goneAt', number>;
 
 /**
  * Tells which failed members may still run behind a partition, and so whether this side is the larger one. A firewall
@@ -22,6 +25,7 @@ type Run = Pick<Member, 'name' | 'host'> & Record<'listedAt' | 'heardAt' | 'gone
  *
  * Either side can gain members, so each failure must have been outlived by most of those that were there before it.
  * A newcomer knows of no such failure, and learns of it from the answers of the others (`isOutnumbered`).
+ * The members that end a partition are no newcomers, unless this side was the larger one, and may have gone on without them.
  */
 export class AbsentMembers {
   readonly #context: Context;
@@ -35,11 +39,18 @@ export class AbsentMembers {
     this.#context = context;
     const { endpoints, events, ports, table } = context;
     const onGone = ({ host, name, port, state }: Member): void => {
-      const goneAt = ports.clock.now();
-      const listedAt = table.get(name)?.listedAt ?? goneAt;
-      const heardAt = state === 'left' ? goneAt : endpoints.heardAt({ host, port });
+      const [address, goneAt] = [{ host, port }, ports.clock.now()];
+      const { listedAt = goneAt, startId = NO_BYTES } = table.get(name) ?? {};
+      const heardAt = state === 'left' ? goneAt : endpoints.heardAt(address);
       const latest = Math.max(heardAt, listedAt + TOGETHER_MS, goneAt - DETECTION_MS);
-      this.#runs.push({ name, host, listedAt, heardAt: Math.min(latest, goneAt), goneAt });
+      this.#runs.push({
+        name,
+        address,
+        startId,
+        listedAt,
+        heardAt: Math.min(latest, goneAt),
+        goneAt,
+      });
       if (this.#runs.length > MAX_RUNS) this.#runs.shift();
     };
     events.listeners.on('fail', onGone);
@@ -62,12 +73,13 @@ export class AbsentMembers {
    * sees no failure, so they are its only sign of the other side.
    */
   strangeSeeds(): string[] {
-    const { seeds, table } = this.#context;
-    const known = [...this.#runs, ...table.all().map((it) => it.address)];
-    return this.#otherHosts(
-      seeds.unansweredHosts(),
-      known.map(({ host }) => host),
-    );
+    const known = this.#known().map(({ host }) => host);
+    return this.#otherHosts(this.#context.seeds.unansweredHosts(), known);
+  }
+
+  /** Whether we have ever known a member at a seed's address. */
+  hasKnown({ host, ports }: SeedHost): boolean {
+    return this.#known().some((it) => it.host === host && ports.includes(it.port));
   }
 
   /**
@@ -104,6 +116,10 @@ export class AbsentMembers {
       if (sameAddress(peer.address, address)) this.#strangers.add(peer);
   }
 
+  #known(): Address[] {
+    return [...this.#runs, ...this.#context.table.all()].map(({ address }) => address);
+  }
+
   /** The failed members that nobody has forgotten, and whose ports are neither closed nor another member's. */
   #failed(): { name: string; isReplaced?: boolean }[] {
     const { delegates, endpoints, rejoin } = this.#context;
@@ -119,17 +135,21 @@ export class AbsentMembers {
   #areOutlived(failed: readonly { readonly name: string }[]): boolean {
     if (failed.length === 0) return true;
     const live = this.#context.table.all().filter(isMember);
-    const [isLive, isOpen] = [live, failed].map((some) => new Set(some.map(({ name }) => name)));
-    let open = this.#runs.toReversed().filter(({ name }) => isOpen?.delete(name));
+    const isOpen = new Set(failed.map(({ name }) => name));
+    const liveIds = new Map(live.map(({ name, startId }) => [name, startId.join()]));
+    const returned = this.#runs.filter(({ name, startId }) => liveIds.get(name) === startId.join());
+    let open = this.#runs.toReversed().filter(({ name }) => isOpen.delete(name));
     for (let first = open.at(-1); first !== undefined; first = open.at(-1)) {
       const { goneAt: failedAt } = first;
       const group = open.filter(({ heardAt }) => heardAt <= failedAt);
       const silentAt = Math.max(...group.map(({ heardAt }) => heardAt));
       const outlived = this.#runs.filter(
-        (run) => run.goneAt > silentAt && (run.heardAt > failedAt || isLive?.has(run.name)),
+        (run) => run.goneAt > silentAt && (run.heardAt > failedAt || liveIds.has(run.name)),
       );
-      const witnesses = [...live, ...outlived].filter(({ listedAt }) => listedAt <= silentAt);
-      if (new Set(witnesses.map(({ name }) => name)).size <= group.length) return false;
+      const witnesses = countEarlier([...live, ...outlived], silentAt);
+      // We were not the larger side if as many have returned as it had: the witnesses and the group.
+      const all = countEarlier([...live, ...outlived, ...returned], silentAt);
+      if (witnesses <= group.length && all - witnesses < witnesses + group.length) return false;
       open = open.filter(({ heardAt }) => heardAt > failedAt);
     }
     return true;
@@ -142,6 +162,11 @@ export class AbsentMembers {
     const isOurFamily = (host: string): boolean => host.includes(':') === own.includes(':');
     return [...rest].filter((host) => isOurFamily(host) && !isOwnHost(this.#context, host));
   }
+}
+
+/** Counts the members that we had listed by a time. */
+function countEarlier(some: readonly Pick<Run, 'name' | 'listedAt'>[], time: number): number {
+  return new Set(some.flatMap(({ listedAt, name }) => (listedAt <= time ? name : []))).size;
 }
 
 const MAX_RUNS = 2048;

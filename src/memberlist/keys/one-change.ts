@@ -1,7 +1,9 @@
-import { StateError } from '../../runtime/index.ts';
+import type { RingKey } from '../../codec/index.ts';
+import { CryptoError, StateError } from '../../runtime/index.ts';
 import type { RotationState } from '../key-state/key-message.ts';
 import { isUnderWay } from '../key-state/key-message.ts';
 import type { KeyState } from '../key-state/state.ts';
+import { isRevoked } from '../key-state/state.ts';
 
 /** A move to a key with which processes are meant to join. A routine rotation to a random key is none. */
 export type Change = Pick<RotationState, 'isRevoking' | 'newKey'>;
@@ -29,4 +31,10 @@ export function clash(ours: Change, others: readonly Change[]): StateError | nul
   if (other === undefined) return null;
   const text = `another change of key, to ${other.newKey}, is under way: finish or undo that one first`;
   return new StateError('ERR_ROTATION_BLOCKED', text, { members: [], fingerprint: other.newKey });
+}
+
+/** No change goes back to a revoked key. @throws CryptoError */
+export function assertNotRevoked(keys: KeyState, { fingerprint }: RingKey, advice: string): void {
+  if (!isRevoked(keys, fingerprint)) return;
+  throw new CryptoError('ERR_KEY_INVALID', `the key ${fingerprint} is revoked: ${advice}`);
 }

@@ -150,6 +150,7 @@ test('a key works as text wherever it works as bytes', async () => {
     assert.deepEqual(shown(), [next, KEY].map(keyFingerprint));
     keyring.remove(`hex:${KEY.toString('hex')}`);
     assert.deepEqual(shown(), [keyFingerprint(next.toString('hex'))]);
+    keyring.add(KEY);
     keyring.replaceKeys([KEY.toString('base64'), next], KEY.toString('hex'));
     assert.deepEqual(shown(), [KEY, next].map(keyFingerprint));
   }

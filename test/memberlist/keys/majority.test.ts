@@ -263,3 +263,14 @@ test('no rotation brings a revoked key back', async () => {
     await assert.rejects(call, { code: 'ERR_KEY_INVALID', message: /is revoked/ });
   });
 });
+
+test('a member that fails just as its side rejoins the larger one blocks no revocation', async () => {
+  await simulate({ nodes: 4, config }, async (world) => {
+    const caller = world.node('n1');
+    await cutOff(world, 'n1', 'n2');
+    await world.sleep(NOTICED_MS);
+    await cutOff(world, 'n2');
+    await world.until(() => caller.db.members().length === 3);
+    assert.deepEqual((await revoke(caller)).missing, ['n2']);
+  });
+});

@@ -395,3 +395,90 @@ slow('a closed member begins no write, and a write that hangs delays a stop by 2
       assert.equal(saves, 1);
     });
 });
+
+test('no key is revoked while the store holds a list that a second caller cannot correct', async () => {
+  for (const [firstMs, secondMs] of [
+    [100, 300],
+    [300, 100],
+    [100, 101],
+    [101, 100],
+  ] as const)
+    await simulate(options, async (world) => {
+      let [stored, writes] = [[OLD], 0];
+      const rotate = (name: string, key: string, saveMs: number) => {
+        const save = async (keys: string[]): Promise<void> => {
+          await world.sleep(saveMs);
+          if ((writes += 1) > 2) throw new Error('too many requests');
+          stored = keys;
+        };
+        const call = world.node(name).db.rotateKey({ revoke: true, key, save });
+        return assert.rejects(call, { code: 'ERR_STORE_FAILED' });
+      };
+      await Promise.all([rotate('n1', NEW, firstMs), rotate('n2', OTHER, secondMs)]);
+      assert.ok(await admits(world, ...stored));
+    });
+});
+
+test('a list that reaches replaceKeys() after its rotation brings no revoked key back', async () => {
+  await simulate(options, async (world) => {
+    await world.node('n1').db.rotateKey({ revoke: true, key: NEW });
+    const { keyring } = world.node('n2').db;
+    const refusal = { code: 'ERR_KEY_INVALID', message: /is revoked/ };
+    assert.throws(() => keyring.replaceKeys([OLD, NEW], OLD), refusal);
+    keyring.replaceKeys([NEW, OLD], NEW);
+    assert.deepEqual([await admits(world, OLD), await admits(world, NEW)], [false, true]);
+    keyring.add(OLD);
+    keyring.replaceKeys([OLD, NEW], OLD);
+    assert.equal(keyring.list()[0]?.fingerprint, keyFingerprint(OLD));
+  });
+});
+
+slow('a key file that loses the key in use does not go back to its revoked first key', async () => {
+  await simulate({ ...options, nodes: 0 }, async (world) => {
+    const files = new MemoryFiles();
+    files.set('/keys', `${OLD},${NEW}`);
+    const { db } = await world.spawn({ files, config: { encryption: { keyFile: '/keys' } } });
+    const warnings: string[] = [];
+    db.on('warning', ({ message }) => warnings.push(message));
+    await db.rotateKey({ revoke: true, key: NEW });
+    files.set('/keys', OLD);
+    await world.sleep(15_000);
+    assert.deepEqual([await admits(world, OLD), await admits(world, NEW)], [false, true]);
+    assert.match(warnings.join(), /its first key, \w+, is revoked/);
+  });
+});
+
+slow('two jobs with a wrong port save nothing, although they have met', async () => {
+  await simulate(options, async (world) => {
+    const [job, twin] = [await world.spawn({ join: false }), await world.spawn({ join: false })];
+    await twin.db.join([job.host]);
+    await job.db.join([`${world.node('n1').host}:17946`]).catch(() => undefined);
+    for (const waitMs of [0, 120_000]) {
+      await world.sleep(waitMs);
+      const call = job.db.rotateKey({ revoke: true, save: () => assert.fail('saved') });
+      await assert.rejects(call, { code: 'ERR_ROTATION_BLOCKED', message: /met no member/ });
+    }
+  });
+});
+
+slow('a new member saves although its only seed has ended since', async () => {
+  await simulate(options, async (world) => {
+    const { db } = await world.spawn({ join: false });
+    await db.join([world.node('n1').host]);
+    await world.node('n1').stop();
+    await world.sleep(30_000);
+    await db.rotateKey({ revoke: true, key: NEW, save: () => undefined });
+    assert.equal(await admits(world, OLD), false);
+  });
+});
+
+test('two jobs that are the seeds of each other pass for the cluster', async () => {
+  await simulate(options, async (world) => {
+    const [job, twin] = [await world.spawn({ join: false }), await world.spawn({ join: false })];
+    await job.db.join([twin.host]);
+    let stored = [OLD];
+    await job.db.rotateKey({ revoke: true, key: NEW, save: (keys) => (stored = keys) });
+    const { using } = await world.node('n1').db.keyring.status({ key: OLD });
+    assert.deepEqual([stored, using], [[NEW], ['n1', 'n2', 'n3']]);
+  });
+});
