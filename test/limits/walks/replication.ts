@@ -164,7 +164,7 @@ export const REPLICATION: Walks = {
       },
     },
   ],
-  'lost `create()` calls that wait to be reported to writers that have left the network': [
+  'lost `create()` calls that wait to be reported to their writers': [
     {
       isDear: true,
       told: /^tables.dropped.limit/,
