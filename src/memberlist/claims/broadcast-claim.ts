@@ -51,6 +51,7 @@ export class ClaimBroadcaster {
   /** Clock time at which the last claim about the local node was queued. */
   announcedAt: number = -Infinity;
   readonly #context: GossipContext;
+  #newcomerAt = -Infinity;
 
   constructor(context: GossipContext) {
     this.#context = context;
@@ -128,7 +129,8 @@ export class ClaimBroadcaster {
 
   /** Announces a newcomer, unless it has told of itself or is about to. */
   spreadNewcomer(claim: AliveMessage, path: ClaimPath): void {
-    const { config, local, newsListener, teller } = this.#context;
+    const { config, local, newsListener, ports, teller } = this.#context;
+    this.#newcomerAt = ports.clock.now();
     if (newsListener.wasTold(claim)) return this.forget(claim.node);
     const [key, waitMs] = [keyOf(claim.node), JOINER_SHARE * config.probe.timeoutMs];
     const relay = (): void => this.#relayNewcomer(claim, path);
@@ -163,7 +165,8 @@ export class ClaimBroadcaster {
   /**
    * Handles an alive claim that repeats what our record already says. The sender no longer needs the claim from us, but
    * other members may, so we relay it if we have not done so yet. A neighbour repeats a newcomer's announcement until
-   * we send the same announcement back (an echo). So if the join is recent and has left our queue, we queue one echo.
+   * we send the same announcement back (an echo). So if it has left our queue, we queue one echo, as long as any join is
+   * recent: after a partition, the members that we have always listed are newcomers to the other side.
    */
   onDuplicate(record: MemberRecord, claim: AliveMessage, from: ClaimPath): void {
     const { config, gossip, newcomers, ports } = this.#context;
@@ -174,7 +177,7 @@ export class ClaimBroadcaster {
       return this.spreadNewcomer(claim, from);
     if (newcomers.received(name, from) || state !== 'alive' || !usesRingRelay(config)) return;
     const now = ports.clock.now();
-    if (now - record.stateChangedAt > ANSWERED_INTERVALS * (config.gossip.intervalMs || 0)) return;
+    if (now - this.#newcomerAt > ANSWERED_INTERVALS * (config.gossip.intervalMs || 0)) return;
     if (!newcomers.echo(name, from, now, () => this.#encode(aliveClaim(record)))) return;
     this.#keepWithinCap();
     gossip.nudgeNewcomers();
