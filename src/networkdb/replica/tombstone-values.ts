@@ -1,5 +1,4 @@
 import type { KeptBytes, Keyspace } from '../../codec/index.ts';
-import { MAX_TEXT_BYTES } from '../../codec/index.ts';
 import type { TablesOptions } from '../config.ts';
 import { isExpiring } from '../store/keyspaces.ts';
 
@@ -14,15 +13,14 @@ export function keepsTombstoneValues(keyspace: Keyspace): boolean {
 
 /**
  * Returns the value to keep in the tombstone of an entry with the lifetime `owner`. Go members report that value to
- * their watchers, so it is kept in a cluster that Go members can join. In other clusters a long value is dropped, so
- * that the delete frees its memory at once.
+ * their watchers, so it is kept in a cluster that Go members can join. In other clusters it is dropped, so that
+ * the delete is small, and frees the value's memory at once.
  */
 export function tombstoneValue(
   { allowSlash }: TablesOptions,
   keyspace: Keyspace,
   value: KeptBytes,
 ): KeptBytes {
-  if (!keepsTombstoneValues(keyspace)) return '';
   const mayHaveGoMembers = !allowSlash;
-  return mayHaveGoMembers || value.length <= MAX_TEXT_BYTES ? value : '';
+  return mayHaveGoMembers && keepsTombstoneValues(keyspace) ? value : '';
 }
