@@ -12,7 +12,7 @@ export interface Outcome {
 export interface Piece extends Outcome {
   readonly message: Uint8Array;
   /** It replaces the piece with the same key. */
-  readonly key: string | null;
+  readonly key: string;
   /** The member that a claim is about. */
   readonly subject?: MemberRecord;
   /** How long it may wait for other packets. By default it leaves at the end of the turn. */
@@ -27,6 +27,8 @@ export interface News {
   tell(piece: Omit<Piece, 'subject'>): boolean;
   /** Whether a member has acknowledged the message with this key, which was told a moment ago. */
   hasHeard(member: string, key: string): boolean;
+  /** Whether the message with this key still waits for packets to share, and so precedes any that is sent now. */
+  isUnsent(key: string): boolean;
   /** Whether another member has just told this message to all, so that it needs no gossip. */
   wasTold(message: Uint8Array): boolean;
 }

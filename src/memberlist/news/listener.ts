@@ -4,9 +4,18 @@ import type { Address, Timer } from '../../runtime/index.ts';
 import { formatAddress } from '../../runtime/index.ts';
 import type { Uses } from '../member-context.ts';
 import type { MemberRecord } from '../members/member.ts';
+import { isMember } from '../members/member.ts';
 import type { PacketSender } from '../packets/packet-sender.ts';
 import type { Claim } from './rules.ts';
-import { ACK_SHARE, DEPUTY_SHARE, deputyRank, namesSum, RECENT_MS } from './rules.ts';
+import {
+  ACK_SHARE,
+  COPIES,
+  COPY_SHARE,
+  DEPUTY_SHARE,
+  deputyRank,
+  namesSum,
+  RECENT_MS,
+} from './rules.ts';
 import type { NewsTeller } from './teller.ts';
 
 type Context = Uses<
@@ -36,7 +45,7 @@ export class NewsListener {
   /** When each piece was told to all, oldest first. */
   readonly #toldAt = new Map<string | number, number>();
   readonly #acks = new Map<MemberRecord, Ack>();
-  /** By id: the news for which this node is a deputy, until its closing note. */
+  /** By id: the news for which this node is a deputy, until it has sent its last copy. */
   readonly #duties = new Map<number, { readonly news: Received; readonly timer: Timer }>();
 
   constructor(context: Context) {
@@ -48,13 +57,11 @@ export class NewsListener {
     const { allowedNetworks, table, teller } = this.#context;
     if (!allowedNetworks.allows(from.host)) return news.messages.forEach(handle);
     const [id = 0] = news.ids;
-    if (news.kind === 'news') this.#hear(news, id, handle);
-    else if (news.kind !== 'closing') teller.acknowledged(news);
-    else if (this.#duties.get(id)?.news.from === news.from)
-      this.#passOn(
-        id,
-        news.missing.flatMap((name) => table.get(name) ?? []),
-      );
+    if (news.kind === 'news') return this.#hear(news, id, handle);
+    if (news.kind !== 'closing') return teller.acknowledged(news);
+    const told = this.#duties.get(id)?.news;
+    const missing = news.missing.flatMap((name) => table.get(name) ?? []);
+    if (told?.from === news.from) this.#passOn(told, id, missing, COPIES);
   }
 
   /** Whether another member has just told this claim or user message to all, so that it needs no gossip. */
@@ -92,7 +99,7 @@ export class NewsListener {
     const isDeputy = deputyRank(local.name, id) <= news.deputyRank;
     if (!isDeputy || this.#duties.has(id) || this.#duties.size >= MAX_DUTIES) return;
     const waitMs = DEPUTY_SHARE * config.probe.timeoutMs;
-    const timer = listening.schedule(waitMs, () => this.#passOn(id, table.peers()));
+    const timer = listening.schedule(waitMs, () => this.#passOn(news, id, table.peers(), 1));
     this.#duties.set(id, { news, timer });
   }
 
@@ -127,16 +134,19 @@ export class NewsListener {
     return ack;
   }
 
-  /** Ends a deputy's duty. */
-  #passOn(id: number, members: readonly MemberRecord[]): void {
-    const { counters, sender } = this.#context;
-    const duty = this.#duties.get(id);
-    duty?.timer.cancel();
+  /** Does a deputy's duty, and ends it. */
+  #passOn(news: Received, id: number, members: readonly MemberRecord[], copies: number): void {
+    const { config, counters, listening, sender } = this.#context;
+    this.#duties.get(id)?.timer.cancel();
     this.#duties.delete(id);
     const to = members.filter(({ isLocal }) => !isLocal).map(({ address }) => address);
-    if (duty === undefined || duty.news.messages.length === 0 || to.length === 0) return;
+    if (news.messages.length === 0 || to.length === 0) return;
     counters.add('news.passedOn', to.length);
-    sender.sendParts(to, duty.news.messages);
+    sender.sendParts(to, news.messages);
+    if (copies === 1) return;
+    const again = (): void => this.#passOn(news, id, members.filter(isMember), copies - 1);
+    const timer = listening.schedule(COPY_SHARE * config.probe.timeoutMs, again);
+    this.#duties.set(id, { news, timer });
   }
 }
 

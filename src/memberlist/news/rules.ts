@@ -13,18 +13,19 @@ export type Claim = AliveMessage | SuspectMessage | DeadMessage;
 
 /** An ack waits this long for a packet to share. */
 export const ACK_SHARE: number = 1 / 16;
-/** The teller waits this long for the acks. While they keep coming, or most are missing, it waits on in steps. */
-export const CLOSING_SHARES: Readonly<Record<'least' | 'step' | 'most', number>> = {
-  least: 1 / 4,
-  step: 1 / 8,
-  most: 1,
-};
+/** The teller looks at the acks this often, for one probe timeout at most. */
+export const REVIEW_SHARE: number = 1 / 12;
+/** If none has come for this long, and most have, it leaves the rest to its deputies. */
+export const QUIET_SHARE: number = 1 / 8;
 /** A seed waits this long for its joiner to tell of itself. */
 export const JOINER_SHARE: number = 1 / 2;
 /** An accuser waits this long for the spokesman to tell its accusation. */
 export const ACCUSATION_SHARE: number = 1 / 8;
 /** A deputy waits this long for the closing note. */
 export const DEPUTY_SHARE = 1.5;
+/** It sends a member that the note names this many copies, this far apart. They outlast a short outage, as gossip does. */
+export const COPIES = 3;
+export const COPY_SHARE = 0.4;
 
 /** For this long, both sides remember what was told. */
 export const RECENT_MS = 2_000;

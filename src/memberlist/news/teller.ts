@@ -8,7 +8,7 @@ import { usesRingRelay } from '../member-context.ts';
 import type { MemberRecord } from '../members/member.ts';
 import type { PacketSender } from '../packets/packet-sender.ts';
 import type { Rider } from '../packets/riders.ts';
-import { CLOSING_SHARES, deputyRank, namesSum, RECENT_MS } from './rules.ts';
+import { deputyRank, namesSum, QUIET_SHARE, RECENT_MS, REVIEW_SHARE } from './rules.ts';
 
 /*
  * One member tells all others a piece of news, and they do not gossip it. That costs each member a packet and an ack,
@@ -17,6 +17,7 @@ import { CLOSING_SHARES, deputyRank, namesSum, RECENT_MS } from './rules.ts';
  *   teller          members        deputies
  *   news ──────────▶ ─────────────▶           a few of the members are deputies
  *        ◀───── ack ◀──────────────
+ *   news ──────────▶                          again, if only a few acks are missing
  *   closing ──────────────────────▶           when all have acknowledged, or the time is up
  *                    ◀──── the messages       to the members that the note names; without a note, to all
  *
@@ -54,6 +55,9 @@ interface Telling extends Rider {
 /** From this many members on, gossip repeats each message twice as often (`retransmitLimit`). */
 const MIN_MEMBERS = 10;
 const DEPUTIES = 4;
+/** News is sent again this often, if at most so many members have not acknowledged it. */
+const RESENDS = 2;
+const MAX_RESENT = 8;
 const MAX_FOLLOWERS = 4;
 /** The most tellings of this node within `RECENT_MS`. */
 const MAX_TELLINGS = 16;
@@ -70,8 +74,7 @@ export class NewsTeller {
   readonly #context: Context;
   /** Oldest first. */
   #recent: Telling[] = [];
-  /** By key, or by themselves if they have none. */
-  readonly #undecided = new Map<string | Outcome, Outcome>();
+  readonly #undecided = new Map<string, Outcome>();
   readonly #holds = new Map<string, Timer>();
   #followersLeft = 0;
   #secondEndsAt = -Infinity;
@@ -85,7 +88,7 @@ export class NewsTeller {
   /** @returns false if the caller must gossip the piece */
   tell(piece: Piece): boolean {
     const { local, ports } = this.#context;
-    if (piece.key !== null) this.cancel(piece.key);
+    this.cancel(piece.key);
     const recent = this.#recentTellings();
     if (piece.isFollower === true && (this.#followersLeft === 0 || recent.length === 0))
       return false;
@@ -95,7 +98,7 @@ export class NewsTeller {
     if (!isOpen && recent.length >= MAX_TELLINGS) return false;
     const telling = isOpen ? last : this.#begin();
     telling.pieces.push(piece);
-    this.#undecided.set(piece.key ?? piece, piece);
+    this.#undecided.set(piece.key, piece);
     const { subject = local, waitMs } = piece;
     if (subject.state === 'dead') this.#address(telling, subject);
     if (piece.isFollower === true) this.#followersLeft -= 1;
@@ -132,8 +135,11 @@ export class NewsTeller {
 
   /** Whether a member has acknowledged the piece with this key, which was told a moment ago. */
   hasHeard(member: string, key: string): boolean {
-    const telling = this.#recent.findLast(({ pieces }) => pieces.some((it) => it.key === key));
-    return telling?.missing.has(member) === false;
+    return this.#tellingOf(key)?.missing.has(member) === false;
+  }
+
+  isUnsent(key: string): boolean {
+    return (this.#tellingOf(key)?.to.size ?? 0) > 0;
   }
 
   isHeld(key: string): boolean {
@@ -172,6 +178,10 @@ export class NewsTeller {
     for (const key of [...this.#holds.keys()]) this.cancel(key);
     for (const { done } of this.#undecided.values()) done?.();
     this.#undecided.clear();
+  }
+
+  #tellingOf(key: string): Telling | undefined {
+    return this.#recent.findLast(({ pieces }) => pieces.some((it) => it.key === key));
   }
 
   #isTellingBetter(): boolean {
@@ -246,34 +256,39 @@ export class NewsTeller {
     });
   }
 
-  /** Sends to the members that no other packet has taken the news to. The deputies come first. */
-  #send(telling: Telling): void {
+  /**
+   * Sends to the members that no other packet has taken the news to. The deputies come first.
+   *
+   * @param left - how many those were a turn ago. While other packets take the news along, it needs none of its own
+   */
+  #send(telling: Telling, left = Infinity): void {
     const { config, ports, prober, sender } = this.#context;
-    const { clock } = ports;
     if (telling.encoded === null) {
       telling.message();
       sender.sendRiders(telling.deputies.map(({ address }) => address));
     }
     const turn = [];
     for (const address of telling.to.values()) if (turn.push(address) === TURN_PACKETS) break;
-    sender.sendRiders(turn);
-    const waitMs = CLOSING_SHARES.least * config.probe.timeoutMs + 2 * prober.roundTripMs;
-    if (telling.to.size > 0) telling.timer = clock.afterPendingInput(() => this.#send(telling));
-    else this.#awaitAcks(telling, waitMs);
+    if (telling.to.size === left) sender.sendRiders(turn);
+    const { size } = telling.to;
+    const waitMs = REVIEW_SHARE * config.probe.timeoutMs + 2 * prober.roundTripMs;
+    if (size > 0) telling.timer = ports.clock.afterPendingInput(() => this.#send(telling, size));
+    else this.#awaitAcks(telling, waitMs, RESENDS);
   }
 
-  /** A busy host takes long to handle a hundred packets, and copies for the late members would only add to that. */
-  #awaitAcks(telling: Telling, waitMs: number): void {
-    const { config, ports, table } = this.#context;
-    const { clock } = ports;
-    const stepMs = CLOSING_SHARES.step * config.probe.timeoutMs;
+  /** A busy host takes long to handle a hundred packets, and copies for many late members would only add to that. */
+  #awaitAcks(telling: Telling, waitMs: number, resends: number): void {
+    const { config, ports, sender, table } = this.#context;
+    const [{ clock }, { timeoutMs }] = [ports, config.probe];
     const review = (): void => {
       const awaited = table.peers().filter(({ name }) => telling.missing.has(name));
-      const isComing = clock.now() - telling.acknowledgedAt < stepMs;
-      const leftMs = telling.startedAt + CLOSING_SHARES.most * config.probe.timeoutMs - clock.now();
-      if (leftMs < 1 || !(isComing || 2 * awaited.length > table.memberCount()))
-        this.#close(telling);
-      else this.#awaitAcks(telling, Math.min(stepMs, leftMs));
+      const isComing = clock.now() - telling.acknowledgedAt < QUIET_SHARE * timeoutMs;
+      const isBusy = isComing || 2 * awaited.length > table.memberCount();
+      const leftMs = telling.startedAt + timeoutMs - clock.now();
+      if (leftMs < 1 || (resends <= 0 && !isBusy)) return this.#close(telling);
+      const to = awaited.map(({ address }) => address);
+      if (resends > 0 && to.length <= MAX_RESENT) sender.sendParts(to, [telling.message()]);
+      this.#awaitAcks(telling, Math.min(REVIEW_SHARE * timeoutMs, leftMs), resends - 1);
     };
     telling.timer = clock.schedule(waitMs, () => (telling.timer = clock.afterPendingInput(review)));
   }
@@ -289,9 +304,8 @@ export class NewsTeller {
     const isKnown = missing.length === 0 && !telling.isDisputed;
     if (!isKnown) counters.add('news.gossiped');
     for (const piece of telling.pieces) {
-      const key = piece.key ?? piece;
-      if (this.#undecided.get(key) !== piece) continue;
-      this.#undecided.delete(key);
+      if (this.#undecided.get(piece.key) !== piece) continue;
+      this.#undecided.delete(piece.key);
       if (isKnown) piece.done?.();
       else piece.gossip(missing);
     }

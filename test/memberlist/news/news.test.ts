@@ -139,6 +139,28 @@ test('news reaches the members that its teller cannot reach', async () => {
   });
 });
 
+test('a member that misses news for 300 ms learns it as soon as by gossip, also from a leaver', async () => {
+  await simulate({}, async (world) => {
+    const service = await new Service(world).grow(12);
+    const leaver = service.take();
+    world.partition([[service.replicas[0]!.process.host]]);
+    void world.sleep(300).then(() => world.heal());
+    void service.stop(leaver);
+    await service.untilWhole(400);
+  });
+});
+
+test('a lost packet of news is sent again within 50 ms', async () => {
+  await simulate({}, async (world) => {
+    const service = await new Service(world).grow(12);
+    const teller = service.take();
+    world.cut(teller.process, service.replicas[0]!.process);
+    void world.sleep(10).then(() => world.heal());
+    teller.db.drain();
+    await service.untilDraining(teller, 50);
+  });
+});
+
 test('deputies finish for a teller that freezes when its news has reached only some', async () => {
   for (const seed of seedsUpTo(4)) {
     await simulate({ seed }, async (world) => {

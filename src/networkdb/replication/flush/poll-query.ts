@@ -2,6 +2,7 @@ import type { ComparedKeyspace, Keyspace } from '../../../codec/index.ts';
 import { compoundMessageBytes, compoundPartBytes } from '../../../codec/index.ts';
 import type { Uses } from '../../replica/context.ts';
 import { currentWrite } from '../../replica/write.ts';
+import { locationKey } from '../../store/map-keys.ts';
 import { comparisonBytes, requestHead } from '../compare/client.ts';
 import { summarizeKeyspace, summarizeOwners } from '../compare/ranges.ts';
 import type { KeptWrite } from '../spread/write-numbers.ts';
@@ -10,7 +11,7 @@ import type { OwnWrites } from './own-writes.ts';
 /*
  * The query of a poll (`polls.ts`) is one packet: our newest writes, and behind them the checksums of all that stands for
  * our writes at that moment (`own-writes.ts`). The checksums leave out nothing that it carries. So a match is as exact as
- * a reconciliation, also if the member has refused a write.
+ * a reconciliation, also if the member has refused a write. A write that goes in front of it as news is not repeated.
  */
 
 export type QueryContext = Uses<
@@ -68,7 +69,7 @@ export function pollQuery(
   for (const location of kept.toReversed()) {
     if (now - location.at > UNDER_WAY_MS) break;
     const write = keyspaces.includes(location.keyspace) ? currentWrite(state, location, now) : null;
-    if (write === null) continue;
+    if (write === null || membership.news.isUnsent(locationKey(write))) continue;
     if ((roomBytes -= compoundPartBytes(write.message.length)) < 0) break;
     events.unshift(write.message);
   }
