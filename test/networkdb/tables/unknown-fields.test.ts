@@ -156,6 +156,14 @@ test('the schema does not run for a write that drops nothing, and a few times fo
   assert.ok(runsAtFirst === 0 && runs <= 7, `${runsAtFirst} and ${runs} runs`);
 });
 
+test('an unknown field is found wherever it stands in a long list that is otherwise unchanged', () => {
+  const written = Array.from({ length: 100 }, (_, id) => ({ on: true, id }));
+  for (const { id } of written) {
+    const stored = written.map((item) => (item.id === id ? { ...item, x: 1 } : item));
+    assert.deepEqual(storedAfter(listOf(knowing('id')), stored, written), stored, `item ${id}`);
+  }
+});
+
 test('an unreadable value keeps its unknown fields only if it has all fields of the new one', () => {
   assert.deepEqual(storedAfter(Flag, { no: true, percent: 5 }, { on: true }), { on: true });
   const schema = flagAs((flag) => (assert.equal(typeof flag['on'], 'boolean'), flag));
