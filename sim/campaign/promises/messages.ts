@@ -1,9 +1,10 @@
+import { TODAY } from '../../../testkit/released-program.ts';
 import type { Event } from '../history/events.ts';
 import { TICKER } from '../history/events.ts';
 import type { History, ProcessLife, Stay } from '../history/history.ts';
 import { during, listAt, peersAt } from '../history/history.ts';
 import type { Rule } from './rule.ts';
-import { KNOWN_MS, wasPaused, when } from './rule.ts';
+import { keep, KNOWN_MS, wasPaused, when } from './rule.ts';
 
 /* Promises about channels. */
 
@@ -60,6 +61,29 @@ export const MESSAGE_RULES: readonly Rule[] = [
             if (isTold(history, side, message, life.name)) continue;
             yield `${life.id} never got ${messageText(message)}, and ${side.id} was not told`;
           }
+        }
+      }
+    },
+  },
+  {
+    name: 'doubted',
+    promise: 'a watching member also gets messagesLost if the sender has ended or did not know it',
+    isEventual: true,
+    *check(history) {
+      const arrivals = arrivalsOf(history);
+      const toldAt = new Map<string, number>();
+      for (const lost of history.of('lost'))
+        if (lost.reason === 'missed') toldAt.set(lost.life, lost.n);
+      for (const message of history.of('sending')) {
+        const sender = history.stayOf(message);
+        if (sender === undefined || isRefused(history, message)) continue;
+        for (const [stay] of listenersOf(history, message, Infinity)) {
+          const { life } = stay;
+          if (arrivals(message, life) !== undefined || !keep(TODAY, life, sender.life)) continue;
+          // Members that have been ready for a shorter time need not know of each other yet.
+          const readyAt = Math.max(...[stay, sender].map((it) => it.entered?.atMs ?? Infinity));
+          if (readyAt > message.atMs - KNOWN_MS || (toldAt.get(life.id) ?? 0) > message.n) continue;
+          yield `${life.id} never got ${messageText(message)}, and no messagesLost after it`;
         }
       }
     },

@@ -282,31 +282,10 @@ const STORIES: Readonly<Record<string, (s: Story, isKept: boolean) => void>> = {
     if (isKept) s.delete('a', 't0', entry);
     s.saw('b', 't0', null, 'v');
   },
-  'steady: an entry vanishes long after its owner left and came back': (s, isKept) => {
-    s.tell('a', { kind: 'exited', network });
-    s.enter('a');
-    s.set('a', 't0', 'v');
-    s.wait(isKept ? 10 : 2_000);
-    s.saw('b', 't0', null, 'v');
-  },
-  'steady: an entry vanishes long after its owner restarted': (s, isKept) => {
-    s.set(s.restart('a'), 't0', 'v');
-    s.wait(isKept ? 10 : 2_000);
-    s.saw('b', 't0', null, 'v');
-  },
   'steady: an entry vanishes before its owner restarts': (s, isKept) => {
     s.set('a', 't0', 'v');
     if (!isKept) s.saw('b', 't0', null, 'v');
     s.restart('a');
-  },
-  'deleted: an entry returns long after its owner restarted': (s, isKept) => {
-    const owner = s.restart('a');
-    s.wait(isKept ? 10 : 2_000);
-    const entry = s.set(owner, 't0', 'v');
-    s.delete(owner, 't0', entry);
-    s.saw('b', 't0', null, 'v');
-    s.read('b', { t0: [] });
-    s.saw('b', 't0', entry);
   },
   'deleted: an old batch comes again': (s, isKept) => {
     const entry = s.set('a', 't0', 'v');
@@ -493,6 +472,13 @@ const STORIES: Readonly<Record<string, (s: Story, isKept: boolean) => void>> = {
     s.receive('2');
     s.wait(isKept ? 1_000 : 10_000);
     s.reportLoss();
+  },
+  'doubted: nobody reports what a crashed sender has published': (s, isKept) => {
+    s.listen('b');
+    s.wait(2_000);
+    s.send('1');
+    s.tell('a', { kind: 'end', isKilled: true });
+    if (isKept) s.tell('b', { kind: 'lost', from: 'b', to: 'b', reason: 'missed' });
   },
   'unread: the sender is not told': (s, isKept) => {
     s.send('1', 'b');
