@@ -78,5 +78,5 @@ slow('a worker of node:cluster waits for a frozen node that has no name', async 
   const machine = new Machine(t);
   await next(machine.start('shop', 'a', { freezes: true, usesCreate: true }));
   const { warning = '' } = await next(machine.start('shop', 'a', { isWorker: true }));
-  assert.match(warning, /does not say which service.*NETWORKDB_PORTS/);
+  assert.match(warning, /has also joined this network.*NETWORKDB_PORTS/);
 });

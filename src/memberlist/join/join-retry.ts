@@ -12,7 +12,8 @@ import { isOwnAddress } from './seed-survey.ts';
 type Exchange = (to: Address, done: PushPullCallback) => () => void;
 
 /**
- * Contacts the unreachable seeds again after a `join` has failed, because they are often just starting.
+ * Contacts the unreachable seeds again after a `join` has failed, because they are often just starting. It does so too
+ * after this node has believed closed ports: they may hide members that a rollout will stop before the periodic check.
  *
  * The first retry comes after a second, and each pause is 1.5 times the one before. The retries end when a seed
  * answers, or when the pause reaches `rejoin.bootstrapIntervalMs`, where the periodic check of the seeds takes over.
@@ -57,6 +58,14 @@ export class JoinRetry {
     if (join !== this.#latest) return;
     if (hasFailed) this.#schedule();
     else this.end();
+  }
+
+  /** Starts the retries anew if a seed without a member has closed ports. */
+  doubtClosedPorts(): void {
+    const { seeds, table } = this.#context;
+    if (withoutMembers(table, seeds.closedSeeds()).length === 0) return;
+    this.end();
+    this.#schedule();
   }
 
   /** Ends the retries. A join that is still running will start none. */

@@ -29,7 +29,6 @@ type Context = Uses<'config' | 'delegates' | 'endpoints' | 'local' | 'ports' | '
     readonly hasAny: boolean;
     mayHideWorker(address: Address): boolean;
     isFrozen(address: Address): boolean;
-    hasOutdatedAnswer(address: Address): boolean;
   };
 };
 
@@ -90,7 +89,7 @@ export class LocalProcesses {
     const mayBeReplica = (it: Address): boolean => {
       const identity = this.#identities.get(it.port);
       const isStranger = identity?.hasPortMarker === true && identity.names.length === 0;
-      if (isStranger && seeds.isFrozen(it) && !seeds.hasOutdatedAnswer(it)) return true;
+      if (isStranger && seeds.isFrozen(it)) return true;
       return (this.#markerSockets !== null && !isStranger) || networkMarkers.sharesAny(it);
     };
     const silent = (config.bindPorts === null ? [] : portsOf(config.bindPorts))

@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
+import { bootstrapBlockers } from '../../../src/memberlist/join/bootstrap-blockers.ts';
 import { SeedSurvey } from '../../../src/memberlist/join/seed-survey.ts';
 import { TimeoutError, TransportError } from '../../../src/runtime/index.ts';
 
@@ -18,20 +19,24 @@ for (const [what, onLoopback, kinds] of [
 ] as const) {
   const verdict = kinds.length > 0 ? 'a silent seed' : 'no silent seed';
   test(`a node's own host is ${verdict} if it has ${what}`, () => {
-    const survey = new SeedSurvey({
+    const context = {
       config: { bindAddress: null, bindPorts: { from: 7946, to: 7947 } },
       delegates: {},
       local: { address: OWN },
       seedChecks: { seedsChanged: () => undefined },
-      table: { memberCount: () => 1 },
+      table: { memberCount: () => 1, all: () => [{ address: OWN, state: 'alive' }] },
+      endpoints: { find: () => undefined },
+      localProcesses: { addresses: [], kindOf: () => 'unknown' },
+      rejoin: { savedPeers: () => [] },
       ports: { clock: { now: () => 0 } },
-    } as unknown as ConstructorParameters<typeof SeedSurvey>[0]);
+    } as unknown as ConstructorParameters<typeof SeedSurvey>[0] &
+      Parameters<typeof bootstrapBlockers>[0];
+    const survey = new SeedSurvey(context);
     survey.setTargets([OWN.host]);
     survey.contacted({ host: '127.0.0.1', port: 7946 }, onLoopback);
     survey.contacted({ host: OWN.host, port: 7946 }, timeout);
-    const guesses = { savedPeers: [], localPorts: [{ host: '127.0.0.1', port: 7946 }] };
     assert.deepEqual(
-      survey.blockers(guesses).map(({ kind }) => kind),
+      bootstrapBlockers({ ...context, seeds: survey }).map(({ kind }) => kind),
       kinds,
     );
   });

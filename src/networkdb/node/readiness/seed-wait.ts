@@ -35,8 +35,9 @@ const LONE_WAIT_MS = 4_000;
 const IGNORE =
   "to start without the cluster's tables, set silentSeeds or NETWORKDB_SILENT_SEEDS to 'ignore'";
 
-function limitOf({ kind, isFutile }: BootstrapBlocker, patience: Patience): number {
+function limitOf({ kind, isFutile, waitMs = 0 }: BootstrapBlocker, patience: Patience): number {
   const { dnsCacheMs, hasSavedCopy, silentSeeds } = patience;
+  if (kind === 'dropped') return hasSavedCopy || silentSeeds === 'ignore' ? 0 : waitMs;
   if (silentSeeds === 'ignore')
     return isFutile === true || kind === 'closed' || kind === 'lone' ? 0 : dnsCacheMs;
   if (kind === 'lone') return hasSavedCopy ? 0 : Math.min(LONE_WAIT_MS, dnsCacheMs);
@@ -55,20 +56,17 @@ export function longestSeedWait(
   const limitMs = blockers.reduce((most, it) => Math.max(most, limitOf(it, patience)), 0);
   const longest = blockers.filter((it) => limitOf(it, patience) === limitMs);
   const isUsual = ({ kind }: BootstrapBlocker): boolean =>
-    kind === 'lone' || (kind === 'closed' && limitMs === 0);
+    kind === 'lone' ||
+    (kind === 'closed' && patience.silentSeeds === 'ignore') ||
+    (kind === 'dropped' && patience.hasSavedCopy);
   const blocker = longest.find((it) => !isUsual(it)) ?? longest[0];
   if (blocker === undefined) return null;
   const length = limitMs === Infinity ? 'without a limit' : `up to ${limitMs / 1_000} s`;
   const isShortened = limitOf(blocker, { ...patience, silentSeeds: 'ignore' }) < limitMs;
   const text = `${blocker.text}; it waits ${length}`;
   const wayOut = isShortened ? `${blocker.cure}; ${IGNORE}` : blocker.cure;
-  return {
-    cause: 'seeds',
-    text,
-    limitMs,
-    wayOut,
-    doubt: isUsual(blocker) ? undefined : blocker.text,
-  };
+  const doubt = [blocker, ...blockers].find((it) => !isUsual(it))?.text;
+  return { cause: 'seeds', text, limitMs, wayOut, doubt };
 }
 
 /**

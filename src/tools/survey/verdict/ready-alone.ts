@@ -39,6 +39,7 @@ export function readyAloneNotes(survey: Survey): string[] {
 function judge(past: ReadyAlone, survey: Survey): 'cured' | 'problem' | 'unknown' {
   const { agoMs, member, message } = past;
   const isNamed = (address: Address): boolean =>
+    message.includes(` process at ${formatAddress(address)},`) ||
     message.includes(` seed ${formatAddress(address)} `) ||
     // On the member's own host, the host alone does not say which worker was silent.
     (address.host !== member.address.host && message.includes(` seed ${address.host} `));

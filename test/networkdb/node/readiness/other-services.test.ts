@@ -304,3 +304,39 @@ test('a new member waits for a frozen holder, although a later process of anothe
     });
   }
 });
+
+slow('the report of a frozen holder also reaches a member that only pings its host', async () => {
+  await simulate({ seed: 1 }, async (world) => {
+    const bindPorts = { from: 7946, to: 7948 };
+    const hosts = [2, 3, 4, 5, 1, 6].map(hostOf);
+    world.names.set('members', hosts);
+    const options = { seeds: ['members'], bindPorts };
+    const start = async (name: string, at: number, more: object): Promise<Worker> =>
+      readyWorker(world, name, { host: hostOf(at), options: { bindPorts, ...more } });
+    const holder = await start('shop', 1, {});
+    holder.setFlag('on');
+    holder.process.pause(90_000);
+    await start('billing', 1, {});
+    await world.sleep(12_000);
+    for (const at of [2, 3, 4, 5]) await start('billing', at, { seeds: [hostOf(1)] });
+    const fresh = new Worker(world, 'shop', { host: hostOf(6), options });
+    await world.until(() => fresh.joined !== null, { withinMs: 120_000 });
+    assert.equal(fresh.flagWhenReady, 'on');
+  });
+});
+
+test('a ready process of another service does not excuse a frozen holder on the same host', async () => {
+  await simulate({ seed: 1 }, async (world) => {
+    const [host, bindPorts] = [hostOf(1), { from: 7946, to: 7948 }];
+    const launch = { host, options: { seeds: [host], bindPorts } };
+    const holder = await readyWorker(world, 'shop', launch);
+    holder.setFlag('on');
+    holder.process.pause(70_000);
+    await readyWorker(world, 'billing', { host, options: { bindPorts } });
+    const fresh = new Worker(world, 'shop', launch);
+    await world.sleep(11_000);
+    assert.match(fresh.log, /still joining shop.*:7946, .* has not answered.*let it run/);
+    await world.until(() => fresh.joined !== null, { withinMs: 90_000 });
+    assert.equal(fresh.flagWhenReady, 'on');
+  });
+});

@@ -405,6 +405,7 @@ test('a polled source is asked again just before the wait for a lagging name end
 slow('a member that waits for long looks its seeds up a few times a minute', async () => {
   await simulate({ seed: 1 }, async (world) => {
     world.names.set('members', [1, 2].map(hostOf));
+    world.network.cut(hostOf(1), hostOf(2));
     await startReplica(world, 1, ['members']);
     const lookups = (): number => world.names.counters()['lookups.asked'] ?? 0;
     await world.sleep(100_000);

@@ -69,22 +69,54 @@ test('the hosts of members that have left are no side of a partition, also for l
 });
 
 for (const fault of ['silence', 'lookup'] as const) {
-  test(`a start alone does not excuse the ${fault} for a second network, until the seeds have answered`, async () => {
+  test(`a member that its file has let past the ${fault} starts further networks at once, and warns`, async () => {
     await simulate({ seed: 1 }, async (world) => {
-      const { db } = await readyAlone(world, fault);
-      const second = await db.joinNetwork('second', { waitForSync: false });
-      await world.sleep(20_000);
-      assert.equal(second.standing, 'joining');
+      const { db, warnings } = await readyAlone(world, fault);
+      const warnsOf = async (network: string): Promise<boolean> => {
+        await world.sleep(70_000);
+        const { length } = warnings;
+        await db.joinNetwork(network, { timeoutMs: 500 });
+        await world.sleep(1);
+        return warnings.includes('WARN_READY_ALONE', length);
+      };
+      assert.equal(await warnsOf('second'), true);
       world.heal();
       world.names.setFailing(false);
       await startReplica(world, 2, ['members']);
-      await second.ready({ timeoutMs: 30_000 });
-      world.names.setFailing(true);
-      await world.sleep(70_000);
-      await (await db.joinNetwork('third', { waitForSync: false })).ready({ timeoutMs: 500 });
+      assert.equal(await warnsOf('third'), false);
     });
   });
 }
+
+test('a ready member of another service does not excuse a name that does not exist', async () => {
+  await simulate({ seed: 1 }, async (world) => {
+    await startAll(world, 3);
+    const other = await world.spawn({ name: 'other', host: hostOf(1), join: false });
+    await other.db.joinNetwork('billing');
+    list(world);
+    const fresh = await startReplica(world, 2, ['members', hostOf(1)]);
+    await world.sleep(30_000);
+    assert.match(reasonOf(fresh), /DNS has no address for members/);
+    list(world, 2, 3);
+    await fresh.network.ready({ timeoutMs: 10_000 });
+    assert.equal(fresh.settings.get('vat'), '19');
+  });
+});
+
+// A limit of the design: a pod that was deleted before this start looks the same.
+test('a silent host that DNS drops within the time of its cache ends the wait, with a warning', async () => {
+  await simulate({ seed: 1 }, async (world) => {
+    await startAll(world, 1);
+    cutOff(world, 1);
+    list(world, 1, 2);
+    const fresh = await startReplica(world, 2, ['members']);
+    await world.sleep(15_000);
+    list(world, 2);
+    await fresh.network.ready({ timeoutMs: 10_000 });
+    await world.sleep(1);
+    assert.ok(fresh.warnings.includes('WARN_READY_ALONE'));
+  });
+});
 
 test('a ready member of another service does not excuse a failed lookup', async () => {
   await simulate({ seed: 1 }, async (world) => {
