@@ -180,6 +180,22 @@ test('the wait ends when the port of the member is closed', async () => {
   });
 });
 
+test('a join waits for the member to which a holder that stopped behind a partition has handed the entries', async () => {
+  await simulate({ seed: 1, nodes: 4, checks: true }, async (world) => {
+    const [{ db }, heir, holder] = [world.node('n1'), world.node('n3'), world.node('n4')];
+    for (const node of world.nodes) node.db.on('warning', () => undefined);
+    await db.joinNetwork('hosts');
+    policies(await holder.db.joinNetwork('tenant')).set('ingress', 'deny');
+    await world.sleep(1_000);
+    world.partition([[heir, holder]]);
+    await world.sleep(20_000);
+    await holder.stop();
+    world.heal();
+    world.partition([[heir]]);
+    await waitsAndGetsPolicy(world, world.node('n1'), 30_000);
+  });
+});
+
 test('the wait ends when the operator has the member forgotten, and the checkers accept that', async () => {
   await simulate({ seed: 1, nodes: 2, checks: true }, async (world) => {
     const [{ db }, holder] = [world.node('n1'), world.node('n2')];

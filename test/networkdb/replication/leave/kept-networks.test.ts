@@ -253,13 +253,14 @@ test('a leaver drops the entries from its file only once another file has them',
 
 test('a leaver keeps the entries in its file if their recipient dies at once', async () => {
   await withTenant(
-    async (world, [leaver, next], held) => {
+    async (world, [leaver, next], held, warnings) => {
       held.leave();
       await ingressAt(next);
       next.crash();
       await world.sleep(60_000);
       // The join waits for the recipient's restart first, because its file may be newer.
       assert.equal(policies(await leaver.db.joinNetwork('tenant')).get('ingress'), 'deny');
+      assert.ok(warnings.includes('WARN_READY_ALONE'));
     },
     [WITH_FILE, WITH_FILE, {}],
   );
