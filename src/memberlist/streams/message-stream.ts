@@ -28,8 +28,9 @@ export interface MessageStreamEvents {
  *
  * It reads and writes one chunk per turn of the event loop and respects backpressure, so a large message neither blocks
  * the loop nor piles up in memory. The transport drops idle streams. The deadline here drops slow ones: it allows a
- * base time plus one second per MiB transferred. A user message carries tables, which may have to share a slow uplink,
- * so it gets another minute per MiB, up to five. Stalls of this process are not the peer's fault, so the deadline
+ * base time plus one second per MiB transferred. A user message carries tables, which must get through however slow the
+ * uplink is, so it gets another second per 1,000 bytes. So does the first frame that arrives, because it may begin one.
+ * Stalls of this process are not the peer's fault, so the deadline
  * leaves them out.
  */
 export class MessageStream {
@@ -190,7 +191,7 @@ export class MessageStream {
     const clock = this.#context.listening;
     const extraMs = (): number =>
       (this.receivedBytes + this.#sentBytes) * MS_PER_BYTE +
-      Math.min(this.#userBytes * MS_PER_USER_BYTE, MAX_USER_MS);
+      (this.#userBytes + Math.min(this.receivedBytes, TURN_BYTES)) * MS_PER_USER_BYTE;
     const leftMs = (): number => baseAt + extraMs() - clock.now();
     return clock.schedule(Math.max(1, leftMs()), () => {
       if (leftMs() > 0) this.#deadline = this.#armDeadline(baseAt, onTimeout);
@@ -209,8 +210,7 @@ function* sealInSteps(
 }
 
 const MS_PER_BYTE = 1000 / 2 ** 20;
-const MS_PER_USER_BYTE = 60_000 / 2 ** 20;
-const MAX_USER_MS = 300_000;
+const MS_PER_USER_BYTE = 1;
 /**
  * The bytes of a push/pull that are parsed in one turn: a few hundred records, or about two milliseconds of work. Other
  * messages are only copied, so they use the larger {@link TURN_BYTES}.

@@ -204,6 +204,15 @@ export class Outgoing {
     return lanes;
   }
 
+  /** Drops the unsent items of some lanes, and breaks off their half-sent ones. */
+  withdraw(isPicked: LaneFilter): void {
+    for (const lane of [...this.lanes.values()].filter(isPicked)) {
+      this.#dropQueue(lane);
+      if (lane.unfinished !== null) lane.unfinished.isWithdrawn = true;
+    }
+    this.refreshLanes();
+  }
+
   /** Drops those items of a network that still wait at a closed `Gate`. @returns the lanes that have lost items */
   dropGated(network: string): readonly Lane[] {
     const lanes = [...this.lanes.values()].filter((lane) => {

@@ -25,7 +25,7 @@ import { QueueDelay } from './queue-delay.ts';
  * burst allowance, which is an amount that they may send without any measurement. It grows with the round-trip time,
  * and applies instead of the window whenever it is the larger of the two. The uplink may turn out to be slow. Therefore
  * links take turns to use the allowance in small pieces, so that every receiver keeps getting data, and the allowance
- * never exceeds what the uplink carried when it was last busy.
+ * never exceeds what the uplink has been seen to carry. So a new process has none.
  *
  * No measurement foresees that a fast uplink is about to slow down. The whole window then waits in its queue, and a
  * member hears from this node only when a record (one encrypted write) of its own link arrives. So links that write at
@@ -72,7 +72,7 @@ export class Uplink {
    * The best estimate of what the uplink can carry: `#carriedBytes` when the uplink was last busy, or its highest value
    * since. Unlike `#carriedBytes`, it does not decay while the uplink is idle.
    */
-  #rememberedBytes = Infinity;
+  #provenBytes = START_BYTES / MAX_GROWTH;
   /**
    * The window's floor, and the largest burst allowance. Null until first used, because the probes are set up after the
    * links.
@@ -162,7 +162,7 @@ export class Uplink {
   acknowledged(frames: readonly Pick<Frame, 'position' | 'sizeBytes'>[]): number {
     const [now, burst] = [this.#clock.now(), this.#burst];
     const { probeTimeoutMs } = this.#probes;
-    const { floorBytes } = (this.#bounds ??= boundsFor(probeTimeoutMs, Infinity));
+    const { floorBytes } = (this.#bounds ??= boundsFor(probeTimeoutMs, this.#provenBytes));
     // The uplink counts as busy only once the burst is half a probe timeout old. The first acknowledgements of a burst
     // cover only part of it, so they would understate a fast uplink.
     const wasBusy =
@@ -179,11 +179,10 @@ export class Uplink {
       this.#burstWindowBytes(now, probeTimeoutMs),
     );
     this.#carriedAt = now;
-    if (wasBusy || this.#carriedBytes > this.#rememberedBytes) {
-      this.#rememberedBytes = this.#carriedBytes;
-      this.#bounds = boundsFor(probeTimeoutMs, this.#rememberedBytes, this.#carriedBytes);
-    } else if (this.#rememberedBytes === Infinity && this.#carriedBytes > floorBytes)
-      this.#bounds = boundsFor(probeTimeoutMs, Infinity, this.#carriedBytes);
+    if (wasBusy || this.#carriedBytes > this.#provenBytes) {
+      this.#provenBytes = this.#carriedBytes;
+      this.#bounds = boundsFor(probeTimeoutMs, this.#provenBytes);
+    }
     this.acknowledgedBytes += totalBytes;
     return totalBytes;
   }
@@ -195,7 +194,10 @@ export class Uplink {
   }
 
   #allowanceBytes(): number {
-    const { allowanceBytes } = (this.#bounds ??= boundsFor(this.#probes.probeTimeoutMs, Infinity));
+    const { allowanceBytes } = (this.#bounds ??= boundsFor(
+      this.#probes.probeTimeoutMs,
+      this.#provenBytes,
+    ));
     const { probeTimeoutMs, roundTripMs } = this.#probes;
     // During a burst, probes wait in the uplink's queue, so a slow uplink would pass for a long path.
     if (this.#flightBytes < OWN_BYTES) this.#pathMs = roundTripMs;
@@ -211,7 +213,10 @@ export class Uplink {
 
   #windowBytes(): number {
     if (this.#fixedBytes !== null) return this.#fixedBytes;
-    const { floorBytes } = (this.#bounds ??= boundsFor(this.#probes.probeTimeoutMs, Infinity));
+    const { floorBytes } = (this.#bounds ??= boundsFor(
+      this.#probes.probeTimeoutMs,
+      this.#provenBytes,
+    ));
     if (this.#carriedBytes <= floorBytes) return floorBytes;
     return Math.max(floorBytes, this.#carriedBy(this.#clock.now()));
   }
@@ -226,20 +231,13 @@ interface Bounds {
   readonly allowanceBytes: number;
 }
 
-/**
- * @param rememberedBytes - what the uplink carries in a probe timeout, or Infinity if it has never been busy
- * @param provenBytes - what it has been seen to carry
- */
-function boundsFor(
-  probeTimeoutMs: number,
-  rememberedBytes: number,
-  provenBytes = START_BYTES / MAX_GROWTH,
-): Bounds {
+/** @param provenBytes - what the uplink has been seen to carry in a probe timeout */
+function boundsFor(probeTimeoutMs: number, provenBytes: number): Bounds {
   const share = probeTimeoutShare(probeTimeoutMs);
   const startBytes = Math.max(share * START_BYTES, 2 * OWN_BYTES);
   return {
     floorBytes: Math.min(startBytes, Math.max(provenBytes, 2 * OWN_BYTES)),
-    allowanceBytes: Math.min(share * MAX_ALLOWANCE_BYTES, rememberedBytes),
+    allowanceBytes: Math.min(share * MAX_ALLOWANCE_BYTES, provenBytes),
   };
 }
 

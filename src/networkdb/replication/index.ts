@@ -15,6 +15,7 @@ export type { Inbound } from './inbound/inbound.ts';
 export type { UnknownMembers } from './inbound/unknown-members.ts';
 export type { Departure } from './leave/departure.ts';
 export { lastingChecksum } from './leave/final-copy.ts';
+export { Transfer } from './leave/transfer.ts';
 export { handOver, hasJoiner, lastingNetworks } from './leave/hand-over.ts';
 export type { Writer, WritersPolicy } from './local-writes/writer.ts';
 export { Reaper } from './reaper.ts';

@@ -33,10 +33,10 @@ export class TokenBucket {
     this.#refilledAt = clock.now();
   }
 
-  /** Takes a token. Returns false if none is left. @param now - the clock's time, if the caller has just read it */
-  tryTake(now?: number): boolean {
-    if (this.#refill(now) < 1) return false;
-    this.#balance -= 1;
+  /** Takes tokens. Returns false if too few are left. @param now - the clock's time, if the caller has just read it */
+  tryTake(now?: number, tokens = 1): boolean {
+    if (this.#refill(now) < tokens) return false;
+    this.#balance -= tokens;
     return true;
   }
 

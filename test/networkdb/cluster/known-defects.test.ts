@@ -6,7 +6,6 @@ import { utf8 } from '../../../src/index.ts';
 import { simulate } from '../../../src/simulator/index.ts';
 import { quickOr } from '../../support/slow.ts';
 import { joinAll } from '../node/readiness/replicas.ts';
-import { counted, fill, memberOf } from '../replication/spread/outboxes/members.ts';
 
 /*
  * Shows the known defects and the limits that `docs/reference/guarantees.md` lists. If one of these tests fails because the defect
@@ -77,26 +76,6 @@ test('a member without TCP gets no repair whose request exceeds a packet', async
       assert.deepEqual([networks[2]!.peers(), copy!.get('k0')], [['n2', 'n3'], expected]);
     });
   }
-});
-
-test('a joiner that leaves the best of two slow sources takes twice as long as that one needs', async () => {
-  await simulate({ nodes: 2, config: { compression: false } }, async (world) => {
-    const members = await Promise.all(world.nodes.map(memberOf));
-    fill(members[0]!.lasting, 100, 'x'.repeat(10_000));
-    await members[0]!.network.flush();
-    // At this rate the megabyte takes five seconds.
-    for (const { host } of world.nodes) world.network.setBandwidth(host, 200_000);
-    const node = await world.spawn();
-    const began = world.now;
-    const before = members.map((member) => counted([member], 'tables.sync.bytes'));
-    const joining = memberOf(node);
-    const idle = () =>
-      members.filter((it, at) => counted([it], 'tables.sync.bytes') < before[at]! + 10_000);
-    await world.until(() => idle().length === 1);
-    world.network.setBandwidth(idle()[0]!.node.host, 25_000);
-    assert.equal((await joining).lasting.size, 100);
-    assert.ok(world.now - began > 10_000, `${world.now - began} ms`);
-  });
 });
 
 test('a flush that skips suspects waits for the periodic probes if the last message of a frozen member crosses it', async () => {

@@ -125,22 +125,19 @@ async function moveApart(world: World): Promise<void> {
   await world.sleep(4_000);
 }
 
-slow(
-  'on a long path, the first burst waits for no acknowledgement, and neither does a later one',
-  async () => {
-    await withMembers(5, async (world, [sender, ...others]) => {
-      const watches = others.map(({ network }) => network.channel('files').watch());
-      await chat(world, sender, 1);
-      for (const count of [1, 2]) {
-        await moveApart(world);
-        await sender.network.channel('files').publish(new Uint8Array(200_000));
-        const hasArrived = (): boolean => watches.every((watch) => watch.bufferedCount === count);
-        // The simulated connections alone need 150 ms for that much.
-        atMost(await timeUntil(world, hasArrived, 1_000), 170, 'ms');
-      }
-    });
-  },
-);
+slow('on a long path, only the first burst of a process waits for acknowledgements', async () => {
+  await withMembers(5, async (world, [sender, ...others]) => {
+    const watches = others.map(({ network }) => network.channel('files').watch());
+    await chat(world, sender, 1);
+    for (const count of [1, 2]) {
+      await moveApart(world);
+      await sender.network.channel('files').publish(new Uint8Array(200_000));
+      const hasArrived = (): boolean => watches.every((watch) => watch.bufferedCount === count);
+      // The simulated connections alone need 150 ms for that much, and TCP's slow start would need 400.
+      atMost(await timeUntil(world, hasArrived, 1_000), count === 1 ? 420 : 170, 'ms');
+    }
+  });
+});
 
 slow(
   'on a long path with a slow uplink, all receivers share the first burst, and the next one starts small',

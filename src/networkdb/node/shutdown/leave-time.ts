@@ -2,7 +2,7 @@ import type { Timer, Waiter, WaitOptions } from '../../../runtime/index.ts';
 import { printable, TimeoutError } from '../../../runtime/index.ts';
 import type { Links } from '../../links/links.ts';
 import type { Uses } from '../../replica/context.ts';
-import { stallTimeoutMs } from '../../replica/peers/stall-timeout.ts';
+import type { Transfer } from '../../replication/index.ts';
 
 /*
  * The time limits of one leave. A step that sends data always gets a minimum time (`usualMs`). It then goes on as long
@@ -11,7 +11,7 @@ import { stallTimeoutMs } from '../../replica/peers/stall-timeout.ts';
  * else would save them, unless the caller has set a timeout.
  */
 
-type Context = Uses<'clock' | 'life' | 'membership' | 'waiters' | 'warn'>;
+type Context = Uses<'clock' | 'life' | 'waiters' | 'warn'>;
 
 /** How long a step may wait. */
 export interface StepLimit {
@@ -20,8 +20,8 @@ export interface StepLimit {
   readonly endsAt: number;
   /** When the step last made progress that the acknowledged bytes do not show. */
   readonly movedAt?: () => number;
-  /** When lasting entries last moved to a member. While they do, the step goes on past `endsAt`. */
-  readonly handedAt?: () => number;
+  /** The step's lasting entries. While they move, it goes on past `endsAt`. It stops the transfer when it ends. */
+  readonly transfer?: Transfer;
 }
 
 const TIMEOUT_MS = 5_000;
@@ -102,8 +102,7 @@ export class LeaveTime {
     };
     const check = (): void => {
       const now = clock.now();
-      // On a slow uplink, entries can wait behind others for as long as a link tolerates silence.
-      const untilStalled = (limit.handedAt?.() ?? -Infinity) + stallTimeoutMs(this.#state);
+      const untilStalled = limit.transfer?.stallsAt() ?? -Infinity;
       waitsUntil = Math.max(waitsUntil, (limit.movedAt?.() ?? -Infinity) + STUCK_MS, untilStalled);
       if (this.#isOpenEnded) handsUntil = Math.max(handsUntil, untilStalled);
       const isWorthWaiting = this.#hasRecentProgress() || now < waitsUntil;
@@ -122,6 +121,7 @@ export class LeaveTime {
     checkLater();
     const waiter = waiters.create<undefined>(what, { signal: this.#signal }, () => {
       timer?.cancel();
+      limit.transfer?.stop();
       onEnd?.();
     });
     return waiter;

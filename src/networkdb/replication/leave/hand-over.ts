@@ -1,5 +1,6 @@
 import type { Keyspace } from '../../../codec/index.ts';
 import type { Waiter } from '../../../runtime/index.ts';
+import { TimeoutError } from '../../../runtime/index.ts';
 import type { Uses } from '../../replica/context.ts';
 import { isLasting, keyspacesOf } from '../../store/keyspaces.ts';
 import { othersOn } from '../../replica/peers/sharing.ts';
@@ -8,6 +9,7 @@ import { FIRST_ASKED, inTurn } from '../flush/hand-over-order.ts';
 import type { Router } from '../spread/router.ts';
 import type { BulkSync } from '../sync/bulk-sync.ts';
 import { sayComplete } from './completion.ts';
+import type { Transfer } from './transfer.ts';
 
 /*
  * Before a node leaves, one member that stays must hold all its lasting entries (`lifetime: 'network'`), whoever wrote
@@ -50,12 +52,12 @@ export function hasJoiner(state: Context, network: string): boolean {
  * @throws TimeoutError `ERR_TIMEOUT`; the signal's reason
  */
 export async function handOver(
-  { bulkSync, confirmations, router, state }: Parts,
-  network: string,
+  { bulkSync, confirmations, router: { outboxes }, state }: Parts,
+  transfer: Transfer,
   createWaiter: (what: string, onEnd: () => void) => Waiter<undefined>,
 ): Promise<boolean> {
   const { attachments, clock, localName, store } = state;
-  const startedAt = clock.now();
+  const [network, startedAt] = [transfer.network, clock.now()];
   const keyspaces = lastingKeyspaces(network).filter((keyspace) => store.sizeOf([keyspace]) > 0);
   const candidates = (): string[] => {
     const staying = othersOn(state, network).filter(
@@ -64,33 +66,45 @@ export async function handOver(
     return inTurn(localName, staying);
   };
   const isHeld = (): boolean => candidates().some((name) => confirmation.outcomes.has(name));
+  const asked = new Set<string>();
+  const members = (): string[] => {
+    // A member that is getting our tables in a bulk sync would get a second copy of those that are on their way.
+    const free = candidates().filter(
+      (name) => !bulkSync.isAnswering(name) && outboxes.find(network, name)?.isPassedOver !== true,
+    );
+    // A member without an open link is polled in each round. If our own queue is why links do not open, polls add to it.
+    const polledCount = transfer.isStreaming ? 0 : FIRST_ASKED;
+    const due = free
+      .slice(0, FIRST_ASKED + (clock.now() - startedAt) / WIDEN_MS)
+      .filter((name, at) => at < polledCount || !asked.has(name) || outboxes.links.isOpen(name));
+    for (const name of due) asked.add(name);
+    return due;
+  };
   let wasHeld = false;
   const finish = (): void => {
     const { hasCopy = false, isCopyOutdated = false } = attachments.own(network) ?? {};
     for (const recipient of hasCopy ? candidates() : [])
       if (confirmation.outcomes.has(recipient))
-        sayComplete(state, router.outboxes.of(network, recipient), isCopyOutdated);
+        sayComplete(state, outboxes.of(network, recipient), isCopyOutdated);
     wasHeld = isHeld();
     waiter.resolve(undefined);
   };
   const confirmation: Confirmation = confirmations.create({
     network,
     scope: 'lasting',
-    // Do not ask a member while we are sending it our tables in a bulk sync. It would get a second copy of the entries
-    // that are still on their way.
-    members: () =>
-      candidates()
-        .filter((name) => !bulkSync.isAnswering(name))
-        .slice(0, FIRST_ASKED + (clock.now() - startedAt) / WIDEN_MS),
+    members,
     onProgress: () => {
-      if (keyspaces.length === 0 || isHeld() || candidates().length === 0) finish();
+      const isAlone = candidates().length === 0 && !transfer.awaitsMember;
+      if (keyspaces.length === 0 || isHeld() || isAlone) finish();
     },
     onLeft: finish,
   });
   const what = `another member to hold the lasting entries of network ${network}`;
   const waiter = createWaiter(what, () => confirmation.stop());
   if (waiter.isOpen) confirmation.start();
-  await waiter.promise;
+  await waiter.promise.catch((error: unknown) => {
+    if (candidates().length > 0 || !(error instanceof TimeoutError)) throw error;
+  });
   return wasHeld;
 }
 

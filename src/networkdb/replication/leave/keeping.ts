@@ -105,7 +105,7 @@ export class Keeping extends Departure {
   }
 
   exhausted(): void {
-    if (this.#stop !== null) this.giveUp();
+    if (this.#stop !== null && this.transfer?.awaitsMember !== true) this.giveUp();
   }
 
   /**

@@ -6,6 +6,7 @@ import type { StoredEntry } from '../../store/entry.ts';
 import { isExpiredEntry } from '../../store/entry.ts';
 import { isLasting, networkOf } from '../../store/keyspaces.ts';
 import type { BulkSync } from '../sync/bulk-sync.ts';
+import { MIN_RATE, rateCheck, slowRateOf } from '../sync/unfinished-answers.ts';
 import { isShared } from '../../replica/peers/sharing.ts';
 import type { Route } from '../compare/client.ts';
 import { answerHead, sendComparison } from '../compare/client.ts';
@@ -38,7 +39,7 @@ type Context = Uses<
 >;
 
 /** What the server needs to know about the links: whether writes are still queued for a peer. */
-export type LinkBacklogs = Pick<Links, 'isBehindWithWrites'>;
+export type LinkBacklogs = Pick<Links, 'isBehindWithWrites' | 'isOpen'>;
 
 /** What we have found by comparing a request's ranges with our entries. */
 interface Findings {
@@ -79,6 +80,8 @@ export class ComparisonServer {
   readonly #lastServed = new Map<string, number>();
   /** The requests being compared, by number and member. Their resent copies are ignored. */
   readonly #running = new Set<string>();
+  /** Whether the latest chunk of a running repair was slow. */
+  #isSlow = false;
 
   constructor(state: Context, bulkSync: BulkSync, links: LinkBacklogs) {
     this.#state = state;
@@ -168,17 +171,32 @@ export class ComparisonServer {
   /**
    * Sends entries to a member, unless a sync, an earlier repair or its link is still bringing it entries. The member
    * probably lacks just those, and a second copy would compete with the first for the uplink.
+   *
+   * A slow uplink carries one repair at a time, whose member then invites the others to fetch from it. While this node
+   * leaves, it carries the hand-over instead, unless the member has no link for that.
    */
   send(peer: string, entries: readonly StoredEntry[], done?: (isSent: boolean) => void): void {
     if (entries.length === 0) return done?.(false);
     const isSending = this.#receivers.has(peer) || this.#bulkSync.isAnswering(peer);
     if (isSending || this.#links.isBehindWithWrites(peer)) return done?.(false);
+    const { life } = this.#state;
+    const mustYield = (): boolean =>
+      ((this.#isSlow || life.hasLeft) && [...this.#receivers].some((it) => it !== peer)) ||
+      (life.hasLeft && this.#links.isOpen(peer));
+    if (mustYield()) return done?.(false);
+    const check = rateCheck(peer, MIN_RATE);
+    const afterChunk: typeof check = (bytes, tookMs) => {
+      const tooSlow = check(bytes, tookMs);
+      this.#isSlow = tooSlow !== null;
+      return mustYield() ? tooSlow : null;
+    };
     this.#receivers.add(peer);
     this.#state.counters.add('tables.comparisons.sent', entries.length);
-    this.#bulkSync.tell({ peer, networks: [], entries }, (error) => {
+    this.#bulkSync.tell({ peer, networks: [], entries, afterChunk }, (error) => {
       this.#receivers.delete(peer);
+      this.#isSlow &&= this.#receivers.size > 0;
       if (this.#state.life.isClosed) return;
-      if (error !== null) this.#sendInPackets(peer, entries);
+      if (error !== null && slowRateOf(error) === undefined) this.#sendInPackets(peer, entries);
       done?.(error === null);
     });
   }

@@ -1,8 +1,8 @@
 import type { Uses } from '../../replica/context.ts';
 
 /*
- * Fits bulk syncs to the uplink that they share. A peer waits `bulkSyncTimeoutMs` for each chunk, and then starts the
- * whole sync over. So several syncs that overload the uplink together would never end.
+ * Fits bulk syncs to the uplink that they share with this node's probes. Behind a chunk that takes many seconds to leave,
+ * members count this node as failed. And a peer waits `bulkSyncTimeoutMs` for each chunk, and then starts the sync over.
  *
  * A chunk is therefore sized by the time that the one before it took. A large value cannot be divided, so its chunk may
  * still come close to the timeout. If that happens while other answers are running, the node answers one peer at a time
@@ -11,9 +11,11 @@ import type { Uses } from '../../replica/context.ts';
 
 type Context = Uses<'clock' | 'membership' | 'options'>;
 
-/** Size of the first chunk. The peer applies it while the next one is in transit. */
-export const FIRST_CHUNK_BYTES = 262_144;
-const MIN_CHUNK_BYTES = 32_768;
+/** The first chunk measures the uplink. One of 100 kbit/s carries it before members give up on this node. */
+const FIRST_CHUNK_BYTES = 32_768;
+/** A fast uplink goes on with this size. */
+export const SECOND_CHUNK_BYTES = 262_144;
+const MIN_CHUNK_BYTES = 16_384;
 /** Chunks grow up to this size. Larger chunks are more efficient, because each chunk costs a round trip or two. */
 const MAX_CHUNK_BYTES = 4_194_304;
 
@@ -45,20 +47,17 @@ export class ChunkPace {
     return this.#bounded(FIRST_CHUNK_BYTES >> Math.max(0, answerCount - 1));
   }
 
-  /**
-   * Returns the size of the next chunk: half the last size after a slow chunk, and twice that size if even such a chunk
-   * should not be slow.
-   */
+  /** Returns the size of the next chunk: the most that should not be slow, as far as chunks may grow. */
   nextBytes(lastBytes: number, tookMs: number): number {
-    if (this.#isSlow(tookMs)) return this.#bounded(lastBytes / 2);
-    return this.#isSlow(2 * tookMs) ? lastBytes : this.#bounded(2 * lastBytes);
+    const fittingBytes = Math.floor((lastBytes * this.#slowMs) / Math.max(1, tookMs));
+    return this.#bounded(Math.min(fittingBytes, Math.max(2 * lastBytes, SECOND_CHUNK_BYTES)));
   }
 
   /** Notes how long a chunk took to arrive or to fail. @param answerCount - how many answers are running */
   sent(tookMs: number, answerCount: number): void {
     const { clock, options } = this.#state;
     const isOverloaded = this.#isOverloaded
-      ? this.#isSlow(tookMs)
+      ? tookMs > this.#slowMs
       : answerCount > 1 && tookMs > OVERLOAD_SHARE * options.bulkSyncTimeoutMs;
     // Stay in this state until all waiting requests have timed out, so that their retries do not all start together
     // again.
@@ -78,7 +77,7 @@ export class ChunkPace {
     return Math.max(MIN_CHUNK_BYTES, Math.min(bytes, mostBytes));
   }
 
-  #isSlow(tookMs: number): boolean {
-    return tookMs > SLOW_SHARE * this.#state.options.bulkSyncTimeoutMs;
+  get #slowMs(): number {
+    return SLOW_SHARE * this.#state.options.bulkSyncTimeoutMs;
   }
 }

@@ -22,6 +22,9 @@ type Context = Uses<'counters' | 'life' | 'localName' | 'membership' | 'nodes'>;
  */
 const MAX_LAG_MS = 1_500;
 
+/** If a source sends fewer bytes per second than this (4 Mbit/s), another member is worth a try. */
+export const MIN_RATE = 500_000;
+
 const MAX_RATE = 0xffff_ffff;
 
 /** Returns the check that ends an answer once it is too slow. @param minRate - in bytes per second */

@@ -152,8 +152,8 @@ test('stop() waits for running jobs, but not for ever', async () => {
 });
 
 for (const [bytesPerSecond, isInTime] of [
-  [50_000, true],
-  [5_000, false],
+  [5_000, true],
+  [500, false],
 ] as const) {
   slow(
     `members that stop together beside a joiner at ${bytesPerSecond} B/s hand over everything, or all say so`,

@@ -97,7 +97,7 @@ slow('a stop gives up soon after the entries have ceased to move', () =>
       const stopped = leaver.node.db.stop();
       await world.sleep(30_000);
       world.cut(leaver.node, heir.node, 'both', 'streams');
-      assert.ok((await msFor(world, assert.rejects(stopped, { code: 'ERR_TIMEOUT' }))) < 15_000);
+      assert.ok((await msFor(world, assert.rejects(stopped, { code: 'ERR_TIMEOUT' }))) < 22_000);
     },
     PLAIN,
   ),

@@ -21,7 +21,12 @@ function sync(sender: ScriptedNode, receiver: ScriptedNode, between?: () => void
     sender.receiveComparison('a', { ...only(receiver.comparisons()), node: 'a' });
   }
   assert.deepEqual(receiver.syncs(), []);
-  return contentOf(only(sender.syncs())).filter((key) => !key.startsWith('@'));
+  const keys: string[] = [];
+  for (let chunks = sender.syncs(); chunks.length > 0; chunks = sender.syncs()) {
+    keys.push(...contentOf(only(chunks)));
+    only(chunks).end(null);
+  }
+  return keys.filter((key) => !key.startsWith('@'));
 }
 
 function waitingOffer(value = 'x'): { node: ScriptedNode; ends: (string | undefined)[] } {

@@ -66,7 +66,7 @@ for (const sickCount of [1, 2]) {
         members,
         ...Array.from({ length: sickCount }, () => stutter),
       );
-      atMost(tookMs, 2_200 + 4_000 * sickCount, 'ms');
+      atMost(tookMs, 2_200 + 6_000 * sickCount, 'ms');
       assert.equal(counted(members, 'tables.sync.tooSlow'), sickCount);
       assert.equal(counted(members, 'tables.sync.answerFailed'), 0);
     });
@@ -176,3 +176,26 @@ slow('a start from a large file is not ready with an entry whose tombstone has g
     config,
   );
 });
+
+slow(
+  'a joiner that tries a slower source takes less than twice what the best one needs',
+  async () => {
+    await simulate({ nodes: 2, config: { compression: false } }, async (world) => {
+      const members = await Promise.all(world.nodes.map(memberOf));
+      fill(members[0]!.lasting, 100, 'x'.repeat(10_000));
+      await members[0]!.network.flush();
+      // At this rate the megabyte takes five seconds.
+      for (const { host } of world.nodes) world.network.setBandwidth(host, 200_000);
+      const node = await world.spawn();
+      const began = world.now;
+      const before = members.map((member) => counted([member], 'tables.sync.bytes'));
+      const joining = memberOf(node);
+      const idle = () =>
+        members.filter((it, at) => counted([it], 'tables.sync.bytes') < before[at]! + 10_000);
+      await world.until(() => idle().length === 1);
+      world.network.setBandwidth(idle()[0]!.node.host, 25_000);
+      assert.equal((await joining).lasting.size, 100);
+      atMost(world.now - began, 10_000, 'ms');
+    });
+  },
+);

@@ -60,6 +60,7 @@ export class ScriptedNode extends BareNode {
     this.bulkSync,
     {
       isBehindWithWrites: () => false,
+      isOpen: () => false,
     },
     this.watermarks,
     () => undefined,
